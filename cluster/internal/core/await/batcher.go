@@ -152,7 +152,8 @@ func (b *Batcher[T]) awaitFirstItem(ctx context.Context, overflow *T) (item T, o
 	}
 }
 
-// fill moves items from the queue into the batch, and returns when the batch should be sent.
+// fill moves items from the queue into the batch, and returns when the batch should be sent. That
+// is when it is full, or when the queue is empty and shouldHoldBack gives no reason to wait.
 func (b *Batcher[T]) fill(ctx context.Context, batch *draft[T]) {
 	var gapPassed <-chan time.Time
 	if b.limits.OnlyFull && b.inFlight.Load() > 0 {

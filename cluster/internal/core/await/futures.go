@@ -20,16 +20,16 @@ type Futures struct {
 	closed  bool
 	idle    chan struct{} // closed when no request is pending and none can follow
 
-	abandoned chan struct{} // closed when Close stops waiting for answers
-	verifying chan struct{} // closed and replaced by EndVerifications
+	abandoned   chan struct{} // closed when Close stops waiting for answers
+	verifyAbort chan struct{} // closed and replaced by EndVerifications
 }
 
 // NewFutures returns a tracker without requests.
 func NewFutures() *Futures {
 	return &Futures{
-		idle:      make(chan struct{}),
-		abandoned: make(chan struct{}),
-		verifying: make(chan struct{}),
+		idle:        make(chan struct{}),
+		abandoned:   make(chan struct{}),
+		verifyAbort: make(chan struct{}),
 	}
 }
 
@@ -45,8 +45,9 @@ func (f *Futures) Await(request func() raft.Future) error {
 	return future.Error()
 }
 
-// Bind makes the future fail with raft.ErrRaftShutdown if Close gets no answer. That happens if
-// the disk hangs, or if a disk failure has made raft's main goroutine exit.
+// Bind makes the future fail with raft.ErrRaftShutdown if Close times out before raft has
+// answered it. That happens if the disk hangs, or if a disk failure has made raft's main
+// goroutine exit.
 func (f *Futures) Bind(future raft.Future) { failOn(future, f.abandoned) }
 
 // failOn makes the future fail with raft.ErrRaftShutdown once abort is closed. Raft has an
@@ -80,7 +81,7 @@ func Until(ctx context.Context, call func() error) error {
 // Verify is Await for raft's VerifyLeader. It also fails when EndVerifications is called.
 func (f *Futures) Verify(verifyLeader func() raft.Future) error {
 	f.mu.Lock()
-	abort := f.verifying
+	abort := f.verifyAbort
 	f.mu.Unlock()
 
 	if !f.Begin() {
@@ -99,12 +100,12 @@ func (f *Futures) Verify(verifyLeader func() raft.Future) error {
 func (f *Futures) EndVerifications() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	close(f.verifying)
-	f.verifying = make(chan struct{})
+	close(f.verifyAbort)
+	f.verifyAbort = make(chan struct{})
 }
 
 // Begin reports whether the caller may send a request to raft. If so, it must Bind the future,
-// and call End after the answer.
+// and call End after the answer. It reports false once Close has been called.
 func (f *Futures) Begin() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -131,7 +132,7 @@ func (f *Futures) signalIdle() {
 }
 
 // Close rejects further requests and waits for the remaining answers. After the timeout, their
-// requests fail.
+// requests fail. The node calls it before it shuts raft down.
 func (f *Futures) Close(timeout time.Duration) error {
 	f.mu.Lock()
 	if !f.closed {

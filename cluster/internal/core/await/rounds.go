@@ -87,6 +87,7 @@ func (r *Rounds) takeNext() *round {
 // begin runs a round, and returns when the next one may start: after the answer, or after the
 // gap if rounds may overlap.
 func (r *Rounds) begin(current *round, ask func() (uint64, error)) {
+	// With a gap of 0, the next round waits for the answer to this one.
 	var gap time.Duration
 	inFlight := r.inFlight.Add(1)
 	if inFlight <= pace.MaxOverlap && r.Gap != nil {

@@ -34,8 +34,9 @@ func (s *SharedTimer) tick() <-chan struct{} {
 	}
 }
 
-// Await waits for an answer. It returns false if ctx ends first. It keeps a deadline exactly,
-// but notices a cancellation only at the next tick.
+// Await waits for an answer. It returns false if ctx ends first. It keeps a deadline exactly, but
+// notices a cancellation only at the next tick. Waiting for the shared tick first spares quick
+// answers the cost of ctx.Done.
 func (s *SharedTimer) Await(ctx context.Context, answered <-chan struct{}) bool {
 	deadline, hasDeadline := ctx.Deadline()
 	tickComesFirst := !hasDeadline || time.Until(deadline) > sharedTick

@@ -73,7 +73,8 @@ func (r *remoteLeader) proposeBySpace(ctx context.Context, commands []*pb.Comman
 	}
 }
 
-// spaceOf returns the key space whose keys the command needs.
+// spaceOf returns the key space whose keys the command needs. For a new link that is a guess,
+// which only selects the queue in which it waits.
 func (c Config) spaceOf(cmd *pb.Command) string {
 	if op := cmd.GetLease(); op != nil {
 		return op.Keyspace
@@ -88,6 +89,7 @@ func (c Config) spaceOf(cmd *pb.Command) string {
 }
 
 // sendCommands sends the calls whose callers still wait in one RPC, and answers each of them.
+// wait says whether the leader may wait for keys.
 func (r *remoteLeader) sendCommands(calls []*propose.Call, wait issuer.WaitMode) {
 	calls = propose.ClaimWaiting(calls)
 	err := r.proposeRPC(calls, wait)

@@ -34,7 +34,8 @@ type takeCall struct {
 // size returns what the call counts for in an RPC. The limit on bytes counts keys here.
 func (c *takeCall) size() (requests, keys int) { return 1, c.count }
 
-// retry returns a new, unanswered call for the same request.
+// retry returns a new, unanswered call for the same request. A call can be claimed and answered
+// only once.
 func (c *takeCall) retry() *takeCall {
 	return &takeCall{
 		space:    c.space,
@@ -73,6 +74,7 @@ func (r *remoteLeader) TakeKeys(ctx context.Context, space string, count int) ([
 	}
 
 	if err != nil {
+		// The leader may have issued keys that nobody got. Router.Unanswered counts them.
 		if failure.MaybeDone(err) {
 			r.router.unanswered.Add(uint64(count))
 		}
@@ -100,6 +102,7 @@ func (c *takeCall) wait(ctx context.Context, timer *await.SharedTimer) error {
 // merges calls for the same key space into one take. If the leader has too few keys for a merged
 // take, it gives none. Then a second RPC asks for each of those calls separately.
 func (r *remoteLeader) sendTakes(calls []*takeCall, wait issuer.WaitMode) {
+	// A caller that has given up has taken the claim itself. The others can no longer withdraw.
 	calls = slices.DeleteFunc(calls, func(c *takeCall) bool { return !c.claim.Take() })
 	if len(calls) == 0 {
 		return
@@ -127,7 +130,7 @@ func (r *remoteLeader) takeRPC(calls []*takeCall, maxMerged int, wait issuer.Wai
 	// groups[i] holds the calls that are merged into request.Takes[i].
 	var groups [][]*takeCall
 	for rest := calls; len(rest) > 0; {
-		take, merged := mergeLeading(rest, maxMerged)
+		take, merged := mergeFirstCalls(rest, maxMerged)
 		request.Takes = append(request.Takes, take)
 		groups = append(groups, rest[:merged])
 		rest = rest[merged:]
@@ -147,9 +150,10 @@ func (r *remoteLeader) takeRPC(calls []*takeCall, maxMerged int, wait issuer.Wai
 	return unanswered
 }
 
-// mergeLeading returns one take for the first call and for those that directly follow it in the
-// same key space, up to maxKeys keys in all. merged is the number of those calls, and at least 1.
-func mergeLeading(calls []*takeCall, maxKeys int) (take *clusterpb.TakeOne, merged int) {
+// mergeFirstCalls returns one take for the first call and for those that directly follow it in
+// the same key space, up to maxKeys keys in all. merged is the number of those calls, and at
+// least 1.
+func mergeFirstCalls(calls []*takeCall, maxKeys int) (take *clusterpb.TakeOne, merged int) {
 	space := calls[0].space
 	keys := calls[0].count
 	for merged = 1; merged < len(calls); merged++ {
@@ -177,7 +181,9 @@ func (r *remoteLeader) callTake(request *clusterpb.TakeRequest, deadlines *rpcDe
 }
 
 // answerGroup passes the leader's answer to a take on to the calls that were merged into it. It
-// reports false, and answers none of them, if they might succeed separately.
+// reports false, and answers none of them, if they might succeed separately. That is so if the
+// take was refused for good: the key space may have enough keys left for some of the calls, but
+// not for all.
 func answerGroup(group []*takeCall, answer *clusterpb.TakeAnswer, deadlines *rpcDeadlines) bool {
 	var err error
 	switch {

@@ -11,7 +11,7 @@ import (
 )
 
 // retryable is failure.Retryable, but also reports true for a request that was still queued
-// when the leader changed.
+// when the leader changed. Such a request gets ErrBusy, because the change ends its attempt.
 func (r Ref) retryable(err error) bool {
 	if failure.Retryable(err) {
 		return true

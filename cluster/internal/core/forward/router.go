@@ -132,7 +132,7 @@ func (r *Router) set(id, addr string, term uint64) {
 }
 
 // countChange records the leader of ref as the last known one, and counts a change if that was
-// another node before.
+// another node before. So a leader that is elected again is no change.
 func (r *Router) countChange(ref *Ref) {
 	if ref.ID == "" {
 		return
@@ -156,8 +156,9 @@ func (r *Router) SinceRefresh() time.Duration {
 	return time.Since(time.Unix(0, r.refreshedAt.Load()))
 }
 
-// leaderAt returns the leader with this id and address. It is only called when the leader
-// changes, so requests need not ask whether this node leads.
+// leaderAt returns the leader with this id and address: Config.Local for this node, or else a
+// remoteLeader, which it keeps for as long as no other remote node leads. It is only called when
+// the leader changes, so requests need not ask whether this node leads.
 func (r *Router) leaderAt(id, addr string) Leader {
 	if id == r.cfg.Node {
 		return r.cfg.Local

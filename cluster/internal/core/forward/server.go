@@ -63,7 +63,8 @@ func (s *Server) Propose(ctx context.Context, from mux.Identity, request *cluste
 	return response, nil
 }
 
-// encodeProposeAnswer returns the answer to a command in the form that an RPC carries.
+// encodeProposeAnswer returns the answer to a command in the form that an RPC carries. Later
+// tells the other node to send the command again, in an RPC that may wait for keys.
 func encodeProposeAnswer(answer propose.Answer) *clusterpb.ProposeAnswer {
 	if answer.Err == failure.ErrWouldWait {
 		return &clusterpb.ProposeAnswer{Later: true}
@@ -75,7 +76,8 @@ func encodeProposeAnswer(answer propose.Answer) *clusterpb.ProposeAnswer {
 }
 
 // Take answers the takes of one RPC. Those that the buffers cannot serve immediately run
-// concurrently, so they do not block each other.
+// concurrently, so they do not block each other. In a request with AtOnce, a take that would have
+// to wait for keys gets the answer Later, and the other node sends it again.
 func (s *Server) Take(ctx context.Context, from mux.Identity, request *clusterpb.TakeRequest) (*clusterpb.TakeResponse, error) {
 	ctx, endSpans := s.traceReceived(ctx, "take", from, request.Origins)
 	defer endSpans()
@@ -116,7 +118,8 @@ func waitMode(r *clusterpb.TakeRequest) issuer.WaitMode {
 	return issuer.MayWait
 }
 
-// encodeTakeAnswer returns the outcome of a take in the form that an RPC carries.
+// encodeTakeAnswer returns the outcome of a take in the form that an RPC carries. Later tells the
+// other node to send the take again, in an RPC that may wait for keys.
 func encodeTakeAnswer(grants []keybuf.Grant, err error) *clusterpb.TakeAnswer {
 	if err == failure.ErrWouldWait {
 		return &clusterpb.TakeAnswer{Later: true}

@@ -51,7 +51,8 @@ func newSpaceQueue[T any](maxCount, maxBytes int, size func(T) (int, int), send 
 	}
 }
 
-// add queues the call. After an error, the call has had no effect.
+// add queues the call. After an error, the call has had no effect. It starts a goroutine for the
+// key space unless one runs, and returns failure.ErrBusy if the queue is full.
 func (q *spaceQueue[T]) add(ctx context.Context, space string, call T) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()

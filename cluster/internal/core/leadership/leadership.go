@@ -118,8 +118,10 @@ func (l *Leadership) Unpause() { l.paused.Store(false) }
 // Paused reports whether the leader is paused.
 func (l *Leadership) Paused() bool { return l.paused.Load() }
 
-// Restart makes the leader stop its work and begin again in the same term, as after an
-// election. In another term it does nothing.
+// Restart makes the leader stop its work and begin again in the same term, as after an election:
+// it closes its key buffers, passes a barrier, and ends any pause. So the outcome of every
+// earlier proposal is known before it issues keys again. In another term Restart does nothing. It
+// does not wait for these steps.
 func (l *Leadership) Restart(term uint64) {
 	select {
 	case l.restart <- term:
@@ -133,6 +135,7 @@ func (l *Leadership) Resign(term uint64, why *Reason) {
 	l.log.Error("this leader cannot serve, and resigns", "term", term, "reason", why.detail)
 	l.resignedTerm.Store(term)
 	l.losses.nextReason.Store(why)
+	// Restart stops the work, and resignedTerm keeps it from beginning again.
 	l.Restart(term)
 }
 
@@ -152,8 +155,9 @@ func (l *Leadership) Await(ctx context.Context) (context.Context, error) {
 	}
 }
 
-// AwaitEnd waits until this node has noticed that raft no longer leads in the term. Until then,
-// it would still report that it leads.
+// AwaitEnd waits until this node has stopped serving in the term. A transfer calls it after raft
+// has stepped down, because the node notices that later, and would still report that it leads. It
+// returns immediately unless the term is the last one that the node has served.
 func (l *Leadership) AwaitEnd(term uint64) {
 	served := l.lastServed.Load()
 	if served != nil && served.number == term {
@@ -161,8 +165,9 @@ func (l *Leadership) AwaitEnd(term uint64) {
 	}
 }
 
-// AwaitRetired waits until Work.Deposed is done with the last term that this node has served,
-// or ctx ends.
+// AwaitRetired waits until Work.Deposed is done with the last term that this node has served, or
+// ctx ends. A resigned leader that is closing waits for this, so that it first returns its
+// buffered keys through the new leader.
 func (l *Leadership) AwaitRetired(ctx context.Context) {
 	served := l.lastServed.Load()
 	for l.lastRetired.Load() != served && ctx.Err() == nil {

@@ -125,7 +125,8 @@ func (l raftLogger) logMissedLeader(args []any) {
 	}
 }
 
-// Error passes raft's error on, and notes if it reports a failed write to the log.
+// Error passes raft's error on, and notes if it reports a failed write to the log. Raft then
+// steps down, so that is the reason for the next loss.
 func (l raftLogger) Error(msg string, args ...any) {
 	if msg == "failed to commit logs" {
 		l.losses.nextReason.Store(byLogWrite)

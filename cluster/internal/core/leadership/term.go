@@ -55,6 +55,7 @@ func (l *Leadership) Run(ctx context.Context, work Work) {
 				stop = l.startTerm(ctx, work)
 			} else {
 				l.losses.record()
+				// AwaitRetired waits until lastRetired has caught up with lastServed.
 				served := l.lastServed.Load()
 				stop = work.Deposed(ctx, func() { l.lastRetired.Store(served) })
 			}
@@ -116,6 +117,7 @@ func (l *Leadership) serve(ctx context.Context, work Work, tasks *sync.WaitGroup
 		return
 	}
 
+	// This ends a pause from an earlier term, or from before a Restart.
 	l.Unpause()
 	l.lastServed.Store(&servedTerm{number: term, ended: ctx.Done()})
 	work.Open(ctx, term, tasks)
@@ -146,6 +148,8 @@ func (l *Leadership) passBarrier(ctx context.Context, term uint64) bool {
 			return l.IsElected(term)
 		}
 
+		// Raft can get stuck in a transfer for good. Only a restart of the node helps; see
+		// StuckAfter.
 		transferring := errors.Is(err, raft.ErrLeadershipTransferInProgress)
 		if transferring && time.Since(start) > StuckAfter {
 			l.fail(ErrStuck)

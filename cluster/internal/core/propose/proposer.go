@@ -125,7 +125,8 @@ func (p *Proposer) gap() time.Duration {
 	return pace.Gap(p.cfg.Network.Distance(), time.Duration(p.workTime.Load()))
 }
 
-// recordLatency records how long an entry took from its proposal until it was applied.
+// recordLatency records how long an entry took from its proposal until it was applied. It also
+// updates workTime, from which gap follows.
 func (p *Proposer) recordLatency(latency time.Duration) {
 	p.entryDuration.Observe(latency.Seconds())
 	if p.cfg.Network == nil {
@@ -222,6 +223,7 @@ func (p *Proposer) appendEntry(calls []*Call, done func()) {
 		return
 	}
 
+	// A node that is closing sends raft no more requests, because it might never answer them.
 	if !p.cfg.Futures.Begin() {
 		for _, c := range calls {
 			c.Fail(failure.ErrStopped)
@@ -242,7 +244,8 @@ func (p *Proposer) appendEntry(calls []*Call, done func()) {
 }
 
 // admit fails the calls that must not go into the log now, and returns the others. clockRefusal
-// is the error of Config.Time, and usually nil.
+// is the error of Config.Time, and usually nil. It spares calls that return buffered keys, which
+// would otherwise be lost.
 func (p *Proposer) admit(calls []*Call, clockRefusal error) []*Call {
 	return slices.DeleteFunc(calls, func(c *Call) bool {
 		err := p.cfg.Admit(c)
@@ -305,6 +308,7 @@ func awaitResults(future raft.ApplyFuture) ([]*pb.Result, error) {
 		return nil, failure.FromRaft(err)
 	}
 
+	// The entry is committed. Even if this node has failed to apply it, other nodes may do so.
 	reply, ok := future.Response().(fsm.Reply)
 	if !ok || reply.Err != nil {
 		return nil, fsm.ErrOutcomeUnknown

@@ -35,10 +35,10 @@ type RequestIDs struct {
 
 // idSession numbers the commands of a session.
 type idSession struct {
-	id       uint64
-	next     uint64              // the sequence number of the next command
-	answered uint64              // every number below is finished
-	finished map[uint64]struct{} // finished numbers above answered, which are held back
+	id         uint64
+	next       uint64              // the sequence number of the next command
+	oldestOpen uint64              // every number below is finished
+	finished   map[uint64]struct{} // finished numbers above oldestOpen, which are held back
 }
 
 // NewRequestIDs begins a new session.
@@ -47,7 +47,7 @@ func NewRequestIDs() *RequestIDs {
 }
 
 func newIDSession() *idSession {
-	return &idSession{id: rand.Uint64(), next: 1, answered: 1, finished: map[uint64]struct{}{}}
+	return &idSession{id: rand.Uint64(), next: 1, oldestOpen: 1, finished: map[uint64]struct{}{}}
 }
 
 // Assign gives each command its id. The caller must call Finish with the same commands later.
@@ -55,6 +55,7 @@ func (r *RequestIDs) Assign(commands []*pb.Command) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
+	// If a slow command holds back too many results, further commands get a new session.
 	if len(r.newest.finished) >= r.heldBack && len(r.old) < maxOldSessions {
 		r.old = append(r.old, r.newest)
 		r.newest = newIDSession()
@@ -62,28 +63,29 @@ func (r *RequestIDs) Assign(commands []*pb.Command) {
 
 	// The state machine learns only from a command that an old session is finished. So such a
 	// session numbers one last command before it is dropped.
-	idle := slices.IndexFunc(r.old, (*idSession).isIdle)
-	if idle >= 0 && len(commands) > 0 {
-		r.old[idle].assign(commands[:1])
-		r.old = slices.Delete(r.old, idle, idle+1)
+	ended := slices.IndexFunc(r.old, (*idSession).isFinished)
+	if ended >= 0 && len(commands) > 0 {
+		r.old[ended].assign(commands[:1])
+		r.old = slices.Delete(r.old, ended, ended+1)
 		commands = commands[1:]
 	}
 
 	r.newest.assign(commands)
 }
 
-// isIdle reports whether all commands of the session are finished.
-func (s *idSession) isIdle() bool { return s.answered == s.next }
+// isFinished reports whether all commands of the session are finished.
+func (s *idSession) isFinished() bool { return s.oldestOpen == s.next }
 
 // assign gives the commands the next numbers of the session.
 func (s *idSession) assign(commands []*pb.Command) {
 	for _, cmd := range commands {
-		cmd.Request = &pb.RequestID{Session: s.id, Seq: s.next, Answered: s.answered}
+		cmd.Request = &pb.RequestID{Session: s.id, Seq: s.next, Answered: s.oldestOpen}
 		s.next++
 	}
 }
 
-// Finish records that the commands will never be sent again.
+// Finish records that the commands will never be sent again. Later ids tell the state machine so,
+// and it forgets their results.
 func (r *RequestIDs) Finish(commands []*pb.Command) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -108,15 +110,15 @@ func (r *RequestIDs) session(id uint64) *idSession {
 	return nil
 }
 
-// finish marks a sequence number as finished, and advances answered to the oldest command that
+// finish marks a sequence number as finished, and advances oldestOpen to the oldest command that
 // is still in progress.
 func (s *idSession) finish(seq uint64) {
 	s.finished[seq] = struct{}{}
 	for {
-		if _, ok := s.finished[s.answered]; !ok {
+		if _, ok := s.finished[s.oldestOpen]; !ok {
 			return
 		}
-		delete(s.finished, s.answered)
-		s.answered++
+		delete(s.finished, s.oldestOpen)
+		s.oldestOpen++
 	}
 }

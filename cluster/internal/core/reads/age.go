@@ -81,6 +81,7 @@ func (f *freshness) observe(req *raft.AppendEntriesRequest, now time.Time, isApp
 		f.pendingIndex = 0
 	}
 
+	// The commit index of a partial append may not cover all committed entries.
 	if raftnet.IsPartial(req) {
 		return
 	}
@@ -101,7 +102,8 @@ func (f *freshness) observe(req *raft.AppendEntriesRequest, now time.Time, isApp
 }
 
 // ObserveAppend keeps Age up to date. The transport must call it with each append from the
-// leader, before raft receives the append.
+// leader, before raft receives the append. It ignores appends of earlier terms, which raft will
+// refuse.
 func (r *Reader) ObserveAppend(req *raft.AppendEntriesRequest) {
 	if req.Term >= r.cfg.Raft.CurrentTerm() {
 		r.fresh.observe(req, time.Now(), r.hasApplied)
@@ -141,7 +143,8 @@ func (r *Reader) Age() (age time.Duration, leading bool) {
 	return r.fresh.age(), false
 }
 
-// Silence returns the time since this node last heard from the leader, or 0 if it leads.
+// Silence returns the time since this node last heard from the leader, or 0 if it leads. If it
+// has heard from none yet, the time counts from its start.
 func (r *Reader) Silence() time.Duration {
 	if r.cfg.Leadership.Serves() {
 		return 0

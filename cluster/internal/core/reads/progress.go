@@ -74,6 +74,8 @@ func (p *Progress) FallBehind() {
 }
 
 // AwaitStart waits until the node has caught up, but at most until two seconds after its start.
+// Local reads call it: a node that has just started may know less than it has acknowledged, but
+// redirects must also work without a majority. It fails only if ctx ends first.
 func (p *Progress) AwaitStart(ctx context.Context) error {
 	if p.waitEnded.Load() {
 		return nil
@@ -117,6 +119,7 @@ func (r *Reader) Run(ctx context.Context, onCaughtUp func()) {
 
 		select {
 		case <-progress.fellBehind:
+			// FallBehind has stored this too, but the lines above may have overwritten it.
 			progress.caughtUp.Store(false)
 		case <-ctx.Done():
 		}
@@ -132,7 +135,8 @@ func (r *Reader) tryCatchUp(ctx context.Context) error {
 
 // CatchUpIfBehind waits until this node has applied everything that was acknowledged before the
 // call. It only asks the leader if this node may be behind: if it has not caught up, or has not
-// heard from the leader for a heartbeat timeout.
+// heard from the leader for a heartbeat timeout. That makes it cheaper than CatchUp, but not
+// linearizable. The check of a token before a change uses it.
 func (r *Reader) CatchUpIfBehind(ctx context.Context) error {
 	if !r.cfg.Progress.CaughtUp() || !r.InContact() {
 		return r.CatchUpAfterStart(ctx)
@@ -151,8 +155,8 @@ func (r *Reader) CatchUpIfBehind(ctx context.Context) error {
 	return r.awaitApplied(ctx, index)
 }
 
-// CatchUpAfterStart is CatchUp for a request that cannot wait for Run. After a success,
-// EverCaughtUp is true.
+// CatchUpAfterStart is CatchUp for a request that may arrive before Run has caught up for the
+// first time. A success counts as that first time: afterwards EverCaughtUp is true.
 func (r *Reader) CatchUpAfterStart(ctx context.Context) error {
 	err := r.CatchUp(ctx)
 	if err == nil {
@@ -164,6 +168,8 @@ func (r *Reader) CatchUpAfterStart(ctx context.Context) error {
 // InContact reports whether this node leads or has just heard from the leader, and its process
 // has not been paused since.
 func (r *Reader) InContact() bool {
+	// A leader's age is always 0, even just after a pause. The router refreshes several times in
+	// a heartbeat timeout, so an older refresh reveals the pause.
 	age, _ := r.Age()
 	return age < r.cfg.Heartbeat && r.cfg.Router.SinceRefresh() < r.cfg.Heartbeat
 }

@@ -66,6 +66,7 @@ func New(ctx context.Context, cfg Config, age time.Duration) *Reader {
 	r := &Reader{ctx: ctx, cfg: cfg}
 	r.rounds.Gap = func() time.Duration { return pace.Gap(cfg.Transport.Distance(), 0) }
 
+	// currentAt counts from the start, and the state was last current age before that.
 	r.fresh.start = cfg.Started
 	r.fresh.currentAt.Store(-int64(age))
 	return r

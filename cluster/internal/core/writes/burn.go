@@ -14,7 +14,7 @@ import (
 
 // burnsKeys reports whether cmd may burn keys that are in the leader's buffers. To burn a key is
 // to block it for good, because somebody may already have it. A restore does that, and so does a
-// floor for a key space that already exists.
+// floor (a position below which no key is issued) for a key space that already exists.
 func (l *Leader) burnsKeys(cmd *pb.Command) bool {
 	if propose.IsRestore(cmd) {
 		return true
@@ -31,10 +31,10 @@ func (l *Leader) burnsKeys(cmd *pb.Command) bool {
 	return true
 }
 
-// ProposePaused proposes a restore, or a floor, as the leader. It issues no keys meanwhile:
-// first it returns all buffered keys through the log, and only then proposes the restore, which
-// names the term. The buffers are filled again once the leader has restarted its work, after a
-// barrier. So no key that was leased before the restore is issued after it, whatever the
+// ProposePaused proposes a command that burns keys: a restore, or a floor (see burnsKeys). The
+// leader issues no keys meanwhile. First it returns all buffered keys through the log, and only
+// then proposes the command. The buffers are filled again once the leader has restarted its work,
+// after a barrier. So no key that was leased before the command is issued after it, whatever the
 // outcome of the proposal.
 func (l *Leader) ProposePaused(ctx context.Context, cmd *pb.Command) propose.Answer {
 	if !l.Leadership.Pause() {
@@ -52,24 +52,30 @@ func (l *Leader) ProposePaused(ctx context.Context, cmd *pb.Command) propose.Ans
 	}
 
 	if err := l.Issuer.Release(ctx, term, issuer.MayResume); err != nil {
-		// The command has not been proposed, so the front end may retry it.
+		// Resume reopens the buffers and ends the pause. The command has not been proposed, so
+		// the front end may retry it, which ErrNotLeader makes it do.
 		l.Issuer.Resume(term)
 		return propose.Answer{Err: failure.ErrNotLeader}
 	}
 
-	// The pause ends with this term, or when the leader restarts its work.
+	// Unpause would come too early, because the command may still be on its way through the log.
+	// Restart ends the pause after a barrier. If the term is over, the pause ends when this node
+	// next serves.
 	defer l.Leadership.Restart(term)
 	return l.submitInTerm(ctx, cmd, term)
 }
 
 // submitInTerm proposes the command of ProposePaused, once the buffers of the term are empty. The
-// state machine refuses a restore whose entry is of another term.
+// state machine refuses a restore whose entry is of another term. Its refusal is NOT_STOPPED,
+// because the leader of that term has not stopped issuing keys.
 func (l *Leader) submitInTerm(ctx context.Context, cmd *pb.Command, term uint64) propose.Answer {
-	// An earlier attempt may still be sending the original.
+	// An earlier attempt may still be sending the original. The token has been checked, and the
+	// log does not need it.
 	cmd = proto.CloneOf(cmd)
 	cmd.Token = ""
 	if op := cmd.GetRestoreBackup(); op != nil {
 		op.Term = term
+		// Grow lets a key space continue with longer keys if the restore burns more than it has.
 		op.Grow = l.Machine.Version() >= cmdset.Growth
 	}
 

@@ -35,7 +35,7 @@ func (l *Leader) ProposeNoWait(ctx context.Context, commands []*pb.Command) []pr
 }
 
 // proposeAll implements Propose and ProposeNoWait. Commands that may invalidate buffered keys
-// arrive alone, and take their own ways into the log.
+// arrive alone in their call, and go through ProposePaused or proposeExclusion.
 func (l *Leader) proposeAll(ctx context.Context, commands []*pb.Command, wait issuer.WaitMode) []propose.Answer {
 	if _, err := l.Leadership.Leading(); err != nil {
 		return propose.FailAll(len(commands), err)

@@ -25,8 +25,9 @@ const (
 	keyAlways
 )
 
-// searchesURL reports whether the state machine will probably search the links with op's URL,
-// for one that it can return instead of a new link. op may be nil.
+// searchesURL reports whether the state machine will probably search the links with op's URL, for
+// one that it can return instead of a new link. op may be nil. keyAlways means a retry, for which
+// it assumes a search.
 func (l *Leader) searchesURL(op *pb.CreateLink, policy keyPolicy) bool {
 	if !op.GetFindIfExists() || op.Alias != "" || op.TakenKey != "" {
 		return false
@@ -50,13 +51,16 @@ func (l *Leader) usesKey(op *pb.CreateLink) bool {
 	return op.Keyspace == "" || l.Machine.HasLinks(op.Keyspace)
 }
 
-// checkTakenKey prepares command i, a new link with a key that its client claims to have taken.
+// prepareTakenKey prepares command i, a new link with a key that its client claims to have taken.
 // The state machine counts the keys in the leader's buffer as used, so only the leader can tell
 // that such a key was never issued, and that the client has guessed it.
-func (l *Leader) checkTakenKey(p *prepared, i int) {
+func (l *Leader) prepareTakenKey(p *prepared, i int) {
 	cmd := p.original[i]
 	op := cmd.GetCreateLink()
-	held, blocked, knownTo, err := l.Issuer.Holds(op.Keyspace, op.TakenKey)
+	// A held key is still in the buffer, and a blocked one is never issued. bufferedTo is the log
+	// index of the buffer's latest lease. The state machine refuses keys of later leases, which
+	// had not been issued when this check was made.
+	held, blocked, bufferedTo, err := l.Issuer.Holds(op.Keyspace, op.TakenKey)
 	if err != nil {
 		p.refuse(i, propose.Answer{Err: err})
 		return
@@ -71,9 +75,9 @@ func (l *Leader) checkTakenKey(p *prepared, i int) {
 	// that. Otherwise a retry could get a key that was issued in between. A BufferedTo of 0 makes
 	// it refuse every key that was leased for the buffer in the term of the entry.
 	if held {
-		knownTo = 0
+		bufferedTo = 0
 	}
-	p.addKey(i, &keyedLink{create: pb.CreateLink{TakenKey: op.TakenKey, BufferedTo: knownTo}})
+	p.addKey(i, &keyedLink{create: pb.CreateLink{TakenKey: op.TakenKey, BufferedTo: bufferedTo}})
 }
 
 // addGeneratedKeys gives a key to each of the new links with these indexes. It borrows from one
@@ -135,6 +139,7 @@ func (p *prepared) repayLoans(answers []propose.Answer) {
 				continue
 			}
 
+			// If the outcome is unknown, the link may exist, so its key does not go back.
 			if keyUnused(answers[i], key.Key) {
 				unused = appendKey(unused, key, loan)
 			} else if answers[i].Err != nil {
@@ -186,7 +191,8 @@ func keyUnused(answer propose.Answer, key string) bool {
 
 	switch answer.Result.Code {
 	case pb.Code_OK:
-		// The result names the link by its id, which may include a domain.
+		// The result names the link by its id, which may include a domain. It has another key if
+		// an existing link was found, or if the command was a retry.
 		_, linked := fsm.SplitID(answer.Result.Key)
 		return linked != "" && linked != key
 	case pb.Code_TOO_MANY_LINKS,

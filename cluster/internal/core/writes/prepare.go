@@ -22,6 +22,7 @@ func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, policy key
 	for i, cmd := range commands {
 		link := cmd.GetCreateLink()
 		size := proto.Size(cmd)
+		// A command that is slow to apply counts as a large one, so that fewer share its entry.
 		p.bytes += max(size, l.Machine.Work(cmd)*workBytes)
 
 		searches := l.searchesURL(link, policy)
@@ -34,6 +35,8 @@ func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, policy key
 			continue
 		}
 
+		// Only the leader knows the jump number, which decides how far a lease or a batch of
+		// codes skips ahead in its key space, and which keys are in the buffers.
 		switch {
 		case cmd.GetLease() != nil && l.Issuer.Jump() != 0:
 			p.addLeaseJump(i, l.Issuer.Jump())
@@ -42,7 +45,7 @@ func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, policy key
 		case !l.usesKey(link):
 			p.dropToken(i)
 		case link.TakenKey != "":
-			l.checkTakenKey(p, i)
+			l.prepareTakenKey(p, i)
 		case searches && policy == keyUnlessURLExists:
 			// The search will probably find an existing link, so this one gets no key yet.
 			p.dropToken(i)

@@ -156,7 +156,8 @@ func (p *prepared) addLeaseJump(i int, jump uint64) {
 	})
 }
 
-// addCodeJump is addLeaseJump for a command that takes a batch of codes.
+// addCodeJump replaces command i, which takes a batch of codes, by a copy with the leader's jump
+// number and without the token; see addLeaseJump.
 func (p *prepared) addCodeJump(i int, jump uint64) {
 	cmd := proto.CloneOf(p.original[i])
 	cmd.Token = ""

@@ -17,13 +17,14 @@ import (
 // (promise P5). So the front end recalls the answer: it looks for a stored one before it passes
 // such a refusal on. This needs no log entry, so it also works while the leader accepts none.
 
-// recallAnswers replaces refusals that did not come from the log with the stored answers, where
-// there are any.
+// recallAnswers replaces refusals that did not come from the log, and unknown outcomes, with the
+// answers that the state machine has stored for earlier attempts, where there are any. So a retry
+// gets the same answer as the attempt that reached the log.
 func (w *Writer) recallAnswers(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
 	var refused []*pb.Command
 	var indexes []int
 	for i, answer := range answers {
-		if mayBeAnswered(ctx, commands[i], answer) {
+		if mayHaveStoredAnswer(ctx, commands[i], answer) {
 			refused = append(refused, commands[i])
 			indexes = append(indexes, i)
 		}
@@ -61,9 +62,9 @@ func (w *Writer) storedResults(ctx context.Context, commands []*pb.Command) ([]*
 	return w.cfg.Machine.Answered(commands, w.cfg.Now().UnixMilli())
 }
 
-// mayBeAnswered reports whether it is worth looking for a stored answer to cmd, given the answer
-// to its latest attempt.
-func mayBeAnswered(ctx context.Context, cmd *pb.Command, answer propose.Answer) bool {
+// mayHaveStoredAnswer reports whether it is worth looking for a stored answer to cmd, given the
+// answer to its latest attempt.
+func mayHaveStoredAnswer(ctx context.Context, cmd *pb.Command, answer propose.Answer) bool {
 	switch {
 	case answer.Err == nil:
 		// A result without a log index comes from the leader, not from the state machine.
@@ -79,6 +80,7 @@ func mayBeAnswered(ctx context.Context, cmd *pb.Command, answer propose.Answer) 
 		return false
 
 	default:
+		// After a transient error the client retries, and can get the stored answer then.
 		isPermanent := !failure.Retryable(answer.Err) && !errors.Is(answer.Err, failure.ErrBusy)
 		return hasIdempotencyKey(cmd) && isPermanent
 	}

@@ -80,7 +80,8 @@ func (c *proofCache) shortReceipt(op *pb.CreateLink) []byte {
 // forget empties the cache, so that each receipt is verified again.
 func (c *proofCache) forget() { c.opened = nil }
 
-// withReceipt returns a shallow copy of op with another receipt.
+// withReceipt returns a shallow copy of op with another receipt. It copies by reflection, because
+// a protobuf message must not be copied by assignment.
 func withReceipt(op *pb.CreateLink, receipt []byte) *pb.CreateLink {
 	copied := &pb.CreateLink{}
 	op.ProtoReflect().Range(func(field protoreflect.FieldDescriptor, value protoreflect.Value) bool {

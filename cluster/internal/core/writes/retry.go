@@ -26,7 +26,8 @@ type retryCounts struct {
 }
 
 // retryTransient proposes the commands with a transient refusal again, and replaces their
-// answers, until all answers are final.
+// answers, until all answers are final. A refusal is transient if a generated key already had a
+// link, a search is unfinished, or more keys must be generated first.
 func (l *Leader) retryTransient(ctx context.Context, commands []*pb.Command, answers []propose.Answer, wait issuer.WaitMode) {
 	var counts retryCounts
 	for {
@@ -82,7 +83,7 @@ func (l *Leader) selectRetries(
 }
 
 // isSearching reports whether a command was refused because its search through the links is not
-// finished.
+// finished. Each retry continues the search; see maxSearches.
 func isSearching(result *pb.Result) bool {
 	return result.Code == pb.Code_URLS_NOT_INDEXED || result.Code == pb.Code_ALIASES_NOT_CLAIMED
 }
@@ -98,7 +99,7 @@ func (l *Leader) prepareRetry(
 ) (retry bool, err error) {
 	switch {
 	case result.Code == pb.Code_GENERATED_KEY_BOUND:
-		// The link gets another key.
+		// The generated key already has a link, so the new link gets another key.
 		return counts.keys < maxKeyRetries, nil
 
 	case isSearching(result):

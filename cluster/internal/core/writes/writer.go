@@ -138,7 +138,7 @@ func (w *Writer) WriteOne(ctx context.Context, cmd *pb.Command) (*pb.Result, err
 
 // Send is WriteOne for a supported command whose effect no client expects to read on this node.
 // It does not wait for this node to apply the command, so it also works while the node lags or
-// its disk is completely full.
+// its disk is completely full. Nodes record visits with it.
 func (w *Writer) Send(ctx context.Context, cmd *pb.Command) error {
 	commands := []*pb.Command{cmd}
 	w.requests.Assign(commands)
