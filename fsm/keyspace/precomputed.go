@@ -116,6 +116,7 @@ func (p *Permutation) splitBatch(a, b []uint32, from uint64) {
 	sizeB := uint32(p.feistel.sizeB)
 	nextA, nextB := uint32(from/p.feistel.sizeB), uint32(from%p.feistel.sizeB)
 
+	// This lets the compiler drop the bounds check in the loop.
 	b = b[:len(a)]
 	for i := range a {
 		a[i] = nextA
@@ -129,7 +130,8 @@ func (p *Permutation) splitBatch(a, b []uint32, from uint64) {
 	}
 }
 
-// addRound applies one round to all keys. Memory latency limits its speed, and a short loop
+// addRound applies one round of FF1 to all keys: it adds to each half in a the number that the
+// round's table has for the other half, in b. Memory latency limits its speed, and a short loop
 // lets more lookups overlap. If it were inlined, the loop would keep its counter on the stack.
 //
 //go:noinline
@@ -140,7 +142,8 @@ func addRound(a, b, table []uint32, modulus uint32) {
 	}
 }
 
-// spellAll writes the keys with these halves to the start of out, and returns the rest of it.
+// spellAll writes the keys with these halves to the start of out, and returns the rest of it. It
+// looks up the characters of both halves if there is a table of them, and otherwise computes them.
 func (p *Permutation) spellAll(out []byte, a, b []uint32) []byte {
 	spelled, length := p.tables.spelled, p.keyLength
 

@@ -79,7 +79,8 @@ func (s Space) hasLower() bool { return strings.ContainsAny(s.Alphabet+s.Prefix,
 
 // Meets reports whether two spaces overlap: their keys are equally long, and at each index they
 // accept a common character. It ignores check characters, so it may report an overlap although
-// no string is valid in both.
+// no string is valid in both. Key spaces whose keys become links must not overlap, or both could
+// issue the same key.
 func (s Space) Meets(other Space) bool {
 	if s.KeyLength() != other.KeyLength() {
 		return false
@@ -114,6 +115,7 @@ func (s Space) Validate() error {
 		faults = append(faults, sizeFaults(radix, s.Length)...)
 	}
 
+	// Trim leaves something only if the prefix has a character that is not URL-safe.
 	if strings.Trim(s.Prefix, urlSafe) != "" {
 		faults = append(faults, fmt.Sprintf("prefix is %.80q: use only A-Z a-z 0-9 _ -", s.Prefix))
 	}

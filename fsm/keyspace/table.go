@@ -53,8 +53,8 @@ type tableRow[V any] struct {
 	value V
 }
 
-// covering returns the rows that cover r. It returns false if they do not cover all of r, or if
-// accept rejects one of them.
+// covering returns the rows that cover r. It returns false if r is empty, if they do not cover all
+// of it, or if accept rejects the value of one of them.
 func (t Table[V]) covering(r Run, accept func(V) bool) ([]tableRow[V], bool) {
 	var rows []tableRow[V]
 	for next := r.From; next < r.To; {
@@ -69,7 +69,7 @@ func (t Table[V]) covering(r Run, accept func(V) bool) ([]tableRow[V], bool) {
 }
 
 // Gaps returns the parts of r that no row covers, in ascending order. Generating a run of
-// positions adds only these, because keys claimed earlier are already in the table.
+// positions adds only these, because the others are used already: links have them as aliases.
 func (t Table[V]) Gaps(r Run) []Run {
 	var gaps []Run
 

@@ -35,10 +35,12 @@ func (f Floors) Costs(rows []*pb.Keyspace) []Cost {
 			continue
 		}
 
+		// The estimate assumes the newest version, in which leaders jump and key spaces grow.
 		const leasesJump = true
 		margin := GrowingMargin().WithJumps(leasesJump)
 		mark, _ := f.Mark(row, after, margin, leasesJump, cmdset.Newest)
 
+		// If the mark uses up this length, the key space grows if it can.
 		size := spacerow.Space(row).Size()
 		next, refused := NextLength(row, after)
 		if mark >= size && refused == nil {
@@ -47,6 +49,7 @@ func (f Floors) Costs(rows []*pb.Keyspace) []Cost {
 			after = append(after, next)
 		}
 
+		// All unused positions lie below the mark, so they are burned.
 		row.HighWaterMark = min(mark, size)
 		row.Unused = 0
 	}
@@ -82,6 +85,7 @@ func costOf(last *pb.Keyspace, after []*pb.Keyspace) Cost {
 		cost.GrownLeft = keysLeft(longest, after)
 	}
 
+	// The keys in the leader's buffer are not in had, but could still have been issued.
 	cost.Ends = had+last.Buffered > 0 && left+cost.GrownLeft == 0
 	return cost
 }

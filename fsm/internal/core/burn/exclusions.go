@@ -11,7 +11,7 @@ import (
 // aboveExclusions raises a mark so that as many keys lie between it and the high-water mark as
 // if none were excluded: leases pass over excluded keys, and so get further. The permutation
 // spreads these evenly. Adding all of them, as for aliases, would burn all of a key space that
-// is half excluded.
+// is half excluded. The result may lie beyond the end of row's length.
 func aboveExclusions(mark uint64, row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	size := spacerow.Space(row).Size()
 	issuable := size - min(size, excludedIn(row, rows))

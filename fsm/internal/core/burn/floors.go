@@ -72,7 +72,7 @@ func (f Floors) RefuseExhausting(space string, size uint64) *pb.Result {
 		"the floor %d leaves nothing of key space %q, which has %d positions", floor, space, size)
 }
 
-// RefuseUnreachable refuses a floor that is higher than a named key space can reach at any
+// RefuseUnreachable refuses a key space's floor if it is higher than the key space can reach at any
 // length: it is a mistake and would burn all keys. last is the row of the key space's last
 // length.
 func (f Floors) RefuseUnreachable(last *pb.Keyspace, all []*pb.Keyspace) *pb.Result {
@@ -137,7 +137,8 @@ func (f Floors) refuseTooHighFor(last *pb.Keyspace, rows []*pb.Keyspace, version
 		return refused
 	}
 
-	// The floor itself leaves keys, but aliases and jumps raise it.
+	// The floor itself leaves keys, but aliases and jumps raise it. That can only use up a key
+	// space that cannot grow, and only if the floor lies in its last length.
 	raised := AboveAliases(floor, last.Name, rows)
 	if canGrow || version < cmdset.Jumps || raised <= inShorterLengths {
 		return nil
@@ -151,7 +152,8 @@ func (f Floors) refuseTooHighFor(last *pb.Keyspace, rows []*pb.Keyspace, version
 	return nil
 }
 
-// adviseOwnFloor returns the end of the refusal of a floor that exhausts a key space of this size.
+// adviseOwnFloor returns the advice to append when a floor is refused because it exhausts a key
+// space of this size: how to name a floor for that key space alone.
 func adviseOwnFloor(space string, floor, size uint64, version uint32) string {
 	if version >= cmdset.FloorsBeyondGrowth {
 		// The key space may have grown since the backup.
@@ -214,8 +216,10 @@ func RefuseUnknown(name string) *pb.Result {
 	return refusal.New(pb.Code_RESTORE_REFUSED, "a floor is named for key space %q, which there is not", name)
 }
 
-// Mark returns the position up to which row is burned, and the margin that it has used. row is
-// the last length of a key space, and the position may lie beyond its end.
+// Mark returns the position up to which row must be burned: its high-water mark plus the margin,
+// or its floor if that is higher. row is the last length of a key space, and the position may lie
+// beyond its end. Mark also returns the margin that it has used, which is wider if the floor is
+// automatic. leasesJump says whether the lost leaders may have jumped.
 //
 // rows are those of all key spaces. From version cmdset.CoveredAliases on, they must have their
 // [FloorAliases] set.
@@ -225,7 +229,8 @@ func (f Floors) Mark(row *pb.Keyspace, rows []*pb.Keyspace, margin Margin, lease
 		margin = margin.Widened(isAuto).WithJumps(leasesJump)
 	}
 
-	// The margin counts from the high-water mark. Lost leases have also stepped over aliases.
+	// The margin counts from the high-water mark. Lost leases have also stepped over the aliases
+	// above it. OwnMargin means that no leases were lost.
 	mark := row.HighWaterMark + margin.Of(spacerow.Space(row).Size())
 	if version >= cmdset.CoveredAliases && margin != OwnMargin() {
 		mark += spacerow.ClaimedAhead(row)

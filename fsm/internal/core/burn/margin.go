@@ -12,6 +12,12 @@
 // their old keys were issued. The addition never exhausts a length that has more free keys than
 // the margin. Leases also pass over excluded keys, so the mark rises by their share.
 //
+// A length is the part of a key space whose keys have the same number of characters. A row, a
+// pb.Keyspace, describes one length, and the rows of a key space share its name. The high-water
+// mark of a length is its first position that has not been generated. An alias is a name that a
+// user chose for a link; it occupies a position if it is also a key. A jump is the random distance
+// by which a new leader moves its leases (package jump). Package keytable defines the other terms.
+//
 // Package restore applies the marks to the restored state, and package keytable to the current one.
 package burn
 
@@ -49,7 +55,8 @@ type Margin struct {
 	jumps            bool // add the positions that jumps can skip
 }
 
-// Of returns the margin of a length with size positions.
+// Of returns the margin of a length with size positions. If lost leaders may have jumped, it
+// includes the most that their jumps can have skipped.
 func (m Margin) Of(size uint64) uint64 {
 	keys := min(m.positions, size/m.share)
 	if m.jumps {
@@ -105,8 +112,9 @@ func FloorAliases(row *pb.Keyspace) uint64 {
 	return max(row.GetFloorAliases(), spacerow.ClaimedAhead(row))
 }
 
-// AboveAliases adds to a floor the aliases that the rows of a key space have recorded. A floor
-// of 0 stays 0.
+// AboveAliases raises a floor by the FloorAliases of all lengths of a key space. An admin counts
+// issued keys, but the leases that issued them have also stepped over aliases. A floor of 0 means
+// none, and stays 0. The sum stops at the largest uint64.
 func AboveAliases(floor uint64, space string, rows []*pb.Keyspace) uint64 {
 	for _, row := range rows {
 		if row.Name == space && floor > 0 {
@@ -150,13 +158,16 @@ func NextLength(row *pb.Keyspace, all []*pb.Keyspace) (*pb.Keyspace, *pb.Result)
 		Standalone:      row.Standalone,
 	}
 
+	// Lost entries may have issued keys of the new length, and existing aliases may be among
+	// its keys. ClaimFrom starts the search for those.
 	BeginAt(next, row.NextBurned)
 	next.ClaimFrom = spacerow.ClaimStart(next)
 	return next, nil
 }
 
 // BeginAt burns the positions of a new row below mark. If the mark lies beyond the row's last
-// position, the rest counts in the next length.
+// position, the rest counts in the next length. It raises LeasedTo too, because the burned
+// positions may have been leased.
 func BeginAt(row *pb.Keyspace, mark uint64) {
 	if mark > 0 {
 		SpillOver(row, mark, GrowingMargin())

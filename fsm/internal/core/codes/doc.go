@@ -6,6 +6,11 @@
 // order id. The function validity decides whether a code can be redeemed, for both
 // [Table.Change] and [Reader.Verify].
 //
+// A key space has one or more lengths: the parts whose codes have the same number of characters.
+// New codes come from the last, longest one. The id of the first one identifies the whole key
+// space, and is called space here. A position is the number of a code within its length, and a
+// run is a range of positions (package keyspace).
+//
 // A code is issued if its position lies in a run of a take, and it has no blocked word. Only
 // Take writes runs, so nothing that happens to used_keys, such as a floor or a restore, can
 // issue a code or make one invalid. A code has no row of its own until it is redeemed, undone
@@ -22,4 +27,9 @@
 // adds what only the backup knows ([Merger]). If log entries were lost, they may have redeemed
 // codes. The key space is then suspended: it refuses new redemptions until an admin accepts the
 // loss.
+//
+// # Versions
+//
+// A log entry must have the same effect in every release. So newer behaviour depends on
+// tx.Uses, which reports whether the entry's version of the command set has it (package cmdset).
 package codes

@@ -9,8 +9,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// RevokeExcluded revokes the issued codes among the keys of an ExcludeKeys, given its result.
-// The others need nothing: no later take has their positions.
+// RevokeExcluded revokes the issued codes among the keys that op has just excluded. report is
+// op's result, and lists the indexes of the keys that may have been issued. The others need
+// nothing: no later take has their positions. It does nothing unless the key space is redeemable.
 func (t *Table) RevokeExcluded(op *pb.ExcludeKeys, report *pb.Excluded) {
 	lengths, refused := t.keys.CodeLengths(op.Keyspace)
 	if refused != nil {
@@ -28,8 +29,9 @@ func (t *Table) RevokeExcluded(op *pb.ExcludeKeys, report *pb.Excluded) {
 	}
 }
 
-// RevokeExcluded revokes the codes that one side of the merge has issued and the other has
-// excluded. It follows Finish. rows are those of all key spaces.
+// RevokeExcluded revokes the codes that the cluster has issued and the backup has excluded, or
+// the other way round. A restore calls it after Finish if the backup has entries that the cluster
+// has lost. rows has one row for each length of each key space, shorter lengths first.
 func (m *Merger) RevokeExcluded(rows []*pb.Keyspace) error {
 	for _, row := range rows {
 		if !row.Redeemable {
@@ -55,10 +57,12 @@ func (m *Merger) revokeExcludedOf(first, row *pb.Keyspace) {
 	}
 	blocklist := keyspace.NewBlocklist(row.Blocklist)
 
+	// Exclusions are stored under the id of the first length, and the index of their own.
 	nth := int(row.Length - first.Length)
 	generated := keyspace.Run{To: row.HighWaterMark}
 	schema.ScanExcluded(m.draft.Scan, first.Id, nth, generated, func(pos uint64) bool {
 		code := m.ledger.code(codeID{space: first.Id, length: row.Id, pos: pos})
+		// A key with a blocked word can lie in the run of a take, but was never issued.
 		if code != nil && !blocklist.Blocks(perm.AppendKey(nil, pos)) {
 			m.ledger.revoke(code)
 		}

@@ -16,6 +16,7 @@ func (t *Table) UpdateTake(op *pb.UpdateTake) *pb.Result {
 		return refused
 	}
 
+	// The id of its first length identifies the whole key space.
 	space := lengths[0].ID
 	take := t.ledger.take(space, op.Take)
 	if take == nil {
@@ -36,7 +37,8 @@ func (t *Table) UpdateTake(op *pb.UpdateTake) *pb.Result {
 }
 
 // expiry returns when codes expire: ttl milliseconds from now if that is not 0, and otherwise at
-// expiresAt, where 0 means never. It refuses a time that has passed.
+// expiresAt, where 0 means never. It refuses a time that has passed on the machine's clock, by
+// which codes expire. The refusal is the same as for a link that would never redirect.
 func (t *Table) expiry(expiresAt, ttl int64) (int64, *pb.Result) {
 	if expiresAt == 0 && ttl == 0 {
 		return 0, nil
@@ -52,7 +54,7 @@ func (t *Table) expiry(expiresAt, ttl int64) (int64, *pb.Result) {
 }
 
 // setExpiry changes the expiry of a take. It returns false, and changes nothing, unless
-// updatedAt is later than the take's last change.
+// updatedAt is later than the take's last change, so a merge keeps the later of two changes.
 func (l *ledger) setExpiry(space uint32, take *pb.Take, expiresAt, updatedAt int64) bool {
 	if updatedAt <= take.UpdatedAt {
 		return false

@@ -75,7 +75,7 @@ func (l *ledger) read(key []byte, row proto.Message) bool {
 	return ok
 }
 
-// encode returns a value that is valid until the next call.
+// encode marshals a row into l.scratch, so the result is only valid until that is used again.
 func (l *ledger) encode(row proto.Message) []byte {
 	var err error
 	l.scratch, err = schema.Append(l.scratch[:0], row)
@@ -149,7 +149,8 @@ func (l *ledger) take(space uint32, id uint64) *pb.Take {
 	return take
 }
 
-// runBefore returns the last run that starts at or before a code, or an empty run.
+// runBefore returns the last run in a code's length that starts at or before the code, or an
+// empty run. The run need not contain the code.
 func (l *ledger) runBefore(id codeID) run {
 	key, value, ok := l.rows.Floor(store.Codes, id.runPrefix(), id.key(runRows))
 	if !ok {
@@ -181,7 +182,9 @@ func (l *ledger) changeCounts(space uint32, take *pb.Take, change func(*pb.CodeC
 	change(loadToChange[pb.CodeCounts](l, label))
 }
 
-// addTake adds a take with these terms. None of its codes is redeemed or revoked yet.
+// addTake adds a take with these terms and this number of issued codes, and returns its row. It
+// ignores the counts, revocation and time of the last change in terms, which may come from a
+// backup: a Merger adds those one by one.
 func (l *ledger) addTake(space uint32, terms *pb.Take, issued uint64) *pb.Take {
 	take := l.takeToChange(space, terms.Id)
 	take.Id = terms.Id
@@ -210,7 +213,8 @@ func (l *ledger) issueRun(space uint32, issued run) {
 	l.runs.add(issued)
 }
 
-// revokeTake revokes a take. It returns false if the take was revoked already.
+// revokeTake revokes all codes of a take by setting RevokedAt in its row; their own rows do not
+// change. It returns false if the take was revoked already.
 func (l *ledger) revokeTake(space uint32, take *pb.Take, at int64) bool {
 	if take.RevokedAt != 0 {
 		return false
@@ -277,7 +281,8 @@ func (l *ledger) putUse(code *issuedCode) {
 	code.run.noteRow(code.pos)
 }
 
-// redeem adds the redemption of a new reference.
+// redeem adds the redemption of a new reference. It does not check that the code is valid.
+// counts.Redeemed counts the codes that have no use left, so only the last use raises it.
 func (l *ledger) redeem(code *issuedCode, reference string, redemption *pb.Redemption) {
 	code.use.Redemptions++
 	l.changeCounts(code.space, code.take, func(counts *pb.CodeCounts) {
@@ -297,7 +302,8 @@ func (l *ledger) redeem(code *issuedCode, reference string, redemption *pb.Redem
 }
 
 // undo marks a reference as undone at a time. redemption is its row, which must not be undone
-// yet, or nil if it has none.
+// yet, and the code gets that use back. If redemption is nil, the reference has not redeemed the
+// code, and the new row keeps it from doing so later.
 func (l *ledger) undo(code *issuedCode, reference string, redemption *pb.Redemption, at int64) {
 	if redemption != nil {
 		l.changeCounts(code.space, code.take, func(counts *pb.CodeCounts) {
@@ -331,7 +337,8 @@ func (l *ledger) revoke(code *issuedCode) bool {
 // are timestamps, so this only matters if a wrong clock has moved them ahead.
 const skippedTakeIDs = 1_000_000
 
-// suspend makes a key space refuse new redemptions.
+// suspend makes a key space refuse new redemptions after log entries were lost. It also skips the
+// ids that lost takes may have had.
 func (l *ledger) suspend(space uint32) {
 	spaceRow := l.spaceToChange(space)
 	spaceRow.RedemptionsLost = true

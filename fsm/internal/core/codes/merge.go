@@ -21,9 +21,10 @@ import (
 
 // PendingKey returns the key under which a draft keeps a row of the backup for Merger. It
 // returns nil if the row adds nothing to the current state. Pending rows sort after all others,
-// in the order of the backup.
+// in the order of the backup. current is the cluster's state.
 func PendingKey(current schema.Reader, key, value []byte) []byte {
-	// The counts and the index by time are derived from the other rows.
+	// Only takes, runs, uses and redemptions are merged. The counts and the index by time are
+	// derived from them.
 	if key[0] < takeRows || key[0] > redemptionRows {
 		return nil
 	}
@@ -86,8 +87,8 @@ func NewMerger(draft *store.Draft) *Merger {
 const maxLoadedRows = 10_000
 
 // Finish merges the pending rows. It then suspends the key spaces if logLost is set, or if a
-// row was new, which proves that entries were lost. spaces has the id of each key space's first
-// length.
+// row was new, which proves that entries were lost. spaces identifies the redeemable key spaces
+// of the restored state. Pending rows of any others are dropped.
 func (m *Merger) Finish(spaces []uint32, logLost bool) error {
 	m.draft.Scan(store.Codes, []byte{pendingRows}, nil, func(pendingKey, value []byte) bool {
 		key := pendingKey[1:]
@@ -141,6 +142,7 @@ func (m *Merger) merge(key, value []byte) (changed bool) {
 		return false
 	}
 	if kind == useRows {
+		// Only the revocation matters. Merging the redemptions will count the uses.
 		return isRevokedOrUndone(key, value) && m.ledger.revoke(code)
 	}
 
@@ -156,6 +158,7 @@ func (m *Merger) mergeRun(first codeID, theirs *pb.CodeRun) (changed bool) {
 		return false
 	}
 
+	// Runs are disjoint, so if any overlaps theirs, the last that starts before its end does.
 	last := codeID{space: first.space, length: first.length, pos: theirs.To - 1}
 	overlaps := m.ledger.runBefore(last).To > first.pos
 	if overlaps {

@@ -87,8 +87,8 @@ type Redemption struct {
 	Label     string
 }
 
-// Verify returns the state of a code, given as a person typed it. Codes expire by the machine's
-// clock.
+// Verify returns the state of a code, given as a person typed it, without redeeming it. An invalid
+// code is no error: State.Refusal says what is wrong. Codes expire by the machine's clock.
 func (r Reader) Verify(text string) (State, error) {
 	text, _ = Respell(r.lengths, text)
 	id, spelling, refused := locate(r.lengths, text)
@@ -116,7 +116,7 @@ func (r Reader) Verify(text string) (State, error) {
 }
 
 // redemptionsOf returns up to maxShown redemptions of a code that were not undone, the oldest
-// first.
+// first. The rows are ordered by reference, so if there are more, these need not be the oldest.
 func redemptionsOf(rows *viewRows, l *ledger, code *issuedCode, spelling string) (list []Redemption) {
 	wanted := min(code.use.Redemptions, maxShown)
 	if wanted == 0 {
@@ -148,13 +148,15 @@ func redemptionsOf(rows *viewRows, l *ledger, code *issuedCode, spelling string)
 }
 
 // HasRedeemed reports whether a reference has redeemed a typed code, even if the redemption was
-// undone.
+// undone. The limit on guesses asks this, so that it never keeps a client from retrying or undoing
+// a redemption.
 func (r Reader) HasRedeemed(text, reference string) (bool, error) {
 	text, _ = Respell(r.lengths, text)
 	id, _, refused := locate(r.lengths, text)
 	if refused != nil {
 		return false, nil
 	}
+	// Time is 0 if there is no row, or if the reference was undone without a redemption.
 	row := &pb.Redemption{}
 	err := schema.GetRow(r.db, store.Codes, id.redemptionKey(reference), row)
 	return row.Time != 0, err
@@ -181,6 +183,7 @@ type Query struct {
 // page passes rows of one kind to add, which reports whether it has added the row. It returns
 // where the next page starts, or "". If few rows match, a page ends before it is full.
 func (r Reader) page(kind byte, q Query, add func(l *ledger, key, value []byte) bool) (next string, err error) {
+	// The id of its first length identifies the whole key space.
 	space := r.lengths[0].ID
 	from := append(rowPrefix(kind, space), q.From...)
 	to := rowPrefix(kind, space+1)
@@ -245,6 +248,7 @@ func (r Reader) Redemptions(q Query) (list []Redemption, next string, err error)
 			return false
 		}
 
+		// In the key, the code follows the 8 bytes of the time.
 		id, reference := decodeID(key, prefixSize+8)
 		item := Redemption{
 			Redemption: &pb.Redemption{},

@@ -125,8 +125,10 @@ func Check(key, value []byte) error {
 
 var errMalformed = errors.New("a malformed row")
 
-// locate returns the id and the canonical spelling of a code. Its refusals do not quote the
-// text, because codes are secrets and errors end up in logs.
+// locate returns the id and the canonical spelling of a code. It refuses a text that is no key of
+// these lengths, and a key with a blocked word, which is never issued. It does not look up whether
+// a take has the code. Its refusals do not quote the text, because codes are secrets and errors
+// end up in logs.
 func locate(lengths []spacerow.Length, text string) (_ codeID, code string, refused *pb.Result) {
 	length, meant := spacerow.Locate(lengths, text)
 	pos, ok := length.Perm.Position(meant)

@@ -49,7 +49,7 @@ type runCache struct {
 
 // after returns the index of the first run that starts after a code.
 func (c *runCache) after(id codeID) int {
-	// A run that starts at the code compares as smaller, so that the search passes it.
+	// The -1 makes a run that starts at the code compare as smaller, so the search passes it.
 	at, _ := slices.BinarySearchFunc(c.runs, id, func(r run, id codeID) int {
 		return cmp.Or(cmp.Compare(r.length, id.length), cmp.Compare(r.From, id.pos), -1)
 	})

@@ -42,7 +42,7 @@ func Respell(lengths []spacerow.Length, text string) (_ string, ok bool) {
 	}
 
 	// The alphabet may contain separators. Dropping them is only safe if the rest is as long as
-	// the longest codes.
+	// the longest codes: otherwise it could turn a long code into another, shorter one.
 	longest := lengths[len(lengths)-1:]
 	if code, ok := canonical(longest, form.Prefix+dropSeparators.Replace(body)); ok {
 		return code, true
@@ -50,7 +50,8 @@ func Respell(lengths []spacerow.Length, text string) (_ string, ok bool) {
 	return form.Prefix + body, false
 }
 
-// canonical returns the spelling of a text as a code of the first length that has it.
+// canonical returns a text in the case in which codes are issued. ok is false if the text is a
+// key of none of the lengths.
 func canonical(lengths []spacerow.Length, text string) (code string, ok bool) {
 	for _, length := range lengths {
 		if code, ok := length.Perm.Canonical(text); ok {
@@ -60,8 +61,8 @@ func canonical(lengths []spacerow.Length, text string) (code string, ok bool) {
 	return "", false
 }
 
-// normalizeRune maps dashes and digits to ASCII, and drops other punctuation and invisible
-// characters.
+// normalizeRune maps dashes and digits to ASCII. For other punctuation and invisible characters it
+// returns -1, so that strings.Map drops them. It keeps the underscore, which codes may contain.
 func normalizeRune(r rune) rune {
 	switch {
 	case r == '_':
@@ -89,7 +90,8 @@ var ignored = []*unicode.RangeTable{
 	unicode.Other_Default_Ignorable_Code_Point,
 }
 
-// asciiDigit converts a digit of any script to ASCII. Each script has its ten digits in a row.
+// asciiDigit converts a digit of any script to ASCII. Each script has its ten digits in a row,
+// so the value is the distance from its zero. Some such rows adjoin, hence the remainder.
 func asciiDigit(digit rune) rune {
 	zero := digit
 	for unicode.IsDigit(zero - 1) {
@@ -98,7 +100,8 @@ func asciiDigit(digit rune) rune {
 	return '0' + (digit-zero)%10
 }
 
-// cutPrefix returns the text after a prefix. The text may omit the prefix's separators.
+// cutPrefix returns what follows a key space's prefix in a typed text. The text may omit the
+// prefix's separators or add others, and may have a look-alike or the other case for a character.
 func cutPrefix(text, prefix string) (body string, ok bool) {
 	for _, want := range prefix {
 		if strings.ContainsRune(separators, want) {
@@ -115,8 +118,8 @@ func cutPrefix(text, prefix string) (body string, ok bool) {
 }
 
 // toAlphabet maps r to the character of the alphabet that it stands for, such as O to 0. If
-// there is none or more than one, it returns r. It drops separators that are not in the
-// alphabet.
+// there is none or more than one, it returns r. For a separator that is not in the alphabet it
+// returns -1, so that strings.Map drops it.
 func toAlphabet(alphabet string, r rune) rune {
 	if strings.ContainsRune(alphabet, r) {
 		return r

@@ -52,7 +52,8 @@ func New(tx *txn.Txn, keys Keys, listener Listener) *Table {
 	return t
 }
 
-// Load empties the caches, which describe the previous state.
+// Load is called when the machine loads a state. It empties the caches, which describe the
+// previous one.
 func (t *Table) Load(*store.DB) error {
 	t.ledger = ledger{put: t.ledger.put, add: t.ledger.add}
 	return nil
@@ -68,7 +69,7 @@ func (t *Table) EndEntry() {
 }
 
 // now returns the timestamp for rows. It uses the entry's time, because the machine's clock
-// stays ahead after a leader's clock was wrong.
+// stays ahead after a leader's clock was wrong. It is never 0, which in a row means "not yet".
 func (t *Table) now() int64 { return max(t.tx.Time, 1) }
 
 // Take issues a batch of codes. It refuses with NOT_ENOUGH_UNUSED if the last length has too
@@ -92,6 +93,7 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 		return result
 	}
 
+	// The id of its first length identifies the whole key space.
 	space := lengths[0].ID
 	terms := &pb.Take{
 		Id:        t.nextTakeID(space),
@@ -119,24 +121,28 @@ func (t *Table) nextTakeID(space uint32) uint64 {
 	return max(t.ledger.space(space).LastTake+1, uint64(t.now())*1000)
 }
 
-// lease leases the positions for a take. One lease may get too few, because it reaches a limit.
-// Before version 13, it also grants keys with blocked words, which the next round replaces.
+// lease takes the positions for op.Count codes from the unused keys of the last length. result
+// has the grants, from which the caller's codes are computed. spans has the runs to store for the
+// take, which may include positions with a blocked word.
+//
+// It needs a loop, because one lease may reach a limit and get too few. Before version 13, a lease
+// also grants keys with blocked words. These do not count, so the next round replaces them.
 func (t *Table) lease(op *pb.TakeCodes, last spacerow.Length) (result *pb.Result, spans []keyspace.Run) {
-	leasesFilter := t.tx.Uses(cmdset.Exclusions)
+	leaseOmitsBlocked := t.tx.Uses(cmdset.Exclusions)
 	result = &pb.Result{}
 	for result.Count < op.Count && t.tx.Err() == nil {
 		leased, leasedSpans := t.keys.LeaseCodes(op, op.Count-result.Count)
 		if leased.Code != pb.Code_OK {
 			return leased, nil
 		}
-		if len(leased.Grants) == 0 && !leasesFilter {
+		if len(leased.Grants) == 0 && !leaseOmitsBlocked {
 			// Another round would get none either.
 			t.tx.Fail(fmt.Errorf("%w: the unused keys of %q are missing", schema.ErrDamaged, op.Keyspace))
 		}
 
 		result.Grants = append(result.Grants, leased.Grants...)
 		spans = append(spans, leasedSpans...)
-		if leasesFilter {
+		if leaseOmitsBlocked {
 			result.Count += leased.Count
 			continue
 		}
@@ -211,7 +217,8 @@ func isWellFormed(op *pb.ChangeCode) bool {
 	return false
 }
 
-// isDone reports whether an earlier command has made this change, so that op is a retry.
+// isDone reports whether an earlier command has made this change, so that op is a retry. Before
+// version 13, revoking a code of a revoked take did not count as one.
 func (t *Table) isDone(op *pb.ChangeCode, code *issuedCode) bool {
 	if op.Action == pb.ChangeCode_REVOKE {
 		revokedWithTake := code.take.RevokedAt != 0 && t.tx.Uses(cmdset.RevokeReplays)
@@ -225,7 +232,9 @@ func (t *Table) isDone(op *pb.ChangeCode, code *issuedCode) bool {
 	return earlier != nil
 }
 
-// redeem uses a code once, and fills in change. It returns Code_OK, or why it refuses.
+// redeem uses a code once, and fills in change. It returns Code_OK, or why it refuses. A retry
+// with the same reference uses nothing and gets the first answer again, unless the redemption was
+// undone, or a recovery has left it in doubt (see SuspendAll).
 func (t *Table) redeem(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChange) pb.Code {
 	// The reference comes first, so that a retry succeeds even if the code has expired, been
 	// revoked or been used up since.
@@ -253,6 +262,7 @@ func (t *Table) redeem(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChang
 	change.UsesLeft = usesLeft(code.take, code.use) - 1
 	redemption := &pb.Redemption{Time: change.Time, UsesLeft: change.UsesLeft}
 	if t.tx.Uses(cmdset.UnconfirmedRedemptions) {
+		// After a recovery, this tells whether the redemption is known to be committed.
 		redemption.Index = t.tx.Index
 	}
 
@@ -261,8 +271,9 @@ func (t *Table) redeem(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChang
 	return pb.Code_OK
 }
 
-// undo cancels a redemption. It also records an unknown reference, because its redemption may
-// still be in flight.
+// undo cancels a redemption, and fills in change. It also records an unknown reference as undone,
+// so that its redemption is refused if it is still in flight. The listener is only called if a use
+// was given back.
 func (t *Table) undo(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChange) {
 	redemption := t.ledger.redemption(code, op.Reference)
 	isRetry := redemption.GetUndoneAt() != 0
@@ -277,13 +288,14 @@ func (t *Table) undo(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChange)
 	}
 }
 
-// RevokeTake revokes all codes of a take.
+// RevokeTake revokes all codes of a take. If op.As names an owner, the take must be theirs.
 func (t *Table) RevokeTake(op *pb.RevokeTake) *pb.Result {
 	lengths, refused := t.keys.CodeLengths(op.Keyspace)
 	if refused != nil {
 		return refused
 	}
 
+	// The id of its first length identifies the whole key space.
 	take := t.ledger.take(lengths[0].ID, op.Take)
 	if take == nil {
 		return refusal.New(pb.Code_TAKE_NOT_FOUND, "%d", op.Take)
@@ -297,14 +309,18 @@ func (t *Table) RevokeTake(op *pb.RevokeTake) *pb.Result {
 	return &pb.Result{Count: take.Counts.GetIssued(), Replayed: replayed}
 }
 
-// SuspendAll makes all redeemable key spaces refuse new redemptions, because the end of the log
-// may be lost. It also marks the redemptions after the last entry that is known to be
-// committed: the lost nodes may have given their uses to other references.
+// SuspendAll makes all redeemable key spaces refuse new redemptions until [Table.Resume]. A
+// recovery calls it, because the entries that were lost with the other nodes may have redeemed codes.
+//
+// The survivor's last entries may never have been committed, and the lost nodes may have given
+// the same uses to other references. So SuspendAll also stores the range of log indexes between
+// the last entry that is known to be committed and the recovery. Until Resume, the retry of a
+// redemption from that range is refused as unconfirmed.
 func (t *Table) SuspendAll() {
 	for _, space := range t.keys.Redeemable() {
 		t.ledger.suspend(space)
 
-		// An earlier mark stays, because nothing was redeemed since.
+		// The range of an earlier recovery stays, because nothing was redeemed since.
 		row := t.ledger.spaceToChange(space)
 		if row.UnconfirmedBefore == 0 && t.tx.Uses(cmdset.UnconfirmedRedemptions) {
 			row.UnconfirmedAfter = t.tx.Committed
@@ -313,18 +329,22 @@ func (t *Table) SuspendAll() {
 	}
 }
 
-// isUnconfirmed reports whether SuspendAll has marked a redemption. Higher indexes come from
-// another cluster's backup.
+// isUnconfirmed reports whether a redemption lies in the range of log entries that may never have
+// been committed (see SuspendAll). Indexes above that range come from another cluster's backup.
 func isUnconfirmed(space *pb.CodeSpace, r *pb.Redemption) bool {
 	return space.UnconfirmedAfter < r.Index && r.Index < space.UnconfirmedBefore
 }
 
-// Resume lets a suspended key space accept redemptions again. It does nothing to other key spaces.
+// Resume is called when an admin accepts that redemptions may be lost. It lets the key space redeem
+// again, and treats its unconfirmed redemptions as confirmed. It does nothing unless the key space
+// is suspended.
 func (t *Table) Resume(name string) {
 	lengths, refused := t.keys.CodeLengths(name)
 	if refused != nil {
 		return
 	}
+
+	// The id of its first length identifies the whole key space.
 	space := lengths[0].ID
 	if !t.ledger.space(space).RedemptionsLost {
 		return

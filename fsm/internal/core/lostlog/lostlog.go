@@ -4,7 +4,7 @@
 // The end of a log can be lost in two ways. A recovery continues with one node, whose log may
 // be shorter than those of the others. Or a new cluster restores the backup of a cluster that
 // kept running afterwards. The lost entries may have issued keys and created links. So the
-// state records each such break in the log, and backups include the breaks.
+// state records each such break in the log, as a pb.Recovery, and backups include the breaks.
 package lostlog
 
 import (
@@ -17,8 +17,11 @@ import (
 )
 
 // Record adds a break at the current entry to state. inBackup holds the breaks of a restored
-// backup, if any. jumps says whether the lost leaders may have jumped, and autoFloor whether the
-// admin has chosen the automatic floor. Both widen the margins of key spaces created later.
+// backup, if any. jumps says whether the lost leaders may have skipped positions (package jump),
+// and autoFloor whether the admin has chosen the automatic floor.
+//
+// The lost entries may have created a key space and issued its keys. So a key space that is created
+// later starts by burning a margin for each loss, which jumps and autoFloor widen (package burn).
 func Record(tx *txn.Txn, state *pb.ClusterState, inBackup []*pb.Recovery, jumps, autoFloor bool) {
 	// The break gets the entry's time, because the machine's clock stands still while it is ahead.
 	recovery := &pb.Recovery{
@@ -28,6 +31,7 @@ func Record(tx *txn.Txn, state *pb.ClusterState, inBackup []*pb.Recovery, jumps,
 		LastTerm:  tx.Last.Term,
 	}
 
+	// The new break sums up all losses so far, including those that the backup knows of.
 	if tx.Uses(cmdset.CountedLosses) {
 		own, theirs := Losses(state.Recoveries), Losses(inBackup)
 		recovery.Losses = &pb.Losses{
@@ -46,11 +50,13 @@ func Record(tx *txn.Txn, state *pb.ClusterState, inBackup []*pb.Recovery, jumps,
 func RecordOther(tx *txn.Txn, state *pb.ClusterState, backup []*pb.Recovery, jumps, autoFloor bool) {
 	count := max(Losses(state.Recoveries).Count, Losses(backup).Count+1)
 	Record(tx, state, backup, jumps, autoFloor)
+
+	// Losses returns the sum in the new break itself, so this corrects what Record has counted.
 	Losses(state.Recoveries).Count = count
 }
 
 // Losses sums up the breaks of a log. The last break has the sum, unless it is from a version
-// that recorded none.
+// that recorded none. Then each break counts as one loss.
 func Losses(all []*pb.Recovery) *pb.Losses {
 	if n := len(all); n > 0 && all[n-1].Losses != nil {
 		return all[n-1].Losses
@@ -74,7 +80,8 @@ func SharedUntil(state *pb.ClusterState, backup *pb.BackupHeader) uint64 {
 		return 0
 	}
 
-	// The two logs part where one has a break that the other lacks.
+	// The two logs part where one has a break that the other lacks. LastIndex and LastTerm are
+	// those of the entry before a break.
 	own, theirs := firstDifferentBreaks(state.Recoveries, backup.Recoveries)
 
 	until := backup.Index
@@ -83,6 +90,7 @@ func SharedUntil(state *pb.ClusterState, backup *pb.BackupHeader) uint64 {
 	}
 	if own != nil {
 		until = min(until, own.LastIndex)
+		// This log had not reached the backup's term, so it lacks the backup's last entry.
 		if backup.Term > own.LastTerm {
 			until = min(until, backup.Index-1)
 		}
@@ -110,15 +118,17 @@ func recoveryAt(all []*pb.Recovery, i int) *pb.Recovery {
 }
 
 // IsAhead reports whether a backup of this cluster contains entries that are missing from its
-// log up to index. If so, the entries written after the backup are lost too.
+// log up to index. If so, the entries written after the backup are lost too. There are three
+// signs: the backup has a higher index, it has used more lease ids, or the logs part before its end.
 func IsAhead(backup *pb.BackupHeader, state *pb.ClusterState, index uint64) bool {
 	return backup.Index > index ||
 		backup.NextLease > state.NextLease ||
 		SharedUntil(state, backup) < backup.Index
 }
 
-// Mark returns a hash that identifies this log in the IDs of changes. It differs between
-// clusters, and changes with each break. It is 0 before version 3 of the command set.
+// Mark returns a hash that identifies this log. It differs between clusters, and changes with each
+// break. The IDs that watchers get with changes (package changelog) contain it, because the same
+// index means another entry in another log. It is 0 before version 3 of the command set.
 func Mark(state *pb.ClusterState) uint32 {
 	if cmdset.Of(state) < cmdset.Recoveries {
 		return 0

@@ -2,6 +2,10 @@
 // a receipt is to encode it and authenticate it with a MAC under the cluster's secret. To open it
 // is to verify and decode it.
 //
+// A receipt lists positions, which are the numbers of keys (package keyspace), together with the
+// leases that took them from the unused keys. A caller presents it to return keys, or to create
+// links under them.
+//
 // The methods that sign are called Seal, SealOwned and SealFor, because package fsm has published
 // these names. They have nothing to do with the seal of a lease (package keytable).
 package receipts
@@ -102,7 +106,8 @@ func Open(secret, signed []byte) (Receipt, error) {
 	return decode(body)
 }
 
-// verify checks the version and the MAC of a signed receipt, and returns the rest.
+// verify checks the version and the MAC of a signed receipt, and returns the rest. It accepts
+// nothing under an empty secret, with which anybody could sign.
 func verify(secret []byte, version byte, signed []byte) (body []byte, ok bool) {
 	if len(signed) < headerSize || signed[0] != version || len(secret) == 0 {
 		return nil, false
@@ -163,7 +168,7 @@ func tagOf(owner string) [tagSize]byte {
 }
 
 // OpenAny opens a receipt that owner presents to create a link. It accepts the receipts of
-// other owners too, except those from SealFor.
+// other owners too, except those from SealFor, which only their owner's name can verify.
 func OpenAny(owner string, secret, signed []byte) (Receipt, error) {
 	if r, _, err := openOwned(secret, signed); err == nil {
 		return r, nil
@@ -181,7 +186,8 @@ func openOwned(secret, signed []byte) (r Receipt, tag [tagSize]byte, err error) 
 	return r, [tagSize]byte(body), err
 }
 
-// ownedSecret returns the secret that SealFor uses. Another owner cannot open these receipts.
+// ownedSecret returns the secret that SealFor uses: the cluster's, followed by the owner's name, so
+// that another owner cannot open these receipts. An empty secret stays empty, for verify to reject.
 func ownedSecret(secret []byte, owner string) []byte {
 	if owner == "" || len(secret) == 0 {
 		return secret
@@ -195,7 +201,8 @@ func (r Receipt) SealFor(owner string, dst, secret []byte) []byte {
 	return r.Seal(dst, ownedSecret(secret, owner))
 }
 
-// OpenOwn opens a receipt that belongs to owner or to nobody.
+// OpenOwn opens a receipt that belongs to owner or to nobody, whichever method has signed it.
+// Returning keys requires such a receipt.
 func OpenOwn(owner string, secret, signed []byte) (Receipt, error) {
 	if r, tag, err := openOwned(secret, signed); err == nil {
 		if owner == "" || tag != tagOf(owner) {
