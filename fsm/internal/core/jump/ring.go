@@ -59,7 +59,7 @@ func (r Ring) passFree(from, n uint64) (pos uint64, ok bool) {
 	runsRead := 0
 	for run := range r.Runs(from) {
 		runsRead++
-		if r.isTooMany(runsRead) {
+		if r.exceedsMaxRuns(runsRead) {
 			return 0, false
 		}
 
@@ -85,7 +85,7 @@ func (r Ring) fallback(distance, ringSize uint64) uint64 {
 	return r.Frontier + distance
 }
 
-func (r Ring) isTooMany(runs int) bool { return r.MaxRuns > 0 && runs > r.MaxRuns }
+func (r Ring) exceedsMaxRuns(runs int) bool { return r.MaxRuns > 0 && runs > r.MaxRuns }
 
 // countFree returns the number of free positions at or above from. It stops once it has counted
 // enough. ok is false if it would have to read more than MaxRuns.
@@ -94,7 +94,7 @@ func (r Ring) countFree(from, enough uint64) (count uint64, ok bool) {
 	runsRead := 0
 	for run := range r.Runs(from) {
 		runsRead++
-		if r.isTooMany(runsRead) {
+		if r.exceedsMaxRuns(runsRead) {
 			return 0, false
 		}
 

@@ -28,7 +28,8 @@ func (t *Tables) claimAlias(domain, written, alias string) *pb.Result {
 	if t.hasLinkRow(domain, alias) {
 		return refuseTakenAlias(domain, alias)
 	}
-	// A link that is older than a case-insensitive key space keeps its spelling.
+	// A link that is older than a case-insensitive key space keeps its spelling, so the alias
+	// may also exist as it was written.
 	if written != alias && t.tx.Uses(cmdset.OneAliasPerKey) && t.hasLinkRow(domain, written) {
 		return refuseTakenAlias(domain, alias)
 	}
@@ -89,6 +90,9 @@ func (t *Tables) checkAliasPosition(length *lengthState, pos uint64, domain, ali
 	}
 
 	_, row, isUsed := length.used().Find(pos)
+
+	// The position only looks free if an older alias has yet to claim it. Unless the search for
+	// such aliases ends now, the alias is refused, and the leader retries it.
 	if !isUsed && length.mayHaveUnclaimedSpellings() {
 		t.searchAliasesOncePerEntry(length)
 		if length.isClaimingAliases() {
@@ -137,7 +141,7 @@ func (t *Tables) canShareAlias(length *lengthState, row *pb.Used, alias string) 
 }
 
 // searchAliasesOncePerEntry continues the search for existing aliases on behalf of a new one,
-// unless the current entry has done so already.
+// unless the current entry has done so already. This bounds the work of an entry with many aliases.
 func (t *Tables) searchAliasesOncePerEntry(length *lengthState) {
 	if !t.searchedAliases {
 		length.claimExistingAliases()
@@ -203,7 +207,8 @@ func (s *linkSearch) run() {
 		tx.Batch.Scan(store.Links, []byte(row.ClaimFrom), afterPrefix, s.visit)
 	}
 
-	// The IDs of links in other domains do not start with the prefix.
+	// The IDs of links in other domains start with DomainMark instead of the prefix, so all of
+	// them are visited. The bound marks that follow them are not links.
 	if s.resumeAt == "" && tx.Uses(cmdset.Domains) {
 		from := max(row.ClaimFrom, schema.DomainMark)
 		tx.Batch.Scan(store.Links, []byte(from), []byte(schema.BoundMark), s.visit)

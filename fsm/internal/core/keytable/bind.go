@@ -39,10 +39,12 @@ func (t *Tables) Assign(op *pb.CreateLink) (key string, refused *pb.Result) {
 		return key, refused
 	}
 
-	// An alias needs a mark only in a case-insensitive key space, where canShareAlias reads it.
+	// The bound mark keeps a leased key from getting a second link in yet another domain. An alias
+	// may have several, so it needs the mark only in a case-insensitive key space, where
+	// canShareAlias reads it.
 	inOtherDomain := schema.LinkID(op.Domain, key) != key
 	if inOtherDomain && (!isAlias || t.folding.Has(key)) {
-		t.bound.markBound(op.Domain, key)
+		t.bound.putBoundMark(op.Domain, key)
 	}
 	return key, nil
 }
@@ -110,18 +112,20 @@ func (l *lengthState) issuingLease(pos, bufferedTo uint64) (lease uint64, ok boo
 		return 0, false
 	}
 
-	// A restore empties all buffers, so the key of an earlier lease cannot be in one.
+	// A restore burns leased positions too, but their holders may still bind them. It also empties
+	// all buffers, so such a key cannot be in one.
 	if row.Purpose == pb.Purpose_BLOCKED {
 		row, ok = l.leaseBeforeRestore(pos)
 		return row.GetLease(), ok && row.Purpose == pb.Purpose_LEASE
 	}
 
+	// The leader had not handed out any key of such a lease, so the caller has guessed it.
 	bufferedAfterCheck := !row.Direct && row.Term == l.tx.Term && row.Index > bufferedTo
 	return row.Lease, row.Purpose == pb.Purpose_LEASE && !bufferedAfterCheck
 }
 
-// leaseBeforeRestore returns the lease that a blocked position had before a restore, if the
-// restore has recorded it.
+// leaseBeforeRestore returns the row of used_keys that a burned position had before a restore,
+// if the restore has saved it in the table held_keys.
 func (l *lengthState) leaseBeforeRestore(pos uint64) (*pb.Used, bool) {
 	prefix := schema.SpaceKey(l.row.Id)
 	key := schema.PositionKey(l.row.Id, pos)
@@ -179,8 +183,8 @@ func (l *lengthState) hasKeyAt(pos uint64, key string) bool {
 	return pos < l.perm.Size() && string(l.perm.AppendKey(buf[:0], pos)) == key
 }
 
-// recordLink tells the watched runs that the key at a position has a link now. The key may
-// belong to other key spaces too, so it tells theirs as well.
+// recordLink notes in the bitmaps of boundKeys that the key at a position has a link now. Init
+// does not check key spaces for overlap, so the key may have a position in others too.
 func (t *Tables) recordLink(length *lengthState, pos uint64, key string) {
 	t.bound.markPosition(length, pos)
 

@@ -77,6 +77,7 @@ func (l *lengthState) countRegained(freed, handedOut uint64) {
 		return
 	}
 
+	// The inner min keeps the sum from overflowing.
 	regained := min(freed+min(handedOut, l.row.Lost), l.row.Lost)
 	l.row.Lost -= regained
 	l.row.Regained += regained
@@ -105,7 +106,8 @@ func (l *lengthState) countExcludedAsUsed(n uint64) {
 	}
 }
 
-// countFreed counts used positions that have become unused. Some may have been excluded meanwhile.
+// countFreed counts used positions that have become unused. If some are excluded, they lie ahead
+// of the leases again.
 func (l *lengthState) countFreed(run keyspace.Run) {
 	l.row.Used -= run.Len()
 	l.row.Unused += run.Len()

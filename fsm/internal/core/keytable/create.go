@@ -24,7 +24,8 @@ const (
 	MaxName = schema.MaxKeyspaceName
 )
 
-// Create adds a key space, or returns the existing one if it is the same.
+// Create adds a key space, or returns the existing one if it is the same. The result's Count is 1
+// if the key space is new.
 func (t *Tables) Create(op *pb.CreateKeyspace) *pb.Result {
 	row, refused := t.newKeyspaceRow(op.GetKeyspace())
 	if refused != nil {
@@ -137,8 +138,9 @@ func (t *Tables) marginForLostTwin(size uint64) (uint64, *pb.Result) {
 }
 
 // derivePermutationKey derives the permutation key of a key space from secret, which is that of
-// the cluster's first one. Every backup contains it, and every recovery keeps it. Growing a shorter
-// key space to this length gives the same permutation key.
+// the cluster's first one. Every backup contains it, and every recovery keeps it, so a key space
+// that is lost and created again has the same keys at the same positions. Growing a shorter key
+// space to this length gives the same permutation key.
 func derivePermutationKey(secret []byte, row *pb.Keyspace) []byte {
 	mac := hmac.New(sha256.New, secret)
 	fmt.Fprintf(mac, "%s %s %t %t", row.Alphabet, row.Prefix, row.Check, row.CaseInsensitive)

@@ -30,24 +30,35 @@
 //     keys that an admin has excluded, and those that contain a blocked word.
 //   - The cursor is the position from which leases search for unused keys. A jump moves it by a
 //     random distance (package jump). The positions that it leaves behind are skipped.
+//   - LeasedTo, in the row of a length, is the first position that no lease or jump has ever
+//     passed. Unlike the cursor, it does not move back when a jump or a lease wraps around.
+//   - The front is the unused run from which the direct leases of one log entry take their keys.
+//     It is kept in memory, and closing it brings unused_keys up to date.
 //   - A sealed lease is one whose keys the leader promises not to hand out until it has broken
 //     the seal with a Release. So a length that has had only sealed leases has issued no key,
 //     although the buffer is full, and a restore may still replace its permutation.
 //   - A receipt is a signed list of the grants that a caller has received (package receipts).
 //   - The quarantine is the time for which a returned key waits until it is unused again.
-//   - To bind a key is to create its link.
+//   - To bind a key is to create its link. If the link is outside the default domain, a bound
+//     mark, which is an extra row in the table links, says so and names the domain.
 //   - An alias is a name that a user chose for a link. If it is also a key, to claim it is to
 //     mark its position as used.
 //   - To burn a position is to block it forever, because its key may have been issued without
 //     this log knowing. A floor is a position below which an admin has all keys burned. A
 //     restore or recovery burns up to the floor, or up to the high-water mark plus a margin if
-//     that is higher (package burn).
+//     that is higher (package burn). Burned positions have the purpose BLOCKED in used_keys,
+//     which has nothing to do with blocked words.
+//   - The tally is the statistics of a key space (package tally). It counts an excluded position
+//     as ahead while it is not in used_keys, because leases have yet to pass over it.
 //
 // # Types
 //
 // [Tables] applies the commands, and knows all key spaces. A lengthState moves the positions of
 // one length between the tables. boundKeys knows which keys have had a link. [Spaces] is the
 // copy of the key spaces that other goroutines read.
+//
+// A check such as tx.Uses(cmdset.Jumps) asks whether the cluster has been upgraded to that
+// version of the command set. Until then, every node must apply an entry as older ones do.
 //
 // # Rules
 //

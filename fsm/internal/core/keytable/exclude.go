@@ -31,8 +31,8 @@ type keyPlace struct {
 	pos   uint64
 }
 
-// Exclude makes sure that no later lease grants the keys. The leader has taken them out of its
-// buffer.
+// Exclude makes sure that no later lease grants the keys. The leader of op.Term has taken them out
+// of its buffer. In any other term the command is refused, because another buffer may hold them.
 func (t *Tables) Exclude(op *pb.ExcludeKeys) *pb.Result {
 	lengths, refused := t.lengthsOf(op.Keyspace)
 	if refused != nil {
@@ -128,7 +128,7 @@ func addExclusion(lengths []*lengthState, place keyPlace) (status schema.Exclusi
 	}
 	tally.AddExclusions(first.tally(), place.nth, 1, ahead)
 
-	// The front may contain the position.
+	// The front may contain the position, and direct leases take from it without a filter.
 	first.front.close()
 	return status, true
 }
@@ -147,9 +147,10 @@ func (l *lengthState) exclusionFor(pos uint64) (status schema.Exclusion, isFree 
 	case row == nil:
 		return schema.NeverIssued, true
 	case row.Purpose == pb.Purpose_ALIAS || aboveMark:
-		// An alias that a restore has lost is blocked, so its purpose no longer tells.
+		// An alias that a restore has lost is burned, so only its place above the mark tells.
 		return schema.NotExcluded, false
 	case l.blocklist.Blocks(l.perm.AppendKey(nil, pos)):
+		// A key with a blocked word is never handed out, even if its position is leased.
 		return schema.NeverIssued, false
 	default:
 		return schema.MaybeIssued, false

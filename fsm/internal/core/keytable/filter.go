@@ -65,6 +65,7 @@ func (l *lengthState) moveFiltered(count uint64, row *pb.Used) leasedRuns {
 // that the lease still needs. nextUnused generates positions if there are none above the cursor,
 // and wraps around at the end of the length. ok is false if the length has no free position left.
 func (l *lengthState) nextUnused(missing uint64) (_ keyspace.Run, ok bool) {
+	// A batch with an error finds no rows, so the loop must not go on after one.
 	for l.tx.Err() == nil {
 		if run, ok := l.firstUnusedAtCursor(); ok {
 			return run, true

@@ -118,6 +118,8 @@ func (l *lengthState) burnMoreForAliases(aliases []uint64) {
 
 		row.HighWaterMark = run.To
 		row.LeasedTo = run.To
+
+		// If the mark has reached the end of the length, the next one must start with a margin.
 		burn.SpillOver(row, run.To, burn.GrowingMargin().WithJumps(true))
 	}
 
@@ -125,21 +127,22 @@ func (l *lengthState) burnMoreForAliases(aliases []uint64) {
 	row.NextBurned += toBurn
 }
 
-// burnBelow burns the positions below floor that are not used, and all that are in quarantine.
+// burnBelow burns the positions below floor that are not used. It also burns all that are in
+// quarantine, so that none becomes unused below the floor later.
 func (l *lengthState) burnBelow(floor uint64) {
 	if floor <= l.row.Floor {
 		return
 	}
 
-	blocked := newUsed(l.tx, pb.Purpose_BLOCKED)
-	l.burnQuarantine(blocked)
+	burnedRow := newUsed(l.tx, pb.Purpose_BLOCKED)
+	l.burnQuarantine(burnedRow)
 
 	// Once they are generated, all free positions below the floor are in unused_keys.
 	l.generateUpTo(floor)
 	below := keyspace.Run{To: floor}
 	l.removeSkipped(below)
 	for _, run := range l.unused().TakeIn(below, math.MaxUint64, math.MaxInt) {
-		l.insertUsed(run, blocked)
+		l.insertUsed(run, burnedRow)
 		l.row.Unused -= run.Len()
 		l.countBurned(run)
 	}

@@ -57,12 +57,14 @@ func (l *lengthState) moveFromFront(count uint64, row *pb.Used) (_ leasedRuns, o
 // openFront closes the current front, and makes a new one of the first unused run at the cursor.
 // The front ends before the first excluded position. If there is no such run, it stays empty.
 func (l *lengthState) openFront() {
+	// Reading unused_keys closes the current front.
 	run, ok := l.firstUnusedAtCursor()
 	if !ok {
 		return
 	}
 	run.To = run.From + min(run.Len(), maxFront)
 
+	// One check of the whole run saves each lease from checking its own positions.
 	nearestUsed, _, _ := l.usedRows().Floor(run.To - 1)
 	l.expect(nearestUsed.To <= run.From, run, "unused, and used too")
 

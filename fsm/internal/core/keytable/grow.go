@@ -18,7 +18,8 @@ import (
 // With a random permutation key, any key could be issued twice.
 
 // Grow adds the next length, but only once all keys of the last length have been generated: floors
-// and margins count positions through all lengths of a key space.
+// and margins count positions through all lengths of a key space. The result's Count is 1 if this
+// command has added the length.
 func (t *Tables) Grow(op *pb.GrowKeyspace) *pb.Result {
 	length, refused := t.lastLength(op.Keyspace)
 	if refused != nil {

@@ -27,20 +27,23 @@ import (
 // key can add a run.
 const maxJumpRuns = 4096
 
-// jumpCursor moves the cursor by a distance that it derives from the leader's random number. It
-// does so only once for each number, and never for 0.
+// jumpCursor moves the cursor by a distance that it derives from the leader's random number. All
+// leases of a term carry the same number, so only the first one jumps. 0 means no jump.
 func (l *lengthState) jumpCursor(random uint64) {
 	if random == 0 {
 		return
 	}
 
 	row := l.row
+
+	// If this leader hands over, its successor finds the number by this term and reuses it.
 	row.JumpTerm = l.tx.Term
 	if random == row.Jump {
 		return
 	}
 
-	// The first jump starts where the leases have ended.
+	// A jump starts at Reached, which leases update only after the first jump. That one starts
+	// where the leases have ended.
 	if row.Jump == 0 {
 		row.Reached = row.LeasedTo
 	}
@@ -67,8 +70,10 @@ func (l *lengthState) jumpDistance(random uint64) uint64 {
 	return jump.Distance(random, size, ungenerated, aliases)
 }
 
-// skipTo lists the positions from LeasedTo up to landing in skipped_keys, and generates them if
-// necessary.
+// skipTo handles a jump that lands above all earlier leases and jumps, which end at LeasedTo.
+// The positions in between stay unused, so it generates them if necessary. It also lists them in
+// skipped_keys, because LeasedTo moves up to landing and no longer shows that they were never
+// leased. The caller moves the cursor.
 func (l *lengthState) skipTo(landing uint64) {
 	l.generateUpTo(landing)
 
@@ -127,6 +132,7 @@ func (l *lengthState) recordTaken(run keyspace.Run) (skipped []keyspace.Run) {
 // removeSkipped removes the positions of a run from skipped_keys, and returns those that were
 // there.
 func (l *lengthState) removeSkipped(run keyspace.Run) []keyspace.Run {
+	// All skipped positions lie below LeasedTo, so most leases need no lookup.
 	if l.row.Skipped == 0 || run.From >= l.row.LeasedTo {
 		return nil
 	}

@@ -51,6 +51,9 @@ func (t *Tables) lease(lengths []*lengthState, op *pb.Lease) (*pb.Result, leased
 	length.countLease(leased)
 
 	result := length.leaseResult(row.Lease, leased.granted)
+
+	// The first length counts the keys in the leader's buffer. With each lease, the leader reports
+	// how many it has handed out since its last report.
 	length.first.countHandedOut(op.HandedOut)
 	if !op.Direct {
 		length.first.row.Buffered += result.Count
@@ -177,7 +180,7 @@ func (l *lengthState) refuseLease(op *pb.Lease, count uint64) *pb.Result {
 		grantable := l.countGrantable(count)
 		if grantable < count {
 			refused := refusal.New(pb.Code_NOT_ENOUGH_UNUSED, "asked for %d of %d", op.Count, grantable)
-			// The refusal counts the free positions that no lease can grant.
+			// Before it retries, the leader must know how many free positions no lease can grant.
 			refused.Count = l.perm.Size() - l.row.Used - grantable
 			return refused
 		}
@@ -194,8 +197,8 @@ func (l *lengthState) refuseLease(op *pb.Lease, count uint64) *pb.Result {
 	return nil
 }
 
-// updateSeal records whether the length is still known to have issued no key. It is as long as
-// all its leases are sealed.
+// updateSeal records whether the length is still known to have issued no key. That holds until
+// its first lease that is not sealed.
 func (l *lengthState) updateSeal(op *pb.Lease) {
 	if op.Sealed && spacerow.MaySeal(l.row) {
 		l.row.Seal = pb.Keyspace_SEALED

@@ -29,7 +29,8 @@ func (s *Spaces) OpenProof(owner string, secret, signed []byte) *Proof {
 	return s.newProof(receipt, owner, secret)
 }
 
-// newProof returns nil if the receipt's key space does not exist.
+// newProof returns the Proof of a verified receipt, or nil if its key space does not exist. It
+// sorts the grants, so that find can use a binary search.
 func (s *Spaces) newProof(r receipts.Receipt, owner string, secret []byte) *Proof {
 	perm := s.byID[r.Space].Perm
 	if perm == nil {

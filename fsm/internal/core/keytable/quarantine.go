@@ -121,7 +121,8 @@ func (t *Tables) positionToReturn(length *lengthState, receipt receipts.Receipt,
 		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s was returned before", key)
 	}
 
-	// A retry gets a new receipt after a recovery, but a lost entry may have bound the key.
+	// If the key was taken before a recovery, a lost entry may have bound it. A valid receipt does
+	// not rule that out, because a retried request gets a new one.
 	if t.tx.Uses(cmdset.FinalRecoveries) && row.Index <= lostlog.LastRecovery(t.tx.State) {
 		return 0, refusal.New(pb.Code_NOT_RETURNABLE,
 			"%s was taken before the cluster was recovered", key)
@@ -193,7 +194,8 @@ func (l *lengthState) freeReturned(row schema.Row) {
 
 	run := quarantinedRun(row)
 	wasReturned := l.used().Cut(run, func(used *pb.Used) bool {
-		// The state remembers the latest return whose keys can be issued again.
+		// A wrong clock can end a quarantine early. ReissuedTo then keeps a retry of an older
+		// request from replaying keys that another caller may have by now.
 		if l.tx.Uses(cmdset.ExpiryByEntryTime) {
 			l.tx.State.ReissuedTo = max(l.tx.State.ReissuedTo, used.Index)
 		}
@@ -208,16 +210,16 @@ func (l *lengthState) freeReturned(row schema.Row) {
 
 func isReturned(row *pb.Used) bool { return row.Purpose == pb.Purpose_RETURNED }
 
-// burnQuarantine burns all positions that are in quarantine. blocked is their new row of
+// burnQuarantine burns all positions that are in quarantine. burnedRow is their new row of
 // used_keys.
-func (l *lengthState) burnQuarantine(blocked *pb.Used) {
+func (l *lengthState) burnQuarantine(burnedRow *pb.Used) {
 	from, to := schema.SpaceKey(l.row.Id), schema.SpaceKey(l.row.Id+1)
 	noLimit := func() bool { return true }
 	for _, row := range l.tx.Rows(store.Quarantine, from, to, noLimit) {
 		l.tx.Batch.Delete(store.Quarantine, row.Key)
 
 		run := quarantinedRun(row)
-		burned := l.used().Cut(run, isReturned) && l.used().Insert(run, blocked)
+		burned := l.used().Cut(run, isReturned) && l.used().Insert(run, burnedRow)
 		l.expect(burned, run, "in quarantine, but not returned")
 	}
 
@@ -226,8 +228,8 @@ func (l *lengthState) burnQuarantine(blocked *pb.Used) {
 }
 
 // Restamp shortens the quarantines that began while the clock was ahead, as if they had begun
-// now. It is a step of SetClock. It calls spend before each row, and leaves the row unchanged
-// if that returns false.
+// now. It is a step of SetClock, with which an admin corrects the clock. spend charges one row
+// to the budget of the command. Once it returns false, the remaining rows stay unchanged.
 func (t *Tables) Restamp(now int64, spend func() bool) {
 	latestEnd := now + Quarantine.Milliseconds()
 	for _, length := range t.all {

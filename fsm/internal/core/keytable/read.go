@@ -28,6 +28,7 @@ type Spaces struct {
 
 // Publish makes the current key spaces visible to readers, if they have changed.
 func (t *Tables) Publish() {
+	// Every change that readers must see sets t.readers to nil.
 	if t.readers != nil {
 		return
 	}
@@ -90,8 +91,9 @@ func (s *Spaces) Blocklist(perm *keyspace.Permutation) *keyspace.Blocklist {
 	return s.blocklists[perm]
 }
 
-// Obstacles returns the key spaces that keep another one from growing, because they overlap
-// with its next length. last is the row of its last length.
+// Obstacles returns the key spaces that may keep another one from growing, because they could
+// share a key with its next length. last is the row of its last length. The result includes
+// standalone key spaces, which spacerow.RefuseGrowth then ignores.
 func (s *Spaces) Obstacles(last *pb.Keyspace) (rows []*pb.Keyspace) {
 	next := spacerow.Space(last)
 	next.Length++
@@ -109,9 +111,12 @@ func (s *Spaces) Obstacles(last *pb.Keyspace) (rows []*pb.Keyspace) {
 	return rows
 }
 
-// HasLink reports whether a key has a link in any domain. used is the key's row of used_keys,
-// or nil. Usually the mark of markBound names the domain. HasLink only searches all domains if
-// the mark names none, or the key may be an alias.
+// HasLink reports whether a key has a link that is not deleted, in any domain. lengthID is the
+// id of the key's length, and used is the key's row of used_keys, or nil.
+//
+// A leased key has at most one link: in the default domain, or in the domain that its bound
+// mark names (see putBoundMark). So HasLink searches all domains only if the mark is too old to
+// name one, or if the key may be an alias, which any number of domains can have.
 func HasLink(rows schema.Reader, lengthID uint32, key string, used *pb.Used, domains iter.Seq[string]) (has bool, err error) {
 	mark := &pb.Link{}
 	length := &pb.Keyspace{}
@@ -130,6 +135,8 @@ func HasLink(rows schema.Reader, lengthID uint32, key string, used *pb.Used, dom
 		return link.DeletedAt == 0
 	}
 
+	// A bound mark is stored as a deleted link, with the domain in the place of the title. If the
+	// key has no mark, both fields are zero.
 	markedDomain := mark.Title
 	has = hasLinkIn("") || markedDomain != "" && hasLinkIn(markedDomain)
 

@@ -10,8 +10,9 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Recover burns all keys that are unused, or that the lost nodes may have generated. It returns
-// a report for each length.
+// Recover runs when a cluster continues without log entries that it may have lost. It burns all
+// keys that those entries may have issued: the unused ones, and those that the lost nodes may
+// have generated. It returns a report for each length.
 func (t *Tables) Recover(op *pb.RecoverCluster) (reports []*pb.RestoredKeyspace) {
 	// recoveryMark may add lengths, which this loop must visit too.
 	for i := 0; i < len(t.all); i++ {
@@ -32,6 +33,8 @@ func (t *Tables) Recover(op *pb.RecoverCluster) (reports []*pb.RestoredKeyspace)
 // records where the next length must start.
 func (t *Tables) recoveryMark(length *lengthState, op *pb.RecoverCluster) uint64 {
 	rows := rowsOf(t.all)
+
+	// A shorter length is all generated, so its mark cannot rise.
 	if _, isLast := spacerow.Offset(length.row, rows); !isLast {
 		return length.row.HighWaterMark
 	}
@@ -60,13 +63,15 @@ func (l *lengthState) burnForRecovery(mark uint64) *pb.RestoredKeyspace {
 	markBefore := l.row.HighWaterMark
 	usedBefore := l.row.Used
 
-	blocked := newUsed(l.tx, pb.Purpose_BLOCKED)
+	burnedRow := newUsed(l.tx, pb.Purpose_BLOCKED)
 	belowMark := keyspace.Run{To: mark}
-	l.burnQuarantine(blocked)
+	l.burnQuarantine(burnedRow)
+
+	// With unused_keys empty, the free positions are just the gaps in used_keys.
 	l.unused().Take(l.row.Unused, math.MaxInt)
 	l.removeSkipped(belowMark)
 	for _, gap := range l.used().Gaps(belowMark) {
-		l.burnRun(gap, blocked)
+		l.burnRun(gap, burnedRow)
 	}
 
 	l.row.HighWaterMark = mark
@@ -88,9 +93,9 @@ func (l *lengthState) burnForRecovery(mark uint64) *pb.RestoredKeyspace {
 	}
 }
 
-// burnRun burns positions that are in neither unused_keys nor used_keys. blocked is their row.
-func (l *lengthState) burnRun(run keyspace.Run, blocked *pb.Used) {
-	l.used().Insert(run, blocked)
+// burnRun burns positions that are in neither unused_keys nor used_keys. burnedRow is their row.
+func (l *lengthState) burnRun(run keyspace.Run, burnedRow *pb.Used) {
+	l.used().Insert(run, burnedRow)
 	l.countBurned(run)
 }
 

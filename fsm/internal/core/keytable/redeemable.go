@@ -30,12 +30,13 @@ func (t *Tables) Redeemable() []uint32 { return spacerow.Redeemable(rowsOf(t.all
 
 // LeaseCodes leases up to count positions for a batch of codes, and generates them first if
 // necessary. The key space must exist. spans are the grants together with the leased positions
-// that have a blocked word.
+// that have a blocked word, so they are far fewer runs than the grants.
 func (t *Tables) LeaseCodes(op *pb.TakeCodes, count uint64) (_ *pb.Result, spans []keyspace.Run) {
 	lengths, _ := t.lengthsOf(op.Keyspace)
 
 	last := lastOf(lengths)
 	if last.row.Unused < count || last.isClaimingAliases() {
+		// The result does not matter: if too few keys are unused afterwards, the lease is refused.
 		wanted := max(count, GenerateAhead(last.perm.Size()))
 		t.Generate(&pb.Generate{Keyspace: op.Keyspace, Count: wanted})
 	}

@@ -32,6 +32,7 @@ func (t *Tables) Release(op *pb.Release) *pb.Result {
 
 	t.sampleTrend(first)
 
+	// A leader knows only of its own leases which keys it has not handed out.
 	isOfThisTerm := func(row *pb.Used) bool { return row.Term == t.tx.Term }
 	result := &pb.Result{}
 	for _, grant := range op.Grants {
@@ -91,6 +92,7 @@ func (l *lengthState) containsGrant(grant *pb.Grant) bool {
 // freeGrant moves a grant from a leader's buffer back to unused_keys, if mayFree accepts all its
 // rows of used_keys. It moves the whole grant or nothing, and reports whether it has moved it.
 func (l *lengthState) freeGrant(grant *pb.Grant, mayFree func(*pb.Used) bool) bool {
+	// A key below the floor may have been issued without this log knowing, so it stays used.
 	if grant.From < l.row.Floor {
 		return false
 	}

@@ -25,6 +25,8 @@ func (s *Spaces) ReturnParts(db *store.DB, secret []byte, op *pb.ReturnKeys) ([]
 
 	receipt, err := receipts.OpenOwn(op.As, secret, op.Receipt)
 	proof := s.newProof(receipt, op.As, secret)
+
+	// The state machine refuses a bad receipt itself, and needs only one key for that.
 	if err != nil || proof == nil {
 		return []*pb.ReturnKeys{withOnly(op.Keys[0])}, nil
 	}
@@ -43,6 +45,9 @@ func (s *Spaces) ReturnParts(db *store.DB, secret []byte, op *pb.ReturnKeys) ([]
 	parts := proof.splitReturn(keys)
 
 	unreturnable, err := s.findUnreturnable(db, receipt.Space, keys)
+
+	// The other parts stay: a retried request gets the stored answer to its first part instead of
+	// a refusal, and then continues with them.
 	if len(unreturnable) > 0 {
 		parts[0] = withOnly(unreturnable...)
 	}

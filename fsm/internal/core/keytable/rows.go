@@ -10,7 +10,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// unused returns the table unused_keys of the length.
+// unused returns the table unused_keys of the length. It closes the front first, because the
+// table still has the positions that were leased from it.
 func (l *lengthState) unused() keyspace.Set {
 	l.front.close()
 	return keyspace.NewSet(setRows{l.tx.Batch, store.UnusedKeys, l.row.Id})

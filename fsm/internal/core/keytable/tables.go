@@ -67,6 +67,7 @@ func (t *Tables) StartEntry() {
 
 // EndEntry writes the rows of the key spaces that the current entry has changed.
 func (t *Tables) EndEntry() {
+	// unused_keys still has the positions that this entry has leased from the front.
 	t.front.close()
 	for _, length := range t.all {
 		if length.dirty {

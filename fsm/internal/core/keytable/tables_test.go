@@ -207,7 +207,7 @@ func TestOnlyAliasesAndOldMarksAreSoughtInAllDomains(t *testing.T) {
 				d.tx.Put(store.Links, []byte(schema.LinkID(c.domain, "123456")), link)
 			}
 			if c.domain != "" && c.purpose == pb.Purpose_LEASE {
-				d.bound.markBound(c.domain, "123456")
+				d.bound.putBoundMark(c.domain, "123456")
 			}
 			rows := &countingReader{Reader: d.tx.Batch}
 			has, err := HasLink(rows, 1, "123456", &pb.Used{Purpose: c.purpose}, slices.Values(domains))

@@ -27,10 +27,11 @@ const (
 type boundKeys struct {
 	tx            *txn.Txn
 	watched       []watchedRun // the oldest first
-	hasBoundMarks bool         // whether the table links has a row from markBound
+	hasBoundMarks bool         // whether the table links has any bound mark
 }
 
-// load forgets the watched runs, which describe the previous state.
+// load forgets the watched runs, which describe the previous state. It also finds out whether
+// db has any bound mark: if not, hadLink saves a lookup for every key.
 func (b *boundKeys) load(db *store.DB) error {
 	b.watched = nil
 	b.hasBoundMarks = false
@@ -53,7 +54,8 @@ func (b *boundKeys) isBound(length *lengthState, pos uint64, key string) bool {
 	return b.hadLink([]byte(key))
 }
 
-// hasBoundKey reports whether any key of a grant has, or had, a link.
+// hasBoundKey is isBound for a whole grant: it reports whether any of its keys has, or had, a
+// link.
 func (b *boundKeys) hasBoundKey(length *lengthState, grant *pb.Grant) bool {
 	if length.row.Standalone {
 		return false
@@ -81,8 +83,8 @@ func (b *boundKeys) hasBoundKey(length *lengthState, grant *pb.Grant) bool {
 	return false
 }
 
-// hadLink looks up whether a key has or had a link in the default domain, or a mark that says
-// so for another domain.
+// hadLink looks up whether a key has or had a link in the default domain, or a bound mark that
+// says so for another domain.
 func (b *boundKeys) hadLink(key []byte) bool {
 	if b.tx.Batch.Has(store.Links, key) {
 		return true
@@ -90,9 +92,10 @@ func (b *boundKeys) hadLink(key []byte) bool {
 	return b.hasBoundMarks && b.tx.Batch.Has(store.Links, append([]byte(schema.BoundMark), key...))
 }
 
-// markBound records that a key has a link outside the default domain, so that hadLink need not
-// search all domains. The mark looks like a deleted link, and its title names the domain.
-func (b *boundKeys) markBound(domain, key string) {
+// putBoundMark records that a key has a link outside the default domain, so that hadLink need not
+// search all domains. This bound mark is a row of the table links. It is stored as a deleted
+// link, with the domain in the place of the title.
+func (b *boundKeys) putBoundMark(domain, key string) {
 	mark := &pb.Link{DeletedAt: 1}
 	if b.tx.Uses(cmdset.MarkedDomains) {
 		mark.Title = domain
@@ -102,8 +105,9 @@ func (b *boundKeys) markBound(domain, key string) {
 	b.hasBoundMarks = true
 }
 
-// watchLease starts watching the positions of a lease that were never leased before: those that
-// a jump had skipped, and those from LeasedTo on. Call it before the lease raises LeasedTo.
+// watchLease starts watching the positions of a lease that were never leased before, because
+// those are known to have no link yet. They are the ones that a jump had skipped, and those from
+// LeasedTo on. Call it before the lease raises LeasedTo.
 func (b *boundKeys) watchLease(length *lengthState, op *pb.Lease, leased leasedRuns) {
 	for _, run := range leased.skipped {
 		b.watch(watchedRun{length: length, direct: op.Direct, run: run})

@@ -65,7 +65,7 @@ func ClaimedAhead(row *pb.Keyspace) uint64 {
 }
 
 // Offset returns the number of positions in the shorter lengths of the row's key space, and whether
-// the row is the last length.
+// the row is the last length. rows are those of all key spaces, ordered by id.
 func Offset(row *pb.Keyspace, rows []*pb.Keyspace) (inShorterLengths uint64, isLast bool) {
 	for _, other := range rows {
 		if other.Name != row.Name {
@@ -125,6 +125,8 @@ func HasLinks(row *pb.Keyspace) bool { return !row.Redeemable && !row.Standalone
 // grow, shortest first. last is the row of its last length.
 func FuturePermutations(last *pb.Keyspace) (perms []*keyspace.Permutation) {
 	form, secret := Space(last), last.PermutationKey
+
+	// The condition never changes: if the key space grows, only the break ends the loop.
 	for Grows(last) {
 		form.Length++
 		secret = NextPermutationKey(secret)

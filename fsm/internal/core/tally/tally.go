@@ -82,7 +82,8 @@ func classify(lengths []*pb.Keyspace, tally *pb.Tally, buffered uint64) Counts {
 	return counts
 }
 
-// Begin returns the first tally of a key space, which may have used positions already.
+// Begin returns the first tally of a key space, which may have used positions already. Nobody has
+// counted why those are used, so the ones that appear to be issued are recorded as Uncertain.
 func Begin(lengths []*pb.Keyspace, now int64) *pb.Tally {
 	tally := &pb.Tally{Since: now}
 	tally.Uncertain = classify(lengths, tally, lengths[0].Buffered).Issued
@@ -121,8 +122,9 @@ func Exclusions(tally *pb.Tally, nth int) *pb.Exclusions {
 	return nil
 }
 
-// AddExclusions counts new rows of excluded_keys for the nth length. ahead is how many of their
-// positions are not used.
+// AddExclusions adds to the counts of the nth length. rows is the number of new rows of
+// excluded_keys. ahead is the number of excluded positions that leases now have to pass over in
+// addition: new ones that are not used, or old ones that have become unused.
 func AddExclusions(tally *pb.Tally, nth int, rows, ahead uint64) {
 	for len(tally.Exclusions) <= nth {
 		tally.Exclusions = append(tally.Exclusions, &pb.Exclusions{})

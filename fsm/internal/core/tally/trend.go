@@ -35,7 +35,7 @@ func IsSampleDue(tally *pb.Tally, now int64) bool {
 func Sample(tally *pb.Tally, lengths []*pb.Keyspace, now int64) {
 	start := startOfPeriod(now)
 
-	// Times lie in the future if an admin has set the clock back.
+	// Samples are kept for a week. Times lie in the future if an admin has set the clock back.
 	tally.Since = min(tally.Since, now)
 	tally.Samples = slices.DeleteFunc(tally.Samples, func(s *pb.Sample) bool {
 		return s.Time <= start-week || s.Time >= start
@@ -48,6 +48,7 @@ func Sample(tally *pb.Tally, lengths []*pb.Keyspace, now int64) {
 // rate returns the positions consumed per second in the last week, or since the tally began if
 // that is later.
 func rate(tally *pb.Tally, consumed uint64, now int64) float64 {
+	// The week consists of whole periods, of which the current one is the last.
 	weekAgo := startOfPeriod(now) - week + period
 	since := max(weekAgo, min(tally.Since, now))
 
