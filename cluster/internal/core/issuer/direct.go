@@ -39,7 +39,8 @@ func (is *Issuer) takeDirect(ctx context.Context, b *keybuf.Buffer, space string
 		done:   make(chan struct{}),
 	}
 
-	// The task keeps the trace of the request, but is only canceled when the node closes.
+	// The task unlocks Leasing, because it may outlive the caller. It keeps the trace of the
+	// request, but is only canceled when the node closes.
 	traced := context.WithoutCancel(ctx)
 	is.cfg.Spawn(func(running context.Context) {
 		defer b.Leasing.Unlock()
@@ -93,6 +94,8 @@ func (is *Issuer) serveDirect(ctx context.Context, call *directCall) {
 
 	callerWaits := call.claim.Take()
 	if callerWaits && err == nil {
+		// The buffer gets none of these keys, but it reports them to the log as handed out. It must
+		// also know of the lease, or the caller could not create links under them (see Holds).
 		call.to.recordDirect(call.buffer, lease.DirectLease)
 		call.buffer.RecordLease(call.term, lease.index, 0, nil)
 		call.grants = lease.Keys
@@ -114,8 +117,8 @@ type directLease struct {
 	index  uint64      // the log index of the last entry
 }
 
-// leaseDirect leases until it has enough keys that may be issued. After an error, it returns
-// what it has leased so far.
+// leaseDirect leases until it has enough keys, because the encoder leaves out reserved and blocked
+// words. After an error, it returns what it has leased so far, for the caller to release.
 func (is *Issuer) leaseDirect(ctx context.Context, call *directCall) (directLease, error) {
 	var lease directLease
 	lease.Term = call.term
@@ -139,10 +142,11 @@ func (is *Issuer) leaseDirect(ctx context.Context, call *directCall) (directLeas
 }
 
 // leaseDirectOnce leases count positions for a call. It abandons a lease whose outcome is unknown,
-// or that was applied in another term.
+// or that was applied in another term. The error is then ErrNotLeader, so that the request is
+// retried.
 func (is *Issuer) leaseDirectOnce(ctx context.Context, call *directCall, count uint64) (*pb.Result, error) {
-	// From version 13 on, LastLength also makes the log refuse the lease if it cannot grant all
-	// keys.
+	// A caller gets keys of one length, so they come from the newest. Since cmdset.Exclusions,
+	// LastLength also makes the log refuse the lease if it cannot grant all keys.
 	lastLength := is.hasGrown(call.space) || is.cfg.Machine.Version() >= cmdset.Exclusions
 	op := &pb.Lease{Keyspace: call.space, Count: count, LastLength: lastLength}
 

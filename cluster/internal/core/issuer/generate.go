@@ -15,7 +15,7 @@ type Demand struct {
 	Keyspace string
 	Count    uint64
 	// Unusable is the number of unused positions of the newest length that the lease would pass
-	// over, as its refusal says.
+	// over, because their keys are blocked or excluded. Its refusal has that number.
 	Unusable uint64
 }
 
@@ -24,13 +24,14 @@ func (d Demand) usable(newest *pb.Keyspace) uint64 {
 	return newest.Unused - min(newest.Unused, d.Unusable)
 }
 
-// Generate makes sure that a direct lease finds enough unused keys, unless other callers take
-// them first. At the end of the key space, that includes those in the buffer. If there are too
-// few and the key space cannot grow, the error is fsm.ErrKeyspaceExhausted.
+// Generate is called after the log has refused a direct lease for lack of unused keys. It makes
+// sure that the next attempt finds enough, unless other callers take them first. At the end of the
+// key space, it releases the keys of the buffer for that. If there are too few and the key space
+// cannot grow, the error is fsm.ErrKeyspaceExhausted.
 func (is *Issuer) Generate(ctx context.Context, demand Demand) error {
 	_, err := is.generateFor(ctx, demand, needAll)
 	if errors.Is(err, fsm.ErrOutcomeUnknown) {
-		return noKeysError(ctx)
+		return retryableError(ctx)
 	}
 
 	// The keys in the buffer may end a shortage. A redeemable key space has no buffer.
@@ -45,7 +46,7 @@ func (is *Issuer) Generate(ctx context.Context, demand Demand) error {
 	}
 	defer b.Leasing.Unlock()
 
-	return is.useLastKeys(ctx, b, demand, short)
+	return is.releaseLastKeys(ctx, b, demand, short)
 }
 
 // generateFor generates keys until the newest length meets the demand, and returns the number
@@ -90,6 +91,7 @@ func (is *Issuer) generateOnce(ctx context.Context, demand Demand) (newest *pb.K
 		return nil, false, err
 	}
 
+	// Generate well ahead of the demand, so that later leases need no such entry.
 	op := &pb.Generate{
 		Keyspace: demand.Keyspace,
 		Count:    max(demand.Count+demand.Unusable, fsm.GenerateAhead(perm.Size())),
@@ -128,6 +130,7 @@ func (is *Issuer) grow(ctx context.Context, row *pb.Keyspace) error {
 		return err
 	}
 
+	// The count is 0 if another caller has added the length.
 	if result.Count > 0 {
 		is.cfg.Log.Warn("all keys are generated: the key space goes on with longer ones",
 			"keyspace", row.Name, "length", result.Keyspace.Length)

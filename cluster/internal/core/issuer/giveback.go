@@ -8,9 +8,10 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// WithoutKeys calls propose while the buffer of a key space has none of the keys, and leases
-// none. propose gets the term in which that holds. Takes go on meanwhile, unless the buffer had
-// one of the keys and is now empty.
+// WithoutKeys lets the caller propose an exclusion of keys without the buffer issuing one of them
+// afterwards. It empties the buffer if that has one of the keys, and allows no refill until propose
+// returns. propose gets the term of that buffer: the exclusion is only safe in that term.
+// Meanwhile, callers can still take the keys of a buffer that was not emptied.
 func (is *Issuer) WithoutKeys(ctx context.Context, space string, keys []string, propose func(term uint64)) error {
 	space = SpaceName(space)
 
@@ -31,7 +32,7 @@ func (is *Issuer) WithoutKeys(ctx context.Context, space string, keys []string, 
 	defer b.Leasing.Unlock()
 
 	if is.holdsAny(b, space, keys) {
-		if err := is.giveBack(ctx, space, b); err != nil {
+		if err := is.releaseOpenBuffer(ctx, space, b); err != nil {
 			return err
 		}
 	}
@@ -74,9 +75,12 @@ func (is *Issuer) holdsAny(b *keybuf.Buffer, space string, keys []string) bool {
 	return false
 }
 
-// giveBack empties an open buffer, and returns its keys through the log. The caller holds Leasing.
-func (is *Issuer) giveBack(ctx context.Context, space string, b *keybuf.Buffer) error {
+// releaseOpenBuffer empties a buffer and returns its keys to unused_keys through the log, while the
+// leader goes on serving. It is used before one of the keys is excluded, and when a direct lease
+// needs the last keys of the key space. The caller holds Leasing, so no refill intervenes.
+func (is *Issuer) releaseOpenBuffer(ctx context.Context, space string, b *keybuf.Buffer) error {
 	grants := b.Surrender()
+	// The buffer has set no keys aside, so EndSurrender is not needed.
 	if len(grants) == 0 {
 		return nil
 	}
@@ -84,11 +88,12 @@ func (is *Issuer) giveBack(ctx context.Context, space string, b *keybuf.Buffer) 
 	cmd := releaseCommand(&pb.Release{Keyspace: space, Grants: grants})
 	_, err := is.proposeInTerm(ctx, cmd).Get()
 
-	// The buffer takes the keys back only if the release has certainly failed.
+	// The buffer takes the keys back only if the release has certainly failed. Otherwise another
+	// lease could grant them too, and they would be issued twice.
 	outcomeUnknown := failure.MaybeDone(err)
 	b.EndSurrender(err != nil && !outcomeUnknown)
 	if outcomeUnknown {
-		return noKeysError(ctx)
+		return retryableError(ctx)
 	}
 	return err
 }

@@ -94,8 +94,9 @@ func (is *Issuer) dropUnknownBuffers() {
 	})
 }
 
-// Prefill opens the default buffer before anybody asks for a key, unless a new cluster cannot
-// seal leases yet. Call it again once the cluster has raised its version.
+// Prefill opens the default buffer, so that the first request need not wait for a lease. A new
+// cluster that cannot seal leases yet is left alone, because an unsealed lease would end its proof
+// that it has issued no key. Call Prefill again once the cluster has raised its version.
 func (is *Issuer) Prefill() {
 	// The other nodes may be stopping too, and then nobody would take the keys back.
 	if is.cfg.Stopping() {
@@ -114,8 +115,8 @@ func (is *Issuer) Prefill() {
 	}
 }
 
-// Close ends the term: it empties all buffers, and wakes the callers that wait for keys. See
-// Leftovers.
+// Close ends the term: it empties all buffers, and wakes the callers that wait for keys. The keys
+// are lost unless the caller sends the Leftovers to the next leader.
 func (is *Issuer) Close() {
 	is.mu.Lock()
 	defer is.mu.Unlock()

@@ -12,10 +12,13 @@ import (
 // ahead (see package fsm). The number is only in memory, so a node that starts from a copy of
 // its disk draws another one.
 
-// DrawJump sets the number for the leases of a term. Call it before the leader forms a new
-// cluster, whose first term need not jump: there is no earlier history. After a transfer or a
-// resignation (handedOver), the leader continues with the number of its predecessor, so only
-// key spaces that the predecessor did not use still jump.
+// DrawJump chooses the random number that the leases of a term carry. It makes each key space skip
+// some positions, so that a cluster that was started from a copy of its disks is unlikely to issue
+// the same keys again.
+//
+// Call it before the leader forms a new cluster, whose first term need not jump: there is no
+// earlier history. After a transfer or a resignation (handedOver), the leader continues with the
+// number of its predecessor, so only key spaces that the predecessor did not use still jump.
 func (is *Issuer) DrawJump(term uint64, handedOver bool) {
 	is.jump.Store(is.nextJump(term, handedOver))
 }
@@ -48,7 +51,8 @@ func (is *Issuer) jumpOfTerm(term uint64) uint64 {
 	return row.Jump
 }
 
-// Jumps reports whether leases jump.
+// Jumps reports whether a new leader's leases skip positions: the setting allows it, and all nodes
+// support it.
 func (is *Issuer) Jumps() bool {
 	return !is.cfg.NoJumps && is.cfg.Machine.Version() >= cmdset.Jumps
 }

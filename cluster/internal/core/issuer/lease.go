@@ -42,7 +42,8 @@ func (is *Issuer) fill(ctx context.Context, term uint64, space string, b *keybuf
 		select {
 		case <-b.RefillDue:
 		case <-tick.C:
-			// If a recovery splits the cluster, only the log shows that this part issues keys.
+			// Report even a few keys. In a split brain, the side with more writes wins, and only
+			// these reports show in the log that this side issues keys.
 			b.ReportSoon()
 		case <-ctx.Done():
 			return
@@ -75,6 +76,7 @@ func (is *Issuer) refill(ctx context.Context, term uint64, space string, b *keyb
 		return false, nil
 	}
 	if err != nil {
+		// Repeat the report only if it has certainly failed, so that no key is counted twice.
 		if !errors.Is(err, fsm.ErrOutcomeUnknown) {
 			b.Unreport(handedOut)
 		}
@@ -98,7 +100,7 @@ func (is *Issuer) leaseForBuffer(ctx context.Context, space string, b *keybuf.Bu
 
 	op := &pb.Lease{
 		Keyspace:  space,
-		Count:     is.leasable(space, count),
+		Count:     is.limitToOlderLength(space, count),
 		HandedOut: handedOut,
 		Sealed:    is.sealsLease(space),
 	}
@@ -137,8 +139,9 @@ func (is *Issuer) addLease(term uint64, space string, b *keybuf.Buffer, lease *p
 	return nil
 }
 
-// backOff waits after a failed refill. It logs the reason unless that is lastWarning, and returns
-// the reason that was logged last.
+// backOff waits after a failed refill. If the cause is a full disk or a wrong clock, it makes the
+// callers that wait for keys fail with that error instead of timing out. It logs the reason unless
+// that is lastWarning, and returns the reason that was logged last.
 func (is *Issuer) backOff(ctx context.Context, space string, b *keybuf.Buffer, err error, lastWarning string) string {
 	reason := err.Error()
 	switch {
@@ -163,7 +166,8 @@ func (is *Issuer) backOff(ctx context.Context, space string, b *keybuf.Buffer, e
 	return lastWarning
 }
 
-// supply returns the state of the key space on this node.
+// supply returns what decides whether a key space can provide keys. An exhausted buffer compares it
+// with an earlier value, to see whether another lease is worth trying.
 func (is *Issuer) supply(space string) keybuf.Supply {
 	rows, err := is.cfg.Machine.Lengths(space)
 	if err != nil {
@@ -183,9 +187,9 @@ func (is *Issuer) supply(space string) keybuf.Supply {
 	return supply
 }
 
-// leasable returns count, or fewer if an older length of the key space still has keys: these are
-// leased first.
-func (is *Issuer) leasable(space string, count uint64) uint64 {
+// limitToOlderLength returns count, or fewer if an older length of the key space still has keys.
+// The log leases from the first length that has enough, so a larger lease would pass them over.
+func (is *Issuer) limitToOlderLength(space string, count uint64) uint64 {
 	rows, err := is.cfg.Machine.Lengths(space)
 	if err != nil {
 		// The lease will return the error.
@@ -231,12 +235,13 @@ func (is *Issuer) leaseKeys(ctx context.Context, b *keybuf.Buffer, op *pb.Lease,
 		short, isShort := errors.AsType[*shortage](err)
 		if isShort && mode == needAll {
 			usable = op.Count
-			err = is.useLastKeys(ctx, b, demand, short)
+			err = is.releaseLastKeys(ctx, b, demand, short)
 		}
 		if err != nil {
 			return nil, err
 		}
 
+		// A refill settles for the keys that are left.
 		op.Count = min(op.Count, usable)
 	}
 }

@@ -29,8 +29,9 @@ func (is *Issuer) Leftovers() (commands []*pb.Command) {
 	return commands
 }
 
-// lateReleases splits the leftover of one buffer into releases of at most fsm.MaxLate keys. The
-// first one also reports the keys that were handed out.
+// lateReleases splits the leftover of one buffer into releases of at most fsm.MaxLate keys. They
+// are late because they reach the log after the term of their leases. The first one also reports
+// the keys that were handed out.
 func lateReleases(space string, leftover *pb.Release) []*pb.Command {
 	var commands []*pb.Command
 	op := &pb.Release{Keyspace: space, Term: leftover.Term, HandedOut: leftover.HandedOut}

@@ -13,15 +13,17 @@ import (
 // the first requests after an election.
 const lostDelay = time.Second
 
-// CountLost makes the log count the keys that earlier leaders have left in their buffers. The
-// state machine does so at a key space's first lease or release in a term, and an idle key
-// space has neither. CountLost returns when all are counted, or when ctx ends.
+// CountLost makes the log count as lost the keys that earlier leaders have left in their buffers.
+// The state machine does so at a key space's first lease or release in a term, and an idle key
+// space has neither. Each new leader runs CountLost, which returns when all are counted, or when
+// ctx ends.
 func (is *Issuer) CountLost(ctx context.Context) {
 	for {
 		await.Sleep(ctx, lostDelay)
 		if ctx.Err() != nil {
 			return
 		}
+		// A paused leader must not propose anything.
 		if !is.Enter() {
 			continue
 		}
@@ -35,7 +37,8 @@ func (is *Issuer) CountLost(ctx context.Context) {
 }
 
 // proposeEmptyReleases proposes an empty release for each key space with keys in a buffer of an
-// earlier term. It reports whether there was no such key space.
+// earlier term, which makes the state machine count them as lost. It reports whether there was no
+// such key space.
 func (is *Issuer) proposeEmptyReleases(ctx context.Context) (allCounted bool) {
 	term, err := is.cfg.Leadership.Leading()
 	if err != nil {

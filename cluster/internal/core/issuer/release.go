@@ -35,8 +35,9 @@ func (is *Issuer) Leave() { is.borrowers.Add(-1) }
 // borrowersTimeout limits how long Release waits for callers to leave.
 const borrowersTimeout = 2 * time.Second
 
-// awaitBorrowers waits until no caller holds keys that it has not used yet. Those that wait for
-// more keys fail.
+// awaitBorrowers waits until all callers of Enter have left, so that their unused keys are back in
+// the buffers. Those that wait for more keys fail, because a paused leader leases none. After
+// borrowersTimeout it gives up, and the keys that are still on loan stay used.
 func (is *Issuer) awaitBorrowers(ctx context.Context, term uint64) {
 	for _, b := range is.buffersOf(term) {
 		b.StopWaits()
@@ -205,8 +206,9 @@ func releaseCommand(op *pb.Release) *pb.Command {
 	return &pb.Command{Op: &pb.Command_Release{Release: op}}
 }
 
-// Quiesce waits until no key is on its way into or out of a buffer, so that Leftovers will have
-// all that were not issued. The caller has paused the leader.
+// Quiesce waits until no key is on its way into or out of a buffer. A transfer begins with it, so
+// that even if the leader then resigns without Release, Leftovers has all keys that were not
+// issued. The caller has paused the leader.
 func (is *Issuer) Quiesce(ctx context.Context, term uint64) error {
 	is.awaitBorrowers(ctx, term)
 
@@ -214,6 +216,7 @@ func (is *Issuer) Quiesce(ctx context.Context, term uint64) error {
 	defer cancel()
 
 	for space, b := range is.buffersOf(term) {
+		// The lock is only taken to wait for a lease in progress. The pause prevents new ones.
 		if b.Leasing.Lock(ctx) != nil {
 			return stillLeasingError(space)
 		}

@@ -23,7 +23,8 @@ const (
 	sealBreaking               // new leases are not sealed, but earlier ones may be
 )
 
-// startSeal sets the state for a new term.
+// startSeal decides whether a new term seals its leases. It does if the log still proves that the
+// default key space has never issued a key.
 func (is *Issuer) startSeal() {
 	state := sealBroken
 	row, err := is.cfg.Machine.Keyspace(fsm.DefaultKeyspace)
@@ -37,32 +38,34 @@ func (is *Issuer) startSeal() {
 // because breakSeal changes the seal before it reads the version.
 func (is *Issuer) sealsLease(space string) bool {
 	return is.cfg.Machine.Version() >= cmdset.SealedLeases &&
-		is.isSealed(space) &&
+		is.mustBreakSeal(space) &&
 		is.seal.Load() == sealIntact
 }
 
 // cannotSealYet reports whether leases should be sealed, but the cluster has yet to reach a
 // version that allows it.
 func (is *Issuer) cannotSealYet() bool {
+	// A node that does not know sealed leases only waits for the newest version that it knows.
 	wanted := min(cmdset.SealedLeases, is.cfg.Commands)
-	return is.isSealed(fsm.DefaultKeyspace) && is.cfg.Machine.Version() < wanted
+	return is.mustBreakSeal(fsm.DefaultKeyspace) && is.cfg.Machine.Version() < wanted
 }
 
-// isSealed reports whether breakSeal must be called before keys of the space are handed out.
-func (is *Issuer) isSealed(space string) bool {
+// mustBreakSeal reports whether breakSeal must be called before keys of the space are handed out.
+func (is *Issuer) mustBreakSeal(space string) bool {
 	return is.seal.Load() != sealBroken && SpaceName(space) == fsm.DefaultKeyspace
 }
 
 // breakSeal records in the log that keys may be issued from now on. That happens once per
 // cluster, so even a request with NoWait waits for it.
 func (is *Issuer) breakSeal(ctx context.Context) error {
+	// Stop sealing new leases, but hand out no key until the log has the entry.
 	is.seal.CompareAndSwap(sealIntact, sealBreaking)
 
 	// At an older version, no lease was sealed, and none will be.
 	if is.cfg.Machine.Version() >= cmdset.SealedLeases {
 		_, err := is.cfg.Proposer.SubmitOwn(ctx, releaseCommand(&pb.Release{Unseal: true}))
 		if errors.Is(err, fsm.ErrOutcomeUnknown) {
-			return noKeysError(ctx)
+			return retryableError(ctx)
 		}
 		if err != nil {
 			return err

@@ -27,7 +27,8 @@ func (s *shortage) Error() string {
 
 func (s *shortage) Unwrap() error { return fsm.ErrKeyspaceExhausted }
 
-// shortageOf returns the error for an exhausted key space, given the error of its growth.
+// shortageOf explains why a key space with too few keys did not grow. If err, the error of grow,
+// means that it cannot, the result is a shortage. Other errors are returned as they are.
 func shortageOf(err error, left, asked uint64) error {
 	switch {
 	case errors.Is(err, fsm.ErrKeyspaceExhausted):
@@ -58,10 +59,10 @@ func restateShortage(err error, b *keybuf.Buffer, count int) error {
 	return &shortage{left: left, asked: uint64(count), noGrowth: short.noGrowth}
 }
 
-// useLastKeys ends the shortage of a lease for one caller, if the buffer has the missing keys:
-// it gives them back to the log. Otherwise it returns the shortage, with the buffer counted in.
-// The caller holds Leasing.
-func (is *Issuer) useLastKeys(ctx context.Context, b *keybuf.Buffer, demand Demand, short *shortage) error {
+// releaseLastKeys ends the shortage of a direct lease if the buffer has the missing keys. It
+// returns them to unused_keys, where the next attempt of the lease finds them. Otherwise it returns
+// the shortage, with the buffer counted in. The caller holds Leasing.
+func (is *Issuer) releaseLastKeys(ctx context.Context, b *keybuf.Buffer, demand Demand, short *shortage) error {
 	// Count again, because another caller may have emptied the buffer since.
 	row, err := is.cfg.Machine.Keyspace(demand.Keyspace)
 	if err != nil {
@@ -74,5 +75,5 @@ func (is *Issuer) useLastKeys(ctx context.Context, b *keybuf.Buffer, demand Dema
 	}
 
 	b.SuspendRefills()
-	return is.giveBack(ctx, SpaceName(demand.Keyspace), b)
+	return is.releaseOpenBuffer(ctx, SpaceName(demand.Keyspace), b)
 }

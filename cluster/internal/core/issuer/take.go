@@ -73,7 +73,7 @@ func (is *Issuer) lendLastKeys(ctx context.Context, loan *keybuf.Loan, count int
 // takeBuffered takes keys if this node leads and its buffer has them.
 func (is *Issuer) takeBuffered(space string, count int, to recipient) (grants []keybuf.Grant, ok bool) {
 	b, err := is.bufferOf(space)
-	if err != nil || is.isSealed(space) {
+	if err != nil || is.mustBreakSeal(space) {
 		return nil, false
 	}
 
@@ -89,11 +89,12 @@ func (is *Issuer) take(ctx context.Context, space string, count int, to recipien
 		return nil, err
 	}
 
-	if is.isSealed(space) {
+	if is.mustBreakSeal(space) {
 		if err := is.breakSeal(ctx); err != nil {
 			return nil, err
 		}
 	}
+	// An exhausted buffer leases again only when a request finds that there may be new keys.
 	if b.Exhausted() {
 		b.RetryExhausted(is.supply(space), time.Now())
 	}
@@ -135,7 +136,7 @@ func popOrWait(ctx context.Context, b *keybuf.Buffer, count int, to recipient) (
 	})
 }
 
-// reportIssued calls Config.Issued, unless the keys are only lent.
+// reportIssued tells the simulation's hook Config.Issued about keys, unless they are only lent.
 func (is *Issuer) reportIssued(space string, grants []keybuf.Grant, to recipient) {
 	if is.cfg.Issued == nil || to.kind == kindLoan {
 		return
@@ -146,9 +147,9 @@ func (is *Issuer) reportIssued(space string, grants []keybuf.Grant, to recipient
 }
 
 // Holds reports whether a key in used_keys was never issued, so that no link may be created under
-// it: it is held in this leader's buffer, or blocked. knownTo is the log index of the buffer's
-// latest lease. An unknown key space or an invalid key is no error here, because the state machine
-// will refuse it.
+// it. Either this leader's buffer still has the key (held), or it is a reserved word or contains a
+// blocked one (blocked). held only covers the leases up to the log index knownTo. An unknown key
+// space or an invalid key is no error here, because the state machine will refuse it.
 func (is *Issuer) Holds(space, key string) (held, blocked bool, knownTo uint64, err error) {
 	b, err := is.bufferOf(space)
 	if errors.Is(err, fsm.ErrKeyspaceNotFound) {
@@ -168,9 +169,10 @@ func (is *Issuer) Holds(space, key string) (held, blocked bool, knownTo uint64, 
 	return held, blocked, knownTo, err
 }
 
-// noKeysError returns the error for a caller who got no keys because the outcome of one of the
-// leader's own log entries is unknown. The caller's request had no effect, so it may retry.
-func noKeysError(ctx context.Context) error {
+// retryableError replaces fsm.ErrOutcomeUnknown for a log entry that the leader proposed for
+// itself. The caller's own request had no effect, so it may safely retry. ErrNotLeader makes its
+// node do that. ErrBusy says that its time is up.
+func retryableError(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return failure.ErrBusy
 	}

@@ -130,7 +130,8 @@ func (b *Buffer) Inherit(old *Buffer) {
 	b.inTerm = old.inTerm
 }
 
-// Open starts a term, after a barrier in that term (rules 1 and 2).
+// Open makes the buffer ready for the leases of a term. It begins empty. Call it after a barrier in
+// that term (rules 1 and 2 of [Buffer]).
 func (b *Buffer) Open(term uint64, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -166,7 +167,8 @@ func (b *Buffer) Reopen(term uint64, now time.Time) {
 }
 
 // StopWaits makes callers that would wait for keys fail with ErrNotLeader, until the buffer is
-// opened again. It still hands out the keys that it holds.
+// opened again. It still hands out the keys that it holds. A paused leader calls it, because no
+// refill will come.
 func (b *Buffer) StopWaits() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -174,21 +176,23 @@ func (b *Buffer) StopWaits() {
 	b.wake()
 }
 
-// Close empties the buffer and wakes all waiting callers (rule 3). The keys stay in used_keys and
-// count as lost, unless the caller returns the Leftover.
+// Close empties the buffer and wakes all waiting callers (rule 3 of [Buffer]). The keys stay in
+// used_keys and count as lost, unless the caller returns the Leftover.
 func (b *Buffer) Close() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
 	if b.term != 0 {
+		// Keys that may not have reached a client are not reported, so they count as lost.
 		confirmed := b.handedOut - min(b.unconfirmed, b.handedOut)
 		b.leftover = &pb.Release{Term: b.term, Grants: b.grants(), HandedOut: confirmed}
 	}
 	b.reset()
 }
 
-// Leftover returns what the buffer held when it was closed, but only once. It returns nil if the
-// buffer has been opened again.
+// Leftover returns the release for the keys that the buffer held when it was closed, which a
+// deposed leader sends to the next one. It returns nil at a second call, or if the buffer has been
+// opened again.
 func (b *Buffer) Leftover() *pb.Release {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -205,7 +209,7 @@ type drained struct {
 }
 
 // Drain closes the buffer. It returns the keys that were in it, to be released through the log
-// (rule 4), and the number of keys handed out since the last report.
+// (rule 4 of [Buffer]), and the number of keys handed out since the last report.
 func (b *Buffer) Drain() (left []*pb.Grant, handedOut uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -217,8 +221,9 @@ func (b *Buffer) Drain() (left []*pb.Grant, handedOut uint64) {
 	return left, b.handedOut
 }
 
-// Undrain restores the drained keys, which have certainly not been released. It reports false if
-// leadership was lost in the meantime: then the keys are lost too.
+// Undrain reopens the buffer with the keys that Drain removed. Call it only if their release was
+// certainly not proposed. It reports false if leadership was lost in the meantime: then the keys
+// are lost too.
 func (b *Buffer) Undrain() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

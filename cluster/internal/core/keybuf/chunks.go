@@ -29,8 +29,8 @@ func (cs *chunks) add(g Grant) { *cs = slices.Insert(*cs, cs.indexFor(g), g) }
 
 // holds reports whether a chunk has the position. Positions are only in order within a lease, so
 // it searches each lease separately.
-func (cs chunks) holds(space uint32, pos uint64) bool {
-	rest := cs.ofLength(space)
+func (cs chunks) holds(lengthID uint32, pos uint64) bool {
+	rest := cs.ofLength(lengthID)
 	for len(rest) > 0 {
 		lease := rest.ofFirstLease()
 		at := sort.Search(len(lease), func(i int) bool { return lease[i].From+lease[i].Count > pos })
@@ -50,9 +50,9 @@ func (cs chunks) ofFirstLease() chunks {
 }
 
 // ofLength returns the chunks of one key length.
-func (cs chunks) ofLength(space uint32) chunks {
-	start := sort.Search(len(cs), func(i int) bool { return cs[i].Space >= space })
-	end := sort.Search(len(cs), func(i int) bool { return cs[i].Space > space })
+func (cs chunks) ofLength(lengthID uint32) chunks {
+	start := sort.Search(len(cs), func(i int) bool { return cs[i].Space >= lengthID })
+	end := sort.Search(len(cs), func(i int) bool { return cs[i].Space > lengthID })
 	return cs[start:end]
 }
 
@@ -139,8 +139,8 @@ const (
 	maxJoinedKeys = 1000
 )
 
-// restore adds keys that were lent, and joins them to an adjacent chunk if it can. It reports
-// whether there was room.
+// restore adds keys that were lent, and joins them to an adjacent chunk if it can, so that the
+// chunks stay few. It reports false, and drops the keys, if there are too many chunks.
 func (cs *chunks) restore(g Grant) bool {
 	all := *cs
 	at := all.indexFor(g)

@@ -8,9 +8,11 @@
 //     release is the opposite: it gives back positions whose keys nobody has received.
 //   - A [Grant] is a run of consecutive positions of one lease. A chunk is a grant in a buffer.
 //   - A key space that grows has keys of several lengths, and each length has its own positions.
-//     A field or parameter named space identifies one of these lengths.
+//     A field named Space, or a lengthID, identifies one of these lengths.
 //   - A key is handed out once it has left the buffer for good. The leader reports the number of
 //     these keys to the log from time to time, because a crash counts all others as lost.
+//   - A key is unconfirmed if it was handed out, but may not have reached a client: it went to
+//     another node, or to a link whose outcome is unknown.
 //   - A [Loan] is a set of keys for new links. Those that no link gets return to the buffer.
 //   - The target is the number of keys that a buffer tries to hold. It follows the demand.
 //   - A refill is a lease for the buffer. A direct lease bypasses the buffer, for a caller that

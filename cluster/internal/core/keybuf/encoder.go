@@ -21,8 +21,8 @@ type Encoder struct {
 
 // NewEncoder returns an encoder that leaves out reserved words, and keys with a blocked word in
 // them.
-func NewEncoder(space uint32, perm *keyspace.Permutation, reserved []string, blocklist *keyspace.Blocklist) Encoder {
-	e := Encoder{Space: space, Perm: perm, blocklist: blocklist}
+func NewEncoder(lengthID uint32, perm *keyspace.Permutation, reserved []string, blocklist *keyspace.Blocklist) Encoder {
+	e := Encoder{Space: lengthID, Perm: perm, blocklist: blocklist}
 	for _, word := range reserved {
 		if pos, ok := perm.Position(word); ok {
 			e.reserved = append(e.reserved, pos)

@@ -2,7 +2,8 @@ package keybuf
 
 import "time"
 
-// FailWaits makes callers fail with err instead of waiting for keys, until keys arrive.
+// FailWaits makes callers fail with err instead of waiting for keys, until keys arrive. It is for a
+// refill that has failed for a lasting reason, such as a full disk.
 func (b *Buffer) FailWaits(err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -30,7 +31,8 @@ type Supply struct {
 // not changed. They are needed because keys leave quarantine only when a lease looks for them.
 const ExhaustedRetry = 10 * time.Second
 
-// Exhaust is FailWaits for an exhausted key space. There are no more leases until RetryExhausted.
+// Exhaust records that a refill has found no keys left in the key space. Callers that lack keys
+// fail with err instead of waiting, and there are no more refills until RetryExhausted allows one.
 func (b *Buffer) Exhaust(err error, supply Supply, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

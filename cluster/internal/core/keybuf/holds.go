@@ -10,9 +10,10 @@ import "github.com/kgs-cluster/kgs/fsm/keyspace"
 // still have the keys that they were given before it.
 type knownLease struct{ term, index uint64 }
 
-// RecordLease records the lease at a log index. Call it before any of its keys is handed out.
-// incoming are the positions that Add will add next.
-func (b *Buffer) RecordLease(term, index uint64, space uint32, incoming []keyspace.Run) {
+// RecordLease extends the answers of Holds to the lease at a log index. Call it before any of its
+// keys is handed out. incoming are the positions that Add will add next: Holds counts them as held
+// while they are being encoded.
+func (b *Buffer) RecordLease(term, index uint64, lengthID uint32, incoming []keyspace.Run) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
@@ -22,12 +23,12 @@ func (b *Buffer) RecordLease(term, index uint64, space uint32, incoming []keyspa
 
 	b.known = knownLease{term: term, index: index}
 	b.incoming = incoming
-	b.incomingSpace = space
+	b.incomingSpace = lengthID
 	b.leases++
 }
 
-// trimIncoming removes a run that was added, and everything before it, from incoming. The caller
-// holds the lock.
+// trimIncoming removes a run that was added from incoming, and with it the positions before it,
+// which the encoder has left out. The caller holds the lock.
 func (b *Buffer) trimIncoming(from, to uint64) {
 	for len(b.incoming) > 0 && !b.incoming[0].Contains(from) {
 		b.incoming = b.incoming[1:]
@@ -46,7 +47,7 @@ func (b *Buffer) trimIncoming(from, to uint64) {
 // Holds reports whether a key has not been handed out: it is in the buffer, on its way there or
 // back to the log, or lent. The answer is valid for leases of this term up to the log index
 // knownTo.
-func (b *Buffer) Holds(space uint32, pos uint64) (held bool, knownTo uint64, err error) {
+func (b *Buffer) Holds(lengthID uint32, pos uint64) (held bool, knownTo uint64, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
@@ -57,16 +58,16 @@ func (b *Buffer) Holds(space uint32, pos uint64) (held bool, knownTo uint64, err
 		knownTo = b.known.index
 	}
 
-	held = b.chunks.holds(space, pos) ||
-		b.surrendered.holds(space, pos) ||
-		b.isIncoming(space, pos) ||
-		b.isLent(space, pos)
+	held = b.chunks.holds(lengthID, pos) ||
+		b.surrendered.holds(lengthID, pos) ||
+		b.isIncoming(lengthID, pos) ||
+		b.isLent(lengthID, pos)
 	return held, knownTo, nil
 }
 
 // isIncoming reports whether a position is leased, but not added yet. The caller holds the lock.
-func (b *Buffer) isIncoming(space uint32, pos uint64) bool {
-	if b.incomingSpace != space {
+func (b *Buffer) isIncoming(lengthID uint32, pos uint64) bool {
+	if b.incomingSpace != lengthID {
 		return false
 	}
 

@@ -25,9 +25,10 @@ const (
 	hotKeys = 250_000
 )
 
-// NextRefill returns how many keys the next lease should bring, or 0 if there are enough, and
-// how many keys were handed out since the last report. After many keys, the caller should
-// report them even without a lease, because a crash counts all unreported keys as lost.
+// NextRefill returns how many keys the next lease should bring, or 0 if there are enough. If a
+// report to the log is due, it also returns how many keys were handed out since the last one, and
+// starts that count again: the caller must report them or call Unreport. After many keys, a report
+// is due even without a lease, because a crash counts all unreported keys as lost.
 func (b *Buffer) NextRefill(now time.Time) (count int, handedOut uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -97,9 +98,10 @@ func (b *Buffer) missingKeys() (count int, hasEnough bool) {
 	belowTarget := max(b.target-b.available-b.onLoan, 0)
 
 	// A caller that waits gets its keys even if the target has decreased in the meantime.
-	_, most := b.chunks.findLength(b.unmetRequest)
-	if most < b.unmetRequest {
-		missing := 2*b.unmetRequest - most
+	_, mostOfOneLength := b.chunks.findLength(b.unmetRequest)
+	if mostOfOneLength < b.unmetRequest {
+		// Lease for two such requests, so that the next one need not wait.
+		missing := 2*b.unmetRequest - mostOfOneLength
 		if b.onLoan > 0 {
 			// A crash must not lose more than maxTarget keys, so the rest is leased after the
 			// loans have ended.
@@ -138,6 +140,7 @@ func (b *Buffer) requestRefill() { pace.Wake(b.RefillDue) }
 // Add adds the keys of a lease. It makes each chunk available as soon as it is encoded. It reports
 // false if the term of the lease has ended: then the remaining keys are abandoned.
 func (b *Buffer) Add(term uint64, encoder Encoder, lease uint64, runs ...keyspace.Run) bool {
+	// In high demand, encode with a precomputed permutation, in batches of the size that suits it.
 	batchSize := uint64(ChunkKeys)
 	fastest := b.fastest(encoder.Perm)
 	if fastest != encoder.Perm {

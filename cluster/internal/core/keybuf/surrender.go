@@ -6,8 +6,10 @@ import "github.com/kgs-cluster/kgs/fsm/pb"
 // excluded, or because a request that leases directly needs the last keys of the key space.
 // Callers that want keys wait meanwhile. Unlike Drain, this needs no pause of the leader.
 
-// Surrender takes all keys out of the buffer, and returns them for a release. Keys that are
-// lent will not come back. The caller holds Leasing until it has called EndSurrender.
+// Surrender takes all keys out of the buffer, and returns them for a release. It keeps them aside
+// until EndSurrender, because Holds must still report them and the release may fail. Keys that are
+// lent will not come back, because one of them may be about to be excluded. The caller holds
+// Leasing until it has called EndSurrender.
 func (b *Buffer) Surrender() []*pb.Grant {
 	b.mu.Lock()
 	defer b.mu.Unlock()

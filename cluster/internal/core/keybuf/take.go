@@ -90,8 +90,9 @@ func Await(ctx context.Context, pop func() ([]Grant, <-chan struct{}, error)) ([
 
 // The caller of the following methods holds the lock.
 
-// findKeys returns the index of the first chunk of a length that has n keys. It requests a refill
-// if the buffer would be less than half full without them.
+// findKeys returns the index of the first chunk of a key length that has n keys. ok is false if
+// there is none, or the buffer is closed. It requests a refill if taking the keys leaves the buffer
+// less than half full.
 func (b *Buffer) findKeys(n int) (start int, ok bool) {
 	if b.term == 0 {
 		return 0, false

@@ -21,7 +21,8 @@ func (h *Handler) Exclude(ctx context.Context, space string, keys []string, idem
 
 	op := &pb.ExcludeKeys{Keyspace: issuer.SpaceName(space), Keys: make([]string, len(keys))}
 	for i, text := range keys {
-		// Any other text stays empty, and so counts as invalid.
+		// Text that is too long or not UTF-8 cannot be a key. Its entry stays empty, which the
+		// state machine counts as invalid.
 		if len(text) <= maxKeyText && utf8.ValidString(text) {
 			op.Keys[i] = h.Machine.RespellKey(op.Keyspace, text)
 		}

@@ -11,7 +11,8 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// maxWholeReceipt is the size in bytes above which a return only logs the grants of its keys.
+// maxWholeReceipt is the size in bytes of the largest receipt that goes into the log as it is. A
+// larger one is cut down to the grants of the keys that are returned.
 const maxWholeReceipt = 8 << 10
 
 // Returned is the outcome of Return.
@@ -21,13 +22,15 @@ type Returned struct {
 	Last  *pb.Result // the result of the last command; nil if it is unknown
 }
 
-// Return takes back keys. It splits many keys into several log entries, so that others can
-// write in between.
+// Return takes back issued keys that their owner has not used, so that they can be issued again
+// after a quarantine. It splits many keys into several log entries, so that others can write in
+// between.
 func (h *Handler) Return(ctx context.Context, op *pb.ReturnKeys, idem *pb.IdempotencyKey) Returned {
 	if !h.needsParts(op) {
 		return h.returnPart(ctx, op, idem)
 	}
 
+	// ReturnParts checks the keys against this node's state, which may not have their lease yet.
 	if err := h.Reads.CatchUp(ctx); err != nil {
 		return Returned{Err: err}
 	}
@@ -72,7 +75,9 @@ func (h *Handler) needsParts(op *pb.ReturnKeys) bool {
 }
 
 // returnOtherParts writes the parts after the first one, and returns the outcome of all parts
-// together. total is the number of their keys.
+// together. total is the number of their keys. These parts skip keys that can no longer be
+// returned, instead of failing. If one fails all the same, the outcome counts as unknown, because
+// the request has taken effect in part.
 func (h *Handler) returnOtherParts(ctx context.Context, first Returned, total int, parts []*pb.ReturnKeys, idem *pb.IdempotencyKey) Returned {
 	all := first
 	whyLeftOut := ""

@@ -45,7 +45,9 @@ type Handler struct {
 	Spawn   func(func(context.Context)) // runs a task that the node awaits when it closes
 }
 
-// SpaceID returns the id of a key space, which may just have been created through another node.
+// SpaceID returns the id of a key space, which is that of its first key length. Receipt needs it.
+// If this node does not know the key space, it catches up with the log and looks again, because it
+// may just have been created through another node.
 func (h *Handler) SpaceID(ctx context.Context, space string) (uint32, error) {
 	_, id, err := h.Machine.GrantSpace(space, 0)
 	if err == nil {

@@ -163,9 +163,9 @@ func growth(m *fsm.Machine, newest *pb.Keyspace) (grows bool, obstacle string) {
 	}
 }
 
-// withoutOldBuffer returns rows that count the buffer of an earlier term as lost. The log does
-// so a second or more after the election (Issuer.CountLost). Until then the keys would count as
-// left, even those that callers have received.
+// withoutOldBuffer returns rows that count the buffer of an earlier term as lost. The log does so a
+// second or more after the election (Issuer.CountLost). Until then the keys would count as left,
+// even those that callers have received. The first row has the buffer's counts for all lengths.
 func withoutOldBuffer(lengths []*pb.Keyspace, term uint64) []*pb.Keyspace {
 	if lengths[0].Buffered == 0 || lengths[0].BufferTerm >= term {
 		return lengths
@@ -177,8 +177,9 @@ func withoutOldBuffer(lengths []*pb.Keyspace, term uint64) []*pb.Keyspace {
 	return append([]*pb.Keyspace{first}, lengths[1:]...)
 }
 
-// unreported returns how many keys the leader has handed out that a row still counts as
-// buffered. The leader reports them once a second.
+// unreported returns how many keys the leader has handed out that the log still counts as buffered,
+// because the leader reports them only once a second. first is the row of the first length, which
+// has the buffer's counts for the whole key space.
 func unreported(first *pb.Keyspace, buffer keybuf.Stats) uint64 {
 	if buffer.Term != first.BufferTerm {
 		return 0
@@ -193,7 +194,8 @@ func unreported(first *pb.Keyspace, buffer keybuf.Stats) uint64 {
 
 // setCounts sets the counts that add up to the size, and the forecast.
 func (s *KeyspaceStats) setCounts(counts fsm.KeyCounts) {
-	// The number of issued codes is certain, because every version has counted them, also those
+	// For a redeemable key space, the count of its codes decides how many keys were issued, and the
+	// rest were burned. That count is certain, because every version has kept it, also for codes
 	// that a restore has brought back.
 	if s.Codes != nil {
 		issuedOrBurned := counts.Issued + counts.Burned
