@@ -32,6 +32,7 @@ func (n *Node) SetClock(ctx context.Context, now time.Time, from string) (ClockS
 
 	set := ClockSet{Next: from}
 	for {
+		// now was the caller's time when the call began, so add what has passed since.
 		op := &pb.SetClock{Time: now.Add(time.Since(began)).UnixMilli(), From: set.Next}
 		result, err := n.writes.WriteOne(ctx, &pb.Command{Op: &pb.Command_SetClock{SetClock: op}})
 		if err != nil {
@@ -64,6 +65,7 @@ func (n *Node) stepDownForClock(ctx context.Context) (stuck bool) {
 		return false
 	}
 
+	// Only a refusal means stuck, and not if another transfer or a restore is merely in the way.
 	err := n.transferToAny(ctx)
 	return errors.Is(err, ErrRefused) && err != transfer.ErrInProgress
 }

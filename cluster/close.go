@@ -24,6 +24,9 @@ func (n *Node) Close() error {
 	n.closed.Do(func() {
 		n.stopping.Store(true)
 		n.giveUpLeadership()
+
+		// A node whose state differs from the leader's exits before its metrics are scraped again.
+		// So it tells the others, which report it in kgs_peer_diverged.
 		if n.divergence != nil && errors.Is(n.dir.Fault(), fsm.ErrDiverged) {
 			n.divergence.Announce()
 		}
@@ -35,7 +38,9 @@ func (n *Node) Close() error {
 	return err
 }
 
-// giveUpLeadership returns the buffered keys and transfers leadership, if this node leads.
+// giveUpLeadership returns the buffered keys and transfers leadership, if this node leads. A
+// follower instead waits for a leader that is stopping too, which needs a majority to return
+// its keys.
 func (n *Node) giveUpLeadership() {
 	if n.raft == nil {
 		return
@@ -64,6 +69,7 @@ func (n *Node) closeParts() error {
 		n.client.Close()
 	}
 
+	// If Open has failed before raft started, nothing writes to the files any more.
 	if n.raft == nil {
 		if n.transport != nil {
 			n.transport.Close()
@@ -75,6 +81,9 @@ func (n *Node) closeParts() error {
 	if err := n.futures.Close(closeTimeout); err != nil {
 		n.log.Warn("stopping", "reason", err)
 	}
+
+	// The transport holds back empty appends while the cluster is idle, and raft's shutdown would
+	// wait for them.
 	shutdown := n.raft.Shutdown()
 	allowSleep := n.transport.StayAwake()
 	defer allowSleep()
@@ -88,6 +97,7 @@ func (n *Node) closeParts() error {
 func (n *Node) closeNetwork() error {
 	var err error
 	if n.mux != nil {
+		// Closing the port ends the lifecycle's handshakes with other nodes, so the wait is short.
 		err = n.mux.Close()
 		n.lifecycle.Wait()
 	}

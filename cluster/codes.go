@@ -72,9 +72,9 @@ func (n *Node) advanceClock(ctx context.Context, space string) error {
 	return err
 }
 
-// ChangeCode redeems a code, undoes a redemption, or revokes the code. Only a refusal is stored
-// under the idempotency key, because the command may be repeated anyway. The code may be
-// spelled as somebody has typed it.
+// ChangeCode redeems a code, undoes a redemption, or revokes the code. The code may be spelled as
+// somebody has typed it. A change that has succeeded is safe to repeat, so only a refusal is stored
+// under the idempotency key.
 func (n *Node) ChangeCode(ctx context.Context, op *pb.ChangeCode, idem *Idempotency) (*pb.CodeChange, Outcome) {
 	// If the code is not spelled as this node expects, catch up before correcting it: the key space
 	// may be new, or have grown.

@@ -298,7 +298,8 @@ func (c Config) checkTimeouts(faults *faultList) {
 	}
 }
 
-// hasJoined reports whether the data directory belongs to a cluster, or has replaced one that did.
+// hasJoined reports whether the data directory belongs to a cluster, or has replaced a directory
+// that did, as after Rejoin.
 func (c Config) hasJoined() bool {
 	// If the file cannot be read, Open reports that.
 	name, _ := identity.Read(c.Disk.Files(), c.DataDir)

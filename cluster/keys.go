@@ -20,6 +20,8 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 	if err := n.reads.AwaitFormed(ctx); err != nil {
 		return Keys{}, err
 	}
+
+	// The receipt names the key space by its id.
 	spaceID, err := n.keyRequests.SpaceID(ctx, r.Keyspace)
 	if err != nil {
 		return Keys{}, err
@@ -45,8 +47,9 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 	}, nil
 }
 
-// takeGrants chooses one of the three ways to take keys. logged is the result of the command that
-// has recorded the request, or nil if the log has no record of it.
+// takeGrants chooses one of the three ways to take keys. The keys come in grants, each a part of
+// one lease. logged is the result of the command that has recorded the request, or nil if the log
+// has no record of it.
 func (n *Node) takeGrants(ctx context.Context, r *TakeRequest) (grants []keybuf.Grant, logged *pb.Result, err error) {
 	switch {
 	case r.hasTerms() || n.machine.IsRedeemable(r.Keyspace):
@@ -149,6 +152,7 @@ func (n *Node) KeyRows(ctx context.Context, level Level, used bool, space string
 		table = store.UsedKeys
 	}
 
+	// A key space that has grown has several key lengths, each with its own id and its own rows.
 	lengths, err := n.machine.Lengths(space)
 	if err != nil {
 		return nil, err

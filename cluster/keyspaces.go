@@ -14,6 +14,7 @@ import (
 
 // CreateKeyspace adds a key space. If one with the same definition exists, it returns that one.
 func (n *Node) CreateKeyspace(ctx context.Context, r KeyspaceRequest, idem *Idempotency) (CreatedKeyspace, error) {
+	// The secret determines the order in which the keys are issued, so that nobody can predict it.
 	secret := make([]byte, keyspace.CipherKeySize)
 	rand.Read(secret)
 
@@ -119,5 +120,7 @@ func (n *Node) Keyspace(ctx context.Context, level Level, name string) (Keyspace
 	if err != nil {
 		return KeyspaceStats{}, err
 	}
+
+	// The buffers go by the name in the rows, which is "default" where name is "".
 	return keyrequests.Usage(n.machine, lengths, buffers[lengths[0].Name], n.cfg.Now()), nil
 }

@@ -25,7 +25,8 @@ func (n *Node) leaderWork() leadership.Work {
 
 // leaderTasks returns what runs in the background while this node leads.
 func (n *Node) leaderTasks() []func(context.Context) {
-	// The default buffer of a new cluster only opens once the version is high enough.
+	// A new cluster must raise the version of its command set before the leader can fill the
+	// buffer of the default key space.
 	upgradeAndPrefill := func(ctx context.Context) {
 		n.upgrades.Run(ctx)
 		n.issuer.Prefill()
@@ -57,14 +58,18 @@ func (n *Node) leaderTasks() []func(context.Context) {
 	return tasks
 }
 
-// prepareTerm does what a new leader must do between its barrier and its first request. The first
-// leader also forms the cluster here. It reports whether the leader can serve.
+// prepareTerm does what a new leader must do after it has applied the entries of earlier terms,
+// and before its first request. The first leader also forms the cluster here: it gives it an id and
+// its first key space. prepareTerm reports whether the leader can serve.
 func (n *Node) prepareTerm(ctx context.Context, term uint64) bool {
 	if !n.lifecycle.MayLead(ctx) {
 		return false
 	}
 
+	// The leader's time goes into every entry, so compare it with that of the others first.
 	n.clock.Verify(ctx, n.peers)
+
+	// After an election, leases skip a random number of keys, in case a lost log has issued them.
 	n.issuer.DrawJump(term, n.transport.HandedOver())
 
 	founder := membership.Founder{
@@ -129,7 +134,8 @@ func (n *Node) HandOver(ctx context.Context) {
 		n.log.Warn("stopping as the leader", "reason", err)
 	}
 
-	// A leader that has resigned has yet to return its keys, through the new leader.
+	// A leader that has resigned, instead of handing over in order, still has its keys. Wait until
+	// releaseLeftovers has returned them through the new leader.
 	if n.leadership.HasResigned(term) {
 		n.leadership.AwaitRetired(ctx)
 	}

@@ -83,6 +83,7 @@ func (l lifecycleNode) Join(ctx context.Context, target string, moves bool) (clu
 	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
 	defer cancel()
 
+	// Listens says that the node itself asks, not an admin, so it answers at its address already.
 	request := &clusterpb.JoinRequest{
 		Id:       n.cfg.NodeID,
 		Disk:     n.dir.ID.Name().Disk,
@@ -135,10 +136,13 @@ func (l lifecycleNode) Found() error {
 	return nil
 }
 
-// End takes the node out of service for good. It does not wait for the process to stop, because
-// the node must neither vote nor issue another key.
+// End takes the node out of service for good, for example after its removal. It asks the process to
+// exit, through Config.Fatal. That may take long or never happen, so End itself also cuts raft's
+// connections and stops the leader's work: the node must neither vote nor issue another key.
 func (l lifecycleNode) End(why error) {
 	n := l.n
+
+	// A node that is closing already has nothing to report.
 	if n.ctx.Err() != nil {
 		return
 	}
@@ -149,7 +153,8 @@ func (l lifecycleNode) End(why error) {
 	n.mux.DropRaft()
 	n.dir.Fail(why)
 
-	// A restart ends the leader's work, and lifecycle.MayLead now keeps it from beginning again.
+	// Restart stops the leader's work, and would then begin it again. But prepareTerm now fails,
+	// because lifecycle.MayLead says no.
 	if term, err := n.leadership.Leading(); err == nil {
 		n.leadership.Restart(term)
 	}
@@ -187,7 +192,7 @@ func (e removedError) Unwrap() error { return e.refusal }
 
 // fromMembers wraps the handlers so that the leader rejects peers that were removed after their
 // handshake. Followers skip the check: their state may be old, and they change nothing without
-// the leader.
+// the leader. Any peer may still ask for the status.
 func (n *Node) fromMembers(handlers map[rpc.Method]rpc.Handler) map[rpc.Method]rpc.Handler {
 	for method, handler := range handlers {
 		if method != peers.MethodStatus {
@@ -197,7 +202,8 @@ func (n *Node) fromMembers(handlers map[rpc.Method]rpc.Handler) map[rpc.Method]r
 	return handlers
 }
 
-// requireMember wraps one handler for fromMembers.
+// requireMember returns next with a check in front: while this node leads, it rejects the calls of
+// a peer that was removed after it had connected.
 func (n *Node) requireMember(next rpc.Handler) rpc.Handler {
 	return func(ctx context.Context, from mux.Identity, payload []byte) ([]byte, error) {
 		if n.leadership.Serves() {

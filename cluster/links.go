@@ -33,8 +33,8 @@ func (n *Node) UpdateLink(ctx context.Context, update *pb.UpdateLink, idem *Idem
 	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_UpdateLink{UpdateLink: op}})
 }
 
-// supportedUpdate drops the author of a change while the cluster cannot record it, so that
-// edits work during an upgrade.
+// supportedUpdate drops the author of a change (By) while the cluster's command set cannot record
+// it, so that edits work during an upgrade. A change of the owner is left as it is.
 func supportedUpdate(update *pb.UpdateLink, version uint32) *pb.UpdateLink {
 	if update.GetBy() != "" && update.Owner == nil && version < cmdset.Editors {
 		update = proto.CloneOf(update)
@@ -224,6 +224,7 @@ func readIndexed[T any](ctx context.Context, n *Node, level Level, read func() (
 			return result, err
 		}
 
+		// Wait for a build that is running already, or else start one.
 		if missing.Started {
 			await.Sleep(ctx, indexPoll)
 			continue

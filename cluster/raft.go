@@ -33,6 +33,8 @@ func (n *Node) startRaft() error {
 		// This stops the node like any other failure to apply an entry.
 		n.dir.Fail(err)
 	}
+
+	// Raft deletes log entries after a snapshot, so the transport must know where that ends.
 	n.dir.Snapshots.Took = n.transport.SetSnapshot
 
 	timedFSM := n.raftFSM()
@@ -42,15 +44,19 @@ func (n *Node) startRaft() error {
 		return fmt.Errorf("log: %w", err)
 	}
 
+	// A node that reuses the id of an earlier member must not use that member's vote while it
+	// catches up, not even to elect itself where an old member list makes it the only voter.
 	n.transport.Restrict(raftnet.Electorate{Self: config.LocalID, Supports: n.supportsCandidate})
-	log, started := n.transport.HideSoleVote(log, lastIndex)
+	log, membersRead := n.transport.HideSoleVote(log, lastIndex)
+
+	// The transport answers heartbeats while raft waits for the disk to store a term or a vote.
 	stable := n.transport.Stable(n.dir.Stable)
 	transport := n.delays.Transport(n.transport)
 	n.raft, err = newRaft(config, timedFSM, log, stable, n.dir.Snapshots, transport)
 	if err != nil {
 		return fmt.Errorf("raft: %w", err)
 	}
-	started()
+	membersRead()
 
 	n.leadership.Attach(n.raft)
 	n.dir.Attach(n.raft, n.voteName())
@@ -121,6 +127,7 @@ func (n *Node) raftFSM() *health.TimedFSM {
 func (n *Node) raftLog() (raft.LogStore, *health.TimedLog) {
 	timed := &health.TimedLog{LogStore: n.delays.Log(n.dir.Logs)}
 
+	// If the log rejects entries, as on a full disk, the node no longer counts as caught up.
 	log := n.transport.Log(timed, n.progress.FallBehind)
 	if n.cfg.wrapLog != nil {
 		log = n.cfg.wrapLog(log)
@@ -129,7 +136,8 @@ func (n *Node) raftLog() (raft.LogStore, *health.TimedLog) {
 }
 
 // supportsCandidate reports whether this node may vote for a candidate whose log ends at
-// lastIndex.
+// lastIndex. It may not if the candidate lacks entries that this node has applied, or if this node
+// has joined under an id that its state still lists with another disk.
 func (n *Node) supportsCandidate(lastIndex uint64) bool {
 	joins := len(n.cfg.Join) > 0
 	return n.roster.Supports(n.dir.ID, joins, lastIndex)

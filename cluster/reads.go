@@ -16,9 +16,9 @@ func (n *Node) catchUp(ctx context.Context, level Level) error {
 	return n.reads.CatchUp(ctx)
 }
 
-// awaitLocal waits until this node may answer from its own state. A node that the cluster has
-// removed or refused never may: it gets no more changes, and a program that embeds it can run
-// for months.
+// awaitLocal waits until this node may answer from its own state, which only takes time just after
+// its start, while it catches up. A node that the cluster has removed or refused never may: it gets
+// no more changes, and a program that embeds it can run for months.
 func (n *Node) awaitLocal(ctx context.Context) error {
 	fault := n.dir.Fault()
 	_, isRefused := errors.AsType[*RefusedError](fault)

@@ -113,7 +113,8 @@ func (n *Node) replicationProblem(id raft.ServerID) error {
 	return nil
 }
 
-// ownStatus returns the status of this node.
+// ownStatus returns what this node tells others that poll it. Its uptime is at least 1 ms, because
+// 0 stands for an older build that reports none.
 func (n *Node) ownStatus() *clusterpb.StatusResponse {
 	self := n.dir.ID.Card()
 	_, leading := n.Age()

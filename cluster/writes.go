@@ -65,7 +65,8 @@ func WithRequestID(ctx context.Context, id string) context.Context {
 // end asks before it refuses a request because of something that may have changed since the
 // first attempt.
 func (n *Node) Remembers(key string) bool {
-	// The probe has no fingerprint, so any stored answer shows up as a mismatch.
+	// The probe has no fingerprint, so Answered finds any stored answer, and reports it as a
+	// mismatch. Only whether there is one matters here.
 	probe := &pb.Command{Idempotency: &pb.IdempotencyKey{Key: key}}
 	stored, err := n.machine.Answered([]*pb.Command{probe}, n.cfg.Now().UnixMilli())
 	return err == nil && stored[0] != nil

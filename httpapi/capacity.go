@@ -3,7 +3,7 @@ package httpapi
 import "github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
 
 // How many expensive requests of each kind run at the same time; further ones wait.
-// Config.MaxBatches is another.
+// The limit for batches of links is Config.MaxBatches.
 const (
 	maxReturns      = 4 // returns of many keys, each up to 16 MiB
 	maxBulks        = 2 // steps of bulk actions
@@ -13,9 +13,9 @@ const (
 	maxWebhookTests = 8 // test deliveries
 )
 
-// maxUnread limits the total size of batch responses that are still being sent. Below it, a
+// maxBytesSending limits the total size of batch responses that are still being sent. Below it, a
 // batch releases its slot before the client has read the response.
-const maxUnread = 128 << 20
+const maxBytesSending = 128 << 20
 
 // capacity is what the expensive requests of a server compete for.
 type capacity struct {
@@ -27,10 +27,12 @@ type capacity struct {
 	snapshots    *limits.Slots
 	webhookTests *limits.Slots
 
-	unread  *limits.Budget
-	hashing *limits.Hashing
+	bytesSending *limits.Budget  // see maxBytesSending
+	hashing      *limits.Hashing // limits the hashing of link passwords
 }
 
+// newCapacity returns the limits of a new server. Each text names its kind of request in the error
+// for a client that has found no free slot.
 func newCapacity(maxBatches int) capacity {
 	return capacity{
 		batches:      limits.NewSlots(maxBatches, "batches"),
@@ -40,7 +42,7 @@ func newCapacity(maxBatches int) capacity {
 		walks:        limits.NewSlots(maxWalks, "requests that read many links; try another node"),
 		snapshots:    limits.NewSlots(maxSnapshots, "backups or restores"),
 		webhookTests: limits.NewSlots(maxWebhookTests, "test deliveries"),
-		unread:       limits.NewBudget(maxUnread),
+		bytesSending: limits.NewBudget(maxBytesSending),
 		hashing:      limits.NewHashing(),
 	}
 }

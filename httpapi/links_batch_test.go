@@ -335,11 +335,11 @@ func TestBatchAnswersNobodyReads(t *testing.T) {
 	for name, row := range map[string]struct {
 		unread int64
 		status int
-	}{"few": {0, 200}, "many": {maxUnread, 503}} {
+	}{"few": {0, 200}, "many": {maxBytesSending, 503}} {
 		t.Run(name, func(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
 				s := serverWith(t, Config{Service: newNode(t), MaxBatches: 1})
-				s.capacity.unread.Add(row.unread)
+				s.capacity.bytesSending.Add(row.unread)
 				dial := serveInMemory(t, s)
 				idle := dial()
 				defer idle.Close()
@@ -355,7 +355,7 @@ func TestBatchAnswersNobodyReads(t *testing.T) {
 				if n, err := io.Copy(io.Discard, idle); n > int64(len(batch.body)) {
 					t.Errorf("%d bytes came before %v, want at most %d", n, err, len(batch.body))
 				}
-				if !s.capacity.unread.Add(maxUnread-row.unread) || s.capacity.unread.Add(1) {
+				if !s.capacity.bytesSending.Add(maxBytesSending-row.unread) || s.capacity.bytesSending.Add(1) {
 					t.Error("the response has not given back exactly its bytes")
 				}
 			})
@@ -368,7 +368,7 @@ func TestBatchAnswersThatAreReadSlowly(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		s := serverWith(t, Config{Service: newNode(t), MaxBatches: 1})
-		s.capacity.unread.Add(maxUnread)
+		s.capacity.bytesSending.Add(maxBytesSending)
 		slow := serveInMemory(t, s)()
 		defer slow.Close()
 		batch := changes()["POST /v1/links/batch"]

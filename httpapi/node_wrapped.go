@@ -69,8 +69,9 @@ func (s *nodeSearch) visit(v reflect.Value) {
 	}
 }
 
-// serviceFields returns the fields of a struct that can hold a node, exported or not. It reads
-// no others, because the wrapper may be changing them.
+// serviceFields returns the fields of a struct that can hold a node, exported or not: nested
+// structs, and those that implement a part of Service. It reads no others, because the wrapper may
+// be changing them.
 func serviceFields(v reflect.Value) (fields []reflect.Value) {
 	if v.Kind() != reflect.Struct {
 		return nil

@@ -78,6 +78,7 @@ func (s *Server) ServePorts(ctx context.Context, ports ...Port) error {
 
 	select {
 	case err := <-failed:
+		// One port has failed, so the others stop accepting too.
 		for _, p := range open {
 			p.limited.Close()
 		}
@@ -145,6 +146,7 @@ func (s *Server) servePort(port Port, ended chan<- error) *openPort {
 // serveOn serves connections until the listener is closed or fails.
 func serveOn(server *http.Server, listener net.Listener) error {
 	if server.TLSConfig != nil {
+		// No files are named, because TLSConfig has the certificates.
 		return server.ServeTLS(listener, "", "")
 	}
 	return server.Serve(listener)
@@ -159,6 +161,7 @@ func (p *openPort) stopAccepting() {
 // shutDown hands over the node's work, and then closes all ports at the same time. ctx is done
 // already, so Config.DrainTimeout limits the time instead.
 func (s *Server) shutDown(ctx context.Context, ports []*openPort) {
+	// From now on, the server reports that it is not ready, and long requests are told to end.
 	s.drain.Begin()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.config.DrainTimeout)
 	defer cancel()
@@ -180,6 +183,7 @@ func (s *Server) shutDown(ctx context.Context, ports []*openPort) {
 // If the node can still serve, the clients that are connected already get time to leave.
 func (s *Server) closePort(ctx context.Context, p *openPort, canServe bool) {
 	if canServe {
+		// Closing the listener would reset the connections that the kernel has yet to hand over.
 		conns.AwaitBacklog(ctx, p.listener, s.drain.Linger)
 		p.stopAccepting()
 		p.conns.Linger(ctx, s.drain.Linger)

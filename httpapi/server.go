@@ -193,7 +193,7 @@ func (s *Server) buildLinks(parts shared) {
 		Stream:  parts.streams,
 		Log:     s.config.Logger,
 		Batches: s.capacity.batches,
-		Unread:  s.capacity.unread,
+		Unread:  s.capacity.bytesSending,
 		Bulks:   s.capacity.bulks,
 		Hashing: s.capacity.hashing,
 	}

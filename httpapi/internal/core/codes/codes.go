@@ -112,6 +112,7 @@ func (h *Handler) Undo(ctx context.Context, c echo.Context) error {
 		return err
 	}
 
+	// Time is that of the redemption, and 0 if the reference has never redeemed the code.
 	return respond.JSON(c, http.StatusOK, client.Undone{
 		Code:      change.Code,
 		Reference: r.reference,
@@ -152,6 +153,7 @@ func (h *Handler) revokeCode(ctx context.Context, c echo.Context, r codeRequest)
 	})
 }
 
+// revokeTake serves Revoke for a whole take, which only its owner and admins may revoke.
 func (h *Handler) revokeTake(ctx context.Context, c echo.Context, r codeRequest, take string) error {
 	id, err := parseTakeID(take)
 	if err != nil {
@@ -209,8 +211,9 @@ func (h *Handler) changeCode(
 		h.chargeGuess(budget, r.keyspace)
 	}
 
-	// MarkOutcome adds the log index to the response. With this refusal, the index would wrongly
-	// tell the client that no earlier attempt took effect.
+	// MarkOutcome adds the log index to the response, which tells the client that the refusal is
+	// final and that no earlier attempt took effect. This refusal cannot promise that: it is for
+	// the retry of a redemption that a recovery has kept.
 	if errors.Is(outcome.Err, fsm.ErrRedemptionUnconfirmed) {
 		return nil, outcome.Err
 	}

@@ -65,6 +65,7 @@ func (h *Handler) sendCSV(c echo.Context, query fsm.CodeQuery) error {
 		}
 		file.Flush()
 
+		// Committed means that the headers have been sent, with the first page.
 		if !response.Committed {
 			respond.Attach(c, respond.TypeCSV, space+"-redemptions.csv")
 		}

@@ -61,7 +61,8 @@ func (h *Handler) UpdateTake(ctx context.Context, c echo.Context) error {
 	})
 }
 
-// explainRefusedExpiry rewords the refusals whose usual texts are about a link or a single code.
+// explainRefusedExpiry rewords two refusals of UpdateTake, whose usual texts are about a link or a
+// single code. The state machine uses ErrLinkTimes for any expiry that is not in the future.
 func explainRefusedExpiry(err error) error {
 	switch {
 	case errors.Is(err, fsm.ErrLinkTimes):

@@ -37,6 +37,7 @@ type Guesses struct {
 // space separately, and rises as the share of valid codes falls. limited counts the refused
 // requests.
 func NewGuesses(perSecond float64, adaptive bool, limited prometheus.Counter) *Guesses {
+	// An adaptive budget counts in fractions of a guess, so that a guess can cost less than one.
 	if adaptive {
 		perSecond *= fullPrice
 	}
@@ -48,7 +49,8 @@ func NewGuesses(perSecond float64, adaptive bool, limited prometheus.Counter) *G
 	}
 }
 
-// budgetOf returns the key of the budget that pays for a client's guesses in a key space.
+// budgetOf identifies the budget that pays for a client's guesses in a key space. Under an adaptive
+// limit, a client has one for each key space, and otherwise one for all.
 func (g *Guesses) budgetOf(client limits.Client, space string) limits.Client {
 	if g.adaptive {
 		client.Scope = space
@@ -56,7 +58,8 @@ func (g *Guesses) budgetOf(client limits.Client, space string) limits.Client {
 	return client
 }
 
-// guessPrice returns what a wrong guess in a key space costs.
+// guessPrice returns how much of a client's budget a wrong guess in a key space costs. Under an
+// adaptive limit, that is fullPrice if its codes can be guessed, and less the rarer valid ones are.
 func (h *Handler) guessPrice(space string) int {
 	if !h.guesses.adaptive {
 		return 1
@@ -105,7 +108,7 @@ func (h *Handler) isKnownRedemption(ctx context.Context, r codeRequest) (bool, e
 		return false, nil
 	}
 
-	// The redemption may be very recent.
+	// The redemption may have just been made through another node.
 	if err := h.catchUp(ctx, r.keyspace); err != nil {
 		return false, err
 	}
@@ -130,7 +133,8 @@ func (h *Handler) wasWrongGuess(ctx context.Context, r codeRequest, err error) b
 	return errors.Is(err, fsm.ErrOutcomeUnknown) && h.seemsNotIssued(ctx, r)
 }
 
-// seemsNotIssued looks a code up in this node's local state, even if the client has disconnected.
+// seemsNotIssued reports whether a code is not issued according to this node's state, which may
+// lag. It looks even if the client has disconnected, so that wasWrongGuess can still charge it.
 func (h *Handler) seemsNotIssued(ctx context.Context, r codeRequest) bool {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()

@@ -168,14 +168,14 @@ func looksLikeName(text string) bool {
 
 // lettersAreInOrder reports whether the letters of each case are in alphabetical order.
 func lettersAreInOrder(text string) bool {
-	var previous [lower + 1]byte
+	var lastOfClass [lower + 1]byte
 	for _, c := range []byte(text) {
 		class := classOf(c)
 		isLetter := class == upper || class == lower
-		if isLetter && c < previous[class] {
+		if isLetter && c < lastOfClass[class] {
 			return false
 		}
-		previous[class] = c
+		lastOfClass[class] = c
 	}
 	return true
 }

@@ -19,7 +19,8 @@ func parseBlocklist(space keyspace.Space, grows bool, list []string) (words []st
 	var skipped skippedWords
 	words, skipped.impossible, skipped.short = usableWords(fullyGrown(space), list)
 
-	// A list that is too long first loses the words that block no further key.
+	// A list that is too long first loses the words that contain another of its words, which
+	// blocks the same keys.
 	if len(words) > keyspace.MaxBlocklist {
 		all := words
 		words, skipped.covered = partition(all, func(word string) bool {
@@ -27,7 +28,7 @@ func parseBlocklist(space keyspace.Space, grows bool, list []string) (words []st
 		})
 	}
 
-	// Then it loses those that do not matter at the present length.
+	// Then, unless the key space is set to grow, it loses those that only longer keys can contain.
 	if len(words) > keyspace.MaxBlocklist && !grows {
 		words, skipped.long = partition(words, func(word string) bool {
 			return canContain(space, word)

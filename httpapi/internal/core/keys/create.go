@@ -133,7 +133,7 @@ func haveSameKeys(a, b cluster.KeyspaceRequest) bool {
 }
 
 // keyspaceExists reports whether a key space has the name, the alphabet and the number of blocked
-// words that r asks for.
+// words that r asks for. The statistics do not have the words themselves.
 func (h *Handler) keyspaceExists(ctx context.Context, r cluster.KeyspaceRequest) (bool, error) {
 	existing, err := h.Node.Keyspace(ctx, cluster.Linearizable, r.Name)
 	if errors.Is(err, fsm.ErrKeyspaceNotFound) {

@@ -81,8 +81,9 @@ func decodeExclusion(c echo.Context) (r exclusionRequest, err error) {
 	return r, CheckSpaceName(r.keyspace)
 }
 
-// withoutLongTexts returns a copy in which long texts are empty. They still count as invalid,
-// so that one stray line does not stop the exclusion of a file.
+// withoutLongTexts returns a copy in which texts that are too long to be keys are empty, to keep
+// them out of the log. They keep their places and are reported as invalid, so that one stray line
+// does not stop the exclusion of a file.
 func withoutLongTexts(keys []string) []string {
 	short := make([]string, len(keys))
 	for i, text := range keys {

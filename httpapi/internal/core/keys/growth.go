@@ -30,6 +30,7 @@ func (h *Handler) growthNotes(ctx context.Context, created cluster.KeyspaceStats
 			continue
 		}
 
+		// Its growth may be blocked by another key space, so check that the new one overlaps it.
 		grown := formOf(space)
 		grown.Length++
 		if grown.Meets(formOf(created)) {

@@ -64,6 +64,8 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 
 	taken, err := h.Node.TakeKeys(ctx, take)
 	respond.MarkMutation(c.Response().Header(), taken.Index, taken.Replayed)
+
+	// The state machine uses this error for any expiry in the past, but its text is about links.
 	if errors.Is(err, fsm.ErrLinkTimes) {
 		return problem.InvalidTimes.Errorf("the codes would have expired already by the cluster's clock")
 	}
@@ -88,8 +90,8 @@ func (h *Handler) readTake(ctx context.Context, c echo.Context) (cluster.TakeReq
 		return cluster.TakeRequest{}, err
 	}
 
-	// The token may have been revoked while the body was in transit. For all other changes, the
-	// leader checks it again.
+	// If the request needed a token and its body was slow, the token may have been revoked since it
+	// was checked. The leader checks it again for all other changes, but not for buffered keys.
 	if access.Guarded(c) && request.BodyWasLate(c) {
 		if err := h.Access.Check(ctx, c, pb.Role_KEYS); err != nil {
 			return cluster.TakeRequest{}, err
@@ -104,6 +106,7 @@ func (h *Handler) readTake(ctx context.Context, c echo.Context) (cluster.TakeReq
 		}
 	}
 
+	// A token may be limited to one key space, which is then also its default.
 	take.Keyspace, err = h.Access.Keyspace(ctx, c, take.Keyspace)
 	if err != nil {
 		return take, err
@@ -118,6 +121,9 @@ func (h *Handler) readTake(ctx context.Context, c echo.Context) (cluster.TakeReq
 	if err != nil {
 		return take, err
 	}
+
+	// With "Prefer: buffered", the client gives up getting the same ordinary keys on a retry, for
+	// the speed of the leader's buffer. The idempotency key then only applies to codes.
 	take.Buffered = take.Idempotency != nil && request.Prefers(c.Request().Header, "buffered")
 	return take, nil
 }

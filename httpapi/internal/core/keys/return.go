@@ -63,6 +63,8 @@ func (h *Handler) returnKeys(ctx context.Context, c echo.Context, body []byte) e
 	if err := h.checkKeyspaceOfToken(ctx, c, keys[0]); err != nil {
 		return err
 	}
+
+	// The request names no key space. The receipt does, and the token needs access to that one.
 	owner := access.Bearer(c).Owner
 	space := h.Node.Machine().KeyspaceOfReceipt(owner, receipt)
 	if _, err := h.Access.Keyspace(ctx, c, space); err != nil {
@@ -124,6 +126,7 @@ func (h *Handler) checkKeyspaceOfToken(ctx context.Context, c echo.Context, key 
 		return nil
 	}
 
+	// Only the error matters: the lookup fails for a key that is not of that key space.
 	_, err := h.Node.Key(ctx, cluster.Linearizable, onlySpace, key)
 	if errors.Is(err, fsm.ErrRedeemable) {
 		return problem.NotReturnable.Errorf("%s is redeemable: revoke its codes instead", onlySpace)
