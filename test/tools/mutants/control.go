@@ -15,7 +15,8 @@ import (
 type controls struct {
 	dir      string // of the test binaries
 	outcomes map[trial]outcome
-	switched map[string]bool // the bugs that the binary of the simulation can switch on
+	overlay  string          // adds the switches to the test binaries
+	switched map[string]bool // the bugs that have a switch
 }
 
 func newControls() (*controls, error) {
@@ -23,11 +24,16 @@ func newControls() (*controls, error) {
 	return &controls{dir: dir, outcomes: map[trial]outcome{}}, err
 }
 
-func (c *controls) binary(pkg string) string {
-	return filepath.Join(c.dir, strings.ReplaceAll(pkg, "/", "_"))
+// binary returns the tests of a package with all switches. It builds them on first use.
+func (c *controls) binary(pkg string) (string, error) {
+	path := filepath.Join(c.dir, strings.ReplaceAll(pkg, "/", "_"))
+	if _, err := os.Stat(path); err == nil {
+		return path, nil
+	}
+	return path, build(pkg, c.overlay, path)
 }
 
-// share builds one simulation for the controls and for all bugs that can have a switch.
+// share lets the controls and all bugs that can have a switch use one build of each package.
 func (c *controls) share(bugs []bug) error {
 	files, switched, err := withSwitches(bugs)
 	if err != nil {
@@ -37,7 +43,11 @@ func (c *controls) share(bugs []bug) error {
 	if err != nil {
 		return err
 	}
-	if err := build(simulation, overlay, c.binary(simulation)); err != nil {
+
+	// The simulation imports nearly everything, so it shows whether the switches compile.
+	c.overlay = overlay
+	if _, err := c.binary(simulation); err != nil {
+		c.overlay = ""
 		return err
 	}
 	c.switched = switched
@@ -46,9 +56,12 @@ func (c *controls) share(bugs []bug) error {
 
 // withBug returns the tests of a package with the bug. If necessary, it builds them in dir.
 func (c *controls) withBug(b bug, pkg, dir string) (p program, err error) {
-	if pkg == simulation && c.switched[b.name] {
-		return program{binary: c.binary(pkg), bug: b.name}, nil
+	// Tests of real processes build the product themselves, without the switches.
+	if c.switched[b.name] && !strings.HasPrefix(pkg, "./test/real/") {
+		binary, err := c.binary(pkg)
+		return program{binary: binary, bug: b.name}, err
 	}
+
 	if p.overlay, err = b.plant(dir); err != nil {
 		return p, err
 	}
@@ -60,11 +73,9 @@ func (c *controls) run(t trial) (outcome, error) {
 	if o, ok := c.outcomes[t]; ok {
 		return o, nil
 	}
-	binary := c.binary(t.pkg)
-	if _, err := os.Stat(binary); err != nil {
-		if err := build(t.pkg, "", binary); err != nil {
-			return outcome{}, err
-		}
+	binary, err := c.binary(t.pkg)
+	if err != nil {
+		return outcome{}, err
 	}
 	o, err := t.start(program{binary: binary})
 	c.outcomes[t] = o

@@ -58,12 +58,12 @@ func run(part string, bugs []bug, names []string, least float64, limit time.Dura
 			return fmt.Errorf("no bug is named %q: see test/tools/mutants/bugs.go, and with -sim also fixes.go", name)
 		}
 	}
-	simulated := slices.DeleteFunc(slices.Clone(bugs), func(b bug) bool { return trials(b)[0].pkg != simulation })
-	if slices.ContainsFunc(simulated, func(b bug) bool { return len(names) == 0 || slices.Contains(names, b.name) }) {
-		if err := controls.share(simulated); err != nil { // all of them, so that the next run finds the build in the cache
-			fmt.Fprintln(os.Stderr, "mutants: each bug gets a build of its own:", err)
-		}
+
+	// All bugs get their switch, so that the next run finds the build in the cache.
+	if err := controls.share(bugs); err != nil {
+		fmt.Fprintln(os.Stderr, "mutants: each bug gets a build of its own:", err)
 	}
+
 	var results []report.Mutant
 	caught := 0
 	fmt.Println("| bug | what is wrong | caught by | seed | runs | seconds |\n|---|---|---|---|---|---|")

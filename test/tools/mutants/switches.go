@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// A build takes longer than most bugs survive in the simulation. So one binary contains many bugs,
+// A build takes longer than most bugs survive their tests. So one binary contains many bugs,
 // and an environment variable switches one of them on: each function that a bug changes gets a
 // changed copy, and begins by calling that copy if the bug is on.
 
