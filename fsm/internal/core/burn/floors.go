@@ -101,6 +101,8 @@ func (f Floors) RefuseUnreachable(last *pb.Keyspace, all []*pb.Keyspace) *pb.Res
 
 // RefuseTooHigh checks the floors of all key spaces, and refuses the first that would leave no
 // keys. version is the cluster's version of the command set.
+//
+// Burning cannot be undone, so this catches an admin's mistake beforehand.
 func (f Floors) RefuseTooHigh(rows []*pb.Keyspace, version uint32) *pb.Result {
 	if version >= cmdset.CoveredAliases {
 		rows = WithFloorAliases(rows...)

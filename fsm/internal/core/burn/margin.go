@@ -125,6 +125,8 @@ func AboveAliases(floor uint64, space string, rows []*pb.Keyspace) uint64 {
 }
 
 // WithFloorAliases returns copies of the rows with their [FloorAliases] set.
+//
+// AboveAliases reads that field, and the copies leave the stored rows unchanged.
 func WithFloorAliases(rows ...*pb.Keyspace) []*pb.Keyspace {
 	copies := make([]*pb.Keyspace, len(rows))
 	for i, row := range rows {

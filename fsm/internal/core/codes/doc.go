@@ -16,6 +16,12 @@
 // issue a code or make one invalid. A code has no row of its own until it is redeemed, undone
 // or revoked. Excluding a code that is issued revokes it.
 //
+// To undo a redemption is to give its use back to the code. The ledger reads and writes the rows,
+// and keeps those with counts in memory until it is flushed. A draft is the state that a restore
+// is building, and its pending rows are those of the backup that have yet to be merged. In a
+// merge, own is the cluster's row and theirs the backup's. A redemption is unconfirmed if a
+// recovery cannot tell whether its log entry was committed.
+//
 // # A code never becomes valid again by itself
 //
 // All changes are monotonic. A revocation is permanent. A reference goes from unknown to

@@ -35,6 +35,8 @@ func PendingKey(current schema.Reader, key, value []byte) []byte {
 }
 
 // isNewer reports whether a row of the backup has a change that the cluster's own row lacks.
+//
+// A restore merges only such rows, and those that the cluster does not have at all.
 func isNewer(key, theirs, own []byte) bool {
 	if bytes.Equal(theirs, own) {
 		return false

@@ -21,6 +21,8 @@ func (r run) has(id codeID) bool { return r.length == id.length && r.Contains(id
 
 // mayHaveRow reports whether the code at a position of the run may have a row of its own. It
 // returns false only if the bitmap knows that it has none.
+//
+// That saves the first redemption of a code a lookup in the store.
 func (r run) mayHaveRow(pos uint64) bool {
 	bit := pos - r.From
 	return r.hasRow == nil || r.hasRow[bit/64]&(1<<(bit%64)) != 0

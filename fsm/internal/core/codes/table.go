@@ -155,6 +155,8 @@ func (t *Table) lease(op *pb.TakeCodes, last spacerow.Length) (result *pb.Result
 }
 
 // countAllowed returns how many keys of a grant have no blocked word.
+//
+// Only those count as codes of a take, because the others are never handed out.
 func countAllowed(length spacerow.Length, grant *pb.Grant) uint64 {
 	if length.Blocklist == nil {
 		return grant.Count
@@ -219,6 +221,8 @@ func isWellFormed(op *pb.ChangeCode) bool {
 
 // isDone reports whether an earlier command has made this change, so that op is a retry. Before
 // version 13, revoking a code of a revoked take did not count as one.
+//
+// The result then tells the caller that it is replayed.
 func (t *Table) isDone(op *pb.ChangeCode, code *issuedCode) bool {
 	if op.Action == pb.ChangeCode_REVOKE {
 		revokedWithTake := code.take.RevokedAt != 0 && t.tx.Uses(cmdset.RevokeReplays)

@@ -13,6 +13,12 @@
 // This gives the bound that margins rely on. A history that never has more than n additional
 // keys in use stays within n + Range positions of its start, however often it jumps, leases and
 // releases.
+//
+// A position is the number of a key, and a run is a range of positions. A lease takes free
+// positions, so that a leader can issue their keys. A step is a thousandth of the positions, up to
+// a limit, and a full ring has fifty steps. An alias is a name that a user chose for a link, and
+// may occupy a position. A restore blocks all positions below an admin's floor, and a margin of
+// further ones (package burn).
 package jump
 
 import "math"
@@ -52,6 +58,8 @@ func ShortDistance(random, size, ungenerated, aliases uint64) uint64 {
 }
 
 // limitByAliases shortens a distance that would pass too many aliases.
+//
+// Each alias that a jump passes costs a row, and other writes wait meanwhile.
 func limitByAliases(distance, ungenerated, aliases uint64) uint64 {
 	if aliases <= maxAliases {
 		return distance
@@ -63,6 +71,9 @@ func limitByAliases(distance, ungenerated, aliases uint64) uint64 {
 
 // Above adds to a floor the Range of the key length in which the floor lies. The floor counts
 // from the start of a length with size positions. Each further length has radix times as many.
+//
+// An admin's floor counts only issued keys, but lost leaders may also have skipped that many
+// positions.
 func Above(floor, size, radix uint64) uint64 {
 	// Find the size of the floor's length. Once the step is at its maximum, all have one Range.
 	rest := floor

@@ -74,6 +74,9 @@ func (r Ring) passFree(from, n uint64) (pos uint64, ok bool) {
 // fallback returns a position within a ring of this size, and reads at most one run. It prefers
 // a position above Frontier, where all are free. Otherwise it picks one less than ringSize above
 // the lowest free position. That one may be in use, but it cannot lie beyond the ring.
+//
+// Land uses it if the free positions are too fragmented to count, because a jump delays all
+// writes.
 func (r Ring) fallback(distance, ringSize uint64) uint64 {
 	if r.Free+distance >= ringSize {
 		// Short distances differ by only half a step, so this spreads them over the whole ring.

@@ -24,6 +24,8 @@ const (
 // claimAlias moves an alias to used_keys in every key space to which it belongs. written is the
 // caller's spelling, and alias its canonical form. A refusal changes nothing, but it may have
 // advanced the search of claimExistingAliases.
+//
+// This keeps a lease from issuing the alias as a key.
 func (t *Tables) claimAlias(domain, written, alias string) *pb.Result {
 	if t.hasLinkRow(domain, alias) {
 		return refuseTakenAlias(domain, alias)
@@ -153,6 +155,8 @@ func (t *Tables) searchAliasesOncePerEntry(length *lengthState) {
 // Each call continues where the last one stopped. The keys are aliases, because key spaces do
 // not overlap. After a restore, the search also finds generated keys, but those are in
 // used_keys already.
+//
+// Without the search, a lease could issue a key that already has a link.
 func (l *lengthState) claimExistingAliases() {
 	l.dirty = true
 	if !spacerow.HasLinks(l.row) {

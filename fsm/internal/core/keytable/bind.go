@@ -135,6 +135,8 @@ func (l *lengthState) leaseBeforeRestore(pos uint64) (*pb.Used, bool) {
 
 // checkReceipt refuses a link under a taken key if its receipt is wrong, or missing although
 // the key space requires it.
+//
+// The receipt shows that the caller was given the key, and has not guessed it.
 func (t *Tables) checkReceipt(op *pb.CreateLink, length *lengthState, pos, lease uint64) *pb.Result {
 	if len(op.Receipt) == 0 {
 		settings := lastOf(t.byName[length.row.Name]).row

@@ -50,6 +50,19 @@
 //     which has nothing to do with blocked words.
 //   - The tally is the statistics of a key space (package tally). It counts an excluded position
 //     as ahead while it is not in used_keys, because leases have yet to pass over it.
+//   - The buffer is the leased keys that the leader keeps in memory to hand out. To release keys
+//     is to give them back from there; a late release comes from a deposed leader. Keys that stay
+//     in the buffer of an earlier leader count as lost.
+//   - To exclude a key is to forbid that it is ever issued, for example because another system has
+//     issued it.
+//   - A recovery continues a cluster from one surviving node, whose log may lack the last entries
+//     (package lostlog). A lost twin is an identical key space that such entries may have created.
+//   - A watched run is a leased run with a bitmap in memory of the keys that have had a link.
+//   - A proof is a verified receipt, from which short receipts for some of its keys are made.
+//   - Folding converts a key of a case-insensitive key space to its canonical spelling.
+//   - An entry is one record of the replicated log, with one or more commands. A refusal is the
+//     result of a command that is rejected. A budget limits the work of an entry or a command,
+//     because other writes wait for it.
 //
 // # Types
 //

@@ -64,6 +64,8 @@ func (t *Tables) Exclude(op *pb.ExcludeKeys) *pb.Result {
 }
 
 // reachableLengths returns the lengths of a key space, and those to which it can still grow.
+//
+// Exclude needs the future ones too, so that a key stays excluded when the key space grows.
 func reachableLengths(lengths []*lengthState) []spacerow.Length {
 	all := describeAll(lengths)
 	for _, perm := range spacerow.FuturePermutations(lastOf(lengths).row) {
@@ -135,6 +137,8 @@ func addExclusion(lengths []*lengthState, place keyPlace) (status schema.Exclusi
 
 // exclusionFor returns the status that a position would get in excluded_keys, and whether it is
 // unused or ungenerated. An alias never becomes unused, so it needs no row and gets NotExcluded.
+//
+// The status tells the admin who excludes the key whether somebody may have it already.
 func (l *lengthState) exclusionFor(pos uint64) (status schema.Exclusion, isFree bool) {
 	// Only aliases are used above the high-water mark. If there are none, this saves a lookup.
 	aboveMark := pos >= l.row.HighWaterMark

@@ -85,6 +85,9 @@ func (l *lengthState) nextUnused(missing uint64) (_ keyspace.Run, ok bool) {
 
 // countGrantable returns how many unused or ungenerated positions a lease could grant. The number
 // is exact if it is below enough.
+//
+// A lease for one caller is refused unless it can get all its keys, so refuseLease asks this
+// before any key moves.
 func (l *lengthState) countGrantable(enough uint64) uint64 {
 	size := l.perm.Size()
 	free := size - l.row.Used

@@ -28,6 +28,9 @@ const maxFront = 4096
 
 // moveFromFront is the fast path of moveToUsed for direct leases. ok is false, and no key has
 // moved, unless the front can supply all count keys.
+//
+// One entry may have hundreds of direct leases, and the front lets them share one read and one
+// write of unused_keys.
 func (l *lengthState) moveFromFront(count uint64, row *pb.Used) (_ leasedRuns, ok bool) {
 	if !row.Direct || count > maxFront || !l.tx.Uses(cmdset.SharedFront) {
 		return leasedRuns{}, false

@@ -29,6 +29,8 @@ const maxJumpRuns = 4096
 
 // jumpCursor moves the cursor by a distance that it derives from the leader's random number. All
 // leases of a term carry the same number, so only the first one jumps. 0 means no jump.
+//
+// Without the jump, a cluster whose disks were all rolled back would issue its latest keys again.
 func (l *lengthState) jumpCursor(random uint64) {
 	if random == 0 {
 		return

@@ -93,6 +93,8 @@ func (l *lengthState) moveToUsed(count uint64, row *pb.Used) leasedRuns {
 
 // takeUnused removes up to count positions from unused_keys, which must have that many. It
 // returns them in ascending order, and separately those that a jump had skipped.
+//
+// It serves the leases that have no keys to pass over.
 func (l *lengthState) takeUnused(count uint64) (runs, skipped []keyspace.Run) {
 	taken := takenRuns{missing: count}
 	l.takeFromCursor(&taken)
@@ -199,6 +201,8 @@ func (l *lengthState) refuseLease(op *pb.Lease, count uint64) *pb.Result {
 
 // updateSeal records whether the length is still known to have issued no key. That holds until
 // its first lease that is not sealed.
+//
+// A restore may replace the permutation only of such a length.
 func (l *lengthState) updateSeal(op *pb.Lease) {
 	if op.Sealed && spacerow.MaySeal(l.row) {
 		l.row.Seal = pb.Keyspace_SEALED

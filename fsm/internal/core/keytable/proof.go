@@ -42,6 +42,9 @@ func (s *Spaces) newProof(r receipts.Receipt, owner string, secret []byte) *Proo
 }
 
 // For returns a receipt for this key only. It returns nil if p is nil or does not cover the key.
+//
+// The command that creates the key's link carries it instead of the whole receipt, which can be
+// hundreds of kilobytes long.
 func (p *Proof) For(key string) []byte {
 	if p == nil {
 		return nil

@@ -31,6 +31,9 @@ const (
 // Return moves keys into quarantine. By default it returns either all keys or none; with
 // op.Partly it skips those that cannot be returned, and the result's detail gives the reason
 // for the first one.
+//
+// A caller uses it to give back keys that it took and does not need, so that they can be issued
+// again.
 func (t *Tables) Return(op *pb.ReturnKeys) *pb.Result {
 	receipt, length, refused := t.openReturnReceipt(op)
 	if refused != nil {
@@ -212,6 +215,9 @@ func isReturned(row *pb.Used) bool { return row.Purpose == pb.Purpose_RETURNED }
 
 // burnQuarantine burns all positions that are in quarantine. burnedRow is their new row of
 // used_keys.
+//
+// A recovery or a raised floor calls it, because these keys would otherwise become unused later,
+// although they may have been issued again without this log knowing.
 func (l *lengthState) burnQuarantine(burnedRow *pb.Used) {
 	from, to := schema.SpaceKey(l.row.Id), schema.SpaceKey(l.row.Id+1)
 	noLimit := func() bool { return true }

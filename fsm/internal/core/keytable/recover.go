@@ -59,6 +59,8 @@ func (t *Tables) recoveryMark(length *lengthState, op *pb.RecoverCluster) uint64
 
 // burnForRecovery burns every position below mark that is not used, and the returned ones that
 // are still in quarantine. mark becomes the high-water mark. It returns what that has cost.
+//
+// Lost log entries may have issued any of these keys, so none may be leased again.
 func (l *lengthState) burnForRecovery(mark uint64) *pb.RestoredKeyspace {
 	markBefore := l.row.HighWaterMark
 	usedBefore := l.row.Used

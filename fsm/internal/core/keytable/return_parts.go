@@ -74,6 +74,9 @@ func (p *Proof) splitReturn(keys []grantedKey) (parts []*pb.ReturnKeys) {
 // findUnreturnable returns the first key that can never be returned, or nil. It returns a
 // duplicate key twice, so that the state machine refuses it as a duplicate. The keys must be
 // sorted by position.
+//
+// ReturnParts asks this beforehand, so that a bad key in a later part refuses the request before
+// any key is returned.
 func (s *Spaces) findUnreturnable(db *store.DB, lengthID uint32, keys []grantedKey) ([]string, error) {
 	view, err := db.View()
 	if err != nil {

@@ -42,6 +42,8 @@ func (b *boundKeys) load(db *store.DB) error {
 }
 
 // isBound reports whether the key at a leased position has, or had, a link.
+//
+// Such a key can neither get another link nor be returned.
 func (b *boundKeys) isBound(length *lengthState, pos uint64, key string) bool {
 	// A link with the same key has nothing to do with a standalone key space.
 	if length.row.Standalone {
@@ -56,6 +58,8 @@ func (b *boundKeys) isBound(length *lengthState, pos uint64, key string) bool {
 
 // hasBoundKey is isBound for a whole grant: it reports whether any of its keys has, or had, a
 // link.
+//
+// releaseLate must not free such a grant, or a key with a link would be issued again.
 func (b *boundKeys) hasBoundKey(length *lengthState, grant *pb.Grant) bool {
 	if length.row.Standalone {
 		return false
@@ -120,6 +124,8 @@ func (b *boundKeys) watchLease(length *lengthState, op *pb.Lease, leased leasedR
 
 // watch starts recording the links of a run, and drops an older run if there is no room.
 // Replicas may watch different runs: this affects only their speed.
+//
+// isBound can then answer for its keys from memory, which saves a lookup for each new link.
 func (b *boundKeys) watch(added watchedRun) {
 	size := added.run.Len()
 	if size == 0 || size > maxWatchedRun || added.length.row.Standalone {
@@ -156,6 +162,9 @@ func (b *boundKeys) watching(length *lengthState, pos uint64) *watchedRun {
 }
 
 // markPosition records a new link in all watched runs that contain its position.
+//
+// isBound trusts their bitmaps, so a link that they missed would let the key be bound again, or
+// returned.
 func (b *boundKeys) markPosition(length *lengthState, pos uint64) {
 	for i := range b.watched {
 		if b.watched[i].contains(length, pos) {

@@ -65,6 +65,9 @@ func Losses(all []*pb.Recovery) *pb.Losses {
 }
 
 // LastRecovery returns the index of the latest break in the log, or 0.
+//
+// Keys that were leased before it must not become unused again, because a lost entry may have
+// bound or issued them.
 func LastRecovery(state *pb.ClusterState) uint64 {
 	if n := len(state.Recoveries); n > 0 {
 		return state.Recoveries[n-1].Index

@@ -32,6 +32,8 @@ func (f Folding) IsEmpty() bool { return len(f.perms) == 0 }
 
 // Canonical returns the canonical form of an ID, or the ID itself if its key belongs to no
 // case-insensitive key space.
+//
+// Links are stored under that form, so all spellings of a key find the same link.
 func (f Folding) Canonical(id string) string {
 	domain, key := schema.SplitID(id)
 	if canonical, ok := f.fold(key); ok {

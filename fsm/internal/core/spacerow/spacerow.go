@@ -58,6 +58,8 @@ func ClaimStart(row *pb.Keyspace) string {
 
 // ClaimedAhead returns the number of used positions above the high-water mark. They are
 // aliases, which a restore may have blocked.
+//
+// Leases and jumps step over them, so margins and the limits of a command take them into account.
 func ClaimedAhead(row *pb.Keyspace) uint64 {
 	// Each position below the mark is unused or used, so any more must lie above it.
 	inTables := row.GetUnused() + row.GetUsed()
@@ -66,6 +68,9 @@ func ClaimedAhead(row *pb.Keyspace) uint64 {
 
 // Offset returns the number of positions in the shorter lengths of the row's key space, and whether
 // the row is the last length. rows are those of all key spaces, ordered by id.
+//
+// Floors count positions through all lengths, so callers subtract the offset to get a position in
+// this one.
 func Offset(row *pb.Keyspace, rows []*pb.Keyspace) (inShorterLengths uint64, isLast bool) {
 	for _, other := range rows {
 		if other.Name != row.Name {
@@ -123,6 +128,8 @@ func HasLinks(row *pb.Keyspace) bool { return !row.Redeemable && !row.Standalone
 
 // FuturePermutations returns the permutations of the lengths to which a key space is set to
 // grow, shortest first. last is the row of its last length.
+//
+// They let an admin exclude keys of a length that does not exist yet.
 func FuturePermutations(last *pb.Keyspace) (perms []*keyspace.Permutation) {
 	form, secret := Space(last), last.PermutationKey
 
@@ -141,6 +148,9 @@ func FuturePermutations(last *pb.Keyspace) (perms []*keyspace.Permutation) {
 }
 
 // NextPermutationKey derives the permutation key of a length from that of the previous one.
+//
+// A growth that is lost and repeated thus puts the same keys at the same positions, so burned keys
+// stay burned.
 func NextPermutationKey(key []byte) []byte {
 	mac := hmac.New(sha256.New, key)
 	mac.Write([]byte("one character more"))

@@ -1,3 +1,10 @@
+//
+// A length is the part of a key space whose keys have the same number of characters, and a
+// position is the number of a key in it. Buffered keys wait in the leader's memory, and are lost
+// if it does not give them back. Burned keys are given up because they may have been issued
+// unrecorded. Leases pass over excluded keys, which an admin has forbidden, and blocked ones,
+// which contain a blocked word. A sample is the number of keys consumed until the start of a
+// period of six hours.
 package tally
 
 import (
@@ -32,6 +39,8 @@ func IsSampleDue(tally *pb.Tally, now int64) bool {
 
 // Sample records how many positions a key space has consumed. Call it before the first command
 // of a period consumes any. A period without a sample thus had no demand.
+//
+// The samples give the rate at which the key space uses up its keys.
 func Sample(tally *pb.Tally, lengths []*pb.Keyspace, now int64) {
 	start := startOfPeriod(now)
 
