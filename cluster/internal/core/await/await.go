@@ -12,6 +12,14 @@
 // after a fixed pause, the gap, without waiting for an answer.
 //
 // [Futures] makes sure that nobody waits for a raft that has shut down.
+//
+// Terms:
+//
+//   - A slot is the room for one batch in flight. The overflow is an item that did not fit into a
+//     batch, and begins the next one.
+//   - A future is raft's handle for the answer to a request.
+//   - A verification is raft's VerifyLeader, which a leader calls for a read index: the log index
+//     that a linearizable read must see.
 package await
 
 import (

@@ -78,7 +78,8 @@ func Until(ctx context.Context, call func() error) error {
 	}
 }
 
-// Verify is Await for raft's VerifyLeader. It also fails when EndVerifications is called.
+// Verify is Await for raft's VerifyLeader. It also fails when EndVerifications is called. After a
+// change of the voters, raft might otherwise wait forever for a majority of the old ones.
 func (f *Futures) Verify(verifyLeader func() raft.Future) error {
 	f.mu.Lock()
 	abort := f.verifyAbort
@@ -105,7 +106,8 @@ func (f *Futures) EndVerifications() {
 }
 
 // Begin reports whether the caller may send a request to raft. If so, it must Bind the future,
-// and call End after the answer. It reports false once Close has been called.
+// and call End after the answer. It reports false once Close has been called. Raft might never
+// answer a request that arrives while it shuts down.
 func (f *Futures) Begin() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

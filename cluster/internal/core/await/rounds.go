@@ -71,7 +71,8 @@ func (r *Rounds) run(ask func() (uint64, error)) {
 }
 
 // takeNext returns the next round, which no reader can join from now on. If no reader waits, it
-// returns nil, and run must return.
+// returns nil, and run must return. A reader that joined a running round could get an answer that
+// is older than its question.
 func (r *Rounds) takeNext() *round {
 	r.mu.Lock()
 	defer r.mu.Unlock()

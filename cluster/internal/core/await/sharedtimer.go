@@ -19,7 +19,8 @@ type SharedTimer struct {
 	next atomic.Pointer[chan struct{}] // nil if no tick is scheduled
 }
 
-// tick returns a channel that is closed at the next tick.
+// tick returns a channel that is closed at the next tick. All callers until then share the channel
+// and its timer, which is cheaper than a timer for each.
 func (s *SharedTimer) tick() <-chan struct{} {
 	for {
 		if next := s.next.Load(); next != nil {

@@ -35,7 +35,8 @@ var wireErrors = []error{
 	21: fsm.ErrNodeBarred,
 }
 
-// Code returns the number that identifies err in an RPC, or 0 if it has none.
+// Code returns the number that identifies err in an RPC, or 0 if it has none. FromCode turns it
+// back on the other node, so that errors.Is still matches there.
 func Code(err error) uint16 {
 	for code, sentinel := range wireErrors {
 		if code > 0 && errors.Is(err, sentinel) {

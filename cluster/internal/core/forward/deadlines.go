@@ -20,7 +20,8 @@ type rpcDeadlines struct {
 	last  time.Time       // the latest one, until which this node waits for the answer
 }
 
-// add includes the deadline of one more call.
+// add includes the deadline of one more call. Calls that share an RPC need the range: the earliest
+// deadline limits the leader's wait for keys, and the latest one this node's wait for the answer.
 func (d *rpcDeadlines) add(deadline time.Time) {
 	if d.first.IsZero() || deadline.Before(d.first) {
 		d.first = deadline
@@ -31,7 +32,8 @@ func (d *rpcDeadlines) add(deadline time.Time) {
 }
 
 // forLeader returns the deadline for the leader. In an RPC that waits for keys, it is early
-// enough for the answer to reach the caller with the first deadline.
+// enough for the answer to reach the caller with the first deadline. Otherwise that caller would
+// get an unknown outcome instead of a clear refusal.
 func (d *rpcDeadlines) forLeader() time.Time {
 	if d.wait == issuer.NoWait {
 		return d.last

@@ -41,7 +41,8 @@ type Ref struct {
 }
 
 // Bind returns a context that ends with ctx, or when the leader changes. The caller must cancel
-// it after the attempt.
+// it after the attempt. So an attempt at a leader that is gone ends early, and leaves time for the
+// next one.
 func (r Ref) Bind(ctx context.Context) (context.Context, context.CancelFunc) {
 	attempt := &attemptContext{Context: ctx, leader: r.ctx}
 	return attempt, attempt.release

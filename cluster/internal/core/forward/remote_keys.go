@@ -35,7 +35,7 @@ type takeCall struct {
 func (c *takeCall) size() (requests, keys int) { return 1, c.count }
 
 // retry returns a new, unanswered call for the same request. A call can be claimed and answered
-// only once.
+// only once. TakeKeys needs it after failure.ErrWouldWait.
 func (c *takeCall) retry() *takeCall {
 	return &takeCall{
 		space:    c.space,
@@ -152,7 +152,7 @@ func (r *remoteLeader) takeRPC(calls []*takeCall, maxMerged int, wait issuer.Wai
 
 // mergeFirstCalls returns one take for the first call and for those that directly follow it in
 // the same key space, up to maxKeys keys in all. merged is the number of those calls, and at
-// least 1.
+// least 1. So the leader serves many small requests with one access to its buffer.
 func mergeFirstCalls(calls []*takeCall, maxKeys int) (take *clusterpb.TakeOne, merged int) {
 	space := calls[0].space
 	keys := calls[0].count

@@ -108,7 +108,8 @@ func (f *forwarding) attempt(ctx context.Context, leader Ref) error {
 }
 
 // failPending gives a final error to the commands that are still pending when Retry has given
-// up with err.
+// up with err. A command that may be in the log gets an unknown outcome, so that it is never
+// reported as failed.
 func (f *forwarding) failPending(err error) {
 	for _, index := range f.pending {
 		switch {

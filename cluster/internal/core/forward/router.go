@@ -13,6 +13,16 @@
 // Calls to another node share RPCs, which the [Server] there answers. A call that must wait for
 // keys would delay all others in its RPC. So in a shared RPC the leader refuses it with
 // failure.ErrWouldWait, and the router sends it again in an RPC for its key space alone.
+//
+// Terms:
+//
+//   - A [Ref] refers to the leader of one term, and its context ends when the leader changes.
+//   - A merged take asks for the keys of several calls at once.
+//   - The claim of a call goes to the sender, or to a caller that gives up first. Such a caller has
+//     withdrawn the call, and knows that it had no effect.
+//   - On the wire, AtOnce marks a shared RPC, and Later stands for failure.ErrWouldWait.
+//   - An origin holds the id and the trace of a request, for the leader's logs and spans.
+//   - A read index is the log index that a linearizable read must see (package reads).
 package forward
 
 import (

@@ -70,7 +70,8 @@ func (q *spaceQueue[T]) add(ctx context.Context, space string, call T) error {
 	return nil
 }
 
-// run sends the calls of a key space, one RPC at a time, until none is waiting.
+// run sends the calls of a key space, one RPC at a time, until none is waiting. Each key space has
+// its own goroutine, so one that waits for keys does not delay the others.
 func (q *spaceQueue[T]) run(space string) {
 	for {
 		batch := q.nextBatch(space)

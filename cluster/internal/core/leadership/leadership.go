@@ -11,6 +11,16 @@
 // A serving leader can be paused: it issues no keys and accepts no writes, for example while it
 // transfers leadership. It resigns if it is too unhealthy to serve, and it is deposed when raft
 // no longer leads, for whatever reason.
+//
+// Terms:
+//
+//   - The work is what the node does only as the leader, such as filling key buffers ([Work]).
+//   - A term is retired once the deposed leader has finished cleaning up after it, which includes
+//     returning its buffered keys through the new leader.
+//   - A transfer hands leadership to another node on purpose. Raft is stuck if it still refuses
+//     entries long after a transfer has ended.
+//   - A loss is any end of leadership. Raft reports it without a reason, so whoever expects one
+//     stores the reason in advance, for the log and the metric.
 package leadership
 
 import (

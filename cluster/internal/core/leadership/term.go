@@ -139,7 +139,8 @@ func (l *Leadership) serve(ctx context.Context, work Work, tasks *sync.WaitGroup
 
 // passBarrier appends barriers until one is applied, and reports whether raft then still leads
 // in the term. It gives up if the node resigns or loses leadership. The caller need not report
-// that, because Run gets a notification from raft.
+// that, because Run gets a notification from raft. A new leader must pass it before it serves, or
+// it might answer from a state that lacks entries of earlier terms.
 func (l *Leadership) passBarrier(ctx context.Context, term uint64) bool {
 	start := time.Now()
 	for !l.HasResigned(term) {

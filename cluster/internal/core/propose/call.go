@@ -94,7 +94,8 @@ func (c *Call) AbortsRestore() bool {
 }
 
 // DropUnencodable fails the calls with a command that protobuf cannot encode because of invalid
-// UTF-8, and returns the others.
+// UTF-8, and returns the others. It is used after an entry or an RPC has failed to encode, so that
+// one bad command does not fail the calls that share it.
 func DropUnencodable(calls []*Call) []*Call {
 	return slices.DeleteFunc(calls, func(c *Call) bool {
 		for _, cmd := range c.Commands {

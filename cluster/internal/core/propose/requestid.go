@@ -76,7 +76,8 @@ func (r *RequestIDs) Assign(commands []*pb.Command) {
 // isFinished reports whether all commands of the session are finished.
 func (s *idSession) isFinished() bool { return s.oldestOpen == s.next }
 
-// assign gives the commands the next numbers of the session.
+// assign gives the commands the next numbers of the session. Each id also tells the state machine
+// below which number it may forget the stored results.
 func (s *idSession) assign(commands []*pb.Command) {
 	for _, cmd := range commands {
 		cmd.Request = &pb.RequestID{Session: s.id, Seq: s.next, Answered: s.oldestOpen}
@@ -111,7 +112,8 @@ func (r *RequestIDs) session(id uint64) *idSession {
 }
 
 // finish marks a sequence number as finished, and advances oldestOpen to the oldest command that
-// is still in progress.
+// is still in progress. Later ids carry oldestOpen, which lets the state machine forget the results
+// below it.
 func (s *idSession) finish(seq uint64) {
 	s.finished[seq] = struct{}{}
 	for {

@@ -41,7 +41,7 @@ type freshness struct {
 }
 
 // advance records that the state has everything that was committed at the given time. It never
-// moves back.
+// moves back. The age counts from that time.
 func (f *freshness) advance(at time.Time) {
 	sinceStart := int64(at.Sub(f.start))
 	for {
@@ -58,8 +58,8 @@ func (f *freshness) age() time.Duration {
 }
 
 // observe updates the age from an append that arrives at now. The state is current as of the
-// previous append once it includes the commit index of this one; the top of the file explains
-// why. isApplied reports whether the state includes a log index.
+// previous append once it includes the commit index of this one; the leader has read that index
+// after the previous append arrived. isApplied reports whether the state includes a log index.
 func (f *freshness) observe(req *raft.AppendEntriesRequest, now time.Time, isApplied func(index uint64) bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -110,7 +110,8 @@ func (r *Reader) ObserveAppend(req *raft.AppendEntriesRequest) {
 	}
 }
 
-// hasApplied reports whether the state machine has applied all commands up to index.
+// hasApplied reports whether the state machine has applied all commands up to index. The age may be
+// lowered only once the leader's commit index passes this test.
 func (r *Reader) hasApplied(index uint64) bool {
 	if r.cfg.Raft.AppliedIndex() < index {
 		return false

@@ -126,7 +126,8 @@ func (r *Reader) Run(ctx context.Context, onCaughtUp func()) {
 	}
 }
 
-// tryCatchUp is CatchUp with the timeout of one request to a peer.
+// tryCatchUp is CatchUp with the timeout of one request to a peer. Run repeats it, so that a
+// request that hangs does not keep the node from catching up.
 func (r *Reader) tryCatchUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
 	defer cancel()
@@ -166,7 +167,8 @@ func (r *Reader) CatchUpAfterStart(ctx context.Context) error {
 }
 
 // InContact reports whether this node leads or has just heard from the leader, and its process
-// has not been paused since.
+// has not been paused since. If not, the node may lack recent changes without knowing it, so
+// CatchUpIfBehind asks the leader.
 func (r *Reader) InContact() bool {
 	// A leader's age is always 0, even just after a pause. The router refreshes several times in
 	// a heartbeat timeout, so an older refresh reveals the pause.

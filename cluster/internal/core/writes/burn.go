@@ -14,7 +14,9 @@ import (
 
 // burnsKeys reports whether cmd may burn keys that are in the leader's buffers. To burn a key is
 // to block it for good, because somebody may already have it. A restore does that, and so does a
-// floor (a position below which no key is issued) for a key space that already exists.
+// floor (a position below which no key is issued) for a key space that already exists. Such a
+// command must go through ProposePaused, or the leader would still issue the burned keys from its
+// buffers.
 func (l *Leader) burnsKeys(cmd *pb.Command) bool {
 	if propose.IsRestore(cmd) {
 		return true

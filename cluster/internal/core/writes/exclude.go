@@ -32,7 +32,8 @@ func (l *Leader) proposeExclusion(ctx context.Context, cmd *pb.Command) propose.
 }
 
 // exclusionInTerm returns a copy of an ExcludeKeys that is valid only in this term. It must be a
-// copy, because an earlier attempt may still be sending the original.
+// copy, because an earlier attempt may still be sending the original. The term matters because the
+// keys were removed only from this leader's buffer, and the next leader's may hold them.
 func exclusionInTerm(cmd *pb.Command, term uint64) *pb.Command {
 	op := cmd.GetExcludeKeys()
 	return &pb.Command{

@@ -41,7 +41,7 @@ func (w *Writer) ReleaseLeftovers(ctx context.Context, self string, commands []*
 }
 
 // awaitOtherLeader waits until a node other than self leads. It returns failure.ErrNoLeader if
-// ctx ends first.
+// ctx ends first. A node that has lost leadership returns its buffered keys through that leader.
 func (w *Writer) awaitOtherLeader(ctx context.Context, self string) error {
 	for {
 		leader := w.cfg.Router.Current()

@@ -27,7 +27,8 @@ const (
 
 // searchesURL reports whether the state machine will probably search the links with op's URL, for
 // one that it can return instead of a new link. op may be nil. keyAlways means a retry, for which
-// it assumes a search.
+// it assumes a search. prepare uses it to count the search towards the size of the log entry, and
+// to avoid borrowing a key that the link probably does not need.
 func (l *Leader) searchesURL(op *pb.CreateLink, policy keyPolicy) bool {
 	if !op.GetFindIfExists() || op.Alias != "" || op.TakenKey != "" {
 		return false
@@ -43,7 +44,8 @@ func (l *Leader) mayExist(url string) bool {
 }
 
 // usesKey reports whether op creates a link with a taken or a generated key. op may be nil. It
-// reports false for a key space that allows no links, because the state machine refuses those.
+// reports false for a key space that allows no links, because the state machine refuses those. Only
+// for such links must the leader check or borrow a key.
 func (l *Leader) usesKey(op *pb.CreateLink) bool {
 	if op == nil || op.Alias != "" {
 		return false
@@ -129,7 +131,8 @@ func (l *Leader) borrowKeys(ctx context.Context, p *prepared, space string, inde
 	}
 }
 
-// repayLoans returns to the buffers the borrowed keys that the answers show to be unused.
+// repayLoans returns to the buffers the borrowed keys that the answers show to be unused. Otherwise
+// each refused link would waste a key.
 func (p *prepared) repayLoans(answers []propose.Answer) {
 	for _, loan := range p.loans {
 		var unused []keybuf.Grant
@@ -151,7 +154,7 @@ func (p *prepared) repayLoans(answers []propose.Answer) {
 }
 
 // borrowedKey returns the key that the leader has added to command i from the buffer of this key
-// space, or nil if there is none.
+// space, or nil if there is none. repayLoans uses it to find the keys of a loan.
 func (p *prepared) borrowedKey(i int, space string) *pb.GeneratedKey {
 	op := p.commands[i].GetCreateLink()
 	unchanged := p.commands[i] == p.original[i]
@@ -162,7 +165,7 @@ func (p *prepared) borrowedKey(i int, space string) *pb.GeneratedKey {
 }
 
 // appendKey adds a key of the loan to grants. It extends the last grant if the key directly
-// follows it.
+// follows it. repayLoans collects the unused keys with it.
 func appendKey(grants []keybuf.Grant, key *pb.GeneratedKey, loan *keybuf.Loan) []keybuf.Grant {
 	if len(grants) > 0 {
 		last := &grants[len(grants)-1]
@@ -183,7 +186,8 @@ func appendKey(grants []keybuf.Grant, key *pb.GeneratedKey, loan *keybuf.Loan) [
 }
 
 // keyUnused reports whether the key of a new link was certainly not used: the command was not
-// proposed, found another link, or was refused before the key mattered.
+// proposed, found another link, or was refused before the key mattered. Only then may the key go
+// back into the buffer: if a link might have it, it would be issued twice.
 func keyUnused(answer propose.Answer, key string) bool {
 	if answer.Err != nil {
 		return !errors.Is(answer.Err, fsm.ErrOutcomeUnknown)

@@ -40,7 +40,8 @@ type keyedLink struct {
 	key     pb.GeneratedKey
 }
 
-// copyFrom copies a command that creates a link, except for its key and its token.
+// copyFrom copies a command that creates a link, except for its key and its token. The leader
+// changes only copies, because an earlier attempt may still be sending the original.
 func (l *keyedLink) copyFrom(from *pb.Command) {
 	op := from.GetCreateLink()
 	l.create.Keyspace = op.Keyspace
@@ -105,7 +106,8 @@ func (p *prepared) isRefused(i int) bool {
 	return p.refused != nil && p.refused[i] != (propose.Answer{})
 }
 
-// accepted returns the commands that were not refused.
+// accepted returns the commands that were not refused. These go into the log, and mergeAnswers puts
+// their answers back in place.
 func (p *prepared) accepted() []*pb.Command {
 	if p.refused == nil {
 		return p.commands

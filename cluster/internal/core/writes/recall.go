@@ -54,7 +54,8 @@ func (w *Writer) recallAnswers(ctx context.Context, commands []*pb.Command, answ
 }
 
 // storedResults catches up with the leader, and returns for each command the result that the
-// state machine has stored for it, or nil.
+// state machine has stored for it, or nil. It must catch up, because an earlier attempt may have
+// gone through another node.
 func (w *Writer) storedResults(ctx context.Context, commands []*pb.Command) ([]*pb.Result, error) {
 	if err := w.cfg.Reads.CatchUp(ctx); err != nil {
 		return nil, err
@@ -63,7 +64,8 @@ func (w *Writer) storedResults(ctx context.Context, commands []*pb.Command) ([]*
 }
 
 // mayHaveStoredAnswer reports whether it is worth looking for a stored answer to cmd, given the
-// answer to its latest attempt.
+// answer to its latest attempt. A command that the leader refuses now may be the retry of one that
+// has succeeded, and must then get that answer.
 func mayHaveStoredAnswer(ctx context.Context, cmd *pb.Command, answer propose.Answer) bool {
 	switch {
 	case answer.Err == nil:

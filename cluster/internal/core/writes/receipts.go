@@ -63,7 +63,7 @@ type proofKey struct {
 }
 
 // shortReceipt returns a receipt for op's taken key alone, or nil if op's receipt does not prove
-// that the key was taken.
+// that the key was taken. The short receipt goes into the log in place of one for many keys.
 func (c *proofCache) shortReceipt(op *pb.CreateLink) []byte {
 	key := proofKey{owner: op.Link.GetOwner(), start: &op.Receipt[0], size: len(op.Receipt)}
 	proof, cached := c.opened[key]

@@ -122,7 +122,8 @@ func (l *Leader) prepareRetry(
 }
 
 // demandOf returns which keys a command needs that was refused with NOT_ENOUGH_UNUSED. ok is
-// false unless the command leases keys or takes codes.
+// false unless the command leases keys or takes codes. The leader generates those keys, and then
+// retries the command.
 func demandOf(cmd *pb.Command, refusal *pb.Result) (demand issuer.Demand, ok bool) {
 	if op := cmd.GetLease(); op != nil {
 		return issuer.Demand{Keyspace: op.Keyspace, Count: op.Count, Unusable: refusal.Count}, true

@@ -22,6 +22,22 @@
 // A command may carry the id of the client's access token, which the leader checks, and an
 // idempotency key. The state machine stores its answer under that key, and gives the same
 // answer to a client that retries.
+//
+// Terms:
+//
+//   - A key space is a numbered set of keys, and a position is the number of a key in it. A lease
+//     reserves positions through the log, for the leader's buffer or for one client. A grant is a
+//     run of consecutive positions with their keys.
+//   - A jump makes a lease or a batch of codes skip ahead in its key space.
+//   - To burn a key is to block it for good, because somebody may already have it. A restore of a
+//     backup does that, and so does a floor: a position below which no key is issued.
+//   - A refusal is an answer that says no, from the leader or from the state machine. An unknown
+//     outcome means that the command may be in the log.
+//   - To recall an answer is to look up the one that is stored for an earlier attempt.
+//   - A search looks through the existing links for a URL or an alias. One command does only a part
+//     of a long search, and its retries continue it.
+//   - A term is raft's period of one leader. A barrier is an empty log entry that the leader waits
+//     for, so that it knows the outcome of all earlier ones.
 package writes
 
 import (
@@ -115,7 +131,8 @@ func (w *Writer) Write(ctx context.Context, commands []*pb.Command) []propose.An
 }
 
 // forwardInParts sends the commands to the leader in concurrent parts of maxCallCommands, and
-// returns their answers. The first part, which is usually the only one, needs no goroutine.
+// returns their answers. The first part, which is usually the only one, needs no goroutine. Parts
+// leave room for other requests in the log entries of a large batch.
 func (w *Writer) forwardInParts(ctx context.Context, commands []*pb.Command) []propose.Answer {
 	answers := make([]propose.Answer, len(commands))
 	firstEnd := min(len(commands), maxCallCommands)
