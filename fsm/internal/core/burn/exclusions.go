@@ -1,8 +1,3 @@
-//
-// A recovery continues a cluster from one surviving node, whose log may lack the last entries. A
-// key space is adopted if another cluster, or such lost entries, may have issued its keys. A floor
-// is named if it is for one key space, and automatic if the admin asks for a wide margin instead
-// of giving a number. An excluded key is one that an admin has forbidden to issue.
 package burn
 
 import (

@@ -1,8 +1,3 @@
-//
-// A position is the number of a key within its length, and the secret permutation maps positions
-// to keys. A key space grows by adding a length. A redeemable one holds vouchers. A standalone one
-// has no links, and so may share keys with others. To fold a key is to give it its canonical case,
-// and to respell it is to correct look-alike characters that a person has typed.
 package spacerow
 
 import (

@@ -1,10 +1,3 @@
-//
-// A length is the part of a key space whose keys have the same number of characters, and a
-// position is the number of a key in it. Buffered keys wait in the leader's memory, and are lost
-// if it does not give them back. Burned keys are given up because they may have been issued
-// unrecorded. Leases pass over excluded keys, which an admin has forbidden, and blocked ones,
-// which contain a blocked word. A sample is the number of keys consumed until the start of a
-// period of six hours.
 package tally
 
 import (
