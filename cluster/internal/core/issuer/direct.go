@@ -17,8 +17,10 @@ import (
 // releases the keys. It holds Buffer.Leasing throughout. So a term ends with at most one lease
 // in flight, and a transfer waits for it, so that it loses no keys.
 
-// takeDirect leases keys for one caller. The log counts them as buffered until the leader
-// reports that they were issued. So if the term ends first, they are counted as lost with it.
+// takeDirect leases keys for one caller. The log counts them as buffered until the leader reports
+// that they were issued. So if the term ends first, they are counted as lost with it. It is for a
+// request that is too large for the buffer. A proposed lease cannot be withdrawn, so a task waits
+// for it even if the caller gives up, and then releases the keys.
 func (is *Issuer) takeDirect(ctx context.Context, b *keybuf.Buffer, space string, count int, to recipient) ([]keybuf.Grant, error) {
 	if b.Leasing.Lock(ctx) != nil {
 		return nil, failure.ErrBusy

@@ -17,8 +17,15 @@
 //     It leases no keys and accepts no writes then.
 //   - A sealed lease promises the log that none of its keys is handed out before the leader has
 //     broken the seal with another entry. So the log can prove that a new cluster has never
-//     issued a key (seal.go).
+//     issued a key, which it must to adopt another cluster's backup (seal.go).
 //   - A jump is the random number of positions that a new leader skips (jump.go).
+//   - A key space that grows has several lengths, each with its own positions and its own row in
+//     the state machine. Its permutation maps the positions of a length to keys.
+//   - A shortage is the error of an exhausted key space, with the number of keys that are left.
+//   - A redeemable key space has codes, such as vouchers. The log issues them, without a buffer.
+//   - An exclusion is a command that keeps certain keys from ever being issued.
+//   - The version is that of the command set, which says what all nodes can apply.
+//   - A barrier is a wait until this node has applied all entries of earlier leaders.
 //
 // # Why no key is issued twice
 //

@@ -28,7 +28,8 @@ func (is *Issuer) encoder(space string, lengthID uint32, perm *keyspace.Permutat
 	return encoder
 }
 
-// newestEncoder returns the encoder for a key space's newest length.
+// newestEncoder returns the encoder for a key space's newest length. A buffer gets it when it
+// opens.
 func (is *Issuer) newestEncoder(space string) (keybuf.Encoder, error) {
 	perm, lengthID, err := is.cfg.Machine.Space(space)
 	if err != nil {

@@ -41,7 +41,9 @@ func (is *Issuer) WithoutKeys(ctx context.Context, space string, keys []string, 
 	return nil
 }
 
-// lockBuffer returns the open buffer of a key space with its Leasing lock held, and its term.
+// lockBuffer returns the open buffer of a key space with its Leasing lock held, and its term. No
+// keys can be leased for the buffer until the caller unlocks it, so the caller can empty it and
+// have it stay empty.
 func (is *Issuer) lockBuffer(ctx context.Context, space string) (b *keybuf.Buffer, term uint64, err error) {
 	b, err = is.bufferOf(space)
 	if err != nil {
@@ -60,7 +62,8 @@ func (is *Issuer) lockBuffer(ctx context.Context, space string) (b *keybuf.Buffe
 	return b, term, nil
 }
 
-// holdsAny reports whether the buffer may still hand out one of the keys.
+// holdsAny reports whether the buffer may still hand out one of the keys. If so, it must be emptied
+// before they are excluded.
 func (is *Issuer) holdsAny(b *keybuf.Buffer, space string, keys []string) bool {
 	for _, text := range keys {
 		key := is.cfg.Machine.RespellKey(space, text)

@@ -42,7 +42,8 @@ func (is *Issuer) nextJump(term uint64, handedOver bool) uint64 {
 }
 
 // jumpOfTerm returns the number that the leader of a term has used, or 0 if the default key space
-// does not show it.
+// does not show it. After a planned handover no history is lost, so the next leader reuses that
+// number to avoid skipping keys.
 func (is *Issuer) jumpOfTerm(term uint64) uint64 {
 	row, err := is.cfg.Machine.Keyspace(fsm.DefaultKeyspace)
 	if err != nil || row.JumpTerm != term {

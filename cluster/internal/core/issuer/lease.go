@@ -112,6 +112,7 @@ func (is *Issuer) leaseForBuffer(ctx context.Context, space string, b *keybuf.Bu
 }
 
 // reportHandedOut tells the log how many keys were handed out, with a release that returns none.
+// Without the report, a crash would count them as lost.
 func (is *Issuer) reportHandedOut(ctx context.Context, space string, handedOut uint64) (*pb.Result, error) {
 	report := &pb.Release{Keyspace: space, HandedOut: handedOut}
 	return is.cfg.Proposer.SubmitOwn(ctx, releaseCommand(report))

@@ -100,7 +100,8 @@ func (is *Issuer) Release(ctx context.Context, term uint64, mode ReleaseMode) er
 
 // lockBuffers takes the Leasing locks, and so waits for the leases in progress. It returns the
 // buffers that it has locked, even with an error. At a lease that takes too long it gives up,
-// except with WillStop: then it locks as many of the others as it can.
+// except with WillStop: then it locks as many of the others as it can. Without the wait, the keys
+// of such a lease would miss the release and be lost.
 func lockBuffers(ctx context.Context, buffers map[string]*keybuf.Buffer, mode ReleaseMode) (locked map[string]*keybuf.Buffer, err error) {
 	timeout := releaseTimeout
 	if mode == WillStop {
@@ -166,7 +167,7 @@ func fitIntoEntry(releases []bufferRelease) (count, bytes int) {
 }
 
 // proposeReleases proposes the releases in one log entry. A buffer whose release was certainly not
-// proposed gets its keys back.
+// proposed gets its keys back. In any doubt it does not, because they could be issued twice.
 func (is *Issuer) proposeReleases(ctx context.Context, releases []bufferRelease, bytes int) error {
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()

@@ -48,7 +48,8 @@ func preventsGrowth(err error) bool {
 }
 
 // restateShortage replaces the numbers in the shortage of a refill by those of a caller who has
-// asked the buffer for count keys. It returns other errors, and nil, as they are.
+// asked the buffer for count keys. It returns other errors, and nil, as they are. Otherwise the
+// client would be told the size of a lease that it never asked for.
 func restateShortage(err error, b *keybuf.Buffer, count int) error {
 	short, ok := errors.AsType[*shortage](err)
 	if !ok {

@@ -10,9 +10,10 @@ import (
 // positions. So runs that lie close together are encoded as one batch, and the keys between
 // them are dropped.
 
-// cutBatch divides runs into a batch that spans at most size positions, and the rest. It
-// changes the runs in place. No gap in a batch is longer than the run before it, so the gaps at
-// most double the work.
+// cutBatch divides runs into a batch that spans at most size positions, and the rest. It changes
+// the runs in place. No gap in a batch is longer than the run before it, so the gaps at most double
+// the work. A batch is encoded in one go, gaps included, which is faster than encoding many short
+// runs.
 func cutBatch(runs []keyspace.Run, size uint64) (batch, rest []keyspace.Run) {
 	end := runs[0].From + size
 

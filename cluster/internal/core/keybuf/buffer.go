@@ -222,8 +222,8 @@ func (b *Buffer) Drain() (left []*pb.Grant, handedOut uint64) {
 }
 
 // Undrain reopens the buffer with the keys that Drain removed. Call it only if their release was
-// certainly not proposed. It reports false if leadership was lost in the meantime: then the keys
-// are lost too.
+// certainly not proposed, or they could be issued twice. It reports false if leadership was lost in
+// the meantime: then the keys are lost too.
 func (b *Buffer) Undrain() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -11,7 +11,8 @@ type DirectLease struct {
 	Keys      []Grant // the keys that the caller gets
 }
 
-// RecordDirectForClient records a lease whose keys a client of this node gets.
+// RecordDirectForClient records a lease whose keys a client of this node gets. They never enter the
+// buffer, but must be in its next report, or a crash would count them as lost.
 func (b *Buffer) RecordDirectForClient(lease DirectLease) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -21,7 +22,9 @@ func (b *Buffer) RecordDirectForClient(lease DirectLease) {
 	}
 }
 
-// RecordDirectForPeer records a lease whose keys another node gets. See PopForPeer.
+// RecordDirectForPeer records a lease whose keys another node gets. They never enter the buffer,
+// but must be in its next report, or a crash would count them as lost. Until then they are
+// unconfirmed, because the answer may not reach that node.
 func (b *Buffer) RecordDirectForPeer(lease DirectLease) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -32,14 +35,17 @@ func (b *Buffer) RecordDirectForPeer(lease DirectLease) {
 	}
 }
 
-// RecordDirectForLoan lends the keys of a lease. Those that the loan returns enter the buffer.
+// RecordDirectForLoan lends the keys of a lease. Those that the loan returns enter the buffer. So
+// they count as handed out only when the loan ends. The other positions, whose keys are never
+// issued, go into the next report now, or a crash would count them as lost.
 func (b *Buffer) RecordDirectForLoan(loan *Loan, lease DirectLease) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
 	if b.term == lease.Term {
 		b.lend(loan, lease.Keys)
-		b.countDirect(lease, uint64(loan.count))
+		notYetHandedOut := uint64(loan.count)
+		b.countDirect(lease, notYetHandedOut)
 	}
 }
 

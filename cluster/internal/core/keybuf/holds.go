@@ -28,7 +28,8 @@ func (b *Buffer) RecordLease(term, index uint64, lengthID uint32, incoming []key
 }
 
 // trimIncoming removes a run that was added from incoming, and with it the positions before it,
-// which the encoder has left out. The caller holds the lock.
+// which the encoder has left out. Otherwise Holds would still report these keys after they were
+// handed out. The caller holds the lock.
 func (b *Buffer) trimIncoming(from, to uint64) {
 	for len(b.incoming) > 0 && !b.incoming[0].Contains(from) {
 		b.incoming = b.incoming[1:]
@@ -46,7 +47,8 @@ func (b *Buffer) trimIncoming(from, to uint64) {
 
 // Holds reports whether a key has not been handed out: it is in the buffer, on its way there or
 // back to the log, or lent. The answer is valid for leases of this term up to the log index
-// knownTo.
+// knownTo. The leader asks before it creates a link under a key that a client names: a key that is
+// still held was guessed, and would be issued again.
 func (b *Buffer) Holds(lengthID uint32, pos uint64) (held bool, knownTo uint64, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -29,7 +29,8 @@ func (l *Loan) Active() bool { return l.buffer != nil }
 // Repay ends the loan, and returns the unused keys to the buffer. The others count as handed out.
 func (l *Loan) Repay(unused []Grant) { l.buffer.repay(l, unused) }
 
-// lend records the grants as those of the loan. The caller holds the lock.
+// lend records the grants as those of the loan. Until the loan is repaid, Holds reports its keys,
+// so that a client who guesses one cannot use it. The caller holds the lock.
 func (b *Buffer) lend(loan *Loan, grants []Grant) {
 	loan.buffer = b
 	loan.Grants = slices.Clone(grants)
@@ -42,7 +43,9 @@ func (b *Buffer) lend(loan *Loan, grants []Grant) {
 	b.onLoan += loan.count
 }
 
-// repay implements Loan.Repay.
+// repay ends a loan. It takes back the keys that no link got, so that refused links do not use up
+// the key space, and counts the others as handed out. A loan is final, and returns no keys, if the
+// buffer has surrendered its own in the meantime.
 func (b *Buffer) repay(loan *Loan, unused []Grant) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -57,8 +57,8 @@ func (b *Buffer) NextRefill(now time.Time) (count int, handedOut uint64) {
 	return count, handedOut
 }
 
-// measureDemand updates the rate at which keys are handed out, and what depends on it. The caller
-// holds the lock.
+// measureDemand updates the rate at which keys are handed out, and what depends on it: the target,
+// and whether a precomputed permutation is worth its memory. The caller holds the lock.
 func (b *Buffer) measureDemand(now time.Time) {
 	elapsed := now.Sub(b.measuredAt).Seconds()
 	if elapsed <= measureSeconds {
@@ -117,6 +117,7 @@ func (b *Buffer) missingKeys() (count int, hasEnough bool) {
 }
 
 // ReportSoon makes the next call of NextRefill return the keys that were handed out, however few.
+// The issuer calls it once a second, so that the log shows that this leader is issuing keys.
 func (b *Buffer) ReportSoon() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -210,7 +211,8 @@ func (b *Buffer) push(term uint64, chunk Grant) bool {
 // hotPermutation is a permutation in high demand, with its precomputed copy.
 type hotPermutation struct{ plain, fast *keyspace.Permutation }
 
-// fastest returns perm, or its precomputed copy while keys are in high demand.
+// fastest returns perm, or its precomputed copy while keys are in high demand. The copy encodes
+// faster, but takes time to build and memory to keep.
 func (b *Buffer) fastest(perm *keyspace.Permutation) *keyspace.Permutation {
 	b.mu.Lock()
 	hot := b.hot

@@ -28,8 +28,9 @@ func (b *Buffer) Surrender() []*pb.Grant {
 	return grants
 }
 
-// EndSurrender forgets the surrendered keys, or takes them back if they were certainly not
-// released.
+// EndSurrender is called after the attempt to release the keys that Surrender has set aside. It
+// forgets them, or with takeBack makes them available again. Set takeBack only if the release has
+// certainly failed: otherwise another lease could grant them too, and they would be issued twice.
 func (b *Buffer) EndSurrender(takeBack bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

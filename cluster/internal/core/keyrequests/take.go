@@ -15,6 +15,11 @@
 //     gets the same answer and has no second effect.
 //   - Codes are the keys of a redeemable key space, such as vouchers. The log records each batch.
 //   - To exclude a key is to make sure that it is never issued from now on.
+//   - A part is one of the commands of a request that needs several.
+//   - To catch up is to wait until this node has applied what the cluster has committed.
+//   - A key space that grows has several key lengths, each with its own row in the state machine.
+//   - A key is lost if it was in the buffer of a leader that did not return it. It is burned if it
+//     is blocked because a history that the cluster has lost may have issued it.
 package keyrequests
 
 import (
@@ -159,8 +164,9 @@ func continues(run fsm.Grant, next keybuf.Grant) bool {
 	return run.Lease == next.Lease && run.From+run.Count == next.From
 }
 
-// partKey returns the idempotency key for one of the commands of a request that needs several.
-// They are counted from 0, and the first one has the key of the request.
+// partKey returns the idempotency key for one of the commands of a request that needs several. They
+// are counted from 0, and the first one has the key of the request. Each needs its own, or the log
+// would take it for a retry of the first.
 func partKey(idem *pb.IdempotencyKey, part int) *pb.IdempotencyKey {
 	if idem == nil || part == 0 {
 		return idem

@@ -179,7 +179,8 @@ func withoutOldBuffer(lengths []*pb.Keyspace, term uint64) []*pb.Keyspace {
 
 // unreported returns how many keys the leader has handed out that the log still counts as buffered,
 // because the leader reports them only once a second. first is the row of the first length, which
-// has the buffer's counts for the whole key space.
+// has the buffer's counts for the whole key space. Usage counts them as issued, so that the
+// statistics do not lag.
 func unreported(first *pb.Keyspace, buffer keybuf.Stats) uint64 {
 	if buffer.Term != first.BufferTerm {
 		return 0
@@ -236,7 +237,8 @@ func forecast(left uint64, rate float64) time.Duration {
 const maxForecast = 100 * 365 * 24 * time.Hour
 
 // LeaderBuffers returns the statistics of the leader's buffers, or none if the leader is
-// unreachable.
+// unreachable. Usage needs them, because the log does not know which leased keys are still in
+// memory.
 func LeaderBuffers(ctx context.Context, leader forward.Ref, poller *peers.Poller) map[string]keybuf.Stats {
 	if leader.ID == "" {
 		return nil
