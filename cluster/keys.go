@@ -52,7 +52,7 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 // has no record of it.
 func (n *Node) takeGrants(ctx context.Context, r *TakeRequest) (grants []keybuf.Grant, logged *pb.Result, err error) {
 	switch {
-	case r.hasTerms() || n.machine.IsRedeemable(r.Keyspace):
+	case r.hasCodeTerms() || n.machine.IsRedeemable(r.Keyspace):
 		// Codes go through the log, which records them with their terms.
 		return n.keyRequests.TakeCodes(ctx, r.takeCodesOp(), r.Idempotency.toProto())
 
@@ -68,8 +68,8 @@ func (n *Node) takeGrants(ctx context.Context, r *TakeRequest) (grants []keybuf.
 	}
 }
 
-// hasTerms reports whether the request sets terms, which only codes can have.
-func (r *TakeRequest) hasTerms() bool { return r.Terms != CodeTerms{} }
+// hasCodeTerms reports whether the request sets terms, which only codes can have.
+func (r *TakeRequest) hasCodeTerms() bool { return r.Terms != CodeTerms{} }
 
 // takeCodesOp returns the request as an operation for the log.
 func (r *TakeRequest) takeCodesOp() *pb.TakeCodes {

@@ -112,7 +112,7 @@ func (h *Handler) resolveKeyspace(
 
 	readingsAgree := parseErr == nil && haveSameKeys(parsed, literal)
 	if literalErr == nil && !readingsAgree {
-		exists, err := h.keyspaceExists(ctx, literal)
+		exists, err := h.matchesExisting(ctx, literal)
 		if err != nil {
 			return parsed, "", err
 		}
@@ -132,9 +132,9 @@ func haveSameKeys(a, b cluster.KeyspaceRequest) bool {
 	return a.Space == b.Space && slices.Equal(a.Blocklist, b.Blocklist)
 }
 
-// keyspaceExists reports whether a key space has the name, the alphabet and the number of blocked
+// matchesExisting reports whether a key space has the name, the alphabet and the number of blocked
 // words that r asks for. The statistics do not have the words themselves.
-func (h *Handler) keyspaceExists(ctx context.Context, r cluster.KeyspaceRequest) (bool, error) {
+func (h *Handler) matchesExisting(ctx context.Context, r cluster.KeyspaceRequest) (bool, error) {
 	existing, err := h.Node.Keyspace(ctx, cluster.Linearizable, r.Name)
 	if errors.Is(err, fsm.ErrKeyspaceNotFound) {
 		return false, nil

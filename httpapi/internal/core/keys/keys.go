@@ -155,7 +155,7 @@ func decodeTake(body []byte, take *cluster.TakeRequest) error {
 // wantsCodes reports whether a request asks for codes. One that sets a label, uses or an expiry
 // always does, even if this node does not know the key space yet.
 func (h *Handler) wantsCodes(take cluster.TakeRequest) bool {
-	if hasTerms(take) {
+	if hasCodeTerms(take) {
 		return true
 	}
 
@@ -163,8 +163,8 @@ func (h *Handler) wantsCodes(take cluster.TakeRequest) bool {
 	return machine != nil && machine.IsRedeemable(take.Keyspace)
 }
 
-// hasTerms reports whether a request sets a field that only applies to codes.
-func hasTerms(take cluster.TakeRequest) bool { return take.Terms != cluster.CodeTerms{} }
+// hasCodeTerms reports whether a request sets a field that only applies to codes.
+func hasCodeTerms(take cluster.TakeRequest) bool { return take.Terms != cluster.CodeTerms{} }
 
 // areCodes reports whether keys come from a redeemable key space. Only those have a take id.
 func areCodes(taken cluster.Keys) bool { return taken.Take != 0 }
@@ -172,7 +172,7 @@ func areCodes(taken cluster.Keys) bool { return taken.Take != 0 }
 // checkTaken refuses a result that does not answer the request. A custom httpapi.Service may
 // return one, for example because it ignores the terms of codes.
 func checkTaken(take cluster.TakeRequest, taken cluster.Keys) error {
-	if hasTerms(take) && !areCodes(taken) {
+	if hasCodeTerms(take) && !areCodes(taken) {
 		return fsm.ErrNotRedeemable
 	}
 
