@@ -78,6 +78,7 @@ func (n *Node) closeParts() error {
 		return errors.Join(networkErr, n.dir.Close())
 	}
 
+	// Wait for raft's answers first, because its shutdown drops the requests in its queues.
 	if err := n.futures.Close(closeTimeout); err != nil {
 		n.log.Warn("stopping", "reason", err)
 	}

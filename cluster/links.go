@@ -34,7 +34,8 @@ func (n *Node) UpdateLink(ctx context.Context, update *pb.UpdateLink, idem *Idem
 }
 
 // supportedUpdate drops the author of a change (By) while the cluster's command set cannot record
-// it, so that edits work during an upgrade. A change of the owner is left as it is.
+// it, so that edits work during an upgrade. A change of the owner needs the newer command set
+// anyway, so it is left as it is, and refused.
 func supportedUpdate(update *pb.UpdateLink, version uint32) *pb.UpdateLink {
 	if update.GetBy() != "" && update.Owner == nil && version < cmdset.Editors {
 		update = proto.CloneOf(update)
@@ -50,8 +51,8 @@ func (n *Node) DeleteLink(ctx context.Context, as, key string, idem *Idempotency
 	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_DeleteLink{DeleteLink: op}})
 }
 
-// DeleteLinks is DeleteLink for several links at once. It returns an outcome for each, in the
-// same order.
+// DeleteLinks is DeleteLink for several links at once. It returns an outcome for each, in the same
+// order. If as is not empty, each link must belong to that owner, or to nobody.
 func (n *Node) DeleteLinks(ctx context.Context, as string, keys []string) []Outcome {
 	changes := make([]LinkChange, len(keys))
 	for i, key := range keys {
@@ -193,7 +194,8 @@ func (n *Node) List(ctx context.Context, level Level, q fsm.ListQuery) (fsm.List
 	})
 }
 
-// TagCounts returns a page of tags, see fsm.Machine.TagCounts. It builds its index as List does.
+// TagCounts returns a page of tags, see fsm.Machine.TagCounts. If the cluster lacks the index for
+// that, it starts the build. If that takes more than a second, the error is an *fsm.IndexError.
 func (n *Node) TagCounts(ctx context.Context, level Level, q fsm.TagQuery) (page []fsm.NamedCount, next string, err error) {
 	page, err = readIndexed(ctx, n, level, func() (page []fsm.NamedCount, err error) {
 		page, next, err = n.machine.TagCounts(q)

@@ -7,11 +7,11 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 )
 
-// Rejoin has the cluster replace a member whose data directory is damaged, refused or removed,
-// and moves its data to a subdirectory. It asks the nodes of cfg.Join or cfg.InitialCluster,
-// and the members that the directory remembers. It returns the Config with which to open the
-// node. It refuses an intact member, unless RequestRejoin has marked it. After an error, the
-// data is where it was.
+// Rejoin has the cluster replace a member whose data directory is damaged, or that the cluster has
+// refused or removed. It moves the old data to a subdirectory. It asks the nodes of cfg.Join or
+// cfg.InitialCluster, and the members that the directory remembers. It returns the Config with
+// which to open the node. It refuses an intact member, unless RequestRejoin has marked it. After
+// an error, the data is where it was.
 func Rejoin(ctx context.Context, cfg Config) (Config, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.Validate(); err != nil {

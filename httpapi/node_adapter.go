@@ -32,7 +32,9 @@ var _ optional.Adapter = adapter{}
 // Adapted implements optional.Adapter.
 func (a adapter) Adapted() any { return a.Service }
 
-// adapt returns s as a node. The parts that s lacks come from legacyService.
+// adapt returns s as a node. A Service need not have the methods of features that came after the
+// first release. Each such part that s lacks comes from legacyService, which emulates it or
+// answers like a cluster that is not upgraded yet.
 func adapt(s Service) node {
 	if complete, ok := s.(node); ok {
 		return complete

@@ -65,6 +65,7 @@ func (r *remoteLeader) TakeKeys(ctx context.Context, space string, count int) ([
 	}
 	err := call.wait(ctx, &r.router.timer)
 
+	// This can repeat: the leader only waits for keys until the earliest deadline in the RPC.
 	for err == failure.ErrWouldWait {
 		call = call.retry()
 		if err := r.takes.bySpace.add(ctx, space, call); err != nil {
@@ -205,7 +206,9 @@ func answerGroup(group []*takeCall, answer *clusterpb.TakeAnswer, deadlines *rpc
 	return true
 }
 
-// finishTakes wakes the callers. err is nil if the calls have their keys.
+// finishTakes wakes the callers. err is nil if the calls have their keys. If the leader stopped
+// waiting for keys because of another caller's deadline, a call with time left gets
+// failure.ErrWouldWait, and is sent again.
 func finishTakes(calls []*takeCall, err error, deadlines *rpcDeadlines) {
 	for _, call := range calls {
 		call.err = deadlines.errorFor(err, call.deadline)
@@ -242,8 +245,9 @@ func distribute(answer *clusterpb.TakeAnswer, calls []*takeCall) error {
 	return nil
 }
 
-// decodeGrants returns the grants of an answer, each with its keys. It returns an error unless
-// the answer has exactly the wanted number of keys.
+// decodeGrants returns the grants of an answer, each with its keys. It returns an error unless the
+// answer has exactly the wanted number of keys. The error is rpc.ErrNoAnswer, because the leader
+// may have issued the keys all the same.
 func decodeGrants(answer *clusterpb.TakeAnswer, wanted uint64) ([]keybuf.Grant, error) {
 	grants := make([]keybuf.Grant, len(answer.Grants))
 	var total uint64

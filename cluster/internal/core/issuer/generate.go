@@ -30,6 +30,7 @@ func (d Demand) usable(newest *pb.Keyspace) uint64 {
 // cannot grow, the error is fsm.ErrKeyspaceExhausted.
 func (is *Issuer) Generate(ctx context.Context, demand Demand) error {
 	_, err := is.generateFor(ctx, demand, needAll)
+	// Only the leader's own entry is in doubt. The caller's request had no effect.
 	if errors.Is(err, fsm.ErrOutcomeUnknown) {
 		return retryableError(ctx)
 	}

@@ -137,8 +137,8 @@ type bufferRelease struct {
 	command *pb.Command
 }
 
-// drainBuffers empties the buffers, and returns a release for each that has keys to return or to
-// report.
+// drainBuffers empties the buffers, and returns a release for each that has keys to return, or has
+// handed out keys since its last report. The log would count unreported keys as lost.
 func drainBuffers(buffers map[string]*keybuf.Buffer) []bufferRelease {
 	var releases []bufferRelease
 	for space, b := range buffers {

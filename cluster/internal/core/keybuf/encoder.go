@@ -20,7 +20,7 @@ type Encoder struct {
 }
 
 // NewEncoder returns an encoder that leaves out reserved words, and keys with a blocked word in
-// them.
+// them. Reserved words are the front end's own routes, with which a link would collide.
 func NewEncoder(lengthID uint32, perm *keyspace.Permutation, reserved []string, blocklist *keyspace.Blocklist) Encoder {
 	e := Encoder{Space: lengthID, Perm: perm, blocklist: blocklist}
 	for _, word := range reserved {
@@ -45,7 +45,8 @@ func (e Encoder) Encode(grants []*pb.Grant) []Grant {
 	return encoded
 }
 
-// Blocks reports whether the key at a position is never issued.
+// Blocks reports whether the key at a position is never issued, because it is a reserved word or
+// contains a blocked word. It does not know which keys are excluded.
 func (e Encoder) Blocks(pos uint64) bool {
 	if _, isReserved := slices.BinarySearch(e.reserved, pos); isReserved {
 		return true

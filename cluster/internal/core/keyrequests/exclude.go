@@ -22,7 +22,8 @@ func (h *Handler) Exclude(ctx context.Context, space string, keys []string, idem
 	op := &pb.ExcludeKeys{Keyspace: issuer.SpaceName(space), Keys: make([]string, len(keys))}
 	for i, text := range keys {
 		// Text that is too long or not UTF-8 cannot be a key. Its entry stays empty, which the
-		// state machine counts as invalid.
+		// state machine counts as invalid. It is not dropped, because the result refers to keys
+		// by their index.
 		if len(text) <= maxKeyText && utf8.ValidString(text) {
 			op.Keys[i] = h.Machine.RespellKey(op.Keyspace, text)
 		}

@@ -22,7 +22,10 @@ func CheckSupported(m *fsm.Machine, cmd *pb.Command) error {
 		failure.ErrUpgrade, needed, m.Version())
 }
 
-// needsOwnEntry reports whether the command must not share a call or a log entry with others.
+// needsOwnEntry reports whether the command must not share a call or a log entry with others. The
+// state machine refuses a restore or a RaiseVersion that shares its entry. Before a floor or an
+// exclusion, the leader must take the affected keys out of its buffers, and it only does so for a
+// command that is alone in its call.
 func needsOwnEntry(cmd *pb.Command) bool {
 	return IsRestore(cmd) ||
 		HasFloor(cmd) ||

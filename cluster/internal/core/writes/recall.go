@@ -75,6 +75,7 @@ func mayHaveStoredAnswer(ctx context.Context, cmd *pb.Command, answer propose.An
 
 	case errors.Is(answer.Err, fsm.ErrOutcomeUnknown):
 		// Perhaps the first attempt succeeded, and only the retry after an election was refused.
+		// The request id finds that answer even without an idempotency key.
 		return ctx.Err() == nil
 
 	case errors.Is(answer.Err, failure.ErrRevoked):
@@ -94,9 +95,9 @@ func hasIdempotencyKey(cmd *pb.Command) bool { return cmd.Idempotency != nil }
 // lacks entries, it cannot store them.
 const recallTimeout = 200 * time.Millisecond
 
-// recallOrRefuse answers commands on a node that cannot write: retries with their stored
-// answers, and all others with the refusal. An old state is good enough to find an answer, but
-// not to accept a token, which may have been revoked since.
+// recallOrRefuse answers commands on a node that cannot write because its disk is completely full:
+// retries with their stored answers, and all others with the refusal. An old state is good enough
+// to find an answer, but not to accept a token, which may have been revoked since.
 func (w *Writer) recallOrRefuse(ctx context.Context, commands []*pb.Command, refusal error) []propose.Answer {
 	answers := propose.FailAll(len(commands), refusal)
 	if !slices.ContainsFunc(commands, hasIdempotencyKey) {

@@ -8,10 +8,11 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// aboveExclusions raises a mark so that as many keys lie between it and the high-water mark as
-// if none were excluded: leases pass over excluded keys, and so get further. The permutation
-// spreads these evenly. Adding all of them, as for aliases, would burn all of a key space that
-// is half excluded. The result may lie beyond the end of row's length.
+// aboveExclusions raises a mark so that as many keys lie between it and the high-water mark as if
+// none were excluded: leases pass over excluded keys, and so get further. The permutation spreads
+// excluded keys evenly, so the mark rises by their share. Adding their whole number, as for
+// aliases, would burn all of a key space that is half excluded. The result may lie beyond the end
+// of row's length.
 func aboveExclusions(mark uint64, row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	size := spacerow.Space(row).Size()
 	issuable := size - min(size, excludedIn(row, rows))

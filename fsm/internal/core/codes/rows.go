@@ -143,9 +143,10 @@ func locate(lengths []spacerow.Length, text string) (_ codeID, code string, refu
 	return codeID{space: lengths[0].ID, length: length.ID, pos: pos}, code, nil
 }
 
-// validity returns Code_OK if a code can be redeemed at the given time, and otherwise the
-// reason why not. Redeeming and verifying share these rules. The replicated clock stands still
-// without writes, so Node.VerifyCode must advance it for every rule that depends on it.
+// validity returns Code_OK if a code can be redeemed at the given time, and otherwise the reason
+// why not. Redeeming and verifying share these rules. The replicated clock stands still without
+// writes, so Node.VerifyCode advances it if a code has expired by the node's own clock. A new rule
+// that depends on the clock needs the same there.
 func validity(take *pb.Take, use *pb.CodeUse, clock int64) pb.Code {
 	switch {
 	case use.Revoked || take.RevokedAt != 0:

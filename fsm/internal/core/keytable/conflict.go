@@ -58,8 +58,9 @@ func differences(first, last, wanted *pb.Keyspace) (found []string) {
 	return found
 }
 
-// refuseOverlap refuses a new key space that could share a key with another one: all links are
-// in one table, so the key could be issued to two callers.
+// refuseOverlap refuses a new key space that could share a key with another one: all links are in
+// one table, so the key could be issued to two callers. Standalone key spaces have no links, and
+// never count as overlapping.
 func (t *Tables) refuseOverlap(row *pb.Keyspace) *pb.Result {
 	for _, length := range t.all {
 		if !spacerow.Overlap(length.row, row) {

@@ -44,7 +44,8 @@ func (t *Tables) Grow(op *pb.GrowKeyspace) *pb.Result {
 }
 
 // addNextLength adds the length that follows last, and returns it. It refuses if the key space
-// cannot grow.
+// cannot grow. It does not claim the aliases among the new keys: Generate completes that search
+// before it generates any.
 func (t *Tables) addNextLength(last *lengthState) (*lengthState, *pb.Result) {
 	row, refused := burn.NextLength(last.row, rowsOf(t.all))
 	if refused != nil {

@@ -30,11 +30,14 @@ func (t *Tables) Redeemable() []uint32 { return spacerow.Redeemable(rowsOf(t.all
 
 // LeaseCodes leases up to count positions for a batch of codes, and generates them first if
 // necessary. The key space must exist. spans are the grants together with the leased positions
-// that have a blocked word, so they are far fewer runs than the grants.
+// that have a blocked word, so they are far fewer runs than the grants. The caller stores them as
+// the runs of the batch.
 func (t *Tables) LeaseCodes(op *pb.TakeCodes, count uint64) (_ *pb.Result, spans []keyspace.Run) {
 	lengths, _ := t.lengthsOf(op.Keyspace)
 
 	last := lastOf(lengths)
+	// Aliases ignore codes, but a restore or a new length still marks the search for them as
+	// pending. Generate clears that mark.
 	if last.row.Unused < count || last.isClaimingAliases() {
 		// The result does not matter: if too few keys are unused afterwards, the lease is refused.
 		wanted := max(count, GenerateAhead(last.perm.Size()))
@@ -46,7 +49,8 @@ func (t *Tables) LeaseCodes(op *pb.TakeCodes, count uint64) (_ *pb.Result, spans
 	return result, leased.notExcluded
 }
 
-// refuseRedeemable returns a refusal if the key space is redeemable.
+// refuseRedeemable returns a refusal if the key space is redeemable, because codes are never
+// buffered and get no links. It returns nil for an unknown name.
 func (t *Tables) refuseRedeemable(name string) *pb.Result {
 	lengths := t.byName[cmp.Or(name, spacerow.Default)]
 	if lengths != nil && lengths[0].row.Redeemable {

@@ -19,7 +19,8 @@ type Folding struct {
 	index Index
 }
 
-// NewFolding returns the Folding of those permutations that are case-insensitive.
+// NewFolding returns the Folding of those permutations that are case-insensitive. The caller
+// passes only those of key spaces whose keys can get links, because others may overlap.
 func NewFolding(all []*keyspace.Permutation) Folding {
 	perms := slices.DeleteFunc(slices.Clone(all), func(p *keyspace.Permutation) bool {
 		return !p.Space().CaseInsensitive

@@ -59,7 +59,8 @@ func (g *Guesses) budgetOf(client limits.Client, space string) limits.Client {
 }
 
 // guessPrice returns how much of a client's budget a wrong guess in a key space costs. Under an
-// adaptive limit, that is fullPrice if its codes can be guessed, and less the rarer valid ones are.
+// adaptive limit, that is fullPrice if its codes can be guessed, and less the rarer valid ones
+// are. The price is 0 if they are very rare.
 func (h *Handler) guessPrice(space string) int {
 	if !h.guesses.adaptive {
 		return 1
@@ -104,6 +105,7 @@ func (h *Handler) admitGuess(ctx context.Context, budget limits.Client, r codeRe
 // isKnownRedemption reports whether a request retries or undoes a redemption.
 func (h *Handler) isKnownRedemption(ctx context.Context, r codeRequest) (bool, error) {
 	machine := h.node.Machine()
+	// The machine is nil if the Service is a wrapper that does not expose it.
 	if machine == nil || r.reference == "" {
 		return false, nil
 	}

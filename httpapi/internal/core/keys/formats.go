@@ -57,7 +57,8 @@ func prefersText(header http.Header) bool {
 }
 
 // checkReceiptFitsHeader is for a request that wants more than maxTextKeys keys as text. It
-// refuses the request if the key space has blocked words, before any key is taken.
+// refuses the request if the key space has blocked words, before any key is taken. A receipt lists
+// runs of keys, and each blocked key splits a run, so it could get too long for its header.
 func (h *Handler) checkReceiptFitsHeader(ctx context.Context, name string) error {
 	space, err := h.Node.Keyspace(ctx, cluster.Linearizable, cmp.Or(name, fsm.DefaultKeyspace))
 	if err != nil {
@@ -129,7 +130,8 @@ func estimateSize(taken cluster.Keys) int {
 
 // appendKeysJSON appends an object such as {"keyspace":"default","keys":["a","b"],"receipt":"AQ"}.
 // It avoids encoding/json because this is the most performance-critical response. Names of key
-// spaces and keys consist of A-Za-z0-9_-, so nothing needs escaping.
+// spaces and keys consist of A-Za-z0-9_-, so nothing needs escaping. taken must have at least one
+// key.
 func appendKeysJSON(dst []byte, taken cluster.Keys, guessable bool) []byte {
 	dst = append(dst, `{"keyspace":"`...)
 	dst = append(dst, taken.Keyspace...)
