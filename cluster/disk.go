@@ -47,7 +47,8 @@ func (c Config) dataDir() datadir.Config {
 		Fatal:          c.Fatal,
 	}
 
-	// Without OpenLog, the data directory opens the log in the operating system's files itself.
+	// A nil OpenLog tells the data directory that it is on the operating system's disk. Only then
+	// does it open the log itself, and convert or repair its files.
 	if _, isDefault := c.Disk.(osDisk); !isDefault {
 		dir.OpenLog = func(path string) (raftlog.Log, error) { return c.Disk.OpenLog(path) }
 	}

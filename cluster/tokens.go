@@ -24,7 +24,9 @@ func (n *Node) AuthenticateChange(ctx context.Context, token string) (fsm.Bearer
 }
 
 // WithToken returns a context whose changes are refused if the token is no longer valid. The
-// leader makes this check, because it knows every acknowledged revocation.
+// leader makes this check, because it knows every acknowledged revocation. WithToken does not
+// authenticate: the caller must do that first. For a malformed token it returns ctx, and the
+// leader checks nothing.
 func WithToken(ctx context.Context, token string) context.Context {
 	id, _, ok := fsm.ParseToken(token)
 	if !ok {

@@ -29,6 +29,8 @@ func (c Config) Validate() error {
 	return errors.Join(faults...)
 }
 
+// checkBaseURL refuses a URL that cannot be the prefix of short URLs. An empty one is valid: short
+// URLs then use the host of each request.
 func checkBaseURL(base string) error {
 	if base == "" {
 		return nil
@@ -104,6 +106,7 @@ func ValidOrigin(origin string) bool {
 	return isCanonical && !isPattern
 }
 
+// ownHostFaults reports the names in OwnHosts that are not of the form host or host:port.
 func (c Config) ownHostFaults() (faults []error) {
 	for _, host := range c.OwnHosts {
 		if _, err := weburl.ParseAuthority(host); err != nil {
@@ -125,6 +128,7 @@ func (c Config) limitFaults() (faults []error) {
 	if !isValidRate(c.MissLimit) {
 		faults = append(faults, fmt.Errorf("miss limit %v: %s, or 0 for no limit", c.MissLimit, want))
 	}
+	// The limit on guesses cannot be turned off: 0 selects the default.
 	if !isValidRate(c.GuessLimit) {
 		faults = append(faults, fmt.Errorf("guess limit %v: %s", c.GuessLimit, want))
 	}

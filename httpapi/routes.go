@@ -46,8 +46,10 @@ var (
 	visitedLinkParams = append([]string{"tag", "limit", "cursor", "format"}, rangeParams...)
 )
 
-// route returns a line of the route table. pattern is a method and a path, and params are the
-// query parameters that the route accepts.
+// route returns a line of the route table. pattern is a method and a path, and role is the lowest
+// role that may call it. reach says on which domains the route acts: a closed route refuses tokens
+// that are limited to a domain, and a neutral one accepts them but has no parameter domain (see
+// access.Reach for the others). params are the query parameters that the route accepts.
 func route(pattern string, role pb.Role, reach access.Reach, handler router.Handler, params ...string) router.Route {
 	method, path, _ := strings.Cut(pattern, " ")
 	return router.Route{

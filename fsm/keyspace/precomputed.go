@@ -66,9 +66,9 @@ func (f *feistel) roundTable(round int) []uint32 {
 	return table
 }
 
-// spellHalves returns the characters of each value of the longer half, packed into a word with
-// the first one in the lowest byte. It returns nil unless a whole key is just two such halves,
-// and fits into eight bytes.
+// spellHalves returns the characters of each value of the longer half, packed into a word with the
+// first one in the lowest byte. spellAll joins two such words into one uint64. So spellHalves
+// returns nil if keys have a prefix, a check character, or more than eight characters.
 func (p *Permutation) spellHalves() []uint32 {
 	if p.keyLength != p.space.Length || p.keyLength > 8 {
 		return nil
@@ -137,6 +137,7 @@ func (p *Permutation) splitBatch(a, b []uint32, from uint64) {
 //go:noinline
 func addRound(a, b, table []uint32, modulus uint32) {
 	for k, half := range b[:len(a)] {
+		// If sum is below the modulus, the subtraction wraps around, and min picks sum.
 		sum := a[k] + table[half]
 		a[k] = min(sum, sum-modulus) // sum % modulus, without a division or a branch
 	}

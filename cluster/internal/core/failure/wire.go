@@ -86,7 +86,8 @@ func Encode(err error) []byte {
 	return append(payload, err.Error()...)
 }
 
-// Decode reverses Encode. It returns a *RemoteError.
+// Decode reverses Encode. It returns a *RemoteError. The RPC client calls it when a whole RPC has
+// failed. FromCode is for the error of one command or take within an RPC.
 func Decode(payload []byte) error {
 	if len(payload) < codeBytes {
 		return &RemoteError{Detail: "malformed error"}

@@ -25,6 +25,7 @@ func (is *Issuer) DrawJump(term uint64, handedOver bool) {
 
 // nextJump returns the number that DrawJump sets. 0 means no jump.
 func (is *Issuer) nextJump(term uint64, handedOver bool) uint64 {
+	// A new cluster has no earlier history whose keys it could issue again.
 	isNewCluster := is.cfg.Machine.ClusterID() == ""
 	if isNewCluster || is.cfg.NoJumps {
 		return 0
@@ -58,7 +59,8 @@ func (is *Issuer) Jumps() bool {
 	return !is.cfg.NoJumps && is.cfg.Machine.Version() >= cmdset.Jumps
 }
 
-// Jump returns the value for Lease.Jump; 0 if leases do not jump.
+// Jump returns the random number of this term for Lease.Jump, or 0 if leases do not jump. All
+// leases of the term carry it. A key space only jumps when the number differs from its last one.
 func (is *Issuer) Jump() uint64 {
 	if !is.Jumps() {
 		return 0

@@ -42,8 +42,8 @@ func (is *Issuer) TakeBufferedForPeer(space string, count int) (grants []keybuf.
 	return is.takeBuffered(space, count, toPeer())
 }
 
-// Lend takes keys for new links. The caller must repay the loan if it is Active. If the key
-// space has fewer keys left, Lend returns those together with the error.
+// Lend takes keys for new links. The caller must repay the loan if it got any (Loan.Active). If
+// the key space has fewer than count keys left, Lend may return some together with the error.
 func (is *Issuer) Lend(ctx context.Context, loan *keybuf.Loan, count int, wait WaitMode) ([]keybuf.Grant, error) {
 	grants, err := is.take(ctx, loan.Keyspace, count, toLoan(loan), wait)
 	if count > 1 && errors.Is(err, fsm.ErrKeyspaceExhausted) {
@@ -70,7 +70,8 @@ func (is *Issuer) lendLastKeys(ctx context.Context, loan *keybuf.Loan, count int
 	return b.LendRemaining(loan, count)
 }
 
-// takeBuffered takes keys if this node leads and its buffer has them.
+// takeBuffered takes keys if this node leads and its buffer has them. It never waits, so it also
+// reports false while the lease is sealed: breaking the seal needs a log entry.
 func (is *Issuer) takeBuffered(space string, count int, to recipient) (grants []keybuf.Grant, ok bool) {
 	b, err := is.bufferOf(space)
 	if err != nil || is.mustBreakSeal(space) {

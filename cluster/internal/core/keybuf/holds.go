@@ -12,7 +12,7 @@ type knownLease struct{ term, index uint64 }
 
 // RecordLease extends the answers of Holds to the lease at a log index. Call it before any of its
 // keys is handed out. incoming are the positions that Add will add next: Holds counts them as held
-// while they are being encoded.
+// while they are being encoded. The buffer keeps and modifies that slice.
 func (b *Buffer) RecordLease(term, index uint64, lengthID uint32, incoming []keyspace.Run) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -23,7 +23,8 @@ type spans struct {
 	queuedAt time.Time
 }
 
-// newSpans begins to trace a call that is queued now.
+// newSpans begins to trace a call that is queued now. The spans go to the requests that
+// WithParents has put into ctx, or else to the trace of ctx if it is sampled.
 func newSpans(ctx context.Context) spans {
 	parents, _ := ctx.Value(parentsKey{}).([]context.Context)
 	if parents == nil && trace.SpanContextFromContext(ctx).IsSampled() {

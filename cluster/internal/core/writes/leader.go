@@ -55,6 +55,8 @@ func (l *Leader) proposeAll(ctx context.Context, commands []*pb.Command, wait is
 		return []propose.Answer{l.proposeExclusion(ctx, commands[0])}
 	}
 
+	// A command that probably finds an existing link for its URL gets no key at first. If it
+	// needs one after all, the retry adds it.
 	answers := l.submit(ctx, commands, keyUnlessURLExists, wait)
 	l.retryTransient(ctx, commands, answers, wait)
 	return answers

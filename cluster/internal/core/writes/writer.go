@@ -125,6 +125,8 @@ func (w *Writer) Write(ctx context.Context, commands []*pb.Command) []propose.An
 	defer w.requests.Finish(commands)
 
 	answers := w.forwardInParts(ctx, commands)
+	// A client's retry may fail now although its first attempt has reached the log. It must get
+	// the stored answer of that attempt.
 	w.recallAnswers(ctx, commands, answers)
 	w.awaitApplied(ctx, commands, answers)
 	return answers

@@ -44,7 +44,8 @@ type Table struct {
 	ledger   ledger
 }
 
-// New returns a Table.
+// New returns a Table that writes to the current batch of tx. It reports each redemption and each
+// undo to listener, which queues the events for webhooks.
 func New(tx *txn.Txn, keys Keys, listener Listener) *Table {
 	t := &Table{tx: tx, keys: keys, listener: listener}
 	t.ledger.put = func(key, value []byte) { tx.Batch.Put(store.Codes, key, value) }
@@ -72,8 +73,8 @@ func (t *Table) EndEntry() {
 // stays ahead after a leader's clock was wrong. It is never 0, which in a row means "not yet".
 func (t *Table) now() int64 { return max(t.tx.Time, 1) }
 
-// Take issues a batch of codes. It refuses with NOT_ENOUGH_UNUSED if the last length has too
-// few keys.
+// Take issues a batch of codes. It refuses with NOT_ENOUGH_UNUSED if the last length has too few
+// keys. The leader then generates more keys and retries the command.
 func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	lengths, refused := t.keys.CodeLengths(op.Keyspace)
 	if refused != nil {
@@ -292,7 +293,8 @@ func (t *Table) undo(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChange)
 	}
 }
 
-// RevokeTake revokes all codes of a take. If op.As names an owner, the take must be theirs.
+// RevokeTake revokes all codes of a take. If op.As names an owner, the take must be theirs. The
+// result's Count is the number of codes in the take, including those that were revoked before.
 func (t *Table) RevokeTake(op *pb.RevokeTake) *pb.Result {
 	lengths, refused := t.keys.CodeLengths(op.Keyspace)
 	if refused != nil {

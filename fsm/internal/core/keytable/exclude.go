@@ -58,6 +58,7 @@ func (t *Tables) Exclude(op *pb.ExcludeKeys) *pb.Result {
 		}
 	}
 
+	// The other keys were excluded before, are named twice, or are aliases.
 	report.Known = uint64(len(op.Keys)) - report.Invalid - report.Added
 	slices.Sort(report.MaybeIssued)
 	return &pb.Result{Excluded: report}

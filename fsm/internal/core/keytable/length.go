@@ -27,7 +27,8 @@ type lengthState struct {
 	lastUsed *cachedRow
 }
 
-// newLengthState returns the length that a row describes. It does not add it to t.
+// newLengthState returns the length that a row describes. It does not add it to t, so first and
+// nth are unset until setLengths does that.
 func (t *Tables) newLengthState(row *pb.Keyspace) (*lengthState, error) {
 	perm, err := spacerow.Permutation(row)
 	if err != nil {
@@ -44,7 +45,8 @@ func (t *Tables) newLengthState(row *pb.Keyspace) (*lengthState, error) {
 	}, nil
 }
 
-// describe returns an immutable description of the length, without its counters.
+// describe returns an immutable description of the length, without its counters. Other packages
+// and goroutines use it instead of the row, which commands keep changing.
 func (l *lengthState) describe() spacerow.Length {
 	return spacerow.Length{
 		ID:         l.row.Id,

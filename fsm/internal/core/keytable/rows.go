@@ -62,7 +62,8 @@ func (l *lengthState) usedAt(pos uint64) *pb.Used {
 	return row
 }
 
-// newUsed returns a row of used_keys that names the current entry.
+// newUsed returns a row of used_keys that names the current entry. Later commands read the term
+// and the index, for example to check that a leader only releases keys of its own leases.
 func newUsed(tx *txn.Txn, purpose pb.Purpose) *pb.Used {
 	return &pb.Used{
 		Purpose: purpose,

@@ -8,8 +8,8 @@ import (
 )
 
 // Crockford's alphabet defines how to read what people type: O is 0, I and L are 1, and hyphens
-// only group the characters. Only reads apply these rules. Commands contain the key as it was
-// issued, and an alias keeps its spelling.
+// only group the characters. Commands for links contain the key as it was issued, and an alias
+// keeps its spelling. Commands that exclude keys or change codes apply these rules through Locate.
 
 // Speller corrects the spelling of typed keys. It is immutable. The zero value changes no text.
 type Speller struct {
@@ -18,7 +18,9 @@ type Speller struct {
 	crockford []*keyspace.Permutation
 }
 
-// NewSpeller returns the Speller of all key spaces. index is their Index.
+// NewSpeller returns a Speller for the lengths with the permutations all. index must be the Index
+// of that slice. The Speller corrects only keys in Crockford's alphabet, but it needs the others
+// too, so that it leaves their keys unchanged.
 func NewSpeller(all []*keyspace.Permutation, index Index) Speller {
 	crockford := slices.DeleteFunc(slices.Clone(all), func(perm *keyspace.Permutation) bool {
 		return !isCrockford(perm.Space())
@@ -26,8 +28,9 @@ func NewSpeller(all []*keyspace.Permutation, index Index) Speller {
 	return Speller{all: all, index: index, crockford: crockford}
 }
 
-// Respell returns the canonical spelling of a typed key. It returns the text unchanged if it is
-// a key already, matches no key, or is ambiguous.
+// Respell returns the key in Crockford's alphabet that a person meant by a text: O is 0, I and L
+// are 1, and hyphens do not count. It returns the text unchanged if it is a key already, matches
+// no key, or is ambiguous.
 func (s Speller) Respell(text string) string {
 	if len(s.crockford) == 0 || s.isKey(text) {
 		return text
@@ -58,9 +61,9 @@ func (s Speller) isKey(text string) bool {
 	return false
 }
 
-// Locate returns the length of a key space that fits a typed text, and the text respelled for
-// that length. If none fits, it returns the last length. It does not check that the key is
-// valid.
+// Locate returns the length of a key space that fits a typed text, and the text respelled for that
+// length. It does not check that the key is valid: the caller asks the length's permutation. If no
+// length fits, Locate returns the last one, whose permutation then rejects the text.
 func Locate(lengths []Length, text string) (_ Length, key string) {
 	best := lengths[len(lengths)-1]
 	for _, length := range lengths {
@@ -81,7 +84,8 @@ func isCrockford(s keyspace.Space) bool {
 	return strings.EqualFold(s.Alphabet, keyspace.Alphabets["crockford32"])
 }
 
-// readCrockford applies Crockford's rules to a text, without changing the case of its letters.
+// readCrockford returns a typed text with the key space's own prefix, without other hyphens, and
+// with digits in place of the letters that look like them. It keeps the case of the other letters.
 // It returns "" if the prefix or the length does not fit the key space.
 func readCrockford(space keyspace.Space, text string) string {
 	body, ok := cutTypedPrefix(space, text)

@@ -159,6 +159,8 @@ var orderedName = regexp.MustCompile(`^(` + strings.Join([]string{
 
 // looksLikeName reports whether a text is more likely a word than a list of characters. People
 // list letters in alphabetical order, and the letters of a word are rarely in that order.
+// orderedName has the exceptions. parseAlphabet refuses such a text, so that a mistyped name does
+// not become the alphabet of a key space.
 func looksLikeName(text string) bool {
 	if len(text) > longestName {
 		return false

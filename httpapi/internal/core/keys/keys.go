@@ -76,6 +76,7 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 		return err
 	}
 
+	// The response warns the client if so many codes are valid that somebody could guess one.
 	guessable := areCodes(taken) && Exposure(h.Node.Machine(), taken.Keyspace) > 1
 	if asText {
 		return respondText(c, taken, guessable)
@@ -153,7 +154,8 @@ func decodeTake(body []byte, take *cluster.TakeRequest) error {
 }
 
 // wantsCodes reports whether a request asks for codes. One that sets a label, uses or an expiry
-// always does, even if this node does not know the key space yet.
+// always does, even if this node does not know the key space yet. It is part of an authorization
+// check: a token that is limited to a domain must not take codes.
 func (h *Handler) wantsCodes(take cluster.TakeRequest) bool {
 	if hasCodeTerms(take) {
 		return true
@@ -183,7 +185,9 @@ func checkTaken(take cluster.TakeRequest, taken cluster.Keys) error {
 	return nil
 }
 
-// CheckSpaceName refuses names that no key space can have. The log only accepts UTF-8.
+// CheckSpaceName refuses a name that no key space can have, with the same problem as for an
+// unknown one. Handlers call it before they put a name into a command, because the log only
+// accepts UTF-8.
 func CheckSpaceName(name string) error {
 	if len(name) > fsm.MaxKeyspaceName || !utf8.ValidString(name) {
 		return problem.KeyspaceNotFound.Errorf("%.80q", name)
