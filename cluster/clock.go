@@ -21,9 +21,10 @@ type ClockSet struct {
 	Index   uint64 // as in Outcome
 }
 
-// SetClock sets the cluster's clock back to the leader's time, which must be close to now. It
-// also corrects the timestamps written while the clock was ahead, as many as the deadline
-// allows. from is "" or the Next of the previous call. SetClock is safe to repeat.
+// SetClock sets the cluster's clock back to the leader's time. now is the caller's time, and the
+// two must be close, because either may be wrong. SetClock also corrects the timestamps written
+// while the clock was ahead, as many as the deadline allows. from is "" or the Next of the
+// previous call. SetClock is safe to repeat.
 func (n *Node) SetClock(ctx context.Context, now time.Time, from string) (ClockSet, error) {
 	// Each log entry corrects some rows. No further one begins after half of the time, so that
 	// the last one can finish.
@@ -48,7 +49,8 @@ func (n *Node) SetClock(ctx context.Context, now time.Time, from string) (ClockS
 	}
 }
 
-// watchClock compares this node's clock with those of the others until ctx ends.
+// watchClock compares this node's clock with those of the others until ctx ends. If this node
+// leads and its clock is wrong, it hands leadership over.
 func (n *Node) watchClock(ctx context.Context) {
 	n.clock.Run(ctx, clocks.Cluster{
 		Peers:    n.peers,

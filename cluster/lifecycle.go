@@ -22,7 +22,8 @@ import (
 // a cluster, joins one or must stop, and these methods carry it out.
 type lifecycleNode struct{ n *Node }
 
-// newLifecycle returns the loop that makes these decisions, which does nothing before Run.
+// newLifecycle returns the loop that decides when this node founds a cluster, joins one or must
+// stop. The loop does nothing before Run.
 func (n *Node) newLifecycle() *lifecycle.Loop {
 	// n.mux does not exist yet, so it is looked up at each call.
 	greet := func(target string) (identity.Meeting, error) {
@@ -84,6 +85,8 @@ func (l lifecycleNode) Join(ctx context.Context, target string, moves bool) (clu
 	defer cancel()
 
 	// Listens says that the node itself asks, not an admin, so it answers at its address already.
+	// A member that moves leaves NonVoter unset and so keeps its role: the leader would refuse
+	// that flag from a voter.
 	request := &clusterpb.JoinRequest{
 		Id:       n.cfg.NodeID,
 		Disk:     n.dir.ID.Name().Disk,
@@ -106,7 +109,8 @@ func (l lifecycleNode) Join(ctx context.Context, target string, moves bool) (clu
 	return response.ClusterId, err
 }
 
-// isUnwelcome reports whether the cluster has refused a join for a reason that a retry cannot cure.
+// isUnwelcome reports whether the cluster has refused a join for a reason that a retry cannot
+// cure. Only the other node's answer to the request counts, not a failure to connect.
 func isUnwelcome(err error) bool {
 	if _, isRemote := errors.AsType[*RemoteError](err); !isRemote {
 		return false

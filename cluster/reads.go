@@ -22,6 +22,7 @@ func (n *Node) catchUp(ctx context.Context, level Level) error {
 func (n *Node) awaitLocal(ctx context.Context) error {
 	fault := n.dir.Fault()
 	_, isRefused := errors.AsType[*RefusedError](fault)
+	// ErrNodeConflict means that the cluster does not accept this node under its id.
 	if isRefused || errors.Is(fault, fsm.ErrNodeConflict) {
 		return ErrStopped
 	}

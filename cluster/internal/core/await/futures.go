@@ -33,7 +33,8 @@ func NewFutures() *Futures {
 	}
 }
 
-// Await sends a request to raft and waits for the answer.
+// Await sends a request to raft and waits for the answer. It returns raft.ErrRaftShutdown if Close
+// was called before, or gives up waiting for this answer.
 func (f *Futures) Await(request func() raft.Future) error {
 	if !f.Begin() {
 		return raft.ErrRaftShutdown

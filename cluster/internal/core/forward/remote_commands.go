@@ -27,6 +27,8 @@ func (r *remoteLeader) Propose(ctx context.Context, commands []*pb.Command) []pr
 	}
 	answers := call.Wait(ctx, &r.router.timer)
 
+	// A command may need several RPCs, because the leader stops waiting for keys at the earliest
+	// deadline of the calls that share one.
 	for slices.ContainsFunc(answers, mustWaitForKeys) {
 		r.proposeBySpace(ctx, commands, answers)
 	}
@@ -74,7 +76,8 @@ func (r *remoteLeader) proposeBySpace(ctx context.Context, commands []*pb.Comman
 }
 
 // spaceOf returns the key space whose keys the command needs. For a new link that is a guess,
-// which only selects the queue in which it waits.
+// which only selects the queue in which it waits. The leader decides, because this node may not
+// have applied the last change of the link's domain.
 func (c Config) spaceOf(cmd *pb.Command) string {
 	if op := cmd.GetLease(); op != nil {
 		return op.Keyspace
@@ -138,8 +141,9 @@ func (r *remoteLeader) proposeRPC(calls []*propose.Call, wait issuer.WaitMode) e
 	return nil
 }
 
-// finishCalls gives each call of an RPC its share of the leader's answers, which are in the
-// order of the commands.
+// finishCalls gives each call of an RPC its share of the leader's answers, which are in the order
+// of the commands. If the leader stopped waiting for keys because of another call's earlier
+// deadline, the answer becomes failure.ErrWouldWait, so that Propose retries.
 func finishCalls(calls []*propose.Call, received []*clusterpb.ProposeAnswer, deadlines *rpcDeadlines) {
 	for _, call := range calls {
 		answers := make([]propose.Answer, len(call.Commands))

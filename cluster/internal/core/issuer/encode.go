@@ -10,7 +10,7 @@ import (
 // length as pb.Grant.Space does, and perm is its permutation.
 //
 // It caches the last encoder: each request with an idempotency key needs one, and creating one
-// decrypts all reserved words.
+// computes the position of every reserved word, which takes a decryption.
 func (is *Issuer) encoder(space string, lengthID uint32, perm *keyspace.Permutation) keybuf.Encoder {
 	cached := is.cachedEncoder.Load()
 	if cached != nil && cached.Perm == perm && cached.Space == lengthID {
@@ -58,7 +58,8 @@ func (is *Issuer) grantEncoder(space string, grants []*pb.Grant) (keybuf.Encoder
 	return is.encoder(space, lengthID, perm), nil
 }
 
-// Encode returns the keys of a lease, without those that must not be issued.
+// Encode returns the keys of a lease, without reserved words and keys that contain a blocked word.
+// This node must have applied the lease.
 func (is *Issuer) Encode(space string, grants []*pb.Grant) ([]keybuf.Grant, error) {
 	encoder, err := is.grantEncoder(space, grants)
 	if err != nil {

@@ -50,8 +50,8 @@ func (b *Buffer) RecordDirectForLoan(loan *Loan, lease DirectLease) {
 }
 
 // countDirect adds the positions of a lease to the next report, except for those that are only
-// lent. It wakes the goroutine that refills, because that also sends the reports. The caller holds
-// the lock.
+// lent. Unlike countHandedOut, it does not add them to the demand that sets the target. It wakes
+// the goroutine that refills, because that also sends the reports. The caller holds the lock.
 func (b *Buffer) countDirect(lease DirectLease, lent uint64) {
 	handedOut := lease.Positions - min(lease.Positions, lent)
 	b.handedOut += handedOut

@@ -9,7 +9,8 @@ import "context"
 // MaxTake returns how many keys a caller may take from the buffer. Lease more than that directly.
 func (b *Buffer) MaxTake() int { return b.maxTarget / 2 }
 
-// PopForClient hands out n keys to a client of this node, and appends them to dst.
+// PopForClient hands out n keys to a client of this node, and appends them to dst. If the buffer
+// has too few, it hands out none, and retry is closed when it is worth trying again.
 func (b *Buffer) PopForClient(dst []Grant, n int) (grants []Grant, retry <-chan struct{}, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -54,8 +55,9 @@ func (b *Buffer) PopForLoan(loan *Loan, n int) (grants []Grant, retry <-chan str
 	return grants, nil, nil
 }
 
-// LendRemaining lends the keys of the shortest length that the buffer has, but at most limit. It is
-// for the last keys of a key space, so it requests no refill.
+// LendRemaining lends the keys of the shortest length that the buffer has, but at most limit. It
+// is for the last keys of a key space, so it requests no refill. It may lend fewer keys than the
+// buffer has, because a caller gets keys of one length.
 func (b *Buffer) LendRemaining(loan *Loan, limit int) []Grant {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -120,6 +122,7 @@ func (b *Buffer) requestKeys(n int) (retry <-chan struct{}, err error) {
 		return nil, ErrNotLeader
 	}
 
+	// The target covers two such requests, so that the next one need not wait.
 	wanted := min(max(2*n, b.initialTarget), b.maxTarget)
 	b.target = max(b.target, wanted)
 	b.unmetRequest = max(b.unmetRequest, n)
@@ -143,7 +146,8 @@ func (b *Buffer) cut(dst []Grant, start, n int) []Grant {
 	return b.chunks.cut(dst, start, n)
 }
 
-// countHandedOut counts keys that will not return to the buffer.
+// countHandedOut counts keys that will not return to the buffer: for the next report to the log,
+// for the demand that sets the target, and for the statistics.
 func (b *Buffer) countHandedOut(keys int) {
 	b.handedOut += uint64(keys)
 	b.inTerm.keys += uint64(keys)

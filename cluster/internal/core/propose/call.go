@@ -75,7 +75,8 @@ func FailAll(n int, err error) []Answer {
 }
 
 // Size returns how many commands and bytes the call counts for in a batch. A command that needs
-// its own log entry counts as a full batch, so that no other call joins it.
+// its own log entry counts as a full batch, so that no other call joins it. Such a command must be
+// the only one of its call.
 func (c *Call) Size() (count, bytes int) {
 	if len(c.Commands) == 1 && needsOwnEntry(c.Commands[0]) {
 		return MaxEntryCommands, c.bytes

@@ -70,7 +70,8 @@ type Reader struct {
 	fresh  freshness
 }
 
-// New returns the reader of a node that closes with ctx. age is the initial value of Age.
+// New returns the reader of a node that closes with ctx. age is an estimate of how old the stored
+// state was at the node's start, and is the initial value of Age.
 func New(ctx context.Context, cfg Config, age time.Duration) *Reader {
 	r := &Reader{ctx: ctx, cfg: cfg}
 	r.rounds.Gap = func() time.Duration { return pace.Gap(cfg.Transport.Distance(), 0) }

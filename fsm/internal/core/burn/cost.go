@@ -90,8 +90,9 @@ func costOf(last *pb.Keyspace, after []*pb.Keyspace) Cost {
 	return cost
 }
 
-// keysLeft returns the number of keys of a length that are unused or not generated yet, without
-// the share of excluded ones. rows are those of all key spaces.
+// keysLeft estimates how many keys of a length can still be issued: those that are unused or not
+// generated yet, without the excluded ones. It assumes that these are spread evenly over the
+// length. rows are those of all key spaces.
 func keysLeft(row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	size := spacerow.Space(row).Size()
 	issuable := size - min(size, excludedIn(row, rows))

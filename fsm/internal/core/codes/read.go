@@ -116,7 +116,8 @@ func (r Reader) Verify(text string) (State, error) {
 }
 
 // redemptionsOf returns up to maxShown redemptions of a code that were not undone, the oldest
-// first. The rows are ordered by reference, so if there are more, these need not be the oldest.
+// first. The rows are ordered by reference, so if there are more, these need not be the oldest. It
+// scans at most maxScanned rows, so it can miss some if very many were undone.
 func redemptionsOf(rows *viewRows, l *ledger, code *issuedCode, spelling string) (list []Redemption) {
 	wanted := min(code.use.Redemptions, maxShown)
 	if wanted == 0 {
@@ -162,8 +163,9 @@ func (r Reader) HasRedeemed(text, reference string) (bool, error) {
 	return row.Time != 0, err
 }
 
-// ValidShare returns an upper bound of the chance that a guessed code is valid. It counts
-// expired codes too, and assumes that all have the shortest length.
+// ValidShare returns an upper bound of the chance that a guessed code is valid. It counts expired
+// codes too, and assumes that all have the shortest length. The HTTP API uses it to warn of
+// guessable codes, and to limit wrong guesses.
 func (r Reader) ValidShare() (float64, error) {
 	row, err := r.Space()
 	counts := row.Counts

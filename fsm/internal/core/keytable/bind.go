@@ -29,7 +29,7 @@ func (t *Tables) Assign(op *pb.CreateLink) (key string, refused *pb.Result) {
 		key = t.folding.Canonical(op.TakenKey)
 		refused = t.bindTaken(op, key)
 	case op.FindIfExists && op.Generated == nil:
-		// The leader expected to find a link, so it sent no key.
+		// The leader expected to find a link, so it sent no key. This refusal makes it retry.
 		refused = refusal.New(pb.Code_GENERATED_KEY_BOUND, "none was given")
 	default:
 		key = op.Generated.GetKey()
@@ -56,7 +56,7 @@ func (t *Tables) RefuseUnlessLinkable(name string) *pb.Result {
 }
 
 // refuseLinks returns a refusal if the key space is redeemable or standalone, because such keys
-// never get links. It returns nil for an unknown name.
+// never get links. It returns nil for an unknown name, which bindTaken and bindGenerated refuse.
 func (t *Tables) refuseLinks(name string) *pb.Result {
 	if refused := t.refuseRedeemable(name); refused != nil {
 		return refused
@@ -81,6 +81,8 @@ func (t *Tables) bindTaken(op *pb.CreateLink, key string) *pb.Result {
 		return length.refuseForeignKey(pb.Code_NOT_IN_KEYSPACE, key)
 	}
 
+	// A lease also moves the excluded keys that it passes over to used_keys. Only the exclusion
+	// tells that nobody has received such a key.
 	lease, ok := length.issuingLease(pos, op.BufferedTo)
 	if !ok || length.exclusionAt(pos) == schema.NeverIssued {
 		return refusal.New(pb.Code_KEY_NOT_TAKEN, "%s", key)
@@ -136,7 +138,8 @@ func (l *lengthState) leaseBeforeRestore(pos uint64) (*pb.Used, bool) {
 // checkReceipt refuses a link under a taken key if its receipt is wrong, or missing although
 // the key space requires it.
 //
-// The receipt shows that the caller was given the key, and has not guessed it.
+// The receipt shows that the caller was given the key, and has not guessed it. It must name the
+// key's current lease, because a returned key may have been issued again to somebody else.
 func (t *Tables) checkReceipt(op *pb.CreateLink, length *lengthState, pos, lease uint64) *pb.Result {
 	if len(op.Receipt) == 0 {
 		settings := lastOf(t.byName[length.row.Name]).row
@@ -185,8 +188,9 @@ func (l *lengthState) hasKeyAt(pos uint64, key string) bool {
 	return pos < l.perm.Size() && string(l.perm.AppendKey(buf[:0], pos)) == key
 }
 
-// recordLink notes in the bitmaps of boundKeys that the key at a position has a link now. Init
-// does not check key spaces for overlap, so the key may have a position in others too.
+// recordLink notes in the bitmaps of boundKeys that the key at a position has a link now. The key
+// may have a position in other key spaces too, because [Tables.Init] does not check those of a new
+// cluster for overlap.
 func (t *Tables) recordLink(length *lengthState, pos uint64, key string) {
 	t.bound.markPosition(length, pos)
 

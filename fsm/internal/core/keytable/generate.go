@@ -50,7 +50,8 @@ func (t *Tables) Generate(op *pb.Generate) *pb.Result {
 func (l *lengthState) generateSome(count uint64) (added uint64) {
 	ungenerated := l.perm.Size() - l.row.HighWaterMark
 
-	// The permutation spreads the aliases evenly, so they cut the positions into similar runs.
+	// Each alias splits a run, and each run is a row to write. The permutation spreads the aliases
+	// evenly, so the runs have similar lengths.
 	expectedRunLen := min(ungenerated/(spacerow.ClaimedAhead(l.row)+1)+1, MaxLease)
 
 	count = min(count, ungenerated, MaxLease, maxGenerateRuns*expectedRunLen)

@@ -20,6 +20,7 @@ func (t *Tables) Recover(op *pb.RecoverCluster) (reports []*pb.RestoredKeyspace)
 		mark := t.recoveryMark(length, op)
 
 		report := length.burnForRecovery(mark)
+		// A command from before key spaces could grow lacks Grow, and its result has no length.
 		if op.Grow {
 			report.Length = length.row.Length
 		}

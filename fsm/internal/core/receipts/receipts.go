@@ -167,8 +167,9 @@ func tagOf(owner string) [tagSize]byte {
 	return [tagSize]byte(sum[:])
 }
 
-// OpenAny opens a receipt that owner presents to create a link. It accepts the receipts of
-// other owners too, except those from SealFor, which only their owner's name can verify.
+// OpenAny opens a receipt that owner presents to create a link. Anybody who holds a receipt may
+// create links under its keys, so it accepts those of other owners too. The exception is a receipt
+// from SealFor, which only its owner's name can verify.
 func OpenAny(owner string, secret, signed []byte) (Receipt, error) {
 	if r, _, err := openOwned(secret, signed); err == nil {
 		return r, nil

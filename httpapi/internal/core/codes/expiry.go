@@ -75,7 +75,8 @@ func explainRefusedExpiry(err error) error {
 	return err
 }
 
-// decodeTakeUpdate builds the command from the path and the body. It also returns the raw body.
+// decodeTakeUpdate builds the command from the path and the body. It also returns the raw body,
+// which is part of the fingerprint that identifies a retry with an Idempotency-Key.
 func decodeTakeUpdate(c echo.Context) (*pb.UpdateTake, []byte, error) {
 	op := &pb.UpdateTake{Keyspace: request.PathParam(c, "name")}
 	body, err := decodeExpiry(c, op)

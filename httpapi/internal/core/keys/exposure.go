@@ -11,8 +11,9 @@ const safeShare = 1e-9
 const guessableWarning = "these codes can be guessed, because the key space is too small for so many: " +
 	"use one with longer codes, or limit the attempts of each customer"
 
-// Exposure returns the share of valid codes in a key space, divided by safeShare. Above 1,
-// codes can be guessed. It returns 1 if m is nil or the share is unknown.
+// Exposure returns the share of valid codes in a key space, divided by safeShare. Above 1, codes
+// can be guessed. It returns 1 if m is nil or the share is unknown. That is the cautious value: a
+// wrong guess then costs its full price, but the response has no warning.
 func Exposure(m *fsm.Machine, space string) float64 {
 	if m == nil {
 		return 1
