@@ -117,8 +117,9 @@ func (n *Node) releaseLeftovers(ctx context.Context, done func()) (stop func()) 
 	return stop
 }
 
-// HandOver transfers leadership if this node leads and another one can. It is for a node that
-// will be closed soon, and still serves until then. If the transfer fails, Close tries again.
+// HandOver transfers leadership if this node leads and another one can. It is for a node that will
+// be closed soon, and still serves until then. If the transfer fails, Close tries again. From this
+// call on, the node reports that it is stopping, and leaves elections to the others if it can.
 func (n *Node) HandOver(ctx context.Context) {
 	n.stopping.Store(true)
 	term, err := n.leadership.Leading()

@@ -56,6 +56,7 @@ func (n *Node) startRaft() error {
 	if err != nil {
 		return fmt.Errorf("raft: %w", err)
 	}
+	// Raft has read the stored member lists, so later reads get them unchanged.
 	membersRead()
 
 	n.leadership.Attach(n.raft)
@@ -81,8 +82,8 @@ func (n *Node) raftConfig() *raft.Config {
 	c.BatchApplyCh = true
 	c.ShutdownOnRemove = false
 
-	// Raft's leader lease is the longest that raft allows, because this machine may just have
-	// stalled. Reads do not rely on it.
+	// A leader steps down if no majority answers for this long. It is the most that raft allows,
+	// because this machine may just have stalled. Reads do not rely on it.
 	c.LeaderLeaseTimeout = n.cfg.Heartbeat
 
 	// Followers learn the commit index with the next entries or after this.
@@ -101,7 +102,8 @@ func (n *Node) raftConfig() *raft.Config {
 }
 
 // finishSnapshotRestore cleans up after a snapshot from the leader has replaced the state: it
-// removes the received file, and truncates the log.
+// removes the received file, and truncates the log. Otherwise entries that were never committed
+// could remain before the snapshot. It is harmless if no snapshot was received.
 func (n *Node) finishSnapshotRestore() error {
 	if err := n.dir.Snapshots.DropRestored(); err != nil {
 		n.log.Warn("cannot remove the received snapshot", "reason", err)
@@ -115,6 +117,8 @@ func (n *Node) raftFSM() *health.TimedFSM {
 	n.adaptor = fsm.NewRaft(n.machine, n.dir.DB.Flush, n.dir.Fail)
 	restoring := raftnet.RestoringFSM{BatchingFSM: n.adaptor, Restored: n.finishSnapshotRestore}
 
+	// This wrapper keeps the node's own snapshots from overlapping with the installation of a
+	// received one.
 	machine := n.transport.FSM(restoring)
 	if n.cfg.wrapFSM != nil {
 		machine = n.cfg.wrapFSM(machine)

@@ -62,8 +62,8 @@ func WithRequestID(ctx context.Context, id string) context.Context {
 }
 
 // Remembers reports whether this node has an unexpired answer under an idempotency key. A front
-// end asks before it refuses a request because of something that may have changed since the
-// first attempt.
+// end asks before it refuses a request because of something that may have changed since the first
+// attempt. Remembers does not catch up first, and reports false if it cannot read the state.
 func (n *Node) Remembers(key string) bool {
 	// The probe has no fingerprint, so Answered finds any stored answer, and reports it as a
 	// mismatch. Only whether there is one matters here.

@@ -9,8 +9,9 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// Waiting returns a handler that responds in place of a node that cannot start yet. It reports
-// the node as live but not ready, and answers all other requests with the reason as a problem.
+// Waiting returns a handler that responds in place of a node that cannot start yet, such as on a
+// full disk. It reports the node as live but not ready, and answers all other requests with the
+// reason as a problem.
 func Waiting(why error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		header := w.Header()

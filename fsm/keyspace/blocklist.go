@@ -47,7 +47,8 @@ func CleanBlocklist(s Space, words []string) ([]string, error) {
 }
 
 // checkBlockedShare returns an error that names the word with which the blocklist comes to block
-// more than one key in maxBlockedOneIn, if there is such a word.
+// more than one key in maxBlockedOneIn, if there is such a word. The limit exists because blocked
+// keys cost log entries, and split a lease into many runs, which makes receipts long.
 func (s Space) checkBlockedShare(words []string) error {
 	var share float64
 	for _, word := range words {
@@ -96,7 +97,8 @@ type Blocklist struct {
 	words map[[minWord]byte][]string // by their first minWord characters
 }
 
-// NewBlocklist returns the blocklist for words returned by [CleanBlocklist].
+// NewBlocklist returns the blocklist for words returned by [CleanBlocklist]. Without words it
+// returns nil, which blocks nothing.
 func NewBlocklist(words []string) *Blocklist {
 	if len(words) == 0 {
 		return nil
@@ -110,7 +112,7 @@ func NewBlocklist(words []string) *Blocklist {
 	return b
 }
 
-// Blocks reports whether key contains a word of the blocklist.
+// Blocks reports whether key contains a word of the blocklist, ignoring case.
 func (b *Blocklist) Blocks(key []byte) bool {
 	if b == nil {
 		return false

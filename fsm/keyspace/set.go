@@ -34,6 +34,7 @@ func (s Set) Add(r Run) bool {
 	if !left.empty() && left.To == r.From {
 		merged.From = left.From
 	}
+	// neighbours returns a right row only if it starts where r ends.
 	if !right.empty() {
 		merged.To = right.To
 		s.rows.Delete(right.From)
@@ -50,7 +51,8 @@ func (s Set) Take(n uint64, maxRuns int) []Run {
 	return s.TakeIn(Run{0, math.MaxUint64}, n, maxRuns)
 }
 
-// TakeIn is Take for the positions of the set that are in r.
+// TakeIn removes the lowest positions of the set that are in r: up to n positions in at most
+// maxRuns runs. It returns the runs in ascending order.
 func (s Set) TakeIn(r Run, n uint64, maxRuns int) []Run {
 	var taken []Run
 	for n > 0 && len(taken) < maxRuns && !r.empty() {

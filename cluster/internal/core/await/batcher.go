@@ -66,6 +66,8 @@ func NewBatcher[T any](
 }
 
 // Add queues an item, and waits if the queue is full. After an error, the item has had no effect.
+// Success does not promise an answer: a stopped batcher still accepts items while its queue has
+// room.
 func (b *Batcher[T]) Add(ctx context.Context, item T) error {
 	// The queue nearly always has room, and then the cost of ctx.Done is avoided.
 	select {
@@ -189,7 +191,9 @@ func (b *Batcher[T]) drainQueue(batch *draft[T]) bool {
 	}
 }
 
-// shouldHoldBack reports whether the batch should wait for more items; see Limits.OnlyFull.
+// shouldHoldBack reports whether the batch should wait for more items. With Limits.OnlyFull, a
+// partial batch waits while others are in flight, because a small batch costs about as much as a
+// large one.
 func (b *Batcher[T]) shouldHoldBack(batch *draft[T]) bool {
 	if !b.limits.OnlyFull || batch.mayOverlap {
 		return false

@@ -108,7 +108,8 @@ func newRPCQueue[T any](
 	}
 }
 
-// ReadIndex shares one RPC among all readers that wait for the next one.
+// ReadIndex asks the leader for a read index. Waiting readers share one RPC, which starts after
+// their calls. The RPC has its own timeout, because it serves all of them.
 func (r *remoteLeader) ReadIndex(ctx context.Context) (uint64, error) {
 	return r.reads.Do(ctx, func() (uint64, error) {
 		response := &clusterpb.ReadIndexResponse{}
@@ -124,7 +125,8 @@ func (r *remoteLeader) Change(ctx context.Context, method rpc.Method, request, r
 }
 
 // call makes an RPC, which is canceled when the leader changes. This node waits until deadline,
-// and the leader until leaderDeadline.
+// and the leader until leaderDeadline. That may be earlier, so that a refusal reaches the callers
+// before they time out with an unknown outcome.
 func (r *remoteLeader) call(deadline, leaderDeadline time.Time, method rpc.Method, request, response proto.Message) error {
 	current := r.router.Current()
 	if current.Leader != Leader(r) {

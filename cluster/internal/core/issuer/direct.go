@@ -17,10 +17,10 @@ import (
 // releases the keys. It holds Buffer.Leasing throughout. So a term ends with at most one lease
 // in flight, and a transfer waits for it, so that it loses no keys.
 
-// takeDirect leases keys for one caller. The log counts them as buffered until the leader reports
-// that they were issued. So if the term ends first, they are counted as lost with it. It is for a
-// request that is too large for the buffer. A proposed lease cannot be withdrawn, so a task waits
-// for it even if the caller gives up, and then releases the keys.
+// takeDirect leases keys for one request that is too large for the buffer. The log counts them as
+// buffered until the leader reports that they were issued. So if the term ends first, they are
+// counted as lost with it. A proposed lease cannot be withdrawn, so a task waits for it even if
+// the caller gives up, and then releases the keys.
 func (is *Issuer) takeDirect(ctx context.Context, b *keybuf.Buffer, space string, count int, to recipient) ([]keybuf.Grant, error) {
 	if b.Leasing.Lock(ctx) != nil {
 		return nil, failure.ErrBusy
@@ -75,7 +75,8 @@ type directCall struct {
 	done   chan struct{}
 }
 
-// wait returns the answer, or ErrBusy if ctx ends before there is one.
+// wait returns the answer, or ErrBusy if ctx ends before there is one. The claim decides between
+// the two: if the caller takes it first, serveDirect releases the keys.
 func (c *directCall) wait(ctx context.Context) ([]keybuf.Grant, error) {
 	select {
 	case <-c.done:
@@ -138,6 +139,8 @@ func (is *Issuer) leaseDirect(ctx context.Context, call *directCall) (directLeas
 		if err != nil {
 			return lease, err
 		}
+		// If the key space has grown meanwhile, this drops the shorter keys, and the loop replaces
+		// them.
 		lease.Keys = keybuf.SameLength(lease.Keys, keys)
 	}
 	return lease, nil
@@ -179,6 +182,7 @@ func (is *Issuer) releaseUnissued(ctx context.Context, term uint64, space string
 	cmd := releaseCommand(&pb.Release{Keyspace: space, Grants: grants})
 	for is.cfg.Leadership.IsElected(term) && ctx.Err() == nil {
 		answer := is.proposeInTerm(ctx, cmd)
+		// A release that may have succeeded is not retried: in doubt, keys are lost.
 		if answer.Err == nil || failure.MaybeDone(answer.Err) {
 			return
 		}

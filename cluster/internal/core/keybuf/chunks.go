@@ -12,7 +12,8 @@ import (
 // them.
 type chunks []Grant
 
-// indexFor returns the index at which a grant belongs.
+// indexFor returns the index at which a grant belongs. Chunks are ordered by length, lease and
+// position, which is the order in which they are issued.
 func (cs chunks) indexFor(g Grant) int {
 	at, _ := slices.BinarySearchFunc(cs, g, func(a, b Grant) int {
 		return cmp.Or(
@@ -106,7 +107,8 @@ func (cs chunks) findConsecutive(start, n int) int {
 	return start
 }
 
-// cut moves n keys to dst, beginning with the chunk at start.
+// cut moves n keys to dst, beginning with the chunk at start. The caller has checked with
+// findLength that there are enough keys of that length.
 func (cs *chunks) cut(dst []Grant, start, n int) []Grant {
 	all := *cs
 	emptied := 0
@@ -140,7 +142,8 @@ const (
 )
 
 // restore adds keys that were lent, and joins them to an adjacent chunk if it can, so that the
-// chunks stay few. It reports false, and drops the keys, if there are too many chunks.
+// chunks stay few. It reports false, and drops the keys, if there are too many chunks. Nobody gets
+// dropped keys: the buffer counts them as handed out.
 func (cs *chunks) restore(g Grant) bool {
 	all := *cs
 	at := all.indexFor(g)

@@ -61,6 +61,8 @@ func (l *Leadership) Run(ctx context.Context, work Work) {
 			}
 
 		case term := <-l.restart:
+			// Restart asks to begin again in the same term. The new barrier settles the outcome of
+			// all earlier proposals.
 			if elected && l.ServesIn(term) {
 				stop()
 				stop = l.startTerm(ctx, work)

@@ -134,10 +134,10 @@ func (r *Reader) tryCatchUp(ctx context.Context) error {
 	return r.CatchUp(ctx)
 }
 
-// CatchUpIfBehind waits until this node has applied everything that was acknowledged before the
-// call. It only asks the leader if this node may be behind: if it has not caught up, or has not
-// heard from the leader for a heartbeat timeout. That makes it cheaper than CatchUp, but not
-// linearizable. The check of a token before a change uses it.
+// CatchUpIfBehind waits until this node has applied the entries that it knows to be committed. It
+// asks the leader only if this node may be behind: if it has not caught up, or has not heard from
+// the leader for a heartbeat timeout. That makes it cheaper than CatchUp, but not linearizable.
+// The check of a token before a change uses it.
 func (r *Reader) CatchUpIfBehind(ctx context.Context) error {
 	if !r.cfg.Progress.CaughtUp() || !r.InContact() {
 		return r.CatchUpAfterStart(ctx)
@@ -157,7 +157,8 @@ func (r *Reader) CatchUpIfBehind(ctx context.Context) error {
 }
 
 // CatchUpAfterStart is CatchUp for a request that may arrive before Run has caught up for the
-// first time. A success counts as that first time: afterwards EverCaughtUp is true.
+// first time. A success counts as that first time: afterwards EverCaughtUp is true, so later
+// checks of tokens need not ask the leader for that reason.
 func (r *Reader) CatchUpAfterStart(ctx context.Context) error {
 	err := r.CatchUp(ctx)
 	if err == nil {

@@ -12,8 +12,9 @@ import (
 )
 
 // prepare turns the commands of a call into those for the log. It refuses commands that are not
-// admissible, adds what only the leader knows to the others, and removes their tokens. The
-// caller must call repayLoans on the result.
+// admissible, adds what only the leader knows to the others, and removes their access tokens,
+// which the log does not need. policy decides whether a link gets a key although its URL may have
+// a link already. The caller must call repayLoans on the result.
 func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, policy keyPolicy, wait issuer.WaitMode) *prepared {
 	commands = l.resolveKeyspaces(commands)
 	p := &prepared{original: commands, commands: commands}
@@ -66,6 +67,7 @@ func (l *Leader) resolveKeyspaces(commands []*pb.Command) []*pb.Command {
 	for i, cmd := range commands {
 		op := cmd.GetCreateLink()
 		space := l.Machine.KeyspaceOfNew(op)
+		// For a command that creates no link, op is nil and both names are "".
 		if space == op.GetKeyspace() {
 			continue
 		}

@@ -36,7 +36,9 @@ func PendingKey(current schema.Reader, key, value []byte) []byte {
 
 // isNewer reports whether a row of the backup has a change that the cluster's own row lacks.
 //
-// A restore merges only such rows, and those that the cluster does not have at all.
+// A restore merges only such rows, and those that the cluster does not have at all. Only a later
+// change of the expiry, a revocation or an undo counts. Other differences, such as in the counts,
+// do not.
 func isNewer(key, theirs, own []byte) bool {
 	if bytes.Equal(theirs, own) {
 		return false
@@ -88,9 +90,10 @@ func NewMerger(draft *store.Draft) *Merger {
 // maxLoadedRows bounds the memory of a merge.
 const maxLoadedRows = 10_000
 
-// Finish merges the pending rows. It then suspends the key spaces if logLost is set, or if a
-// row was new, which proves that entries were lost. spaces identifies the redeemable key spaces
-// of the restored state. Pending rows of any others are dropped.
+// Finish merges the pending rows. It then suspends the key spaces if logLost is set, or if a row
+// was new, which proves that entries were lost. Those may have redeemed codes, which could now be
+// redeemed again. spaces identifies the redeemable key spaces of the restored state. Pending rows
+// of any others are dropped.
 func (m *Merger) Finish(spaces []uint32, logLost bool) error {
 	m.draft.Scan(store.Codes, []byte{pendingRows}, nil, func(pendingKey, value []byte) bool {
 		key := pendingKey[1:]
@@ -186,7 +189,8 @@ func (m *Merger) mergeTake(space uint32, theirs *pb.Take) (isNew bool) {
 }
 
 // mergeRedemption adds a redemption of the backup if the cluster lacks it, and undoes it if the
-// backup has. It reports whether either was new. A row without a time was only ever undone.
+// backup has. It reports whether either was new. A row without a time is an undo that came before
+// any redemption of its reference.
 func (m *Merger) mergeRedemption(code *issuedCode, reference string, theirs *pb.Redemption) (isNew bool) {
 	own := m.ledger.redemption(code, reference)
 	if own == nil && theirs.Time != 0 {

@@ -25,7 +25,8 @@ const (
 // caller's spelling, and alias its canonical form. A refusal changes nothing, but it may have
 // advanced the search of claimExistingAliases.
 //
-// This keeps a lease from issuing the alias as a key.
+// This keeps a lease from issuing the alias as a key. The result is the refusal, or nil on
+// success.
 func (t *Tables) claimAlias(domain, written, alias string) *pb.Result {
 	if t.hasLinkRow(domain, alias) {
 		return refuseTakenAlias(domain, alias)
@@ -165,7 +166,8 @@ func (l *lengthState) claimExistingAliases() {
 	}
 
 	// A length that starts with burned positions must burn one more for each alias among them,
-	// but only in its first search. A length that has jumped has issued keys, so that is over.
+	// because lost leases stepped over the aliases and so reached further. Only its first search
+	// does that. A length that has jumped has issued keys, so that search is over.
 	burnsMore := l.row.HighWaterMark > 0 && l.row.Jump == 0 && l.tx.Uses(cmdset.CoveredAliases)
 
 	search := linkSearch{length: l, listAliases: burnsMore}

@@ -29,8 +29,8 @@ const maxFront = 4096
 // moveFromFront is the fast path of moveToUsed for direct leases. ok is false, and no key has
 // moved, unless the front can supply all count keys.
 //
-// One entry may have hundreds of direct leases, and the front lets them share one read and one
-// write of unused_keys.
+// Each request with an idempotency key has its own direct lease, so one entry may have hundreds.
+// The front lets them share one read and one write of unused_keys.
 func (l *lengthState) moveFromFront(count uint64, row *pb.Used) (_ leasedRuns, ok bool) {
 	if !row.Direct || count > maxFront || !l.tx.Uses(cmdset.SharedFront) {
 		return leasedRuns{}, false
@@ -58,7 +58,8 @@ func (l *lengthState) moveFromFront(count uint64, row *pb.Used) (_ leasedRuns, o
 }
 
 // openFront closes the current front, and makes a new one of the first unused run at the cursor.
-// The front ends before the first excluded position. If there is no such run, it stays empty.
+// The front has at most maxFront positions, and ends before the first excluded one. If there is no
+// such run, it stays empty.
 func (l *lengthState) openFront() {
 	// Reading unused_keys closes the current front.
 	run, ok := l.firstUnusedAtCursor()

@@ -26,7 +26,9 @@ type Spaces struct {
 	obstacles  sync.Map       // caches the results of Obstacles, by keyspace.Space
 }
 
-// Publish makes the current key spaces visible to readers, if they have changed.
+// Publish makes the current key spaces visible to readers, if they have changed. The machine calls
+// it after it has committed entries. Readers run in other goroutines, so they get an immutable
+// copy.
 func (t *Tables) Publish() {
 	// Every change that readers must see sets t.readers to nil.
 	if t.readers != nil {
@@ -60,6 +62,7 @@ func (t *Tables) Publish() {
 }
 
 // formatOf returns a copy of a row that has only its id, its name and the format of its keys.
+// Readers in other goroutines keep the copy while commands change the row.
 func formatOf(row *pb.Keyspace) *pb.Keyspace {
 	return &pb.Keyspace{
 		Id:              row.Id,
@@ -93,7 +96,8 @@ func (s *Spaces) Blocklist(perm *keyspace.Permutation) *keyspace.Blocklist {
 
 // Obstacles returns the key spaces that may keep another one from growing, because they could
 // share a key with its next length. last is the row of its last length. The result includes
-// standalone key spaces, which spacerow.RefuseGrowth then ignores.
+// standalone key spaces, which spacerow.RefuseGrowth then ignores. The result is cached, so the
+// caller must not modify it.
 func (s *Spaces) Obstacles(last *pb.Keyspace) (rows []*pb.Keyspace) {
 	next := spacerow.Space(last)
 	next.Length++
@@ -159,8 +163,9 @@ func mayBeAlias(used *pb.Used, length *pb.Keyspace) bool {
 	return purpose == pb.Purpose_ALIAS || purpose == pb.Purpose_BLOCKED || length.ClaimFrom != ""
 }
 
-// Lookup returns the row of used_keys for a position of the length with this id. If there is
-// none, it reports whether the position is unused.
+// Lookup returns the row of used_keys for a position of the length with this id. If there is none,
+// it reports whether the position is unused. A position that is neither used nor unused has not
+// been generated yet.
 func Lookup(view *store.View, id uint32, pos uint64) (used *pb.Used, unused bool, err error) {
 	used, err = readUsedRow(view, id, pos)
 	if used != nil || err != nil {

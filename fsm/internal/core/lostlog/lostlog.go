@@ -23,7 +23,8 @@ import (
 // The lost entries may have created a key space and issued its keys. So a key space that is created
 // later starts by burning a margin for each loss, which jumps and autoFloor widen (package burn).
 func Record(tx *txn.Txn, state *pb.ClusterState, inBackup []*pb.Recovery, jumps, autoFloor bool) {
-	// The break gets the entry's time, because the machine's clock stands still while it is ahead.
+	// The time distinguishes two breaks at the same index. The machine's clock might not: it
+	// stands still while it is ahead of the entries' times.
 	recovery := &pb.Recovery{
 		Index:     tx.Index,
 		Time:      tx.Time,
@@ -76,8 +77,9 @@ func LastRecovery(state *pb.ClusterState) uint64 {
 }
 
 // SharedUntil returns the last index, at most the backup's, up to which this cluster and the
-// backup can have the same log. It also compares terms: the survivor of a recovery may have had
-// uncommitted entries that a later leader replaced.
+// backup can have the same log. A restore treats the changes after that index as undone.
+// SharedUntil also compares terms: the survivor of a recovery may have had uncommitted entries
+// that a later leader replaced.
 func SharedUntil(state *pb.ClusterState, backup *pb.BackupHeader) uint64 {
 	if backup.ClusterId != state.ClusterId {
 		return 0
@@ -102,7 +104,8 @@ func SharedUntil(state *pb.ClusterState, backup *pb.BackupHeader) uint64 {
 }
 
 // firstDifferentBreaks returns the first breaks in which two logs differ. One is nil if its log
-// has no further break, and both are if the logs have the same breaks.
+// has no further break, and both are if the logs have the same breaks. Two logs can each have a
+// break of their own at the same index, so it also compares the times.
 func firstDifferentBreaks(a, b []*pb.Recovery) (inA, inB *pb.Recovery) {
 	for i := range max(len(a), len(b)) {
 		inA, inB = recoveryAt(a, i), recoveryAt(b, i)

@@ -35,8 +35,9 @@ type codeRequest struct {
 	reference string  // only set by decodeWithReference
 }
 
-// decode reads the key space, the code and any further fields from the body, and checks access
-// to the key space.
+// decode reads the key space, the code and any further fields from the body, and checks access to
+// the key space. It removes white space from the code. The code may be absent, and r.code is then
+// nil.
 func (h *Handler) decode(
 	ctx context.Context, c echo.Context, more ...strictjson.Field,
 ) (r codeRequest, err error) {
@@ -89,7 +90,8 @@ func (h *Handler) decodeWithReference(ctx context.Context, c echo.Context) (code
 	return r, keys.CheckText("reference", reference, fsm.MaxReference)
 }
 
-// parseTakeID parses the id of a take.
+// parseTakeID parses the id of a take. Text that is not a number names no take, so the error is
+// TakeNotFound.
 func parseTakeID(text string) (uint64, error) {
 	id, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {

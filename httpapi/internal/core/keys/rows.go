@@ -58,7 +58,8 @@ func newRowCursor(row cluster.KeyRow) *string {
 	return request.NewCursor(fmt.Sprintf("%d.%d", row.Length, row.From))
 }
 
-// parseRowCursor returns where a page starts. Without a cursor, that is the start of the table.
+// parseRowCursor returns where a page starts. Without a cursor, that is the start of the table. A
+// cursor encodes "length.position", where length is the number of characters of the keys.
 func parseRowCursor(encoded string) (cluster.KeyPlace, error) {
 	cursor, err := request.DecodeCursor(encoded)
 	if err != nil || cursor == "" {
