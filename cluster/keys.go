@@ -17,6 +17,7 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 	if r.Count < 1 {
 		return Keys{}, fmt.Errorf("cluster: %d keys asked for", r.Count)
 	}
+	// A new cluster gets its default key space and the secret for receipts with its first command.
 	if err := n.reads.AwaitFormed(ctx); err != nil {
 		return Keys{}, err
 	}
@@ -57,7 +58,8 @@ func (n *Node) takeGrants(ctx context.Context, r *TakeRequest) (grants []keybuf.
 		return n.keyRequests.TakeCodes(ctx, r.takeCodesOp(), r.Idempotency.toProto())
 
 	case r.Idempotency != nil && !r.Buffered:
-		// A retry must get the same keys, so the log records which they are.
+		// A retry must get the same keys, so the log records which they are. With Buffered, the
+		// caller wants that only for codes.
 		return n.keyRequests.TakeOnce(ctx, r.Keyspace, uint64(r.Count), r.Owner, r.Idempotency.toProto())
 
 	default:
@@ -84,7 +86,8 @@ func (r *TakeRequest) takeCodesOp() *pb.TakeCodes {
 	}
 }
 
-// joinKeys returns the keys of all grants in one slice. It copies nothing for a single grant.
+// joinKeys returns the keys of all grants in one slice. It copies nothing for a single grant. The
+// append cannot overwrite another caller's keys, because Grant.Split leaves no spare capacity.
 func joinKeys(grants []keybuf.Grant) []byte {
 	keys := grants[0].Keys
 	for _, g := range grants[1:] {
@@ -94,8 +97,8 @@ func joinKeys(grants []keybuf.Grant) []byte {
 }
 
 // ReturnKeys takes back keys. If one of them cannot be returned, none is. The receipt proves
-// that they were issued to the owner as. If as is empty, the keys must have been taken without
-// a token.
+// that they were issued to the caller, whose TakeRequest.Owner is passed in as. If as is empty,
+// the keys must have been taken without a token.
 //
 // Many keys take several log entries, so that others can write in between. If one of them
 // is bound or returned by somebody else meanwhile, all others are returned, and the error
@@ -127,7 +130,7 @@ func (n *Node) ExcludeKeys(ctx context.Context, space string, keys []string, ide
 	return answer.Result.GetExcluded(), outcomeOf(answer)
 }
 
-// Key returns the state of a key.
+// Key returns the state of a key. It refuses a redeemable key space with fsm.ErrRedeemable.
 func (n *Node) Key(ctx context.Context, level Level, space, key string) (fsm.KeyState, error) {
 	if err := n.catchUp(ctx, level); err != nil {
 		return fsm.KeyState{}, err

@@ -35,10 +35,11 @@ func (n *Node) AddVisits(ctx context.Context, visits *pb.AddVisits) error {
 	return n.mutate(ctx, nil, &pb.Command{Op: &pb.Command_AddVisits{AddVisits: op}}).Err
 }
 
-// RecordVisits counts a batch of visits. A batch may be repeated after any error, and counts
-// once. The error is ErrUpgrade if the cluster only knows AddVisits, and fsm.ErrTooManyRecords
-// while the journal is full. It returns once the leader has the batch, because a node that lags
-// or has a full disk still serves visits.
+// RecordVisits counts a batch of visits. The caller may retry a batch after any error, and it
+// counts once. The error is ErrUpgrade if the cluster only knows AddVisits, and
+// fsm.ErrTooManyRecords while the journal is full, where visits wait to be added to their links.
+// RecordVisits does not wait until this node has applied the batch, because a node that lags or
+// has a full disk still serves visits.
 func (n *Node) RecordVisits(ctx context.Context, batch *pb.RecordVisits) error {
 	cmd := &pb.Command{Op: &pb.Command_RecordVisits{RecordVisits: batch}}
 	if err := propose.CheckSupported(n.machine, cmd); err != nil {
@@ -47,9 +48,10 @@ func (n *Node) RecordVisits(ctx context.Context, batch *pb.RecordVisits) error {
 	return n.writes.Send(ctx, cmd)
 }
 
-// KeepVisits saves batches in the data directory, and records them after the next start. It is
-// for a front end that stops while RecordVisits fails. Their source must send no further
-// batches.
+// KeepVisits saves batches in the data directory, and records them after the next start. It is for
+// a front end that stops while RecordVisits fails. Their source must send no further batches. The
+// cluster only remembers the highest batch number of each source, and would ignore the saved
+// batches as retries.
 func (n *Node) KeepVisits(batches []*pb.RecordVisits) error {
 	if n.ctx.Err() != nil {
 		return ErrStopped
@@ -88,8 +90,8 @@ func (n *Node) UnknownVisits(ctx context.Context, level Level, domain string) (*
 	return n.machine.Misses(domain)
 }
 
-// CountsHours returns ErrUpgrade until the cluster counts visits by hour and country, and
-// misses by time.
+// CountsHours returns ErrUpgrade until the cluster counts visits by hour and country, and misses
+// by time. A miss is a visit to a key without a link.
 func (n *Node) CountsHours() error {
 	// Ask whether the cluster would accept a command that uses a field of that version.
 	probe := &pb.AddVisits{Missed: []*pb.LinkVisits{{}}}
@@ -97,7 +99,8 @@ func (n *Node) CountsHours() error {
 	return propose.CheckSupported(n.machine, cmd)
 }
 
-// Visits returns the visits of a link, and its key, as Link does.
+// Visits returns the visits of a link. at is the link's key, which in a case-insensitive key space
+// may be written differently from key.
 func (n *Node) Visits(ctx context.Context, level Level, key string) (at string, visits *pb.Visits, err error) {
 	if err := n.catchUp(ctx, level); err != nil {
 		return key, nil, err
@@ -113,9 +116,9 @@ func (n *Node) ReportVisits(ctx context.Context, level Level, q fsm.VisitQuery) 
 	})
 }
 
-// VisitedLinks returns links with their visits in a range. It builds its indexes as List does.
-// The search for the top links stops in time to return those that it has found before the
-// deadline of ctx.
+// VisitedLinks returns a page of links with their visits in the time range of q. It builds its
+// indexes as List does. With q.Top, it searches for the most visited links, and stops in time to
+// return those that it has found before the deadline of ctx.
 func (n *Node) VisitedLinks(ctx context.Context, level Level, q fsm.VisitedQuery) (fsm.VisitedLinks, error) {
 	// The search gets nine tenths of the time.
 	search := ctx

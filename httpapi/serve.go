@@ -65,7 +65,8 @@ type Port struct {
 	Handler  http.Handler // nil: the Server
 }
 
-// ServePorts is Serve for several ports, which shut down together. It ignores Config.TLS.
+// ServePorts is Serve for several ports, which shut down together. Each port has its own TLS
+// setting, so ServePorts ignores Config.TLS.
 func (s *Server) ServePorts(ctx context.Context, ports ...Port) error {
 	stopBackground := s.startBackground(ctx)
 	defer stopBackground()
@@ -166,6 +167,8 @@ func (s *Server) shutDown(ctx context.Context, ports []*openPort) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.config.DrainTimeout)
 	defer cancel()
 
+	// HandOver transfers leadership. If that fails, the node cannot serve requests, so the ports
+	// close without waiting for clients to leave.
 	canServe := true
 	if s.config.HandOver != nil {
 		canServe = s.config.HandOver(ctx) == nil

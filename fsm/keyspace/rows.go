@@ -19,10 +19,10 @@ type Rows[V any] interface {
 	Delete(from uint64)
 }
 
-// neighbours returns the row to the left of r, which must not be empty, and the row that starts
-// where r ends. A missing row is the empty Run. free is false if any row overlaps r. neighbours
-// does not search further to the right, because a store might have to step over many deleted
-// rows before it finds one.
+// neighbours returns the row to the left of r, and the row that starts where r ends. r must not be
+// empty. A missing row is the empty Run. free is false if any row overlaps r. neighbours does not
+// search further to the right, because a store might have to step over many deleted rows before it
+// finds one.
 func neighbours[V any](rows Rows[V], r Run) (left, right Run, free bool) {
 	left, _, _ = rows.Floor(r.To)
 	if left.From == r.To {

@@ -42,9 +42,9 @@ func (d *rpcDeadlines) forLeader() time.Time {
 	return d.first.Add(-margin)
 }
 
-// errorFor returns the error for a caller with this deadline, given the leader's err, which may
-// be nil. The leader may have stopped waiting for keys because of another caller's earlier
-// deadline. Then the error is ErrWouldWait, so that the caller retries.
+// errorFor returns the error for a caller with this deadline, given the leader's err, which may be
+// nil. ErrBusy may mean that the leader stopped waiting for keys because of another caller's
+// earlier deadline. A caller with time left then gets ErrWouldWait, so that it retries.
 func (d *rpcDeadlines) errorFor(err error, deadline time.Time) error {
 	if d.wait == issuer.NoWait || !errors.Is(err, failure.ErrBusy) {
 		return err

@@ -40,6 +40,8 @@ type waitingCall[T any] struct {
 	call T
 }
 
+// newSpaceQueue returns a queue that passes batches of calls to send, which makes one RPC. size
+// returns what a call adds to a batch, and maxCount and maxBytes limit the sums.
 func newSpaceQueue[T any](maxCount, maxBytes int, size func(T) (int, int), send func([]T)) *spaceQueue[T] {
 	return &spaceQueue[T]{
 		maxCount: maxCount,
@@ -58,6 +60,8 @@ func (q *spaceQueue[T]) add(ctx context.Context, space string, call T) error {
 	defer q.mu.Unlock()
 
 	calls, running := q.waiting[space]
+	// A full queue still accepts a few calls for each key space, so that one without keys cannot
+	// lock out the others.
 	if q.count >= propose.MaxQueuedCalls && len(calls) >= minSpaceCalls {
 		return failure.ErrBusy
 	}
@@ -79,6 +83,7 @@ func (q *spaceQueue[T]) run(space string) {
 			return
 		}
 
+		// All key spaces share a limit on the RPCs in flight.
 		q.slots <- struct{}{}
 		q.send(batch)
 		<-q.slots
@@ -96,6 +101,7 @@ func (q *spaceQueue[T]) nextBatch(space string) []T {
 	q.count -= len(calls) - len(rest)
 
 	if batch == nil {
+		// Without the entry, the next add starts a new goroutine.
 		delete(q.waiting, space)
 	} else {
 		q.waiting[space] = rest

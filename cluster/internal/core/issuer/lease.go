@@ -130,6 +130,8 @@ func (is *Issuer) addLease(term uint64, space string, b *keybuf.Buffer, lease *p
 		runs[i] = keyspace.Run{From: g.From, To: g.From + g.Count}
 	}
 
+	// Add takes time to encode the keys. The buffer must report them as held even then, so that
+	// nobody can create a link under a guessed one.
 	b.RecordLease(term, lease.Index, encoder.Space, runs)
 	if len(runs) == 0 {
 		return nil
@@ -219,7 +221,8 @@ const (
 )
 
 // leaseKeys proposes a lease. If there are too few unused keys, it generates some and tries again.
-// The caller holds the Leasing lock of b.
+// The caller holds the Leasing lock of b. If the key space has fewer keys left than op asks for,
+// mode decides whether the lease takes those or fails.
 func (is *Issuer) leaseKeys(ctx context.Context, b *keybuf.Buffer, op *pb.Lease, mode leaseMode) (*pb.Result, error) {
 	cmd := &pb.Command{Op: &pb.Command_Lease{Lease: op}}
 	for {
@@ -229,6 +232,7 @@ func (is *Issuer) leaseKeys(ctx context.Context, b *keybuf.Buffer, op *pb.Lease,
 			return result, err
 		}
 
+		// The refusal counts the unused keys that are blocked or excluded.
 		demand := Demand{Keyspace: op.Keyspace, Count: op.Count, Unusable: result.Count}
 		usable, err := is.generateFor(ctx, demand, mode)
 

@@ -39,7 +39,8 @@ func isCloseAfter(before, run keyspace.Run) bool {
 	return before.To <= run.From && run.From-before.To <= before.Len()
 }
 
-// encodeBatch returns the keys of a batch that may be issued.
+// encodeBatch computes the keys of a batch from cutBatch, and returns them as grants. It leaves
+// out the keys with a blocked word.
 func (e Encoder) encodeBatch(lease uint64, batch []keyspace.Run) iter.Seq[Grant] {
 	return func(yield func(Grant) bool) {
 		span := keyspace.Run{From: batch[0].From, To: batch[len(batch)-1].To}

@@ -70,8 +70,8 @@ func (b *Buffer) repay(loan *Loan, unused []Grant) {
 	b.unconfirmed += uint64(loan.Unconfirmed)
 }
 
-// takeBack makes lent keys available again, and returns for how many of them there was room. The
-// caller holds the lock.
+// takeBack makes lent keys available again, and returns how many. It drops a grant that would add
+// a chunk to a buffer that has too many already. The caller holds the lock.
 func (b *Buffer) takeBack(grants []Grant) (restored int) {
 	for _, g := range grants {
 		if b.chunks.restore(g) {

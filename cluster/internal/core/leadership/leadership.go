@@ -140,7 +140,8 @@ func (l *Leadership) Restart(term uint64) {
 }
 
 // Resign stops serving without waiting for raft, which may hang. The node appends no further
-// barrier in the term: with the longest log, it might have to win the next election.
+// barrier in the term. That could make its log the longest, and raft might then have to elect this
+// unhealthy node again.
 func (l *Leadership) Resign(term uint64, why *Reason) {
 	l.log.Error("this leader cannot serve, and resigns", "term", term, "reason", why.detail)
 	l.resignedTerm.Store(term)
@@ -153,7 +154,8 @@ func (l *Leadership) Resign(term uint64, why *Reason) {
 func (l *Leadership) HasResigned(term uint64) bool { return l.resignedTerm.Load() == term }
 
 // Await waits until this node serves. It returns a context that ends with the term, or at a
-// Restart.
+// Restart. It is for work outside this package that only the leader may do, such as sending
+// webhooks.
 func (l *Leadership) Await(ctx context.Context) (context.Context, error) {
 	select {
 	case termCtx := <-l.termContexts:
@@ -193,9 +195,9 @@ const StuckAfter = 15 * time.Second
 // ErrStuck means that raft has refused entries for StuckAfter, so the node cannot continue.
 var ErrStuck = errors.New("raft is stuck in a leadership transfer that has ended; the node must be restarted")
 
-// AwaitCommit makes sure that raft accepts entries again after a failed transfer, and returns
-// nil once one is committed. If raft is stuck, it stops the node with ErrStuck. The barrier of
-// a new term does the same.
+// AwaitCommit makes sure that raft accepts entries again after a failed transfer, and returns nil
+// once one is committed. If raft is stuck, it stops the node with ErrStuck, because only a restart
+// helps. passBarrier makes the same check at the start of a term.
 func (l *Leadership) AwaitCommit(ctx context.Context) error {
 	deadline := time.Now().Add(StuckAfter)
 	ctx, cancel := context.WithTimeout(ctx, StuckAfter+barrierTimeout)

@@ -89,7 +89,7 @@ func (f *freshness) observe(req *raft.AppendEntriesRequest, now time.Time, isApp
 	f.lastAppend = now
 
 	// A pending index is never replaced, or a follower that always lags a little would never
-	// reach one.
+	// reach one. A commit index of 0, as in a heartbeat, says nothing about the state.
 	if f.pendingIndex != 0 || previousAppend.IsZero() || req.LeaderCommitIndex == 0 {
 		return
 	}
@@ -144,8 +144,9 @@ func (r *Reader) Age() (age time.Duration, leading bool) {
 	return r.fresh.age(), false
 }
 
-// Silence returns the time since this node last heard from the leader, or 0 if it leads. If it
-// has heard from none yet, the time counts from its start.
+// Silence returns the time since this node last heard from the leader, or 0 if it leads. If it has
+// heard from none yet, the time counts from its start. The health checks use it to tell a brief
+// election from a lasting loss of the leader.
 func (r *Reader) Silence() time.Duration {
 	if r.cfg.Leadership.Serves() {
 		return 0

@@ -47,6 +47,8 @@ func (t *Table) expiry(expiresAt, ttl int64) (int64, *pb.Result) {
 	if ttl != 0 {
 		expiresAt = t.now() + ttl
 	}
+	// now is the time of the log entry. The machine's clock can be later, because it stays ahead
+	// after a leader's clock was wrong.
 	if expiresAt <= t.tx.State.Clock {
 		return 0, &pb.Result{Code: pb.Code_LINK_TIMES}
 	}

@@ -65,6 +65,7 @@ func limitByAliases(distance, ungenerated, aliases uint64) uint64 {
 		return distance
 	}
 
+	// Assume that the aliases are spread evenly over the ungenerated positions.
 	positionsPerAlias := min(ungenerated/aliases, maxStep)
 	return min(distance, positionsPerAlias*maxAliases)
 }
@@ -72,7 +73,7 @@ func limitByAliases(distance, ungenerated, aliases uint64) uint64 {
 // Above adds to a floor the Range of the key length in which the floor lies. The floor counts
 // from the start of a length with size positions. Each further length has radix times as many.
 //
-// An admin's floor counts only issued keys, but lost leaders may also have skipped that many
+// An admin's floor counts only issued keys, but lost leaders may also have skipped up to Range
 // positions.
 func Above(floor, size, radix uint64) uint64 {
 	// Find the size of the floor's length. Once the step is at its maximum, all have one Range.

@@ -24,8 +24,10 @@ func (l *lengthState) mustFilter() bool {
 	return l.tx.Uses(cmdset.Exclusions) && (l.blocklist != nil || l.exclusions() != nil)
 }
 
-// moveFiltered is moveToUsed for a length with keys to pass over. It goes on until count
-// positions are granted, the length has none left, or it reaches a limit of one command.
+// moveFiltered moves positions to used_keys for the lease that row describes, in a length that has
+// excluded keys or blocked words. It moves those keys too, but does not grant them. It goes on
+// until count positions are granted, the length has none left, or it reaches a limit of one
+// command.
 func (l *lengthState) moveFiltered(count uint64, row *pb.Used) leasedRuns {
 	filter := keyFilter{length: l, missing: count, maxPassed: maxPassed}
 	var taken, skipped []keyspace.Run
@@ -165,6 +167,8 @@ func (f *keyFilter) scanWords(run keyspace.Run) (next uint64) {
 		for keys := f.keys; len(keys) > 0 && !f.isDone(); keys = keys[keySize:] {
 			if blocklist.Blocks(keys[:keySize]) {
 				f.blocked++
+				// A batch of codes stores these runs. They include the blocked keys, so that they
+				// are far fewer than the grants.
 				f.notExcluded = appendRun(f.notExcluded, runAt(next))
 			} else {
 				f.grant(next, 1)

@@ -19,8 +19,9 @@ type Proof struct {
 	secret  []byte
 }
 
-// OpenProof verifies a receipt that owner presents to create links. It returns nil if the
-// receipt is invalid.
+// OpenProof verifies the signed receipt that owner presents to create links, using the cluster's
+// secret for receipts. It returns nil if the receipt is invalid. The receipt may be another
+// owner's, unless it has the older format (see receipts.OpenAny).
 func (s *Spaces) OpenProof(owner string, secret, signed []byte) *Proof {
 	receipt, err := receipts.OpenAny(owner, secret, signed)
 	if err != nil {

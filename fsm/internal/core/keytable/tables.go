@@ -100,8 +100,9 @@ func (t *Tables) lastLength(name string) (*lengthState, *pb.Result) {
 	return lastOf(lengths), nil
 }
 
-// lengthFor returns the length of a key space whose keys are as long as key. If there is none,
-// it returns the last length.
+// lengthFor returns the length of a key space whose keys are as long as key. If there is none, it
+// returns the last length. The caller then finds that the key is not in that length, and refuses
+// it like any other foreign key.
 func (t *Tables) lengthFor(name, key string) (*lengthState, *pb.Result) {
 	lengths, refused := t.lengthsOf(name)
 	if refused != nil {
@@ -115,7 +116,8 @@ func (t *Tables) lengthFor(name, key string) (*lengthState, *pb.Result) {
 	return lastOf(lengths), nil
 }
 
-// RefuseUnknown returns a refusal unless name is "" or the name of a key space.
+// RefuseUnknown returns a refusal unless name is "" or the name of a key space. It checks commands
+// in which the key space is optional, such as the creation of a token.
 func (t *Tables) RefuseUnknown(name string) *pb.Result {
 	if name == "" {
 		return nil
@@ -150,6 +152,7 @@ func rowsOf(lengths []*lengthState) []*pb.Keyspace {
 func (t *Tables) addLength(length *lengthState) {
 	t.tx.State.NextKeyspace++
 	t.setLengths(append(t.all, length))
+	// Other goroutines need a new copy of the key spaces after the commit.
 	t.tx.Unpublished = true
 	length.dirty = true
 }

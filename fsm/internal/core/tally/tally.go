@@ -46,6 +46,7 @@ func Count(lengths []*pb.Keyspace, unreported uint64, now int64) Counts {
 	first := lengths[0]
 	tally := first.Tally
 	if tally == nil {
+		// The rows are from before the tally existed.
 		tally = Begin(lengths, now)
 	}
 

@@ -100,7 +100,9 @@ func (h *Handler) Redeem(ctx context.Context, c echo.Context) error {
 	})
 }
 
-// Undo is POST /v1/codes/undo. It gives back the use that a reference has spent.
+// Undo is POST /v1/codes/undo. It gives back the use that a reference has spent. If the reference
+// has not redeemed the code, Undo keeps it from doing so later, because its redemption may still
+// be in flight.
 func (h *Handler) Undo(ctx context.Context, c echo.Context) error {
 	r, err := h.decodeWithReference(ctx, c)
 	if err != nil {
@@ -140,6 +142,8 @@ func (h *Handler) Revoke(ctx context.Context, c echo.Context) error {
 	}
 }
 
+// revokeCode serves Revoke for one code. Unlike revokeTake, it does not check the owner. It
+// reports one revoked code even if that was revoked before.
 func (h *Handler) revokeCode(ctx context.Context, c echo.Context, r codeRequest) error {
 	change, err := h.changeCode(ctx, c, r, pb.ChangeCode_REVOKE)
 	if err != nil {
@@ -186,7 +190,8 @@ func (h *Handler) revokeTake(ctx context.Context, c echo.Context, r codeRequest,
 	})
 }
 
-// changeCode applies an action to the request's code, within the client's budget of guesses.
+// changeCode applies an action to the request's code. Its answer shows whether the code was
+// issued, so a wrong code counts against the client's budget of guesses, as in Verify.
 func (h *Handler) changeCode(
 	ctx context.Context, c echo.Context, r codeRequest, action pb.ChangeCode_Action,
 ) (*pb.CodeChange, error) {

@@ -35,7 +35,8 @@ func (h *Handler) ListSpaces(ctx context.Context, c echo.Context) error {
 	return respond.JSON(c, http.StatusOK, NewSpacesJSON(spaces))
 }
 
-// GetSpace is GET /v1/keyspaces/{name}.
+// GetSpace is GET /v1/keyspaces/{name}. access.Checker.EnterKeyspace has already refused a token
+// that is limited to another key space.
 func (h *Handler) GetSpace(ctx context.Context, c echo.Context) error {
 	stats, err := h.Node.Keyspace(ctx, request.Level(c), request.PathParam(c, "name"))
 	if err != nil {
