@@ -306,7 +306,8 @@ func (c Config) hasJoined() bool {
 	return name.Cluster != "" || name.Replaces != ""
 }
 
-// initialCluster returns InitialCluster as a text that is the same on every node.
+// initialCluster returns InitialCluster as a text that is the same on every node. The initial
+// nodes compare their texts before they form a cluster, to detect different lists.
 func (c Config) initialCluster() string {
 	var pairs []string
 	for id, addr := range c.InitialCluster {

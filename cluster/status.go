@@ -97,7 +97,8 @@ func (n *Node) clockAhead(member peers.Member) time.Duration {
 	return time.UnixMilli(member.Status.Clock).Sub(ownTime)
 }
 
-// replicationProblem returns why raft cannot send entries to a member now, or nil.
+// replicationProblem returns why raft cannot send entries to a member now, or nil. Polls add this
+// to the answer of the member, which can answer them although it receives no entries.
 func (n *Node) replicationProblem(id raft.ServerID) error {
 	// What this node knew as the leader is outdated once it no longer leads.
 	if n.raft.State() != raft.Leader {
@@ -148,7 +149,8 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 	return status
 }
 
-// bufferStatuses describes the leader's key buffers.
+// bufferStatuses describes the leader's key buffers. Other nodes read them from the leader's
+// status to compute the usage of a key space.
 func (n *Node) bufferStatuses() []*clusterpb.BufferStatus {
 	var statuses []*clusterpb.BufferStatus
 	for space, buffer := range n.issuer.Buffers() {
@@ -164,8 +166,10 @@ func (n *Node) bufferStatuses() []*clusterpb.BufferStatus {
 	return statuses
 }
 
-// servers returns the members in raft's latest configuration.
+// servers returns the members in raft's latest configuration. That configuration may not be
+// committed yet.
 func (n *Node) servers() ([]raft.Server, error) {
+	// The request goes through n.futures, which refuses it once the node closes.
 	var future raft.ConfigurationFuture
 	err := n.futures.Await(func() raft.Future {
 		future = n.raft.GetConfiguration()

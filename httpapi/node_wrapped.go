@@ -16,7 +16,8 @@ import (
 // tokenRules are the nodes inside a Service.
 type tokenRules []tokenRule
 
-// TokensRequired fails closed: it returns false, nil only if every node does.
+// TokensRequired reports whether any of the nodes requires a token. It fails closed, because
+// without tokens everybody is an admin: it returns false, nil only if every node does.
 func (nodes tokenRules) TokensRequired(ctx context.Context, change bool) (bool, error) {
 	for _, n := range nodes {
 		required, err := n.TokensRequired(ctx, change)
@@ -43,7 +44,8 @@ type nodeSearch struct {
 	seen map[any]bool
 }
 
-// visit adds v to the result if it is a node, and otherwise visits its fields.
+// visit adds v to the result if it is a node, and otherwise visits its fields. Here, a node is any
+// value that has TokensRequired, which a wrapper around a Service hides.
 func (s *nodeSearch) visit(v reflect.Value) {
 	if v.Kind() == reflect.Interface {
 		v = v.Elem()

@@ -98,6 +98,7 @@ func (p *Permutation) AppendKeys(dst []byte, from, n uint64) []byte {
 	dst = slices.Grow(dst, total)
 	out := dst[len(dst) : len(dst)+total]
 
+	// Only a permutation from Precomputed has tables. Both ways give the same keys.
 	if p.tables != nil {
 		p.lookUpKeys(out, from)
 	} else {
@@ -106,8 +107,8 @@ func (p *Permutation) AppendKeys(dst []byte, from, n uint64) []byte {
 	return dst[:len(dst)+total]
 }
 
-// encryptKeys fills out with the keys that start at position from. It encrypts as many at a time
-// as there are lanes.
+// encryptKeys fills out with the keys that start at position from. It encrypts several keys side
+// by side, one in each lane, so that the processor can overlap their AES blocks.
 func (p *Permutation) encryptKeys(out []byte, from uint64) {
 	length := p.keyLength
 	work := scratchPool.Get().(*scratch)

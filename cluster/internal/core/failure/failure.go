@@ -62,7 +62,9 @@ func UnknownOutcome(cmd *pb.Command) error {
 	return &UnknownOutcomeError{Request: id}
 }
 
-// Retryable reports whether another attempt, perhaps at another leader, can succeed.
+// Retryable reports whether another attempt, perhaps at another leader, can succeed. The failed
+// attempt may still have taken effect (see MaybeDone), so the retry of a write must keep its
+// request id.
 func Retryable(err error) bool {
 	return errors.Is(err, ErrNotLeader) ||
 		errors.Is(err, ErrNoLeader) ||

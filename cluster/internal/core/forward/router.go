@@ -98,6 +98,7 @@ func (r *Router) Run(ctx context.Context) {
 		r.refresh()
 
 		// While there is a leader, the interval only lets SinceRefresh reveal a paused process.
+		// Without one, it also detects new terms, which raft does not report.
 		interval := r.cfg.Lease / 3
 		if r.Current().ID == "" {
 			interval = min(interval, electionTick)
@@ -142,7 +143,8 @@ func (r *Router) set(id, addr string, term uint64) {
 }
 
 // countChange records the leader of ref as the last known one, and counts a change if that was
-// another node before. So a leader that is elected again is no change.
+// another node before. So a leader that is elected again is no change. The count is the metric
+// kgs_leader_changes_total.
 func (r *Router) countChange(ref *Ref) {
 	if ref.ID == "" {
 		return

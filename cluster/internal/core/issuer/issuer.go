@@ -66,9 +66,9 @@ func New(cfg Config) *Issuer {
 	return &Issuer{cfg: cfg, buffers: map[string]*keybuf.Buffer{}}
 }
 
-// Open begins a term, after its barrier. It opens the buffer of the default key space. There
-// may be a thousand other key spaces, so their buffers open at their first request. The
-// goroutines that fill the buffers stop with ctx.
+// Open begins a term, after its barrier. It opens the buffer of the default key space. There may
+// be a thousand other key spaces, so their buffers open at their first request. The goroutines
+// that fill the buffers stop with ctx. The caller can wait for them with fillers.
 func (is *Issuer) Open(ctx context.Context, term uint64, fillers *sync.WaitGroup) {
 	is.startSeal()
 
@@ -179,6 +179,7 @@ func (is *Issuer) openBuffer(space string) (*keybuf.Buffer, error) {
 	if b == nil || b.Encoder.Perm != encoder.Perm {
 		old := b
 		b = is.newBuffer(space, encoder)
+		// The term may go on, so the new buffer must know the old one's leases and statistics.
 		b.Inherit(old)
 		is.buffers[space] = b
 	}
@@ -198,7 +199,9 @@ const (
 	spaceBufferMinShare = 1000
 )
 
-// newBuffer returns a closed buffer of the size that the key space gets.
+// newBuffer returns a closed buffer of the size that the key space gets. Only the default key
+// space has a minimum. The others start small and get a share of Config.BufferMax, because there
+// may be a thousand of them.
 func (is *Issuer) newBuffer(space string, encoder keybuf.Encoder) *keybuf.Buffer {
 	if space == fsm.DefaultKeyspace {
 		return keybuf.New(encoder, 0, is.cfg.BufferMin, is.cfg.BufferMax)

@@ -88,8 +88,9 @@ func (h *Handler) TakeFromBuffer(ctx context.Context, space string, count int) (
 // TakeOnce takes keys with an idempotency key. It leases them directly from the log, which
 // records the positions, so that a retry gets the same keys.
 //
-// One lease may bring too few keys, because it has reached a limit or contains reserved words.
-// Then TakeOnce leases again. The result is that of the last lease.
+// One lease may bring too few keys, because it has reached a limit or contains reserved words,
+// which are never issued (cluster.Config.Reserved). Then TakeOnce leases again. The result is that
+// of the last lease, so its log index covers all the keys.
 func (h *Handler) TakeOnce(ctx context.Context, space string, count uint64, owner string, idem *pb.IdempotencyKey) ([]keybuf.Grant, *pb.Result, error) {
 	var grants []keybuf.Grant
 	var last *pb.Result

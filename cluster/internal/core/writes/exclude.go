@@ -18,6 +18,7 @@ func (l *Leader) proposeExclusion(ctx context.Context, cmd *pb.Command) propose.
 	var answer propose.Answer
 	err := l.Issuer.WithoutKeys(ctx, op.Keyspace, op.Keys, func(term uint64) {
 		commands := []*pb.Command{exclusionInTerm(cmd, term)}
+		// An exclusion needs no key, so the key policy has no effect.
 		answer = l.submit(ctx, commands, keyUnlessURLExists, issuer.MayWait)[0]
 	})
 	if err != nil {

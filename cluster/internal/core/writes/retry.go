@@ -25,9 +25,10 @@ type retryCounts struct {
 	keys     int // all other retries, which were for lack of a usable key
 }
 
-// retryTransient proposes the commands with a transient refusal again, and replaces their
-// answers, until all answers are final. A refusal is transient if a generated key already had a
-// link, a search is unfinished, or more keys must be generated first.
+// retryTransient proposes the commands with a transient refusal again, and replaces their answers,
+// until all answers are final. A refusal is transient if a generated key already had a link, a
+// search is unfinished, or more keys must be generated first. The first two stay as the answer
+// once maxKeyRetries or maxSearches is reached.
 func (l *Leader) retryTransient(ctx context.Context, commands []*pb.Command, answers []propose.Answer, wait issuer.WaitMode) {
 	var counts retryCounts
 	for {
@@ -110,6 +111,7 @@ func (l *Leader) prepareRetry(
 		if !ok {
 			return false, nil
 		}
+		// Generating keys takes a log entry, which would delay the other requests in the RPC.
 		if wait == issuer.NoWait {
 			return false, failure.ErrWouldWait
 		}
@@ -121,9 +123,10 @@ func (l *Leader) prepareRetry(
 	}
 }
 
-// demandOf returns which keys a command needs that was refused with NOT_ENOUGH_UNUSED. ok is
-// false unless the command leases keys or takes codes. The leader generates those keys, and then
-// retries the command.
+// demandOf returns which keys a command needs that was refused with NOT_ENOUGH_UNUSED. ok is false
+// unless the command leases keys or takes codes. The leader generates those keys, and then retries
+// the command. refusal.Count is the number of free positions that no lease can grant, because
+// their keys are blocked or excluded.
 func demandOf(cmd *pb.Command, refusal *pb.Result) (demand issuer.Demand, ok bool) {
 	if op := cmd.GetLease(); op != nil {
 		return issuer.Demand{Keyspace: op.Keyspace, Count: op.Count, Unusable: refusal.Count}, true

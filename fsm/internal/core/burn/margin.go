@@ -129,9 +129,8 @@ func AboveAliases(floor uint64, space string, rows []*pb.Keyspace) uint64 {
 	return floor
 }
 
-// WithFloorAliases returns copies of the rows with their [FloorAliases] set.
-//
-// AboveAliases reads that field, and the copies leave the stored rows unchanged.
+// WithFloorAliases prepares rows for [AboveAliases]. It returns copies whose field FloorAliases
+// also covers the aliases that are above the high-water mark now. The stored rows stay unchanged.
 func WithFloorAliases(rows ...*pb.Keyspace) []*pb.Keyspace {
 	copies := make([]*pb.Keyspace, len(rows))
 	for i, row := range rows {

@@ -56,6 +56,7 @@ func (t *Tables) Create(op *pb.CreateKeyspace) *pb.Result {
 
 	t.addLength(length)
 	t.beginNewTallies()
+	// guardAgainstLostTwin may have raised the high-water mark. Burn the positions below it.
 	length.burnStart()
 	length.claimExistingAliases()
 	return &pb.Result{Keyspace: spacerow.WithoutSecret(row), Count: 1}
@@ -104,6 +105,7 @@ func (t *Tables) guardAgainstLostTwin(row *pb.Keyspace, floor uint64) *pb.Result
 	}
 
 	if t.tx.Uses(cmdset.RaisedFloors) {
+		// The row records the floor, so that no position below it becomes unused again.
 		row.Floor = min(floor, size)
 	}
 	burn.BeginAt(row, max(floor, margin))
@@ -127,6 +129,7 @@ func (t *Tables) marginForLostTwin(size uint64) (uint64, *pb.Result) {
 		return margin, nil
 	}
 
+	// The text of a refusal is replicated, so entries of earlier versions keep the old one.
 	if t.tx.Uses(cmdset.Jumps) {
 		return 0, refusal.New(pb.Code_INVALID_KEYSPACE,
 			"after %d recoveries, a new key space of %d keys would have none left: choose longer ones",
@@ -201,7 +204,9 @@ func (t *Tables) newKeyspaceRow(given *pb.Keyspace) (*pb.Keyspace, *pb.Result) {
 	return row, nil
 }
 
-// Init adds the key spaces of a new cluster, or refuses all of them.
+// Init adds the key spaces of a new cluster, or refuses all of them. It copies only some fields of
+// each row, because a new cluster has just the default key space, with an alphabet, a length and a
+// permutation key.
 func (t *Tables) Init(rows []*pb.Keyspace) *pb.Result {
 	all := make([]*lengthState, len(rows))
 	for i, given := range rows {

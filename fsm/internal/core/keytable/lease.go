@@ -35,7 +35,8 @@ func (t *Tables) Lease(op *pb.Lease) *pb.Result {
 }
 
 // lease moves up to op.Count keys from unused_keys to used_keys, in one of the lengths of a key
-// space. It returns the grants or a refusal, and the runs that it has moved.
+// space. It returns the grants or a refusal, and the runs that it has moved. LeaseCodes records
+// those runs for a batch of codes.
 func (t *Tables) lease(lengths []*lengthState, op *pb.Lease) (*pb.Result, leasedRuns) {
 	count := min(op.Count, MaxLease)
 	length, refused := t.prepareLease(lengths, op, count)
@@ -80,6 +81,7 @@ func (l *lengthState) moveToUsed(count uint64, row *pb.Used) leasedRuns {
 	if leased, ok := l.moveFromFront(count, row); ok {
 		return leased
 	}
+	// With a blocklist or excluded keys, the lease moves some positions that it must not grant.
 	if l.mustFilter() {
 		return l.moveFiltered(count, row)
 	}
@@ -94,7 +96,8 @@ func (l *lengthState) moveToUsed(count uint64, row *pb.Used) leasedRuns {
 // takeUnused removes up to count positions from unused_keys, which must have that many. It
 // returns them in ascending order, and separately those that a jump had skipped.
 //
-// It serves the leases that have no keys to pass over.
+// It serves the leases that have no keys to pass over. watchLease needs the skipped positions:
+// they were never leased, so they have no link.
 func (l *lengthState) takeUnused(count uint64) (runs, skipped []keyspace.Run) {
 	taken := takenRuns{missing: count}
 	l.takeFromCursor(&taken)
@@ -161,8 +164,9 @@ func (t *Tables) prepareLease(lengths []*lengthState, op *pb.Lease, count uint64
 // for a part of them.
 func isForOneCaller(op *pb.Lease) bool { return op.Direct || op.LastLength }
 
-// lengthToLease returns the length from which a lease takes its keys. A buffer uses up the
-// shorter lengths first. A single request gets the last one.
+// lengthToLease returns the length from which a lease takes its keys. A buffer uses up the shorter
+// lengths first. A single request gets the last one, because its keys must all have one length,
+// even if it needs several leases.
 func lengthToLease(lengths []*lengthState, op *pb.Lease, count uint64) *lengthState {
 	if isForOneCaller(op) {
 		return lastOf(lengths)
@@ -178,6 +182,7 @@ func lengthToLease(lengths []*lengthState, op *pb.Lease, count uint64) *lengthSt
 
 // refuseLease returns a refusal unless the length can lease count keys now.
 func (l *lengthState) refuseLease(op *pb.Lease, count uint64) *pb.Result {
+	// A buffer can use fewer keys than it asked for, but a single request needs all of them.
 	if isForOneCaller(op) && l.mustFilter() {
 		grantable := l.countGrantable(count)
 		if grantable < count {
@@ -226,7 +231,8 @@ func newLeaseRow(tx *txn.Txn, op *pb.Lease) *pb.Used {
 
 // countLease updates the counters of the length after a lease.
 func (l *lengthState) countLease(leased leasedRuns) {
-	// refuseLease has seen in the counters that there are unused keys.
+	// refuseLease has seen in the counters that there are unused keys. If the lease has moved
+	// none, the tables are damaged, and expect stops the machine.
 	if l.tx.Uses(cmdset.Exclusions) {
 		generated := keyspace.Run{To: l.row.HighWaterMark}
 		l.expect(len(leased.all) > 0, generated, "all used, but counted otherwise")

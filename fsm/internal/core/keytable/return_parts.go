@@ -15,9 +15,10 @@ import (
 // request.
 const MaxReturn = 1000
 
-// ReturnParts splits a ReturnKeys of many keys into several commands. If it finds a key that
-// cannot be returned, the first command contains only that key, so that the state machine
-// refuses the whole request.
+// ReturnParts splits a ReturnKeys of many keys into several commands, so that no single one delays
+// other writes for long. If it finds a key that cannot be returned, the first command contains
+// only that key, so that the state machine refuses the whole request. secret verifies the receipt,
+// and signs those of the parts.
 func (s *Spaces) ReturnParts(db *store.DB, secret []byte, op *pb.ReturnKeys) ([]*pb.ReturnKeys, error) {
 	withOnly := func(keys ...string) *pb.ReturnKeys {
 		return &pb.ReturnKeys{As: op.As, Receipt: op.Receipt, Keys: keys}
@@ -55,7 +56,8 @@ func (s *Spaces) ReturnParts(db *store.DB, secret []byte, op *pb.ReturnKeys) ([]
 }
 
 // splitReturn returns one command for every MaxReturn keys, each with a receipt for its own
-// grants. Only the first command is all or nothing.
+// grants. Only the first command is all or nothing. The later ones skip keys that cannot be
+// returned, because the first has already taken effect by then.
 func (p *Proof) splitReturn(keys []grantedKey) (parts []*pb.ReturnKeys) {
 	for chunk := range slices.Chunk(keys, MaxReturn) {
 		part := &pb.ReturnKeys{As: p.owner, Partly: len(parts) > 0}

@@ -186,7 +186,8 @@ type Length struct {
 	Restricted bool // only the value of the last length applies
 }
 
-// Redeemable returns the ids of the first lengths of the redeemable key spaces.
+// Redeemable returns the ids of the first lengths of the redeemable key spaces. Package codes
+// identifies a key space by that id. rows must be ordered by id.
 func Redeemable(rows []*pb.Keyspace) (ids []uint32) {
 	seen := map[string]bool{}
 	for _, row := range rows {

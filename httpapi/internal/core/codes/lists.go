@@ -13,7 +13,8 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
 )
 
-// Takes is GET /v1/keyspaces/{name}/takes.
+// Takes is GET /v1/keyspaces/{name}/takes. It sends one page of takes, the oldest first. A take is
+// the batch of codes that one request has issued.
 func (h *Handler) Takes(ctx context.Context, c echo.Context) error {
 	reader, query, err := h.openList(ctx, c)
 	if err != nil {
@@ -27,7 +28,8 @@ func (h *Handler) Takes(ctx context.Context, c echo.Context) error {
 	return respondPage(c, "takes", respond.List(takes, newTakeJSON), next)
 }
 
-// Labels is GET /v1/keyspaces/{name}/labels.
+// Labels is GET /v1/keyspaces/{name}/labels. It sends one page of the labels that batches of codes
+// were issued with, each with the counts of its codes.
 func (h *Handler) Labels(ctx context.Context, c echo.Context) error {
 	reader, query, err := h.openList(ctx, c)
 	if err != nil {
@@ -65,6 +67,7 @@ func (h *Handler) Redemptions(ctx context.Context, c echo.Context) error {
 }
 
 // openList returns a reader for the key space in the path, and the page that the query selects.
+// The reader has the consistency level that the request asks for.
 func (h *Handler) openList(ctx context.Context, c echo.Context) (fsm.CodeReader, fsm.CodeQuery, error) {
 	query, err := parseListQuery(c.QueryParams())
 	if err != nil {

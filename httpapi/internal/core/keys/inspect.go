@@ -24,6 +24,7 @@ func (h *Handler) Inspect(ctx context.Context, c echo.Context) error {
 		return problem.NotInKeyspace.Errorf("%.80q", key)
 	}
 
+	// This is an access check: it refuses a key space that the token may not use.
 	space, err := h.Access.Keyspace(ctx, c, c.QueryParam("keyspace"))
 	if err != nil {
 		return err
@@ -80,6 +81,8 @@ type leaseJSON struct {
 	Time  string `json:"time"`
 }
 
+// newLeaseJSON describes the log entry that marked a key as used. The id is 0 if that was no
+// lease, such as for an alias.
 func newLeaseJSON(row *pb.Used) *leaseJSON {
 	return &leaseJSON{
 		ID:    row.Lease,
