@@ -18,7 +18,8 @@ type CodeTerms struct {
 	TTL       time.Duration // how long they are valid, instead of ExpiresAt
 }
 
-// Codes returns the reader of a redeemable key space.
+// Codes returns the reader of a redeemable key space, once this node is as up to date as level
+// requires. Get a new reader for each request: it does not know key lengths that are added later.
 func (n *Node) Codes(ctx context.Context, level Level, space string) (fsm.CodeReader, error) {
 	if err := n.catchUp(ctx, level); err != nil {
 		return nil, err
@@ -76,6 +77,7 @@ func (n *Node) advanceClock(ctx context.Context, space string) error {
 // somebody has typed it. A change that has succeeded is safe to repeat, so only a refusal is stored
 // under the idempotency key.
 func (n *Node) ChangeCode(ctx context.Context, op *pb.ChangeCode, idem *Idempotency) (*pb.CodeChange, Outcome) {
+	// The state machine cannot correct typing, because Unicode's tables differ between builds.
 	// If the code is not spelled as this node expects, catch up before correcting it: the key space
 	// may be new, or have grown.
 	code, ok := n.machine.RespellCode(op.Keyspace, op.Code)

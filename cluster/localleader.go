@@ -27,6 +27,7 @@ func (l localLeader) ReadIndex(ctx context.Context) (uint64, error) {
 }
 
 // Change adds or removes a member, or transfers leadership. The type of the request says which.
+// It ignores the rpc.Method, which is only needed to call a leader on another node.
 func (l localLeader) Change(ctx context.Context, _ rpc.Method, request, response proto.Message) error {
 	switch r := request.(type) {
 	case *clusterpb.JoinRequest:

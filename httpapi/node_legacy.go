@@ -32,7 +32,8 @@ func needsUpgrade(why string) error {
 	return fmt.Errorf("%w: %s", cluster.ErrUpgrade, why)
 }
 
-// FindLinks reads the links one by one. A key without a link is passed to found with a nil link.
+// FindLinks reads the links one by one. found gets the index of each key, the spelling under which
+// its link is stored, and the link, which is nil after fsm.ErrLinkNotFound.
 func (s legacyService) FindLinks(ctx context.Context, keys []string, found func(i int, at string, link *pb.Link)) error {
 	for i, key := range keys {
 		at, link, err := s.Link(ctx, cluster.Linearizable, key)
@@ -202,14 +203,16 @@ func (s legacyService) ReportVisits(ctx context.Context, l cluster.Level, q fsm.
 	return q.Of(visits), err
 }
 
-// visitsFor reads the visits of one link, of unknown keys, or of all links of a domain or tag.
+// visitsFor reads the visits of one link, of keys without a link (q.Unknown), or of all links of
+// a domain or tag.
 func (s legacyService) visitsFor(ctx context.Context, l cluster.Level, q fsm.VisitQuery) (*pb.Visits, error) {
 	if q.Link != "" {
 		_, visits, err := s.Visits(ctx, l, q.Link)
 		return visits, err
 	}
 
-	// A Service without reports may still have sums.
+	// A Service without ReportVisits may still have the methods of visitSums. If not, those of
+	// legacyService answer that the node must be upgraded.
 	sums := partOr[visitSums](s.Service, s)
 	if q.Unknown {
 		return sums.UnknownVisits(ctx, l, q.Domain)

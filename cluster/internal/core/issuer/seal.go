@@ -25,6 +25,9 @@ const (
 
 // startSeal decides whether a new term seals its leases. It does if the log still proves that the
 // default key space has never issued a key.
+//
+// The seal keeps that proof valid while the buffer is full, so that a new cluster can still adopt
+// another cluster's backup.
 func (is *Issuer) startSeal() {
 	state := sealBroken
 	row, err := is.cfg.Machine.Keyspace(fsm.DefaultKeyspace)

@@ -91,6 +91,7 @@ func (h *Handler) returnOtherParts(ctx context.Context, first Returned, total in
 
 		all.Count += part.Count
 		all.Last = part.Last
+		// If a part has skipped keys, its Detail gives the reason for the first of them.
 		whyLeftOut = cmp.Or(whyLeftOut, part.Last.Detail)
 	}
 

@@ -137,7 +137,8 @@ func (p *Proposer) gap() time.Duration {
 }
 
 // recordLatency records how long an entry took from its proposal until it was applied. It also
-// updates workTime, from which gap follows.
+// updates workTime, the moving average of that latency without the network's round trip, from
+// which the proposer computes the gap.
 func (p *Proposer) recordLatency(latency time.Duration) {
 	p.entryDuration.Observe(latency.Seconds())
 	if p.cfg.Network == nil {
@@ -160,8 +161,9 @@ func (p *Proposer) Queued() int { return p.batcher.Queued() }
 // calls that still wait.
 func (p *Proposer) Submissions() uint64 { return p.submissions.Load() }
 
-// SubmitOwn proposes commands of the leader itself in one log entry, and returns the result of
-// the first. The commands need no request ids, because they are never retried.
+// SubmitOwn proposes commands of the leader itself, and returns the result of the first. They
+// share one log entry unless they exceed MaxEntryBytes. The commands need no request ids, because
+// they are never retried.
 func (p *Proposer) SubmitOwn(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, ownTimeout)
 	defer cancel()
@@ -255,8 +257,8 @@ func (p *Proposer) appendEntry(calls []*Call, done func()) {
 }
 
 // admit fails the calls that must not go into the log now, and returns the others. clockRefusal
-// is the error of Config.Time, and usually nil. It spares calls that return buffered keys, which
-// would otherwise be lost.
+// is the error of Config.Time, which is nil unless the leader's clock may be wrong. That error
+// does not fail calls that return buffered keys, because those keys would be lost.
 func (p *Proposer) admit(calls []*Call, clockRefusal error) []*Call {
 	return slices.DeleteFunc(calls, func(c *Call) bool {
 		err := p.cfg.Admit(c)
@@ -274,7 +276,8 @@ func (p *Proposer) admit(calls []*Call, clockRefusal error) []*Call {
 func (p *Proposer) newEntry(calls []*Call, now int64) *pb.Entry {
 	entry := &pb.Entry{Version: p.cfg.Machine.Version(), Time: now, Node: p.cfg.Node}
 
-	// The other nodes compare this hash with their own, and so notice if their state differs.
+	// Position is the last applied index and the hash chain at that index. The other nodes compare
+	// this hash with their own, and so notice if their state differs.
 	entry.CheckIndex, entry.CheckChain = p.cfg.Machine.Position()
 
 	for _, c := range calls {

@@ -21,6 +21,8 @@ func (l *Leader) burnsKeys(cmd *pb.Command) bool {
 	if propose.IsRestore(cmd) {
 		return true
 	}
+
+	// Before RaisedFloors, only a new key space can get a floor.
 	if !propose.HasFloor(cmd) || l.Machine.Version() < cmdset.RaisedFloors {
 		return false
 	}

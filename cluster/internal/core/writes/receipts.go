@@ -40,6 +40,7 @@ func (w *Writer) shortenReceipts(ctx context.Context, commands []*pb.Command) er
 			short = proofs.shortReceipt(op)
 		}
 
+		// The refusal is left to the state machine, which stores it under the idempotency key.
 		if short == nil {
 			short = invalidReceipt
 		}

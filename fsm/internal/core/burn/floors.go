@@ -35,7 +35,9 @@ func (f Floors) IsAuto(space string) bool {
 	return f.Auto && !named
 }
 
-// Missing returns a key space without a floor, or nil if each has one.
+// Missing returns a key space without a floor, or nil if each has one. An automatic floor counts,
+// and so does a named floor of 0. A restore uses it when it cannot know which keys were issued
+// after the backup.
 func (f Floors) Missing(rows []*pb.Keyspace) *pb.Keyspace {
 	for _, row := range rows {
 		floor, named := f.Of(row.Name)
@@ -105,6 +107,7 @@ func (f Floors) RefuseUnreachable(last *pb.Keyspace, all []*pb.Keyspace) *pb.Res
 // Burning cannot be undone, so this catches an admin's mistake beforehand.
 func (f Floors) RefuseTooHigh(rows []*pb.Keyspace, version uint32) *pb.Result {
 	if version >= cmdset.CoveredAliases {
+		// These copies say how many aliases raise each floor, which AboveAliases needs.
 		rows = WithFloorAliases(rows...)
 	}
 
@@ -120,6 +123,7 @@ func (f Floors) RefuseTooHigh(rows []*pb.Keyspace, version uint32) *pb.Result {
 }
 
 // refuseTooHighFor is RefuseTooHigh for one key space. last is the row of its last length.
+// Only a named floor may rely on growth: Others must leave keys in the lengths that exist.
 func (f Floors) refuseTooHighFor(last *pb.Keyspace, rows []*pb.Keyspace, version uint32) *pb.Result {
 	floor, named := f.Of(last.Name)
 	canGrow := spacerow.RefuseGrowth(last, rows) == nil
@@ -169,7 +173,8 @@ func adviseOwnFloor(space string, floor, size uint64, version uint32) string {
 // were issued after the backup. isAhead says that the backup comes from entries that this
 // cluster has lost.
 func (f Floors) RefuseIncomplete(backup *pb.BackupHeader, state *pb.ClusterState, isAhead bool) *pb.Result {
-	// If the backup is of this cluster, the key space may have been created after it.
+	// A backup that is ahead is of this cluster. A floor may then name a key space that was
+	// created after the backup.
 	unknown := f.Unknown(backup.Keyspaces)
 	if unknown != "" && !isAhead {
 		return RefuseUnknown(unknown)

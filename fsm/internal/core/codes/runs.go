@@ -28,7 +28,8 @@ func (r run) mayHaveRow(pos uint64) bool {
 	return r.hasRow == nil || r.hasRow[bit/64]&(1<<(bit%64)) != 0
 }
 
-// noteRow records that the code at a position of the run has a row now.
+// noteRow records that the code at a position of the run has a row now, so that mayHaveRow no
+// longer rules it out. The copies of a run share the bitmap, so this also updates the cache.
 func (r run) noteRow(pos uint64) {
 	if r.hasRow != nil {
 		bit := pos - r.From
@@ -67,6 +68,7 @@ func (c *runCache) find(id codeID) (_ run, ok bool) {
 }
 
 // add adds a run that is not cached yet. If the cache is full, it is emptied first.
+// That only costs lookups: the ledger reads a missing run from the store again, without a bitmap.
 func (c *runCache) add(r run) {
 	if len(c.runs) == maxCachedRuns || c.words+len(r.hasRow) > maxBitmapWords {
 		*c = runCache{}

@@ -55,6 +55,7 @@ func (l *lengthState) countHandedOut(handedOut uint64) {
 
 // countEarlierBufferAsLost starts the count of a new leader's buffer, if the term has changed.
 // The keys that the previous leader had in its buffer count as lost. l must be the first length.
+// It marks the row dirty in any case, because its callers go on to change the counts.
 func (l *lengthState) countEarlierBufferAsLost() {
 	l.dirty = true
 	if l.row.BufferTerm == l.tx.Term {
@@ -70,6 +71,7 @@ func (l *lengthState) countEarlierBufferAsLost() {
 // countRegained corrects the count of lost keys after a deposed leader has accounted for its
 // buffer: it has freed some keys, and had handed out others. l must be the first length.
 func (l *lengthState) countRegained(freed, handedOut uint64) {
+	// If the new leader has not leased yet, the deposed leader's buffer is not in Lost so far.
 	l.countEarlierBufferAsLost()
 
 	// A retry frees nothing, and its handedOut has been counted already.

@@ -61,6 +61,8 @@ func (l *lengthState) jumpCursor(random uint64) {
 }
 
 // jumpDistance returns the number of free positions that the jump for a random number passes.
+// Many aliases among the ungenerated positions shorten the jump, because each one that it passes
+// costs a row.
 func (l *lengthState) jumpDistance(random uint64) uint64 {
 	size := l.perm.Size()
 	ungenerated := size - l.row.HighWaterMark
@@ -87,8 +89,9 @@ func (l *lengthState) skipTo(landing uint64) {
 	l.row.LeasedTo = landing
 }
 
-// ring returns the positions at which a jump can land. Version 7 of the command set excludes
-// positions that were ever leased, so there each released buffer moves the ring up.
+// ring returns the positions at which a jump can land: the lowest ones that are unused or not
+// generated yet. Before JumpsAmongUnused, it also leaves out positions that were leased and then
+// released, so each released buffer moves the ring up.
 func (l *lengthState) ring() jump.Ring {
 	if !l.tx.Uses(cmdset.JumpsAmongUnused) {
 		return jump.Ring{
@@ -123,7 +126,8 @@ func (l *lengthState) wrapCursor() {
 }
 
 // recordTaken records that a lease has taken all unused positions in a run: the next jump starts
-// behind them, and they no longer count as skipped. It returns those that did.
+// behind them, and they no longer count as skipped. It returns those that a jump had skipped.
+// They were never leased, so watchLease knows without a lookup that their keys have no link.
 func (l *lengthState) recordTaken(run keyspace.Run) (skipped []keyspace.Run) {
 	if l.row.Jump != 0 {
 		l.row.Reached = max(l.row.Reached, run.To)

@@ -15,6 +15,9 @@ const MaxLate = 8192
 // Release moves positions that a leader has leased for its buffer, and not handed out, back to
 // unused_keys. The result lists the grants that it has freed. With op.Unseal, it also breaks the
 // seal of the key space, so that the leader may hand out keys.
+//
+// Release skips a grant that it may not free, instead of refusing the command. op.HandedOut only
+// updates the counts. op.Term is set only if the leader of the leases has been deposed.
 func (t *Tables) Release(op *pb.Release) *pb.Result {
 	lengths, refused := t.lengthsOf(op.Keyspace)
 	if refused != nil {
@@ -97,6 +100,7 @@ func (l *lengthState) freeGrant(grant *pb.Grant, mayFree func(*pb.Used) bool) bo
 		return false
 	}
 
+	// The keys of a direct lease went to a caller, so no buffer can give them back.
 	run := keyspace.Run{From: grant.From, To: grant.From + grant.Count}
 	removed := l.used().Cut(run, func(row *pb.Used) bool {
 		return isLeasedAs(row, grant.Lease) && !row.Direct && mayFree(row)

@@ -13,7 +13,8 @@ type Index struct {
 	spaces        map[string][]int // for each indexKey, the indexes of its permutations
 }
 
-// NewIndex returns the index of a list of permutations.
+// NewIndex indexes permutations by the length and prefix of their keys, so that a search for the
+// key space of a string need not try them all.
 func NewIndex(perms []*keyspace.Permutation) Index {
 	index := Index{prefixLengths: map[int][]int{}, spaces: map[string][]int{}}
 	for i, perm := range perms {
@@ -46,7 +47,8 @@ func (x Index) Candidates(key string) (indexes []int) {
 	return indexes
 }
 
-// indexKey appends a key length and a case-folded prefix to dst.
+// indexKey appends a key length and a case-folded prefix to dst. Folding lets every spelling find
+// a case-insensitive key space. It may add false candidates, which the permutation then rejects.
 func indexKey(dst []byte, length int, prefix string) []byte {
 	// The two cases of an ASCII letter differ in this bit.
 	const caseBit = 0x20

@@ -34,8 +34,8 @@ type stateJSON struct {
 	RedemptionsLost bool      `json:"redemptions_lost,omitempty"`
 }
 
-// newStateJSON converts the state of a code. If the state does not have the code in its proper
-// spelling, the response repeats what was typed.
+// newStateJSON converts the state of a code. A mistyped code has no canonical spelling, so the
+// response then repeats what was typed.
 func newStateJSON(state fsm.CodeState, typed string) stateJSON {
 	return stateJSON{
 		Code:            cmp.Or(state.Code, typed),
