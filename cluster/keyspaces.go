@@ -15,6 +15,8 @@ import (
 // CreateKeyspace adds a key space. If one with the same definition exists, it returns that one.
 func (n *Node) CreateKeyspace(ctx context.Context, r KeyspaceRequest, idem *Idempotency) (CreatedKeyspace, error) {
 	// The secret determines the order in which the keys are issued, so that nobody can predict it.
+	// The state machine may replace it by one that it derives from the first key space, so that a
+	// key space that is lost and created again has the same order.
 	secret := make([]byte, keyspace.CipherKeySize)
 	rand.Read(secret)
 
@@ -45,7 +47,8 @@ func (n *Node) UpdateKeyspace(ctx context.Context, name string, grow *bool, idem
 	return n.ChangeKeyspace(ctx, KeyspaceChange{Name: name, Grow: grow}, idem)
 }
 
-// ChangeKeyspace changes the settings of a key space that can change.
+// ChangeKeyspace applies the settings in c to an existing key space, and returns the key space as
+// it is afterwards.
 func (n *Node) ChangeKeyspace(ctx context.Context, c KeyspaceChange, idem *Idempotency) (CreatedKeyspace, error) {
 	op := &pb.UpdateKeyspace{
 		Keyspace:              c.Name,
@@ -63,7 +66,7 @@ func (n *Node) ChangeKeyspace(ctx context.Context, c KeyspaceChange, idem *Idemp
 
 // writeKeyspace writes a command that creates or changes a key space, and returns the key space.
 // The statistics of its newest length are from the command's result, those of older lengths from
-// the current state.
+// the current state. Unlike Keyspace, it does not ask the leader about its buffer.
 func (n *Node) writeKeyspace(ctx context.Context, cmd *pb.Command) (CreatedKeyspace, error) {
 	result, err := n.writes.WriteOne(ctx, cmd)
 	if err != nil {

@@ -32,7 +32,8 @@ func (n *Node) Webhooks(ctx context.Context, level Level) ([]*pb.Webhook, error)
 		return nil, err
 	}
 
-	// The slice belongs to the state machine, so work on a copy.
+	// The state machine lists a deleted webhook until its other rows are gone. The slice belongs
+	// to the state machine, so work on a copy.
 	hooks, _ := n.machine.Webhooks()
 	hooks = slices.DeleteFunc(slices.Clone(hooks), (*pb.Webhook).GetDeleted)
 	slices.SortStableFunc(hooks, func(a, b *pb.Webhook) int {

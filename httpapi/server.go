@@ -76,6 +76,7 @@ func New(c Config) (*Server, error) {
 		capacity: newCapacity(c.MaxBatches),
 	}
 
+	// adapt supplies the methods that a custom Service lacks.
 	if err := s.assemble(adapt(c.Service)); err != nil {
 		return nil, fmt.Errorf("httpapi: %w", err)
 	}

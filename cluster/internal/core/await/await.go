@@ -43,7 +43,8 @@ func Sleep(ctx context.Context, d time.Duration) {
 // that clients may set.
 const MaxRequestTime = 35 * time.Second
 
-// Deadline returns the deadline of ctx, or else the time after MaxRequestTime.
+// Deadline returns the deadline of ctx, or else the time after MaxRequestTime. A request thus has
+// a time limit even if its caller has set none.
 func Deadline(ctx context.Context) time.Time {
 	if deadline, ok := ctx.Deadline(); ok {
 		return deadline

@@ -54,8 +54,9 @@ func (r Ref) Context() context.Context { return r.ctx }
 // retryPause is the longest wait between two attempts at the same leader.
 const retryPause = 20 * time.Millisecond
 
-// AwaitChange waits between two attempts. It returns when the leader has changed, after a short
-// pause, or when ctx ends.
+// AwaitChange waits between two attempts. It returns as soon as the leader changes, a short pause
+// is over, or ctx ends. The pause is longest while no leader is known, that is, while r.ID is
+// empty.
 func (r Ref) AwaitChange(ctx context.Context) {
 	pause := retryPause
 	if r.ID != "" {
@@ -85,7 +86,8 @@ type attemptContext struct {
 	released     bool
 }
 
-// Done implements context.Context.
+// Done implements context.Context. It joins the request's and the leader's contexts only at the
+// first call, because that is costly and most attempts finish before anybody waits.
 func (c *attemptContext) Done() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -55,7 +55,7 @@ func decodeSpanContext(encoded []byte) trace.SpanContext {
 }
 
 // origin returns what the leader needs to log and trace a request, or nil if the request has no
-// id.
+// id. The HTTP API gives an id to every traced request.
 func (r *Router) origin(ctx context.Context) *clusterpb.Origin {
 	id, _ := ctx.Value(requestIDKey{}).(string)
 	if id == "" {
@@ -88,7 +88,8 @@ func (r *Router) traceForward(ctx context.Context, leader string) (context.Conte
 }
 
 // traceReceived logs the requests that another node forwards in one RPC, and begins a span for
-// each that is traced. The returned function ends the spans.
+// each that is traced. The returned context carries these spans to the proposer, which adds its
+// own below each. The returned function ends them.
 func (s *Server) traceReceived(ctx context.Context, rpcName string, from mux.Identity, origins []*clusterpb.Origin) (context.Context, func()) {
 	if len(origins) == 0 {
 		return ctx, noop

@@ -95,7 +95,8 @@ type termCount struct{ term, keys uint64 }
 // New returns a closed buffer that holds between minKeys and maxKeys, depending on the demand.
 // The first request raises its target to initial, if that is more.
 func New(encoder Encoder, initial, minKeys, maxKeys int) *Buffer {
-	// The share is at least 10,000 keys, because the smallest key space has a million.
+	// A crash loses the buffered keys, so a buffer holds only a share of its key space. The share
+	// is at least 10,000 keys, because the smallest key space has a million.
 	share := encoder.Perm.Size() / MaxShare
 	maxKeys = int(min(uint64(maxKeys), share))
 	minKeys = min(minKeys, maxKeys)
@@ -113,8 +114,8 @@ func New(encoder Encoder, initial, minKeys, maxKeys int) *Buffer {
 }
 
 // Inherit copies the statistics and the newest lease of the buffer that this one replaces, if
-// there is one. The term may go on, and without that lease, Holds would not cover the keys that
-// clients have taken.
+// there is one. The issuer replaces a buffer after its key space has grown or was restored. The
+// term may go on, and without that lease, Holds would not cover the keys that clients have taken.
 func (b *Buffer) Inherit(old *Buffer) {
 	if old == nil {
 		return
@@ -209,7 +210,8 @@ type drained struct {
 }
 
 // Drain closes the buffer. It returns the keys that were in it, to be released through the log
-// (rule 4 of [Buffer]), and the number of keys handed out since the last report.
+// (rule 4 of [Buffer]), and the number of keys handed out since the last report. It also keeps the
+// keys aside, for Undrain.
 func (b *Buffer) Drain() (left []*pb.Grant, handedOut uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -243,7 +245,8 @@ func (b *Buffer) Undrain() bool {
 
 // The caller of the following methods holds the lock.
 
-// reset closes the buffer, forgets its keys, and wakes the callers that wait.
+// reset closes the buffer, forgets its keys, and wakes the callers that wait. The caller holds the
+// lock.
 func (b *Buffer) reset() {
 	// A closed buffer takes no keys back, so those on loan are gone for good.
 	for loan := range b.loans {

@@ -74,7 +74,9 @@ func (b *Buffer) measureDemand(now time.Time) {
 	wanted := max(int(b.rate*targetSeconds), b.target*3/4)
 	b.target = min(max(wanted, b.minTarget), b.maxTarget)
 
-	// The precomputed permutation is dropped once the demand is well below hotRate.
+	// burst counts the keys handed out while the demand stays at or above hotRate. fastest
+	// precomputes the permutation after a long burst. It is dropped once the demand is well below
+	// hotRate.
 	b.burst += b.taken
 	if float64(b.taken) < hotRate*elapsed {
 		b.burst = 0
@@ -97,7 +99,8 @@ func (b *Buffer) missingKeys() (count int, hasEnough bool) {
 
 	belowTarget := max(b.target-b.available-b.onLoan, 0)
 
-	// A caller that waits gets its keys even if the target has decreased in the meantime.
+	// A caller that waits gets its keys even if the target has decreased in the meantime. All keys
+	// of a request have the same length, so only the keys of one length count.
 	_, mostOfOneLength := b.chunks.findLength(b.unmetRequest)
 	if mostOfOneLength < b.unmetRequest {
 		// Lease for two such requests, so that the next one need not wait.
@@ -138,8 +141,10 @@ func (b *Buffer) Unreport(handedOut uint64) {
 // requestRefill signals that a refill may be due.
 func (b *Buffer) requestRefill() { pace.Wake(b.RefillDue) }
 
-// Add adds the keys of a lease. It makes each chunk available as soon as it is encoded. It reports
-// false if the term of the lease has ended: then the remaining keys are abandoned.
+// Add adds the keys of a lease. encoder must be for the key length of the lease. It leaves out the
+// keys that are a reserved word or contain a blocked one. Add makes each chunk available as soon
+// as it is encoded. It reports false if the term of the lease has ended: then the remaining keys
+// are abandoned.
 func (b *Buffer) Add(term uint64, encoder Encoder, lease uint64, runs ...keyspace.Run) bool {
 	// In high demand, encode with a precomputed permutation, in batches of the size that suits it.
 	batchSize := uint64(ChunkKeys)
@@ -176,8 +181,8 @@ func (b *Buffer) Add(term uint64, encoder Encoder, lease uint64, runs ...keyspac
 	return true
 }
 
-// pushInChunks adds a grant as chunks of at most ChunkKeys keys. It reports false if the term has
-// ended.
+// pushInChunks adds a grant as chunks of at most ChunkKeys keys. The limit lets each chunk fit
+// into one release by a deposed leader. It reports false if the term has ended.
 func (b *Buffer) pushInChunks(term uint64, g Grant) bool {
 	for g.Count > 0 {
 		chunk := g.Split(min(ChunkKeys, g.Count))
@@ -197,6 +202,8 @@ func (b *Buffer) push(term uint64, chunk Grant) bool {
 		return false
 	}
 
+	// Holds counts incoming positions as buffered, so these must not stay there once callers can
+	// take their keys.
 	b.trimIncoming(chunk.From, chunk.From+chunk.Count)
 	b.chunks.add(chunk)
 	b.available += int(chunk.Count)

@@ -69,7 +69,8 @@ func newLosses(log hclog.Logger) *losses {
 	return &losses{log: log, counts: counts}
 }
 
-// record counts and logs a loss of leadership, and clears the stored reason.
+// record counts and logs a loss of leadership, and clears the stored reason. If nobody has stored
+// a reason, it assumes that another node started an election.
 func (l *losses) record() {
 	reason := l.nextReason.Swap(nil)
 	if reason == nil {

@@ -68,10 +68,10 @@ func (r *Reader) lastCommand(index uint64) (uint64, error) {
 	return r.cfg.Machine.Applied(), nil
 }
 
-// majorityConfirms waits until a majority has answered, in the term, a message that was sent
-// after the round began. It reports false after a heartbeat timeout, because by then the leader
-// has lost its lease. This proves that no other node had become the leader when the read index was
-// chosen, so the index misses no acknowledged write.
+// majorityConfirms waits until a majority has answered, in the term, a message that was sent after
+// the round began. That proves that no other node had become the leader when the read index was
+// chosen, so the index misses no acknowledged write. It reports false after a heartbeat timeout,
+// because by then the leader has lost its lease.
 func (r *Reader) majorityConfirms(term, round uint64) bool {
 	servers, err := r.cfg.Peers.Servers(peers.All)
 	if err != nil {

@@ -83,7 +83,9 @@ func (l *Leader) prepareTakenKey(p *prepared, i int) {
 }
 
 // addGeneratedKeys gives a key to each of the new links with these indexes. It borrows from one
-// key space after another in the order of their names, so that calls cannot block each other.
+// key space after another in the order of their names, as with locks: a call keeps its loans while
+// it waits for more keys, and a refill may wait for loans to end. Without a fixed order, two calls
+// could block each other.
 func (l *Leader) addGeneratedKeys(ctx context.Context, p *prepared, indexes []int, wait issuer.WaitMode) {
 	spaceAt := func(i int) string { return issuer.SpaceName(p.original[i].GetCreateLink().Keyspace) }
 	slices.SortStableFunc(indexes, func(a, b int) int { return cmp.Compare(spaceAt(a), spaceAt(b)) })
@@ -157,6 +159,7 @@ func (p *prepared) repayLoans(answers []propose.Answer) {
 // space, or nil if there is none. repayLoans uses it to find the keys of a loan.
 func (p *prepared) borrowedKey(i int, space string) *pb.GeneratedKey {
 	op := p.commands[i].GetCreateLink()
+	// addKey replaces a command by a copy, so an original one has no key from this leader's loans.
 	unchanged := p.commands[i] == p.original[i]
 	if unchanged || op.GetGenerated() == nil || issuer.SpaceName(op.Keyspace) != space {
 		return nil

@@ -45,6 +45,8 @@ func takeID(space uint32, take uint64) countedID {
 	return countedID{kind: takeRows, space: space, take: take}
 }
 
+// key returns the row's key in the table codes. The row of a whole key space has no label, so its
+// key is only the prefix.
 func (id countedID) key() []byte {
 	if id.kind == takeRows {
 		return binary.BigEndian.AppendUint64(rowPrefix(takeRows, id.space), id.take)
@@ -140,7 +142,8 @@ func (l *ledger) takeToChange(space uint32, id uint64) *pb.Take {
 	return loadToChange[pb.Take](l, takeID(space, id))
 }
 
-// take returns the row of a take, or nil if there is no such take.
+// take returns the row of a take, or nil if there is no such take. All callers share the row until
+// flush, which writes it only if takeToChange has marked it.
 func (l *ledger) take(space uint32, id uint64) *pb.Take {
 	take := load[pb.Take](l, takeID(space, id)).row.(*pb.Take)
 	if take.Id == 0 {
@@ -204,7 +207,7 @@ func (l *ledger) addTake(space uint32, terms *pb.Take, issued uint64) *pb.Take {
 func (l *ledger) addRun(first codeID, row *pb.CodeRun) { l.put(first.key(runRows), l.encode(row)) }
 
 // issueRun adds a run of a new take. It also caches the run, with the knowledge that none of its
-// codes has a row yet.
+// codes has a row yet. That saves the first redemption of each code a lookup in the store.
 func (l *ledger) issueRun(space uint32, issued run) {
 	first := codeID{space: space, length: issued.length, pos: issued.From}
 	l.addRun(first, &pb.CodeRun{To: issued.To, Take: issued.take})
@@ -235,7 +238,9 @@ type issuedCode struct {
 	hasRow bool // whether use is stored; a code without that row has no redemptions
 }
 
-// code returns the code with this id, or nil if it was not issued.
+// code returns the code with this id, or nil if no take has its position. It does not check for
+// blocked words: a key with one can lie in a run although it was never issued, so the caller must
+// rule that out.
 func (l *ledger) code(id codeID) *issuedCode {
 	run, isCached := l.runs.find(id)
 	if !isCached {
@@ -259,6 +264,7 @@ func (l *ledger) code(id codeID) *issuedCode {
 // redemption returns the row of a reference, or nil if the reference has neither redeemed the
 // code nor been undone.
 func (l *ledger) redemption(code *issuedCode, reference string) *pb.Redemption {
+	// redeem and undo also write the code's own row, so a code without one has no references.
 	if !code.hasRow {
 		return nil
 	}
@@ -272,6 +278,7 @@ func (l *ledger) redemption(code *issuedCode, reference string) *pb.Redemption {
 
 // putUse writes the row of a code, which says how often it is redeemed and whether it is revoked.
 func (l *ledger) putUse(code *issuedCode) {
+	// add is cheaper than put, but it requires that the row does not exist.
 	if code.hasRow {
 		l.put(code.key(useRows), l.encode(code.use))
 	} else {

@@ -78,6 +78,8 @@ func (r Ring) passFree(from, n uint64) (pos uint64, ok bool) {
 // Land uses it if the free positions are too fragmented to count, because a jump delays all
 // writes.
 func (r Ring) fallback(distance, ringSize uint64) uint64 {
+	// Frontier+distance has Free+distance free positions below it. With ringSize or more, it would
+	// lie beyond the ring.
 	if r.Free+distance >= ringSize {
 		// Short distances differ by only half a step, so this spreads them over the whole ring.
 		offset := 2 * stepsPerRing * distance % ringSize

@@ -14,8 +14,9 @@ import (
 )
 
 // raiseFloor burns the keys below a floor in an existing key space. Keys that were issued can
-// still be bound to links, but never become unused again. The leader empties its buffers before
-// it proposes this. mayGrow says whether the key space may grow after the command.
+// still be bound to links, but never become unused again. The leader empties its buffers before it
+// proposes this. mayGrow says whether the key space may grow after the command. It returns a
+// refusal, or nil if it succeeds.
 func (t *Tables) raiseFloor(lengths []*lengthState, floor uint64, mayGrow bool) *pb.Result {
 	last := lastOf(lengths)
 	remaining, refused := t.effectiveFloor(lengths[0].row, last.row, floor, mayGrow)
@@ -37,8 +38,8 @@ func (t *Tables) raiseFloor(lengths []*lengthState, floor uint64, mayGrow bool) 
 	return nil
 }
 
-// refuseFloor refuses a floor that would leave a key space without keys. last is the row of its
-// last length.
+// refuseFloor refuses a floor that would leave a key space without keys. If the key space may
+// grow, the lengths that it can still add count too. last is the row of its last length.
 func (t *Tables) refuseFloor(last *pb.Keyspace, floor uint64, mayGrow bool) *pb.Result {
 	rows := rowsOf(t.all)
 	inShorterLengths, _ := spacerow.Offset(last, rows)
@@ -97,7 +98,8 @@ func (l *lengthState) recordFloorAliases() {
 func (l *lengthState) burnMoreForAliases(aliases []uint64) {
 	row := l.row
 
-	// A search finds an alias once in each domain, and a restore may repeat the search.
+	// A search finds an alias once in each domain, and a restore may repeat the search. So the sum
+	// can count an alias several times, and the number of used positions limits it.
 	row.FloorAliases = min(row.FloorAliases+uint64(len(aliases)), row.Used)
 
 	var toBurn uint64

@@ -62,7 +62,8 @@ func (t *Tables) Return(op *pb.ReturnKeys) *pb.Result {
 		length.quarantine(run)
 	}
 
-	// Each run that enters the quarantine lets this entry free one more.
+	// Each run that enters the quarantine lets this entry free one more, so that no backlog can
+	// build up.
 	t.quarantineWork -= len(runs)
 	if t.tx.Uses(cmdset.EntryBudgets) {
 		t.freeQuarantined(length)
@@ -88,7 +89,8 @@ func (t *Tables) openReturnReceipt(op *pb.ReturnKeys) (receipts.Receipt, *length
 	return receipt, length, nil
 }
 
-// runsToReturn sorts the positions and joins them into runs. It refuses a duplicate.
+// runsToReturn sorts the positions and joins them into runs. A duplicate makes it refuse the whole
+// return, even with Partly.
 func (l *lengthState) runsToReturn(positions []uint64) ([]keyspace.Run, *pb.Result) {
 	slices.Sort(positions)
 

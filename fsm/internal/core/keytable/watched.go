@@ -97,8 +97,8 @@ func (b *boundKeys) hadLink(key []byte) bool {
 }
 
 // putBoundMark records that a key has a link outside the default domain, so that hadLink need not
-// search all domains. This bound mark is a row of the table links. It is stored as a deleted
-// link, with the domain in the place of the title.
+// search all domains. This bound mark is a row of the table links. It is stored as a deleted link,
+// with the domain in the place of the title. HasLink reads the domain there to find the link.
 func (b *boundKeys) putBoundMark(domain, key string) {
 	mark := &pb.Link{DeletedAt: 1}
 	if b.tx.Uses(cmdset.MarkedDomains) {
@@ -188,7 +188,7 @@ func (w *watchedRun) contains(length *lengthState, pos uint64) bool {
 	return w.length == length && w.run.Contains(pos)
 }
 
-// add sets the bit of a position in the run.
+// add records that the key at a position of the run has a link.
 func (w *watchedRun) add(pos uint64) {
 	if w.bound == nil {
 		w.bound = make([]uint64, (w.run.Len()+63)/64)

@@ -20,7 +20,8 @@ const (
 // of an admin, so they are not among them.
 func (c Counts) consumed() uint64 { return c.Issued + c.Lost + c.Blocked + c.Aliases }
 
-// IsSampleDue reports whether a tally lacks the sample of the current period. tally may be nil.
+// IsSampleDue reports whether a tally lacks the sample of the current period. tally is nil before
+// version 13 of the command set, and then no sample is due.
 func IsSampleDue(tally *pb.Tally, now int64) bool {
 	if tally == nil {
 		return false

@@ -38,7 +38,8 @@ func wantsCSV(c echo.Context) (bool, error) {
 	return true, nil
 }
 
-// sendCSV sends all redemptions, page by page. It may take longer than the request's deadline.
+// sendCSV sends all redemptions, page by page. It may take longer than the request's deadline:
+// instead, the client has maxStall to read each page.
 func (h *Handler) sendCSV(c echo.Context, query fsm.CodeQuery) error {
 	space := request.PathParam(c, "name")
 	response := c.Response()
@@ -83,7 +84,8 @@ func (h *Handler) sendCSV(c echo.Context, query fsm.CodeQuery) error {
 }
 
 // readRedemptions reads one page from this node's state. It opens a new reader each time, because
-// the key space may have grown since the last page.
+// the key space may have grown since the last page. A local read suffices, because openList has
+// already caught up as far as the request asks.
 func (h *Handler) readRedemptions(
 	ctx context.Context, space string, query fsm.CodeQuery,
 ) (page []fsm.Redemption, next string, err error) {

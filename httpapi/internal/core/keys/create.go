@@ -72,7 +72,7 @@ func checkCreated(wanted cluster.KeyspaceRequest, created cluster.KeyspaceStats)
 }
 
 // decodeKeyspace reads the request of CreateSpace, with the alphabet and the blocklist as the
-// client wrote them. It also returns the raw body.
+// client wrote them. It also returns the raw body, for the idempotency fingerprint.
 func decodeKeyspace(c echo.Context) (r cluster.KeyspaceRequest, body []byte, err error) {
 	body, err = request.Decode(c, strictjson.NullIsAbsent,
 		strictjson.String("name", &r.Name),

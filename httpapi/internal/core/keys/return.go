@@ -109,7 +109,8 @@ func decodeReturn(body []byte) (receipt []byte, keys []string, err error) {
 	return receipt, keys, err
 }
 
-// DecodeReceipt returns the bytes of a receipt that a client has sent back.
+// DecodeReceipt returns the bytes of a receipt that a client has sent back. It only decodes the
+// text, with or without padding, and does not verify the signature.
 func DecodeReceipt(text string) ([]byte, error) {
 	receipt, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(text, "="))
 	if err != nil || len(receipt) == 0 {
@@ -118,8 +119,9 @@ func DecodeReceipt(text string) ([]byte, error) {
 	return receipt, nil
 }
 
-// checkKeyspaceOfToken refuses to return a key if the token is limited to another key space, or
-// to a redeemable one.
+// checkKeyspaceOfToken refuses to return a key if the token is limited to another key space, or to
+// a redeemable one. It checks the key itself, so it also works if this node cannot tell the key
+// space of the receipt.
 func (h *Handler) checkKeyspaceOfToken(ctx context.Context, c echo.Context, key string) error {
 	onlySpace := access.Bearer(c).Keyspace
 	if onlySpace == "" {
@@ -134,8 +136,8 @@ func (h *Handler) checkKeyspaceOfToken(ctx context.Context, c echo.Context, key 
 	return err
 }
 
-// respondReturned tells how many keys were taken back. A return can fail after some of its keys,
-// and then the problem has their number.
+// respondReturned tells how many keys were taken back. A large return takes several log entries,
+// so it can fail after some of its keys. The error response then has their number.
 func respondReturned(c echo.Context, outcome cluster.Outcome) error {
 	err := respond.MarkOutcome(c, outcome)
 	if err != nil && outcome.Count > 0 {
