@@ -51,8 +51,8 @@ func newFeistel(block cipher.Block, radix uint64, length int) feistel {
 	halfBytes := (bits.Len64(f.sizeB-1) + 7) / 8
 	f.wide = halfBytes > 4 // step 4: d = 4 * ceil(b/4) + 4
 
-	// The PRF of a round is AES(AES(P) xor Q). All of its input except NUM(B) is the same for every
-	// key, so it is computed here once.
+	// The PRF of a round is AES(AES(P) xor Q). All of its input except NUM(B) is the same for
+	// every key, so it is computed here once.
 	high, low := encryptedHeader(block, radix, u, length)
 	f.high = high
 	for i := range rounds {
