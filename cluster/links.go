@@ -29,14 +29,14 @@ func (n *Node) CreateLinks(ctx context.Context, requests []CreateRequest) []Outc
 
 // UpdateLink changes those fields of a link that are set.
 func (n *Node) UpdateLink(ctx context.Context, update *pb.UpdateLink, idem *Idempotency) Outcome {
-	op := supportedUpdate(update, n.machine.Version())
+	op := dropAuthorIfUnsupported(update, n.machine.Version())
 	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_UpdateLink{UpdateLink: op}})
 }
 
-// supportedUpdate drops the author of a change (By) while the cluster's command set cannot record
-// it, so that edits work during an upgrade. A change of the owner needs the newer command set
-// anyway, so it is left as it is, and refused.
-func supportedUpdate(update *pb.UpdateLink, version uint32) *pb.UpdateLink {
+// dropAuthorIfUnsupported drops the author of a change (By) while the cluster's command set
+// cannot record it, so that edits work during an upgrade. A change of the owner needs the newer
+// command set anyway, so it is left as it is, and refused.
+func dropAuthorIfUnsupported(update *pb.UpdateLink, version uint32) *pb.UpdateLink {
 	if update.GetBy() != "" && update.Owner == nil && version < cmdset.Editors {
 		update = proto.CloneOf(update)
 		update.By = ""
@@ -68,7 +68,8 @@ type LinkChange struct {
 	Idempotency *Idempotency
 }
 
-// ChangeLinks changes several links at once. It returns an outcome for each, in the same order.
+// ChangeLinks updates or deletes several links. Each change succeeds or fails on its own. It
+// returns an outcome for each, in the same order.
 func (n *Node) ChangeLinks(ctx context.Context, changes []LinkChange) []Outcome {
 	if len(changes) == 0 {
 		return nil
@@ -79,7 +80,7 @@ func (n *Node) ChangeLinks(ctx context.Context, changes []LinkChange) []Outcome 
 		cmd := &pb.Command{Idempotency: change.Idempotency.toProto()}
 		switch {
 		case change.Update != nil:
-			op := supportedUpdate(change.Update, n.machine.Version())
+			op := dropAuthorIfUnsupported(change.Update, n.machine.Version())
 			cmd.Op = &pb.Command_UpdateLink{UpdateLink: op}
 		case change.Delete != nil:
 			cmd.Op = &pb.Command_DeleteLink{DeleteLink: change.Delete}

@@ -53,7 +53,8 @@
 //   - An exhausted key space is a 507 rather than a 503, because retries cannot help.
 //   - Outside the API, clients that name text/html in Accept get problems as a page with the
 //     same status. The preview is for clients that accept HTML in any form; others get 406.
-//   - readyz, readyz/redirects and livez always respond in plain text.
+//   - readyz, readyz/redirects and livez respond in plain text. [Waiting] differs: it answers
+//     readyz/redirects with a problem.
 //
 // # Links
 //

@@ -240,7 +240,8 @@ func (r Reader) Labels(q Query) (labels []Label, next string, err error) {
 	return labels, next, err
 }
 
-// Redemptions is like Takes for the redemptions, including those that were undone.
+// Redemptions returns a page of redemptions, the oldest first, including those that were undone.
+// next is Query.From for the following page, or "" at the end. A short page need not be the last.
 func (r Reader) Redemptions(q Query) (list []Redemption, next string, err error) {
 	next, err = r.page(timeRows, q, func(l *ledger, key, value []byte) bool {
 		// The value has the id of the take, and then its label. Comparing the label allocates

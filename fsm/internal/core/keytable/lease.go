@@ -94,14 +94,15 @@ func (l *lengthState) moveToUsed(count uint64, row *pb.Used) leasedRuns {
 }
 
 // takeUnused removes up to count positions from unused_keys, which must have that many. It
-// returns them in ascending order, and separately those that a jump had skipped.
+// returns them in ascending order, and separately those that a jump had skipped. It takes fewer if
+// they lie in more than MaxLeaseRuns runs, or if one command cannot generate enough.
 //
 // It serves the leases that have no keys to pass over. watchLease needs the skipped positions:
 // they were never leased, so they have no link.
 func (l *lengthState) takeUnused(count uint64) (runs, skipped []keyspace.Run) {
 	taken := takenRuns{missing: count}
 	l.takeFromCursor(&taken)
-	if taken.isDone() || l.row.Cursor == 0 {
+	if taken.hasEnoughOrMaxRuns() || l.row.Cursor == 0 {
 		return taken.runs, taken.skipped
 	}
 
@@ -111,7 +112,7 @@ func (l *lengthState) takeUnused(count uint64) (runs, skipped []keyspace.Run) {
 	l.takeFromCursor(&taken)
 
 	// The cursor wraps around at the end of the length, or if the lease would get nothing.
-	if !taken.isDone() && (l.isAllGenerated() || len(taken.runs) == 0) {
+	if !taken.hasEnoughOrMaxRuns() && (l.isAllGenerated() || len(taken.runs) == 0) {
 		l.wrapCursor()
 		l.takeFromCursor(&taken)
 	}
@@ -125,7 +126,9 @@ type takenRuns struct {
 	missing uint64         // the number of positions that are still wanted
 }
 
-func (t *takenRuns) isDone() bool { return t.missing == 0 || len(t.runs) >= MaxLeaseRuns }
+func (t *takenRuns) hasEnoughOrMaxRuns() bool {
+	return t.missing == 0 || len(t.runs) >= MaxLeaseRuns
+}
 
 // takeFromCursor removes the lowest positions at or above the cursor from unused_keys, and adds
 // them to taken, until that is done or there are no more.

@@ -89,8 +89,8 @@ func (t *Tables) openReturnReceipt(op *pb.ReturnKeys) (receipts.Receipt, *length
 	return receipt, length, nil
 }
 
-// runsToReturn sorts the positions and joins them into runs. A duplicate makes it refuse the whole
-// return, even with Partly.
+// runsToReturn sorts the positions and joins them into runs. If a key is named twice, it refuses
+// the whole return, even if ReturnKeys.Partly asks to skip the keys that cannot be returned.
 func (l *lengthState) runsToReturn(positions []uint64) ([]keyspace.Run, *pb.Result) {
 	slices.Sort(positions)
 
