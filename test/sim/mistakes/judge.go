@@ -24,6 +24,7 @@ type books struct {
 	keys     map[string]string // key -> who issued it, and when
 	links    map[string]link   // by key
 	requests int
+	contest  *contest // nil unless two recoveries run
 }
 
 type link struct {
@@ -103,11 +104,21 @@ func (w *world) issued(p *process, node *cluster.Node, key string) {
 	} else if id != "" && id != w.books.cluster {
 		w.violateLocked("one cluster", "%s issues keys as cluster %s, beside cluster %s", p.machine, id, w.books.cluster)
 	}
-	if before, twice := w.books.keys[key]; twice {
-		w.violateLocked("distinct keys", "%s issues %s, as did %s", p.machine, key, before)
-	}
-	w.books.keys[key] = p.machine.name + " at " + time.Since(w.began).String()
+	w.book(p.machine, key)
 	w.result.Keys++
+}
+
+// book records a key, which must be new. The caller holds mu.
+func (w *world) book(m *machine, key string) {
+	if before, twice := w.books.keys[key]; twice {
+		w.violateLocked("distinct keys", "%s issues %s, as did %s", m, key, before)
+	}
+
+	if !w.books.contest.includes(m) {
+		w.books.keys[key] = m.name + " at " + time.Since(w.began).String()
+	} else if w.books.contest.record(m, key) {
+		w.violateLocked("distinct keys", "%s issues %s twice after its recovery", m, key)
+	}
 }
 
 // forgive gives up the links that a recovery from this disk may lose.

@@ -88,6 +88,9 @@ func (a *admin) giveUp() (lost []*machine) {
 		a.recover(m)
 	}
 	a.stands(rival, recovered...)
+	if len(recovered) == 2 {
+		a.locked(func() { a.books.contest = newContest(recovered[0], recovered[1]) })
+	}
 	for _, m := range a.shuffled(recovered) {
 		a.start(m)
 		if a.oneIn(2) {
@@ -101,6 +104,9 @@ func (a *admin) giveUp() (lost []*machine) {
 	})
 	if len(left) != 1 {
 		a.fail("one cluster", "of the recovered nodes %v, %v go on", recovered, left)
+	}
+	for _, loser := range without(recovered, left...) {
+		a.locked(func() { a.endContest(left[0], loser) })
 	}
 	lost = without(a.members, left...)
 	a.members = left
