@@ -41,7 +41,9 @@ func TestABodyThatStopsIsTooSlow(t *testing.T) {
 				t.Errorf("%s: got %s, want 408 body_too_slow: %s", route, response.Status, body)
 			}
 		}
-		wantUnasked(t, node)
+
+		// A backup is streamed, so the node is called before its body has arrived.
+		wantOnlyCalls(t, node, "RestoreBackup")
 	})
 }
 
