@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"bytes"
 	"crypto/rand"
 	"errors"
 	"io"
@@ -49,7 +50,9 @@ func (w spoolWriter) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	w.size += int64(len(p))
-	return w.file.Write(p)
+
+	// Unlike an io.Writer, a vfs.File may modify the slice, which the verifier has yet to read.
+	return w.file.Write(bytes.Clone(p))
 }
 
 // Part reads a part of the file into a new buffer: an earlier attempt may still be sending the
