@@ -30,7 +30,7 @@
 //	fmt.Printf("%s\n", keys.Bytes)
 //
 // Set Logger and Fatal. By default the node logs nothing, and your program is not told when the
-// node is removed or cannot go on. Unless you also set TLS, whoever can reach ClusterAddr is
+// node is removed or cannot go on. Unless you also set TLS, any host that reaches ClusterAddr is
 // trusted as a node, so keep that port on a private network.
 //
 // Open does not wait for the other nodes. A request waits until the cluster has a leader, so give

@@ -19,7 +19,7 @@
 //     returning its buffered keys through the new leader.
 //   - A transfer hands leadership to another node on purpose. Raft is stuck if it still refuses
 //     entries long after a transfer has ended.
-//   - A loss is any end of leadership. Raft reports it without a reason, so whoever expects one
+//   - A loss is any end of leadership. Raft reports it without a reason, so the code that expects one
 //     stores the reason in advance, for the log and the metric.
 package leadership
 

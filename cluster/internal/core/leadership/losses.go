@@ -48,7 +48,7 @@ var (
 )
 
 // losses counts and explains each loss of leadership, even if the same node wins the next
-// election. Raft reports a loss without its reason, so whoever foresees one stores the reason
+// election. Raft reports a loss without its reason, so a caller that foresees one stores the reason
 // in advance.
 type losses struct {
 	log        hclog.Logger

@@ -31,7 +31,7 @@ func (a Answer) Get() (*pb.Result, error) {
 }
 
 // Call is a group of commands that one request waits for. It is queued for a log entry, or for
-// an RPC to the leader. Whoever takes it from the queue must claim it (ClaimWaiting), and then
+// an RPC to the leader. The code that dequeues it must claim it (ClaimWaiting), and then
 // answer it once, with Finish or Fail.
 type Call struct {
 	Commands []*pb.Command
