@@ -31,9 +31,9 @@ type round struct {
 	err   error
 }
 
-// Do returns the answer of a round that begins after the call, or failure.ErrNoLeader if ctx
-// ends first. A round calls ask once. All callers must pass an equivalent ask, and it needs its
-// own timeout, because it serves many readers.
+// Do returns a read index that was asked for after Do was called, or failure.ErrNoLeader if ctx
+// ends first. A round is one call of ask, whose answer all waiting readers share. So all callers
+// must pass an equivalent ask, and ask needs a timeout of its own.
 func (r *Rounds) Do(ctx context.Context, ask func() (uint64, error)) (uint64, error) {
 	joined := r.join(ask)
 	select {
@@ -70,9 +70,9 @@ func (r *Rounds) run(ask func() (uint64, error)) {
 	}
 }
 
-// takeNext returns the next round, which no reader can join from now on. If no reader waits, it
-// returns nil, and run must return. A reader that joined a running round could get an answer that
-// is older than its question.
+// takeNext returns the next round, and closes it to further readers: one that joined a running
+// round could get an answer that is older than its question. If no reader waits, takeNext returns
+// nil, and run must return.
 func (r *Rounds) takeNext() *round {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -85,8 +85,8 @@ func (r *Rounds) takeNext() *round {
 	return next
 }
 
-// begin runs a round, and returns when the next one may start: after the answer, or after the
-// gap if rounds may overlap.
+// begin runs a round, and returns when the next one may start. That is usually after the answer. If
+// nodes are far apart, rounds may overlap: begin then waits at most for the time that Gap returns.
 func (r *Rounds) begin(current *round, ask func() (uint64, error)) {
 	// With a gap of 0, the next round waits for the answer to this one.
 	var gap time.Duration

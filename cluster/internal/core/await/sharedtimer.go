@@ -35,9 +35,9 @@ func (s *SharedTimer) tick() <-chan struct{} {
 	}
 }
 
-// Await waits for an answer. It returns false if ctx ends first. It keeps a deadline exactly, but
-// notices a cancellation only at the next tick. Waiting for the shared tick first spares quick
-// answers the cost of ctx.Done.
+// Await waits for an answer, and returns false if ctx ends first. Waiting on ctx.Done is costly, so
+// Await ignores ctx until the next tick, and most answers arrive before that. It may therefore
+// notice a cancellation up to sharedTick late. It notices a deadline on time.
 func (s *SharedTimer) Await(ctx context.Context, answered <-chan struct{}) bool {
 	deadline, hasDeadline := ctx.Deadline()
 	tickComesFirst := !hasDeadline || time.Until(deadline) > sharedTick

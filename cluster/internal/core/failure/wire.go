@@ -87,7 +87,7 @@ func Encode(err error) []byte {
 }
 
 // Decode reverses Encode. It returns a *RemoteError. The RPC client calls it when a whole RPC has
-// failed. FromCode is for the error of one command or take within an RPC.
+// failed. FromCode is for the error of one command or one request for keys within an RPC.
 func Decode(payload []byte) error {
 	if len(payload) < codeBytes {
 		return &RemoteError{Detail: "malformed error"}

@@ -20,8 +20,8 @@ type rpcDeadlines struct {
 	last  time.Time       // the latest one, until which this node waits for the answer
 }
 
-// add includes the deadline of one more call. Calls that share an RPC need the range: the earliest
-// deadline limits the leader's wait for keys, and the latest one this node's wait for the answer.
+// add includes the deadline of one more call that shares the RPC. The earliest deadline limits how
+// long the leader waits for keys. The latest one limits how long this node waits for the answer.
 func (d *rpcDeadlines) add(deadline time.Time) {
 	if d.first.IsZero() || deadline.Before(d.first) {
 		d.first = deadline
@@ -50,6 +50,8 @@ func (d *rpcDeadlines) errorFor(err error, deadline time.Time) error {
 		return err
 	}
 
+	// The leader gives up as much as answerMargin before the first deadline (see forLeader). A
+	// retry is only worthwhile for a caller whose deadline is clearly later.
 	hasTimeLeft := deadline.Sub(d.first) > answerMargin
 	if hasTimeLeft {
 		return failure.ErrWouldWait

@@ -60,7 +60,8 @@ const retryPause = 20 * time.Millisecond
 func (r Ref) AwaitChange(ctx context.Context) {
 	pause := retryPause
 	if r.ID != "" {
-		// A new leader serves after one round trip, so the pause starts short and then grows.
+		// A new leader refuses requests until it has passed its barrier, which takes about one
+		// round trip. So the pause starts short, and grows with the time since the change.
 		pause = min(time.Millisecond+time.Since(r.since)/8, retryPause)
 	}
 
@@ -131,8 +132,9 @@ func (c *attemptContext) Err() error {
 	}
 }
 
-// Value implements context.Context. Package context uses it to find a parent that it can attach
-// a child to without a goroutine, so it must ask the joined context if there is one.
+// Value implements context.Context. It must ask the joined context if there is one. Package context
+// calls Value to find the context that owns the Done channel. If it finds none, it starts a
+// goroutine for each child context.
 func (c *attemptContext) Value(key any) any {
 	c.mu.Lock()
 	joined := c.joined

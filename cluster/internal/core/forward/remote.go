@@ -78,8 +78,11 @@ type rpcQueue[T any] struct {
 	bySpace *spaceQueue[T]    // for calls that got failure.ErrWouldWait; the leader waits
 }
 
-// newRPCQueue starts a queue that stops when ctx ends. maxCount and maxBytes limit the sum of
-// the sizes of the calls in one RPC. send makes the RPC, and returns once its calls are answered.
+// newRPCQueue starts a queue that stops when ctx ends. Calls first go into shared RPCs, in which
+// the leader does not wait for keys. Those that must wait then go into RPCs for one key space.
+//
+// size returns what a call adds to an RPC, and maxCount and maxBytes limit the sums. For requests
+// for keys, the "bytes" are keys. send makes the RPC, and returns once its calls are answered.
 func newRPCQueue[T any](
 	ctx context.Context,
 	gap func() time.Duration,
@@ -124,9 +127,9 @@ func (r *remoteLeader) Change(ctx context.Context, method rpc.Method, request, r
 	return peers.Call(ctx, r.router.cfg.Client, r.target, method, request, response)
 }
 
-// call makes an RPC, which is canceled when the leader changes. This node waits until deadline,
-// and the leader until leaderDeadline. That may be earlier, so that a refusal reaches the callers
-// before they time out with an unknown outcome.
+// call makes an RPC, which is canceled when the leader changes. This node waits for the answer
+// until deadline. The leader gives up at leaderDeadline, which may be earlier. Its refusal then
+// reaches the callers before they time out with an unknown outcome.
 func (r *remoteLeader) call(deadline, leaderDeadline time.Time, method rpc.Method, request, response proto.Message) error {
 	current := r.router.Current()
 	if current.Leader != Leader(r) {

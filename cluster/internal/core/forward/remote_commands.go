@@ -91,8 +91,8 @@ func (c Config) spaceOf(cmd *pb.Command) string {
 	return cmd.GetCreateLink().GetKeyspace()
 }
 
-// sendCommands sends the calls whose callers still wait in one RPC, and answers each of them.
-// wait says whether the leader may wait for keys.
+// sendCommands sends the calls in one RPC, and answers each of them. It leaves out those whose
+// callers have given up. wait says whether the leader may wait for keys.
 func (r *remoteLeader) sendCommands(calls []*propose.Call, wait issuer.WaitMode) {
 	calls = propose.ClaimWaiting(calls)
 	err := r.proposeRPC(calls, wait)
@@ -156,7 +156,8 @@ func finishCalls(calls []*propose.Call, received []*clusterpb.ProposeAnswer, dea
 	}
 }
 
-// decodeProposeAnswer reverses encodeProposeAnswer.
+// decodeProposeAnswer reverses encodeProposeAnswer. Later means that the command must wait for
+// keys, which the leader does not do in a shared RPC.
 func decodeProposeAnswer(answer *clusterpb.ProposeAnswer) propose.Answer {
 	if answer.Result != nil {
 		return propose.Answer{Result: answer.Result}

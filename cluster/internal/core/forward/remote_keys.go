@@ -34,8 +34,8 @@ type takeCall struct {
 // size returns what the call counts for in an RPC. The limit on bytes counts keys here.
 func (c *takeCall) size() (requests, keys int) { return 1, c.count }
 
-// retry returns a new, unanswered call for the same request. A call can be claimed and answered
-// only once. TakeKeys needs it after failure.ErrWouldWait.
+// retry returns a new, unanswered call for the same request, because a call can be sent and
+// answered only once. TakeKeys needs it after failure.ErrWouldWait.
 func (c *takeCall) retry() *takeCall {
 	return &takeCall{
 		space:    c.space,
@@ -99,11 +99,12 @@ func (c *takeCall) wait(ctx context.Context, timer *await.SharedTimer) error {
 	return rpc.ErrNoAnswer
 }
 
-// sendTakes sends the calls whose callers still wait in one RPC, and answers each of them. It
-// merges calls for the same key space into one take. If the leader has too few keys for a merged
-// take, it gives none. Then a second RPC asks for each of those calls separately.
+// sendTakes sends the calls in one RPC, and answers each of them. It merges consecutive calls for
+// the same key space into one take, that is, one request for keys. If the leader has too few keys
+// for a merged take, it gives none. Then a second RPC asks for each of those calls separately.
 func (r *remoteLeader) sendTakes(calls []*takeCall, wait issuer.WaitMode) {
-	// A caller that has given up has taken the claim itself. The others can no longer withdraw.
+	// Drop the calls whose callers have given up. claim.Take succeeds only once, here or in wait,
+	// so the other callers can no longer withdraw their calls.
 	calls = slices.DeleteFunc(calls, func(c *takeCall) bool { return !c.claim.Take() })
 	if len(calls) == 0 {
 		return
@@ -229,6 +230,7 @@ func distribute(answer *clusterpb.TakeAnswer, calls []*takeCall) error {
 	}
 
 	for _, call := range calls {
+		// inline has room for one grant, which nearly always saves an allocation.
 		call.grants = call.inline[:0]
 		for missing := uint64(call.count); missing > 0; {
 			// Split removes the keys that it returns from the grant.

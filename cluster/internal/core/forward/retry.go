@@ -116,7 +116,8 @@ func (f *forwarding) failPending(err error) {
 		case f.maybeDone[index]:
 			f.answers[index].Err = failure.UnknownOutcome(f.commands[index])
 		case err == nil, errors.Is(err, fsm.ErrOutcomeUnknown):
-			// An unknown outcome is that of another command. This one has had no effect.
+			// Retry reports an unknown outcome for the commands as a whole. This command has
+			// certainly had no effect.
 			f.answers[index].Err = failure.ErrNoLeader
 		default:
 			f.answers[index].Err = err

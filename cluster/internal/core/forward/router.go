@@ -97,8 +97,9 @@ func (r *Router) Run(ctx context.Context) {
 	for {
 		r.refresh()
 
-		// While there is a leader, the interval only lets SinceRefresh reveal a paused process.
-		// Without one, it also detects new terms, which raft does not report.
+		// Regular refreshes let SinceRefresh reveal that this process was suspended. Without a
+		// leader they also detect new terms, which raft does not report. Lease is raft's leader
+		// lease, a duration that has nothing to do with keys.
 		interval := r.cfg.Lease / 3
 		if r.Current().ID == "" {
 			interval = min(interval, electionTick)
@@ -113,7 +114,7 @@ func (r *Router) Run(ctx context.Context) {
 	}
 }
 
-// refresh asks raft who leads, and replaces the current reference if it is out of date.
+// refresh asks raft who leads, and replaces the current Ref if it is out of date.
 func (r *Router) refresh() {
 	addr, id := r.cfg.Raft.LeaderWithID()
 	term := r.cfg.Raft.CurrentTerm()
@@ -126,8 +127,8 @@ func (r *Router) refresh() {
 	}
 }
 
-// set replaces the current reference. id is "" if no leader is known. Attempts at the previous
-// leader are canceled, and then retried.
+// set replaces the current Ref. id is "" if no leader is known. set cancels the attempts at the
+// previous leader, so that Retry tries the new one.
 func (r *Router) set(id, addr string, term uint64) {
 	ref := &Ref{ID: id, Addr: addr, Term: term, since: time.Now()}
 	if id != "" {
@@ -142,8 +143,8 @@ func (r *Router) set(id, addr string, term uint64) {
 	}
 }
 
-// countChange records the leader of ref as the last known one, and counts a change if that was
-// another node before. So a leader that is elected again is no change. The count is the metric
+// countChange records the leader of ref as the last known one. It counts a change if the previous
+// leader was another node, so a re-election does not count. The count is the metric
 // kgs_leader_changes_total.
 func (r *Router) countChange(ref *Ref) {
 	if ref.ID == "" {

@@ -75,9 +75,9 @@ func encodeProposeAnswer(answer propose.Answer) *clusterpb.ProposeAnswer {
 	return &clusterpb.ProposeAnswer{Result: answer.Result}
 }
 
-// Take answers the takes of one RPC. Those that the buffers cannot serve immediately run
-// concurrently, so they do not block each other. In a request with AtOnce, a take that would have
-// to wait for keys gets the answer Later, and the other node sends it again.
+// Take answers the takes of one RPC, that is, its requests for keys. Those that the buffers cannot
+// serve immediately run concurrently, so they do not block each other. AtOnce forbids waiting for
+// keys: a take that would have to wait gets the answer Later, and the other node sends it again.
 func (s *Server) Take(ctx context.Context, from mux.Identity, request *clusterpb.TakeRequest) (*clusterpb.TakeResponse, error) {
 	ctx, endSpans := s.traceReceived(ctx, "take", from, request.Origins)
 	defer endSpans()

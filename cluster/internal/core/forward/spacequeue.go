@@ -53,15 +53,15 @@ func newSpaceQueue[T any](maxCount, maxBytes int, size func(T) (int, int), send 
 	}
 }
 
-// add queues the call. After an error, the call has had no effect. It starts a goroutine for the
-// key space unless one runs, and returns failure.ErrBusy if the queue is full.
+// add queues the call, and starts a goroutine for the key space unless one runs. If the queue is
+// full, it returns failure.ErrBusy, and the call is never sent.
 func (q *spaceQueue[T]) add(ctx context.Context, space string, call T) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
 	calls, running := q.waiting[space]
-	// A full queue still accepts a few calls for each key space, so that one without keys cannot
-	// lock out the others.
+	// A full queue still accepts a few calls for each key space. Otherwise a key space that waits
+	// for keys could fill the queue and lock out the others.
 	if q.count >= propose.MaxQueuedCalls && len(calls) >= minSpaceCalls {
 		return failure.ErrBusy
 	}

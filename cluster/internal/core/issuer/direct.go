@@ -17,10 +17,12 @@ import (
 // releases the keys. It holds Buffer.Leasing throughout. So a term ends with at most one lease
 // in flight, and a transfer waits for it, so that it loses no keys.
 
-// takeDirect leases keys for one request that is too large for the buffer. The log counts them as
-// buffered until the leader reports that they were issued. So if the term ends first, they are
-// counted as lost with it. A proposed lease cannot be withdrawn, so a task waits for it even if
-// the caller gives up, and then releases the keys.
+// takeDirect gets keys with a direct lease: one whose keys go straight to a request that is too
+// large for the buffer. The log still counts them as buffered until the leader reports that they
+// were issued. If the term ends before that report, it counts them as lost.
+//
+// A proposed lease cannot be withdrawn. So a background task waits for it, and releases the keys if
+// the caller has given up.
 func (is *Issuer) takeDirect(ctx context.Context, b *keybuf.Buffer, space string, count int, to recipient) ([]keybuf.Grant, error) {
 	if b.Leasing.Lock(ctx) != nil {
 		return nil, failure.ErrBusy
@@ -75,8 +77,9 @@ type directCall struct {
 	done   chan struct{}
 }
 
-// wait returns the answer, or ErrBusy if ctx ends before there is one. The claim decides between
-// the two: if the caller takes it first, serveDirect releases the keys.
+// wait returns the answer, or ErrBusy if ctx ends before there is one. If both happen at once,
+// claim.Take decides, because it succeeds only once. If it succeeds here, serveDirect learns that
+// the caller has given up, and releases the keys.
 func (c *directCall) wait(ctx context.Context) ([]keybuf.Grant, error) {
 	select {
 	case <-c.done:
@@ -98,7 +101,8 @@ func (is *Issuer) serveDirect(ctx context.Context, call *directCall) {
 	callerWaits := call.claim.Take()
 	if callerWaits && err == nil {
 		// The buffer gets none of these keys, but it reports them to the log as handed out. It must
-		// also know of the lease, or the caller could not create links under them (see Holds).
+		// also record the lease's log index: links can only be created under keys of leases up to
+		// that index (see Holds).
 		call.to.recordDirect(call.buffer, lease.DirectLease)
 		call.buffer.RecordLease(call.term, lease.index, 0, nil)
 		call.grants = lease.Keys
@@ -120,8 +124,9 @@ type directLease struct {
 	index  uint64      // the log index of the last entry
 }
 
-// leaseDirect leases until it has enough keys, because the encoder leaves out reserved and blocked
-// words. After an error, it returns what it has leased so far, for the caller to release.
+// leaseDirect leases until it has call.count keys. One lease may not be enough, because the encoder
+// leaves out reserved and blocked words. After an error, leaseDirect returns what it has leased so
+// far, for the caller to release.
 func (is *Issuer) leaseDirect(ctx context.Context, call *directCall) (directLease, error) {
 	var lease directLease
 	lease.Term = call.term
@@ -150,8 +155,9 @@ func (is *Issuer) leaseDirect(ctx context.Context, call *directCall) (directLeas
 // or that was applied in another term. The error is then ErrNotLeader, so that the request is
 // retried.
 func (is *Issuer) leaseDirectOnce(ctx context.Context, call *directCall, count uint64) (*pb.Result, error) {
-	// A caller gets keys of one length, so they come from the newest. Since cmdset.Exclusions,
-	// LastLength also makes the log refuse the lease if it cannot grant all keys.
+	// All keys of a request must have the same length, so LastLength asks for the newest one. From
+	// the command set cmdset.Exclusions on, the flag also makes the log refuse a lease that it
+	// cannot grant in full. So it is then set even if the key space has only one length.
 	lastLength := is.hasGrown(call.space) || is.cfg.Machine.Version() >= cmdset.Exclusions
 	op := &pb.Lease{Keyspace: call.space, Count: count, LastLength: lastLength}
 
@@ -167,13 +173,13 @@ func (is *Issuer) leaseDirectOnce(ctx context.Context, call *directCall, count u
 	return result, nil
 }
 
-// releaseUnissued returns keys that nobody has received, unless the term ends first. Nobody can
-// have created a link under one of them, because the buffer has not recorded their lease. That is
-// only true while the caller holds Leasing.
+// releaseUnissued returns keys that nobody has received to unused_keys, unless the term ends first.
+// Nobody can have created a link under one of them, because the buffer has recorded neither their
+// lease nor a later one. The caller must hold Buffer.Leasing, so that it records none.
 //
-// On a completely full disk it abandons the keys. The log may refuse them for hours, and
-// meanwhile a transfer would wait for the lock, and callers would time out instead of learning
-// that the disk is full.
+// On a completely full disk it abandons the keys, because the log may refuse the release for hours.
+// Meanwhile a transfer of leadership would wait for Leasing, and requests would time out instead of
+// learning that the disk is full.
 func (is *Issuer) releaseUnissued(ctx context.Context, term uint64, space string, grants []*pb.Grant) {
 	if len(grants) == 0 {
 		return

@@ -6,18 +6,18 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// encoder returns the encoder for a key space's keys of one length. lengthID identifies that
-// length as pb.Grant.Space does, and perm is its permutation.
+// encoder returns the encoder that turns the positions of one length of a key space into keys.
+// lengthID is the id of that length, or 0 for the first length. perm encrypts its positions.
 //
-// It caches the last encoder: each request with an idempotency key needs one, and creating one
-// computes the position of every reserved word, which takes a decryption.
+// It caches the last encoder, because creating one decrypts every reserved word to find its
+// position. Requests with an idempotency key bypass the buffer, so each of them needs an encoder.
 func (is *Issuer) encoder(space string, lengthID uint32, perm *keyspace.Permutation) keybuf.Encoder {
 	cached := is.cachedEncoder.Load()
 	if cached != nil && cached.Perm == perm && cached.Space == lengthID {
 		return *cached
 	}
 
-	// Reserved words are paths, which only links can collide with.
+	// Reserved words are routes of the HTTP server, so only the key of a link can collide with one.
 	var reserved []string
 	if is.cfg.Machine.HasLinks(space) {
 		reserved = is.cfg.Reserved
@@ -36,7 +36,8 @@ func (is *Issuer) newestEncoder(space string) (keybuf.Encoder, error) {
 		return keybuf.Encoder{}, err
 	}
 
-	// Grants call the first length 0, whatever its id is.
+	// The encoder must identify the length as grants do. They use 0 for the first length, and the
+	// real id only for later ones.
 	if !is.hasGrown(space) {
 		lengthID = 0
 	}
@@ -44,7 +45,8 @@ func (is *Issuer) newestEncoder(space string) (keybuf.Encoder, error) {
 }
 
 // grantEncoder returns the encoder for the grants of one lease. This node must have applied the
-// lease. Until then, the key space may grow, or a restore may replace its permutation.
+// lease. Otherwise it could miss an earlier entry that adds a length to the key space, or a restore
+// that replaces its permutation.
 func (is *Issuer) grantEncoder(space string, grants []*pb.Grant) (keybuf.Encoder, error) {
 	var lengthID uint32
 	if len(grants) > 0 {

@@ -8,10 +8,12 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// WithoutKeys lets the caller propose an exclusion of keys without the buffer issuing one of them
-// afterwards. It empties the buffer if that has one of the keys, and allows no refill until propose
-// returns. propose gets the term of that buffer: the exclusion is only safe in that term.
-// Meanwhile, callers can still take the keys of a buffer that was not emptied.
+// WithoutKeys calls propose while the buffer holds none of the keys, so that propose can exclude
+// them. If the buffer has one of them, WithoutKeys first releases the whole buffer. Otherwise
+// requests can go on taking its keys. No refill happens until propose returns.
+//
+// propose gets the term of the buffer. The exclusion is only safe in that term, because the next
+// leader's buffer may hold the keys.
 func (is *Issuer) WithoutKeys(ctx context.Context, space string, keys []string, propose func(term uint64)) error {
 	space = SpaceName(space)
 
@@ -53,7 +55,8 @@ func (is *Issuer) lockBuffer(ctx context.Context, space string) (b *keybuf.Buffe
 		return nil, 0, failure.ErrBusy
 	}
 
-	// The leader may have restarted its work during the wait, with another buffer.
+	// During the wait, the term may have ended or begun again (Leadership.Restart). Then b may no
+	// longer be the open buffer.
 	term, err = is.cfg.Leadership.Leading()
 	if err != nil || is.cfg.Leadership.Paused() || is.buffersOf(term)[space] != b {
 		b.Leasing.Unlock()
@@ -83,7 +86,7 @@ func (is *Issuer) holdsAny(b *keybuf.Buffer, space string, keys []string) bool {
 // needs the last keys of the key space. The caller holds Leasing, so no refill intervenes.
 func (is *Issuer) releaseOpenBuffer(ctx context.Context, space string, b *keybuf.Buffer) error {
 	grants := b.Surrender()
-	// The buffer has set no keys aside, so EndSurrender is not needed.
+	// Surrender sets the keys aside until EndSurrender. An empty buffer has nothing to settle.
 	if len(grants) == 0 {
 		return nil
 	}

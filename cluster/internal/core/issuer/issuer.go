@@ -94,9 +94,11 @@ func (is *Issuer) dropUnknownBuffers() {
 	})
 }
 
-// Prefill opens the default buffer, so that the first request need not wait for a lease. A new
-// cluster that cannot seal leases yet is left alone, because an unsealed lease would end its proof
-// that it has issued no key. Call Prefill again once the cluster has raised its version.
+// Prefill opens the default buffer, so that the first request need not wait for a lease.
+//
+// It does nothing in a new cluster whose command set cannot seal leases yet. After an unsealed
+// lease, the log could not prove that the cluster has issued no key (see seal.go). Call Prefill
+// again once the cluster has switched to a newer command set.
 func (is *Issuer) Prefill() {
 	// The other nodes may be stopping too, and then nobody would take the keys back.
 	if is.cfg.Stopping() {
@@ -179,7 +181,8 @@ func (is *Issuer) openBuffer(space string) (*keybuf.Buffer, error) {
 	if b == nil || b.Encoder.Perm != encoder.Perm {
 		old := b
 		b = is.newBuffer(space, encoder)
-		// The term may go on, so the new buffer must know the old one's leases and statistics.
+		// The old buffer may be from this very term, if the leader has restarted its work. So the
+		// new one must know its newest lease and its statistics.
 		b.Inherit(old)
 		is.buffers[space] = b
 	}

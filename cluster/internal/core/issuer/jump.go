@@ -23,7 +23,10 @@ func (is *Issuer) DrawJump(term uint64, handedOver bool) {
 	is.jump.Store(is.nextJump(term, handedOver))
 }
 
-// nextJump returns the number that DrawJump sets. 0 means no jump.
+// nextJump returns the random number for the leases of a term, or 0 for no jump. The state machine
+// derives the distance of the jump from it, and jumps only when the number changes. handedOver says
+// that the previous leader has transferred leadership or resigned. No history is lost then, so its
+// number is reused.
 func (is *Issuer) nextJump(term uint64, handedOver bool) uint64 {
 	// A new cluster has no earlier history whose keys it could issue again.
 	isNewCluster := is.cfg.Machine.ClusterID() == ""

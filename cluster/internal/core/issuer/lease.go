@@ -20,7 +20,7 @@ const fillRetry = 50 * time.Millisecond
 
 // fill keeps the buffer filled while this node leads in term.
 func (is *Issuer) fill(ctx context.Context, term uint64, space string, b *keybuf.Buffer) {
-	// Even an idle buffer is looked at once a second, so that its target follows the demand.
+	// Check even an idle buffer once a second, so that its target size follows the demand.
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 
@@ -55,7 +55,8 @@ func (is *Issuer) fill(ctx context.Context, term uint64, space string, b *keybuf
 // proposed is false if there was nothing to do. refill abandons a lease whose outcome is unknown,
 // or that was applied in another term.
 func (is *Issuer) refill(ctx context.Context, term uint64, space string, b *keybuf.Buffer) (proposed bool, err error) {
-	// A transfer waits for a lease in progress, so that it can return its keys too.
+	// A transfer of leadership waits for this lock, so that it also returns the keys of a lease in
+	// progress.
 	if err := b.Leasing.Lock(ctx); err != nil {
 		return false, err
 	}
@@ -232,7 +233,7 @@ func (is *Issuer) leaseKeys(ctx context.Context, b *keybuf.Buffer, op *pb.Lease,
 			return result, err
 		}
 
-		// The refusal counts the unused keys that are blocked or excluded.
+		// In this refusal, result.Count is the number of unused keys that are blocked or excluded.
 		demand := Demand{Keyspace: op.Keyspace, Count: op.Count, Unusable: result.Count}
 		usable, err := is.generateFor(ctx, demand, mode)
 

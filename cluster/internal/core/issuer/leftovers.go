@@ -31,8 +31,8 @@ func (is *Issuer) Leftovers() (commands []*pb.Command) {
 
 // lateReleases splits the leftover of one buffer into releases of at most fsm.MaxLate keys. They
 // are late because they reach the log after the term of their leases. The first one also reports
-// the keys that were handed out. No grant needs splitting, because a chunk of a buffer has at most
-// fsm.MaxLate keys.
+// the keys that were handed out. No grant needs splitting, because a buffer stores its keys in
+// grants of at most keybuf.ChunkKeys, which fit into one release.
 func lateReleases(space string, leftover *pb.Release) []*pb.Command {
 	var commands []*pb.Command
 	op := &pb.Release{Keyspace: space, Term: leftover.Term, HandedOut: leftover.HandedOut}

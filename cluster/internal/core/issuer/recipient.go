@@ -23,7 +23,9 @@ func toPeer() recipient { return recipient{kind: kindPeer} }
 
 func toLoan(loan *keybuf.Loan) recipient { return recipient{kind: kindLoan, loan: loan} }
 
-// pop takes count keys from the buffer for the recipient, without waiting.
+// pop takes count keys from the buffer for the recipient, without waiting. If the buffer has too
+// few, pop takes none, and retry is closed when it is worth trying again. A peer is another node. A
+// loan holds keys for new links, and returns the unused ones to the buffer.
 func (r recipient) pop(b *keybuf.Buffer, count int) (grants []keybuf.Grant, retry <-chan struct{}, err error) {
 	switch r.kind {
 	case kindPeer:
@@ -35,7 +37,8 @@ func (r recipient) pop(b *keybuf.Buffer, count int) (grants []keybuf.Grant, retr
 	}
 }
 
-// recordDirect tells the buffer that the recipient gets the keys of a direct lease.
+// recordDirect tells the buffer that the recipient gets the keys of a direct lease. They bypass the
+// buffer, but it must report them to the log, or a crash would count them as lost.
 func (r recipient) recordDirect(b *keybuf.Buffer, lease keybuf.DirectLease) {
 	switch r.kind {
 	case kindPeer:

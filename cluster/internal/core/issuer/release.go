@@ -16,9 +16,10 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Enter reports whether the caller may borrow keys and propose commands. It reports false
-// during a pause. Otherwise the caller must call Leave when it has repaid its loans. Release
-// waits for that.
+// Enter reports whether the caller may propose commands, and borrow keys from the buffers for new
+// links. It reports false while the leader is paused, as during a transfer of leadership. After
+// true, the caller must give back the keys that it has not used, and then call Leave. Release waits
+// for that.
 func (is *Issuer) Enter() bool {
 	// Count first. Then either Release waits for this caller, or the caller sees the pause.
 	is.borrowers.Add(1)
@@ -98,10 +99,10 @@ func (is *Issuer) Release(ctx context.Context, term uint64, mode ReleaseMode) er
 	return failed
 }
 
-// lockBuffers takes the Leasing locks, and so waits for the leases in progress. It returns the
-// buffers that it has locked, even with an error. At a lease that takes too long it gives up,
-// except with WillStop: then it locks as many of the others as it can. Without the wait, the keys
-// of such a lease would miss the release and be lost.
+// lockBuffers takes the Leasing locks, and so waits for the leases in progress. Their keys would
+// otherwise miss the release and be lost. If a lease takes too long, lockBuffers gives up with
+// MayResume, and locks as many other buffers as it can with WillStop. It returns the buffers that
+// it has locked, even with an error.
 func lockBuffers(ctx context.Context, buffers map[string]*keybuf.Buffer, mode ReleaseMode) (locked map[string]*keybuf.Buffer, err error) {
 	timeout := releaseTimeout
 	if mode == WillStop {
@@ -236,7 +237,7 @@ func (is *Issuer) Resume(term uint64) {
 	is.mu.Lock()
 	defer is.mu.Unlock()
 
-	// If the term is ending, a new one begins by itself.
+	// If the term is ending, there is nothing to resume. Each new term starts without a pause.
 	if is.open == nil || is.open.term != term || !is.cfg.Leadership.IsElected(term) {
 		return
 	}

@@ -26,8 +26,8 @@ const (
 // startSeal decides whether a new term seals its leases. It does if the log still proves that the
 // default key space has never issued a key.
 //
-// The seal keeps that proof valid while the buffer is full, so that a new cluster can still adopt
-// another cluster's backup.
+// A sealed lease promises that none of its keys is handed out before breakSeal. So the proof stays
+// valid while the buffer is full, and a new cluster can still restore another cluster's backup.
 func (is *Issuer) startSeal() {
 	state := sealBroken
 	row, err := is.cfg.Machine.Keyspace(fsm.DefaultKeyspace)
@@ -64,7 +64,8 @@ func (is *Issuer) breakSeal(ctx context.Context) error {
 	// Stop sealing new leases, but hand out no key until the log has the entry.
 	is.seal.CompareAndSwap(sealIntact, sealBreaking)
 
-	// At an older version, no lease was sealed, and none will be.
+	// An older command set has no sealed leases, so the log needs no entry. After the change of
+	// state above, this leader seals none later either.
 	if is.cfg.Machine.Version() >= cmdset.SealedLeases {
 		_, err := is.cfg.Proposer.SubmitOwn(ctx, releaseCommand(&pb.Release{Unseal: true}))
 		if errors.Is(err, fsm.ErrOutcomeUnknown) {

@@ -27,8 +27,9 @@ func (s *shortage) Error() string {
 
 func (s *shortage) Unwrap() error { return fsm.ErrKeyspaceExhausted }
 
-// shortageOf explains why a key space with too few keys did not grow. If err, the error of grow,
-// means that it cannot, the result is a shortage. Other errors are returned as they are.
+// shortageOf turns an error of grow into a shortage if it means that the key space cannot grow. A
+// shortage is an fsm.ErrKeyspaceExhausted that says how many keys are left and were asked for.
+// Other errors are returned as they are.
 func shortageOf(err error, left, asked uint64) error {
 	switch {
 	case errors.Is(err, fsm.ErrKeyspaceExhausted):
@@ -47,9 +48,9 @@ func preventsGrowth(err error) bool {
 		errors.Is(err, failure.ErrUpgrade)
 }
 
-// restateShortage replaces the numbers in the shortage of a refill by those of a caller who has
-// asked the buffer for count keys. It returns other errors, and nil, as they are. Otherwise the
-// client would be told the size of a lease that it never asked for.
+// restateShortage adapts the shortage error of a refill to a caller who has asked the buffer for
+// count keys. Otherwise the client would be told the size of a lease that it never asked for. Other
+// errors, and nil, are returned as they are.
 func restateShortage(err error, b *keybuf.Buffer, count int) error {
 	short, ok := errors.AsType[*shortage](err)
 	if !ok {
@@ -60,9 +61,10 @@ func restateShortage(err error, b *keybuf.Buffer, count int) error {
 	return &shortage{left: left, asked: uint64(count), noGrowth: short.noGrowth}
 }
 
-// releaseLastKeys ends the shortage of a direct lease if the buffer has the missing keys. It
-// returns them to unused_keys, where the next attempt of the lease finds them. Otherwise it returns
-// the shortage, with the buffer counted in. The caller holds Leasing.
+// releaseLastKeys helps a request whose own lease has found too few keys in a key space that cannot
+// grow. If the buffer has the missing keys, it releases the buffer to unused_keys, where the next
+// attempt finds them. Otherwise the error is a shortage that counts the buffered keys as left. The
+// caller holds Buffer.Leasing.
 func (is *Issuer) releaseLastKeys(ctx context.Context, b *keybuf.Buffer, demand Demand, short *shortage) error {
 	// Count again, because another caller may have emptied the buffer since.
 	row, err := is.cfg.Machine.Keyspace(demand.Keyspace)
