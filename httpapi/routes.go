@@ -46,10 +46,12 @@ var (
 	visitedLinkParams = append([]string{"tag", "limit", "cursor", "format"}, rangeParams...)
 )
 
-// route returns a line of the route table. pattern is a method and a path, and role is the lowest
-// role that may call it. reach says on which domains the route acts: a closed route refuses tokens
-// that are limited to a domain, and a neutral one accepts them but has no parameter domain (see
-// access.Reach for the others). params are the query parameters that the route accepts.
+// route returns a line of the route table. pattern is a method and a path, role is the lowest role
+// that may call the route, and params are the query parameters that it accepts.
+//
+// reach says how the route deals with the domains of links. A closed route refuses a token that is
+// limited to a domain. A neutral route accepts such a token, but the client cannot select a domain.
+// The other routes have the query parameter "domain" for that; see access.Reach.
 func route(pattern string, role pb.Role, reach access.Reach, handler router.Handler, params ...string) router.Route {
 	method, path, _ := strings.Cut(pattern, " ")
 	return router.Route{
@@ -151,7 +153,8 @@ func (s *Server) routes() []router.Route {
 		route("GET /v1/keyspaces/:name/takes", read, closed, s.codes.Takes, "limit", "cursor", "label"),
 		route("PATCH /v1/keyspaces/:name/takes/:id", admin, closed, s.codes.UpdateTake),
 		route("GET /v1/keyspaces/:name/labels", read, closed, s.codes.Labels, "limit", "cursor"),
-		// This list shows codes, so the role read is not enough.
+		// This list reveals the codes themselves, which are secrets, so it needs more than the role
+		// read.
 		route("GET /v1/keyspaces/:name/redemptions", keyRole, closed, s.codes.Redemptions, "limit", "cursor", "label", "format"),
 
 		route("GET /v1/cluster", read, neutral, s.members.Status),
@@ -204,7 +207,8 @@ func (s *Server) routes() []router.Route {
 		route("GET /ui/", public, closed, ui.File),
 		route("GET /ui/:file", public, closed, ui.File),
 
-		// Visitors of links. All other first segments of a path must be known to paths.IsAPI.
+		// Visitors of links. paths.IsAPI must know the first path segment of each route above, or
+		// that segment counts as the key of a link.
 		route("GET /", public, closed, s.redirect.Root),
 		// This route also serves the preview, /{key}+.
 		route("GET /:key", public, closed, s.redirect.Follow),

@@ -36,7 +36,8 @@ const maxHeaderBytes = 32 << 10
 // net/http translates to a GOAWAY in HTTP/2.
 var closeConnection = []string{"close"}
 
-// ServeHTTP implements http.Handler.
+// ServeHTTP implements http.Handler. Each response names the node. It asks the client to close its
+// connection if the server shuts down, or is short of connections.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// These headers are set before routing, because echo answers OPTIONS itself.
 	header := w.Header()
@@ -175,18 +176,19 @@ func (s *Server) shutDown(ctx context.Context, ports []*openPort) {
 	}
 
 	s.closing.Store(true)
-	var closing sync.WaitGroup
+	var closers sync.WaitGroup
 	for _, p := range ports {
-		closing.Go(func() { s.closePort(ctx, p, canServe) })
+		closers.Go(func() { s.closePort(ctx, p, canServe) })
 	}
-	closing.Wait()
+	closers.Wait()
 }
 
-// closePort stops accepting connections, and waits for the running requests until ctx is done.
-// If the node can still serve, the clients that are connected already get time to leave.
+// closePort stops accepting connections, and waits for the running requests until ctx is done. If
+// the node can still serve, closePort gives connected clients up to drain.Linger to close their
+// connections themselves. Closing one for them could cut off a request that is on its way.
 func (s *Server) closePort(ctx context.Context, p *openPort, canServe bool) {
 	if canServe {
-		// Closing the listener would reset the connections that the kernel has yet to hand over.
+		// Closing the listener would reset the connections that wait in the kernel's accept queue.
 		conns.AwaitBacklog(ctx, p.listener, s.drain.Linger)
 		p.stopAccepting()
 		p.conns.Linger(ctx, s.drain.Linger)

@@ -76,7 +76,8 @@ func New(c Config) (*Server, error) {
 		capacity: newCapacity(c.MaxBatches),
 	}
 
-	// adapt supplies the methods that a custom Service lacks.
+	// The Service is usually a *cluster.Node. Another implementation may lack the methods of later
+	// features, so adapt adds fallbacks for them.
 	if err := s.assemble(adapt(c.Service)); err != nil {
 		return nil, fmt.Errorf("httpapi: %w", err)
 	}
@@ -159,7 +160,9 @@ func (s *Server) buildKeyService(parts shared) {
 		Returns: s.capacity.returns,
 	}
 
-	// Without a configured limit of guesses, the limit adapts to each key space.
+	// The limit applies to codes that a client tries although they were not issued. If the admin
+	// has set none, it starts at the default, and rises in key spaces whose codes are hard to
+	// guess.
 	perSecond := s.config.GuessLimit
 	adaptive := perSecond == 0
 	if adaptive {

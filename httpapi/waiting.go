@@ -10,8 +10,8 @@ import (
 )
 
 // Waiting returns a handler that responds in place of a node that cannot start yet, such as on a
-// full disk. It reports the node as live but not ready, and answers all other requests with the
-// reason as a problem.
+// full disk. It reports the node as live but not ready. It answers all other requests with the
+// error why, in the JSON format of the API's errors.
 func Waiting(why error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		header := w.Header()

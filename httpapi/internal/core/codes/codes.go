@@ -51,7 +51,8 @@ func New(node Node, checker *access.Checker, guesses *Guesses) *Handler {
 	return &Handler{node: node, access: checker, guesses: guesses}
 }
 
-// Verify is POST /v1/codes/verify. It tells whether a code can be redeemed, and changes nothing.
+// Verify is POST /v1/codes/verify. It tells whether a code can be redeemed, and does not change the
+// code. A code that was not issued counts against the client's budget of guesses; see Guesses.
 func (h *Handler) Verify(ctx context.Context, c echo.Context) error {
 	r, err := h.decode(ctx, c)
 	if err != nil {
@@ -100,9 +101,9 @@ func (h *Handler) Redeem(ctx context.Context, c echo.Context) error {
 	})
 }
 
-// Undo is POST /v1/codes/undo. It gives back the use that a reference has spent. If the reference
-// has not redeemed the code, Undo keeps it from doing so later, because its redemption may still
-// be in flight.
+// Undo is POST /v1/codes/undo. It reverses the redemption with this reference, so the code gets
+// that use back. If there is no such redemption, one may still be in flight. So Undo then bars the
+// reference from redeeming the code later.
 func (h *Handler) Undo(ctx context.Context, c echo.Context) error {
 	r, err := h.decodeWithReference(ctx, c)
 	if err != nil {
@@ -114,7 +115,7 @@ func (h *Handler) Undo(ctx context.Context, c echo.Context) error {
 		return err
 	}
 
-	// Time is that of the redemption, and 0 if the reference has never redeemed the code.
+	// change.Time is when the reference redeemed the code, or 0 if it never did.
 	return respond.JSON(c, http.StatusOK, client.Undone{
 		Code:      change.Code,
 		Reference: r.reference,
@@ -142,8 +143,8 @@ func (h *Handler) Revoke(ctx context.Context, c echo.Context) error {
 	}
 }
 
-// revokeCode serves Revoke for one code. Unlike revokeTake, it does not check the owner. It
-// reports one revoked code even if that was revoked before.
+// revokeCode serves Revoke for one code. Unlike revokeTake, it does not require the caller to own
+// the code's batch. The response counts one revoked code even if the code was already revoked.
 func (h *Handler) revokeCode(ctx context.Context, c echo.Context, r codeRequest) error {
 	change, err := h.changeCode(ctx, c, r, pb.ChangeCode_REVOKE)
 	if err != nil {
@@ -169,7 +170,8 @@ func (h *Handler) revokeTake(ctx context.Context, c echo.Context, r codeRequest,
 		return err
 	}
 
-	// If As is set, the state machine refuses the takes of other owners.
+	// op.As is the owner on whose behalf the command runs. The state machine refuses a take of
+	// another owner, unless op.As is empty.
 	op := &pb.RevokeTake{Keyspace: r.keyspace, Take: id}
 	if !access.Has(c, pb.Role_ADMIN) {
 		op.As = access.Bearer(c).Owner
@@ -190,8 +192,9 @@ func (h *Handler) revokeTake(ctx context.Context, c echo.Context, r codeRequest,
 	})
 }
 
-// changeCode applies an action to the request's code. Its answer shows whether the code was
-// issued, so a wrong code counts against the client's budget of guesses, as in Verify.
+// changeCode redeems or revokes the request's code, or undoes a redemption. The response reveals
+// whether the code was issued, so a wrong code counts against the client's budget of guesses, as in
+// Verify.
 func (h *Handler) changeCode(
 	ctx context.Context, c echo.Context, r codeRequest, action pb.ChangeCode_Action,
 ) (*pb.CodeChange, error) {
@@ -216,9 +219,9 @@ func (h *Handler) changeCode(
 		h.chargeGuess(budget, r.keyspace)
 	}
 
-	// MarkOutcome adds the log index to the response, which tells the client that the refusal is
-	// final and that no earlier attempt took effect. This refusal cannot promise that: it is for
-	// the retry of a redemption that a recovery has kept.
+	// MarkOutcome adds the log index to the response. With a refusal, the index tells the client
+	// that no earlier attempt took effect. That would be untrue here: this reference did redeem the
+	// code before a recovery, but kgs cannot tell whether that redemption was ever committed.
 	if errors.Is(outcome.Err, fsm.ErrRedemptionUnconfirmed) {
 		return nil, outcome.Err
 	}

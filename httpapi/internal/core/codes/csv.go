@@ -38,8 +38,8 @@ func wantsCSV(c echo.Context) (bool, error) {
 	return true, nil
 }
 
-// sendCSV sends all redemptions, page by page. It may take longer than the request's deadline:
-// instead, the client has maxStall to read each page.
+// sendCSV sends all redemptions, page by page. A large file may take longer than the request's
+// deadline, so that deadline does not apply. Instead, the client has maxStall to read each page.
 func (h *Handler) sendCSV(c echo.Context, query fsm.CodeQuery) error {
 	space := request.PathParam(c, "name")
 	response := c.Response()
@@ -54,7 +54,8 @@ func (h *Handler) sendCSV(c echo.Context, query fsm.CodeQuery) error {
 	for {
 		redemptions, next, err := h.readRedemptions(c.Request().Context(), space, query)
 		if err != nil && response.Committed {
-			// Break the connection, because a partial file must not look complete.
+			// Committed means that the status 200 has been sent, with the first page. Break the
+			// connection, because a partial file must not look complete.
 			panic(http.ErrAbortHandler)
 		}
 		if err != nil {
@@ -66,7 +67,6 @@ func (h *Handler) sendCSV(c echo.Context, query fsm.CodeQuery) error {
 		}
 		file.Flush()
 
-		// Committed means that the headers have been sent, with the first page.
 		if !response.Committed {
 			respond.Attach(c, respond.TypeCSV, space+"-redemptions.csv")
 		}
@@ -85,7 +85,7 @@ func (h *Handler) sendCSV(c echo.Context, query fsm.CodeQuery) error {
 
 // readRedemptions reads one page from this node's state. It opens a new reader each time, because
 // the key space may have grown since the last page. A local read suffices, because openList has
-// already caught up as far as the request asks.
+// already waited until this node is as current as the request's consistency level demands.
 func (h *Handler) readRedemptions(
 	ctx context.Context, space string, query fsm.CodeQuery,
 ) (page []fsm.Redemption, next string, err error) {
@@ -98,8 +98,8 @@ func (h *Handler) readRedemptions(
 
 var csvHeader = []string{"time", "code", "reference", "label", "take", "uses_left", "undone_at"}
 
-// csvRow returns the cells below csvHeader. Inert keeps a spreadsheet from running a text as a
-// formula.
+// csvRow returns the cells of a redemption, in the order of csvHeader. Inert keeps a spreadsheet
+// from running a cell as a formula.
 func csvRow(r fsm.Redemption) []string {
 	return []string{
 		strictjson.FormatTime(r.Time),

@@ -49,6 +49,7 @@ func (h *Handler) decode(
 		return r, err
 	}
 
+	// If the body names no key space, the one that the token is limited to applies.
 	r.keyspace, err = h.access.Keyspace(ctx, c, r.keyspace)
 	if err != nil {
 		return r, err

@@ -33,11 +33,14 @@ type Guesses struct {
 	limited  prometheus.Counter
 }
 
-// NewGuesses lets each client guess perSecond codes. An adaptive limit applies to each key
-// space separately, and rises as the share of valid codes falls. limited counts the refused
-// requests.
+// NewGuesses returns a limit of perSecond wrong guesses per second for each client. limited counts
+// the refused requests.
+//
+// An adaptive limit applies to each key space separately, and perSecond is only its minimum. The
+// less likely a guess is to hit a valid code, the more guesses it allows.
 func NewGuesses(perSecond float64, adaptive bool, limited prometheus.Counter) *Guesses {
-	// An adaptive budget counts in fractions of a guess, so that a guess can cost less than one.
+	// An adaptive budget counts fullPrice units per guess, so that a price can be a fraction of a
+	// guess and still be an integer.
 	if adaptive {
 		perSecond *= fullPrice
 	}
@@ -58,9 +61,9 @@ func (g *Guesses) budgetOf(client limits.Client, space string) limits.Client {
 	return client
 }
 
-// guessPrice returns how much of a client's budget a wrong guess in a key space costs. Under an
-// adaptive limit, that is fullPrice if its codes can be guessed, and less the rarer valid ones
-// are. The price is 0 if they are very rare.
+// guessPrice returns how many units of a client's budget a wrong guess in a key space costs. Under
+// a fixed limit, a unit is one guess. Under an adaptive limit, the price is fullPrice if the codes
+// are easy to guess. It falls with the chance of hitting a valid code, down to 0.
 func (h *Handler) guessPrice(space string) int {
 	if !h.guesses.adaptive {
 		return 1
@@ -76,9 +79,11 @@ func (h *Handler) chargeGuess(budget limits.Client, space string) {
 	h.guesses.budgets.ChargeN(budget, time.Now(), h.guessPrice(space))
 }
 
-// admitGuess refuses a client that has guessed too often. It refuses valid codes too, or the client
-// could keep guessing. Concurrent requests can overdraw the budget, and the client then waits
-// that much longer.
+// admitGuess refuses a client that has used up its budget of guesses. It refuses valid codes too,
+// or the refusal would tell the client that its guess was wrong.
+//
+// admitGuess charges nothing: the caller does that once it knows that the guess was wrong. So
+// concurrent requests can overdraw the budget, and the client then waits that much longer.
 func (h *Handler) admitGuess(ctx context.Context, budget limits.Client, r codeRequest) error {
 	hasBudget, wait := h.guesses.budgets.Peek(budget, time.Now())
 	if hasBudget {
@@ -102,10 +107,12 @@ func (h *Handler) admitGuess(ctx context.Context, budget limits.Client, r codeRe
 	return refusal
 }
 
-// isKnownRedemption reports whether a request retries or undoes a redemption.
+// isKnownRedemption reports whether the request's reference has already redeemed its code. Such a
+// request is a retry or an undo, not a guess.
 func (h *Handler) isKnownRedemption(ctx context.Context, r codeRequest) (bool, error) {
 	machine := h.node.Machine()
-	// The machine is nil if the Service is a wrapper that does not expose it.
+	// A custom httpapi.Service may have no state machine to ask. Verify and Revoke have no
+	// reference.
 	if machine == nil || r.reference == "" {
 		return false, nil
 	}
@@ -130,13 +137,14 @@ func (h *Handler) wasWrongGuess(ctx context.Context, r codeRequest, err error) b
 		return true
 	}
 
-	// If unknown outcomes were free, a client could disconnect before each response, and find its
-	// hits in the list of redemptions.
+	// The outcome is unknown if the client disconnects early. If such a guess cost nothing, a
+	// client could disconnect every time, and look in the list of redemptions for the codes that
+	// worked.
 	return errors.Is(err, fsm.ErrOutcomeUnknown) && h.seemsNotIssued(ctx, r)
 }
 
 // seemsNotIssued reports whether a code is not issued according to this node's state, which may
-// lag. It looks even if the client has disconnected, so that wasWrongGuess can still charge it.
+// lag. It ignores the cancellation of ctx, so that a client that has disconnected is still charged.
 func (h *Handler) seemsNotIssued(ctx context.Context, r codeRequest) bool {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()

@@ -35,7 +35,8 @@ type stateJSON struct {
 }
 
 // newStateJSON converts the state of a code. A mistyped code has no canonical spelling, so the
-// response then repeats what was typed.
+// response then repeats what was typed. state.Suspended means that the key space refuses new
+// redemptions, because a recovery or a restore may have lost some.
 func newStateJSON(state fsm.CodeState, typed string) stateJSON {
 	return stateJSON{
 		Code:            cmp.Or(state.Code, typed),

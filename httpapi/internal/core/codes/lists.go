@@ -56,6 +56,7 @@ func (h *Handler) Redemptions(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	if asCSV {
+		// sendCSV opens its own reader for each page.
 		return h.sendCSV(c, query)
 	}
 

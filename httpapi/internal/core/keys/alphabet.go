@@ -26,8 +26,9 @@ const (
 // such as base58, characters and ranges such as a-z0-9_, or "chars:" followed by literal
 // characters.
 //
-// A key space is permanent, so an ambiguous text is refused. The state machine only sees the
-// result, so these rules can change without a new version of the command set.
+// The alphabet of a key space can never change, so parseAlphabet refuses an ambiguous text, such as
+// a word that may be a misspelled name. The state machine only sees the resulting characters, so
+// these rules can change without a new command set.
 func parseAlphabet(text string) (string, error) {
 	if text == "" {
 		// Space.Validate reports the missing alphabet.
@@ -77,7 +78,8 @@ func consistsOf(text, chars string) bool { return strings.Trim(text, chars) == "
 // expandRanges replaces ranges such as a-f with their characters. It refuses what looks like a
 // mistaken range, such as 9-0.
 func expandRanges(text string) (string, error) {
-	// A long text with one hyphen may be a shuffled alphabet, which can have its hyphen anywhere.
+	// An admin may list all characters in random order, and the hyphen among them can then stand
+	// anywhere. So a single hyphen in a long text need not be a mistaken range.
 	mayBeShuffled := len(text) > longestName && strings.Count(text, "-") <= 1
 
 	var chars []byte

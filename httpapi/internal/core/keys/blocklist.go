@@ -11,16 +11,18 @@ import (
 // shortestWord is the shortest word that keyspace.CleanBlocklist accepts.
 const shortestWord = 3
 
-// parseBlocklist prepares a list for keyspace.CleanBlocklist. It drops the words that the key
-// space cannot use, and describes them in note. Published lists need this: they contain
-// phrases, other scripts, and more words than a key space can store. space must be valid.
+// parseBlocklist prepares a list of blocked words for keyspace.CleanBlocklist, which refuses a
+// whole list for one bad word. Published lists contain phrases, non-Latin words, and more words
+// than a key space can store. So parseBlocklist drops the words that the key space cannot use, and
+// describes them in note. space must be valid.
 func parseBlocklist(space keyspace.Space, grows bool, list []string) (words []string, note string) {
-	// An admin can let any key space grow later, so words for longer keys are kept if they fit.
+	// An admin can let any key space grow later, so start with all words that its longest possible
+	// keys could contain.
 	var skipped skippedWords
 	words, skipped.impossible, skipped.short = usableWords(fullyGrown(space), list)
 
-	// A list that is too long first loses the words that contain another of its words, which
-	// blocks the same keys.
+	// If the list is too long, first drop each word that contains another word of the list. The
+	// shorter word blocks those keys anyway.
 	if len(words) > keyspace.MaxBlocklist {
 		all := words
 		words, skipped.covered = partition(all, func(word string) bool {
@@ -28,7 +30,8 @@ func parseBlocklist(space keyspace.Space, grows bool, list []string) (words []st
 		})
 	}
 
-	// Then, unless the key space is set to grow, it loses those that only longer keys can contain.
+	// If it is still too long, drop the words that only longer keys can contain, unless the key
+	// space is set to grow.
 	if len(words) > keyspace.MaxBlocklist && !grows {
 		words, skipped.long = partition(words, func(word string) bool {
 			return canContain(space, word)

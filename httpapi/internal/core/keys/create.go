@@ -57,8 +57,8 @@ func (h *Handler) CreateSpace(ctx context.Context, c echo.Context) error {
 	return respondKeyspace(c, created, strings.Join(notes, "; "))
 }
 
-// checkCreated reports a field of the request that the node has ignored, as a custom
-// httpapi.Service may do.
+// checkCreated returns an error if the request asked for a restricted or standalone key space, and
+// got an ordinary one. A custom httpapi.Service may ignore those fields.
 func checkCreated(wanted cluster.KeyspaceRequest, created cluster.KeyspaceStats) error {
 	if wanted.Restricted && !created.Restricted {
 		return problem.InvalidKeyspace.Errorf(
@@ -102,8 +102,9 @@ func decodeKeyspace(c echo.Context) (r cluster.KeyspaceRequest, body []byte, err
 // resolveKeyspace parses the alphabet and the blocklist of a request. note describes the words
 // that it has skipped.
 //
-// Earlier releases took both literally, and setup scripts send the same request again after an
-// upgrade. So if the key space exists and matches the literal reading, that reading applies.
+// Earlier releases knew no ranges such as a-z, and skipped no words; see interpretLiterally. A
+// setup script that sends the same request after an upgrade must still succeed. So if the key space
+// exists as an earlier release would have created it, resolveKeyspace reads the request that way.
 func (h *Handler) resolveKeyspace(
 	ctx context.Context, raw cluster.KeyspaceRequest,
 ) (_ cluster.KeyspaceRequest, note string, _ error) {
@@ -132,8 +133,9 @@ func haveSameKeys(a, b cluster.KeyspaceRequest) bool {
 	return a.Space == b.Space && slices.Equal(a.Blocklist, b.Blocklist)
 }
 
-// matchesExisting reports whether a key space has the name, the alphabet and the number of blocked
-// words that r asks for. The statistics do not have the words themselves.
+// matchesExisting reports whether the key space r.Name exists, with the alphabet and the number of
+// blocked words that r asks for. It cannot compare the words, because the node only reports their
+// number.
 func (h *Handler) matchesExisting(ctx context.Context, r cluster.KeyspaceRequest) (bool, error) {
 	existing, err := h.Node.Keyspace(ctx, cluster.Linearizable, r.Name)
 	if errors.Is(err, fsm.ErrKeyspaceNotFound) {

@@ -81,9 +81,10 @@ func decodeExclusion(c echo.Context) (r exclusionRequest, err error) {
 	return r, CheckSpaceName(r.keyspace)
 }
 
-// withoutLongTexts returns a copy in which texts that are too long to be keys are empty, to keep
-// them out of the log. They keep their places and are reported as invalid, so that one stray line
-// does not stop the exclusion of a file.
+// withoutLongTexts returns a copy of keys in which each entry that is far too long for a key is "".
+// That keeps such entries out of the log. They keep their indexes, because the node's report refers
+// to keys by index. The node reports them as invalid, so one stray line does not stop the exclusion
+// of a whole file.
 func withoutLongTexts(keys []string) []string {
 	short := make([]string, len(keys))
 	for i, text := range keys {

@@ -11,9 +11,12 @@ const safeShare = 1e-9
 const guessableWarning = "these codes can be guessed, because the key space is too small for so many: " +
 	"use one with longer codes, or limit the attempts of each customer"
 
-// Exposure returns the share of valid codes in a key space, divided by safeShare. Above 1, codes
-// can be guessed. It returns 1 if m is nil or the share is unknown. That is the cautious value: a
-// wrong guess then costs its full price, but the response has no warning.
+// Exposure tells how easy the codes of a key space are to guess. It is the chance that one guess
+// hits a valid code, divided by the highest safe chance, safeShare. So above 1, the codes are
+// guessable.
+//
+// It returns exactly 1 if m is nil or the chance is unknown. Package codes then applies its
+// strictest limit on wrong guesses, but Take does not warn that the codes are guessable.
 func Exposure(m *fsm.Machine, space string) float64 {
 	if m == nil {
 		return 1

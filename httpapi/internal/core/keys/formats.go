@@ -56,16 +56,18 @@ func prefersText(header http.Header) bool {
 	return false
 }
 
-// checkReceiptFitsHeader is for a request that wants more than maxTextKeys keys as text. It
-// refuses the request if the key space has blocked words, before any key is taken. A receipt lists
-// runs of keys, and each blocked key splits a run, so it could get too long for its header.
+// checkReceiptFitsHeader refuses a request for more than maxTextKeys keys as text if the key space
+// has blocked words. A text response has its receipt in a header. The receipt lists runs of
+// consecutive positions, and each blocked key splits a run, so it could get too long. Take calls
+// this first, so that a refusal wastes no keys.
 func (h *Handler) checkReceiptFitsHeader(ctx context.Context, name string) error {
 	space, err := h.Node.Keyspace(ctx, cluster.Linearizable, cmp.Or(name, fsm.DefaultKeyspace))
 	if err != nil {
 		return err
 	}
 
-	// Codes cannot be returned or linked, so they need no receipt.
+	// Only a redeemable key space has space.Codes. Its codes cannot be returned or linked, so they
+	// need no receipt.
 	needsReceipt := space.Codes == nil
 	if needsReceipt && space.Blocked > 0 {
 		return problem.NotAcceptable.Errorf(
@@ -100,7 +102,7 @@ func setTextHeaders(header http.Header, taken cluster.Keys, guessable bool) {
 		header["X-Kgs-Expires-At"] = []string{strictjson.FormatTime(taken.ExpiresAt)}
 	}
 
-	// Codes need no receipt, so a missing one is not worth a warning.
+	// A warning replaces a receipt that is too long, except for codes, which need no receipt.
 	receiptFits := base64.RawURLEncoding.EncodedLen(len(taken.Receipt)) <= maxReceipt
 	if receiptFits {
 		header["X-Kgs-Receipt"] = []string{base64.RawURLEncoding.EncodeToString(taken.Receipt)}
@@ -177,11 +179,13 @@ func appendEach(dst []byte, taken cluster.Keys, separator string) []byte {
 // wordSize is the number of bytes that appendShortKeys copies at once.
 const wordSize = 8
 
-// appendShortKeys is the fast path of appendEach, for keys that fit into a word. It stops when
-// less than a word of keys is left, and returns those as rest.
+// appendShortKeys is the fast path of appendEach, for keys of at most wordSize bytes. It stops when
+// fewer than wordSize bytes of keys remain, and returns those bytes as rest for the caller to
+// append.
 //
-// Two copies of a fixed size are three times as fast as two appends. They may write past the end
-// of a key or a separator, but the next copy overwrites the excess.
+// For each key, it copies wordSize bytes and then 4 bytes of separator, because copies of a fixed
+// size are three times as fast as appends. A copy may write past the end of its key or separator,
+// but the next copy overwrites the excess.
 func appendShortKeys(dst []byte, taken cluster.Keys, separator string) (_, rest []byte) {
 	var padded [4]byte
 	copy(padded[:], separator)

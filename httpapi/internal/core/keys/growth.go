@@ -12,8 +12,9 @@ import (
 const blockedGrowthNote = "%q cannot grow to length %d when its keys run out, " +
 	"because they could be keys of %q; a standalone key space would not have prevented that"
 
-// growthNotes names the key spaces that cannot grow because their longer keys could be keys of
-// the one that was just created.
+// growthNotes returns a note for the admin about each key space that the new one keeps from
+// growing. A key space cannot grow to a length whose keys could also be keys of another one, unless
+// one of the two is standalone.
 func (h *Handler) growthNotes(ctx context.Context, created cluster.KeyspaceStats) (notes []string) {
 	if created.Standalone {
 		return nil
@@ -21,7 +22,8 @@ func (h *Handler) growthNotes(ctx context.Context, created cluster.KeyspaceStats
 
 	all, err := h.Node.Keyspaces(ctx, cluster.Local)
 	if err != nil {
-		// The key space exists anyway, and the statistics of the others say what the notes would.
+		// The creation has succeeded, so do not fail the request. The admin can still see in the
+		// statistics of a key space that its growth is blocked.
 		return nil
 	}
 
@@ -30,7 +32,8 @@ func (h *Handler) growthNotes(ctx context.Context, created cluster.KeyspaceStats
 			continue
 		}
 
-		// Its growth may be blocked by another key space, so check that the new one overlaps it.
+		// A third key space may be what blocks the growth, so check that the longer keys overlap
+		// those of the new one.
 		grown := formOf(space)
 		grown.Length++
 		if grown.Meets(formOf(created)) {

@@ -17,7 +17,8 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// Inspect is GET /v1/keys/{key}. It tells in which table a key is, and which lease moved it there.
+// Inspect is GET /v1/keys/{key}. It tells whether a key is used, unused or not generated yet. For a
+// used key, it also tells which log entry marked it as used.
 func (h *Handler) Inspect(ctx context.Context, c echo.Context) error {
 	key := request.PathParam(c, "key")
 	if !paths.IsKey(key) {
@@ -48,8 +49,9 @@ type keyJSON struct {
 	Excluded bool       `json:"excluded,omitempty"`
 }
 
-// newKeyJSON converts the state of a key. askedSpace is the key space of the request, which
-// applies if the state names none.
+// newKeyJSON converts the state of a key. askedSpace is the key space of the request, which applies
+// if a custom httpapi.Service leaves state.Keyspace empty. state.Row is the key's row in used_keys,
+// if it has one.
 func newKeyJSON(state fsm.KeyState, askedSpace string) keyJSON {
 	answer := keyJSON{
 		Key:      state.Key,

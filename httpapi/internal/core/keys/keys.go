@@ -50,29 +50,30 @@ const maxTake = 100_000
 
 // Take is POST /v1/keys. It takes keys from the node, and sends them as JSON or as text.
 func (h *Handler) Take(ctx context.Context, c echo.Context) error {
-	take, err := h.readTake(ctx, c)
+	wanted, err := h.readTake(ctx, c)
 	if err != nil {
 		return err
 	}
 
 	asText := prefersText(c.Request().Header)
-	if asText && take.Count > maxTextKeys {
-		if err := h.checkReceiptFitsHeader(ctx, take.Keyspace); err != nil {
+	if asText && wanted.Count > maxTextKeys {
+		if err := h.checkReceiptFitsHeader(ctx, wanted.Keyspace); err != nil {
 			return err
 		}
 	}
 
-	taken, err := h.Node.TakeKeys(ctx, take)
+	taken, err := h.Node.TakeKeys(ctx, wanted)
 	respond.MarkMutation(c.Response().Header(), taken.Index, taken.Replayed)
 
-	// The state machine uses this error for any expiry in the past, but its text is about links.
+	// The state machine returns ErrLinkTimes for any expiry in the past, also that of codes. The
+	// text of that error is about links, so replace it.
 	if errors.Is(err, fsm.ErrLinkTimes) {
 		return problem.InvalidTimes.Errorf("the codes would have expired already by the cluster's clock")
 	}
 	if err != nil {
 		return err
 	}
-	if err := checkTaken(take, taken); err != nil {
+	if err := checkTaken(wanted, taken); err != nil {
 		return err
 	}
 
@@ -91,8 +92,9 @@ func (h *Handler) readTake(ctx context.Context, c echo.Context) (cluster.TakeReq
 		return cluster.TakeRequest{}, err
 	}
 
-	// If the request needed a token and its body was slow, the token may have been revoked since it
-	// was checked. The leader checks it again for all other changes, but not for buffered keys.
+	// The router checked the token, if the request needed one, before the body arrived. If the body
+	// was slow, the token may have been revoked since. The leader checks the token of each write
+	// again, but taking keys from its buffer is not a write.
 	if access.Guarded(c) && request.BodyWasLate(c) {
 		if err := h.Access.Check(ctx, c, pb.Role_KEYS); err != nil {
 			return cluster.TakeRequest{}, err
@@ -100,41 +102,43 @@ func (h *Handler) readTake(ctx context.Context, c echo.Context) (cluster.TakeReq
 	}
 
 	// A request without a body takes one key.
-	take := cluster.TakeRequest{Count: 1, Owner: access.Bearer(c).Owner}
+	wanted := cluster.TakeRequest{Count: 1, Owner: access.Bearer(c).Owner}
 	if len(body) > 0 {
-		if err := decodeTake(body, &take); err != nil {
-			return take, err
+		if err := decodeTake(body, &wanted); err != nil {
+			return wanted, err
 		}
 	}
 
 	// A token may be limited to one key space, which is then also its default.
-	take.Keyspace, err = h.Access.Keyspace(ctx, c, take.Keyspace)
+	wanted.Keyspace, err = h.Access.Keyspace(ctx, c, wanted.Keyspace)
 	if err != nil {
-		return take, err
+		return wanted, err
 	}
 	onlyDomain := access.Bearer(c).Domain
-	if onlyDomain != "" && h.wantsCodes(take) {
-		return take, problem.WrongDomain.Errorf(
+	if onlyDomain != "" && h.wantsCodes(wanted) {
+		return wanted, problem.WrongDomain.Errorf(
 			"codes belong to no domain, and the token is limited to %s", onlyDomain)
 	}
 
-	take.Idempotency, err = access.Idempotency(c, body)
+	wanted.Idempotency, err = access.Idempotency(c, body)
 	if err != nil {
-		return take, err
+		return wanted, err
 	}
 
-	// With "Prefer: buffered", the client gives up getting the same ordinary keys on a retry, for
-	// the speed of the leader's buffer. The idempotency key then only applies to codes.
-	take.Buffered = take.Idempotency != nil && request.Prefers(c.Request().Header, "buffered")
-	return take, nil
+	// With an idempotency key, a retry gets the same keys, but each request needs a log entry. A
+	// client that prefers speed sends "Prefer: buffered". Its keys then come from the leader's
+	// buffer, and a retry gets different ones. Codes always go through the log, so the header does
+	// not affect them.
+	wanted.Buffered = wanted.Idempotency != nil && request.Prefers(c.Request().Header, "buffered")
+	return wanted, nil
 }
 
-// decodeTake overwrites the fields of take that the body sets, and validates them.
-func decodeTake(body []byte, take *cluster.TakeRequest) error {
+// decodeTake overwrites the fields of wanted that the body sets, and validates them.
+func decodeTake(body []byte, wanted *cluster.TakeRequest) error {
 	var terms termFields
 	err := strictjson.Decode(body, strictjson.NullIsAbsent,
-		strictjson.Custom("count", &take.Count, "a whole number from 1 to 100000"),
-		strictjson.String("keyspace", &take.Keyspace),
+		strictjson.Custom("count", &wanted.Count, "a whole number from 1 to 100000"),
+		strictjson.String("keyspace", &wanted.Keyspace),
 		strictjson.String("label", &terms.label),
 		strictjson.Number("uses", &terms.uses),
 		strictjson.Time("expires_at", &terms.expiresAt),
@@ -143,38 +147,38 @@ func decodeTake(body []byte, take *cluster.TakeRequest) error {
 		return err
 	}
 
-	take.Terms, err = terms.parse()
+	wanted.Terms, err = terms.parse()
 	if err != nil {
 		return err
 	}
-	if take.Count < 1 || take.Count > maxTake {
-		return problem.Invalidf("count %d: want 1 to %d", take.Count, maxTake)
+	if wanted.Count < 1 || wanted.Count > maxTake {
+		return problem.Invalidf("count %d: want 1 to %d", wanted.Count, maxTake)
 	}
-	return CheckSpaceName(take.Keyspace)
+	return CheckSpaceName(wanted.Keyspace)
 }
 
-// wantsCodes reports whether a request asks for codes. One that sets a label, uses or an expiry
-// always does, even if this node does not know the key space yet. It is part of an authorization
-// check: a token that is limited to a domain must not take codes.
-func (h *Handler) wantsCodes(take cluster.TakeRequest) bool {
-	if hasCodeTerms(take) {
+// wantsCodes reports whether a request asks for codes, which a token that is limited to a domain
+// must not take. Only codes have a label, uses or an expiry. So a request with one of those asks
+// for codes, even if this node does not know the key space yet.
+func (h *Handler) wantsCodes(wanted cluster.TakeRequest) bool {
+	if hasCodeTerms(wanted) {
 		return true
 	}
 
 	machine := h.Node.Machine()
-	return machine != nil && machine.IsRedeemable(take.Keyspace)
+	return machine != nil && machine.IsRedeemable(wanted.Keyspace)
 }
 
 // hasCodeTerms reports whether a request sets a field that only applies to codes.
-func hasCodeTerms(take cluster.TakeRequest) bool { return take.Terms != cluster.CodeTerms{} }
+func hasCodeTerms(wanted cluster.TakeRequest) bool { return wanted.Terms != cluster.CodeTerms{} }
 
 // areCodes reports whether keys come from a redeemable key space. Only those have a take id.
 func areCodes(taken cluster.Keys) bool { return taken.Take != 0 }
 
-// checkTaken refuses a result that does not answer the request. A custom httpapi.Service may
-// return one, for example because it ignores the terms of codes.
-func checkTaken(take cluster.TakeRequest, taken cluster.Keys) error {
-	if hasCodeTerms(take) && !areCodes(taken) {
+// checkTaken refuses a result that does not answer the request. A custom httpapi.Service may return
+// one: for example, it may ignore the label, uses and expiry, and issue ordinary keys.
+func checkTaken(wanted cluster.TakeRequest, taken cluster.Keys) error {
+	if hasCodeTerms(wanted) && !areCodes(taken) {
 		return fsm.ErrNotRedeemable
 	}
 

@@ -155,6 +155,8 @@ func newKeyspaceJSON(stats cluster.KeyspaceStats) client.Keyspace {
 		}
 	}
 
+	// Exhausted is the time until no keys are left at the current rate, or 0 if that is over 100
+	// years.
 	if stats.Exhausted > 0 {
 		answer.ExhaustedInSeconds = new(stats.Exhausted.Truncate(time.Microsecond).Seconds())
 	}

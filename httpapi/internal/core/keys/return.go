@@ -30,7 +30,8 @@ func (h *Handler) Return(ctx context.Context, c echo.Context) error {
 		return err
 	}
 
-	// A large body occupies a slot for as long as it is in memory, so it must arrive quickly.
+	// h.Returns limits how many large bodies are in memory at once. A slow client would keep others
+	// waiting, so PacedBody fails if the body arrives too slowly.
 	if mayBeLarge(c.Request()) {
 		release, err := h.Returns.Take(ctx, h.Access.Client(c))
 		if err != nil {
@@ -65,6 +66,7 @@ func (h *Handler) returnKeys(ctx context.Context, c echo.Context, body []byte) e
 	}
 
 	// The request names no key space. The receipt does, and the token needs access to that one.
+	// space is "" if this node cannot read the receipt, and Access.Keyspace then refuses nothing.
 	owner := access.Bearer(c).Owner
 	space := h.Node.Machine().KeyspaceOfReceipt(owner, receipt)
 	if _, err := h.Access.Keyspace(ctx, c, space); err != nil {
@@ -119,9 +121,13 @@ func DecodeReceipt(text string) ([]byte, error) {
 	return receipt, nil
 }
 
-// checkKeyspaceOfToken refuses to return a key if the token is limited to another key space, or to
-// a redeemable one. It checks the key itself, so it also works if this node cannot tell the key
-// space of the receipt.
+// checkKeyspaceOfToken only concerns a token that is limited to one key space. It refuses a key
+// that does not belong to that key space. If the key space is redeemable, it refuses every key,
+// because codes cannot be returned.
+//
+// returnKeys also checks the key space that the receipt names, but that alone is not enough. A node
+// that lags may not know that key space yet, and a custom httpapi.Service may have no state machine
+// to read the receipt.
 func (h *Handler) checkKeyspaceOfToken(ctx context.Context, c echo.Context, key string) error {
 	onlySpace := access.Bearer(c).Keyspace
 	if onlySpace == "" {
@@ -136,8 +142,9 @@ func (h *Handler) checkKeyspaceOfToken(ctx context.Context, c echo.Context, key 
 	return err
 }
 
-// respondReturned tells how many keys were taken back. A large return takes several log entries,
-// so it can fail after some of its keys. The error response then has their number.
+// respondReturned responds with the number of keys that were taken back, as {"returned":3}. A large
+// return takes several log entries, so it can fail although some keys were taken back. The error
+// response then has their number too.
 func respondReturned(c echo.Context, outcome cluster.Outcome) error {
 	err := respond.MarkOutcome(c, outcome)
 	if err != nil && outcome.Count > 0 {

@@ -66,7 +66,8 @@ func parseRowCursor(encoded string) (cluster.KeyPlace, error) {
 		return cluster.KeyPlace{}, err
 	}
 
-	// A position alone belongs to the first length of the key space.
+	// A cursor from an earlier release has only a position. Length 0 makes the page start at the
+	// shortest keys.
 	lengthText, positionText, hasLength := strings.Cut(cursor, ".")
 	if !hasLength {
 		lengthText = "0"

@@ -21,8 +21,9 @@ type termFields struct {
 	ttl       *string
 }
 
-// parse validates the terms. Only the state machine checks that the expiry is in the future, so
-// that a late retry still gets the original response.
+// parse validates the terms of new codes: their label, their number of uses and their expiry. It
+// accepts an expiry in the past, and leaves that check to the state machine. So a retry that
+// arrives after the expiry still gets the original response.
 func (f termFields) parse() (cluster.CodeTerms, error) {
 	var none cluster.CodeTerms
 	if f.uses != nil && (*f.uses < 1 || *f.uses > fsm.MaxUses) {
