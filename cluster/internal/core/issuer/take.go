@@ -52,15 +52,16 @@ func (is *Issuer) Lend(ctx context.Context, loan *keybuf.Loan, count int, wait W
 	return grants, err
 }
 
-// lendLastKeys lends the remaining keys of a key space that has fewer than count.
+// lendLastKeys takes the last keys of a key space that has fewer than count, so that some of the
+// new links still get one. The keys are only lent: those that no link gets return to the buffer.
 func (is *Issuer) lendLastKeys(ctx context.Context, loan *keybuf.Loan, count int, wait WaitMode) []keybuf.Grant {
 	b, err := is.bufferOf(loan.Keyspace)
 	if err != nil {
 		return nil
 	}
 
-	// A request this large has bypassed the buffer, which may not have leased the last keys yet.
-	// A smaller request makes it do so.
+	// A request this large has bypassed the buffer, so the last keys may not be leased yet. Ask for
+	// a number that the buffer serves, which makes it lease them.
 	if count > b.MaxTake() {
 		grants, err := is.take(ctx, loan.Keyspace, b.MaxTake(), toLoan(loan), wait)
 		if err == nil {
@@ -71,7 +72,7 @@ func (is *Issuer) lendLastKeys(ctx context.Context, loan *keybuf.Loan, count int
 }
 
 // takeBuffered takes keys if this node leads and its buffer has them. It never waits, so it also
-// reports false while the lease is sealed: breaking the seal needs a log entry.
+// reports false if the seal must be broken first, which takes a log entry.
 func (is *Issuer) takeBuffered(space string, count int, to recipient) (grants []keybuf.Grant, ok bool) {
 	b, err := is.bufferOf(space)
 	if err != nil || is.mustBreakSeal(space) {
@@ -83,7 +84,8 @@ func (is *Issuer) takeBuffered(space string, count int, to recipient) (grants []
 	return grants, err == nil
 }
 
-// take takes keys from the buffer, or with a direct lease if they are too many for the buffer.
+// take takes count keys from the buffer. A request that is too large for the buffer gets a lease of
+// its own instead (takeDirect).
 func (is *Issuer) take(ctx context.Context, space string, count int, to recipient, wait WaitMode) ([]keybuf.Grant, error) {
 	b, err := is.bufferOf(space)
 	if err != nil {
@@ -95,7 +97,8 @@ func (is *Issuer) take(ctx context.Context, space string, count int, to recipien
 			return nil, err
 		}
 	}
-	// An exhausted buffer leases again only when a request finds that there may be new keys.
+	// The buffer stops leasing once the key space has run out. Each request checks whether another
+	// lease is worth trying.
 	if b.Exhausted() {
 		b.RetryExhausted(is.supply(space), time.Now())
 	}
@@ -118,7 +121,7 @@ func (is *Issuer) take(ctx context.Context, space string, count int, to recipien
 
 // popNoWait takes keys from the buffer, or returns ErrWouldWait if it has too few.
 func popNoWait(b *keybuf.Buffer, count int, to recipient) ([]keybuf.Grant, error) {
-	// So many keys need a direct lease, which waits for the log.
+	// So many keys need a lease of their own, and that means waiting for the log.
 	if count > b.MaxTake() {
 		return nil, failure.ErrWouldWait
 	}
@@ -148,9 +151,12 @@ func (is *Issuer) reportIssued(space string, grants []keybuf.Grant, to recipient
 }
 
 // Holds reports whether a key in used_keys was never issued, so that no link may be created under
-// it. Either this leader's buffer still has the key (held), or it is a reserved word or contains a
-// blocked one (blocked). held only covers the leases up to the log index knownTo. An unknown key
-// space or an invalid key is no error here, because the state machine will refuse it.
+// it. held means that this leader's buffer still has the key. blocked means that the key is a
+// reserved word or contains a blocked one.
+//
+// knownTo is the log index of the newest lease that the buffer knows. The caller passes it to the
+// state machine, which refuses the keys of later leases. An unknown key space or an invalid key is
+// no error here, because the state machine will refuse it.
 func (is *Issuer) Holds(space, key string) (held, blocked bool, knownTo uint64, err error) {
 	b, err := is.bufferOf(space)
 	if errors.Is(err, fsm.ErrKeyspaceNotFound) {

@@ -10,10 +10,12 @@ import (
 // positions. So runs that lie close together are encoded as one batch, and the keys between
 // them are dropped.
 
-// cutBatch divides runs into a batch that spans at most size positions, and the rest. It changes
-// the runs in place. No gap in a batch is longer than the run before it, so the gaps at most double
-// the work. A batch is encoded in one go, gaps included, which is faster than encoding many short
-// runs.
+// cutBatch splits off the leading runs that encodeBatch should encode together, and returns them
+// and the rest. It may change runs in place.
+//
+// One long range encodes faster than many short runs, even with the gaps between them. A batch
+// spans at most size positions. It ends before a gap that is longer than the preceding run, so the
+// gaps at most double the work.
 func cutBatch(runs []keyspace.Run, size uint64) (batch, rest []keyspace.Run) {
 	end := runs[0].From + size
 

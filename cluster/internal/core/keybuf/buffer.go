@@ -92,11 +92,12 @@ type Buffer struct {
 // termCount is a number of keys that belongs to a term.
 type termCount struct{ term, keys uint64 }
 
-// New returns a closed buffer that holds between minKeys and maxKeys, depending on the demand.
-// The first request raises its target to initial, if that is more.
+// New returns a buffer that serves no keys until Open. The number of keys that it tries to hold
+// (its target) follows the demand, between minKeys and maxKeys. A caller that finds too few keys
+// raises the target to at least initial.
 func New(encoder Encoder, initial, minKeys, maxKeys int) *Buffer {
-	// A crash loses the buffered keys, so a buffer holds only a share of its key space. The share
-	// is at least 10,000 keys, because the smallest key space has a million.
+	// A crash loses the buffered keys, so a buffer holds only a share of its key space. Even the
+	// smallest key space, with a million keys, allows a buffer of 10,000.
 	share := encoder.Perm.Size() / MaxShare
 	maxKeys = int(min(uint64(maxKeys), share))
 	minKeys = min(minKeys, maxKeys)
@@ -113,9 +114,12 @@ func New(encoder Encoder, initial, minKeys, maxKeys int) *Buffer {
 	}
 }
 
-// Inherit copies the statistics and the newest lease of the buffer that this one replaces, if
-// there is one. The issuer replaces a buffer after its key space has grown or was restored. The
-// term may go on, and without that lease, Holds would not cover the keys that clients have taken.
+// Inherit takes over from the buffer that this one replaces; old may be nil. The issuer replaces a
+// buffer after its key space has grown or was restored, which can happen within a term.
+//
+// Inherit copies no keys, only the statistics and the log index of the newest lease. Without that
+// index (see Holds), clients could not create links under the keys that they took earlier in the
+// term.
 func (b *Buffer) Inherit(old *Buffer) {
 	if old == nil {
 		return
@@ -154,7 +158,8 @@ func (b *Buffer) begin(term uint64, now time.Time) {
 	}
 }
 
-// Reopen continues the term after a failed transfer. A buffer that was not drained keeps its
+// Reopen lets the buffer serve again when a paused leader resumes, such as after a failed
+// leadership transfer. If Drain has closed the buffer, it starts empty. Otherwise it keeps its
 // keys.
 func (b *Buffer) Reopen(term uint64, now time.Time) {
 	b.mu.Lock()
@@ -177,22 +182,23 @@ func (b *Buffer) StopWaits() {
 	b.wake()
 }
 
-// Close empties the buffer and wakes all waiting callers (rule 3 of [Buffer]). The keys stay in
-// used_keys and count as lost, unless the caller returns the Leftover.
+// Close empties the buffer when the leader stops serving, and wakes all waiting callers. The keys
+// stay in used_keys and count as lost, unless the caller sends the Leftover to the next leader.
 func (b *Buffer) Close() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
 	if b.term != 0 {
-		// Keys that may not have reached a client are not reported, so they count as lost.
+		// The leftover tells the log how many keys were handed out. It omits those that may not
+		// have reached a client, so the log counts them as lost.
 		confirmed := b.handedOut - min(b.unconfirmed, b.handedOut)
 		b.leftover = &pb.Release{Term: b.term, Grants: b.grants(), HandedOut: confirmed}
 	}
 	b.reset()
 }
 
-// Leftover returns the release for the keys that the buffer held when it was closed, which a
-// deposed leader sends to the next one. It returns nil at a second call, or if the buffer has been
+// Leftover returns the command that gives back the keys which the buffer held at Close. A deposed
+// leader sends it to the next one. Leftover returns nil at a second call, or if the buffer has been
 // opened again.
 func (b *Buffer) Leftover() *pb.Release {
 	b.mu.Lock()
@@ -209,9 +215,10 @@ type drained struct {
 	chunks chunks
 }
 
-// Drain closes the buffer. It returns the keys that were in it, to be released through the log
-// (rule 4 of [Buffer]), and the number of keys handed out since the last report. It also keeps the
-// keys aside, for Undrain.
+// Drain closes the buffer while the node still leads, such as before a leadership transfer. It
+// returns the keys that were left, and the number of keys handed out since the leader last reported
+// that to the log. The caller proposes both in a release command. The buffer keeps a copy of the
+// keys, so that Undrain can put them back.
 func (b *Buffer) Drain() (left []*pb.Grant, handedOut uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -248,7 +255,8 @@ func (b *Buffer) Undrain() bool {
 // reset closes the buffer, forgets its keys, and wakes the callers that wait. The caller holds the
 // lock.
 func (b *Buffer) reset() {
-	// A closed buffer takes no keys back, so those on loan are gone for good.
+	// A closed buffer takes no keys back. So all keys that it has lent for new links count as
+	// handed out, even if no link gets them.
 	for loan := range b.loans {
 		b.countHandedOut(loan.count)
 	}

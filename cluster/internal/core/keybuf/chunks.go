@@ -12,8 +12,9 @@ import (
 // them.
 type chunks []Grant
 
-// indexFor returns the index at which a grant belongs. Chunks are ordered by length, lease and
-// position, which is the order in which they are issued.
+// indexFor returns the index at which a grant belongs. A chunk is a grant in the buffer. Chunks are
+// ordered by key length (the field Space), lease and position, which is the order in which they are
+// issued.
 func (cs chunks) indexFor(g Grant) int {
 	at, _ := slices.BinarySearchFunc(cs, g, func(a, b Grant) int {
 		return cmp.Or(
@@ -57,9 +58,10 @@ func (cs chunks) ofLength(lengthID uint32) chunks {
 	return cs[start:end]
 }
 
-// findLength looks for the shortest key length that has n keys, because all keys of a request
-// have the same length. It returns the index of that length's first chunk, and n. If no length
-// has that many keys, it returns -1 and the most that one has.
+// findLength looks for the shortest key length of which the chunks have at least n keys, because
+// all keys of a request must have the same length. If there is one, start is the index of its first
+// chunk, and most is n. Otherwise start is -1, and most is the largest number of keys of any one
+// length.
 func (cs chunks) findLength(n int) (start, most int) {
 	count := 0
 	for i := range cs {
@@ -141,9 +143,9 @@ const (
 	maxJoinedKeys = 1000
 )
 
-// restore adds keys that were lent, and joins them to an adjacent chunk if it can, so that the
-// chunks stay few. It reports false, and drops the keys, if there are too many chunks. Nobody gets
-// dropped keys: the buffer counts them as handed out.
+// restore puts back keys that were lent for new links and not used. It joins them to an adjacent
+// chunk if it can, so that the chunks stay few. If it cannot and there are too many chunks, it
+// drops the keys and reports false. Nobody gets dropped keys: the buffer counts them as handed out.
 func (cs *chunks) restore(g Grant) bool {
 	all := *cs
 	at := all.indexFor(g)

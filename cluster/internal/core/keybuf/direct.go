@@ -11,8 +11,9 @@ type DirectLease struct {
 	Keys      []Grant // the keys that the caller gets
 }
 
-// RecordDirectForClient records a lease whose keys a client of this node gets. They never enter the
-// buffer, but must be in its next report, or a crash would count them as lost.
+// RecordDirectForClient counts the keys of a lease that went past the buffer, directly to a client
+// of this node. The log counts them as buffered until the leader reports them as handed out.
+// Without that report, a crash would count them as lost.
 func (b *Buffer) RecordDirectForClient(lease DirectLease) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -22,9 +23,10 @@ func (b *Buffer) RecordDirectForClient(lease DirectLease) {
 	}
 }
 
-// RecordDirectForPeer records a lease whose keys another node gets. They never enter the buffer,
-// but must be in its next report, or a crash would count them as lost. Until then they are
-// unconfirmed, because the answer may not reach that node.
+// RecordDirectForPeer counts the keys of a lease that went past the buffer, directly to another
+// node. The leader's next report to the log includes them as handed out. The answer may not reach
+// that node, so they are unconfirmed: if the leader is deposed before that report, they count as
+// lost.
 func (b *Buffer) RecordDirectForPeer(lease DirectLease) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -35,9 +37,12 @@ func (b *Buffer) RecordDirectForPeer(lease DirectLease) {
 	}
 }
 
-// RecordDirectForLoan lends the keys of a lease. Those that the loan returns enter the buffer. So
-// they count as handed out only when the loan ends. The other positions, whose keys are never
-// issued, go into the next report now, or a crash would count them as lost.
+// RecordDirectForLoan lends the keys of a lease that went past the buffer, directly to new links.
+// Keys that no link gets will enter the buffer, so none counts as handed out until the loan is
+// repaid.
+//
+// The lease may have further positions whose keys nobody gets, such as reserved words. Those count
+// as handed out at once, or a crash would count them as lost.
 func (b *Buffer) RecordDirectForLoan(loan *Loan, lease DirectLease) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

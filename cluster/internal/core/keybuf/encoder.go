@@ -20,7 +20,8 @@ type Encoder struct {
 }
 
 // NewEncoder returns an encoder that leaves out reserved words, and keys with a blocked word in
-// them. Reserved words are the front end's own routes, with which a link would collide.
+// them. Reserved words are paths that the HTTP server uses itself, so a link with such a key would
+// collide with them.
 func NewEncoder(lengthID uint32, perm *keyspace.Permutation, reserved []string, blocklist *keyspace.Blocklist) Encoder {
 	e := Encoder{Space: lengthID, Perm: perm, blocklist: blocklist}
 	for _, word := range reserved {
@@ -32,7 +33,8 @@ func NewEncoder(lengthID uint32, perm *keyspace.Permutation, reserved []string, 
 	return e
 }
 
-// Encode returns the keys of the grants that may be issued.
+// Encode computes the keys for the positions of the grants. It leaves out reserved words and keys
+// with a blocked word, so it may return fewer keys than there are positions.
 func (e Encoder) Encode(grants []*pb.Grant) []Grant {
 	var encoded []Grant
 	for _, g := range grants {

@@ -33,6 +33,7 @@ const ExhaustedRetry = 10 * time.Second
 
 // Exhaust records that a refill has found no keys left in the key space. Callers that lack keys
 // fail with err instead of waiting, and there are no more refills until RetryExhausted allows one.
+// supply is the state of the key space before that refill, so that RetryExhausted can see a change.
 func (b *Buffer) Exhaust(err error, supply Supply, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -50,8 +51,8 @@ func (b *Buffer) Exhausted() bool {
 	return b.isExhausted()
 }
 
-// RetryExhausted allows another lease if the exhausted key space may have keys again. Call it
-// before taking keys.
+// RetryExhausted allows another lease if the exhausted key space may have keys again: if its state
+// (supply) has changed since Exhaust, or ExhaustedRetry has passed. Call it before taking keys.
 func (b *Buffer) RetryExhausted(supply Supply, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -10,9 +10,11 @@ import "github.com/kgs-cluster/kgs/fsm/keyspace"
 // still have the keys that they were given before it.
 type knownLease struct{ term, index uint64 }
 
-// RecordLease extends the answers of Holds to the lease at a log index. Call it before any of its
-// keys is handed out. incoming are the positions that Add will add next: Holds counts them as held
-// while they are being encoded. The buffer keeps and modifies that slice.
+// RecordLease tells the buffer of the lease at a log index, which Holds then returns as knownTo.
+// Call it before any key of the lease is handed out.
+//
+// incoming are the positions that the caller passes to Add next. Holds reports them as held while
+// they are being encoded. The buffer keeps and modifies that slice.
 func (b *Buffer) RecordLease(term, index uint64, lengthID uint32, incoming []keyspace.Run) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -27,9 +29,9 @@ func (b *Buffer) RecordLease(term, index uint64, lengthID uint32, incoming []key
 	b.leases++
 }
 
-// trimIncoming removes a run that was added from incoming, and with it the positions before it,
-// which the encoder has left out. Otherwise Holds would still report these keys after they were
-// handed out. The caller holds the lock.
+// trimIncoming updates b.incoming when the run [from, to) enters the buffer. It removes that run,
+// or Holds would still report its keys after they were handed out. It also removes the positions
+// before the run, which the encoder has left out. The caller holds the lock.
 func (b *Buffer) trimIncoming(from, to uint64) {
 	for len(b.incoming) > 0 && !b.incoming[0].Contains(from) {
 		b.incoming = b.incoming[1:]
@@ -45,10 +47,12 @@ func (b *Buffer) trimIncoming(from, to uint64) {
 	}
 }
 
-// Holds reports whether a key has not been handed out: it is in the buffer, on its way there or
-// back to the log, or lent. The answer is valid for leases of this term up to the log index
-// knownTo. The leader asks before it creates a link under a key that a client names: a key that is
-// still held was guessed, and would be issued again.
+// Holds reports whether the leader still has a key: the key is in the buffer, is being encoded, is
+// being released (Surrender), or is lent for a new link. The leader asks before it creates a link
+// under a key that a client names. A key that is still held was guessed, and would be issued again.
+//
+// knownTo is the log index of the newest lease of this term that the buffer knows, or 0. held says
+// nothing about the keys of later leases.
 func (b *Buffer) Holds(lengthID uint32, pos uint64) (held bool, knownTo uint64, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

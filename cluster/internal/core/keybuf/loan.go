@@ -29,8 +29,9 @@ func (l *Loan) Active() bool { return l.buffer != nil }
 // Repay ends the loan, and returns the unused keys to the buffer. The others count as handed out.
 func (l *Loan) Repay(unused []Grant) { l.buffer.repay(l, unused) }
 
-// lend records the grants as those of the loan. Until the loan is repaid, Holds reports its keys,
-// so that a client who guesses one cannot use it. The caller holds the lock.
+// lend records the grants as a loan: keys for new links, which come back if the log refuses the
+// links. Until the loan is repaid, Holds reports its keys, so that a client who guesses one cannot
+// use it. The caller holds the lock.
 func (b *Buffer) lend(loan *Loan, grants []Grant) {
 	loan.buffer = b
 	loan.Grants = slices.Clone(grants)
@@ -44,20 +45,22 @@ func (b *Buffer) lend(loan *Loan, grants []Grant) {
 }
 
 // repay ends a loan. It takes back the keys that no link got, so that refused links do not use up
-// the key space, and counts the others as handed out. A loan is final, and returns no keys, if the
-// buffer has surrendered its own in the meantime.
+// the key space, and counts the others as handed out. It takes none back if Surrender has marked
+// the loan as final, because one of the keys may have been excluded since.
 func (b *Buffer) repay(loan *Loan, unused []Grant) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	// If the buffer was closed or drained in the meantime, it has written the loan off.
+	// If the buffer was closed or drained in the meantime, reset has already counted all keys of
+	// the loan as handed out.
 	if _, ok := b.loans[loan]; !ok {
 		return
 	}
 	delete(b.loans, loan)
 	b.onLoan -= loan.count
 
-	// The loan may have prevented a lease that a caller waits for.
+	// missingKeys limits leases while keys are lent, so a caller may be waiting for this loan to
+	// end.
 	if b.unmetRequest > 0 {
 		b.requestRefill()
 	}

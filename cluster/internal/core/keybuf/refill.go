@@ -25,10 +25,13 @@ const (
 	hotKeys = 250_000
 )
 
-// NextRefill returns how many keys the next lease should bring, or 0 if there are enough. If a
-// report to the log is due, it also returns how many keys were handed out since the last one, and
-// starts that count again: the caller must report them or call Unreport. After many keys, a report
-// is due even without a lease, because a crash counts all unreported keys as lost.
+// NextRefill returns what the leader should propose next for this buffer. count is the number of
+// keys to lease, or 0 for no lease.
+//
+// handedOut is the number of keys handed out since the last report to the log, or 0 if no report is
+// due. The buffer restarts that count, so the caller must report the number or call Unreport. After
+// many keys, a report is due even without a lease, because a crash counts all unreported keys as
+// lost.
 func (b *Buffer) NextRefill(now time.Time) (count int, handedOut uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -40,7 +43,8 @@ func (b *Buffer) NextRefill(now time.Time) (count int, handedOut uint64) {
 	b.measureDemand(now)
 	count, hasEnough := b.missingKeys()
 
-	// No lease follows that could clear the error. The next request starts one.
+	// Forget the error of an earlier refill if no lease is needed, because no keys will arrive to
+	// clear it. The next caller that lacks keys then waits for a new lease instead of failing.
 	if count == 0 && !b.isExhausted() {
 		b.refillErr = nil
 	}
@@ -57,8 +61,8 @@ func (b *Buffer) NextRefill(now time.Time) (count int, handedOut uint64) {
 	return count, handedOut
 }
 
-// measureDemand updates the rate at which keys are handed out, and what depends on it: the target,
-// and whether a precomputed permutation is worth its memory. The caller holds the lock.
+// measureDemand updates the rate at which keys are handed out. From the rate it derives the target,
+// which is the number of keys that the buffer tries to hold. The caller holds the lock.
 func (b *Buffer) measureDemand(now time.Time) {
 	elapsed := now.Sub(b.measuredAt).Seconds()
 	if elapsed <= measureSeconds {
@@ -74,9 +78,9 @@ func (b *Buffer) measureDemand(now time.Time) {
 	wanted := max(int(b.rate*targetSeconds), b.target*3/4)
 	b.target = min(max(wanted, b.minTarget), b.maxTarget)
 
-	// burst counts the keys handed out while the demand stays at or above hotRate. fastest
-	// precomputes the permutation after a long burst. It is dropped once the demand is well below
-	// hotRate.
+	// burst counts the keys handed out while the demand stays at or above hotRate. After a long
+	// burst, Buffer.fastest stores a precomputed permutation in b.hot. Free its memory once the
+	// demand is well below hotRate.
 	b.burst += b.taken
 	if float64(b.taken) < hotRate*elapsed {
 		b.burst = 0
@@ -99,11 +103,12 @@ func (b *Buffer) missingKeys() (count int, hasEnough bool) {
 
 	belowTarget := max(b.target-b.available-b.onLoan, 0)
 
-	// A caller that waits gets its keys even if the target has decreased in the meantime. All keys
-	// of a request have the same length, so only the keys of one length count.
+	// unmetRequest is the largest request that has found too few keys. It gets them even if the
+	// target has decreased in the meantime. All keys of a request have the same length, so only the
+	// keys of one length count.
 	_, mostOfOneLength := b.chunks.findLength(b.unmetRequest)
 	if mostOfOneLength < b.unmetRequest {
-		// Lease for two such requests, so that the next one need not wait.
+		// Lease enough for two requests of that size, so that the next one need not wait.
 		missing := 2*b.unmetRequest - mostOfOneLength
 		if b.onLoan > 0 {
 			// A crash must not lose more than maxTarget keys, so the rest is leased after the
@@ -181,8 +186,9 @@ func (b *Buffer) Add(term uint64, encoder Encoder, lease uint64, runs ...keyspac
 	return true
 }
 
-// pushInChunks adds a grant as chunks of at most ChunkKeys keys. The limit lets each chunk fit
-// into one release by a deposed leader. It reports false if the term has ended.
+// pushInChunks adds a grant as chunks of at most ChunkKeys keys. A deposed leader returns its keys
+// in commands of limited size, and each chunk must fit into one. pushInChunks reports false if the
+// term has ended.
 func (b *Buffer) pushInChunks(term uint64, g Grant) bool {
 	for g.Count > 0 {
 		chunk := g.Split(min(ChunkKeys, g.Count))

@@ -6,10 +6,13 @@ import "github.com/kgs-cluster/kgs/fsm/pb"
 // excluded, or because a request that leases directly needs the last keys of the key space.
 // Callers that want keys wait meanwhile. Unlike Drain, this needs no pause of the leader.
 
-// Surrender takes all keys out of the buffer, and returns them for a release. It keeps them aside
-// until EndSurrender, because Holds must still report them and the release may fail. Keys that are
-// lent will not come back, because one of them may be about to be excluded. The caller holds
-// Leasing until it has called EndSurrender.
+// Surrender empties the buffer but leaves it open, and returns the keys for the caller to release
+// through the log. The leader does that before it excludes a buffered key, or when a large request
+// needs the last keys of the key space.
+//
+// The buffer keeps the keys aside until EndSurrender, because Holds must still report them and the
+// release may fail. It will not take back the keys that are lent now, because one of them may be
+// about to be excluded. The caller holds the Leasing lock until it has called EndSurrender.
 func (b *Buffer) Surrender() []*pb.Grant {
 	b.mu.Lock()
 	defer b.mu.Unlock()

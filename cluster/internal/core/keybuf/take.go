@@ -23,8 +23,9 @@ func (b *Buffer) PopForClient(dst []Grant, n int) (grants []Grant, retry <-chan 
 	return b.handOut(dst, start, n), nil, nil
 }
 
-// PopForPeer hands out n keys to another node. They count as unconfirmed: if this leader is
-// deposed, its answer may be lost, and the other node asks the next leader.
+// PopForPeer is PopForClient for keys that go to another node. If this leader is deposed, its
+// answer may be lost, and that node asks the next leader. So the keys are unconfirmed: if Close
+// comes before the leader's next report to the log, they count as lost.
 func (b *Buffer) PopForPeer(n int) (grants []Grant, retry <-chan struct{}, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -39,7 +40,8 @@ func (b *Buffer) PopForPeer(n int) (grants []Grant, retry <-chan struct{}, err e
 	return b.handOut(nil, start, n), nil, nil
 }
 
-// PopForLoan lends n keys for new links. The caller must repay the loan if it gets them.
+// PopForLoan is PopForClient for the keys of new links. The keys are only lent, because the log may
+// refuse a link. A caller that gets keys must call loan.Repay with those that no link got.
 func (b *Buffer) PopForLoan(loan *Loan, n int) (grants []Grant, retry <-chan struct{}, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -74,7 +76,7 @@ func (b *Buffer) LendRemaining(loan *Loan, limit int) []Grant {
 }
 
 // Await calls pop, which wraps one of the Pop methods, until that returns keys or an error. If ctx
-// ends first, the error is ErrBusy (rule 5 of [Buffer]).
+// ends first, the error is ErrBusy.
 func Await(ctx context.Context, pop func() ([]Grant, <-chan struct{}, error)) ([]Grant, error) {
 	for {
 		grants, retry, err := pop()

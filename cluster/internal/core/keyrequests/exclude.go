@@ -14,7 +14,7 @@ const maxKeyText = 256
 
 // Exclude writes the command that excludes keys, which may be spelled as people type them.
 func (h *Handler) Exclude(ctx context.Context, space string, keys []string, idem *pb.IdempotencyKey) propose.Answer {
-	// The spelling depends on the key space, which may be new.
+	// RespellKey needs the key space, which may just have been created through another node.
 	if err := h.Reads.CatchUp(ctx); err != nil {
 		return propose.Answer{Err: err}
 	}

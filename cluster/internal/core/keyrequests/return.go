@@ -23,8 +23,8 @@ type Returned struct {
 }
 
 // Return takes back issued keys that their owner has not used, so that they can be issued again
-// after a quarantine. It splits many keys into several log entries, so that others can write in
-// between.
+// after a quarantine. It splits a large request into several commands (parts) with a log entry
+// each, so that others can write in between.
 func (h *Handler) Return(ctx context.Context, op *pb.ReturnKeys, idem *pb.IdempotencyKey) Returned {
 	if !h.needsParts(op) {
 		return h.returnPart(ctx, op, idem)
@@ -39,8 +39,8 @@ func (h *Handler) Return(ctx context.Context, op *pb.ReturnKeys, idem *pb.Idempo
 		return Returned{Err: err}
 	}
 
-	// The first answer may already cover all keys: if there is only one part, or if the answer is
-	// replayed from a version that did not split requests.
+	// The first answer may already cover all keys. There may be only one part. Or this is a retry,
+	// and gets the stored answer to a request that an older version did not split.
 	total := len(op.Keys)
 	first := h.returnPart(ctx, parts[0], idem)
 	if first.Err != nil || first.Count >= total {

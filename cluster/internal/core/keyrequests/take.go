@@ -50,10 +50,13 @@ type Handler struct {
 	Spawn   func(func(context.Context)) // runs a task that the node awaits when it closes
 }
 
-// SpaceID returns the id of a key space, which is that of its first key length. Receipt needs it.
-// If this node does not know the key space, it catches up with the log and looks again, because it
-// may just have been created through another node.
+// SpaceID returns the id of a key space, which Receipt needs. Each key length has an id, and that
+// of the first length also stands for the key space.
+//
+// If this node does not know the key space, it catches up with the log and looks again, because the
+// key space may just have been created through another node.
 func (h *Handler) SpaceID(ctx context.Context, space string) (uint32, error) {
+	// The 0 selects the first length.
 	_, id, err := h.Machine.GrantSpace(space, 0)
 	if err == nil {
 		return id, nil
@@ -105,8 +108,9 @@ func (h *Handler) TakeOnce(ctx context.Context, space string, count uint64, owne
 		}
 		last = result
 
-		// On a retry, a stored lease may have more keys than are missing, if the record of the
-		// previous one has expired.
+		// SameLength appends the new keys, and drops the earlier ones if the key space has grown.
+		// First cuts off surplus keys, which only a retry can bring: an earlier part leases anew if
+		// its stored answer has expired, but a later part still repeats its old count.
 		grants = keybuf.SameLength(grants, leased)
 		grants = keybuf.First(grants, count)
 		missing = count - keybuf.CountKeys(grants)
@@ -138,7 +142,8 @@ func (h *Handler) write(ctx context.Context, cmd *pb.Command) propose.Answer {
 
 // Receipt returns the signed proof that owner has taken the grants from the key space with this id.
 func (h *Handler) Receipt(spaceID uint32, grants []keybuf.Grant, owner string) []byte {
-	// Grants of the first key length have no id of their own. Most receipts list only one run.
+	// A receipt names the id of its key length. A grant has that id in Space, except that it has 0
+	// for the first length, whose id is spaceID. Most receipts list only one run.
 	receipt := fsm.Receipt{
 		Space:  cmp.Or(grants[0].Space, spaceID),
 		Grants: make([]fsm.Grant, 0, 1),
@@ -152,7 +157,9 @@ func (h *Handler) Receipt(spaceID uint32, grants []keybuf.Grant, owner string) [
 		receipt.Grants = append(receipt.Grants, fsm.Grant{Lease: g.Lease, From: g.From, Count: g.Count})
 	}
 
-	// Until all nodes know the newer format, sign in the older one.
+	// Both methods sign a receipt with which only the owner can return keys. With SealOwned,
+	// anybody who has the receipt can create links under them. SealFor is the format of older
+	// command sets, in which only the owner can.
 	sign := receipt.SealOwned
 	if h.Machine.Version() < cmdset.OwnedReceipts {
 		sign = receipt.SealFor

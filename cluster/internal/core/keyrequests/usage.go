@@ -94,8 +94,8 @@ func Usages(m *fsm.Machine, rows []*pb.Keyspace, buffers map[string]keybuf.Stats
 }
 
 // Usage returns the statistics of a key space, given the rows of its lengths, shortest first.
-// buffer describes the leader's buffer. Read it before the rows, which then have all leases that
-// it knows.
+// buffer describes the leader's buffer. The caller must fetch buffer first and the rows second, so
+// that the rows include every lease that has reached the buffer.
 func Usage(m *fsm.Machine, lengths []*pb.Keyspace, buffer keybuf.Stats, now time.Time) KeyspaceStats {
 	newest := lengths[len(lengths)-1]
 	s := KeyspaceStats{
@@ -163,9 +163,10 @@ func growth(m *fsm.Machine, newest *pb.Keyspace) (grows bool, obstacle string) {
 	}
 }
 
-// withoutOldBuffer returns rows that count the buffer of an earlier term as lost. The log does so a
-// second or more after the election (Issuer.CountLost). Until then the keys would count as left,
-// even those that callers have received. The first row has the buffer's counts for all lengths.
+// withoutOldBuffer returns rows in which the keys that were buffered in an earlier term count as
+// lost. The state machine may make that correction only a second or more after the election
+// (Issuer.CountLost). Until then the keys would count as left, even those that callers have
+// received. The first row has the buffer's counts for all lengths.
 func withoutOldBuffer(lengths []*pb.Keyspace, term uint64) []*pb.Keyspace {
 	if lengths[0].Buffered == 0 || lengths[0].BufferTerm >= term {
 		return lengths
@@ -177,17 +178,18 @@ func withoutOldBuffer(lengths []*pb.Keyspace, term uint64) []*pb.Keyspace {
 	return append([]*pb.Keyspace{first}, lengths[1:]...)
 }
 
-// unreported returns how many keys the leader has handed out that the log still counts as buffered,
-// because the leader reports them only once a second. first is the row of the first length, which
-// has the buffer's counts for the whole key space. Usage counts them as issued, so that the
-// statistics do not lag.
+// unreported returns how many keys the leader has handed out but not yet reported to the log, which
+// it may do only once a second. The log still counts these keys as buffered. Usage counts them as
+// issued, so that the statistics do not lag. first is the row of the first length, which has the
+// buffer's counts for the whole key space.
 func unreported(first *pb.Keyspace, buffer keybuf.Stats) uint64 {
 	if buffer.Term != first.BufferTerm {
 		return 0
 	}
 
-	// Both numbers are upper bounds. The first is too high if the row's tally began after some
-	// reports, the second while a lease is on its way into the buffer.
+	// Both estimates can only be too high, so the smaller one is better. sinceReport is too high if
+	// the row began to sum up the reports (in Tally) in the middle of the term. gone is too high
+	// while a lease is on its way into the buffer.
 	sinceReport := buffer.HandedOut - min(buffer.HandedOut, first.Tally.GetHandedOut())
 	gone := first.Buffered - min(first.Buffered, uint64(buffer.Available))
 	return min(sinceReport, gone)
@@ -195,9 +197,9 @@ func unreported(first *pb.Keyspace, buffer keybuf.Stats) uint64 {
 
 // setCounts sets the counts that add up to the size, and the forecast.
 func (s *KeyspaceStats) setCounts(counts fsm.KeyCounts) {
-	// For a redeemable key space, the count of its codes decides how many keys were issued, and the
-	// rest were burned. That count is certain, because every version has kept it, also for codes
-	// that a restore has brought back.
+	// A key space with codes also counts the codes that it has issued. That count is exact: every
+	// version of kgs has kept it, and it includes codes that a restore has brought back. So it
+	// decides how many keys were issued, and how many were burned instead.
 	if s.Codes != nil {
 		issuedOrBurned := counts.Issued + counts.Burned
 		counts.Issued = min(s.Codes.Counts.GetIssued(), issuedOrBurned)
@@ -219,8 +221,9 @@ func (s *KeyspaceStats) setCounts(counts fsm.KeyCounts) {
 	s.Exhausted = forecast(counts.Left, counts.Rate)
 }
 
-// forecast returns how long the keys that are left last at a rate per second. As in
-// KeyspaceStats.Exhausted, that is at least a nanosecond, and 0 stands for more than maxForecast.
+// forecast returns the time until left keys are used up at rate keys per second. It returns 0 if
+// that takes maxForecast or longer. Any other result is at least a nanosecond, even if no key is
+// left.
 func forecast(left uint64, rate float64) time.Duration {
 	switch {
 	case left == 0:

@@ -72,8 +72,8 @@ type servedTerm struct {
 	ended  <-chan struct{} // closed when the node stops serving, or closes
 }
 
-// New returns the leadership of a node that closes with ctx. It calls fail if the node cannot
-// continue.
+// New returns the Leadership of a node. ctx must end when the node closes. fail must stop the node,
+// and is called if raft is stuck (ErrStuck).
 func New(ctx context.Context, futures *await.Futures, log hclog.Logger, fail func(error)) *Leadership {
 	return &Leadership{
 		ctx:          ctx,
@@ -153,9 +153,9 @@ func (l *Leadership) Resign(term uint64, why *Reason) {
 // HasResigned reports whether Resign was called for the term.
 func (l *Leadership) HasResigned(term uint64) bool { return l.resignedTerm.Load() == term }
 
-// Await waits until this node serves. It returns a context that ends with the term, or at a
-// Restart. It is for work outside this package that only the leader may do, such as sending
-// webhooks.
+// Await waits until this node serves requests as the leader. It returns a context that ends when
+// the node stops serving: at the end of the term, or at Leadership.Restart. It is for work outside
+// this package that only the leader may do, such as sending webhooks.
 func (l *Leadership) Await(ctx context.Context) (context.Context, error) {
 	select {
 	case termCtx := <-l.termContexts:
@@ -195,9 +195,10 @@ const StuckAfter = 15 * time.Second
 // ErrStuck means that raft has refused entries for StuckAfter, so the node cannot continue.
 var ErrStuck = errors.New("raft is stuck in a leadership transfer that has ended; the node must be restarted")
 
-// AwaitCommit makes sure that raft accepts entries again after a failed transfer, and returns nil
-// once one is committed. If raft is stuck, it stops the node with ErrStuck, because only a restart
-// helps. passBarrier makes the same check at the start of a term.
+// AwaitCommit checks that raft accepts entries again after a failed leadership transfer. It appends
+// a barrier, and returns nil once that is applied. If raft keeps answering that a transfer is in
+// progress, AwaitCommit stops the node with ErrStuck, because only a restart of the process helps.
+// passBarrier makes the same check at the start of a term.
 func (l *Leadership) AwaitCommit(ctx context.Context) error {
 	deadline := time.Now().Add(StuckAfter)
 	ctx, cancel := context.WithTimeout(ctx, StuckAfter+barrierTimeout)

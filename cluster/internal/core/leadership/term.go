@@ -38,8 +38,9 @@ const (
 	barrierRetry   = 50 * time.Millisecond // the pause between two attempts
 )
 
-// Run starts and stops the work as raft reports changes of leadership, until ctx ends. It never
-// waits for the work to begin, because raft blocks when nobody reads its reports.
+// Run starts the leader's work when raft reports that this node is elected, and stops it when raft
+// reports the loss of leadership. It returns when ctx ends. It never waits for the work to begin,
+// because raft blocks when nobody reads its reports.
 func (l *Leadership) Run(ctx context.Context, work Work) {
 	elected := false
 
@@ -55,14 +56,15 @@ func (l *Leadership) Run(ctx context.Context, work Work) {
 				stop = l.startTerm(ctx, work)
 			} else {
 				l.losses.record()
-				// AwaitRetired waits until lastRetired has caught up with lastServed.
+				// work.Deposed cleans up after the term, for example by returning the buffered
+				// keys. Its callback marks the term as retired, which AwaitRetired waits for.
 				served := l.lastServed.Load()
 				stop = work.Deposed(ctx, func() { l.lastRetired.Store(served) })
 			}
 
 		case term := <-l.restart:
-			// Restart asks to begin again in the same term. The new barrier settles the outcome of
-			// all earlier proposals.
+			// Restart asks to begin again in the same term. After the new barrier, the state shows
+			// which of the earlier proposals have taken effect.
 			if elected && l.ServesIn(term) {
 				stop()
 				stop = l.startTerm(ctx, work)
@@ -83,7 +85,8 @@ func (l *Leadership) startTerm(ctx context.Context, work Work) (stop func()) {
 	tasks.Go(func() { work.Elected(ctx) })
 
 	return func() {
-		// The node must stop issuing keys before anything else happens.
+		// The node must stop issuing keys before anything else happens. serve may still be starting
+		// up and undo that, so stopServing is repeated after each step.
 		l.stopServing(work)
 
 		// Until the context ends, serve can still open buffers. Afterwards none is opened.
@@ -119,7 +122,8 @@ func (l *Leadership) serve(ctx context.Context, work Work, tasks *sync.WaitGroup
 		return
 	}
 
-	// This ends a pause from an earlier term, or from before a Restart.
+	// A transfer or a restore may have left the leader paused, in an earlier term or before a
+	// Restart.
 	l.Unpause()
 	l.lastServed.Store(&servedTerm{number: term, ended: ctx.Done()})
 	work.Open(ctx, term, tasks)

@@ -110,10 +110,10 @@ func New(ctx context.Context, cfg Config) *Proposer {
 		Help:      "From the proposal of a log entry by this node to its application.",
 	})
 
-	// Only full entries may follow one that is in flight. Raft's main loop does nothing else
-	// while it writes an entry. If the next one were waiting, the loop would write it too before
-	// it noticed that the first is committed, and the callers of the first would wait for
-	// another sync.
+	// While an entry is in flight, the next one waits unless it is full (OnlyFull). Raft's main
+	// loop does nothing else while it writes an entry. If a second one were queued, the loop would
+	// write it before it noticed that the first is committed. The callers of the first would then
+	// wait for another disk sync.
 	limits := await.Limits{
 		Queued:   MaxQueuedCalls,
 		InFlight: maxEntriesInFlight,
@@ -122,6 +122,7 @@ func New(ctx context.Context, cfg Config) *Proposer {
 		Bytes:    MaxEntryBytes,
 	}
 	if cfg.Network != nil {
+		// If the nodes are far apart, an entry that is not full waits only for this long.
 		limits.Gap = p.gap
 	}
 
@@ -137,8 +138,8 @@ func (p *Proposer) gap() time.Duration {
 }
 
 // recordLatency records how long an entry took from its proposal until it was applied. It also
-// updates workTime, the moving average of that latency without the network's round trip, from
-// which the proposer computes the gap.
+// updates workTime, the moving average of that latency without the network's round trip.
+// Proposer.gap uses it to decide how soon the next entry may follow one that is in flight.
 func (p *Proposer) recordLatency(latency time.Duration) {
 	p.entryDuration.Observe(latency.Seconds())
 	if p.cfg.Network == nil {
@@ -276,15 +277,16 @@ func (p *Proposer) admit(calls []*Call, clockRefusal error) []*Call {
 func (p *Proposer) newEntry(calls []*Call, now int64) *pb.Entry {
 	entry := &pb.Entry{Version: p.cfg.Machine.Version(), Time: now, Node: p.cfg.Node}
 
-	// Position is the last applied index and the hash chain at that index. The other nodes compare
-	// this hash with their own, and so notice if their state differs.
+	// The entry carries this node's last applied index, and the hash of its state at that index.
+	// The other nodes compare this hash with their own, and so notice if their state differs.
 	entry.CheckIndex, entry.CheckChain = p.cfg.Machine.Position()
 
 	for _, c := range calls {
 		entry.Commands = append(entry.Commands, c.Commands...)
 	}
 
-	// The command that raises the version has its own entry, which needs the new version.
+	// The command that raises the version of the command set is alone in its entry. That entry must
+	// already carry the new version.
 	if len(entry.Commands) == 1 {
 		entry.Version = max(entry.Version, fsm.Needs(entry.Commands[0]))
 	}

@@ -50,19 +50,22 @@ func newIDSession() *idSession {
 	return &idSession{id: rand.Uint64(), next: 1, oldestOpen: 1, finished: map[uint64]struct{}{}}
 }
 
-// Assign gives each command its id. The caller must call Finish with the same commands later.
+// Assign gives each command a request id, so that the state machine executes it only once even if
+// it is sent again. An id is a session, which is a random number, and a sequence number within that
+// session. The caller must call Finish with the same commands later.
 func (r *RequestIDs) Assign(commands []*pb.Command) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	// If a slow command holds back too many results, further commands get a new session.
+	// The state machine forgets the results of a session in order, so one slow command makes it
+	// keep all later ones. If those become too many, further commands get a new session.
 	if len(r.newest.finished) >= r.heldBack && len(r.old) < maxOldSessions {
 		r.old = append(r.old, r.newest)
 		r.newest = newIDSession()
 	}
 
-	// The state machine learns only from a command that an old session is finished. So such a
-	// session numbers one last command before it is dropped.
+	// The state machine learns that an old session is finished only from another id of that
+	// session. So one last command gets such an id before the session is dropped.
 	ended := slices.IndexFunc(r.old, (*idSession).isFinished)
 	if ended >= 0 && len(commands) > 0 {
 		r.old[ended].assign(commands[:1])

@@ -40,8 +40,8 @@ type freshness struct {
 	pendingAt    time.Time // becomes currentAt once pendingIndex is applied
 }
 
-// advance records that the state has everything that was committed at the given time. It never
-// moves back. The age counts from that time.
+// advance records that this node's state has everything that was committed at the given time. The
+// age of the state counts from the latest such time, so advance ignores an earlier one.
 func (f *freshness) advance(at time.Time) {
 	sinceStart := int64(at.Sub(f.start))
 	for {
@@ -57,9 +57,12 @@ func (f *freshness) age() time.Duration {
 	return time.Since(f.start) - time.Duration(f.currentAt.Load())
 }
 
-// observe updates the age from an append that arrives at now. The state is current as of the
-// previous append once it includes the commit index of this one; the leader has read that index
-// after the previous append arrived. isApplied reports whether the state includes a log index.
+// observe updates the age of a follower's state when an append (raft's AppendEntries) arrives at
+// now. isApplied reports whether the state includes a log index.
+//
+// The leader read the commit index of this append after the previous append had arrived here. So
+// once that index is applied, the state has everything that was committed at that arrival. Until
+// then, observe keeps the index in pendingIndex.
 func (f *freshness) observe(req *raft.AppendEntriesRequest, now time.Time, isApplied func(index uint64) bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -81,7 +84,8 @@ func (f *freshness) observe(req *raft.AppendEntriesRequest, now time.Time, isApp
 		f.pendingIndex = 0
 	}
 
-	// The commit index of a partial append may not cover all committed entries.
+	// The leader marks an append as partial if its commit index may not cover all committed
+	// entries. Such an append proves nothing.
 	if raftnet.IsPartial(req) {
 		return
 	}
@@ -110,8 +114,7 @@ func (r *Reader) ObserveAppend(req *raft.AppendEntriesRequest) {
 	}
 }
 
-// hasApplied reports whether the state machine has applied all commands up to index. The age may be
-// lowered only once the leader's commit index passes this test.
+// hasApplied reports whether the state machine has applied all commands up to index.
 func (r *Reader) hasApplied(index uint64) bool {
 	if r.cfg.Raft.AppliedIndex() < index {
 		return false

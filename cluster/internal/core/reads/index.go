@@ -15,15 +15,16 @@ func (r *Reader) ReadIndex(ctx context.Context) (uint64, error) {
 	return r.rounds.Do(ctx, r.confirmedIndex)
 }
 
-// confirmedIndex returns the read index as the leader. The order of its steps makes it safe:
-// First it reads the commit index. What this node has applied is not enough, because a follower
-// may have applied more and answered from it. Then a majority confirms that this node still
-// leads, in the same term.
+// confirmedIndex returns the read index: the log index that a node must apply before it answers a
+// linearizable read. It runs on the leader, and the order of its two steps makes it safe:
 //
-// VerifyLeader does not prove this. It also counts answers to heartbeats that were sent before
-// the call, so a process that was paused, or whose answers took long, would confirm itself.
-// confirmedIndex calls it only because it sends a heartbeat to every peer. The transport
-// decides which answers count.
+// First it reads the commit index. What this node has applied is not enough, because a follower may
+// have applied more and answered from it. Then a majority confirms that this node still leads, in
+// the same term. Only answers to messages that were sent after BeginRound count.
+//
+// Raft's VerifyLeader is no such confirmation. It also counts answers to heartbeats that were sent
+// before the call, so a process that was paused, or whose answers took long, would confirm itself.
+// confirmedIndex calls it only because it sends a heartbeat to every peer.
 func (r *Reader) confirmedIndex() (uint64, error) {
 	term, err := r.cfg.Leadership.Leading()
 	if err != nil {
@@ -43,8 +44,8 @@ func (r *Reader) confirmedIndex() (uint64, error) {
 		return 0, failure.ErrNotLeader
 	}
 
-	// ServesIn is not enough: it may take a while to notice that leadership was lost and won
-	// again, and another leader may have written in between.
+	// IsElected asks raft itself, while ServesIn lags behind it. The node may have lost leadership
+	// and won it again unnoticed, and another leader may have written in between.
 	if !r.cfg.Leadership.ServesIn(term) || !r.cfg.Leadership.IsElected(term) {
 		return 0, failure.ErrNotLeader
 	}
@@ -69,9 +70,9 @@ func (r *Reader) lastCommand(index uint64) (uint64, error) {
 }
 
 // majorityConfirms waits until a majority has answered, in the term, a message that was sent after
-// the round began. That proves that no other node had become the leader when the read index was
-// chosen, so the index misses no acknowledged write. It reports false after a heartbeat timeout,
-// because by then the leader has lost its lease.
+// BeginRound returned round. That proves that no other node had become the leader when the read
+// index was chosen, so the index misses no acknowledged write. It reports false after a heartbeat
+// timeout, because a leader steps down if no majority answers for that long.
 func (r *Reader) majorityConfirms(term, round uint64) bool {
 	servers, err := r.cfg.Peers.Servers(peers.All)
 	if err != nil {

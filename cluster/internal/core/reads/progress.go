@@ -73,9 +73,10 @@ func (p *Progress) FallBehind() {
 	pace.Wake(p.fellBehind)
 }
 
-// AwaitStart waits until the node has caught up, but at most until two seconds after its start.
-// Local reads call it: a node that has just started may know less than it has acknowledged, but
-// redirects must also work without a majority. It fails only if ctx ends first.
+// AwaitStart waits until the node has caught up with the leader, or has been running for
+// startTimeout. Reads that do not ask the leader call it, because a node that has just started may
+// know less than it has acknowledged. The wait is limited because redirects must also work without
+// a majority. It fails only if ctx ends first.
 func (p *Progress) AwaitStart(ctx context.Context) error {
 	if p.waitEnded.Load() {
 		return nil
@@ -136,8 +137,8 @@ func (r *Reader) tryCatchUp(ctx context.Context) error {
 
 // CatchUpIfBehind waits until this node has applied the entries that it knows to be committed. It
 // asks the leader only if this node may be behind: if it has not caught up, or has not heard from
-// the leader for a heartbeat timeout. That makes it cheaper than CatchUp, but not linearizable.
-// The check of a token before a change uses it.
+// the leader for a heartbeat timeout. That makes it cheaper than CatchUp, but not linearizable. A
+// node calls it before it checks the token of a write.
 func (r *Reader) CatchUpIfBehind(ctx context.Context) error {
 	if !r.cfg.Progress.CaughtUp() || !r.InContact() {
 		return r.CatchUpAfterStart(ctx)

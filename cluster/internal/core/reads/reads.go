@@ -70,13 +70,14 @@ type Reader struct {
 	fresh  freshness
 }
 
-// New returns the reader of a node that closes with ctx. age is an estimate of how old the stored
-// state was at the node's start, and is the initial value of Age.
+// New returns the Reader of a node. ctx must end when the node closes. age is an estimate of how
+// old the stored state was at the node's start, and is the initial value of Age.
 func New(ctx context.Context, cfg Config, age time.Duration) *Reader {
 	r := &Reader{ctx: ctx, cfg: cfg}
 	r.rounds.Gap = func() time.Duration { return pace.Gap(cfg.Transport.Distance(), 0) }
 
-	// currentAt counts from the start, and the state was last current age before that.
+	// currentAt is relative to the node's start. It is negative, because the state was last current
+	// before the start.
 	r.fresh.start = cfg.Started
 	r.fresh.currentAt.Store(-int64(age))
 	return r
