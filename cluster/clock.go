@@ -21,13 +21,15 @@ type ClockSet struct {
 	Index   uint64 // as in Outcome
 }
 
-// SetClock sets the cluster's clock back to the leader's time. now is the caller's time, and the
-// two must be close, because either may be wrong. SetClock also corrects the timestamps written
-// while the clock was ahead, as many as the deadline allows. from is "" or the Next of the
-// previous call. SetClock is safe to repeat.
+// SetClock sets the cluster's clock back to the leader's time. now is the caller's time. It must be
+// close to the leader's, because either clock may be wrong.
+//
+// SetClock also corrects the timestamps that were written while the cluster's clock was ahead, as
+// many as the deadline allows. from is "" or the Next of the previous call. SetClock is safe to
+// repeat.
 func (n *Node) SetClock(ctx context.Context, now time.Time, from string) (ClockSet, error) {
-	// Each log entry corrects some rows. No further one begins after half of the time, so that
-	// the last one can finish.
+	// Each log entry corrects some rows. The loop stops once half of the time until the deadline
+	// has passed, so that its last entry can finish in time.
 	began := time.Now()
 	stopAt := began.Add(time.Until(await.Deadline(ctx)) / 2)
 
@@ -67,7 +69,8 @@ func (n *Node) stepDownForClock(ctx context.Context) (stuck bool) {
 		return false
 	}
 
-	// Only a refusal means stuck, and not if another transfer or a restore is merely in the way.
+	// The node is stuck if the transfer is refused. ErrInProgress is a refusal too, but does not
+	// count: it only lasts until another transfer or a restore has ended.
 	err := n.transferToAny(ctx)
 	return errors.Is(err, ErrRefused) && err != transfer.ErrInProgress
 }

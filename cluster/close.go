@@ -84,7 +84,7 @@ func (n *Node) closeParts() error {
 	}
 
 	// The transport holds back empty appends while the cluster is idle, and raft's shutdown would
-	// wait for them.
+	// wait for them. StayAwake ends them.
 	shutdown := n.raft.Shutdown()
 	allowSleep := n.transport.StayAwake()
 	defer allowSleep()

@@ -66,7 +66,8 @@ func (n *Node) advanceClock(ctx context.Context, space string) error {
 	cmd := &pb.Command{Op: &pb.Command_UpdateKeyspace{UpdateKeyspace: noChange}}
 	_, err := n.writes.WriteOne(ctx, cmd)
 
-	// The caller only reads, so it must not be told of an unknown outcome.
+	// An unknown outcome would tell the caller that it may have changed something, but it has only
+	// asked for a read.
 	if errors.Is(err, fsm.ErrOutcomeUnknown) {
 		return fmt.Errorf("%w: the cluster's clock could not be advanced", ErrNoLeader)
 	}
@@ -77,9 +78,9 @@ func (n *Node) advanceClock(ctx context.Context, space string) error {
 // somebody has typed it. A change that has succeeded is safe to repeat, so only a refusal is stored
 // under the idempotency key.
 func (n *Node) ChangeCode(ctx context.Context, op *pb.ChangeCode, idem *Idempotency) (*pb.CodeChange, Outcome) {
-	// The state machine cannot correct typing, because Unicode's tables differ between builds.
-	// If the code is not spelled as this node expects, catch up before correcting it: the key space
-	// may be new, or have grown.
+	// This node corrects the spelling, such as look-alike characters. A command must not do that,
+	// because Unicode's tables differ between builds. Unless the code is well-formed as it is, the
+	// node catches up first: the key space may be new, or have grown.
 	code, ok := n.machine.RespellCode(op.Keyspace, op.Code)
 	if !ok || code != op.Code {
 		if err := n.catchUp(ctx, Linearizable); err != nil {

@@ -152,7 +152,7 @@ func (c Config) withDefaults() Config {
 	c.BufferMin = cmp.Or(c.BufferMin, 10_000)
 	c.BufferMax = cmp.Or(c.BufferMax, max(1_000_000, c.BufferMin))
 
-	// If only one of the two timeouts is set, the other one keeps Heartbeat at or below Election.
+	// Heartbeat must not exceed Election. If only one is set, the other's default adapts to it.
 	election := cmp.Or(c.Election, DefaultHeartbeat)
 	c.Heartbeat = cmp.Or(c.Heartbeat, min(DefaultHeartbeat, election))
 	c.Election = cmp.Or(c.Election, max(DefaultHeartbeat, c.Heartbeat))
@@ -178,7 +178,7 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// Validate reports all faults at once, each with what to do.
+// Validate reports all mistakes in the settings at once. The messages say how to correct them.
 func (c Config) Validate() error {
 	c = c.withDefaults()
 

@@ -54,12 +54,12 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 func (n *Node) takeGrants(ctx context.Context, r *TakeRequest) (grants []keybuf.Grant, logged *pb.Result, err error) {
 	switch {
 	case r.hasCodeTerms() || n.machine.IsRedeemable(r.Keyspace):
-		// Codes go through the log, which records them with their terms.
+		// Codes go through the log, which records them with their label, uses and expiry.
 		return n.keyRequests.TakeCodes(ctx, r.takeCodesOp(), r.Idempotency.toProto())
 
 	case r.Idempotency != nil && !r.Buffered:
-		// A retry must get the same keys, so the log records which they are. With Buffered, the
-		// caller wants that only for codes.
+		// A retry must get the same keys, so the log records which they are. A caller that sets
+		// Buffered gives that up for the speed of the buffer.
 		return n.keyRequests.TakeOnce(ctx, r.Keyspace, uint64(r.Count), r.Owner, r.Idempotency.toProto())
 
 	default:
@@ -96,13 +96,14 @@ func joinKeys(grants []keybuf.Grant) []byte {
 	return keys
 }
 
-// ReturnKeys takes back keys. If one of them cannot be returned, none is. The receipt proves
-// that they were issued to the caller, whose TakeRequest.Owner is passed in as. If as is empty,
-// the keys must have been taken without a token.
+// ReturnKeys takes back keys. If one of them cannot be returned, none is. The receipt proves that
+// they were issued to the caller. The parameter as is the TakeRequest.Owner that has taken them. If
+// it is empty, the keys must have been taken without a token.
 //
-// Many keys take several log entries, so that others can write in between. If one of them
-// is bound or returned by somebody else meanwhile, all others are returned, and the error
-// says so. Count is then set despite the error; if the outcome is unknown, it is a lower bound.
+// A large request is split into several log entries, so that others can write in between. It can
+// therefore succeed in part: if somebody else binds or returns one of the keys meanwhile, all other
+// keys are returned, and the error says so. Outcome.Count is then set despite the error. If the
+// outcome is unknown, Count is a lower bound.
 func (n *Node) ReturnKeys(ctx context.Context, as string, receipt []byte, keys []string, idem *Idempotency) Outcome {
 	op := &pb.ReturnKeys{As: as, Receipt: receipt, Keys: keys}
 	returned := n.keyRequests.Return(ctx, op, idem.toProto())
@@ -136,15 +137,16 @@ func (n *Node) Key(ctx context.Context, level Level, space, key string) (fsm.Key
 		return fsm.KeyState{}, err
 	}
 
-	// The answer would tell a guesser whether a code is issued.
+	// In a redeemable key space, the state of a key would let somebody test guessed codes.
 	if n.machine.IsRedeemable(space) {
 		return fsm.KeyState{}, fmt.Errorf("%w: %q", fsm.ErrRedeemable, space)
 	}
 	return n.machine.Key(space, key)
 }
 
-// KeyRows returns up to limit rows of used_keys, or of unused_keys if used is false. They are in
-// order of key length, and begin with the first row that starts at or after from.
+// KeyRows returns up to limit rows of used_keys, or of unused_keys if used is false. Each row is a
+// run of positions. The rows are ordered by key length and then by position. They begin with the
+// first row that starts at or after from.
 func (n *Node) KeyRows(ctx context.Context, level Level, used bool, space string, from KeyPlace, limit int) ([]KeyRow, error) {
 	if err := n.catchUp(ctx, level); err != nil {
 		return nil, err

@@ -14,9 +14,10 @@ import (
 
 // CreateKeyspace adds a key space. If one with the same definition exists, it returns that one.
 func (n *Node) CreateKeyspace(ctx context.Context, r KeyspaceRequest, idem *Idempotency) (CreatedKeyspace, error) {
-	// The secret determines the order in which the keys are issued, so that nobody can predict it.
-	// The state machine may replace it by one that it derives from the first key space, so that a
-	// key space that is lost and created again has the same order.
+	// The secret determines which key each position has, so nobody can predict the keys. If the
+	// cluster has a key space already, the state machine derives the secret from its first one
+	// instead. A key space that is lost and created again then has the same keys at the same
+	// positions, so a floor can keep it from issuing them twice.
 	secret := make([]byte, keyspace.CipherKeySize)
 	rand.Read(secret)
 
@@ -98,7 +99,8 @@ func (n *Node) writeKeyspace(ctx context.Context, cmd *pb.Command) (CreatedKeysp
 
 // Keyspaces returns the statistics of all key spaces.
 func (n *Node) Keyspaces(ctx context.Context, level Level) ([]KeyspaceStats, error) {
-	// Ask for the buffers first, so that the rows have every lease that the buffers know.
+	// Ask the leader about its buffers before reading the key space's rows. In the other order, a
+	// buffer could hold keys of a lease that the rows do not count yet.
 	buffers := keyrequests.LeaderBuffers(ctx, n.router.Current(), n.peers)
 	if err := n.catchUp(ctx, level); err != nil {
 		return nil, err
@@ -113,7 +115,8 @@ func (n *Node) Keyspaces(ctx context.Context, level Level) ([]KeyspaceStats, err
 
 // Keyspace returns the statistics of a key space. "" is the default one.
 func (n *Node) Keyspace(ctx context.Context, level Level, name string) (KeyspaceStats, error) {
-	// Ask for the buffers first, so that the rows have every lease that the buffers know.
+	// Ask the leader about its buffers before reading the key space's rows. In the other order, a
+	// buffer could hold keys of a lease that the rows do not count yet.
 	buffers := keyrequests.LeaderBuffers(ctx, n.router.Current(), n.peers)
 	if err := n.catchUp(ctx, level); err != nil {
 		return KeyspaceStats{}, err
@@ -124,6 +127,6 @@ func (n *Node) Keyspace(ctx context.Context, level Level, name string) (Keyspace
 		return KeyspaceStats{}, err
 	}
 
-	// The buffers go by the name in the rows, which is "default" where name is "".
+	// Look the buffer up by the row's name, because name may be "" for the default key space.
 	return keyrequests.Usage(n.machine, lengths, buffers[lengths[0].Name], n.cfg.Now()), nil
 }

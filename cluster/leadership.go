@@ -25,8 +25,8 @@ func (n *Node) leaderWork() leadership.Work {
 
 // leaderTasks returns what runs in the background while this node leads.
 func (n *Node) leaderTasks() []func(context.Context) {
-	// A new cluster must raise the version of its command set before the leader can fill the
-	// buffer of the default key space.
+	// In a new cluster, the issuer leaves the default buffer empty until the command set supports
+	// seals. upgrades.Run returns once it has raised the command set, so Prefill follows it.
 	upgradeAndPrefill := func(ctx context.Context) {
 		n.upgrades.Run(ctx)
 		n.issuer.Prefill()
@@ -69,7 +69,9 @@ func (n *Node) prepareTerm(ctx context.Context, term uint64) bool {
 	// The leader's time goes into every entry, so compare it with that of the others first.
 	n.clock.Verify(ctx, n.peers)
 
-	// After an election, leases skip a random number of keys, in case a lost log has issued them.
+	// After an election, leases jump over a random number of positions. If all disks were rolled
+	// back, the next positions may have been issued already. A leader to which its predecessor has
+	// handed over continues with the predecessor's number.
 	n.issuer.DrawJump(term, n.transport.HandedOver())
 
 	founder := membership.Founder{
@@ -92,8 +94,9 @@ func (n *Node) AwaitLeading(ctx context.Context) (context.Context, error) {
 	return n.leadership.Await(ctx)
 }
 
-// releaseLeftovers returns the keys that a deposed leader has left in its buffers, through the
-// new leader. It tries once, in the background, and calls done afterwards. stop gives up early.
+// releaseLeftovers gives back the keys that this node still had in its buffers when it lost
+// leadership. It sends them to the new leader once, in the background, and calls done afterwards.
+// The caller can cancel the attempt with stop.
 func (n *Node) releaseLeftovers(ctx context.Context, done func()) (stop func()) {
 	commands := n.issuer.Leftovers()
 	if len(commands) == 0 {
@@ -135,8 +138,8 @@ func (n *Node) HandOver(ctx context.Context) {
 		n.log.Warn("stopping as the leader", "reason", err)
 	}
 
-	// A leader that has resigned, instead of handing over in order, still has its keys. Wait until
-	// releaseLeftovers has returned them through the new leader.
+	// An unhealthy leader resigns: it stops serving at once, without returning its buffered keys.
+	// Wait until releaseLeftovers has returned them through the new leader.
 	if n.leadership.HasResigned(term) {
 		n.leadership.AwaitRetired(ctx)
 	}

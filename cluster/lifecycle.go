@@ -44,7 +44,9 @@ func (n *Node) newLifecycle() *lifecycle.Loop {
 	})
 }
 
-// Facts returns what the node knows about itself and its cluster at the moment.
+// Facts returns what the node knows about itself and its cluster at the moment. Facts.CaughtUp says
+// that the node has caught up with a leader at some time since its start. Facts.Current says that
+// it is caught up now, and also leads or has just heard from the leader.
 func (l lifecycleNode) Facts() lifecycle.Facts {
 	n := l.n
 	facts := lifecycle.Facts{
@@ -77,14 +79,14 @@ func (l lifecycleNode) Status(ctx context.Context, target string) (*clusterpb.St
 }
 
 // Join asks the node at target to add this one to its cluster, and returns the id of that cluster.
-// If target is "", this node leads and asks itself. moves is set for a member that only has a new
-// address.
+// If target is "", this node leads and asks itself, and the id is "". moves is set if the node is a
+// member already, and only reports a new address.
 func (l lifecycleNode) Join(ctx context.Context, target string, moves bool) (cluster string, err error) {
 	n := l.n
 	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
 	defer cancel()
 
-	// Listens says that the node itself asks, not an admin, so it answers at its address already.
+	// Listens tells the leader that this node is running, and should answer at its address.
 	// A member that moves leaves NonVoter unset and so keeps its role: the leader would refuse
 	// that flag from a voter.
 	request := &clusterpb.JoinRequest{
@@ -133,7 +135,8 @@ func (l lifecycleNode) Found() error {
 	}
 	n.log.Info("cluster formed", "cluster", n.dir.ID.Name().Cluster, "nodes", n.cfg.initialCluster())
 
-	// The node has waited for a heartbeat timeout already, so it need not wait for another.
+	// Raft would wait for a heartbeat timeout before it campaigns. The lifecycle loop has waited
+	// that long before it called Found, so the election can start at once.
 	if !n.health.AvoidsLeadership() {
 		n.transport.ElectNow(n.ctx, n.raft.CurrentTerm())
 	}

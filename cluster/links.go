@@ -90,9 +90,11 @@ func (n *Node) ChangeLinks(ctx context.Context, changes []LinkChange) []Outcome 
 	return n.mutateAll(ctx, commands)
 }
 
-// Link finds a link. at is its key, which in a case-insensitive key space may be written
-// differently from key. If a link does not exist at level Local, Link tries again at level
-// Linearizable, because it may have been created through another node, or by a restore.
+// Link finds a link. The result at is the key under which the link is stored. In a case-insensitive
+// key space, it may be spelled differently from key.
+//
+// If a Local read finds no link, Link catches up with the leader and looks again. The link may just
+// have been created through another node, or by a restore.
 func (n *Node) Link(ctx context.Context, level Level, key string) (at string, link *pb.Link, err error) {
 	if level == Local {
 		if err := n.awaitLocal(ctx); err != nil {
@@ -104,7 +106,7 @@ func (n *Node) Link(ctx context.Context, level Level, key string) (at string, li
 			return at, link, err
 		}
 
-		// A visitor should not wait for a leader in vain.
+		// If no leader can be reached, fail at once, so that the visitor need not wait.
 		if n.health.Leaderless() {
 			return key, nil, ErrNoLeader
 		}
@@ -116,9 +118,9 @@ func (n *Node) Link(ctx context.Context, level Level, key string) (at string, li
 	return n.machine.Find(key)
 }
 
-// FindLinks finds links like Link at level Linearizable, but asks the leader only once. It
-// calls found for each key in order, with nil if there is no such link, or no longer.
-// Without keys, it only waits until this node has caught up with the leader.
+// FindLinks finds links like Link at level Linearizable, but asks the leader only once. It calls
+// found for each key in order. The link is nil if it has never existed, was deleted, or was removed
+// after it expired. Without keys, FindLinks only waits until this node has caught up.
 func (n *Node) FindLinks(ctx context.Context, keys []string, found func(i int, at string, link *pb.Link)) error {
 	if err := n.reads.CatchUp(ctx); err != nil {
 		return err
@@ -147,9 +149,9 @@ func (n *Node) Links(ctx context.Context, level Level, q fsm.LinkQuery) (LinkPag
 	return LinkPage{Links: links, Next: next, Index: index}, err
 }
 
-// WatchLinks follows the changes of links as this node applies them, see fsm.Machine.Watch. If
-// this node has not applied the change after which to continue, it catches up first. After a
-// recovery, the cluster may not have that change at all.
+// WatchLinks follows the changes of links as this node applies them, see fsm.Machine.Watch. The
+// parameter after names the last change that the caller has seen. If this node does not know that
+// change, it catches up first. A recovery may have lost the change, and then the watch fails.
 func (n *Node) WatchLinks(ctx context.Context, after fsm.ChangeID) (*fsm.LinkWatch, error) {
 	if after.Index > n.machine.Applied() || n.machine.IsOfAnotherLog(after) {
 		if err := n.reads.CatchUp(ctx); err != nil {
@@ -205,8 +207,8 @@ func (n *Node) TagCounts(ctx context.Context, level Level, q fsm.TagQuery) (page
 	return page, next, err
 }
 
-// readIndexed calls read, which may need an index that the cluster builds on demand. If the index
-// is missing, it starts the build, and repeats the read for up to indexWait.
+// readIndexed calls read, which may need a search index that the cluster builds on demand. If the
+// index is missing, readIndexed starts the build, and repeats the read for up to indexWait.
 func readIndexed[T any](ctx context.Context, n *Node, level Level, read func() (T, error)) (result T, err error) {
 	if err := n.catchUp(ctx, level); err != nil {
 		return result, err
@@ -242,7 +244,8 @@ func readIndexed[T any](ctx context.Context, n *Node, level Level, read func() (
 func (n *Node) startIndexBuild(ctx context.Context, missing *fsm.IndexError) error {
 	_, err := n.writes.WriteOne(ctx, upkeep.IndexCommand(missing.Index))
 
-	// The caller only reads, so it must not be told of an unknown outcome.
+	// An unknown outcome would tell the caller that it may have changed something, but it has only
+	// asked for a read.
 	if errors.Is(err, fsm.ErrOutcomeUnknown) {
 		return missing
 	}

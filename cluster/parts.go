@@ -222,7 +222,8 @@ func (n *Node) assembleAdmin() {
 // startTasks starts what runs on every node until it closes. The leader's own tasks are in
 // leaderWork.
 func (n *Node) startTasks() {
-	// Unless the operator has set the size of the log, it follows the size of the entries.
+	// Unless the operator has set limits for raft's log, TuneLog adapts them: the log keeps many
+	// small entries or few large ones.
 	if n.cfg.SnapshotThreshold == 0 && n.cfg.TrailingLogs == 0 {
 		n.spawn(func(ctx context.Context) { upkeep.TuneLog(ctx, n.raft, n.adaptor.Applied, n.log) })
 	}

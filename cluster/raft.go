@@ -34,7 +34,8 @@ func (n *Node) startRaft() error {
 		n.dir.Fail(err)
 	}
 
-	// Raft deletes log entries after a snapshot, so the transport must know where that ends.
+	// Raft deletes the log entries that a snapshot covers. So the transport must be told the index
+	// and term at which each new snapshot ends.
 	n.dir.Snapshots.Took = n.transport.SetSnapshot
 
 	timedFSM := n.raftFSM()
@@ -44,8 +45,9 @@ func (n *Node) startRaft() error {
 		return fmt.Errorf("log: %w", err)
 	}
 
-	// A node that reuses the id of an earlier member must not use that member's vote while it
-	// catches up, not even to elect itself where an old member list makes it the only voter.
+	// While a node that reuses an id catches up, old member lists give it the vote of the earlier
+	// member. It must not use that vote. Restrict keeps it out of elections. A sole voter needs no
+	// other node to elect it, so HideSoleVote also shows raft such a list without the vote.
 	n.transport.Restrict(raftnet.Electorate{Self: config.LocalID, Supports: n.supportsCandidate})
 	log, membersRead := n.transport.HideSoleVote(log, lastIndex)
 
@@ -56,7 +58,7 @@ func (n *Node) startRaft() error {
 	if err != nil {
 		return fmt.Errorf("raft: %w", err)
 	}
-	// Raft has read the stored member lists, so later reads get them unchanged.
+	// Raft has read the stored member lists, so reads of the log need no longer hide the vote.
 	membersRead()
 
 	n.leadership.Attach(n.raft)
@@ -82,18 +84,18 @@ func (n *Node) raftConfig() *raft.Config {
 	c.BatchApplyCh = true
 	c.ShutdownOnRemove = false
 
-	// A leader steps down if no majority answers for this long. It is the most that raft allows,
-	// because this machine may just have stalled. Reads do not rely on it.
+	// A leader steps down if no majority answers for this long. The value is raft's maximum, so
+	// that a brief stall of this machine costs no leadership. Reads do not rely on this timeout.
 	c.LeaderLeaseTimeout = n.cfg.Heartbeat
 
-	// Followers learn the commit index with the next entries or after this.
+	// Followers learn the commit index with the next entries, or after this time if none follow.
 	c.CommitTimeout = 5 * time.Millisecond
 
 	c.SnapshotInterval = n.cfg.SnapshotInterval
 	c.SnapshotThreshold = cmp.Or(n.cfg.SnapshotThreshold, upkeep.InitialLogLimit)
 	c.TrailingLogs = cmp.Or(n.cfg.TrailingLogs, upkeep.InitialLogLimit)
 
-	// The store itself is the snapshot; see datadir.Dir.Open.
+	// The store keeps the state on disk, so raft need not load a snapshot; see datadir.Dir.Open.
 	c.NoSnapshotRestoreOnStart = true
 
 	// The legacy metrics are duplicates of others.

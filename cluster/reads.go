@@ -16,9 +16,11 @@ func (n *Node) catchUp(ctx context.Context, level Level) error {
 	return n.reads.CatchUp(ctx)
 }
 
-// awaitLocal waits until this node may answer from its own state, which only takes time just after
-// its start, while it catches up. A node that the cluster has removed or refused never may: it gets
-// no more changes, and a program that embeds it can run for months.
+// awaitLocal waits until this node may answer from its own state. It only blocks just after the
+// node's start, while the node catches up.
+//
+// It fails on a node that the cluster has removed or refused, because that node gets no more
+// changes. A program that embeds the node may keep running, and would serve old data for months.
 func (n *Node) awaitLocal(ctx context.Context) error {
 	fault := n.dir.Fault()
 	_, isRefused := errors.AsType[*RefusedError](fault)

@@ -8,10 +8,12 @@ import (
 )
 
 // Rejoin has the cluster replace a member whose data directory is damaged, or that the cluster has
-// refused or removed. It moves the old data to a subdirectory. It asks the nodes of cfg.Join or
-// cfg.InitialCluster, and the members that the directory remembers. It returns the Config with
-// which to open the node. It refuses an intact member, unless RequestRejoin has marked it. After
-// an error, the data is where it was.
+// refused or removed. It moves the old data to a subdirectory, and returns the Config with which to
+// open the node. After an error, the data is where it was.
+//
+// Rejoin reaches the cluster through the nodes of cfg.Join or cfg.InitialCluster, and through the
+// members that the directory remembers. It refuses an intact member, unless RequestRejoin has
+// marked it.
 func Rejoin(ctx context.Context, cfg Config) (Config, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.Validate(); err != nil {

@@ -15,7 +15,7 @@ import (
 // Ready lists what this node needs in order to serve, and what is missing.
 func (n *Node) Ready() []Check { return n.health.Ready() }
 
-// Status asks every member and says who leads, who lags and who is away.
+// Status polls every member, and reports which one leads, and which lag or do not answer.
 func (n *Node) Status(ctx context.Context) (Status, error) {
 	leader := n.router.Current()
 	status := Status{
@@ -97,8 +97,8 @@ func (n *Node) clockAhead(member peers.Member) time.Duration {
 	return time.UnixMilli(member.Status.Clock).Sub(ownTime)
 }
 
-// replicationProblem returns why raft cannot send entries to a member now, or nil. Polls add this
-// to the answer of the member, which can answer them although it receives no entries.
+// replicationProblem returns why raft cannot send entries to a member now, or nil. A member can
+// answer polls although it receives no entries, so the poller adds this problem to its answer.
 func (n *Node) replicationProblem(id raft.ServerID) error {
 	// What this node knew as the leader is outdated once it no longer leads.
 	if n.raft.State() != raft.Leader {

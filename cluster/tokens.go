@@ -50,6 +50,7 @@ func (n *Node) CreateToken(ctx context.Context, r TokenRequest) (CreatedToken, e
 		Checkout: r.Checkout,
 	}
 
+	// tokens.Create sets op.Id and op.Hash from the text. The text itself never enters the log.
 	created, err := n.writes.WriteOne(ctx, tokens.Create(text, op))
 	if err != nil {
 		return CreatedToken{}, err

@@ -15,11 +15,11 @@ func (n *Node) VisitLink(ctx context.Context, key string) Outcome {
 	return n.VisitUnlocked(ctx, key, "")
 }
 
-// VisitUnlocked is VisitLink for a visitor who has entered the password with this hash. If the
-// link in the outcome has another hash, the visit was not counted, and the visitor must not be
-// redirected.
+// VisitUnlocked is VisitLink for a visitor who has entered the link's password. passwordHash is the
+// hash against which the caller has checked it. If the link in the outcome has another hash, the
+// password has changed since. Then the visit was not counted, and the caller must not redirect.
 func (n *Node) VisitUnlocked(ctx context.Context, key, passwordHash string) Outcome {
-	// A visitor should not wait for a leader in vain.
+	// If no leader can be reached, fail at once, so that the visitor need not wait.
 	if n.health.Leaderless() {
 		return Outcome{Err: ErrNoLeader}
 	}
@@ -116,9 +116,9 @@ func (n *Node) ReportVisits(ctx context.Context, level Level, q fsm.VisitQuery) 
 	})
 }
 
-// VisitedLinks returns a page of links with their visits in the time range of q. It builds its
-// indexes as List does. With q.Top, it searches for the most visited links, and stops in time to
-// return those that it has found before the deadline of ctx.
+// VisitedLinks returns a page of links with their visits in the time range of q. It starts the
+// build of a missing index; see readIndexed. With q.Top, it searches for the most visited links.
+// The search stops shortly before the deadline of ctx, and returns the links found so far.
 func (n *Node) VisitedLinks(ctx context.Context, level Level, q fsm.VisitedQuery) (fsm.VisitedLinks, error) {
 	// The search gets nine tenths of the time.
 	search := ctx

@@ -69,7 +69,7 @@ func NewBatcher[T any](
 // Success does not promise an answer: a stopped batcher still accepts items while its queue has
 // room.
 func (b *Batcher[T]) Add(ctx context.Context, item T) error {
-	// The queue nearly always has room, and then the cost of ctx.Done is avoided.
+	// The queue nearly always has room. Trying it alone first saves the cost of ctx.Done.
 	select {
 	case b.queue <- item:
 		return nil
@@ -102,6 +102,7 @@ type draft[T any] struct {
 func (b *Batcher[T]) run(ctx context.Context) {
 	defer close(b.stopped)
 
+	// overflow is an item that did not fit into the previous batch. It begins the next one.
 	var overflow *T
 	for {
 		mayOverlap, ok := b.awaitSlot(ctx)
@@ -124,8 +125,9 @@ func (b *Batcher[T]) run(ctx context.Context) {
 	}
 }
 
-// awaitSlot waits until another batch may be in flight. mayOverlap is true if that is only
-// because the gap has passed. ok is false if ctx ends first.
+// awaitSlot waits until another batch may be sent. Usually that is when fewer than Limits.InFlight
+// batches are in flight. If nodes are far apart, it is enough that Limits.Gap has passed since the
+// last batch was sent, and then mayOverlap is true. ok is false if ctx ends first.
 func (b *Batcher[T]) awaitSlot(ctx context.Context) (mayOverlap, ok bool) {
 	for int(b.inFlight.Load()) >= b.limits.InFlight {
 		select {
@@ -157,6 +159,7 @@ func (b *Batcher[T]) awaitFirstItem(ctx context.Context, overflow *T) (item T, o
 // fill moves items from the queue into the batch, and returns when the batch should be sent. That
 // is when it is full, or when the queue is empty and shouldHoldBack gives no reason to wait.
 func (b *Batcher[T]) fill(ctx context.Context, batch *draft[T]) {
+	// A partial batch that waits for those in flight is sent anyway once Limits.Gap has passed.
 	var gapPassed <-chan time.Time
 	if b.limits.OnlyFull && b.inFlight.Load() > 0 {
 		gapPassed = b.afterGap()
@@ -218,8 +221,9 @@ func (b *Batcher[T]) addTo(batch *draft[T], item T) bool {
 	return true
 }
 
-// afterGap returns a channel that fires when the next batch may overlap those in flight. The
-// channel is nil, and so never fires, if the batch must wait for an answer.
+// afterGap returns a channel that fires once Limits.Gap has passed since the last batch was sent.
+// The next batch may then overlap those in flight. The channel is nil, and so never fires, if there
+// is no gap or too many batches overlap already. Then the batch must wait for an answer.
 func (b *Batcher[T]) afterGap() <-chan time.Time {
 	if b.limits.Gap == nil || int(b.inFlight.Load()) >= b.limits.InFlight+pace.MaxOverlap {
 		return nil

@@ -34,7 +34,7 @@ func NewFutures() *Futures {
 }
 
 // Await sends a request to raft and waits for the answer. It returns raft.ErrRaftShutdown if Close
-// was called before, or gives up waiting for this answer.
+// has been called already, or if Close times out before raft answers.
 func (f *Futures) Await(request func() raft.Future) error {
 	if !f.Begin() {
 		return raft.ErrRaftShutdown
@@ -79,8 +79,8 @@ func Until(ctx context.Context, call func() error) error {
 	}
 }
 
-// Verify is Await for raft's VerifyLeader. It also fails when EndVerifications is called. After a
-// change of the voters, raft might otherwise wait forever for a majority of the old ones.
+// Verify is Await for raft's VerifyLeader, but a call of EndVerifications also makes it fail. That
+// is needed after a change of the voters: raft might wait forever for a majority of the old ones.
 func (f *Futures) Verify(verifyLeader func() raft.Future) error {
 	f.mu.Lock()
 	abort := f.verifyAbort
@@ -106,9 +106,9 @@ func (f *Futures) EndVerifications() {
 	f.verifyAbort = make(chan struct{})
 }
 
-// Begin reports whether the caller may send a request to raft. If so, it must Bind the future,
-// and call End after the answer. It reports false once Close has been called. Raft might never
-// answer a request that arrives while it shuts down.
+// Begin reports whether the caller may send a request to raft. If so, the caller must pass raft's
+// future to Bind, and call End after the answer. Begin reports false once Close has been called,
+// because raft might never answer a request that arrives while it shuts down.
 func (f *Futures) Begin() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -134,8 +134,8 @@ func (f *Futures) signalIdle() {
 	}
 }
 
-// Close rejects further requests and waits for the remaining answers. After the timeout, their
-// requests fail. The node calls it before it shuts raft down.
+// Close rejects further requests, and waits until raft has answered the pending ones. Those that
+// are unanswered after the timeout fail. The node calls Close before it shuts raft down.
 func (f *Futures) Close(timeout time.Duration) error {
 	f.mu.Lock()
 	if !f.closed {
