@@ -59,7 +59,8 @@ func ShortDistance(random, size, ungenerated, aliases uint64) uint64 {
 
 // limitByAliases shortens a distance that would pass too many aliases.
 //
-// Each alias that a jump passes costs a row, and other writes wait meanwhile.
+// A jump generates the positions that it passes. Each alias among them splits a run of unused_keys,
+// and so costs a row. Other writes wait while the rows are written.
 func limitByAliases(distance, ungenerated, aliases uint64) uint64 {
 	if aliases <= maxAliases {
 		return distance
@@ -70,13 +71,14 @@ func limitByAliases(distance, ungenerated, aliases uint64) uint64 {
 	return min(distance, positionsPerAlias*maxAliases)
 }
 
-// Above adds to a floor the Range of the key length in which the floor lies. The floor counts
-// from the start of a length with size positions. Each further length has radix times as many.
+// Above returns a floor plus the most positions that jumps can have skipped below it. That is the
+// [Range] of the key length in which the floor lies. The floor counts from the start of a length
+// with size positions. Each further length has radix times as many.
 //
-// An admin's floor counts only issued keys, but lost leaders may also have skipped up to Range
-// positions.
+// An admin's floor counts only issued keys, so it lacks the positions that leaders have skipped.
 func Above(floor, size, radix uint64) uint64 {
-	// Find the size of the floor's length. Once the step is at its maximum, all have one Range.
+	// Find the size of the length in which the floor lies. The search can stop once the step has
+	// reached maxStep, because longer keys have the same Range.
 	rest := floor
 	for rest > size && step(size) < maxStep {
 		rest -= size

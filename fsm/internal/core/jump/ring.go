@@ -17,9 +17,9 @@ type Ring struct {
 	MaxRuns int
 }
 
-// Land returns the position that a jump reaches: it starts at from, and passes distance
-// positions of the ring. from must not be above Frontier. If it is above the ring, the jump
-// starts at the ring's first position.
+// Land returns the position that a jump reaches. The ring is the lowest [Range] free positions. The
+// jump starts at from, passes distance of them, and wraps around at the end of the ring. from must
+// not be above Frontier. If it is above the ring, the jump starts at the ring's first position.
 //
 // If the ring is empty, Land returns from. If it would have to read more than MaxRuns, it
 // derives another position of the ring from distance.
@@ -31,7 +31,8 @@ func (r Ring) Land(from, distance uint64) uint64 {
 	}
 	distance %= ringSize
 
-	// Count the positions between from and the end of the ring, as far as the jump needs them.
+	// toEnd is the number of free positions between from and the end of the ring. The count can
+	// stop early once toEnd exceeds distance, because the jump then does not wrap around.
 	aboveRing := allFree - ringSize
 	freeAhead, ok := r.countFree(from, distance+aboveRing+1)
 	if !ok {
@@ -71,9 +72,9 @@ func (r Ring) passFree(from, n uint64) (pos uint64, ok bool) {
 	return r.Frontier + n, true
 }
 
-// fallback returns a position within a ring of this size, and reads at most one run. It prefers
-// a position above Frontier, where all are free. Otherwise it picks one less than ringSize above
-// the lowest free position. That one may be in use, but it cannot lie beyond the ring.
+// fallback returns a position within a ring of this size, and reads at most one run. It prefers a
+// position at or above Frontier, where all are free. Otherwise it adds an offset below ringSize to
+// the lowest free position. That result may be in use, but it cannot lie beyond the ring.
 //
 // Land uses it if the free positions are too fragmented to count, because a jump delays all
 // writes.
@@ -81,7 +82,8 @@ func (r Ring) fallback(distance, ringSize uint64) uint64 {
 	// Frontier+distance has Free+distance free positions below it. With ringSize or more, it would
 	// lie beyond the ring.
 	if r.Free+distance >= ringSize {
-		// Short distances differ by only half a step, so this spreads them over the whole ring.
+		// The results of ShortDistance span only half a step, and a ring has stepsPerRing steps.
+		// The factor spreads them over the whole ring.
 		offset := 2 * stepsPerRing * distance % ringSize
 		for lowest := range r.Runs(0) {
 			return lowest.From + offset

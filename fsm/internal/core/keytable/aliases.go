@@ -21,12 +21,11 @@ const (
 	maxAliasesClaimed = 1000
 )
 
-// claimAlias moves an alias to used_keys in every key space to which it belongs. written is the
-// caller's spelling, and alias its canonical form. A refusal changes nothing, but it may have
-// advanced the search of claimExistingAliases.
+// claimAlias moves an alias to used_keys in every key space to which it belongs, so that no lease
+// issues it as a key. written is the caller's spelling, and alias its canonical form.
 //
-// This keeps a lease from issuing the alias as a key. The result is the refusal, or nil on
-// success.
+// It returns a refusal, or nil on success. A refused alias is claimed nowhere, but the call may
+// have claimed older aliases (see checkAliasPosition).
 func (t *Tables) claimAlias(domain, written, alias string) *pb.Result {
 	if t.hasLinkRow(domain, alias) {
 		return refuseTakenAlias(domain, alias)
@@ -94,8 +93,9 @@ func (t *Tables) checkAliasPosition(length *lengthState, pos uint64, domain, ali
 
 	_, row, isUsed := length.used().Find(pos)
 
-	// The position only looks free if an older alias has yet to claim it. Unless the search for
-	// such aliases ends now, the alias is refused, and the leader retries it.
+	// An older alias with another spelling may own this position, although it has not claimed it
+	// yet. So the search for older aliases must finish first. If this entry does not finish it, the
+	// new alias is refused, and the leader retries the command.
 	if !isUsed && length.mayHaveUnclaimedSpellings() {
 		t.searchAliasesOncePerEntry(length)
 		if length.isClaimingAliases() {
@@ -132,14 +132,15 @@ func (l *lengthState) claim(pos uint64) {
 }
 
 // canShareAlias reports whether a new alias may use a position that is in used_keys already. It
-// may if an alias in another domain has claimed it.
+// may if an alias in another domain has claimed it. Command sets before Domains never allow that.
 func (t *Tables) canShareAlias(length *lengthState, row *pb.Used, alias string) bool {
 	if !t.tx.Uses(cmdset.Domains) || row.Purpose != pb.Purpose_ALIAS {
 		return false
 	}
 
-	// In a case-insensitive key space, the other alias must exist in its canonical form.
-	// Otherwise it could be an older spelling in the same domain, which no lookup would find.
+	// In a case-insensitive key space, an older alias in the same domain may have claimed the
+	// position under another spelling. claimAlias cannot look up every spelling. So the position is
+	// shared only if some link has had the canonical spelling.
 	return !length.row.CaseInsensitive || t.bound.hadLink([]byte(alias))
 }
 
@@ -152,10 +153,10 @@ func (t *Tables) searchAliasesOncePerEntry(length *lengthState) {
 	}
 }
 
-// claimExistingAliases searches some of the links for keys of a new length, and claims them.
-// Each call continues where the last one stopped. The keys are aliases, because key spaces do
-// not overlap. After a restore, the search also finds generated keys, but those are in
-// used_keys already.
+// claimExistingAliases searches some of the links for keys of a new length, and claims them. Each
+// call starts at the link that the row's ClaimFrom names, and the last call sets it to "". The keys
+// are aliases, because key spaces do not overlap. After a restore, the search also finds generated
+// keys, but those are in used_keys already.
 //
 // Without the search, a lease could issue a key that already has a link.
 func (l *lengthState) claimExistingAliases() {
@@ -165,9 +166,11 @@ func (l *lengthState) claimExistingAliases() {
 		return
 	}
 
-	// A length that starts with burned positions must burn one more for each alias among them,
-	// because lost leases stepped over the aliases and so reached further. Only its first search
-	// does that. A length that has jumped has issued keys, so that search is over.
+	// A new length starts with burned positions if its keys may have been issued without this log
+	// knowing. The leases that issued them stepped over the aliases, so each alias among these
+	// positions needs one more burned position. A length that has jumped needs none: it has leased
+	// keys, so it had completed this search before. Command sets before CoveredAliases burn no
+	// more.
 	burnsMore := l.row.HighWaterMark > 0 && l.row.Jump == 0 && l.tx.Uses(cmdset.CoveredAliases)
 
 	search := linkSearch{length: l, listAliases: burnsMore}
@@ -213,8 +216,8 @@ func (s *linkSearch) run() {
 		tx.Batch.Scan(store.Links, []byte(row.ClaimFrom), afterPrefix, s.visit)
 	}
 
-	// The IDs of links in other domains start with DomainMark instead of the prefix, so all of
-	// them are visited. The bound marks that follow them are not links.
+	// The IDs of links outside the default domain start with DomainMark instead of the prefix, so
+	// the search visits all of them. The rows from BoundMark on are not links (see putBoundMark).
 	if s.resumeAt == "" && tx.Uses(cmdset.Domains) {
 		from := max(row.ClaimFrom, schema.DomainMark)
 		tx.Batch.Scan(store.Links, []byte(from), []byte(schema.BoundMark), s.visit)

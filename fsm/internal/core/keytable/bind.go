@@ -29,7 +29,8 @@ func (t *Tables) Assign(op *pb.CreateLink) (key string, refused *pb.Result) {
 		key = t.folding.Canonical(op.TakenKey)
 		refused = t.bindTaken(op, key)
 	case op.FindIfExists && op.Generated == nil:
-		// The leader expected to find a link, so it sent no key. This refusal makes it retry.
+		// The leader expected a link with this URL to exist, so it sent no key. The link does not
+		// exist, and this refusal makes the leader retry with a key.
 		refused = refusal.New(pb.Code_GENERATED_KEY_BOUND, "none was given")
 	default:
 		key = op.Generated.GetKey()
@@ -39,11 +40,12 @@ func (t *Tables) Assign(op *pb.CreateLink) (key string, refused *pb.Result) {
 		return key, refused
 	}
 
-	// The bound mark keeps a leased key from getting a second link in yet another domain. An alias
-	// may have several, so it needs the mark only in a case-insensitive key space, where
-	// canShareAlias reads it.
-	inOtherDomain := schema.LinkID(op.Domain, key) != key
-	if inOtherDomain && (!isAlias || t.folding.Has(key)) {
+	// A lookup by key finds only links of the default domain. So a link in any other domain gets an
+	// extra row, the bound mark, which keeps a leased key from getting a second link. An alias may
+	// have a link in each domain. It needs the mark only in a case-insensitive key space,
+	// where canShareAlias reads it.
+	outsideDefaultDomain := schema.LinkID(op.Domain, key) != key
+	if outsideDefaultDomain && (!isAlias || t.folding.Has(key)) {
 		t.bound.putBoundMark(op.Domain, key)
 	}
 	return key, nil
@@ -114,14 +116,15 @@ func (l *lengthState) issuingLease(pos, bufferedTo uint64) (lease uint64, ok boo
 		return 0, false
 	}
 
-	// A restore burns leased positions too, but their holders may still bind them. It also empties
-	// all buffers, so such a key cannot be in one.
+	// BLOCKED means burned. A restore burns leased positions too, but their holders may still bind
+	// them. It also empties all buffers, so such a key cannot be in one.
 	if row.Purpose == pb.Purpose_BLOCKED {
 		row, ok = l.leaseBeforeRestore(pos)
 		return row.GetLease(), ok && row.Purpose == pb.Purpose_LEASE
 	}
 
-	// The leader had not handed out any key of such a lease, so the caller has guessed it.
+	// If the lease reached the buffer only after the leader's check, the caller cannot have
+	// received the key from it, and has guessed the key. A direct lease never enters the buffer.
 	bufferedAfterCheck := !row.Direct && row.Term == l.tx.Term && row.Index > bufferedTo
 	return row.Lease, row.Purpose == pb.Purpose_LEASE && !bufferedAfterCheck
 }
@@ -188,9 +191,9 @@ func (l *lengthState) hasKeyAt(pos uint64, key string) bool {
 	return pos < l.perm.Size() && string(l.perm.AppendKey(buf[:0], pos)) == key
 }
 
-// recordLink notes in the bitmaps of boundKeys that the key at a position has a link now. The key
-// may have a position in other key spaces too, because [Tables.Init] does not check those of a new
-// cluster for overlap.
+// recordLink notes that the key at a position has a link. It updates the bitmaps in memory from
+// which isBound answers without a lookup. The key may have a position in other key spaces too,
+// because [Tables.Init] does not check those of a new cluster for overlap.
 func (t *Tables) recordLink(length *lengthState, pos uint64, key string) {
 	t.bound.markPosition(length, pos)
 

@@ -7,7 +7,8 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// BeginTallies gives a tally to each key space that has none. It runs at the upgrade to version 13.
+// BeginTallies gives a tally to each key space that has none. A tally counts what has become of the
+// used positions. BeginTallies runs at the upgrade to cmdset.Tallies, and for each later key space.
 func (t *Tables) BeginTallies() {
 	for _, length := range t.all {
 		if length.first == length && length.row.Tally == nil {
@@ -71,7 +72,8 @@ func (l *lengthState) countEarlierBufferAsLost() {
 // countRegained corrects the count of lost keys after a deposed leader has accounted for its
 // buffer: it has freed some keys, and had handed out others. l must be the first length.
 func (l *lengthState) countRegained(freed, handedOut uint64) {
-	// If the new leader has not leased yet, the deposed leader's buffer is not in Lost so far.
+	// Lost must include the deposed leader's buffer before keys are subtracted from it. If the new
+	// leader has not leased yet, nothing has added that buffer.
 	l.countEarlierBufferAsLost()
 
 	// A retry frees nothing, and its handedOut has been counted already.
@@ -108,8 +110,8 @@ func (l *lengthState) countExcludedAsUsed(n uint64) {
 	}
 }
 
-// countFreed counts used positions that have become unused. If some are excluded, they lie ahead
-// of the leases again.
+// countFreed counts used positions that have become unused. It also counts the excluded ones among
+// them, because a lease will have to pass over them again.
 func (l *lengthState) countFreed(run keyspace.Run) {
 	l.row.Used -= run.Len()
 	l.row.Unused += run.Len()

@@ -43,6 +43,8 @@ func (t *Tables) Create(op *pb.CreateKeyspace) *pb.Result {
 		return refused
 	}
 
+	// Lost log entries may have created the same key space, and issued some of its keys. Command
+	// sets before Recoveries do not guard against that.
 	if t.tx.Uses(cmdset.Recoveries) {
 		if refused := t.guardAgainstLostTwin(row, op.Floor); refused != nil {
 			return refused
@@ -77,7 +79,8 @@ func (t *Tables) createAgain(lengths []*lengthState, wanted *pb.Keyspace, floor 
 		return &pb.Result{Keyspace: spacerow.WithoutSecret(last)}
 	}
 
-	// Earlier versions cannot raise a floor, so the key space must be past it already.
+	// Command sets before RaisedFloors cannot raise a floor, so the key space must be past it
+	// already. NextBurned counts the positions that the next length will burn at its start.
 	inShorterLengths, _ := spacerow.Offset(last, rowsOf(t.all))
 	if floor > inShorterLengths+last.HighWaterMark+last.NextBurned {
 		return refusal.New(pb.Code_KEYSPACE_EXISTS,
@@ -86,9 +89,9 @@ func (t *Tables) createAgain(lengths []*lengthState, wanted *pb.Keyspace, floor 
 	return &pb.Result{Keyspace: spacerow.WithoutSecret(last)}
 }
 
-// guardAgainstLostTwin prepares the row of a new key space, in case an identical one was created
-// in lost log entries. It gives the new one the same permutation. It also makes it start above
-// the admin's floor, and above the positions that the lost one may have issued.
+// guardAgainstLostTwin prepares the row of a new key space, in case lost log entries have created
+// an identical one, its twin. It gives the new one the same permutation as the twin. It also makes
+// it start above the admin's floor, and above the positions that the twin may have issued.
 func (t *Tables) guardAgainstLostTwin(row *pb.Keyspace, floor uint64) *pb.Result {
 	if len(t.all) > 0 {
 		row.PermutationKey = derivePermutationKey(t.all[0].row.PermutationKey, row)
@@ -112,24 +115,26 @@ func (t *Tables) guardAgainstLostTwin(row *pb.Keyspace, floor uint64) *pb.Result
 	return nil
 }
 
-// marginForLostTwin returns how many positions lost log entries may have issued from a key space
-// of this size. It refuses if that is all of them.
+// marginForLostTwin returns how many positions a new key space of this size must burn at its start,
+// because lost log entries may have issued them. This margin is 0 if no entries were ever lost. It
+// refuses if the margin covers the whole key space.
 func (t *Tables) marginForLostTwin(size uint64) (uint64, *pb.Result) {
 	// A key space that was created after one recovery may have been lost in the next, so each
-	// adds a margin.
+	// recovery adds a margin. Command sets before MarginPerRecovery add at most one.
 	losses := lostlog.Losses(t.tx.State.Recoveries)
 	recoveries := losses.Count
 	if !t.tx.Uses(cmdset.MarginPerRecovery) {
 		recoveries = min(recoveries, 1)
 	}
 
+	// The margin is wider if lost leaders may have jumped, or if the admin chose `--floor auto`.
 	perRecovery := burn.GrowingMargin().WithJumps(losses.Jumps).Widened(losses.AutoFloor)
 	margin := recoveries * perRecovery.Of(size)
 	if margin < size {
 		return margin, nil
 	}
 
-	// The text of a refusal is replicated, so entries of earlier versions keep the old one.
+	// The text of a refusal is replicated, so command sets before Jumps keep the second text.
 	if t.tx.Uses(cmdset.Jumps) {
 		return 0, refusal.New(pb.Code_INVALID_KEYSPACE,
 			"after %d recoveries, a new key space of %d keys would have none left: choose longer ones",
@@ -140,10 +145,9 @@ func (t *Tables) marginForLostTwin(size uint64) (uint64, *pb.Result) {
 		recoveries, recoveries*burn.AdoptedKeys)
 }
 
-// derivePermutationKey derives the permutation key of a key space from secret, which is that of
-// the cluster's first one. Every backup contains it, and every recovery keeps it, so a key space
-// that is lost and created again has the same keys at the same positions. Growing a shorter key
-// space to this length gives the same permutation key.
+// derivePermutationKey derives the permutation key of a new key space. secret is the permutation
+// key of the cluster's first key space, which every backup contains and every recovery keeps. So a
+// key space that is lost and created again has the same keys at the same positions.
 func derivePermutationKey(secret []byte, row *pb.Keyspace) []byte {
 	mac := hmac.New(sha256.New, secret)
 	fmt.Fprintf(mac, "%s %s %t %t", row.Alphabet, row.Prefix, row.Check, row.CaseInsensitive)
@@ -153,6 +157,8 @@ func derivePermutationKey(secret []byte, row *pb.Keyspace) []byte {
 		fmt.Fprintf(mac, " %s", row.Name)
 	}
 
+	// Growth derives each length's permutation key from the previous one in the same way. So a
+	// shorter key space that grows to this length gets the same permutation key.
 	key := mac.Sum(nil)
 	for range row.Length {
 		key = spacerow.NextPermutationKey(key)

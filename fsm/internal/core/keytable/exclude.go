@@ -75,8 +75,8 @@ func reachableLengths(lengths []*lengthState) []spacerow.Length {
 	return all
 }
 
-// locateAll returns the places of the keys in ascending order, each once. It notes in report
-// the texts that are no keys of these lengths.
+// locateAll returns the length and the position of each key, in ascending order and without
+// duplicates. It notes in report the texts that are not keys of these lengths.
 func locateAll(lengths []spacerow.Length, keys []string, report *pb.Excluded) []keyPlace {
 	shortest := lengths[0].Perm.Space().Length
 	places := make([]keyPlace, 0, len(keys))
@@ -125,19 +125,22 @@ func addExclusion(lengths []*lengthState, place keyPlace) (status schema.Exclusi
 
 	batch.Add(store.ExcludedKeys, key, []byte{byte(status)})
 
+	// The tally also counts the excluded positions that leases have yet to pass over.
 	var ahead uint64
 	if isFree {
 		ahead = 1
 	}
 	tally.AddExclusions(first.tally(), place.nth, 1, ahead)
 
-	// The front may contain the position, and direct leases take from it without a filter.
+	// The front is an unused run in memory, from which direct leases take keys without looking for
+	// exclusions. It may contain this position, so the next lease must open a new one.
 	first.front.close()
 	return status, true
 }
 
-// exclusionFor returns the status that a position would get in excluded_keys, and whether it is
-// unused or ungenerated. An alias never becomes unused, so it needs no row and gets NotExcluded.
+// exclusionFor returns the status that a position would get if it were excluded now, and whether it
+// is unused or ungenerated. An alias never becomes unused, so it needs no row in excluded_keys and
+// gets NotExcluded.
 //
 // The status tells the admin who excludes the key whether somebody may have it already.
 func (l *lengthState) exclusionFor(pos uint64) (status schema.Exclusion, isFree bool) {
@@ -152,7 +155,8 @@ func (l *lengthState) exclusionFor(pos uint64) (status schema.Exclusion, isFree 
 	case row == nil:
 		return schema.NeverIssued, true
 	case row.Purpose == pb.Purpose_ALIAS || aboveMark:
-		// An alias that a restore has lost is burned, so only its place above the mark tells.
+		// A used position above the high-water mark was claimed by an alias. Its row may say burned
+		// instead, if a restore has dropped the alias's link.
 		return schema.NotExcluded, false
 	case l.blocklist.Blocks(l.perm.AppendKey(nil, pos)):
 		// A key with a blocked word is never handed out, even if its position is leased.

@@ -37,11 +37,11 @@ func (l *lengthState) moveFiltered(count uint64, row *pb.Used) leasedRuns {
 			break
 		}
 		if len(taken) == MaxLeaseRuns && taken[len(taken)-1].To != run.From {
-			// The run would need one row too many.
+			// This run does not touch the last one, so the lease would exceed MaxLeaseRuns rows.
 			break
 		}
 
-		// The lease takes only as much of the run as the filter has needed.
+		// scan stops once the filter is done. The rest of the run stays unused.
 		run.To = filter.scan(run)
 		removed := l.unused().Remove(run)
 		l.expect(removed, run, "leased, but were not unused")
@@ -88,14 +88,15 @@ func (l *lengthState) nextUnused(missing uint64) (_ keyspace.Run, ok bool) {
 // countGrantable returns how many unused or ungenerated positions a lease could grant. The number
 // is exact if it is below enough.
 //
-// A lease for one caller is refused unless it can get all its keys, so refuseLease asks this
-// before any key moves.
+// A lease that serves a single request is refused unless it can grant all the keys. So refuseLease
+// calls countGrantable before any key moves.
 func (l *lengthState) countGrantable(enough uint64) uint64 {
 	size := l.perm.Size()
 	free := size - l.row.Used
 	notExcluded := free - min(free, l.exclusions().GetAhead())
 
-	// Words block at most a tenth of the keys. With that many to spare, the counters suffice.
+	// Blocked words rule out at most a tenth of the keys. With that many to spare, there is no need
+	// to look at the keys.
 	if l.blocklist == nil || notExcluded >= enough+size/10 {
 		return notExcluded
 	}
@@ -167,8 +168,8 @@ func (f *keyFilter) scanWords(run keyspace.Run) (next uint64) {
 		for keys := f.keys; len(keys) > 0 && !f.isDone(); keys = keys[keySize:] {
 			if blocklist.Blocks(keys[:keySize]) {
 				f.blocked++
-				// A batch of codes stores these runs. They include the blocked keys, so that they
-				// are far fewer than the grants.
+				// notExcluded includes the blocked keys, so it has far fewer runs than granted.
+				// That is why a batch of codes stores it (see LeaseCodes).
 				f.notExcluded = appendRun(f.notExcluded, runAt(next))
 			} else {
 				f.grant(next, 1)

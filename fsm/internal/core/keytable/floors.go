@@ -49,6 +49,8 @@ func (t *Tables) refuseFloor(last *pb.Keyspace, floor uint64, mayGrow bool) *pb.
 			"the floor %d leaves nothing of %d positions, and the key space is not to grow", floor, size)
 	}
 
+	// A restore makes the same check, so this reuses it, and replaces the code of its refusal.
+	// Named lists the floors that apply to one key space each.
 	floors := burn.Floors{Named: []*pb.Floor{{Keyspace: last.Name, Position: floor}}}
 	refused := floors.RefuseUnreachable(last, rows)
 	if refused != nil {
@@ -57,16 +59,17 @@ func (t *Tables) refuseFloor(last *pb.Keyspace, floor uint64, mayGrow bool) *pb.
 	return refused
 }
 
-// effectiveFloor returns the position up to which a floor burns, or a refusal. A floor only
-// counts issued keys, so this adds the aliases, and the positions that jumps in lost log
-// entries may have skipped. first and last are the rows of the key space's first and last
-// length.
+// effectiveFloor returns the position up to which a floor burns, or a refusal. An admin's floor
+// counts only issued keys, but the leases that issued them reached further. They stepped over
+// aliases, and jumps in lost log entries may have skipped positions. effectiveFloor adds both.
+// first and last are the rows of the key space's first and last length.
 func (t *Tables) effectiveFloor(first, last *pb.Keyspace, floor uint64, mayGrow bool) (uint64, *pb.Result) {
 	refused := t.refuseFloor(last, floor, mayGrow)
 	if refused != nil || floor == 0 {
 		return floor, refused
 	}
 
+	// Command sets before CoveredAliases do not add the aliases.
 	raised := floor
 	if t.tx.Uses(cmdset.CoveredAliases) {
 		rows := burn.WithFloorAliases(rowsOf(t.byName[last.Name])...)
@@ -93,13 +96,15 @@ func (l *lengthState) recordFloorAliases() {
 }
 
 // burnMoreForAliases extends the burned range of a length whose aliases were unknown when it was
-// burned. Lost leases stepped over each alias in that range, so it burns one more position for
-// each. aliases are their positions. The length must have no unused positions.
+// burned. That range must cover leases that are missing from this log. Those leases stepped over
+// each alias in it, so one more position is burned for each. aliases are the positions of the
+// aliases that the search has just found. The length must have no unused positions.
 func (l *lengthState) burnMoreForAliases(aliases []uint64) {
 	row := l.row
 
-	// A search finds an alias once in each domain, and a restore may repeat the search. So the sum
-	// can count an alias several times, and the number of used positions limits it.
+	// Later floors are raised by FloorAliases. The sum can count an alias several times: a search
+	// finds it once in each domain, and a restore may repeat the search. So the number of used
+	// positions limits the sum.
 	row.FloorAliases = min(row.FloorAliases+uint64(len(aliases)), row.Used)
 
 	var toBurn uint64
@@ -109,7 +114,8 @@ func (l *lengthState) burnMoreForAliases(aliases []uint64) {
 		}
 	}
 
-	// Aliases above the mark do not count as burned, so this can take several rounds.
+	// Each round raises the high-water mark by toBurn. Aliases in that range are used already and
+	// do not reduce toBurn, so another round makes up for them.
 	size := l.perm.Size()
 	for toBurn > 0 && row.HighWaterMark < size {
 		run := keyspace.Run{From: row.HighWaterMark, To: min(row.HighWaterMark+toBurn, size)}
@@ -121,7 +127,8 @@ func (l *lengthState) burnMoreForAliases(aliases []uint64) {
 		row.HighWaterMark = run.To
 		row.LeasedTo = run.To
 
-		// If the mark has reached the end of the length, the next one must start with a margin.
+		// If the mark has reached the end of the length, the missing leases may have continued in
+		// the next one. SpillOver makes that length burn its first positions too.
 		burn.SpillOver(row, run.To, burn.GrowingMargin().WithJumps(true))
 	}
 
@@ -129,8 +136,8 @@ func (l *lengthState) burnMoreForAliases(aliases []uint64) {
 	row.NextBurned += toBurn
 }
 
-// burnBelow burns the positions below floor that are not used. It also burns all that are in
-// quarantine, so that none becomes unused below the floor later.
+// burnBelow burns the positions below floor that are not used. It also burns the whole quarantine
+// of the length, even above the floor, so that no position below the floor becomes unused later.
 func (l *lengthState) burnBelow(floor uint64) {
 	if floor <= l.row.Floor {
 		return

@@ -26,8 +26,10 @@ type front struct {
 // maxFront limits the size of a front, and with it the range that openFront checks in used_keys.
 const maxFront = 4096
 
-// moveFromFront is the fast path of moveToUsed for direct leases. ok is false, and no key has
-// moved, unless the front can supply all count keys.
+// moveFromFront is the fast path of moveToUsed for direct leases, whose keys go to one request
+// instead of the leader's buffer. It takes them from the front, an unused run that the current
+// entry keeps in memory. ok is false, and no key has moved, unless the front can supply all count
+// keys.
 //
 // Each request with an idempotency key has its own direct lease, so one entry may have hundreds.
 // The front lets them share one read and one write of unused_keys.
@@ -35,7 +37,8 @@ func (l *lengthState) moveFromFront(count uint64, row *pb.Used) (_ leasedRuns, o
 	if !row.Direct || count > maxFront || !l.tx.Uses(cmdset.SharedFront) {
 		return leasedRuns{}, false
 	}
-	// A front leaves out excluded keys, but does not look for blocked words.
+	// A front leaves out excluded keys, but does not look for blocked words. In command sets before
+	// Exclusions, no lease looks for them, and mustFilter is false.
 	if l.blocklist != nil && l.mustFilter() {
 		return leasedRuns{}, false
 	}
@@ -52,7 +55,7 @@ func (l *lengthState) moveFromFront(count uint64, row *pb.Used) (_ leasedRuns, o
 	front.remaining.From = run.To
 	skipped := l.recordTaken(run)
 
-	// openFront has checked that used_keys has none of these positions.
+	// Put does not check for overlaps. openFront has checked that none of these positions is used.
 	l.usedRows().Put(run, row)
 	return grantAll([]keyspace.Run{run}, skipped), true
 }
@@ -61,14 +64,15 @@ func (l *lengthState) moveFromFront(count uint64, row *pb.Used) (_ leasedRuns, o
 // The front has at most maxFront positions, and ends before the first excluded one. If there is no
 // such run, it stays empty.
 func (l *lengthState) openFront() {
-	// Reading unused_keys closes the current front.
+	// firstUnusedAtCursor calls l.unused, which closes the current front.
 	run, ok := l.firstUnusedAtCursor()
 	if !ok {
 		return
 	}
 	run.To = run.From + min(run.Len(), maxFront)
 
-	// One check of the whole run saves each lease from checking its own positions.
+	// One check of the whole run saves each lease from checking its own positions. Floor finds the
+	// last row of used_keys that starts before the end of the run.
 	nearestUsed, _, _ := l.usedRows().Floor(run.To - 1)
 	l.expect(nearestUsed.To <= run.From, run, "unused, and used too")
 
@@ -87,13 +91,13 @@ func (l *lengthState) firstUnusedAtCursor() (_ keyspace.Run, ok bool) {
 	return keyspace.Run{}, false
 }
 
-// close removes the positions that were leased from the front from unused_keys, and empties the
-// front.
+// close brings unused_keys up to date, and empties the front. Until then, that table still has the
+// positions that leases have taken from the front.
 func (f *front) close() {
 	length := f.length
 	leased := keyspace.Run{From: f.leasedFrom, To: f.remaining.From}
 
-	// The front must be empty first, because length.unused closes it too.
+	// length.unused calls close again, so the front must be empty by then.
 	*f = front{}
 	if leased.Len() > 0 {
 		removed := length.unused().Remove(leased)

@@ -17,8 +17,9 @@ const maxGenerateRuns = 1024
 // generated.
 func GenerateAhead(size uint64) uint64 { return min(10_000_000, size/100) }
 
-// Generate moves positions from above the high-water mark to unused_keys. It first does the
-// background work of the key space, and may succeed with no positions if more of that remains.
+// Generate moves positions from above the high-water mark to unused_keys. It first frees returned
+// keys whose quarantine is over, and continues the search for existing aliases. It may succeed with
+// no positions if more of that work remains.
 func (t *Tables) Generate(op *pb.Generate) *pb.Result {
 	length, refused := t.lastLength(op.Keyspace)
 	if refused != nil {
@@ -38,7 +39,8 @@ func (t *Tables) Generate(op *pb.Generate) *pb.Result {
 		return &pb.Result{Count: length.generateSome(op.Count)}
 	}
 	if moreToFree && t.tx.Uses(cmdset.EntryBudgets) {
-		// The next Generate continues with the quarantine.
+		// The key space is not exhausted, because the next Generate frees more returned keys.
+		// Command sets before EntryBudgets refuse anyway.
 		return &pb.Result{}
 	}
 	return refusal.New(pb.Code_KEYSPACE_EXHAUSTED,

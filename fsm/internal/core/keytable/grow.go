@@ -17,9 +17,9 @@ import (
 // keys at the same positions when it grows again, and the positions burned there stay burned.
 // With a random permutation key, any key could be issued twice.
 
-// Grow adds the next length, but only once all keys of the last length have been generated: floors
-// and margins count positions through all lengths of a key space. The result's Count is 1 if this
-// command has added the length.
+// Grow adds the next length, but only once all keys of the last length have been generated. Floors,
+// restores and recoveries rely on that, because they number the positions of all lengths as one
+// sequence. The result's Count is 1 if this command has added the length.
 func (t *Tables) Grow(op *pb.GrowKeyspace) *pb.Result {
 	length, refused := t.lastLength(op.Keyspace)
 	if refused != nil {
@@ -96,7 +96,8 @@ func (t *Tables) Update(op *pb.UpdateKeyspace) *pb.Result {
 		last.row.Restricted = *op.Restricted
 		last.dirty = true
 
-		// The copy for readers has this setting too.
+		// Other goroutines read this setting from a copy of the key spaces. These two lines make
+		// Publish replace that copy after the commit.
 		t.readers = nil
 		t.tx.Unpublished = true
 	}

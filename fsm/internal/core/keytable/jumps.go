@@ -38,14 +38,16 @@ func (l *lengthState) jumpCursor(random uint64) {
 
 	row := l.row
 
-	// If this leader hands over, its successor finds the number by this term and reuses it.
+	// After a planned handover, the next leader reuses this term's number, so that it skips no
+	// keys. JumpTerm tells it that row.Jump is the number of this term.
 	row.JumpTerm = l.tx.Term
 	if random == row.Jump {
 		return
 	}
 
-	// A jump starts at Reached, which leases update only after the first jump. That one starts
-	// where the leases have ended.
+	// A jump starts at Reached, where the leases since the previous jump have ended. Leases do not
+	// update Reached before the first jump. So the first jump starts at LeasedTo, the end of all
+	// leases so far.
 	if row.Jump == 0 {
 		row.Reached = row.LeasedTo
 	}
@@ -90,8 +92,8 @@ func (l *lengthState) skipTo(landing uint64) {
 }
 
 // ring returns the positions at which a jump can land: the lowest ones that are unused or not
-// generated yet. Before JumpsAmongUnused, it also leaves out positions that were leased and then
-// released, so each released buffer moves the ring up.
+// generated yet. In command sets before JumpsAmongUnused, the ring has only positions that were
+// never leased, so each released buffer moves it up.
 func (l *lengthState) ring() jump.Ring {
 	if !l.tx.Uses(cmdset.JumpsAmongUnused) {
 		return jump.Ring{

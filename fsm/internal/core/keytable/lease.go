@@ -38,6 +38,7 @@ func (t *Tables) Lease(op *pb.Lease) *pb.Result {
 // space. It returns the grants or a refusal, and the runs that it has moved. LeaseCodes records
 // those runs for a batch of codes.
 func (t *Tables) lease(lengths []*lengthState, op *pb.Lease) (*pb.Result, leasedRuns) {
+	// The lease tries to move count keys. The uncapped op.Count only appears in refusals.
 	count := min(op.Count, MaxLease)
 	length, refused := t.prepareLease(lengths, op, count)
 	if refused != nil {
@@ -48,13 +49,16 @@ func (t *Tables) lease(lengths []*lengthState, op *pb.Lease) (*pb.Result, leased
 	row := newLeaseRow(t.tx, op)
 	leased := length.moveToUsed(count, row)
 
+	// watchLease notes which of the keys cannot have a link yet, which saves lookups later. It
+	// reads LeasedTo, so it must run before countLease raises that.
 	t.bound.watchLease(length, op, leased)
 	length.countLease(leased)
 
 	result := length.leaseResult(row.Lease, leased.granted)
 
 	// The first length counts the keys in the leader's buffer. With each lease, the leader reports
-	// how many it has handed out since its last report.
+	// how many it has handed out since its last report. With op.Direct, the log entry itself gives
+	// the keys to a request, so they never count as buffered.
 	length.first.countHandedOut(op.HandedOut)
 	if !op.Direct {
 		length.first.row.Buffered += result.Count
@@ -106,8 +110,9 @@ func (l *lengthState) takeUnused(count uint64) (runs, skipped []keyspace.Run) {
 		return taken.runs, taken.skipped
 	}
 
-	// Too few positions lie above the cursor. The leader would not generate more, because it
-	// counts the skipped ones below the cursor as unused.
+	// Too few unused positions lie above the cursor, so the lease generates more itself. The leader
+	// sees no need for a Generate command, because its count of unused positions includes those
+	// below the cursor.
 	l.generateSome(max(taken.missing, GenerateAhead(l.perm.Size())))
 	l.takeFromCursor(&taken)
 
@@ -131,7 +136,8 @@ func (t *takenRuns) hasEnoughOrMaxRuns() bool {
 }
 
 // takeFromCursor removes the lowest positions at or above the cursor from unused_keys, and adds
-// them to taken, until that is done or there are no more.
+// them to taken. It stops when taken has enough positions or MaxLeaseRuns runs, or when none are
+// left above the cursor.
 func (l *lengthState) takeFromCursor(taken *takenRuns) {
 	fromCursor := keyspace.Run{From: l.row.Cursor, To: math.MaxUint64}
 	runs := l.unused().TakeIn(fromCursor, taken.missing, MaxLeaseRuns-len(taken.runs))
@@ -163,13 +169,14 @@ func (t *Tables) prepareLease(lengths []*lengthState, op *pb.Lease, count uint64
 	return length, nil
 }
 
-// isForOneCaller reports whether the keys of a lease go to a single request, which has no use
-// for a part of them.
+// isForOneCaller reports whether the keys of a lease go to a single request, which has no use for a
+// part of them. Direct is set for codes, and for requests whose retry must get the same keys. The
+// leader sets LastLength instead if it leases for any other request (see leaseDirectOnce).
 func isForOneCaller(op *pb.Lease) bool { return op.Direct || op.LastLength }
 
-// lengthToLease returns the length from which a lease takes its keys. A buffer uses up the shorter
-// lengths first. A single request gets the last one, because its keys must all have one length,
-// even if it needs several leases.
+// lengthToLease returns the length from which a lease takes its keys. Leases for the leader's
+// buffer use up the shorter lengths first. A lease for a single request uses the last length: the
+// request may need several leases, and its keys must all have one length.
 func lengthToLease(lengths []*lengthState, op *pb.Lease, count uint64) *lengthState {
 	if isForOneCaller(op) {
 		return lastOf(lengths)
@@ -200,7 +207,8 @@ func (l *lengthState) refuseLease(op *pb.Lease, count uint64) *pb.Result {
 		return refusal.New(pb.Code_NOT_ENOUGH_UNUSED, "asked for %d of %d", op.Count, l.row.Unused)
 	}
 
-	// After a restore, Generate must first search the unused keys for aliases.
+	// After a restore, some unused keys may be aliases. Generate must find and claim them first.
+	// Command sets before Jumps do not wait for that.
 	if l.isClaimingAliases() && l.tx.Uses(cmdset.Jumps) {
 		return refusal.New(pb.Code_NOT_ENOUGH_UNUSED, "aliases are being claimed")
 	}
@@ -234,8 +242,9 @@ func newLeaseRow(tx *txn.Txn, op *pb.Lease) *pb.Used {
 
 // countLease updates the counters of the length after a lease.
 func (l *lengthState) countLease(leased leasedRuns) {
-	// refuseLease has seen in the counters that there are unused keys. If the lease has moved
-	// none, the tables are damaged, and expect stops the machine.
+	// refuseLease has seen in the counters that there are unused keys. If the lease has moved none,
+	// the tables are damaged, and expect stops the state machine. Command sets before Exclusions
+	// lack this check.
 	if l.tx.Uses(cmdset.Exclusions) {
 		generated := keyspace.Run{To: l.row.HighWaterMark}
 		l.expect(len(leased.all) > 0, generated, "all used, but counted otherwise")
@@ -253,7 +262,7 @@ func (l *lengthState) countLease(leased leasedRuns) {
 
 // leaseResult returns the result of a lease that grants these runs.
 func (l *lengthState) leaseResult(lease uint64, granted []keyspace.Run) *pb.Result {
-	// Grants name the first length as 0.
+	// A grant's Space is the id of its length, except that 0 stands for the first length.
 	var lengthID uint32
 	if l != l.first {
 		lengthID = l.row.Id

@@ -62,8 +62,9 @@ func (t *Tables) Return(op *pb.ReturnKeys) *pb.Result {
 		length.quarantine(run)
 	}
 
-	// Each run that enters the quarantine lets this entry free one more, so that no backlog can
-	// build up.
+	// An entry may free only a limited number of runs, and quarantineWork counts them. Each run
+	// that enters the quarantine lets this entry free one more, so that no backlog can build up. In
+	// command sets before EntryBudgets, Return frees none.
 	t.quarantineWork -= len(runs)
 	if t.tx.Uses(cmdset.EntryBudgets) {
 		t.freeQuarantined(length)
@@ -126,8 +127,9 @@ func (t *Tables) positionToReturn(length *lengthState, receipt receipts.Receipt,
 		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s was returned before", key)
 	}
 
-	// If the key was taken before a recovery, a lost entry may have bound it. A valid receipt does
-	// not rule that out, because a retried request gets a new one.
+	// If the key was taken before a recovery, a lost entry may have bound it. A recovery makes all
+	// receipts invalid, but a caller that retries its old request gets a new receipt for the same
+	// keys. Command sets before FinalRecoveries lack this check.
 	if t.tx.Uses(cmdset.FinalRecoveries) && row.Index <= lostlog.LastRecovery(t.tx.State) {
 		return 0, refusal.New(pb.Code_NOT_RETURNABLE,
 			"%s was taken before the cluster was recovered", key)
@@ -157,13 +159,14 @@ func (l *lengthState) quarantine(run keyspace.Run) {
 	l.dirty = true
 }
 
-// freeQuarantined moves returned runs whose quarantine is over to unused_keys, as far as the
-// budget of the entry allows. It reports whether there may be more of them.
+// freeQuarantined moves returned runs whose quarantine is over to unused_keys. It moves only a
+// limited number, because other writes wait for it. It reports whether there may be more of them.
 func (t *Tables) freeQuarantined(length *lengthState) (more bool) {
 	if length.row.Returned == 0 {
 		return false
 	}
 
+	// Since EntryBudgets, all commands of an entry share one limit.
 	limit := quarantineRowsBeforeV3
 	if t.tx.Uses(cmdset.EntryBudgets) {
 		limit = maxQuarantineRows - t.quarantineWork
@@ -199,8 +202,9 @@ func (l *lengthState) freeReturned(row schema.Row) {
 
 	run := quarantinedRun(row)
 	wasReturned := l.used().Cut(run, func(used *pb.Used) bool {
-		// A wrong clock can end a quarantine early. ReissuedTo then keeps a retry of an older
-		// request from replaying keys that another caller may have by now.
+		// A wrong clock can end a quarantine while the request that took the keys can still be
+		// replayed. Another caller may then get the same keys. So package dedup replays no keys
+		// from entries up to ReissuedTo, and used.Index is the entry that returned these.
 		if l.tx.Uses(cmdset.ExpiryByEntryTime) {
 			l.tx.State.ReissuedTo = max(l.tx.State.ReissuedTo, used.Index)
 		}

@@ -50,7 +50,8 @@ func (t *Tables) Publish() {
 		spaces.blocklists[length.perm] = length.blocklist
 		spaces.formats = append(spaces.formats, formatOf(row))
 
-		// The keys of a standalone key space are only looked up under its name.
+		// The Speller corrects a typed key without being told its key space. A standalone key space
+		// is left out, because its keys are only looked up under its name.
 		if !row.Standalone {
 			toRespell = append(toRespell, length.perm)
 		}
@@ -94,7 +95,7 @@ func (s *Spaces) Blocklist(perm *keyspace.Permutation) *keyspace.Blocklist {
 	return s.blocklists[perm]
 }
 
-// Obstacles returns the key spaces that may keep another one from growing, because they could
+// Obstacles returns what may keep a key space from growing: the rows of all lengths that could
 // share a key with its next length. last is the row of its last length. The result includes
 // standalone key spaces, which spacerow.RefuseGrowth then ignores. The result is cached, so the
 // caller must not modify it.
@@ -118,9 +119,10 @@ func (s *Spaces) Obstacles(last *pb.Keyspace) (rows []*pb.Keyspace) {
 // HasLink reports whether a key has a link that is not deleted, in any domain. lengthID is the
 // id of the key's length, and used is the key's row of used_keys, or nil.
 //
-// A leased key has at most one link: in the default domain, or in the domain that its bound
-// mark names (see putBoundMark). So HasLink searches all domains only if the mark is too old to
-// name one, or if the key may be an alias, which any number of domains can have.
+// A leased key has at most one link. If that is outside the default domain, an extra row, the bound
+// mark, names the domain (see putBoundMark). So HasLink searches all domains in only two cases.
+// Either the mark is from a command set before MarkedDomains, and names no domain. Or the key may
+// be an alias, which any number of domains can have.
 func HasLink(rows schema.Reader, lengthID uint32, key string, used *pb.Used, domains iter.Seq[string]) (has bool, err error) {
 	mark := &pb.Link{}
 	length := &pb.Keyspace{}

@@ -29,9 +29,10 @@ func (t *Tables) Recover(op *pb.RecoverCluster) (reports []*pb.RestoredKeyspace)
 	return reports
 }
 
-// recoveryMark returns the position below which keys may have been issued. If that covers the
-// whole length and op.Grow is set, it tries to add the next length. If none is added, the row
-// records where the next length must start.
+// recoveryMark returns the position below which lost log entries may have issued keys. That is the
+// high-water mark plus a safety margin, or the admin's floor if that is higher (package burn). If
+// it covers the whole length and op.Grow is set, recoveryMark tries to add the next length. If none
+// is added, the row records where the next length must start.
 func (t *Tables) recoveryMark(length *lengthState, op *pb.RecoverCluster) uint64 {
 	rows := rowsOf(t.all)
 
@@ -41,6 +42,8 @@ func (t *Tables) recoveryMark(length *lengthState, op *pb.RecoverCluster) uint64
 	}
 
 	length.recordFloorAliases()
+	// op.Floors has the floors of single key spaces, and op.Floor applies to all others. With
+	// op.AutoFloor, those others get a much wider margin.
 	floors := burn.Floors{Others: op.Floor, Named: op.Floors, Auto: op.AutoFloor}
 	margin := burn.AdoptedMargin(op.Grow).WithJumps(op.Jumps)
 	mark, margin := floors.Mark(length.row, rows, margin, op.Jumps, cmdset.Of(t.tx.State))
@@ -52,6 +55,7 @@ func (t *Tables) recoveryMark(length *lengthState, op *pb.RecoverCluster) uint64
 		}
 	}
 
+	// Command sets before Recoveries record nothing here. BurnBeyondUsedUp makes up for that.
 	if t.tx.Uses(cmdset.Recoveries) {
 		burn.SpillOver(length.row, mark, margin)
 	}
@@ -70,7 +74,7 @@ func (l *lengthState) burnForRecovery(mark uint64) *pb.RestoredKeyspace {
 	belowMark := keyspace.Run{To: mark}
 	l.burnQuarantine(burnedRow)
 
-	// With unused_keys empty, the free positions are just the gaps in used_keys.
+	// Take empties unused_keys. The free positions are then just the gaps in used_keys.
 	l.unused().Take(l.row.Unused, math.MaxInt)
 	l.removeSkipped(belowMark)
 	for _, gap := range l.used().Gaps(belowMark) {
@@ -82,7 +86,8 @@ func (l *lengthState) burnForRecovery(mark uint64) *pb.RestoredKeyspace {
 	l.row.Unused = 0
 	l.dirty = true
 
-	// The lost leader may have handed out the keys in its buffer.
+	// The lost leader may have handed out the keys in its buffer, even if this log still shows them
+	// as sealed.
 	spacerow.EndSeal(l.row)
 	l.row.Lost += l.row.Buffered
 	l.row.Buffered = 0
@@ -102,9 +107,9 @@ func (l *lengthState) burnRun(run keyspace.Run, burnedRow *pb.Used) {
 	l.countBurned(run)
 }
 
-// BurnBeyondUsedUp runs at the upgrade to version 3. For each exhausted key space, it burns the
-// start of the next length. Lost entries may have issued keys there, and older recoveries did
-// not record that.
+// BurnBeyondUsedUp runs at the upgrade to cmdset.Recoveries. For each key space whose keys are all
+// generated, it makes the next length start with burned positions. Lost entries may have issued
+// keys there, and recoveries under older command sets did not record that.
 func (t *Tables) BurnBeyondUsedUp() {
 	for _, lengths := range t.byName {
 		last := lastOf(lengths)
