@@ -32,9 +32,10 @@ var _ optional.Adapter = adapter{}
 // Adapted implements optional.Adapter.
 func (a adapter) Adapted() any { return a.Service }
 
-// adapt returns s as a node. A Service need not have the methods of features that came after the
-// first release. Each such part that s lacks comes from legacyService, which emulates it or
-// answers like a cluster that is not upgraded yet.
+// adapt returns s as a node, the interface that the handlers use. A node has more methods than a
+// Service, in groups called parts. Each part that s lacks comes from legacyService, which emulates
+// it or answers like a cluster that is not upgraded yet. Only tokenRule has no such fallback:
+// tokenRulesIn looks for it in the values that s wraps.
 func adapt(s Service) node {
 	if complete, ok := s.(node); ok {
 		return complete

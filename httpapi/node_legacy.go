@@ -32,8 +32,8 @@ func needsUpgrade(why string) error {
 	return fmt.Errorf("%w: %s", cluster.ErrUpgrade, why)
 }
 
-// FindLinks reads the links one by one. found gets the index of each key, the spelling under which
-// its link is stored, and the link, which is nil after fsm.ErrLinkNotFound.
+// FindLinks reads the links one by one, and calls found for each key. i is the index in keys, and
+// at is the spelling under which the link is stored. link is nil if the key has none.
 func (s legacyService) FindLinks(ctx context.Context, keys []string, found func(i int, at string, link *pb.Link)) error {
 	for i, key := range keys {
 		at, link, err := s.Link(ctx, cluster.Linearizable, key)
@@ -158,7 +158,8 @@ func (legacyService) SetRetention(context.Context, *pb.SetRetention, *cluster.Id
 	return cluster.Outcome{Err: err}
 }
 
-// ChangeLinks applies the changes one by one. It cannot delete a link on condition of its version.
+// ChangeLinks applies the changes one by one. It refuses a deletion with IfVersion, because
+// Service.DeleteLink cannot check the version of a link.
 func (s legacyService) ChangeLinks(ctx context.Context, changes []cluster.LinkChange) []cluster.Outcome {
 	outcomes := make([]cluster.Outcome, len(changes))
 	for i, c := range changes {

@@ -16,8 +16,9 @@ import (
 // tokenRules are the nodes inside a Service.
 type tokenRules []tokenRule
 
-// TokensRequired reports whether any of the nodes requires a token. It fails closed, because
-// without tokens everybody is an admin: it returns false, nil only if every node does.
+// TokensRequired reports whether any of the nodes inside a Service requires a token. change says
+// whether the request is a write. If a node cannot answer, TokensRequired returns its error instead
+// of asking the next one, because a wrong "no" would make everybody an admin.
 func (nodes tokenRules) TokensRequired(ctx context.Context, change bool) (bool, error) {
 	for _, n := range nodes {
 		required, err := n.TokensRequired(ctx, change)
@@ -44,8 +45,9 @@ type nodeSearch struct {
 	seen map[any]bool
 }
 
-// visit adds v to the result if it is a node, and otherwise visits its fields. Here, a node is any
-// value that has TokensRequired, which a wrapper around a Service hides.
+// visit adds v to s.found if v has the method TokensRequired, as *cluster.Node does. Otherwise it
+// searches the fields of v. A wrapper such as struct{ Service } has only the methods of Service,
+// but the value in its field may have TokensRequired.
 func (s *nodeSearch) visit(v reflect.Value) {
 	if v.Kind() == reflect.Interface {
 		v = v.Elem()
@@ -71,9 +73,9 @@ func (s *nodeSearch) visit(v reflect.Value) {
 	}
 }
 
-// serviceFields returns the fields of a struct that can hold a node, exported or not: nested
-// structs, and those that implement a part of Service. It reads no others, because the wrapper may
-// be changing them.
+// serviceFields returns the fields of a struct that can hold a node, exported or not. These are
+// nested structs, and fields whose type implements one of serviceParts. It reads no other field,
+// because that could race with a goroutine of the wrapper that writes it.
 func serviceFields(v reflect.Value) (fields []reflect.Value) {
 	if v.Kind() != reflect.Struct {
 		return nil

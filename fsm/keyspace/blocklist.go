@@ -22,8 +22,8 @@ const (
 var ErrInvalidBlocklist = errors.New("invalid blocklist")
 
 // CleanBlocklist returns the words in lower case, sorted and without duplicates. It returns an
-// error if a word is malformed, or if the words would block too many keys of s. The texts of its
-// errors are replicated; do not change them.
+// error if a word is malformed, or if the words would block too many keys of s. Do not change the
+// texts of its errors: they become part of replicated results, which must be equal on all nodes.
 func CleanBlocklist(s Space, words []string) ([]string, error) {
 	clean := make([]string, len(words))
 	for i, word := range words {
@@ -46,9 +46,9 @@ func CleanBlocklist(s Space, words []string) ([]string, error) {
 	return clean, nil
 }
 
-// checkBlockedShare returns an error that names the word with which the blocklist comes to block
-// more than one key in maxBlockedOneIn, if there is such a word. The limit exists because blocked
-// keys cost log entries, and split a lease into many runs, which makes receipts long.
+// checkBlockedShare returns an error if the words may block more than one key in maxBlockedOneIn.
+// The error names the word that crosses the limit. The limit exists because blocked keys cost log
+// entries, and split a lease into many runs, which makes receipts long.
 func (s Space) checkBlockedShare(words []string) error {
 	var share float64
 	for _, word := range words {

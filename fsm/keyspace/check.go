@@ -1,8 +1,9 @@
 package keyspace
 
-// checkDigit returns the numeral of the check character, by Luhn mod N. It doubles every second
-// numeral, starting with the last, and adds up the digits of all results. The check character
-// makes that sum a multiple of the radix.
+// checkDigit returns the numeral of the check character, which is its index in the alphabet. It
+// uses Luhn mod N: it doubles every second numeral of body, starting with the last, and adds up the
+// digits of all results. The check character makes that sum a multiple of the radix, which is the
+// size of the alphabet.
 //
 // With an even radix, this detects every single wrong character. It also detects every swap of
 // neighbours, unless they are the first and the last character of the alphabet.

@@ -16,7 +16,7 @@ func newDivisor(n uint64) divisor { return divisor{n: n, inverse: math.MaxUint64
 
 // divide returns x/d.n and x%d.n.
 func (d divisor) divide(x uint64) (quotient, remainder uint64) {
-	// This quotient is exact, or too low by one.
+	// d.inverse is about 2^64/n, so the high word of the product is x/n, or too low by one.
 	quotient, _ = bits.Mul64(x, d.inverse)
 	remainder = x - quotient*d.n
 

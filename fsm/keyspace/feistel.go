@@ -35,7 +35,8 @@ type feistel struct {
 	wide   bool       // y uses the first d = 12 bytes of the PRF block; otherwise d = 8
 }
 
-// newFeistel prepares FF1 for strings of length numerals, under the key of block.
+// newFeistel prepares FF1 for strings of length characters from an alphabet of radix characters.
+// block is AES with the secret. The steps and letters are those of NIST SP 800-38G, algorithm 7.
 func newFeistel(block cipher.Block, radix uint64, length int) feistel {
 	u := length / 2 // step 1
 	v := length - u
@@ -89,8 +90,8 @@ type scratch struct {
 
 var scratchPool = sync.Pool{New: func() any { return new(scratch) }}
 
-// encrypt replaces the first count pairs (A, B) in the lanes by their ciphertexts (algorithm 7,
-// step 6).
+// encrypt encrypts count positions side by side, in place (algorithm 7, step 6). Each has a lane,
+// which is its index in the arrays of work. work.a and work.b hold the halves A and B.
 func (f *feistel) encrypt(work *scratch, count int) {
 	a, b, block := work.a[:count], work.b[:count], work.block[:count]
 	for round := range rounds {

@@ -170,8 +170,8 @@ func (p *Permutation) hasCanonicalCase(key string) bool {
 	return true
 }
 
-// halves returns the two halves of the numeral string between prefix and check character, as
-// numbers. ok is false if key is not in the space.
+// halves splits the characters between prefix and check character in the middle, and returns each
+// half as a number. ok is false if key is not in the space.
 func (p *Permutation) halves(key string) (a, b uint64, ok bool) {
 	body, ok := p.body(key)
 	if !ok {
@@ -212,8 +212,8 @@ func (p *Permutation) isCheckCharacter(body string, c byte) bool {
 	return p.space.Alphabet[p.checkDigit(body)] == p.canonicalCase[c]
 }
 
-// Fault returns a text that says why key is not in the space, or "" if it is. The texts are
-// replicated; do not change them.
+// Fault returns a text that says why key is not in the space, or "" if it is. Do not change the
+// texts: they become part of replicated results, which must be equal on all nodes.
 func (p *Permutation) Fault(key string) string {
 	if len(key) != p.keyLength {
 		return fmt.Sprintf("it has %d characters, keys have %d", len(key), p.keyLength)

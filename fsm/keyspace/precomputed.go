@@ -66,9 +66,11 @@ func (f *feistel) roundTable(round int) []uint32 {
 	return table
 }
 
-// spellHalves returns the characters of each value of the longer half, packed into a word with the
-// first one in the lowest byte. spellAll joins two such words into one uint64. So spellHalves
-// returns nil if keys have a prefix, a check character, or more than eight characters.
+// spellHalves returns a table with the characters of each value of B, the longer half. An entry
+// holds up to four characters, the first one in its lowest byte.
+//
+// spellAll builds a whole key from two entries. That is impossible if keys have a prefix, a check
+// character, or more than eight characters, and then spellHalves returns nil.
 func (p *Permutation) spellHalves() []uint32 {
 	if p.keyLength != p.space.Length || p.keyLength > 8 {
 		return nil
@@ -106,6 +108,7 @@ func (p *Permutation) lookUpKeys(out []byte, from uint64) {
 			sizeA, sizeB = sizeB, sizeA
 		}
 
+		// spellAll fills the start of out, and returns the part that is still unfilled.
 		out = p.spellAll(out, a, b)
 		from += uint64(count)
 	}
@@ -143,8 +146,8 @@ func addRound(a, b, table []uint32, modulus uint32) {
 	}
 }
 
-// spellAll writes the keys with these halves to the start of out, and returns the rest of it. It
-// looks up the characters of both halves if there is a table of them, and otherwise computes them.
+// spellAll writes the key with the halves a[i] and b[i] to out, for each i. It returns the unfilled
+// rest of out. It looks up the characters if there is a table of them, and otherwise computes them.
 func (p *Permutation) spellAll(out []byte, a, b []uint32) []byte {
 	spelled, length := p.tables.spelled, p.keyLength
 

@@ -102,8 +102,8 @@ func (s Space) Meets(other Space) bool {
 }
 
 // Validate reports all faults of s in one error, which wraps [ErrInvalidSpace]. The methods of
-// an invalid Space do not panic, but their results have no meaning. The texts of the errors are
-// replicated; do not change them.
+// an invalid Space do not panic, but their results have no meaning. Do not change the texts of the
+// errors: they become part of replicated results, which must be equal on all nodes.
 func (s Space) Validate() error {
 	radix, faults := s.alphabetFaults()
 

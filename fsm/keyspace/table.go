@@ -68,8 +68,8 @@ func (t Table[V]) covering(r Run, accept func(V) bool) ([]tableRow[V], bool) {
 	return rows, len(rows) > 0
 }
 
-// Gaps returns the parts of r that no row covers, in ascending order. Generating a run of
-// positions adds only these, because the others are used already: links have them as aliases.
+// Gaps returns the parts of r that no row covers, in ascending order. The state machine generates
+// or burns only these parts of a run, because the rest is used already, for example by aliases.
 func (t Table[V]) Gaps(r Run) []Run {
 	var gaps []Run
 

@@ -29,15 +29,16 @@ func (t *Tables) CodeLengths(name string) ([]spacerow.Length, *pb.Result) {
 func (t *Tables) Redeemable() []uint32 { return spacerow.Redeemable(rowsOf(t.all)) }
 
 // LeaseCodes leases up to count positions for a batch of codes, and generates them first if
-// necessary. The key space must exist. spans are the grants together with the leased positions
-// that have a blocked word, so they are far fewer runs than the grants. The caller stores them as
-// the runs of the batch.
+// necessary. The key space must exist.
+//
+// spans are the leased runs without the excluded keys. The caller stores them for the batch. It
+// does not store the grants, because each key with a blocked word can split a grant in two.
 func (t *Tables) LeaseCodes(op *pb.TakeCodes, count uint64) (_ *pb.Result, spans []keyspace.Run) {
 	lengths, _ := t.lengthsOf(op.Keyspace)
 
 	last := lastOf(lengths)
-	// Aliases ignore codes, but a restore or a new length still marks the search for them as
-	// pending. Generate clears that mark.
+	// After a restore or a growth, Generate must complete its search for aliases before any lease.
+	// That also holds for a redeemable key space, although no alias can claim a code.
 	if last.row.Unused < count || last.isClaimingAliases() {
 		// The result does not matter: if too few keys are unused afterwards, the lease is refused.
 		wanted := max(count, GenerateAhead(last.perm.Size()))

@@ -16,8 +16,8 @@ const MaxLate = 8192
 // unused_keys. The result lists the grants that it has freed. With op.Unseal, it also breaks the
 // seal of the key space, so that the leader may hand out keys.
 //
-// Release skips a grant that it may not free, instead of refusing the command. op.HandedOut only
-// updates the counts. op.Term is set only if the leader of the leases has been deposed.
+// Release skips a grant that it may not free, instead of refusing the command. op.HandedOut is the
+// number of keys that the leader has handed out since its last report. It only updates the counts.
 func (t *Tables) Release(op *pb.Release) *pb.Result {
 	lengths, refused := t.lengthsOf(op.Keyspace)
 	if refused != nil {
@@ -29,13 +29,15 @@ func (t *Tables) Release(op *pb.Release) *pb.Result {
 		first.row.Seal = pb.Keyspace_UNSEALED
 		first.dirty = true
 	}
+
+	// Only a deposed leader sets op.Term, to the term of its leases. Older command sets ignore it.
 	if op.Term != 0 && t.tx.Uses(cmdset.LateRelease) {
 		return t.releaseLate(lengths, op)
 	}
 
 	t.sampleTrend(first)
 
-	// A leader knows only of its own leases which keys it has not handed out.
+	// A leader may free only its own leases. It cannot know what an earlier leader has handed out.
 	isOfThisTerm := func(row *pb.Used) bool { return row.Term == t.tx.Term }
 	result := &pb.Result{}
 	for _, grant := range op.Grants {
@@ -54,8 +56,8 @@ func (t *Tables) Release(op *pb.Release) *pb.Result {
 // releaseLate is Release for a deposed leader, which is still running and gives its buffer back
 // through the new leader. It frees a key only if nobody else can have it:
 //
-//   - Its row still has the same lease and term. A position that was freed and leased again has
-//     a new lease.
+//   - Its row of used_keys still has the grant's lease and op.Term. A position that was freed and
+//     leased again has a new lease.
 //   - It never had a link. Somebody may have guessed the key and bound it.
 //   - It was leased after the last recovery. An older lease may have been released, and the
 //     key issued again, in the part of the log that was lost.
@@ -82,6 +84,7 @@ func (t *Tables) releaseLate(lengths []*lengthState, op *pb.Release) *pb.Result 
 		}
 	}
 
+	// The deposed leader's buffer counts as lost, but the freed and the handed-out keys are not.
 	lengths[0].countRegained(result.Count, op.HandedOut)
 	return result
 }
@@ -100,7 +103,7 @@ func (l *lengthState) freeGrant(grant *pb.Grant, mayFree func(*pb.Used) bool) bo
 		return false
 	}
 
-	// The keys of a direct lease went to a caller, so no buffer can give them back.
+	// A direct lease serves one request. Its keys went to the caller, and were never in a buffer.
 	run := keyspace.Run{From: grant.From, To: grant.From + grant.Count}
 	removed := l.used().Cut(run, func(row *pb.Used) bool {
 		return isLeasedAs(row, grant.Lease) && !row.Direct && mayFree(row)

@@ -27,7 +27,8 @@ func (s *Spaces) ReturnParts(db *store.DB, secret []byte, op *pb.ReturnKeys) ([]
 	receipt, err := receipts.OpenOwn(op.As, secret, op.Receipt)
 	proof := s.newProof(receipt, op.As, secret)
 
-	// The state machine refuses a bad receipt itself, and needs only one key for that.
+	// The receipt is invalid, or its key space does not exist. The state machine refuses it, and
+	// needs only one key for that.
 	if err != nil || proof == nil {
 		return []*pb.ReturnKeys{withOnly(op.Keys[0])}, nil
 	}
@@ -47,8 +48,8 @@ func (s *Spaces) ReturnParts(db *store.DB, secret []byte, op *pb.ReturnKeys) ([]
 
 	unreturnable, err := s.findUnreturnable(db, receipt.Space, keys)
 
-	// The other parts stay: a retried request gets the stored answer to its first part instead of
-	// a refusal, and then continues with them.
+	// Only the first part is replaced, because this may be a retry that finds its own keys returned
+	// already. A retry gets the stored answer to its first part, and then needs the other parts.
 	if len(unreturnable) > 0 {
 		parts[0] = withOnly(unreturnable...)
 	}
@@ -73,9 +74,9 @@ func (p *Proof) splitReturn(keys []grantedKey) (parts []*pb.ReturnKeys) {
 	return parts
 }
 
-// findUnreturnable returns the first key that can never be returned, or nil. It returns a
-// duplicate key twice, so that the state machine refuses it as a duplicate. The keys must be
-// sorted by position.
+// findUnreturnable returns the first key that cannot be returned, or nil. Such a key has or had a
+// link, or does not belong to the lease in its receipt any more. A duplicate key is in the result
+// twice, so that the state machine refuses it as a duplicate. The keys must be sorted by position.
 //
 // ReturnParts asks this beforehand, so that a bad key in a later part refuses the request before
 // any key is returned.
@@ -114,7 +115,8 @@ func (s *Spaces) findUnreturnable(db *store.DB, lengthID uint32, keys []grantedK
 	return nil, nil
 }
 
-// readHadLink is boundKeys.hadLink for a reader: it reports whether a key has or had a link.
+// readHadLink reports whether a key has or had a link, in the default domain or in another one (see
+// putBoundMark). Unlike boundKeys.hadLink, it reads a view, so any goroutine may call it.
 func readHadLink(view *store.View, key string) (had bool, err error) {
 	_, had, err = view.Get(store.Links, []byte(key))
 	if had || err != nil {

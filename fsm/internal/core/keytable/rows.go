@@ -124,8 +124,8 @@ func (r usedRows) Ceil(pos uint64) (keyspace.Run, *pb.Used, bool) {
 func (r usedRows) Put(run keyspace.Run, used *pb.Used) {
 	r.uncache(run.From)
 
-	// The stored value contains the end of the run. Both parts of a split row share used, so it
-	// has this end only while it is encoded.
+	// The stored value must contain the end of the run. Callers pass the same used for several
+	// runs, such as both parts of a split row, so Put restores used.To afterwards.
 	originalTo := used.To
 	used.To = run.To
 	r.length.tx.Put(store.UsedKeys, r.key(run.From), used)

@@ -30,8 +30,8 @@ type boundKeys struct {
 	hasBoundMarks bool         // whether the table links has any bound mark
 }
 
-// load forgets the watched runs, which describe the previous state. It also finds out whether
-// db has any bound mark: if not, hadLink saves a lookup for every key.
+// load drops the bitmaps of bound keys, because they describe the previous state. It also finds out
+// whether db has any bound mark (see putBoundMark). If not, hadLink saves a lookup for every key.
 func (b *boundKeys) load(db *store.DB) error {
 	b.watched = nil
 	b.hasBoundMarks = false
@@ -101,6 +101,7 @@ func (b *boundKeys) hadLink(key []byte) bool {
 // with the domain in the place of the title. HasLink reads the domain there to find the link.
 func (b *boundKeys) putBoundMark(domain, key string) {
 	mark := &pb.Link{DeletedAt: 1}
+	// In older command sets the mark names no domain, so HasLink must search them all.
 	if b.tx.Uses(cmdset.MarkedDomains) {
 		mark.Title = domain
 	}
@@ -109,9 +110,9 @@ func (b *boundKeys) putBoundMark(domain, key string) {
 	b.hasBoundMarks = true
 }
 
-// watchLease starts watching the positions of a lease that were never leased before, because
-// those are known to have no link yet. They are the ones that a jump had skipped, and those from
-// LeasedTo on. Call it before the lease raises LeasedTo.
+// watchLease calls watch for the positions of a lease that were never leased before, because those
+// are known to have no link yet. They are the ones that a jump had skipped, and those from LeasedTo
+// on, which no lease or jump has passed. Call it before the lease raises LeasedTo.
 func (b *boundKeys) watchLease(length *lengthState, op *pb.Lease, leased leasedRuns) {
 	for _, run := range leased.skipped {
 		b.watch(watchedRun{length: length, direct: op.Direct, run: run})
@@ -122,19 +123,20 @@ func (b *boundKeys) watchLease(length *lengthState, op *pb.Lease, leased leasedR
 	}
 }
 
-// watch starts recording the links of a run, and drops an older run if there is no room.
-// Replicas may watch different runs: this affects only their speed.
+// watch starts a bitmap that records which keys of a run get a link. isBound then answers for these
+// keys from memory, which saves a lookup for each new link.
 //
-// isBound can then answer for its keys from memory, which saves a lookup for each new link.
+// If there is no room, watch drops an older run. Nodes may watch different runs: this affects only
+// their speed.
 func (b *boundKeys) watch(added watchedRun) {
 	size := added.run.Len()
 	if size == 0 || size > maxWatchedRun || added.length.row.Standalone {
 		return
 	}
 
-	// A stream of small leases, such as those for idempotent requests, must not displace the
-	// runs of the leader's buffer. So leases of one kind get at most half of the slots. All
-	// direct leases are one kind, and the others of each length are one.
+	// A direct lease serves one request, and a stream of them must not displace the runs of the
+	// leader's buffer. So each kind of run gets at most half of the slots. The runs of all direct
+	// leases are one kind. The runs for a buffer form a separate kind for each length.
 	var sameKind, oldestOfKind int
 	for i, other := range slices.Backward(b.watched) {
 		if other.direct == added.direct && (added.direct || other.length == added.length) {

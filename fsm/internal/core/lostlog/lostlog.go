@@ -16,15 +16,16 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Record adds a break at the current entry to state. inBackup holds the breaks of a restored
-// backup, if any. jumps says whether the lost leaders may have skipped positions (package jump),
-// and autoFloor whether the admin has chosen the automatic floor.
+// Record notes in state that entries may have been lost before the current one. Such a place in the
+// log is called a break. inBackup holds the breaks of a restored backup, if any.
 //
 // The lost entries may have created a key space and issued its keys. So a key space that is created
-// later starts by burning a margin for each loss, which jumps and autoFloor widen (package burn).
+// later burns some of its first positions for each loss (package burn). It burns more if jumps or
+// autoFloor is set. jumps says that the lost leaders may have skipped positions (package jump).
+// autoFloor says that the admin has chosen the automatic floor.
 func Record(tx *txn.Txn, state *pb.ClusterState, inBackup []*pb.Recovery, jumps, autoFloor bool) {
-	// The time distinguishes two breaks at the same index. The machine's clock might not: it
-	// stands still while it is ahead of the entries' times.
+	// The entry's time distinguishes two breaks at the same index. state.Clock might not, because
+	// it stands still while it is ahead of the entries' times.
 	recovery := &pb.Recovery{
 		Index:     tx.Index,
 		Time:      tx.Time,
@@ -32,7 +33,8 @@ func Record(tx *txn.Txn, state *pb.ClusterState, inBackup []*pb.Recovery, jumps,
 		LastTerm:  tx.Last.Term,
 	}
 
-	// The new break sums up all losses so far, including those that the backup knows of.
+	// The new break sums up all losses so far, including those that the backup knows of. Older
+	// command sets store no sum, and Losses then counts the breaks.
 	if tx.Uses(cmdset.CountedLosses) {
 		own, theirs := Losses(state.Recoveries), Losses(inBackup)
 		recovery.Losses = &pb.Losses{
@@ -78,15 +80,13 @@ func LastRecovery(state *pb.ClusterState) uint64 {
 
 // SharedUntil returns the last index, at most the backup's, up to which this cluster and the
 // backup can have the same log. A restore treats the changes after that index as undone.
-// SharedUntil also compares terms: the survivor of a recovery may have had uncommitted entries
-// that a later leader replaced.
 func SharedUntil(state *pb.ClusterState, backup *pb.BackupHeader) uint64 {
 	if backup.ClusterId != state.ClusterId {
 		return 0
 	}
 
-	// The two logs part where one has a break that the other lacks. LastIndex and LastTerm are
-	// those of the entry before a break.
+	// A break is a place where a log has lost entries. The two logs diverge where one has a break
+	// that the other lacks. LastIndex and LastTerm are those of the entry before a break.
 	own, theirs := firstDifferentBreaks(state.Recoveries, backup.Recoveries)
 
 	until := backup.Index
@@ -95,7 +95,9 @@ func SharedUntil(state *pb.ClusterState, backup *pb.BackupHeader) uint64 {
 	}
 	if own != nil {
 		until = min(until, own.LastIndex)
-		// This log had not reached the backup's term, so it lacks the backup's last entry.
+		// If this log had not reached the backup's term, it lacks the backup's last entry. It may
+		// still have that index: the survivor of a recovery may have had uncommitted entries that
+		// a later leader replaced.
 		if backup.Term > own.LastTerm {
 			until = min(until, backup.Index-1)
 		}
@@ -133,8 +135,10 @@ func IsAhead(backup *pb.BackupHeader, state *pb.ClusterState, index uint64) bool
 }
 
 // Mark returns a hash that identifies this log. It differs between clusters, and changes with each
-// break. The IDs that watchers get with changes (package changelog) contain it, because the same
-// index means another entry in another log. It is 0 before version 3 of the command set.
+// break (see Record). It is 0 before version 3 of the command set.
+//
+// Package changelog puts it into the ID of each change of a link. An index alone would not do,
+// because it means another entry in another log.
 func Mark(state *pb.ClusterState) uint32 {
 	if cmdset.Of(state) < cmdset.Recoveries {
 		return 0

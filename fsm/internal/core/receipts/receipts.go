@@ -50,7 +50,8 @@ const MaxSize = headerSize + binary.MaxVarintLen32 + 3*binary.MaxVarintLen64
 // Seal appends the receipt's signed form to dst.
 func (r Receipt) Seal(dst, secret []byte) []byte { return r.sign(plainVersion, nil, dst, secret) }
 
-// sign appends the receipt's signed form to dst. tag identifies the owner, and is nil in version 1.
+// sign appends the receipt's signed form to dst. With ownedVersion, tag is the hash of the owner's
+// name. With plainVersion, it is nil.
 func (r Receipt) sign(version byte, tag, dst, secret []byte) []byte {
 	start := len(dst)
 	dst = append(dst, version)
@@ -88,7 +89,7 @@ func computeMAC(secret []byte, version byte, body []byte) (mac [macSize]byte) {
 		keyed.mac = hmac.New(sha256.New, keyed.secret)
 	}
 
-	// The version is written from sum, because a new slice would be allocated.
+	// keyed.sum serves as the buffer for the version byte, because []byte{version} would allocate.
 	keyed.sum[0] = version
 	keyed.mac.Reset()
 	keyed.mac.Write(keyed.sum[:1])
@@ -150,9 +151,9 @@ func LeaseOf(r Receipt, pos uint64) (uint64, bool) {
 	return 0, false
 }
 
-// SealOwned signs the receipt of an owner; "" means no owner. Only the owner can return keys
-// with it, but everybody who has it can create links under them. It needs version 4 of the
-// command set.
+// SealOwned signs a receipt that names its owner; "" means no owner. Only the owner can return keys
+// with it, but everybody who has it can create links under them (compare SealFor).
+// SealOwned needs version 4 of the command set.
 func (r Receipt) SealOwned(owner string, dst, secret []byte) []byte {
 	if owner == "" {
 		return r.Seal(dst, secret)
@@ -196,14 +197,15 @@ func ownedSecret(secret []byte, owner string) []byte {
 	return bytes.Join([][]byte{secret, []byte(owner)}, []byte{0})
 }
 
-// SealFor is SealOwned for clusters that use a version of the command set before 4. Only the
-// owner can use such a receipt.
+// SealFor signs a receipt that only its owner can use, because the owner's name is part of the
+// secret. Every command set accepts it. Callers get such receipts before version 4, and those from
+// SealOwned afterwards. Package keytable always uses SealFor for the parts of a receipt.
 func (r Receipt) SealFor(owner string, dst, secret []byte) []byte {
 	return r.Seal(dst, ownedSecret(secret, owner))
 }
 
-// OpenOwn opens a receipt that belongs to owner or to nobody, whichever method has signed it.
-// Returning keys requires such a receipt.
+// OpenOwn verifies and decodes a receipt from Seal, SealOwned or SealFor. Unlike OpenAny, it
+// accepts only a receipt that belongs to owner or to nobody. Returning keys requires that.
 func OpenOwn(owner string, secret, signed []byte) (Receipt, error) {
 	if r, tag, err := openOwned(secret, signed); err == nil {
 		if owner == "" || tag != tagOf(owner) {
@@ -212,8 +214,8 @@ func OpenOwn(owner string, secret, signed []byte) (Receipt, error) {
 		return r, nil
 	}
 
-	// A receipt of version 1 is signed with the owner's secret, or with the cluster's if it
-	// belongs to nobody.
+	// The other receipts do not name an owner. SealFor signs with the owner's secret, and Seal
+	// signs a receipt that belongs to nobody with the cluster's.
 	r, err := Open(ownedSecret(secret, owner), signed)
 	if err != nil && owner != "" {
 		return Open(secret, signed)

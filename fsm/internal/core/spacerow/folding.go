@@ -49,8 +49,8 @@ func (f Folding) Has(key string) bool {
 	return ok
 }
 
-// fold returns the canonical form of a key. At most one key space has the key, because key
-// spaces do not overlap.
+// fold returns a key in the case in which its key space issues it. ok is false if no key space of f
+// has the key. At most one has it, because key spaces whose keys can get links do not overlap.
 func (f Folding) fold(key string) (canonical string, ok bool) {
 	for _, i := range f.index.Candidates(key) {
 		if canonical, ok := f.perms[i].Canonical(key); ok {

@@ -74,8 +74,8 @@ func ClaimedAhead(row *pb.Keyspace) uint64 {
 // Offset returns the number of positions in the shorter lengths of the row's key space, and whether
 // the row is the last length. rows are those of all key spaces, ordered by id.
 //
-// Floors count positions through all lengths, so callers subtract the offset to get a position in
-// this one.
+// Each length numbers its positions from 0, but a floor counts on from one length to the next. So
+// callers subtract the offset from a floor to get a position in this length.
 func Offset(row *pb.Keyspace, rows []*pb.Keyspace) (inShorterLengths uint64, isLast bool) {
 	for _, other := range rows {
 		if other.Name != row.Name {
@@ -131,8 +131,8 @@ func Overlap(a, b *pb.Keyspace) bool {
 // key spaces.
 func HasLinks(row *pb.Keyspace) bool { return !row.Redeemable && !row.Standalone }
 
-// FuturePermutations returns the permutations of the lengths to which a key space is set to
-// grow, shortest first. last is the row of its last length.
+// FuturePermutations returns the permutations of the lengths that a key space would add as it
+// grows, shortest first. It returns nil if growth is off. last is the row of the last length.
 //
 // They let an admin exclude keys of a length that does not exist yet.
 func FuturePermutations(last *pb.Keyspace) (perms []*keyspace.Permutation) {

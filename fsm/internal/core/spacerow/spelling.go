@@ -28,9 +28,9 @@ func NewSpeller(all []*keyspace.Permutation, index Index) Speller {
 	return Speller{all: all, index: index, crockford: crockford}
 }
 
-// Respell returns the key in Crockford's alphabet that a person meant by a text: O is 0, I and L
-// are 1, and hyphens do not count. It returns the text unchanged if it is a key already, matches
-// no key, or is ambiguous.
+// Respell corrects a typed key of a key space that has Crockford's alphabet: O becomes 0, I and L
+// become 1, and extra hyphens are dropped. It returns the text unchanged if it is a key already,
+// matches no key, or is ambiguous.
 func (s Speller) Respell(text string) string {
 	if len(s.crockford) == 0 || s.isKey(text) {
 		return text
@@ -51,7 +51,7 @@ func (s Speller) Respell(text string) string {
 	return meant
 }
 
-// isKey reports whether a text has the form of some key space's keys as it is.
+// isKey reports whether a text, without any correction, has the form of some key space's keys.
 func (s Speller) isKey(text string) bool {
 	for _, i := range s.index.Candidates(text) {
 		if s.all[i].Space().Contains(text) {

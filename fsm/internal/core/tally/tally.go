@@ -46,7 +46,7 @@ func Count(lengths []*pb.Keyspace, unreported uint64, now int64) Counts {
 	first := lengths[0]
 	tally := first.Tally
 	if tally == nil {
-		// The rows are from before the tally existed.
+		// Older command sets keep no tally.
 		tally = Begin(lengths, now)
 	}
 
@@ -63,6 +63,7 @@ func classify(lengths []*pb.Keyspace, tally *pb.Tally, buffered uint64) Counts {
 	var counts Counts
 	var used, returned uint64
 	for i, row := range lengths {
+		// Excluded keys that no lease has reached yet ("ahead") are free, but are never issued.
 		free := spacerow.Space(row).Size() - row.Used
 		excluded := min(Exclusions(tally, i).GetAhead(), free)
 		counts.Left += free - excluded
@@ -71,8 +72,8 @@ func classify(lengths []*pb.Keyspace, tally *pb.Tally, buffered uint64) Counts {
 		returned += row.Returned
 	}
 
-	// Lost is an upper bound, so the parts could exceed the whole. Each therefore gets at most
-	// the used positions that the parts before it have left, and the rest is issued.
+	// The counts below divide the used positions. Lost is only an upper bound, so their sum could
+	// exceed used. Each count is therefore limited to what remains. The remainder is issued.
 	takeFromUsed := func(count uint64) uint64 {
 		count = min(count, used)
 		used -= count
@@ -107,6 +108,7 @@ func AfterRestore(before, after []*pb.Keyspace, now int64) *pb.Tally {
 		tally = Begin(before, now)
 	}
 
+	// usedBefore leaves out the keys in quarantine (Returned), so that they count as burned.
 	var usedBefore, usedAfter uint64
 	for _, row := range before {
 		usedBefore += row.Used - row.Returned

@@ -31,14 +31,16 @@ func IsSampleDue(tally *pb.Tally, now int64) bool {
 	return len(samples) == 0 || samples[len(samples)-1].Time != startOfPeriod(now)
 }
 
-// Sample records how many positions a key space has consumed. Call it before the first command
-// of a period consumes any. A period without a sample thus had no demand.
+// Sample records how many positions a key space has consumed: its issued, lost and blocked keys,
+// and its aliases. Call it once in each period of six hours, before a command consumes any. A
+// period without a sample thus had no demand.
 //
 // The samples give the rate at which the key space uses up its keys.
 func Sample(tally *pb.Tally, lengths []*pb.Keyspace, now int64) {
 	start := startOfPeriod(now)
 
-	// Samples are kept for a week. Times lie in the future if an admin has set the clock back.
+	// Samples are kept for a week. If an admin has set the clock back, tally.Since and some samples
+	// may lie in the future. Such samples are dropped.
 	tally.Since = min(tally.Since, now)
 	tally.Samples = slices.DeleteFunc(tally.Samples, func(s *pb.Sample) bool {
 		return s.Time <= start-week || s.Time >= start
