@@ -22,12 +22,13 @@ func (l *Leader) burnsKeys(cmd *pb.Command) bool {
 		return true
 	}
 
-	// Before RaisedFloors, only a new key space can get a floor.
+	// In command sets before RaisedFloors, only a new key space can get a floor.
 	if !propose.HasFloor(cmd) || l.Machine.Version() < cmdset.RaisedFloors {
 		return false
 	}
 
-	// A key space that does not exist yet has no buffer.
+	// A key space that does not exist yet has no buffer. The only other command with a floor is
+	// UpdateKeyspace, which is meant for one that exists.
 	if op := cmd.GetCreateKeyspace(); op != nil {
 		_, _, err := l.Machine.Space(op.GetKeyspace().GetName())
 		return err == nil
@@ -35,14 +36,16 @@ func (l *Leader) burnsKeys(cmd *pb.Command) bool {
 	return true
 }
 
-// ProposePaused proposes a command that burns keys: a restore, or a floor (see burnsKeys). The
-// leader issues no keys meanwhile. First it returns all buffered keys through the log, and only
-// then proposes the command. The buffers are filled again once the leader has restarted its work,
-// after a barrier. So no key that was leased before the command is issued after it, whatever the
-// outcome of the proposal.
+// ProposePaused proposes a command that burns keys: a restore, or a floor (see burnsKeys). No key
+// that was leased before the command is issued after it, whatever the outcome of the proposal.
+//
+// The leader pauses, so it issues no keys and accepts no other commands. It returns all buffered
+// keys through the log, and only then proposes the command. Afterwards it starts over as after an
+// election: it waits until it has applied all earlier entries (a barrier), and fills new buffers.
 func (l *Leader) ProposePaused(ctx context.Context, cmd *pb.Command) propose.Answer {
 	if !l.Leadership.Pause() {
-		// A transfer is in progress, so another node may lead soon.
+		// Another caller has paused the leader, to hand over leadership or to burn keys.
+		// ErrNotLeader makes the front end retry.
 		return propose.Answer{Err: failure.ErrNotLeader}
 	}
 	if l.hasInvalidToken(cmd) {
@@ -63,23 +66,24 @@ func (l *Leader) ProposePaused(ctx context.Context, cmd *pb.Command) propose.Ans
 	}
 
 	// Unpause would come too early, because the command may still be on its way through the log.
-	// Restart ends the pause after a barrier. If the term is over, the pause ends when this node
-	// next serves.
+	// Restart ends the pause after a barrier. If the term is over, Restart does nothing, and the
+	// pause ends when this node next leads.
 	defer l.Leadership.Restart(term)
 	return l.submitInTerm(ctx, cmd, term)
 }
 
-// submitInTerm proposes the command of ProposePaused, once the buffers of the term are empty. The
-// state machine refuses a restore whose entry is of another term. Its refusal is NOT_STOPPED,
-// because the leader of that term has not stopped issuing keys.
+// submitInTerm proposes the command of ProposePaused, once the buffers of the term are empty. It
+// writes the term into a restore, because the leader of another term may have keys in its buffers.
+// If the restore reaches the log in another term, the state machine refuses it with NOT_STOPPED.
 func (l *Leader) submitInTerm(ctx context.Context, cmd *pb.Command, term uint64) propose.Answer {
-	// An earlier attempt may still be sending the original. The token has been checked, and the
-	// log does not need it.
+	// Change a copy, because an earlier attempt may still be sending the original to another node.
+	// The token has been checked, and the log does not need it.
 	cmd = proto.CloneOf(cmd)
 	cmd.Token = ""
 	if op := cmd.GetRestoreBackup(); op != nil {
 		op.Term = term
-		// Grow lets a key space continue with longer keys if the restore burns more than it has.
+		// Grow lets a key space continue with longer keys if the restore burns more than it has. In
+		// command sets before Growth, key spaces cannot grow.
 		op.Grow = l.Machine.Version() >= cmdset.Growth
 	}
 

@@ -9,9 +9,10 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// proposeExclusion proposes an ExcludeKeys, which names keys that must never be issued, once the
-// buffer has none of them. Every later lease follows it in the log, so none of the keys is
-// handed out afterwards, whatever the outcome of the proposal.
+// proposeExclusion proposes an ExcludeKeys, which names keys that must never be issued. WithoutKeys
+// first empties the buffer if it holds one of them, and allows no refill during the proposal. So
+// every later lease follows the exclusion in the log and passes over its keys, even if the leader
+// does not learn the outcome of the proposal.
 func (l *Leader) proposeExclusion(ctx context.Context, cmd *pb.Command) propose.Answer {
 	op := cmd.GetExcludeKeys()
 

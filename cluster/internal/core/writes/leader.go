@@ -44,8 +44,9 @@ func (l *Leader) proposeAll(ctx context.Context, commands []*pb.Command, wait is
 		return []propose.Answer{l.ProposePaused(ctx, commands[0])}
 	}
 
-	// A paused leader accepts no commands. A pause that begins later gives this call some time
-	// to put its unused keys back.
+	// Enter fails while the leader is paused (see ProposePaused). If a pause begins after Enter,
+	// the leader waits a short time for Leave before it empties the buffers. So this call can still
+	// put back the keys that it has not used.
 	if !l.Issuer.Enter() {
 		return propose.FailAll(len(commands), failure.ErrNotLeader)
 	}

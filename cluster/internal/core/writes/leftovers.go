@@ -15,9 +15,10 @@ const (
 	leftoversPerEntry = 4                // this many commands fit into one log entry
 )
 
-// ReleaseLeftovers returns the keys that were left in this node's buffers when it lost
-// leadership. It waits until a node other than self leads, and then writes the commands that
-// release them. It returns the number of keys that were taken back, even after an error.
+// ReleaseLeftovers gives back the keys that were left in this node's buffers when it lost
+// leadership. It waits until a node other than self leads, and then writes the commands, which
+// release those keys. count is the number of keys that the cluster has taken back, even after an
+// error.
 func (w *Writer) ReleaseLeftovers(ctx context.Context, self string, commands []*pb.Command) (count uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, leftoversTimeout)
 	defer cancel()

@@ -59,9 +59,9 @@ func (l *Leader) usesKey(op *pb.CreateLink) bool {
 func (l *Leader) prepareTakenKey(p *prepared, i int) {
 	cmd := p.original[i]
 	op := cmd.GetCreateLink()
-	// A held key is still in the buffer, and a blocked one is never issued. bufferedTo is the log
-	// index of the buffer's latest lease. The state machine refuses keys of later leases, which
-	// had not been issued when this check was made.
+	// A held key is still in the buffer, and a blocked one is never issued. Holds only knows the
+	// leases up to the log index bufferedTo. The keys of later leases for the buffer have not been
+	// issued yet either, so the command carries that index and the state machine refuses them.
 	held, blocked, bufferedTo, err := l.Issuer.Holds(op.Keyspace, op.TakenKey)
 	if err != nil {
 		p.refuse(i, propose.Answer{Err: err})
@@ -73,19 +73,22 @@ func (l *Leader) prepareTakenKey(p *prepared, i int) {
 		return
 	}
 
-	// With an idempotency key, the state machine must refuse a held key itself, and remember
-	// that. Otherwise a retry could get a key that was issued in between. A BufferedTo of 0 makes
-	// it refuse every key that was leased for the buffer in the term of the entry.
+	// With an idempotency key, the state machine must refuse a held key itself, so that it stores
+	// the refusal. Otherwise a retry could succeed, once the leader has issued the key to somebody
+	// else. A BufferedTo of 0 makes the state machine refuse every key that was leased for the
+	// buffer in the term of the entry.
 	if held {
 		bufferedTo = 0
 	}
 	p.addKey(i, &keyedLink{create: pb.CreateLink{TakenKey: op.TakenKey, BufferedTo: bufferedTo}})
 }
 
-// addGeneratedKeys gives a key to each of the new links with these indexes. It borrows from one
-// key space after another in the order of their names, as with locks: a call keeps its loans while
-// it waits for more keys, and a refill may wait for loans to end. Without a fixed order, two calls
-// could block each other.
+// addGeneratedKeys gives a key to each of the new links with these indexes. It takes the keys from
+// the buffers as loans: repayLoans later puts back those that no link has used.
+//
+// It borrows from the key spaces in the order of their names, as one takes locks. A call keeps its
+// loans while it waits for more keys, and a refill may wait for loans to end. Without a fixed
+// order, two calls could block each other.
 func (l *Leader) addGeneratedKeys(ctx context.Context, p *prepared, indexes []int, wait issuer.WaitMode) {
 	spaceAt := func(i int) string { return issuer.SpaceName(p.original[i].GetCreateLink().Keyspace) }
 	slices.SortStableFunc(indexes, func(a, b int) int { return cmp.Compare(spaceAt(a), spaceAt(b)) })
@@ -133,8 +136,8 @@ func (l *Leader) borrowKeys(ctx context.Context, p *prepared, space string, inde
 	}
 }
 
-// repayLoans returns to the buffers the borrowed keys that the answers show to be unused. Otherwise
-// each refused link would waste a key.
+// repayLoans ends the loans of borrowKeys. It puts a borrowed key back into its buffer if the
+// answer shows that no link has used it. Otherwise each refused link would waste a key.
 func (p *prepared) repayLoans(answers []propose.Answer) {
 	for _, loan := range p.loans {
 		var unused []keybuf.Grant
@@ -145,6 +148,7 @@ func (p *prepared) repayLoans(answers []propose.Answer) {
 			}
 
 			// If the outcome is unknown, the link may exist, so its key does not go back.
+			// Unconfirmed counts these links.
 			if keyUnused(answers[i], key.Key) {
 				unused = appendKey(unused, key, loan)
 			} else if answers[i].Err != nil {
@@ -198,8 +202,9 @@ func keyUnused(answer propose.Answer, key string) bool {
 
 	switch answer.Result.Code {
 	case pb.Code_OK:
-		// The result names the link by its id, which may include a domain. It has another key if
-		// an existing link was found, or if the command was a retry.
+		// The result names the link by its id, which may include a domain. The link has another key
+		// than the borrowed one if the command found an existing link for its URL, or if an earlier
+		// attempt had created the link.
 		_, linked := fsm.SplitID(answer.Result.Key)
 		return linked != "" && linked != key
 	case pb.Code_TOO_MANY_LINKS,
@@ -210,7 +215,8 @@ func keyUnused(answer propose.Answer, key string) bool {
 		pb.Code_URLS_NOT_INDEXED:
 		return true
 	default:
-		// The state machine does not execute a copy that arrives after its sender has given up.
+		// A late copy is an attempt that reaches the log after its sender has got an answer or
+		// given up. The state machine does not execute it.
 		return fsm.IsLateCopy(answer.Result)
 	}
 }

@@ -26,6 +26,8 @@ func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, policy key
 		// A command that is slow to apply counts as a large one, so that fewer share its entry.
 		p.bytes += max(size, l.Machine.Work(cmd)*workBytes)
 
+		// A client may ask for an existing link with the same URL instead of a new one. The state
+		// machine then searches for it, which is slow too.
 		searches := l.searchesURL(link, policy)
 		if searches {
 			p.bytes += fsm.SearchWork * workBytes
@@ -36,8 +38,8 @@ func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, policy key
 			continue
 		}
 
-		// Only the leader knows the jump number, which decides how far a lease or a batch of
-		// codes skips ahead in its key space, and which keys are in the buffers.
+		// Only the leader knows which keys are in the buffers. And only it knows the jump number, a
+		// random number of its term that decides how far leases and batches of codes jump.
 		switch {
 		case cmd.GetLease() != nil && l.Issuer.Jump() != 0:
 			p.addLeaseJump(i, l.Issuer.Jump())

@@ -42,8 +42,8 @@ type keyedLink struct {
 
 // copyFrom copies a command that creates a link, except for its token and the fields that give its
 // key (Alias, TakenKey, BufferedTo and Generated). Links with an alias are never copied, and the
-// leader sets the other fields itself. It changes only copies, because an earlier attempt may
-// still be sending the original.
+// leader sets the other fields itself. The leader needs a copy for that, because an earlier attempt
+// may still be sending the original.
 func (l *keyedLink) copyFrom(from *pb.Command) {
 	op := from.GetCreateLink()
 	l.create.Keyspace = op.Keyspace
@@ -141,9 +141,11 @@ func (p *prepared) mergeAnswers(accepted []propose.Answer) []propose.Answer {
 	return answers
 }
 
-// addLeaseJump replaces command i, a front end's lease, by a copy with the leader's jump number
-// and without the token. The number decides how far the lease skips ahead in its key space; see
-// package jump in fsm. The copy omits the fields that only the leader's own leases set.
+// addLeaseJump replaces command i by a copy with the leader's jump number and without the token.
+// The number decides how far the lease skips ahead in its key space; see package jump in fsm.
+//
+// The command is a direct lease: a front end has sent it for one client, and its keys bypass the
+// buffer. The copy omits the fields that only the leader's own leases set.
 func (p *prepared) addLeaseJump(i int, jump uint64) {
 	cmd := p.original[i]
 	lease := cmd.GetLease()

@@ -17,29 +17,29 @@ import (
 // (promise P5). So the front end recalls the answer: it looks for a stored one before it passes
 // such a refusal on. This needs no log entry, so it also works while the leader accepts none.
 
-// recallAnswers replaces refusals that did not come from the log, and unknown outcomes, with the
-// answers that the state machine has stored for earlier attempts, where there are any. So a retry
-// gets the same answer as the attempt that reached the log.
+// recallAnswers gives a retry the same answer as the attempt that reached the log. If a command was
+// refused without reaching the log, or its outcome is unknown, the state machine may have stored
+// the answer to an earlier attempt. That one then replaces the command's entry in answers.
 func (w *Writer) recallAnswers(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
-	var refused []*pb.Command
+	var candidates []*pb.Command
 	var indexes []int
 	for i, answer := range answers {
 		if mayHaveStoredAnswer(ctx, commands[i], answer) {
-			refused = append(refused, commands[i])
+			candidates = append(candidates, commands[i])
 			indexes = append(indexes, i)
 		}
 	}
-	if len(refused) == 0 {
+	if len(candidates) == 0 {
 		return
 	}
 
-	stored, err := w.storedResults(ctx, refused)
+	stored, err := w.storedResults(ctx, candidates)
 	if err != nil {
 		// A refusal may be wrong, so the client gets this error instead. An unknown outcome is
 		// still true, and stays.
 		for _, index := range indexes {
-			_, refusal := answers[index].Get()
-			if !failure.MaybeDone(refusal) {
+			_, answerErr := answers[index].Get()
+			if !failure.MaybeDone(answerErr) {
 				answers[index] = propose.Answer{Err: err}
 			}
 		}
@@ -75,7 +75,8 @@ func mayHaveStoredAnswer(ctx context.Context, cmd *pb.Command, answer propose.An
 
 	case errors.Is(answer.Err, fsm.ErrOutcomeUnknown):
 		// Perhaps the first attempt succeeded, and only the retry after an election was refused.
-		// The request id finds that answer even without an idempotency key.
+		// The request id finds that answer even without an idempotency key. The lookup must catch
+		// up with the leader, so it needs a ctx that has not ended.
 		return ctx.Err() == nil
 
 	case errors.Is(answer.Err, failure.ErrRevoked):
@@ -95,9 +96,9 @@ func hasIdempotencyKey(cmd *pb.Command) bool { return cmd.Idempotency != nil }
 // lacks entries, it cannot store them.
 const recallTimeout = 200 * time.Millisecond
 
-// recallOrRefuse answers commands on a node that cannot write because its disk is completely full:
-// retries with their stored answers, and all others with the refusal. An old state is good enough
-// to find an answer, but not to accept a token, which may have been revoked since.
+// recallOrRefuse answers commands on a node that cannot write because its disk is completely full.
+// A retry gets its stored answer, and any other command gets the refusal. An old state is good
+// enough to find an answer, but not to accept a token, which may have been revoked since.
 func (w *Writer) recallOrRefuse(ctx context.Context, commands []*pb.Command, refusal error) []propose.Answer {
 	answers := propose.FailAll(len(commands), refusal)
 	if !slices.ContainsFunc(commands, hasIdempotencyKey) {

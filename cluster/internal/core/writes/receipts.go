@@ -16,9 +16,9 @@ const longReceipt = 2 * fsm.ReceiptSize
 // it with the same error, and remembers that for an idempotency key.
 var invalidReceipt = []byte{0}
 
-// shortenReceipts replaces the long receipt of each new link with one that covers only its key.
-// A receipt for many keys would otherwise go into the log once for each of their links. It
-// changes the commands, but copies their operations, which the caller may still use.
+// shortenReceipts replaces the long receipt of each new link with one that covers only its key. A
+// receipt for many keys would otherwise go into the log once for each of their links. It sets
+// cmd.Op to a changed copy, because the caller may still use the original CreateLink.
 func (w *Writer) shortenReceipts(ctx context.Context, commands []*pb.Command) error {
 	proofs := proofCache{machine: w.cfg.Machine}
 	caughtUp := false
@@ -31,7 +31,8 @@ func (w *Writer) shortenReceipts(ctx context.Context, commands []*pb.Command) er
 
 		short := proofs.shortReceipt(op)
 		if short == nil && !caughtUp {
-			// The receipt may be valid, but this node may not know the key space or the secret yet.
+			// The receipt may be valid, but this node may lag: it may not know the key space yet,
+			// or the secret that signs receipts.
 			if err := w.cfg.Reads.CatchUp(ctx); err != nil {
 				return err
 			}
@@ -66,6 +67,8 @@ type proofKey struct {
 // shortReceipt returns a receipt for op's taken key alone, or nil if op's receipt does not prove
 // that the key was taken. The short receipt goes into the log in place of one for many keys.
 func (c *proofCache) shortReceipt(op *pb.CreateLink) []byte {
+	// A proof is a verified receipt. Links that share a receipt share its memory, so the cache
+	// finds the proof by the receipt's address.
 	key := proofKey{owner: op.Link.GetOwner(), start: &op.Receipt[0], size: len(op.Receipt)}
 	proof, cached := c.opened[key]
 	if !cached {

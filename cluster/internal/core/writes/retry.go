@@ -26,9 +26,12 @@ type retryCounts struct {
 }
 
 // retryTransient proposes the commands with a transient refusal again, and replaces their answers,
-// until all answers are final. A refusal is transient if a generated key already had a link, a
-// search is unfinished, or more keys must be generated first. The first two stay as the answer
-// once maxKeyRetries or maxSearches is reached.
+// until all answers are final. Three refusals are transient:
+//
+//   - The generated key already had a link. The leader retries up to maxKeyRetries times.
+//   - The command has searched only a part of the existing links for a URL or for aliases. Each
+//     retry continues the search, up to maxSearches times.
+//   - Too few keys were unused. The leader generates more before it retries.
 func (l *Leader) retryTransient(ctx context.Context, commands []*pb.Command, answers []propose.Answer, wait issuer.WaitMode) {
 	var counts retryCounts
 	for {
@@ -123,10 +126,10 @@ func (l *Leader) prepareRetry(
 	}
 }
 
-// demandOf returns which keys a command needs that was refused with NOT_ENOUGH_UNUSED. ok is false
-// unless the command leases keys or takes codes. The leader generates those keys, and then retries
-// the command. refusal.Count is the number of free positions that no lease can grant, because
-// their keys are blocked or excluded.
+// demandOf returns the keys that the leader must generate before it retries a command that was
+// refused with NOT_ENOUGH_UNUSED. ok is false unless the command leases keys or takes codes.
+// refusal.Count is the number of free positions that no lease can grant, because their keys are
+// blocked or excluded.
 func demandOf(cmd *pb.Command, refusal *pb.Result) (demand issuer.Demand, ok bool) {
 	if op := cmd.GetLease(); op != nil {
 		return issuer.Demand{Keyspace: op.Keyspace, Count: op.Count, Unusable: refusal.Count}, true

@@ -133,8 +133,8 @@ func (w *Writer) Write(ctx context.Context, commands []*pb.Command) []propose.An
 }
 
 // forwardInParts sends the commands to the leader in concurrent parts of maxCallCommands, and
-// returns their answers. The first part, which is usually the only one, needs no goroutine. Parts
-// leave room for other requests in the log entries of a large batch.
+// returns their answers. It splits a large batch so that other requests fit into the same log
+// entries. The first part, which is usually the only one, needs no goroutine.
 func (w *Writer) forwardInParts(ctx context.Context, commands []*pb.Command) []propose.Answer {
 	answers := make([]propose.Answer, len(commands))
 	firstEnd := min(len(commands), maxCallCommands)
@@ -155,9 +155,10 @@ func (w *Writer) WriteOne(ctx context.Context, cmd *pb.Command) (*pb.Result, err
 	return w.Write(ctx, []*pb.Command{cmd})[0].Get()
 }
 
-// Send is WriteOne for a supported command whose effect no client expects to read on this node.
-// It does not wait for this node to apply the command, so it also works while the node lags or
-// its disk is completely full. Nodes record visits with it.
+// Send is WriteOne for a command whose effect no client expects to read on this node. It does not
+// wait for this node to apply the command, so it also works while the node lags or its disk is
+// completely full. It leaves the check of the command set to the leader. Nodes record visits with
+// it.
 func (w *Writer) Send(ctx context.Context, cmd *pb.Command) error {
 	commands := []*pb.Command{cmd}
 	w.requests.Assign(commands)
@@ -194,8 +195,8 @@ func (w *Writer) awaitApplied(ctx context.Context, commands []*pb.Command, answe
 	}
 }
 
-// checkSupported returns an error if a command needs a newer version than the cluster uses. This
-// node may have missed an upgrade, so it catches up before it refuses.
+// checkSupported returns an error if a command needs a newer command set than the cluster uses.
+// This node may have missed an upgrade, so it catches up before it refuses.
 func (w *Writer) checkSupported(ctx context.Context, commands []*pb.Command) error {
 	if firstUnsupported(w.cfg.Machine, commands) == nil {
 		return nil
@@ -206,8 +207,8 @@ func (w *Writer) checkSupported(ctx context.Context, commands []*pb.Command) err
 	return firstUnsupported(w.cfg.Machine, commands)
 }
 
-// firstUnsupported returns the error for the first command that needs a newer version than the
-// machine's, or nil.
+// firstUnsupported returns the error for the first command that needs a newer command set than the
+// one in the machine's state, or nil.
 func firstUnsupported(machine *fsm.Machine, commands []*pb.Command) error {
 	for _, cmd := range commands {
 		if err := propose.CheckSupported(machine, cmd); err != nil {

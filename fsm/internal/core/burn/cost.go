@@ -27,7 +27,8 @@ func (f Floors) Costs(rows []*pb.Keyspace) []Cost {
 		lastID = max(lastID, row.Id)
 	}
 
-	// Burn copies of the rows. Growth adds rows, which the loop must visit too.
+	// after starts as a copy of the rows, and the loop burns keys in it. A key space that grows
+	// adds a row, which the loop must visit too.
 	after := WithFloorAliases(rows...)
 	for i := 0; i < len(after); i++ {
 		row := after[i]
@@ -35,7 +36,8 @@ func (f Floors) Costs(rows []*pb.Keyspace) []Cost {
 			continue
 		}
 
-		// The estimate assumes the newest version, in which leaders jump and key spaces grow.
+		// The estimate assumes the newest command set, in which leaders jump and key spaces grow.
+		// mark is the position below which all keys are burned.
 		const leasesJump = true
 		margin := GrowingMargin().WithJumps(leasesJump)
 		mark, _ := f.Mark(row, after, margin, leasesJump, cmdset.Newest)
@@ -70,7 +72,7 @@ func Compare(before, after []*pb.Keyspace) (costs []Cost) {
 // costOf returns the cost for one key space. last is the row of its last length before the burn,
 // and after has the rows of all key spaces afterwards.
 func costOf(last *pb.Keyspace, after []*pb.Keyspace) Cost {
-	// These are the same length afterwards, and any that follow it.
+	// lengths[0] is the row of last after the burn. The others are lengths that the burn adds.
 	lengths := slices.DeleteFunc(slices.Clone(after), func(other *pb.Keyspace) bool {
 		return other.Name != last.Name || other.Length < last.Length
 	})
@@ -85,7 +87,8 @@ func costOf(last *pb.Keyspace, after []*pb.Keyspace) Cost {
 		cost.GrownLeft = keysLeft(longest, after)
 	}
 
-	// The keys in the leader's buffer are not in had, but could still have been issued.
+	// The key space ends if it had keys to issue, and has none afterwards. had omits the keys in
+	// the leader's buffer, which the leader could still have issued.
 	cost.Ends = had+last.Buffered > 0 && left+cost.GrownLeft == 0
 	return cost
 }

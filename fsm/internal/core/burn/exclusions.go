@@ -8,11 +8,13 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// aboveExclusions raises a mark so that as many keys lie between it and the high-water mark as if
-// none were excluded: leases pass over excluded keys, and so get further. The permutation spreads
-// excluded keys evenly, so the mark rises by their share. Adding their whole number, as for
-// aliases, would burn all of a key space that is half excluded. The result may lie beyond the end
-// of row's length.
+// aboveExclusions raises mark, the position below which keys are burned, to allow for excluded
+// keys. The caller has counted one position for each key that may have been issued. But leases pass
+// over excluded keys, and so get further. The result may lie beyond the end of row's length.
+//
+// The permutation spreads excluded keys evenly, so the distance from the high-water mark to mark
+// grows by their share. Adding their whole number, as for aliases, would burn all of a key space
+// that is half excluded.
 func aboveExclusions(mark uint64, row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	size := spacerow.Space(row).Size()
 	issuable := size - min(size, excludedIn(row, rows))
@@ -31,7 +33,7 @@ func aboveExclusions(mark uint64, row *pb.Keyspace, rows []*pb.Keyspace) uint64 
 
 // excludedIn returns the number of excluded keys of a length. rows are those of all key spaces.
 func excludedIn(row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
-	// The first row with the name has the tally for all lengths.
+	// The row of a key space's first length has the counters (Tally) for all its lengths.
 	for _, first := range rows {
 		if first.Name == row.Name {
 			return tally.Exclusions(first.Tally, int(row.Length-first.Length)).GetRows()

@@ -19,7 +19,9 @@ type Floors struct {
 	Auto   bool // use a wide margin instead of Others
 }
 
-// Of returns the floor of a key space, and whether it comes from Named.
+// Of returns the floor of a key space. named is true if the admin has given the floor for this key
+// space alone, as in --floor NAME=POSITION. Otherwise the floor is Others, which all remaining key
+// spaces share.
 func (f Floors) Of(space string) (floor uint64, named bool) {
 	for _, own := range f.Named {
 		if own.Keyspace == space {
@@ -35,9 +37,9 @@ func (f Floors) IsAuto(space string) bool {
 	return f.Auto && !named
 }
 
-// Missing returns a key space without a floor, or nil if each has one. An automatic floor counts,
-// and so does a named floor of 0. A restore uses it when it cannot know which keys were issued
-// after the backup.
+// Missing returns a key space for which the admin has given no floor, or nil if each has one.
+// --floor auto counts as a floor, and so does --floor NAME=0. A restore uses it when it cannot know
+// which keys were issued after the backup.
 func (f Floors) Missing(rows []*pb.Keyspace) *pb.Keyspace {
 	for _, row := range rows {
 		floor, named := f.Of(row.Name)
@@ -64,7 +66,8 @@ func (f Floors) Unknown(rows []*pb.Keyspace) string {
 }
 
 // RefuseExhausting refuses a floor that leaves no keys in a key space of this size. It allows a
-// named floor that equals the size, because that is deliberate.
+// floor that equals the size if the admin has given it for this key space by name, because that is
+// deliberate.
 func (f Floors) RefuseExhausting(space string, size uint64) *pb.Result {
 	floor, named := f.Of(space)
 	if floor < size || named && floor == size {
@@ -84,7 +87,7 @@ func (f Floors) RefuseUnreachable(last *pb.Keyspace, all []*pb.Keyspace) *pb.Res
 	// Add lengths until their positions reach the floor.
 	positions := inShorterLengths + spacerow.Space(last).Size()
 	for longest := last; positions < floor; {
-		// Whatever the row says, a lost entry may have allowed growth.
+		// Ignore the row's setting Grow, because a log entry that is lost may have turned it on.
 		growing := proto.CloneOf(longest)
 		growing.Grow = proto.Bool(true)
 
@@ -107,7 +110,8 @@ func (f Floors) RefuseUnreachable(last *pb.Keyspace, all []*pb.Keyspace) *pb.Res
 // Burning cannot be undone, so this catches an admin's mistake beforehand.
 func (f Floors) RefuseTooHigh(rows []*pb.Keyspace, version uint32) *pb.Result {
 	if version >= cmdset.CoveredAliases {
-		// These copies say how many aliases raise each floor, which AboveAliases needs.
+		// refuseTooHighFor adds the aliases in these copies to each floor (see AboveAliases). Older
+		// command sets add none.
 		rows = WithFloorAliases(rows...)
 	}
 
@@ -122,13 +126,15 @@ func (f Floors) RefuseTooHigh(rows []*pb.Keyspace, version uint32) *pb.Result {
 	return nil
 }
 
-// refuseTooHighFor is RefuseTooHigh for one key space. last is the row of its last length.
-// Only a named floor may rely on growth: Others must leave keys in the lengths that exist.
+// refuseTooHighFor is RefuseTooHigh for one key space. last is the row of its last length. A floor
+// that the admin has given for this key space by name may rely on growth. The shared floor, Others,
+// must leave keys in the lengths that exist.
 func (f Floors) refuseTooHighFor(last *pb.Keyspace, rows []*pb.Keyspace, version uint32) *pb.Result {
 	floor, named := f.Of(last.Name)
 	canGrow := spacerow.RefuseGrowth(last, rows) == nil
 
 	// An admin who names the key space may mean a position in a length that does not exist yet.
+	// Command sets before FloorsBeyondGrowth accept that only if the key space can grow.
 	if named && version >= cmdset.FloorsBeyondGrowth {
 		return f.RefuseUnreachable(last, rows)
 	}
@@ -143,8 +149,10 @@ func (f Floors) refuseTooHighFor(last *pb.Keyspace, rows []*pb.Keyspace, version
 		return refused
 	}
 
-	// The floor itself leaves keys, but aliases and jumps raise it. That can only use up a key
-	// space that cannot grow, and only if the floor lies in its last length.
+	// The floor itself leaves keys, but Mark burns more: it adds the positions that leases may have
+	// passed over because of aliases and jumps. The sum can only use up a key space that cannot
+	// grow, and only if the floor lies in its last length. Command sets before Jumps skip this
+	// check.
 	raised := AboveAliases(floor, last.Name, rows)
 	if canGrow || version < cmdset.Jumps || raised <= inShorterLengths {
 		return nil
@@ -168,10 +176,10 @@ func adviseOwnFloor(space string, floor, size uint64, version uint32) string {
 	return fmt.Sprintf("; give it one of its own, --floor %s=POSITION, up to %d, which burns all of it", space, size)
 }
 
-// RefuseIncomplete returns a refusal if a key space of a backup has no floor, or if a floor
-// names an unknown key space. A restore needs floors when this cluster cannot know which keys
-// were issued after the backup. isAhead says that the backup comes from entries that this
-// cluster has lost.
+// RefuseIncomplete returns a refusal if a key space of a backup has no floor, or if a floor names
+// an unknown key space. A restore needs floors when this cluster cannot know which keys were issued
+// after the backup. isAhead says that this cluster has made the backup, but has since lost log
+// entries that the backup includes.
 func (f Floors) RefuseIncomplete(backup *pb.BackupHeader, state *pb.ClusterState, isAhead bool) *pb.Result {
 	// A backup that is ahead is of this cluster. A floor may then name a key space that was
 	// created after the backup.
@@ -223,12 +231,15 @@ func RefuseUnknown(name string) *pb.Result {
 	return refusal.New(pb.Code_RESTORE_REFUSED, "a floor is named for key space %q, which there is not", name)
 }
 
-// Mark returns the position up to which row must be burned: its high-water mark plus the margin,
-// or its floor if that is higher. row is the last length of a key space, and the position may lie
-// beyond its end. Mark also returns the margin that it has used, which is wider if the floor is
-// automatic. leasesJump says whether the lost leaders may have jumped.
+// Mark returns the position below which a restore or recovery must burn row: its high-water mark
+// plus the margin, or its floor if that is higher. The margin is a number of extra positions, for
+// keys that may have been issued although this cluster's log does not show them. row is the last
+// length of a key space, and the position may lie beyond its end.
 //
-// rows are those of all key spaces. From version cmdset.CoveredAliases on, they must have their
+// Mark also returns the margin that it has used. That is a much wider one if the admin has chosen
+// --floor auto instead of a number. leasesJump says whether the lost leaders may have jumped.
+//
+// rows are those of all key spaces. From command set CoveredAliases on, they must have their
 // [FloorAliases] set.
 func (f Floors) Mark(row *pb.Keyspace, rows []*pb.Keyspace, margin Margin, leasesJump bool, version uint32) (uint64, Margin) {
 	isAuto := f.IsAuto(row.Name)
@@ -236,14 +247,16 @@ func (f Floors) Mark(row *pb.Keyspace, rows []*pb.Keyspace, margin Margin, lease
 		margin = margin.Widened(isAuto).WithJumps(leasesJump)
 	}
 
-	// The margin counts from the high-water mark. Lost leases have also stepped over the aliases
-	// above it. OwnMargin means that no leases were lost.
+	// The margin counts from the high-water mark. Aliases can occupy positions above it, and leases
+	// in lost log entries may have passed over those, so the mark rises by their number. The caller
+	// passes OwnMargin if no entries were lost. Older command sets add nothing.
 	mark := row.HighWaterMark + margin.Of(spacerow.Space(row).Size())
 	if version >= cmdset.CoveredAliases && margin != OwnMargin() {
 		mark += spacerow.ClaimedAhead(row)
 	}
 
-	// The floor counts from the start of the shortest length.
+	// The floor counts from the start of the shortest length. The admin has only counted issued
+	// keys, so add the positions that leases may have passed over because of aliases and jumps.
 	floor, _ := f.Of(row.Name)
 	floor = AboveAliases(floor, row.Name, rows)
 	inShorterLengths, _ := spacerow.Offset(row, rows)

@@ -117,9 +117,10 @@ func FloorAliases(row *pb.Keyspace) uint64 {
 	return max(row.GetFloorAliases(), spacerow.ClaimedAhead(row))
 }
 
-// AboveAliases raises a floor by the FloorAliases of all lengths of a key space. An admin counts
-// issued keys, but the leases that issued them have also stepped over aliases. A floor of 0 means
-// none, and stays 0. The sum stops at the largest uint64.
+// AboveAliases adds to a floor the aliases that each length of a key space counts in its field
+// FloorAliases. An admin counts only issued keys. But an alias that is also a key occupies a
+// position, so the leases have got one position further for each. A floor of 0 means none, and
+// stays 0. The sum stops at the largest uint64.
 func AboveAliases(floor uint64, space string, rows []*pb.Keyspace) uint64 {
 	for _, row := range rows {
 		if row.Name == space && floor > 0 {
@@ -129,8 +130,9 @@ func AboveAliases(floor uint64, space string, rows []*pb.Keyspace) uint64 {
 	return floor
 }
 
-// WithFloorAliases prepares rows for [AboveAliases]. It returns copies whose field FloorAliases
-// also covers the aliases that are above the high-water mark now. The stored rows stay unchanged.
+// WithFloorAliases returns copies of rows for [AboveAliases]. In a stored row, the field
+// FloorAliases counts the aliases that lay above the high-water mark when keys were burned. In a
+// copy, it counts those that lie there at present, if they are more.
 func WithFloorAliases(rows ...*pb.Keyspace) []*pb.Keyspace {
 	copies := make([]*pb.Keyspace, len(rows))
 	for i, row := range rows {
@@ -164,8 +166,9 @@ func NextLength(row *pb.Keyspace, all []*pb.Keyspace) (*pb.Keyspace, *pb.Result)
 		Standalone:      row.Standalone,
 	}
 
-	// Lost entries may have issued keys of the new length, and existing aliases may be among
-	// its keys. ClaimFrom starts the search for those.
+	// Lost log entries may have issued the first NextBurned keys of the new length (see SpillOver).
+	// Existing aliases may be keys of the new length too. ClaimFrom starts the search that claims
+	// them.
 	BeginAt(next, row.NextBurned)
 	next.ClaimFrom = spacerow.ClaimStart(next)
 	return next, nil
@@ -182,9 +185,10 @@ func BeginAt(row *pb.Keyspace, mark uint64) {
 	}
 }
 
-// SpillOver carries a mark that reaches the end of a length over to the next one, which need
-// not exist yet. It sets row.NextBurned, where the next length will start. Each call adds at
-// least a margin, because each loss of entries may hide more issued keys.
+// SpillOver records the part of a burn that does not fit into row's length. mark is the position
+// below which keys are burned. If it reaches the end of the length, SpillOver raises
+// row.NextBurned: the number of positions that the next length burns when it is added. Each such
+// call adds at least the margin, because each loss of log entries may hide more issued keys.
 func SpillOver(row *pb.Keyspace, mark uint64, margin Margin) {
 	size := spacerow.Space(row).Size()
 	if mark < size {

@@ -9,9 +9,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// RevokeExcluded revokes the issued codes among the keys that op has just excluded. report is
-// op's result, and lists the indexes of the keys that may have been issued. The others need
-// nothing: no later take has their positions. It does nothing unless the key space is redeemable.
+// RevokeExcluded revokes the issued codes among the keys that op has just excluded. report is op's
+// result, and lists the indexes of the keys that may have been issued. The other keys never become
+// codes, because later takes pass over them. It does nothing unless the key space is redeemable.
 func (t *Table) RevokeExcluded(op *pb.ExcludeKeys, report *pb.Excluded) {
 	lengths, refused := t.keys.CodeLengths(op.Keyspace)
 	if refused != nil {
@@ -57,12 +57,13 @@ func (m *Merger) revokeExcludedOf(first, row *pb.Keyspace) {
 	}
 	blocklist := keyspace.NewBlocklist(row.Blocklist)
 
-	// Exclusions are stored under the id of the first length, and the index of their own.
+	// Exclusions are stored under the id of the key space's first length, and nth, which numbers
+	// the lengths from 0.
 	nth := int(row.Length - first.Length)
 	generated := keyspace.Run{To: row.HighWaterMark}
 	schema.ScanExcluded(m.draft.Scan, first.Id, nth, generated, func(pos uint64) bool {
 		code := m.ledger.code(codeID{space: first.Id, length: row.Id, pos: pos})
-		// A key with a blocked word can lie in the run of a take, but was never issued.
+		// The positions of a take can include keys with a blocked word, which were never issued.
 		if code != nil && !blocklist.Blocks(perm.AppendKey(nil, pos)) {
 			m.ledger.revoke(code)
 		}

@@ -37,8 +37,8 @@ func (t *Table) UpdateTake(op *pb.UpdateTake) *pb.Result {
 }
 
 // expiry returns when codes expire: ttl milliseconds from now if that is not 0, and otherwise at
-// expiresAt, where 0 means never. It refuses a time that has passed on the machine's clock, by
-// which codes expire. The refusal is the same as for a link that would never redirect.
+// expiresAt, where 0 means never. It refuses a time that has passed. The refusal is LINK_TIMES, as
+// for a link that would never redirect.
 func (t *Table) expiry(expiresAt, ttl int64) (int64, *pb.Result) {
 	if expiresAt == 0 && ttl == 0 {
 		return 0, nil
@@ -47,8 +47,9 @@ func (t *Table) expiry(expiresAt, ttl int64) (int64, *pb.Result) {
 	if ttl != 0 {
 		expiresAt = t.now() + ttl
 	}
-	// now is the time of the log entry. The machine's clock can be later, because it stays ahead
-	// after a leader's clock was wrong.
+	// Codes expire by the replicated clock, which is the latest time of any log entry. It can be
+	// later than t.now(), the time of this entry, because it stays ahead after a leader's clock was
+	// wrong.
 	if expiresAt <= t.tx.State.Clock {
 		return 0, &pb.Result{Code: pb.Code_LINK_TIMES}
 	}

@@ -85,8 +85,8 @@ func (l *ledger) encode(row proto.Message) []byte {
 	return l.scratch
 }
 
-// load returns a row that has counts, or an empty one if it does not exist. The row stays in
-// memory until flush.
+// load returns the row of a key space, a label or a take, or an empty one if it does not exist.
+// These rows have the counts, which many commands change, so they stay in memory until flush.
 func load[T any, M rowOf[T]](l *ledger, id countedID) *countedRow {
 	if counted := l.loaded[id]; counted != nil {
 		return counted
@@ -152,8 +152,9 @@ func (l *ledger) take(space uint32, id uint64) *pb.Take {
 	return take
 }
 
-// runBefore returns the last run in a code's length that starts at or before the code, or an
-// empty run. The run need not contain the code.
+// runBefore returns the last run that starts at or before a code, or an empty run. A run is a range
+// of positions that belongs to one take. Only runs of codes with as many characters count. The
+// result need not contain the code.
 func (l *ledger) runBefore(id codeID) run {
 	key, value, ok := l.rows.Floor(store.Codes, id.runPrefix(), id.key(runRows))
 	if !ok {
@@ -185,17 +186,18 @@ func (l *ledger) changeCounts(space uint32, take *pb.Take, change func(*pb.CodeC
 	change(loadToChange[pb.CodeCounts](l, label))
 }
 
-// addTake adds a take with these terms and this number of issued codes, and returns its row. It
-// ignores the counts, revocation and time of the last change in terms, which may come from a
-// backup: a Merger adds those one by one.
-func (l *ledger) addTake(space uint32, terms *pb.Take, issued uint64) *pb.Take {
-	take := l.takeToChange(space, terms.Id)
-	take.Id = terms.Id
-	take.Owner = terms.Owner
-	take.Label = terms.Label
-	take.Uses = terms.Uses
-	take.CreatedAt = terms.CreatedAt
-	take.ExpiresAt = terms.ExpiresAt
+// addTake adds a take with this number of issued codes, and returns its row. It copies the id,
+// owner, label, uses, creation time and expiry from template. If template comes from a backup, it
+// also has counts, and perhaps a revocation or UpdatedAt. addTake ignores these, because a Merger
+// applies the changes behind them one by one.
+func (l *ledger) addTake(space uint32, template *pb.Take, issued uint64) *pb.Take {
+	take := l.takeToChange(space, template.Id)
+	take.Id = template.Id
+	take.Owner = template.Owner
+	take.Label = template.Label
+	take.Uses = template.Uses
+	take.CreatedAt = template.CreatedAt
+	take.ExpiresAt = template.ExpiresAt
 
 	l.changeCounts(space, take, func(counts *pb.CodeCounts) { counts.Issued += issued })
 	spaceRow := l.spaceToChange(space)
@@ -261,8 +263,8 @@ func (l *ledger) code(id codeID) *issuedCode {
 	return code
 }
 
-// redemption returns the row of a reference, or nil if the reference has neither redeemed the
-// code nor been undone.
+// redemption returns the row of a reference, or nil if it has none. A reference gets a row when it
+// redeems the code, or when an undo names it first.
 func (l *ledger) redemption(code *issuedCode, reference string) *pb.Redemption {
 	// redeem and undo also write the code's own row, so a code without one has no references.
 	if !code.hasRow {

@@ -19,9 +19,10 @@ import (
 // Replicas read the backup at different times, so one may have more pending rows than another.
 // Changes are monotonic, so merging the additional rows has no effect.
 
-// PendingKey returns the key under which a draft keeps a row of the backup for Merger. It
-// returns nil if the row adds nothing to the current state. Pending rows sort after all others,
-// in the order of the backup. current is the cluster's state.
+// PendingKey returns the key under which a restore sets a row of the backup aside in its draft, the
+// state that it is building. [Merger.Finish] later merges these pending rows. They sort after all
+// others, in the order of the backup. PendingKey returns nil if the row adds nothing to current,
+// which is the cluster's state.
 func PendingKey(current schema.Reader, key, value []byte) []byte {
 	// Only takes, runs, uses and redemptions are merged. The counts and the index by time are
 	// derived from them.
@@ -90,10 +91,12 @@ func NewMerger(draft *store.Draft) *Merger {
 // maxLoadedRows bounds the memory of a merge.
 const maxLoadedRows = 10_000
 
-// Finish merges the pending rows. It then suspends the key spaces if logLost is set, or if a row
-// was new, which proves that entries were lost. Those may have redeemed codes, which could now be
-// redeemed again. spaces identifies the redeemable key spaces of the restored state. Pending rows
-// of any others are dropped.
+// Finish merges the rows that the restore has set aside (see PendingKey). spaces identifies the
+// redeemable key spaces of the restored state. Pending rows of any others are dropped.
+//
+// If log entries were lost, they may have redeemed codes, which could be redeemed again. So Finish
+// then suspends the key spaces: they refuse new redemptions until [Table.Resume]. Entries count as
+// lost if logLost is set, or if the backup has a change that the cluster lacks.
 func (m *Merger) Finish(spaces []uint32, logLost bool) error {
 	m.draft.Scan(store.Codes, []byte{pendingRows}, nil, func(pendingKey, value []byte) bool {
 		key := pendingKey[1:]
@@ -156,8 +159,8 @@ func (m *Merger) merge(key, value []byte) (changed bool) {
 	return m.mergeRedemption(code, reference, theirs)
 }
 
-// mergeRun adds a run of the backup that starts at first. If both sides have issued one of its
-// positions, the cluster's take wins, and the codes of the backup's run stay invalid.
+// mergeRun adds a run of the backup that starts at first. If a run of the cluster has one of the
+// same positions, the cluster's run wins, and mergeRun adds no part of the backup's.
 func (m *Merger) mergeRun(first codeID, theirs *pb.CodeRun) (changed bool) {
 	if theirs.To <= first.pos {
 		return false

@@ -44,8 +44,8 @@ func (v *viewRows) Floor(t store.Table, prefix, key []byte) (k, value []byte, ok
 	return k, value, ok
 }
 
-// view calls read with one committed state, and a ledger on it. It returns the first error that
-// either has recorded.
+// view calls read with one committed state, which read can scan through viewRows, or query through
+// the ledger. It returns the first error that either has recorded.
 func (r Reader) view(read func(*viewRows, *ledger)) error {
 	view, err := r.db.View()
 	if err != nil {
@@ -90,6 +90,7 @@ type Redemption struct {
 // Verify returns the state of a code, given as a person typed it, without redeeming it. An invalid
 // code is no error: State.Refusal says what is wrong. Codes expire by the machine's clock.
 func (r Reader) Verify(text string) (State, error) {
+	// If the text is no code, Respell returns its best reading, and locate refuses that.
 	text, _ = Respell(r.lengths, text)
 	id, spelling, refused := locate(r.lengths, text)
 	if refused != nil {
@@ -149,8 +150,8 @@ func redemptionsOf(rows *viewRows, l *ledger, code *issuedCode, spelling string)
 }
 
 // HasRedeemed reports whether a reference has redeemed a typed code, even if the redemption was
-// undone. The limit on guesses asks this, so that it never keeps a client from retrying or undoing
-// a redemption.
+// undone. The HTTP API throttles clients that guess codes. It asks this, so that such a client can
+// still retry or undo a redemption.
 func (r Reader) HasRedeemed(text, reference string) (bool, error) {
 	text, _ = Respell(r.lengths, text)
 	id, _, refused := locate(r.lengths, text)
@@ -182,8 +183,9 @@ type Query struct {
 	Limit int
 }
 
-// page passes rows of one kind to add, which reports whether it has added the row. It returns
-// where the next page starts, or "". If few rows match, a page ends before it is full.
+// page scans the rows of one kind from q.From on, and passes each to add. add reports whether the
+// row matches and counts towards q.Limit. page returns where the next page starts, or "". It stops
+// after maxScanned rows, so a page can be short if few rows match.
 func (r Reader) page(kind byte, q Query, add func(l *ledger, key, value []byte) bool) (next string, err error) {
 	// The id of its first length identifies the whole key space.
 	space := r.lengths[0].ID

@@ -14,11 +14,13 @@ const separators = "-_"
 
 var dropSeparators = strings.NewReplacer("-", "", "_", "")
 
-// Respell returns the canonical spelling of a code that a person has typed. If the text is no
-// code, it returns the closest reading and false, so that a refusal can name the real mistake.
-// It never checks whether a code is issued, so one text cannot test several guesses.
+// Respell returns the canonical spelling of a code that a person has typed. If the text is no code,
+// it returns false, and the text with the corrections that it could make. A refusal can then name
+// the mistake that remains. Respell never checks whether a code is issued, so one text cannot test
+// several guesses.
 //
-// Commands must not call it, because Unicode's tables differ between builds.
+// The state machine must not call it while it applies a command. Unicode's tables differ between
+// builds, so the nodes could get different results.
 func Respell(lengths []spacerow.Length, text string) (_ string, ok bool) {
 	if len(lengths) == 0 {
 		return text, false

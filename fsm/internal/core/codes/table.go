@@ -110,6 +110,7 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	}
 
 	result.Take = terms.Id
+	// In older command sets, the result has no expiry.
 	if t.tx.Uses(cmdset.TakeExpiry) {
 		result.ExpiresAt = expiresAt
 	}
@@ -122,12 +123,13 @@ func (t *Table) nextTakeID(space uint32) uint64 {
 	return max(t.ledger.space(space).LastTake+1, uint64(t.now())*1000)
 }
 
-// lease takes the positions for op.Count codes from the unused keys of the last length. result
-// has the grants, from which the caller's codes are computed. spans has the runs to store for the
-// take, which may include positions with a blocked word.
+// lease takes the positions for op.Count codes from the unused keys of the last length. result has
+// the grants, from which the caller's codes are computed. spans has the ranges of positions to
+// store for the take. They include positions with a blocked word, so that fewer rows are needed.
 //
-// It needs a loop, because one lease may reach a limit and get too few. Before version 13, a lease
-// also grants keys with blocked words. These do not count, so the next round replaces them.
+// It needs a loop, because the work of one lease is limited, so it may get too few keys. In command
+// sets before Exclusions, a lease also grants keys with blocked words. These do not count, so the
+// next round replaces them.
 func (t *Table) lease(op *pb.TakeCodes, last spacerow.Length) (result *pb.Result, spans []keyspace.Run) {
 	leaseOmitsBlocked := t.tx.Uses(cmdset.Exclusions)
 	result = &pb.Result{}
@@ -137,7 +139,8 @@ func (t *Table) lease(op *pb.TakeCodes, last spacerow.Length) (result *pb.Result
 			return leased, nil
 		}
 		if len(leased.Grants) == 0 && !leaseOmitsBlocked {
-			// Another round would get none either.
+			// Before Exclusions, a lease grants every key that it finds. So it has found none, and
+			// another round would get none either.
 			t.tx.Fail(fmt.Errorf("%w: the unused keys of %q are missing", schema.ErrDamaged, op.Keyspace))
 		}
 
@@ -194,6 +197,7 @@ func (t *Table) Change(op *pb.ChangeCode) *pb.Result {
 	}
 
 	change := &pb.CodeChange{Code: spelling, Take: code.take.Id, Label: code.take.Label}
+	// Replayed tells the client that it has made a retry. Older command sets do not set it here.
 	replayed := t.tx.Uses(cmdset.CodeReplays) && t.isDone(op, code)
 	switch op.Action {
 	case pb.ChangeCode_REDEEM:
@@ -220,10 +224,8 @@ func isWellFormed(op *pb.ChangeCode) bool {
 	return false
 }
 
-// isDone reports whether an earlier command has made this change, so that op is a retry. Before
-// version 13, revoking a code of a revoked take did not count as one.
-//
-// The result then tells the caller that it is replayed.
+// isDone reports whether an earlier command has made this change, so that op is a retry. Revoking a
+// code of a revoked take counts as a retry too, except in command sets before RevokeReplays.
 func (t *Table) isDone(op *pb.ChangeCode, code *issuedCode) bool {
 	if op.Action == pb.ChangeCode_REVOKE {
 		revokedWithTake := code.take.RevokedAt != 0 && t.tx.Uses(cmdset.RevokeReplays)
@@ -267,7 +269,8 @@ func (t *Table) redeem(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChang
 	change.UsesLeft = usesLeft(code.take, code.use) - 1
 	redemption := &pb.Redemption{Time: change.Time, UsesLeft: change.UsesLeft}
 	if t.tx.Uses(cmdset.UnconfirmedRedemptions) {
-		// After a recovery, this tells whether the redemption is known to be committed.
+		// After a recovery, the index tells whether the redemption is known to be committed (see
+		// SuspendAll). Older command sets do not store it.
 		redemption.Index = t.tx.Index
 	}
 
@@ -277,8 +280,8 @@ func (t *Table) redeem(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChang
 }
 
 // undo cancels a redemption, and fills in change. It also records an unknown reference as undone,
-// so that its redemption is refused if it is still in flight. The listener is only called if a use
-// was given back.
+// so that its redemption is refused if it is still in flight. It calls the listener, which queues
+// the event for webhooks, only if the code has got a use back.
 func (t *Table) undo(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChange) {
 	redemption := t.ledger.redemption(code, op.Reference)
 	isRetry := redemption.GetUndoneAt() != 0
@@ -311,6 +314,7 @@ func (t *Table) RevokeTake(op *pb.RevokeTake) *pb.Result {
 	}
 
 	isFirst := t.ledger.revokeTake(lengths[0].ID, take, t.now())
+	// Command sets before RevokeReplays do not report a second revocation as a retry.
 	replayed := !isFirst && t.tx.Uses(cmdset.RevokeReplays)
 	return &pb.Result{Count: take.Counts.GetIssued(), Replayed: replayed}
 }
@@ -326,7 +330,8 @@ func (t *Table) SuspendAll() {
 	for _, space := range t.keys.Redeemable() {
 		t.ledger.suspend(space)
 
-		// The range of an earlier recovery stays, because nothing was redeemed since.
+		// The range of an earlier recovery stays, because nothing was redeemed since. Older command
+		// sets store no range.
 		row := t.ledger.spaceToChange(space)
 		if row.UnconfirmedBefore == 0 && t.tx.Uses(cmdset.UnconfirmedRedemptions) {
 			row.UnconfirmedAfter = t.tx.Committed
