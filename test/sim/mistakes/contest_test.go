@@ -43,3 +43,21 @@ func TestOnlyTheWinnerOfAContestMayRepeatAKey(t *testing.T) {
 		})
 	}
 }
+
+func TestTheLosersKeysCountOnceItHasRejoined(t *testing.T) {
+	winner := &machine{name: "winner"}
+	loser := &machine{name: "loser"}
+	w := &world{schedule: hclog.NewNullLogger(), books: books{keys: map[string]string{}}}
+
+	w.books.contest = newContest(winner, loser)
+	w.book(loser, "first")
+	w.book(loser, "second")
+	w.endContest(winner, loser)
+
+	w.book(winner, "first")
+	check.Equal(t, len(w.result.Violations), 0)
+
+	w.bookIssuedApart(loser)
+	w.book(winner, "second")
+	check.Equal(t, len(w.result.Violations), 1)
+}

@@ -12,7 +12,7 @@
 // The judge (judge.go) knows what the cluster owes each machine, and demands:
 //
 //	distinct keys   no key is issued twice, except by the winner of two recoveries (contest.go)
-//	links           no acknowledged link is lost, except what the survivor of a recovery lacked
+//	links           no acknowledged link is lost, except what the survivor of a recovery lacked, and a losing side's
 //	one cluster     nothing is acknowledged by another cluster, or without a majority of sound voters
 //	sound members   no process of a sound member ends
 //	stale nodes     an old copy, a clone or a node that was given up ends, and again at each start

@@ -26,6 +26,9 @@ type machine struct {
 	process  *process  // the last one, which may be dead; nil once the admin has stopped it
 	ends     int       // of processes by themselves, since the admin started one
 	cut      bool      // from all other machines
+
+	// issuedApart holds the keys that the machine has issued in a contest that it has lost.
+	issuedApart map[string]bool
 }
 
 func (m *machine) id() string     { return m.cfg.NodeID }

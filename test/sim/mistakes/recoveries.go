@@ -91,12 +91,8 @@ func (a *admin) giveUp() (lost []*machine) {
 	if len(recovered) == 2 {
 		a.locked(func() { a.books.contest = newContest(recovered[0], recovered[1]) })
 	}
-	for _, m := range a.shuffled(recovered) {
-		a.start(m)
-		if a.oneIn(2) {
-			time.Sleep(a.upTo(4 * time.Second))
-		}
-	}
+	leading := a.startRecovered(a.shuffled(recovered))
+
 	var left []*machine
 	await(endsWithin, func() bool {
 		left = without(recovered, a.those(recovered, hasEnded)...)
@@ -105,6 +101,10 @@ func (a *admin) giveUp() (lost []*machine) {
 	if len(left) != 1 {
 		a.fail("one cluster", "of the recovered nodes %v, %v go on", recovered, left)
 	}
+	if leading != nil && left[0] != leading {
+		a.fail("one side", "%s goes on, although %s has written more since their recoveries", left[0], leading)
+	}
+
 	for _, loser := range without(recovered, left...) {
 		a.locked(func() { a.endContest(left[0], loser) })
 	}
@@ -114,6 +114,25 @@ func (a *admin) giveUp() (lost []*machine) {
 	a.stands(sound, left...)
 	a.awaitWhole()
 	return lost
+}
+
+// startRecovered starts one or two recovered machines in turn. It returns the first one if that
+// has gained a clear lead before the second one starts, or else nil.
+func (a *admin) startRecovered(recovered []*machine) (leading *machine) {
+	if len(recovered) == 2 && a.oneIn(4) {
+		leading = recovered[0]
+		a.start(leading)
+		a.writeUntil(leading, recovered[1].disk.applied+clearLead)
+		recovered = recovered[1:]
+	}
+
+	for _, m := range recovered {
+		a.start(m)
+		if a.oneIn(2) {
+			time.Sleep(a.upTo(4 * time.Second))
+		}
+	}
+	return leading
 }
 
 // needlessRecovery: a member is recovered while the others run and have a leader. It must yield.
@@ -135,10 +154,13 @@ func (a *admin) bringBack(m *machine) {
 	a.members = append(a.members, m)
 	if refused && a.oneIn(2) {
 		a.rejoin(m)
+		a.locked(func() { a.bookIssuedApart(m) })
 	} else {
 		a.joinsOthers(m)
 		a.empty(m)
 	}
+
+	a.locked(func() { m.issuedApart = nil })
 	a.awaitWhole()
 }
 
