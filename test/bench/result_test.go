@@ -139,7 +139,7 @@ func (r Row) columns() []string {
 		remarks = append(remarks, figure(float64(r.Errors))+" errors")
 	}
 	if r.Discarded > 0 {
-		remarks = append(remarks, r.discardedText())
+		remarks = append(remarks, r.DiscardedText())
 	}
 	return []string{own, rival, ratio, cpu, strings.Join(remarks, ", ")}
 }
@@ -236,6 +236,7 @@ func resultDir(t *testing.T) string {
 	return dir
 }
 
-func (r Row) discardedText() string {
+// DiscardedText says how many rounds do not count.
+func (r Row) DiscardedText() string {
 	return fmt.Sprintf("without %d of %d rounds, in which the rival failed", r.Discarded, r.Discarded+r.Rounds)
 }

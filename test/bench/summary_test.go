@@ -75,7 +75,7 @@ func summaryTable(rows []Row) string {
 			r.What += fmt.Sprintf(" (%d errors)", r.Errors)
 		}
 		if r.Discarded > 0 {
-			r.What += " (" + r.discardedText() + ")"
+			r.What += " (" + r.DiscardedText() + ")"
 		}
 		table += fmt.Sprintf("| %s | %s %s | %s | %s | %s |\n", r.What, figure(r.KgsFigure), r.Unit, r.Rival, rival, r.RatioText())
 	}

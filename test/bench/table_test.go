@@ -290,8 +290,8 @@ func (m *taken) row(r row) Row {
 	own, other := m.values(r.kgs, r.by), m.values(r.rival, r.by)
 	result.Discarded = result.Rounds - len(own)
 	result.Rounds = len(own)
-	if len(own) == 0 {
-		result.Skipped = "the rival failed requests in every round"
+	if result.Discarded >= result.Rounds {
+		result.Skipped = fmt.Sprintf("the rival failed requests in %d of %d rounds", result.Discarded, result.Discarded+result.Rounds)
 		return result
 	}
 
@@ -359,17 +359,21 @@ func TestVerdict(t *testing.T) {
 func TestARivalsFailedRoundDoesNotCount(t *testing.T) {
 	r := row{kgs: "kgs", rival: "redis", by: items}
 	m := newTaken(nil)
-	m.samples[r.kgs] = []sample{{items: 100, failed: 2}, {items: 300}}
-	m.samples[r.rival] = []sample{{items: 1, failed: 7}, {items: 150}}
+	m.samples[r.kgs] = []sample{{items: 100, failed: 2}, {items: 300}, {items: 450}}
+	m.samples[r.rival] = []sample{{items: 1, failed: 7}, {items: 150}, {items: 150}}
 
 	got := m.row(r)
-	check.DeepEqual(t, got.Ratios, []float64{2})
+	check.DeepEqual(t, got.Ratios, []float64{2, 3})
 	check.Equal(t, got.RivalFigure, 150)
 	check.Equal(t, got.Discarded, 1)
 	check.Equal(t, got.Errors, 2)
 
+	page, err := (&Result{Rows: []Row{got}}).html()
+	check.NoError(t, err)
+	check.Contains(t, string(page), "without 1 of 3 rounds")
+
 	m.samples[r.rival][1][failed] = 1
-	check.Contains(t, m.row(r).Skipped, "every round")
+	check.Contains(t, m.row(r).Skipped, "in 2 of 3 rounds")
 }
 
 func TestNineteenOfTwenty(t *testing.T) {
