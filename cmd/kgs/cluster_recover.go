@@ -70,7 +70,7 @@ says so, and burns keys as above. A damaged survivor is repaired too.`,
 		Example: `  kgs cluster recover --data-dir /var/lib/kgs    # with TLS: --ca ca.crt, too
   kgs cluster recover --data-dir /var/lib/kgs --yes`,
 		Args: cli.Args(),
-		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
+		RunE: f.RunWithoutToken(func(ctx context.Context, s *remote.Session, _ []string) error {
 			return cli.Local(inDataDir(s, r.dataDir, func(cfg cluster.Config) error { return r.run(ctx, s, cfg) }))
 		}),
 	}

@@ -242,3 +242,18 @@ func TestSurvivorsMembersAreInOrder(t *testing.T) {
 			view.Members, want)
 	}
 }
+
+// The admin's token may have been lost with the machines.
+func TestRepairsNeedNoTokenFile(t *testing.T) {
+	dir := t.TempDir()
+	node := kgs.Start(t, clitest.ServeArgs(t, dir))
+	node.AwaitReady()
+	node.Stop()
+
+	t.Setenv("KGS_TOKEN_FILE", dir+"/lost.token")
+	got := kgs.Run(t, "", "cluster", "recover", "--data-dir", dir)
+	clitest.CheckContains(t, got.Stdout, "Nothing was changed")
+
+	got = kgs.Run(t, "", "cluster", "rejoin", "--data-dir", dir)
+	clitest.CheckContains(t, got.Stderr, "no other node")
+}

@@ -36,7 +36,7 @@ The other side then burns the keys that this one has issued. To save this side's
 To keep a side that has stopped, and give up the other, see 'kgs help cluster recover'.`,
 		Example: `  kgs cluster rejoin --data-dir /var/lib/kgs`,
 		Args:    cli.Args(),
-		RunE: f.Run(func(_ context.Context, s *remote.Session, _ []string) error {
+		RunE: f.RunWithoutToken(func(_ context.Context, s *remote.Session, _ []string) error {
 			return cli.Local(inDataDir(s, dataDir, func(cfg cluster.Config) error {
 				node, err := cluster.RequestRejoin(cfg)
 				return s.Confirm(err, "Start %s with its usual settings. It then rejoins its cluster, and keeps its old data in damaged-TIME.", node)

@@ -35,6 +35,7 @@ type Flags struct {
 	// action.
 	NoRetry bool
 
+	needsNoToken bool
 	tokenFile    string
 	tokenFrom    string // where the user has set the token; "" without one
 	ca           string
@@ -132,6 +133,10 @@ func (f *Flags) noteMissingHost(s *Session) {
 
 // findToken sets the token from the first of --token, --token-file, KGS_TOKEN and KGS_TOKEN_FILE.
 func (f *Flags) findToken(cmd *cobra.Command, from settings.Sources) error {
+	if f.needsNoToken {
+		return nil
+	}
+
 	flags, source := cmd.Flags(), "token"
 	if !flags.Changed("token") {
 		if !flags.Changed("token-file") {

@@ -58,6 +58,16 @@ func (f *Flags) Run(do Action) func(*cobra.Command, []string) error {
 	}
 }
 
+// RunWithoutToken is Run for a command that sends no token. It also works if KGS_TOKEN_FILE names
+// a file that was lost with its machine.
+func (f *Flags) RunWithoutToken(do Action) func(*cobra.Command, []string) error {
+	run := f.Run(do)
+	return func(cmd *cobra.Command, args []string) error {
+		f.needsNoToken = true
+		return run(cmd, args)
+	}
+}
+
 // Show returns an action that prints the result of call: as JSON, or as the table that rows fills.
 func Show[T any](rows func(*display.Table, T), call func(ctx context.Context, s *Session, args []string) (T, error)) Action {
 	return func(ctx context.Context, s *Session, args []string) error {
