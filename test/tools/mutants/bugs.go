@@ -357,7 +357,7 @@ var assorted = []bug{
 	{
 		name:    "large-lease-twice",
 		words:   "keys of a request that is larger than the buffer are in the buffer, too",
-		edits:   []edit{{"cluster/internal/core/keybuf/direct.go", "	b.inTerm.keys += handedOut\n	b.requestRefill()\n", "	b.inTerm.keys += handedOut\n	for _, g := range lease.Keys {\n		b.chunks, b.available = append(b.chunks, g), b.available+int(g.Count)\n	}\n	b.requestRefill()\n"}},
+		edits:   []edit{{"cluster/internal/core/keybuf/oversize.go", "	b.inTerm.keys += handedOut\n	b.requestRefill()\n", "	b.inTerm.keys += handedOut\n	for _, g := range lease.Keys {\n		b.chunks, b.available = append(b.chunks, g), b.available+int(g.Count)\n	}\n	b.requestRefill()\n"}},
 		profile: "kills",
 	},
 	{

@@ -6,7 +6,7 @@
 //
 // # Terms
 //
-// Package keybuf defines position, lease, release, grant, loan, refill and direct lease. Here, a
+// Package keybuf defines position, lease, release, grant, loan, refill and oversize lease. Here, a
 // string named space is the name of a key space, and "" is the default one.
 //
 //   - To generate keys is to add positions to unused_keys, where leases find them.

@@ -24,7 +24,7 @@ func TestAKeyIsUsedBeforeItIsIssued(t *testing.T) {
 		a.wantNoKeys(1, failure.ErrBusy)
 		proceed()
 		b := c.leader(1) // both believe that they lead
-		for _, count := range []int{1, bufferKeys / 2, directKeys, 3, bufferKeys / 2, 7} {
+		for _, count := range []int{1, bufferKeys / 2, oversizeKeys, 3, bufferKeys / 2, 7} {
 			a.take(count)
 			b.take(count)
 		}
@@ -39,7 +39,7 @@ func TestABufferOnlyGetsLeasesOfItsTerm(t *testing.T) {
 		c.SetTerm(3) // it has lost leadership and won again, and has not noticed yet
 		proceed()
 		n.wantNoKeys(1, failure.ErrBusy)
-		n.wantNoKeys(directKeys, failure.ErrNotLeader)
+		n.wantNoKeys(oversizeKeys, failure.ErrNotLeader)
 		if c.row().Used == 0 {
 			t.Error("this test has shown nothing: no lease was applied")
 		}
@@ -165,7 +165,7 @@ func TestKeysOfALeaseInDoubtAreLost(t *testing.T) {
 		lost := n.keysOf(<-doubted)
 		n.take(1)
 		c.Intercept(doubtOnce)
-		n.wantNoKeys(directKeys, failure.ErrNotLeader) // the caller may retry
+		n.wantNoKeys(oversizeKeys, failure.ErrNotLeader) // the caller may retry
 		lost = append(lost, n.keysOf(<-doubted)...)
 		check.NoError(t, n.release())
 		n.end()
@@ -217,7 +217,7 @@ func TestNothingIsLeasedBetweenReleaseAndTheNextTerm(t *testing.T) {
 		check.NoError(t, <-released)
 		n.Resume(1) // late, from an earlier term
 		n.wantNoKeys(1, failure.ErrNotLeader)
-		n.wantNoKeys(directKeys, failure.ErrNotLeader)
+		n.wantNoKeys(oversizeKeys, failure.ErrNotLeader)
 		time.Sleep(3 * time.Second)
 		if used, entered := c.row().Used, n.Enter(); used != 1+bufferKeys/2 || entered {
 			t.Errorf("in the pause: %d keys are used, a caller may enter: %t; want %d, and nobody to enter", used, entered, 1+bufferKeys/2)
@@ -251,7 +251,7 @@ func TestTheLeaseOfACallerWhoGaveUpIsReleased(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		n := c.leader(1)
 		proceed := c.hold(isLease)
-		n.wantNoKeys(directKeys, failure.ErrBusy)
+		n.wantNoKeys(oversizeKeys, failure.ErrBusy)
 		before := c.Machine.Applied()
 		proceed()
 		if used := c.row().Used; used != bufferKeys || c.Machine.Applied() < before+2 {
@@ -265,14 +265,14 @@ func TestAnUnissuedLeaseIsGivenUpOnACompletelyFullDisk(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		n := c.leader(1)
 		proceed := c.hold(isLease)
-		n.wantNoKeys(directKeys, failure.ErrBusy)
+		n.wantNoKeys(oversizeKeys, failure.ErrBusy)
 		c.Intercept(func(*pb.Command, func() []propose.Answer) []propose.Answer {
 			return propose.FailAll(1, failure.ErrDiskFull)
 		})
 		proceed()
-		n.wantNoKeys(directKeys, failure.ErrBusy)
+		n.wantNoKeys(oversizeKeys, failure.ErrBusy)
 		n.fillDisk()
-		n.wantNoKeys(directKeys, failure.ErrDiskFull)
+		n.wantNoKeys(oversizeKeys, failure.ErrDiskFull)
 	})
 }
 

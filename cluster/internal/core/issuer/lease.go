@@ -216,8 +216,8 @@ type leaseMode int
 const (
 	// acceptFewer takes the remaining keys. It is for a refill.
 	acceptFewer leaseMode = iota
-	// needAll takes none of them. It is for a direct lease, whose caller could not use a part, so
-	// those keys would be lost.
+	// needAll takes none of them. It is for an oversize lease, whose caller could not use a part,
+	// so those keys would be lost.
 	needAll
 )
 
@@ -237,7 +237,7 @@ func (is *Issuer) leaseKeys(ctx context.Context, b *keybuf.Buffer, op *pb.Lease,
 		demand := Demand{Keyspace: op.Keyspace, Count: op.Count, Unusable: result.Count}
 		usable, err := is.generateFor(ctx, demand, mode)
 
-		// The keys that a direct lease lacks may be in the buffer.
+		// The keys that an oversize lease lacks may be in the buffer.
 		short, isShort := errors.AsType[*shortage](err)
 		if isShort && mode == needAll {
 			usable = op.Count

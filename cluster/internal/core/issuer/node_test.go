@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	bufferKeys = 20
-	directKeys = bufferKeys/2 + 1 // too many for the buffer
+	bufferKeys   = 20
+	oversizeKeys = bufferKeys/2 + 1 // too many for the buffer
 )
 
 // cluster is a log, and all keys that its leaders have issued.

@@ -37,15 +37,15 @@ func (r recipient) pop(b *keybuf.Buffer, count int) (grants []keybuf.Grant, retr
 	}
 }
 
-// recordDirect tells the buffer that the recipient gets the keys of a direct lease. They bypass the
-// buffer, but it must report them to the log, or a crash would count them as lost.
-func (r recipient) recordDirect(b *keybuf.Buffer, lease keybuf.DirectLease) {
+// recordOversize tells the buffer that the recipient gets the keys of an oversize lease. They
+// bypass the buffer, but it must report them to the log, or a crash would count them as lost.
+func (r recipient) recordOversize(b *keybuf.Buffer, lease keybuf.OversizeLease) {
 	switch r.kind {
 	case kindPeer:
-		b.RecordDirectForPeer(lease)
+		b.RecordOversizeForPeer(lease)
 	case kindLoan:
-		b.RecordDirectForLoan(r.loan, lease)
+		b.RecordOversizeForLoan(r.loan, lease)
 	default:
-		b.RecordDirectForClient(lease)
+		b.RecordOversizeForClient(lease)
 	}
 }

@@ -77,7 +77,7 @@ func (is *Issuer) releaseLastKeys(ctx context.Context, b *keybuf.Buffer, demand 
 		return &shortage{left: left, asked: demand.Count, noGrowth: short.noGrowth}
 	}
 
-	// A refill would lease the released keys again before the direct lease gets them.
+	// A refill would lease the released keys again before the oversize lease gets them.
 	b.SuspendRefills()
 	return is.releaseOpenBuffer(ctx, SpaceName(demand.Keyspace), b)
 }

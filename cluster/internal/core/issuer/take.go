@@ -85,7 +85,7 @@ func (is *Issuer) takeBuffered(space string, count int, to recipient) (grants []
 }
 
 // take takes count keys from the buffer. A request that is too large for the buffer gets a lease of
-// its own instead (takeDirect).
+// its own instead (takeOversize).
 func (is *Issuer) take(ctx context.Context, space string, count int, to recipient, wait WaitMode) ([]keybuf.Grant, error) {
 	b, err := is.bufferOf(space)
 	if err != nil {
@@ -112,7 +112,7 @@ func (is *Issuer) take(ctx context.Context, space string, count int, to recipien
 		grants, err = popOrWait(ctx, b, count, to)
 		err = restateShortage(err, b, count)
 	default:
-		grants, err = is.takeDirect(ctx, b, space, count, to)
+		grants, err = is.takeOversize(ctx, b, space, count, to)
 	}
 
 	is.reportIssued(space, grants, to)

@@ -15,13 +15,14 @@
 //     another node, or to a link whose outcome is unknown.
 //   - A [Loan] is a set of keys for new links. Those that no link gets return to the buffer.
 //   - The target is the number of keys that a buffer tries to hold. It follows the demand.
-//   - A refill is a lease for the buffer. A direct lease bypasses the buffer, for a caller that
+//   - A refill is a lease for the buffer. An oversize lease bypasses the buffer, for a caller that
 //     wants more keys than [Buffer.MaxTake].
 //   - A term is a raft term. A buffer is open during one in which its node leads.
 //   - To drain a buffer is to close it and take out its keys for a release, such as before a
 //     transfer of leadership. The leftover is what a buffer held when it was closed without that.
 //   - To surrender keys is to take them out for a release while the buffer stays open and the node
-//     goes on leading: before one of them is excluded, or when a direct lease needs the last keys.
+//     goes on leading: before one of them is excluded, or when an oversize lease needs the last
+//     keys.
 //   - An excluded key is one that must never be issued from now on.
 //   - A key space is exhausted if a refill finds no keys left. Its [Supply] tells when to retry.
 //   - A permutation is the secret mapping from positions to keys.

@@ -3,7 +3,7 @@ package keybuf
 import "github.com/kgs-cluster/kgs/fsm/pb"
 
 // A buffer can give its keys back to the log while it stays open: before some of them are
-// excluded, or because a request that leases directly needs the last keys of the key space.
+// excluded, or because an oversize lease needs the last keys of the key space.
 // Callers that want keys wait meanwhile. Unlike Drain, this needs no pause of the leader.
 
 // Surrender empties the buffer but leaves it open, and returns the keys for the caller to release

@@ -6,7 +6,8 @@ import "context"
 // wait. If the buffer has too few, they take none, and return a channel that is closed when it is
 // worth trying again. Await does the waiting.
 
-// MaxTake returns how many keys a caller may take from the buffer. Lease more than that directly.
+// MaxTake returns how many keys a caller may take from the buffer. A larger request needs an
+// oversize lease.
 func (b *Buffer) MaxTake() int { return b.maxTarget / 2 }
 
 // PopForClient hands out n keys to a client of this node, and appends them to dst. If the buffer

@@ -25,7 +25,8 @@
 //   - To generate a position is to put it into unused_keys for the first time. The high-water
 //     mark of a length is its first position that has not been generated.
 //   - A lease moves a batch of positions to used_keys, and never expires. It fills the leader's
-//     buffer. A direct lease serves a single request instead.
+//     buffer. A direct lease issues its keys to a single request instead: one for codes, or one
+//     whose retry must get the same keys.
 //   - A grant is a run of a lease whose keys may be issued. A lease passes over the others: the
 //     keys that an admin has excluded, and those that contain a blocked word.
 //   - The cursor is the position from which leases search for unused keys. A jump moves it by a

@@ -30,9 +30,6 @@ const maxFront = 4096
 // instead of the leader's buffer. It takes them from the front, an unused run that the current
 // entry keeps in memory. ok is false, and no key has moved, unless the front can supply all count
 // keys.
-//
-// Each request with an idempotency key has its own direct lease, so one entry may have hundreds.
-// The front lets them share one read and one write of unused_keys.
 func (l *lengthState) moveFromFront(count uint64, row *pb.Used) (_ leasedRuns, ok bool) {
 	if !row.Direct || count > maxFront || !l.tx.Uses(cmdset.SharedFront) {
 		return leasedRuns{}, false

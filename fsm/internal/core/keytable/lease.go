@@ -171,7 +171,7 @@ func (t *Tables) prepareLease(lengths []*lengthState, op *pb.Lease, count uint64
 
 // isForOneCaller reports whether the keys of a lease go to a single request, which has no use for a
 // part of them. Direct is set for codes, and for requests whose retry must get the same keys. The
-// leader sets LastLength instead if it leases for any other request (see leaseDirectOnce).
+// leader sets LastLength instead for any other request that is too large for its buffer.
 func isForOneCaller(op *pb.Lease) bool { return op.Direct || op.LastLength }
 
 // lengthToLease returns the length from which a lease takes its keys. Leases for the leader's

@@ -1,63 +1,63 @@
 package keybuf
 
-// The keys of a direct lease never enter the buffer. But the log counts them as buffered until the
-// leader reports them as handed out, so the buffer has to know of them. As with Pop, there is a
+// The keys of an oversize lease never enter the buffer. But the log counts them as buffered until
+// the leader reports them as handed out, so the buffer has to know of them. As with Pop, there is a
 // method for each kind of recipient. They do nothing if the term of the lease has ended.
 
-// DirectLease is what was leased for one caller, past the buffer.
-type DirectLease struct {
+// OversizeLease is what was leased for one caller, past the buffer.
+type OversizeLease struct {
 	Term      uint64  // the term in which the log has granted it
 	Positions uint64  // the number of its positions, including those of keys that are never issued
 	Keys      []Grant // the keys that the caller gets
 }
 
-// RecordDirectForClient counts the keys of a lease that went past the buffer, directly to a client
-// of this node. The log counts them as buffered until the leader reports them as handed out.
+// RecordOversizeForClient counts the keys of a lease that went past the buffer, directly to a
+// client of this node. The log counts them as buffered until the leader reports them as handed out.
 // Without that report, a crash would count them as lost.
-func (b *Buffer) RecordDirectForClient(lease DirectLease) {
+func (b *Buffer) RecordOversizeForClient(lease OversizeLease) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
 	if b.term == lease.Term {
-		b.countDirect(lease, 0)
+		b.countOversize(lease, 0)
 	}
 }
 
-// RecordDirectForPeer counts the keys of a lease that went past the buffer, directly to another
+// RecordOversizeForPeer counts the keys of a lease that went past the buffer, directly to another
 // node. The leader's next report to the log includes them as handed out. The answer may not reach
 // that node, so they are unconfirmed: if the leader is deposed before that report, they count as
 // lost.
-func (b *Buffer) RecordDirectForPeer(lease DirectLease) {
+func (b *Buffer) RecordOversizeForPeer(lease OversizeLease) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
 	if b.term == lease.Term {
 		b.unconfirmed += lease.Positions
-		b.countDirect(lease, 0)
+		b.countOversize(lease, 0)
 	}
 }
 
-// RecordDirectForLoan lends the keys of a lease that went past the buffer, directly to new links.
+// RecordOversizeForLoan lends the keys of a lease that went past the buffer, directly to new links.
 // Keys that no link gets will enter the buffer, so none counts as handed out until the loan is
 // repaid.
 //
 // The lease may have further positions whose keys nobody gets, such as reserved words. Those count
 // as handed out at once, or a crash would count them as lost.
-func (b *Buffer) RecordDirectForLoan(loan *Loan, lease DirectLease) {
+func (b *Buffer) RecordOversizeForLoan(loan *Loan, lease OversizeLease) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
 	if b.term == lease.Term {
 		b.lend(loan, lease.Keys)
 		notYetHandedOut := uint64(loan.count)
-		b.countDirect(lease, notYetHandedOut)
+		b.countOversize(lease, notYetHandedOut)
 	}
 }
 
-// countDirect adds the positions of a lease to the next report, except for those that are only
+// countOversize adds the positions of a lease to the next report, except for those that are only
 // lent. Unlike countHandedOut, it does not add them to the demand that sets the target. It wakes
 // the goroutine that refills, because that also sends the reports. The caller holds the lock.
-func (b *Buffer) countDirect(lease DirectLease, lent uint64) {
+func (b *Buffer) countOversize(lease OversizeLease, lent uint64) {
 	handedOut := lease.Positions - min(lease.Positions, lent)
 	b.handedOut += handedOut
 	b.inTerm.keys += handedOut

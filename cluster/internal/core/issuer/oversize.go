@@ -17,13 +17,10 @@ import (
 // releases the keys. It holds Buffer.Leasing throughout. So a term ends with at most one lease
 // in flight, and a transfer waits for it, so that it loses no keys.
 
-// takeDirect gets keys with a direct lease: one whose keys go straight to a request that is too
-// large for the buffer. The log still counts them as buffered until the leader reports that they
-// were issued. If the term ends before that report, it counts them as lost.
-//
-// A proposed lease cannot be withdrawn. So a background task waits for it, and releases the keys if
-// the caller has given up.
-func (is *Issuer) takeDirect(ctx context.Context, b *keybuf.Buffer, space string, count int, to recipient) ([]keybuf.Grant, error) {
+// takeOversize gets keys with an oversize lease: one whose keys go straight to a request that is
+// too large for the buffer. The log still counts them as buffered until the leader reports that
+// they were issued. If the term ends before that report, it counts them as lost.
+func (is *Issuer) takeOversize(ctx context.Context, b *keybuf.Buffer, space string, count int, to recipient) ([]keybuf.Grant, error) {
 	if b.Leasing.Lock(ctx) != nil {
 		return nil, failure.ErrBusy
 	}
@@ -34,7 +31,7 @@ func (is *Issuer) takeDirect(ctx context.Context, b *keybuf.Buffer, space string
 		return nil, failure.ErrNotLeader
 	}
 
-	call := &directCall{
+	call := &oversizeCall{
 		buffer: b,
 		space:  space,
 		term:   term,
@@ -54,14 +51,14 @@ func (is *Issuer) takeDirect(ctx context.Context, b *keybuf.Buffer, space string
 		stopWatching := context.AfterFunc(running, cancel)
 		defer stopWatching()
 
-		is.serveDirect(ctx, call)
+		is.serveOversize(ctx, call)
 	})
 
 	return call.wait(ctx)
 }
 
-// directCall is a caller that waits for a lease of its own.
-type directCall struct {
+// oversizeCall is a caller that waits for a lease of its own.
+type oversizeCall struct {
 	buffer *keybuf.Buffer
 	space  string
 	term   uint64
@@ -78,9 +75,9 @@ type directCall struct {
 }
 
 // wait returns the answer, or ErrBusy if ctx ends before there is one. If both happen at once,
-// claim.Take decides, because it succeeds only once. If it succeeds here, serveDirect learns that
+// claim.Take decides, because it succeeds only once. If it succeeds here, serveOversize learns that
 // the caller has given up, and releases the keys.
-func (c *directCall) wait(ctx context.Context) ([]keybuf.Grant, error) {
+func (c *oversizeCall) wait(ctx context.Context) ([]keybuf.Grant, error) {
 	select {
 	case <-c.done:
 	case <-ctx.Done():
@@ -93,17 +90,17 @@ func (c *directCall) wait(ctx context.Context) ([]keybuf.Grant, error) {
 	return c.grants, c.err
 }
 
-// serveDirect leases the keys of a call and answers it. If the caller does not get the keys, it
+// serveOversize leases the keys of a call and answers it. If the caller does not get the keys, it
 // releases them.
-func (is *Issuer) serveDirect(ctx context.Context, call *directCall) {
-	lease, err := is.leaseDirect(ctx, call)
+func (is *Issuer) serveOversize(ctx context.Context, call *oversizeCall) {
+	lease, err := is.leaseOversize(ctx, call)
 
 	callerWaits := call.claim.Take()
 	if callerWaits && err == nil {
 		// The buffer gets none of these keys, but it reports them to the log as handed out. It must
 		// also record the lease's log index: links can only be created under keys of leases up to
 		// that index (see Holds).
-		call.to.recordDirect(call.buffer, lease.DirectLease)
+		call.to.recordOversize(call.buffer, lease.OversizeLease)
 		call.buffer.RecordLease(call.term, lease.index, 0, nil)
 		call.grants = lease.Keys
 		close(call.done)
@@ -117,22 +114,22 @@ func (is *Issuer) serveDirect(ctx context.Context, call *directCall) {
 	is.releaseUnissued(ctx, call.term, call.space, lease.grants)
 }
 
-// directLease is what was leased for one caller, perhaps with several log entries.
-type directLease struct {
-	keybuf.DirectLease
+// oversizeLease is what was leased for one caller, perhaps with several log entries.
+type oversizeLease struct {
+	keybuf.OversizeLease
 	grants []*pb.Grant // all granted positions, including those that the encoder has left out
 	index  uint64      // the log index of the last entry
 }
 
-// leaseDirect leases until it has call.count keys. One lease may not be enough, because the encoder
-// leaves out reserved and blocked words. After an error, leaseDirect returns what it has leased so
-// far, for the caller to release.
-func (is *Issuer) leaseDirect(ctx context.Context, call *directCall) (directLease, error) {
-	var lease directLease
+// leaseOversize leases until it has call.count keys. One lease may not be enough, because the
+// encoder leaves out reserved and blocked words. After an error, leaseOversize returns what it has
+// leased so far, for the caller to release.
+func (is *Issuer) leaseOversize(ctx context.Context, call *oversizeCall) (oversizeLease, error) {
+	var lease oversizeLease
 	lease.Term = call.term
 
 	for missing := call.count; missing > 0; missing = call.count - keybuf.CountKeys(lease.Keys) {
-		result, err := is.leaseDirectOnce(ctx, call, missing)
+		result, err := is.leaseOversizeOnce(ctx, call, missing)
 		if err != nil {
 			return lease, err
 		}
@@ -151,10 +148,10 @@ func (is *Issuer) leaseDirect(ctx context.Context, call *directCall) (directLeas
 	return lease, nil
 }
 
-// leaseDirectOnce leases count positions for a call. It abandons a lease whose outcome is unknown,
-// or that was applied in another term. The error is then ErrNotLeader, so that the request is
-// retried.
-func (is *Issuer) leaseDirectOnce(ctx context.Context, call *directCall, count uint64) (*pb.Result, error) {
+// leaseOversizeOnce leases count positions for a call. It abandons a lease whose outcome is
+// unknown, or that was applied in another term. The error is then ErrNotLeader, so that the request
+// is retried.
+func (is *Issuer) leaseOversizeOnce(ctx context.Context, call *oversizeCall, count uint64) (*pb.Result, error) {
 	// All keys of a request must have the same length, so LastLength asks for the newest one. From
 	// the command set cmdset.Exclusions on, the flag also makes the log refuse a lease that it
 	// cannot grant in full. So it is then set even if the key space has only one length.
