@@ -46,8 +46,7 @@ type nodeSearch struct {
 }
 
 // visit adds v to s.found if v has the method TokensRequired, as *cluster.Node does. Otherwise it
-// searches the fields of v. A wrapper such as struct{ Service } has only the methods of Service,
-// but the value in its field may have TokensRequired.
+// searches the fields of v.
 func (s *nodeSearch) visit(v reflect.Value) {
 	if v.Kind() == reflect.Interface {
 		v = v.Elem()

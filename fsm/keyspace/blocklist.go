@@ -47,8 +47,7 @@ func CleanBlocklist(s Space, words []string) ([]string, error) {
 }
 
 // checkBlockedShare returns an error if the words may block more than one key in maxBlockedOneIn.
-// The error names the word that crosses the limit. The limit exists because blocked keys cost log
-// entries, and split a lease into many runs, which makes receipts long.
+// The error names the word that crosses the limit.
 func (s Space) checkBlockedShare(words []string) error {
 	var share float64
 	for _, word := range words {

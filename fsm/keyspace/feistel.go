@@ -36,7 +36,7 @@ type feistel struct {
 }
 
 // newFeistel prepares FF1 for strings of length characters from an alphabet of radix characters.
-// block is AES with the secret. The steps and letters are those of NIST SP 800-38G, algorithm 7.
+// block is AES with the secret.
 func newFeistel(block cipher.Block, radix uint64, length int) feistel {
 	u := length / 2 // step 1
 	v := length - u

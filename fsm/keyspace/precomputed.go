@@ -108,7 +108,6 @@ func (p *Permutation) lookUpKeys(out []byte, from uint64) {
 			sizeA, sizeB = sizeB, sizeA
 		}
 
-		// spellAll fills the start of out, and returns the part that is still unfilled.
 		out = p.spellAll(out, a, b)
 		from += uint64(count)
 	}

@@ -24,7 +24,6 @@ type Rows[V any] interface {
 // search further to the right, because a store might have to step over many deleted rows before it
 // finds one.
 func neighbours[V any](rows Rows[V], r Run) (left, right Run, free bool) {
-	// Floor returns the last row that starts at or before a position.
 	left, _, _ = rows.Floor(r.To)
 	if left.From == r.To {
 		// That row is the right neighbour, so the left one comes before it.

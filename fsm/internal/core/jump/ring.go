@@ -17,9 +17,9 @@ type Ring struct {
 	MaxRuns int
 }
 
-// Land returns the position that a jump reaches. The ring is the lowest [Range] free positions. The
-// jump starts at from, passes distance of them, and wraps around at the end of the ring. from must
-// not be above Frontier. If it is above the ring, the jump starts at the ring's first position.
+// Land returns the position that a jump reaches. The jump starts at from, passes distance positions
+// of the ring, and wraps around at its end. from must not be above Frontier. If it is above the
+// ring, the jump starts at the ring's first position.
 //
 // If the ring is empty, Land returns from. If it would have to read more than MaxRuns, it
 // derives another position of the ring from distance.

@@ -170,7 +170,7 @@ func (l *lengthState) claimExistingAliases() {
 	// knowing. The leases that issued them stepped over the aliases, so each alias among these
 	// positions needs one more burned position. A length that has jumped needs none: it has leased
 	// keys, so it had completed this search before. Command sets before CoveredAliases burn no
-	// more.
+	// extra positions.
 	burnsMore := l.row.HighWaterMark > 0 && l.row.Jump == 0 && l.tx.Uses(cmdset.CoveredAliases)
 
 	search := linkSearch{length: l, listAliases: burnsMore}

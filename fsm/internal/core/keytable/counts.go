@@ -72,8 +72,8 @@ func (l *lengthState) countEarlierBufferAsLost() {
 // countRegained corrects the count of lost keys after a deposed leader has accounted for its
 // buffer: it has freed some keys, and had handed out others. l must be the first length.
 func (l *lengthState) countRegained(freed, handedOut uint64) {
-	// Lost must include the deposed leader's buffer before keys are subtracted from it. If the new
-	// leader has not leased yet, nothing has added that buffer.
+	// Lost must include the deposed leader's buffer before keys are subtracted from it. It does not
+	// yet if this is the key space's first release in the new term, and no lease came before it.
 	l.countEarlierBufferAsLost()
 
 	// A retry frees nothing, and its handedOut has been counted already.

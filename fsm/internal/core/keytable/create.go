@@ -157,8 +157,8 @@ func derivePermutationKey(secret []byte, row *pb.Keyspace) []byte {
 		fmt.Fprintf(mac, " %s", row.Name)
 	}
 
-	// Growth derives each length's permutation key from the previous one in the same way. So a
-	// shorter key space that grows to this length gets the same permutation key.
+	// Growth derives each length's permutation key from the previous one in the same way. So the
+	// result is the same whether Create makes this length, or a shorter one that grows to it.
 	key := mac.Sum(nil)
 	for range row.Length {
 		key = spacerow.NextPermutationKey(key)

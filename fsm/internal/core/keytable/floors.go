@@ -102,9 +102,9 @@ func (l *lengthState) recordFloorAliases() {
 func (l *lengthState) burnMoreForAliases(aliases []uint64) {
 	row := l.row
 
-	// Later floors are raised by FloorAliases. The sum can count an alias several times: a search
-	// finds it once in each domain, and a restore may repeat the search. So the number of used
-	// positions limits the sum.
+	// effectiveFloor adds FloorAliases to later floors. This sum can count an alias several times:
+	// a search finds it once in each domain, and a restore may repeat the search. So the number of
+	// used positions limits the sum.
 	row.FloorAliases = min(row.FloorAliases+uint64(len(aliases)), row.Used)
 
 	var toBurn uint64

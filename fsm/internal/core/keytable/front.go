@@ -26,10 +26,8 @@ type front struct {
 // maxFront limits the size of a front, and with it the range that openFront checks in used_keys.
 const maxFront = 4096
 
-// moveFromFront is the fast path of moveToUsed for direct leases, whose keys go to one request
-// instead of the leader's buffer. It takes them from the front, an unused run that the current
-// entry keeps in memory. ok is false, and no key has moved, unless the front can supply all count
-// keys.
+// moveFromFront is the fast path of moveToUsed for direct leases: it takes their keys from the
+// front. ok is false, and no key has moved, unless the front can supply all count keys.
 func (l *lengthState) moveFromFront(count uint64, row *pb.Used) (_ leasedRuns, ok bool) {
 	if !row.Direct || count > maxFront || !l.tx.Uses(cmdset.SharedFront) {
 		return leasedRuns{}, false

@@ -45,9 +45,8 @@ func (l *lengthState) jumpCursor(random uint64) {
 		return
 	}
 
-	// A jump starts at Reached, where the leases since the previous jump have ended. Leases do not
-	// update Reached before the first jump. So the first jump starts at LeasedTo, the end of all
-	// leases so far.
+	// Leases do not update Reached before the first jump. So that jump starts at LeasedTo, the end
+	// of all leases so far.
 	if row.Jump == 0 {
 		row.Reached = row.LeasedTo
 	}

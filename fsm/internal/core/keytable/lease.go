@@ -170,8 +170,9 @@ func (t *Tables) prepareLease(lengths []*lengthState, op *pb.Lease, count uint64
 }
 
 // isForOneCaller reports whether the keys of a lease go to a single request, which has no use for a
-// part of them. Direct is set for codes, and for requests whose retry must get the same keys. The
-// leader sets LastLength instead for any other request that is too large for its buffer.
+// part of them. Direct is set for codes, and for requests whose retry must get the same keys.
+// LastLength marks an oversize lease, for any other request that is too large for the buffer. In
+// command sets before Exclusions, the leader sets it only if the key space has grown.
 func isForOneCaller(op *pb.Lease) bool { return op.Direct || op.LastLength }
 
 // lengthToLease returns the length from which a lease takes its keys. Leases for the leader's

@@ -62,8 +62,7 @@ func (t *Tables) Return(op *pb.ReturnKeys) *pb.Result {
 		length.quarantine(run)
 	}
 
-	// An entry may free only a limited number of runs, and quarantineWork counts them. Each run
-	// that enters the quarantine lets this entry free one more, so that no backlog can build up. In
+	// Each run that enters the quarantine lets this entry free one more (see maxQuarantineRows). In
 	// command sets before EntryBudgets, Return frees none.
 	t.quarantineWork -= len(runs)
 	if t.tx.Uses(cmdset.EntryBudgets) {

@@ -37,8 +37,8 @@ func (t *Tables) LeaseCodes(op *pb.TakeCodes, count uint64) (_ *pb.Result, spans
 	lengths, _ := t.lengthsOf(op.Keyspace)
 
 	last := lastOf(lengths)
-	// After a restore or a growth, Generate must complete its search for aliases before any lease.
-	// That also holds for a redeemable key space, although no alias can claim a code.
+	// A restore, or a recovery that adds a length, can leave the search for aliases pending, and
+	// then leases are refused. No alias can claim a code, so Generate ends that search at once.
 	if last.row.Unused < count || last.isClaimingAliases() {
 		// The result does not matter: if too few keys are unused afterwards, the lease is refused.
 		wanted := max(count, GenerateAhead(last.perm.Size()))

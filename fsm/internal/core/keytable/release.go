@@ -84,7 +84,7 @@ func (t *Tables) releaseLate(lengths []*lengthState, op *pb.Release) *pb.Result 
 		}
 	}
 
-	// The deposed leader's buffer counts as lost, but the freed and the handed-out keys are not.
+	// The deposed leader's buffer counts as lost, except for the freed and the handed-out keys.
 	lengths[0].countRegained(result.Count, op.HandedOut)
 	return result
 }

@@ -74,9 +74,10 @@ func (p *Proof) splitReturn(keys []grantedKey) (parts []*pb.ReturnKeys) {
 	return parts
 }
 
-// findUnreturnable returns the first key that cannot be returned, or nil. Such a key has or had a
-// link, or does not belong to the lease in its receipt any more. A duplicate key is in the result
-// twice, so that the state machine refuses it as a duplicate. The keys must be sorted by position.
+// findUnreturnable returns the first key that has or had a link, or does not belong to the lease in
+// its receipt any more. It returns nil if there is none. Unlike positionToReturn, it does not check
+// for floors and recoveries. A duplicate key is in the result twice, so that the state machine
+// refuses it as a duplicate. The keys must be sorted by position.
 //
 // ReturnParts asks this beforehand, so that a bad key in a later part refuses the request before
 // any key is returned.

@@ -67,8 +67,8 @@ func (t *Tables) StartEntry() {
 
 // EndEntry writes the rows of the key spaces that the current entry has changed.
 func (t *Tables) EndEntry() {
-	// Leases for single requests take their positions from a run in memory, the front. Closing it
-	// removes those positions from unused_keys.
+	// Direct leases take their positions from a run in memory, the front. Closing it removes those
+	// positions from unused_keys.
 	t.front.close()
 	for _, length := range t.all {
 		if length.dirty {

@@ -136,7 +136,7 @@ func (b *boundKeys) watch(added watchedRun) {
 
 	// A direct lease serves one request, and a stream of them must not displace the runs of the
 	// leader's buffer. So each kind of run gets at most half of the slots. The runs of all direct
-	// leases are one kind. The runs for a buffer form a separate kind for each length.
+	// leases are one kind. The other runs form a separate kind for each length.
 	var sameKind, oldestOfKind int
 	for i, other := range slices.Backward(b.watched) {
 		if other.direct == added.direct && (added.direct || other.length == added.length) {

@@ -85,8 +85,8 @@ func SharedUntil(state *pb.ClusterState, backup *pb.BackupHeader) uint64 {
 		return 0
 	}
 
-	// A break is a place where a log has lost entries. The two logs diverge where one has a break
-	// that the other lacks. LastIndex and LastTerm are those of the entry before a break.
+	// The two logs diverge where one has a break that the other lacks. LastIndex and LastTerm are
+	// those of the entry before a break.
 	own, theirs := firstDifferentBreaks(state.Recoveries, backup.Recoveries)
 
 	until := backup.Index
