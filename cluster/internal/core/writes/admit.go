@@ -20,8 +20,8 @@ func (l *Leader) admit(cmd *pb.Command, size int) error {
 			failure.ErrRefused, l.Node)
 	}
 
-	// The front end, the node that the client has reached, has checked the command set too. But its
-	// state may be newer than the leader's.
+	// The front end, the node that the client has reached, usually checks the command set too. But
+	// its state may be newer than the leader's.
 	if err := propose.CheckSupported(l.Machine, cmd); err != nil {
 		return err
 	}
@@ -32,7 +32,7 @@ func (l *Leader) admit(cmd *pb.Command, size int) error {
 		return failure.ErrRevoked
 	}
 
-	// A recovery replaces a cluster that has lost its majority. A cluster with a leader has one.
+	// A recovery is for a cluster that has lost its majority, and such a cluster has no leader.
 	if cmd.GetRecoverCluster() != nil {
 		return fmt.Errorf("%w: a recovery, while the cluster has a leader", failure.ErrRefused)
 	}

@@ -36,8 +36,8 @@ func (l *Leader) burnsKeys(cmd *pb.Command) bool {
 	return true
 }
 
-// ProposePaused proposes a command that burns keys: a restore, or a floor (see burnsKeys). No key
-// that was leased before the command is issued after it, whatever the outcome of the proposal.
+// ProposePaused proposes a command that burns keys: a restore, or a floor (see burnsKeys). After
+// the command, the leader issues keys only from new leases, whatever the outcome of the proposal.
 //
 // The leader pauses, so it issues no keys and accepts no other commands. It returns all buffered
 // keys through the log, and only then proposes the command. Afterwards it starts over as after an

@@ -148,7 +148,6 @@ func (p *prepared) repayLoans(answers []propose.Answer) {
 			}
 
 			// If the outcome is unknown, the link may exist, so its key does not go back.
-			// Unconfirmed counts these links.
 			if keyUnused(answers[i], key.Key) {
 				unused = appendKey(unused, key, loan)
 			} else if answers[i].Err != nil {

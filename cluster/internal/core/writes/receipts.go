@@ -67,8 +67,6 @@ type proofKey struct {
 // shortReceipt returns a receipt for op's taken key alone, or nil if op's receipt does not prove
 // that the key was taken. The short receipt goes into the log in place of one for many keys.
 func (c *proofCache) shortReceipt(op *pb.CreateLink) []byte {
-	// A proof is a verified receipt. Links that share a receipt share its memory, so the cache
-	// finds the proof by the receipt's address.
 	key := proofKey{owner: op.Link.GetOwner(), start: &op.Receipt[0], size: len(op.Receipt)}
 	proof, cached := c.opened[key]
 	if !cached {

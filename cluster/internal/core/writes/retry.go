@@ -29,8 +29,8 @@ type retryCounts struct {
 // until all answers are final. Three refusals are transient:
 //
 //   - The generated key already had a link. The leader retries up to maxKeyRetries times.
-//   - The command has searched only a part of the existing links for a URL or for aliases. Each
-//     retry continues the search, up to maxSearches times.
+//   - The command has searched only a part of the existing links for a URL or for aliases. The
+//     leader retries up to maxSearches times.
 //   - Too few keys were unused. The leader generates more before it retries.
 func (l *Leader) retryTransient(ctx context.Context, commands []*pb.Command, answers []propose.Answer, wait issuer.WaitMode) {
 	var counts retryCounts

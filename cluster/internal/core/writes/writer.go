@@ -133,8 +133,7 @@ func (w *Writer) Write(ctx context.Context, commands []*pb.Command) []propose.An
 }
 
 // forwardInParts sends the commands to the leader in concurrent parts of maxCallCommands, and
-// returns their answers. It splits a large batch so that other requests fit into the same log
-// entries. The first part, which is usually the only one, needs no goroutine.
+// returns their answers. The first part, which is usually the only one, needs no goroutine.
 func (w *Writer) forwardInParts(ctx context.Context, commands []*pb.Command) []propose.Answer {
 	answers := make([]propose.Answer, len(commands))
 	firstEnd := min(len(commands), maxCallCommands)

@@ -236,7 +236,7 @@ func RefuseUnknown(name string) *pb.Result {
 // keys that may have been issued although this cluster's log does not show them. row is the last
 // length of a key space, and the position may lie beyond its end.
 //
-// Mark also returns the margin that it has used. That is a much wider one if the admin has chosen
+// Mark also returns the margin that it has used. That can be much wider if the admin has chosen
 // --floor auto instead of a number. leasesJump says whether the lost leaders may have jumped.
 //
 // rows are those of all key spaces. From command set CoveredAliases on, they must have their
@@ -248,8 +248,8 @@ func (f Floors) Mark(row *pb.Keyspace, rows []*pb.Keyspace, margin Margin, lease
 	}
 
 	// The margin counts from the high-water mark. Aliases can occupy positions above it, and leases
-	// in lost log entries may have passed over those, so the mark rises by their number. The caller
-	// passes OwnMargin if no entries were lost. Older command sets add nothing.
+	// that this log lacks may have passed over those, so the mark rises by their number. OwnMargin
+	// means that there are no such leases, neither in lost entries nor in another cluster.
 	mark := row.HighWaterMark + margin.Of(spacerow.Space(row).Size())
 	if version >= cmdset.CoveredAliases && margin != OwnMargin() {
 		mark += spacerow.ClaimedAhead(row)

@@ -166,9 +166,8 @@ func NextLength(row *pb.Keyspace, all []*pb.Keyspace) (*pb.Keyspace, *pb.Result)
 		Standalone:      row.Standalone,
 	}
 
-	// Lost log entries may have issued the first NextBurned keys of the new length (see SpillOver).
-	// Existing aliases may be keys of the new length too. ClaimFrom starts the search that claims
-	// them.
+	// NextBurned is the part of earlier floors and margins that lies in the new length. Existing
+	// aliases may be keys of that length. ClaimFrom starts the search that claims them.
 	BeginAt(next, row.NextBurned)
 	next.ClaimFrom = spacerow.ClaimStart(next)
 	return next, nil

@@ -47,9 +47,8 @@ func (t *Table) expiry(expiresAt, ttl int64) (int64, *pb.Result) {
 	if ttl != 0 {
 		expiresAt = t.now() + ttl
 	}
-	// Codes expire by the replicated clock, which is the latest time of any log entry. It can be
-	// later than t.now(), the time of this entry, because it stays ahead after a leader's clock was
-	// wrong.
+	// Codes expire by the replicated clock. It can be later than t.now(), the time of this entry:
+	// if a leader's clock was ahead, the replicated one stays ahead until an admin turns it back.
 	if expiresAt <= t.tx.State.Clock {
 		return 0, &pb.Result{Code: pb.Code_LINK_TIMES}
 	}

@@ -110,7 +110,6 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	}
 
 	result.Take = terms.Id
-	// In older command sets, the result has no expiry.
 	if t.tx.Uses(cmdset.TakeExpiry) {
 		result.ExpiresAt = expiresAt
 	}
@@ -270,7 +269,7 @@ func (t *Table) redeem(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChang
 	redemption := &pb.Redemption{Time: change.Time, UsesLeft: change.UsesLeft}
 	if t.tx.Uses(cmdset.UnconfirmedRedemptions) {
 		// After a recovery, the index tells whether the redemption is known to be committed (see
-		// SuspendAll). Older command sets do not store it.
+		// SuspendAll).
 		redemption.Index = t.tx.Index
 	}
 
@@ -314,7 +313,6 @@ func (t *Table) RevokeTake(op *pb.RevokeTake) *pb.Result {
 	}
 
 	isFirst := t.ledger.revokeTake(lengths[0].ID, take, t.now())
-	// Command sets before RevokeReplays do not report a second revocation as a retry.
 	replayed := !isFirst && t.tx.Uses(cmdset.RevokeReplays)
 	return &pb.Result{Count: take.Counts.GetIssued(), Replayed: replayed}
 }
@@ -330,8 +328,7 @@ func (t *Table) SuspendAll() {
 	for _, space := range t.keys.Redeemable() {
 		t.ledger.suspend(space)
 
-		// The range of an earlier recovery stays, because nothing was redeemed since. Older command
-		// sets store no range.
+		// The range of an earlier recovery stays, because nothing was redeemed since.
 		row := t.ledger.spaceToChange(space)
 		if row.UnconfirmedBefore == 0 && t.tx.Uses(cmdset.UnconfirmedRedemptions) {
 			row.UnconfirmedAfter = t.tx.Committed
