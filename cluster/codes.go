@@ -78,9 +78,10 @@ func (n *Node) advanceClock(ctx context.Context, space string) error {
 // somebody has typed it. A change that has succeeded is safe to repeat, so only a refusal is stored
 // under the idempotency key.
 func (n *Node) ChangeCode(ctx context.Context, op *pb.ChangeCode, idem *Idempotency) (*pb.CodeChange, Outcome) {
-	// This node corrects the spelling, such as look-alike characters. A command must not do that,
-	// because Unicode's tables differ between builds. Unless the code is well-formed as it is, the
-	// node catches up first: the key space may be new, or have grown.
+	// This node corrects the spelling, such as look-alike characters, before it writes the command.
+	// That must not happen while the command is applied, because Unicode's tables differ between
+	// builds. Unless the code has its canonical spelling already, the node catches up first: the
+	// key space may be new, or have grown.
 	code, ok := n.machine.RespellCode(op.Keyspace, op.Code)
 	if !ok || code != op.Code {
 		if err := n.catchUp(ctx, Linearizable); err != nil {

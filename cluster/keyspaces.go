@@ -115,8 +115,7 @@ func (n *Node) Keyspaces(ctx context.Context, level Level) ([]KeyspaceStats, err
 
 // Keyspace returns the statistics of a key space. "" is the default one.
 func (n *Node) Keyspace(ctx context.Context, level Level, name string) (KeyspaceStats, error) {
-	// Ask the leader about its buffers before reading the key space's rows. In the other order, a
-	// buffer could hold keys of a lease that the rows do not count yet.
+	// Ask about the buffers first, for the same reason as in Keyspaces.
 	buffers := keyrequests.LeaderBuffers(ctx, n.router.Current(), n.peers)
 	if err := n.catchUp(ctx, level); err != nil {
 		return KeyspaceStats{}, err

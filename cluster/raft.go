@@ -46,8 +46,8 @@ func (n *Node) startRaft() error {
 	}
 
 	// While a node that reuses an id catches up, old member lists give it the vote of the earlier
-	// member. It must not use that vote. Restrict keeps it out of elections. A sole voter needs no
-	// other node to elect it, so HideSoleVote also shows raft such a list without the vote.
+	// member. It must not use that vote. Restrict keeps it out of elections. But if a list makes it
+	// the only voter, it could elect itself, so HideSoleVote shows raft that list without the vote.
 	n.transport.Restrict(raftnet.Electorate{Self: config.LocalID, Supports: n.supportsCandidate})
 	log, membersRead := n.transport.HideSoleVote(log, lastIndex)
 

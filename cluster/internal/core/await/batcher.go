@@ -102,7 +102,6 @@ type draft[T any] struct {
 func (b *Batcher[T]) run(ctx context.Context) {
 	defer close(b.stopped)
 
-	// overflow is an item that did not fit into the previous batch. It begins the next one.
 	var overflow *T
 	for {
 		mayOverlap, ok := b.awaitSlot(ctx)
@@ -159,7 +158,7 @@ func (b *Batcher[T]) awaitFirstItem(ctx context.Context, overflow *T) (item T, o
 // fill moves items from the queue into the batch, and returns when the batch should be sent. That
 // is when it is full, or when the queue is empty and shouldHoldBack gives no reason to wait.
 func (b *Batcher[T]) fill(ctx context.Context, batch *draft[T]) {
-	// A partial batch that waits for those in flight is sent anyway once Limits.Gap has passed.
+	// If nodes are far apart, a partial batch is only held back until Limits.Gap has passed.
 	var gapPassed <-chan time.Time
 	if b.limits.OnlyFull && b.inFlight.Load() > 0 {
 		gapPassed = b.afterGap()

@@ -79,8 +79,7 @@ func Until(ctx context.Context, call func() error) error {
 	}
 }
 
-// Verify is Await for raft's VerifyLeader, but a call of EndVerifications also makes it fail. That
-// is needed after a change of the voters: raft might wait forever for a majority of the old ones.
+// Verify is Await for raft's VerifyLeader, but a call of EndVerifications also makes it fail.
 func (f *Futures) Verify(verifyLeader func() raft.Future) error {
 	f.mu.Lock()
 	abort := f.verifyAbort
