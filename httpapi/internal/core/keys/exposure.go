@@ -11,12 +11,11 @@ const safeShare = 1e-9
 const guessableWarning = "these codes can be guessed, because the key space is too small for so many: " +
 	"use one with longer codes, or limit the attempts of each customer"
 
-// Exposure tells how easy the codes of a key space are to guess. It is the chance that one guess
-// hits a valid code, divided by the highest safe chance, safeShare. So above 1, the codes are
-// guessable.
+// Exposure tells how easy the codes of a key space are to guess. It is an upper bound of the chance
+// that one guess hits a valid code, divided by safeShare. So above 1, the codes count as guessable.
 //
-// It returns exactly 1 if m is nil or the chance is unknown. Package codes then applies its
-// strictest limit on wrong guesses, but Take does not warn that the codes are guessable.
+// It returns exactly 1 if m is nil or the chance is unknown. An adaptive limit on wrong guesses is
+// then at its strictest (see package codes), but Take does not warn that the codes are guessable.
 func Exposure(m *fsm.Machine, space string) float64 {
 	if m == nil {
 		return 1

@@ -56,10 +56,9 @@ func prefersText(header http.Header) bool {
 	return false
 }
 
-// checkReceiptFitsHeader refuses a request for more than maxTextKeys keys as text if the key space
-// has blocked words. A text response has its receipt in a header. The receipt lists runs of
-// consecutive positions, and each blocked key splits a run, so it could get too long. Take calls
-// this first, so that a refusal wastes no keys.
+// checkReceiptFitsHeader refuses a key space with blocked words, because the receipt could get too
+// long for its header; see maxTextKeys. Take calls it only for a request that wants more than
+// maxTextKeys keys as text. It does so before it takes any, so that a refusal wastes no keys.
 func (h *Handler) checkReceiptFitsHeader(ctx context.Context, name string) error {
 	space, err := h.Node.Keyspace(ctx, cluster.Linearizable, cmp.Or(name, fsm.DefaultKeyspace))
 	if err != nil {
