@@ -70,8 +70,7 @@ func (r *Rounds) run(ask func() (uint64, error)) {
 	}
 }
 
-// takeNext returns the next round, and closes it to further readers: one that joined a running
-// round could get an answer that is older than its question. If no reader waits, takeNext returns
+// takeNext returns the next round, and closes it to further readers. If no reader waits, it returns
 // nil, and run must return.
 func (r *Rounds) takeNext() *round {
 	r.mu.Lock()
@@ -86,7 +85,7 @@ func (r *Rounds) takeNext() *round {
 }
 
 // begin runs a round, and returns when the next one may start. That is usually after the answer. If
-// nodes are far apart, rounds may overlap: begin then waits at most for the time that Gap returns.
+// nodes are far apart, it is after Gap at the latest, unless too many rounds overlap already.
 func (r *Rounds) begin(current *round, ask func() (uint64, error)) {
 	// With a gap of 0, the next round waits for the answer to this one.
 	var gap time.Duration

@@ -35,9 +35,8 @@ func (s *SharedTimer) tick() <-chan struct{} {
 	}
 }
 
-// Await waits for an answer, and returns false if ctx ends first. Waiting on ctx.Done is costly, so
-// Await ignores ctx until the next tick, and most answers arrive before that. It may therefore
-// notice a cancellation up to sharedTick late. It notices a deadline on time.
+// Await waits for an answer, and returns false if ctx ends first. It notices a deadline on time,
+// but may notice a cancellation up to sharedTick late.
 func (s *SharedTimer) Await(ctx context.Context, answered <-chan struct{}) bool {
 	deadline, hasDeadline := ctx.Deadline()
 	tickComesFirst := !hasDeadline || time.Until(deadline) > sharedTick

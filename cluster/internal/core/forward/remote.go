@@ -78,8 +78,7 @@ type rpcQueue[T any] struct {
 	bySpace *spaceQueue[T]    // for calls that got failure.ErrWouldWait; the leader waits
 }
 
-// newRPCQueue starts a queue that stops when ctx ends. Calls first go into shared RPCs, in which
-// the leader does not wait for keys. Those that must wait then go into RPCs for one key space.
+// newRPCQueue starts a queue that stops when ctx ends.
 //
 // size returns what a call adds to an RPC, and maxCount and maxBytes limit the sums. For requests
 // for keys, the "bytes" are keys. send makes the RPC, and returns once its calls are answered.

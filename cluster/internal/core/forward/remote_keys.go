@@ -230,7 +230,6 @@ func distribute(answer *clusterpb.TakeAnswer, calls []*takeCall) error {
 	}
 
 	for _, call := range calls {
-		// inline has room for one grant, which nearly always saves an allocation.
 		call.grants = call.inline[:0]
 		for missing := uint64(call.count); missing > 0; {
 			// Split removes the keys that it returns from the grant.

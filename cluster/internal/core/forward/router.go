@@ -98,8 +98,7 @@ func (r *Router) Run(ctx context.Context) {
 		r.refresh()
 
 		// Regular refreshes let SinceRefresh reveal that this process was suspended. Without a
-		// leader they also detect new terms, which raft does not report. Lease is raft's leader
-		// lease, a duration that has nothing to do with keys.
+		// leader they also detect new terms, which raft does not report.
 		interval := r.cfg.Lease / 3
 		if r.Current().ID == "" {
 			interval = min(interval, electionTick)

@@ -24,10 +24,10 @@ func (d Demand) usable(newest *pb.Keyspace) uint64 {
 	return newest.Unused - min(newest.Unused, d.Unusable)
 }
 
-// Generate adds keys to unused_keys after the log has refused a request's own lease, or a batch of
-// codes, for lack of them. The next attempt then finds enough, unless other callers take them
-// first. If the key space has too few keys and cannot grow, Generate releases those in the buffer.
-// If even that would not be enough, the error is fsm.ErrKeyspaceExhausted.
+// Generate adds keys to unused_keys after the log has refused a direct lease (pb.Lease.Direct), or
+// a batch of codes, for lack of them. The next attempt then finds enough, unless other callers take
+// them first. If the key space has too few keys and cannot grow, Generate releases those in the
+// buffer. If even that would not be enough, the error is fsm.ErrKeyspaceExhausted.
 func (is *Issuer) Generate(ctx context.Context, demand Demand) error {
 	_, err := is.generateFor(ctx, demand, needAll)
 	// Only the leader's own entry is in doubt. The caller's request had no effect.
@@ -51,10 +51,10 @@ func (is *Issuer) Generate(ctx context.Context, demand Demand) error {
 	return is.releaseLastKeys(ctx, b, demand, short)
 }
 
-// generateFor generates keys until the newest length meets the demand. It returns how many unused
-// keys of that length are neither blocked nor excluded. If the length has too few and no more to
-// generate, mode decides: needAll grows the key space at once, and acceptFewer only when no usable
-// key is left.
+// generateFor generates keys until the newest length meets the demand. It returns the number of
+// unused keys of that length, minus demand.Unusable. If the length has too few and no more to
+// generate, mode decides: needAll grows the key space at once, and acceptFewer only when that
+// number is 0.
 //
 // This may take many log entries, because each may generate fewer keys than requested. A transfer
 // of leadership waits for at most one of them.

@@ -86,7 +86,7 @@ func (is *Issuer) holdsAny(b *keybuf.Buffer, space string, keys []string) bool {
 // needs the last keys of the key space. The caller holds Leasing, so no refill intervenes.
 func (is *Issuer) releaseOpenBuffer(ctx context.Context, space string, b *keybuf.Buffer) error {
 	grants := b.Surrender()
-	// Surrender sets the keys aside until EndSurrender. An empty buffer has nothing to settle.
+	// An empty buffer has set no keys aside, so it needs neither a release nor EndSurrender.
 	if len(grants) == 0 {
 		return nil
 	}

@@ -24,9 +24,7 @@ func (is *Issuer) DrawJump(term uint64, handedOver bool) {
 }
 
 // nextJump returns the random number for the leases of a term, or 0 for no jump. The state machine
-// derives the distance of the jump from it, and jumps only when the number changes. handedOver says
-// that the previous leader has transferred leadership or resigned. No history is lost then, so its
-// number is reused.
+// derives the distance of the jump from it.
 func (is *Issuer) nextJump(term uint64, handedOver bool) uint64 {
 	// A new cluster has no earlier history whose keys it could issue again.
 	isNewCluster := is.cfg.Machine.ClusterID() == ""

@@ -233,7 +233,8 @@ func (is *Issuer) leaseKeys(ctx context.Context, b *keybuf.Buffer, op *pb.Lease,
 			return result, err
 		}
 
-		// In this refusal, result.Count is the number of unused keys that are blocked or excluded.
+		// If it refuses an oversize lease, the log sets result.Count to the number of remaining
+		// keys that are blocked or excluded. For a refill, result.Count is 0.
 		demand := Demand{Keyspace: op.Keyspace, Count: op.Count, Unusable: result.Count}
 		usable, err := is.generateFor(ctx, demand, mode)
 

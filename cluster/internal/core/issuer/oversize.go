@@ -17,9 +17,8 @@ import (
 // releases the keys. It holds Buffer.Leasing throughout. So a term ends with at most one lease
 // in flight, and a transfer waits for it, so that it loses no keys.
 
-// takeOversize gets keys with an oversize lease: one whose keys go straight to a request that is
-// too large for the buffer. The log still counts them as buffered until the leader reports that
-// they were issued. If the term ends before that report, it counts them as lost.
+// takeOversize gets keys with an oversize lease. The log counts them as buffered until the leader
+// reports that they were issued. If the leader crashes before that, they count as lost.
 func (is *Issuer) takeOversize(ctx context.Context, b *keybuf.Buffer, space string, count int, to recipient) ([]keybuf.Grant, error) {
 	if b.Leasing.Lock(ctx) != nil {
 		return nil, failure.ErrBusy
@@ -74,9 +73,8 @@ type oversizeCall struct {
 	done   chan struct{}
 }
 
-// wait returns the answer, or ErrBusy if ctx ends before there is one. If both happen at once,
-// claim.Take decides, because it succeeds only once. If it succeeds here, serveOversize learns that
-// the caller has given up, and releases the keys.
+// wait returns the answer, or ErrBusy if ctx ends before there is one. If wait takes the claim,
+// serveOversize learns that the caller has given up, and releases the keys.
 func (c *oversizeCall) wait(ctx context.Context) ([]keybuf.Grant, error) {
 	select {
 	case <-c.done:
@@ -121,9 +119,9 @@ type oversizeLease struct {
 	index  uint64      // the log index of the last entry
 }
 
-// leaseOversize leases until it has call.count keys. One lease may not be enough, because the
-// encoder leaves out reserved and blocked words. After an error, leaseOversize returns what it has
-// leased so far, for the caller to release.
+// leaseOversize leases until it has call.count keys. One lease may not be enough: the log may grant
+// fewer positions, and the encoder leaves out reserved and blocked words. After an error,
+// leaseOversize returns what it has leased so far, for the caller to release.
 func (is *Issuer) leaseOversize(ctx context.Context, call *oversizeCall) (oversizeLease, error) {
 	var lease oversizeLease
 	lease.Term = call.term
@@ -152,9 +150,9 @@ func (is *Issuer) leaseOversize(ctx context.Context, call *oversizeCall) (oversi
 // unknown, or that was applied in another term. The error is then ErrNotLeader, so that the request
 // is retried.
 func (is *Issuer) leaseOversizeOnce(ctx context.Context, call *oversizeCall, count uint64) (*pb.Result, error) {
-	// All keys of a request must have the same length, so LastLength asks for the newest one. From
-	// the command set cmdset.Exclusions on, the flag also makes the log refuse a lease that it
-	// cannot grant in full. So it is then set even if the key space has only one length.
+	// All keys of a request must have the same length, so LastLength asks for the newest one. The
+	// flag also makes the log refuse the lease if blocked or excluded keys leave too few. So from
+	// the command set cmdset.Exclusions on, it is set even if the key space has only one length.
 	lastLength := is.hasGrown(call.space) || is.cfg.Machine.Version() >= cmdset.Exclusions
 	op := &pb.Lease{Keyspace: call.space, Count: count, LastLength: lastLength}
 
@@ -172,7 +170,7 @@ func (is *Issuer) leaseOversizeOnce(ctx context.Context, call *oversizeCall, cou
 
 // releaseUnissued returns keys that nobody has received to unused_keys, unless the term ends first.
 // Nobody can have created a link under one of them, because the buffer has recorded neither their
-// lease nor a later one. The caller must hold Buffer.Leasing, so that it records none.
+// lease nor a later one. That stays true only while the caller holds Buffer.Leasing.
 //
 // On a completely full disk it abandons the keys, because the log may refuse the release for hours.
 // Meanwhile a transfer of leadership would wait for Leasing, and requests would time out instead of

@@ -24,8 +24,7 @@ func toPeer() recipient { return recipient{kind: kindPeer} }
 func toLoan(loan *keybuf.Loan) recipient { return recipient{kind: kindLoan, loan: loan} }
 
 // pop takes count keys from the buffer for the recipient, without waiting. If the buffer has too
-// few, pop takes none, and retry is closed when it is worth trying again. A peer is another node. A
-// loan holds keys for new links, and returns the unused ones to the buffer.
+// few, pop takes none, and retry is closed when it is worth trying again.
 func (r recipient) pop(b *keybuf.Buffer, count int) (grants []keybuf.Grant, retry <-chan struct{}, err error) {
 	switch r.kind {
 	case kindPeer:

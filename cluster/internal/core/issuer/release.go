@@ -17,9 +17,9 @@ import (
 )
 
 // Enter reports whether the caller may propose commands, and borrow keys from the buffers for new
-// links. It reports false while the leader is paused, as during a transfer of leadership. After
-// true, the caller must give back the keys that it has not used, and then call Leave. Release waits
-// for that.
+// links. It reports false while the leader is paused, as during a transfer of leadership. If it
+// reports true, the caller must give back the keys that it has not used, and then call Leave.
+// Release waits up to borrowersTimeout for that.
 func (is *Issuer) Enter() bool {
 	// Count first. Then either Release waits for this caller, or the caller sees the pause.
 	is.borrowers.Add(1)
@@ -100,8 +100,8 @@ func (is *Issuer) Release(ctx context.Context, term uint64, mode ReleaseMode) er
 }
 
 // lockBuffers takes the Leasing locks, and so waits for the leases in progress. Their keys would
-// otherwise miss the release and be lost. If a lease takes too long, lockBuffers gives up with
-// MayResume, and locks as many other buffers as it can with WillStop. It returns the buffers that
+// otherwise miss the release and be lost. If a lease takes too long, lockBuffers returns an error.
+// In the mode WillStop, it first locks as many other buffers as it can. It returns the buffers that
 // it has locked, even with an error.
 func lockBuffers(ctx context.Context, buffers map[string]*keybuf.Buffer, mode ReleaseMode) (locked map[string]*keybuf.Buffer, err error) {
 	timeout := releaseTimeout

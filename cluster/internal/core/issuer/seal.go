@@ -24,10 +24,8 @@ const (
 )
 
 // startSeal decides whether a new term seals its leases. It does if the log still proves that the
-// default key space has never issued a key.
-//
-// A sealed lease promises that none of its keys is handed out before breakSeal. So the proof stays
-// valid while the buffer is full, and a new cluster can still restore another cluster's backup.
+// default key space has never issued a key. Sealed leases keep that proof valid while the buffer is
+// full.
 func (is *Issuer) startSeal() {
 	state := sealBroken
 	row, err := is.cfg.Machine.Keyspace(fsm.DefaultKeyspace)

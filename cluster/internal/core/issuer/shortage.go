@@ -27,9 +27,8 @@ func (s *shortage) Error() string {
 
 func (s *shortage) Unwrap() error { return fsm.ErrKeyspaceExhausted }
 
-// shortageOf turns an error of grow into a shortage if it means that the key space cannot grow. A
-// shortage is an fsm.ErrKeyspaceExhausted that says how many keys are left and were asked for.
-// Other errors are returned as they are.
+// shortageOf turns an error of grow into a shortage if it means that the key space cannot grow. It
+// returns other errors as they are.
 func shortageOf(err error, left, asked uint64) error {
 	switch {
 	case errors.Is(err, fsm.ErrKeyspaceExhausted):

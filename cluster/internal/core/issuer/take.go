@@ -154,9 +154,9 @@ func (is *Issuer) reportIssued(space string, grants []keybuf.Grant, to recipient
 // it. held means that this leader's buffer still has the key. blocked means that the key is a
 // reserved word or contains a blocked one.
 //
-// knownTo is the log index of the newest lease that the buffer knows. The caller passes it to the
-// state machine, which refuses the keys of later leases. An unknown key space or an invalid key is
-// no error here, because the state machine will refuse it.
+// knownTo is the log index of the newest lease of this term that the buffer knows, or 0. The caller
+// passes it to the state machine, which refuses the keys of later leases, except direct ones. An
+// unknown key space or an invalid key is no error here, because the state machine will refuse it.
 func (is *Issuer) Holds(space, key string) (held, blocked bool, knownTo uint64, err error) {
 	b, err := is.bufferOf(space)
 	if errors.Is(err, fsm.ErrKeyspaceNotFound) {

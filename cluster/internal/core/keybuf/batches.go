@@ -13,9 +13,8 @@ import (
 // cutBatch splits off the leading runs that encodeBatch should encode together, and returns them
 // and the rest. It may change runs in place.
 //
-// One long range encodes faster than many short runs, even with the gaps between them. A batch
-// spans at most size positions. It ends before a gap that is longer than the preceding run, so the
-// gaps at most double the work.
+// A batch spans at most size positions. It ends before a gap that is longer than the preceding run,
+// so the gaps at most double the work.
 func cutBatch(runs []keyspace.Run, size uint64) (batch, rest []keyspace.Run) {
 	end := runs[0].From + size
 

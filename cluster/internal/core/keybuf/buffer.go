@@ -197,9 +197,9 @@ func (b *Buffer) Close() {
 	b.reset()
 }
 
-// Leftover returns the command that gives back the keys which the buffer held at Close. A deposed
-// leader sends it to the next one. Leftover returns nil at a second call, or if the buffer has been
-// opened again.
+// Leftover returns a release of the keys that the buffer held at Close. The issuer of a deposed
+// leader splits it into commands for the next leader. Leftover returns nil at a second call, or if
+// the buffer has been opened again.
 func (b *Buffer) Leftover() *pb.Release {
 	b.mu.Lock()
 	defer b.mu.Unlock()

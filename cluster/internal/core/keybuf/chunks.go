@@ -12,9 +12,7 @@ import (
 // them.
 type chunks []Grant
 
-// indexFor returns the index at which a grant belongs. A chunk is a grant in the buffer. Chunks are
-// ordered by key length (the field Space), lease and position, which is the order in which they are
-// issued.
+// indexFor returns the index at which a grant belongs. The field Space identifies its key length.
 func (cs chunks) indexFor(g Grant) int {
 	at, _ := slices.BinarySearchFunc(cs, g, func(a, b Grant) int {
 		return cmp.Or(

@@ -29,9 +29,8 @@ func (l *Loan) Active() bool { return l.buffer != nil }
 // Repay ends the loan, and returns the unused keys to the buffer. The others count as handed out.
 func (l *Loan) Repay(unused []Grant) { l.buffer.repay(l, unused) }
 
-// lend records the grants as a loan: keys for new links, which come back if the log refuses the
-// links. Until the loan is repaid, Holds reports its keys, so that a client who guesses one cannot
-// use it. The caller holds the lock.
+// lend records the grants as those of the loan, so that Holds reports their keys until the loan is
+// repaid. The caller holds the lock.
 func (b *Buffer) lend(loan *Loan, grants []Grant) {
 	loan.buffer = b
 	loan.Grants = slices.Clone(grants)

@@ -11,9 +11,8 @@ type OversizeLease struct {
 	Keys      []Grant // the keys that the caller gets
 }
 
-// RecordOversizeForClient counts the keys of a lease that went past the buffer, directly to a
-// client of this node. The log counts them as buffered until the leader reports them as handed out.
-// Without that report, a crash would count them as lost.
+// RecordOversizeForClient counts the keys of an oversize lease as handed out to a client of this
+// node.
 func (b *Buffer) RecordOversizeForClient(lease OversizeLease) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -23,10 +22,9 @@ func (b *Buffer) RecordOversizeForClient(lease OversizeLease) {
 	}
 }
 
-// RecordOversizeForPeer counts the keys of a lease that went past the buffer, directly to another
-// node. The leader's next report to the log includes them as handed out. The answer may not reach
-// that node, so they are unconfirmed: if the leader is deposed before that report, they count as
-// lost.
+// RecordOversizeForPeer counts the keys of an oversize lease as handed out to another node. The
+// answer may not reach that node, so they are unconfirmed: if the leader is deposed before its next
+// report to the log, they count as lost.
 func (b *Buffer) RecordOversizeForPeer(lease OversizeLease) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -37,9 +35,8 @@ func (b *Buffer) RecordOversizeForPeer(lease OversizeLease) {
 	}
 }
 
-// RecordOversizeForLoan lends the keys of a lease that went past the buffer, directly to new links.
-// Keys that no link gets will enter the buffer, so none counts as handed out until the loan is
-// repaid.
+// RecordOversizeForLoan lends the keys of an oversize lease to new links. Keys that no link gets
+// will enter the buffer, so none counts as handed out until the loan is repaid.
 //
 // The lease may have further positions whose keys nobody gets, such as reserved words. Those count
 // as handed out at once, or a crash would count them as lost.

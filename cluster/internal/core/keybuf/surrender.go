@@ -7,8 +7,7 @@ import "github.com/kgs-cluster/kgs/fsm/pb"
 // Callers that want keys wait meanwhile. Unlike Drain, this needs no pause of the leader.
 
 // Surrender empties the buffer but leaves it open, and returns the keys for the caller to release
-// through the log. The leader does that before it excludes a buffered key, or when a large request
-// needs the last keys of the key space.
+// through the log.
 //
 // The buffer keeps the keys aside until EndSurrender, because Holds must still report them and the
 // release may fail. It will not take back the keys that are lent now, because one of them may be

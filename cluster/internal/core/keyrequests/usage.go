@@ -164,9 +164,9 @@ func growth(m *fsm.Machine, newest *pb.Keyspace) (grows bool, obstacle string) {
 }
 
 // withoutOldBuffer returns rows in which the keys that were buffered in an earlier term count as
-// lost. The state machine may make that correction only a second or more after the election
-// (Issuer.CountLost). Until then the keys would count as left, even those that callers have
-// received. The first row has the buffer's counts for all lengths.
+// lost. For an idle key space, the state machine makes that correction a second or more after the
+// election (Issuer.CountLost). Until then the keys would count as left, even those that callers
+// have received. The first row has the buffer's counts for all lengths.
 func withoutOldBuffer(lengths []*pb.Keyspace, term uint64) []*pb.Keyspace {
 	if lengths[0].Buffered == 0 || lengths[0].BufferTerm >= term {
 		return lengths
@@ -178,10 +178,10 @@ func withoutOldBuffer(lengths []*pb.Keyspace, term uint64) []*pb.Keyspace {
 	return append([]*pb.Keyspace{first}, lengths[1:]...)
 }
 
-// unreported returns how many keys the leader has handed out but not yet reported to the log, which
-// it may do only once a second. The log still counts these keys as buffered. Usage counts them as
-// issued, so that the statistics do not lag. first is the row of the first length, which has the
-// buffer's counts for the whole key space.
+// unreported returns how many keys the leader has handed out but not yet reported to the log. A
+// second can pass between two reports. The log still counts these keys as buffered. Usage counts
+// them as issued, so that the statistics do not lag. first is the row of the first length, which
+// has the buffer's counts for the whole key space.
 func unreported(first *pb.Keyspace, buffer keybuf.Stats) uint64 {
 	if buffer.Term != first.BufferTerm {
 		return 0

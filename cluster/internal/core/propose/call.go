@@ -45,8 +45,8 @@ type Call struct {
 	done    chan struct{}
 }
 
-// NewCall returns a call, which holds the commands that one request waits for. It has the deadline
-// of ctx. bytes is the room that the commands take up in a log entry, usually their [Size].
+// NewCall returns a call with the deadline of ctx. bytes is the room that the commands take up in a
+// log entry, usually their [Size].
 func NewCall(ctx context.Context, commands []*pb.Command, bytes int) *Call {
 	return &Call{
 		Commands: commands,

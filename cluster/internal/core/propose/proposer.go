@@ -277,8 +277,9 @@ func (p *Proposer) admit(calls []*Call, clockRefusal error) []*Call {
 func (p *Proposer) newEntry(calls []*Call, now int64) *pb.Entry {
 	entry := &pb.Entry{Version: p.cfg.Machine.Version(), Time: now, Node: p.cfg.Node}
 
-	// The entry carries this node's last applied index, and the hash of its state at that index.
-	// The other nodes compare this hash with their own, and so notice if their state differs.
+	// The entry carries this node's last applied index, and a running hash of the changes to its
+	// state up to that index (the hash chain). The other nodes compare this hash with their own,
+	// and so notice if their state differs.
 	entry.CheckIndex, entry.CheckChain = p.cfg.Machine.Position()
 
 	for _, c := range calls {

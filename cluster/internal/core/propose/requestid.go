@@ -51,14 +51,12 @@ func newIDSession() *idSession {
 }
 
 // Assign gives each command a request id, so that the state machine executes it only once even if
-// it is sent again. An id is a session, which is a random number, and a sequence number within that
-// session. The caller must call Finish with the same commands later.
+// it is sent again. The caller must call Finish with the same commands later.
 func (r *RequestIDs) Assign(commands []*pb.Command) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	// The state machine forgets the results of a session in order, so one slow command makes it
-	// keep all later ones. If those become too many, further commands get a new session.
+	// If a slow command holds back too many results, further commands get a new session.
 	if len(r.newest.finished) >= r.heldBack && len(r.old) < maxOldSessions {
 		r.old = append(r.old, r.newest)
 		r.newest = newIDSession()

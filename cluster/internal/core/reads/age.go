@@ -60,9 +60,8 @@ func (f *freshness) age() time.Duration {
 // observe updates the age of a follower's state when an append (raft's AppendEntries) arrives at
 // now. isApplied reports whether the state includes a log index.
 //
-// The leader read the commit index of this append after the previous append had arrived here. So
-// once that index is applied, the state has everything that was committed at that arrival. Until
-// then, observe keeps the index in pendingIndex.
+// Once the commit index of this append is applied, the state is current as of the last append
+// before it that was not partial. The comment at the top of this file explains why.
 func (f *freshness) observe(req *raft.AppendEntriesRequest, now time.Time, isApplied func(index uint64) bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -84,8 +83,7 @@ func (f *freshness) observe(req *raft.AppendEntriesRequest, now time.Time, isApp
 		f.pendingIndex = 0
 	}
 
-	// The leader marks an append as partial if its commit index may not cover all committed
-	// entries. Such an append proves nothing.
+	// A partial append proves nothing, because its commit index may be too low.
 	if raftnet.IsPartial(req) {
 		return
 	}
