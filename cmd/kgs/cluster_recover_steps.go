@@ -60,7 +60,7 @@ func (v survivorView) stepsForOthers(lost []string) (steps []string) {
 	}
 	earlier := slices.DeleteFunc(slices.Clone(lost), func(id string) bool { return slices.Contains(others, id) })
 
-	const rejoin = "On %s, run 'kgs cluster rejoin --data-dir DIR' if the data is still there, and start the node %s. That sets aside any newer changes."
+	const rejoin = "On %s, if the data is still there, run 'kgs cluster rejoin --data-dir DIR', and start the node %s. That sets aside any newer changes."
 	if len(others) > 0 {
 		steps = append(steps, fmt.Sprintf(rejoin, display.Enumerate(others), "as before"))
 	}
