@@ -70,8 +70,8 @@ type Config struct {
 	// A link takes about 50 bytes and its URL. Both caches take memory only as they fill.
 	LinkCacheBytes int64
 
-	// Reserved words are never handed out as keys, in any key space: the front
-	// end's own routes.
+	// Reserved words are the front end's own routes. A key space whose keys can become links
+	// never issues them.
 	Reserved []string
 
 	// Heartbeat is how long a follower may hear nothing from the leader before it starts an

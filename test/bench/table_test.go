@@ -291,7 +291,8 @@ func (m *taken) row(r row) Row {
 	result.Discarded = result.Rounds - len(own)
 	result.Rounds = len(own)
 	if result.Discarded >= result.Rounds {
-		result.Skipped = fmt.Sprintf("the rival failed requests in %d of %d rounds", result.Discarded, result.Discarded+result.Rounds)
+		const why = "the rival failed requests in %d of %d rounds, and kgs had %d errors"
+		result.Skipped = fmt.Sprintf(why, result.Discarded, result.Discarded+result.Rounds, result.Errors)
 		return result
 	}
 
@@ -373,7 +374,7 @@ func TestARivalsFailedRoundDoesNotCount(t *testing.T) {
 	check.Contains(t, string(page), "without 1 of 3 rounds")
 
 	m.samples[r.rival][1][failed] = 1
-	check.Contains(t, m.row(r).Skipped, "in 2 of 3 rounds")
+	check.Contains(t, m.row(r).Skipped, "in 2 of 3 rounds, and kgs had 2 errors")
 }
 
 func TestNineteenOfTwenty(t *testing.T) {

@@ -102,7 +102,7 @@ func (a *admin) giveUp() (lost []*machine) {
 		a.fail("one cluster", "of the recovered nodes %v, %v go on", recovered, left)
 	}
 	if leading != nil && left[0] != leading {
-		a.fail("one side", "%s goes on, although %s has written more since their recoveries", left[0], leading)
+		a.fail("one side", "%s goes on, although %s has written more", left[0], leading)
 	}
 
 	for _, loser := range without(recovered, left...) {
