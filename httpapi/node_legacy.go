@@ -126,7 +126,8 @@ func (s legacyService) List(ctx context.Context, level cluster.Level, q fsm.List
 		return fsm.List{}, errNoIndexes
 	}
 
-	// Service.Links filters by one tag and one text.
+	// Service.Links filters by one tag and one text. That text leaves q, so that no link is searched
+	// for it twice. The tag stays, because checking it again is cheap.
 	plain := fsm.LinkQuery{After: q.After, Limit: q.Limit}
 	if len(q.Tags) > 0 {
 		plain.Tag = q.Tags[0]

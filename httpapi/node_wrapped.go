@@ -46,7 +46,8 @@ type nodeSearch struct {
 }
 
 // visit adds v to s.found if v has the method TokensRequired, as *cluster.Node does. Otherwise it
-// searches the fields of v.
+// searches those fields of v that can hold a node. A program may wrap its node in a Service that
+// lacks the method, and the server must still learn whether that node requires tokens.
 func (s *nodeSearch) visit(v reflect.Value) {
 	if v.Kind() == reflect.Interface {
 		v = v.Elem()

@@ -41,9 +41,11 @@ func (t *Tables) Assign(op *pb.CreateLink) (key string, refused *pb.Result) {
 	}
 
 	// A lookup by key finds only links of the default domain. So a link in any other domain gets an
-	// extra row, the bound mark, which keeps a leased key from getting a second link. An alias may
-	// have a link in each domain. It needs the mark only in a case-insensitive key space,
-	// where canShareAlias reads it.
+	// extra row, the bound mark, which keeps a leased key from getting a second link.
+	//
+	// An alias may have a link in each domain, so it usually needs no mark. The exception is a key
+	// of a case-insensitive key space (folding.Has). Another domain can get that alias only if the
+	// mark shows that a link has had exactly this spelling.
 	outsideDefaultDomain := schema.LinkID(op.Domain, key) != key
 	if outsideDefaultDomain && (!isAlias || t.folding.Has(key)) {
 		t.bound.putBoundMark(op.Domain, key)

@@ -93,7 +93,8 @@ func (l *lengthState) nextUnused(missing uint64) (_ keyspace.Run, ok bool) {
 func (l *lengthState) countGrantable(enough uint64) uint64 {
 	size := l.perm.Size()
 	free := size - l.row.Used
-	notExcluded := free - min(free, l.exclusions().GetAhead())
+	excludedAndFree := l.exclusions().GetAhead()
+	notExcluded := free - min(free, excludedAndFree)
 
 	// Blocked words rule out at most a tenth of the keys. With that many to spare, there is no need
 	// to look at the keys.

@@ -26,8 +26,9 @@ type front struct {
 // maxFront limits the size of a front, and with it the range that openFront checks in used_keys.
 const maxFront = 4096
 
-// moveFromFront is the fast path of moveToUsed for direct leases: it takes their keys from the
-// front. ok is false, and no key has moved, unless the front can supply all count keys.
+// moveFromFront is the fast path of moveToUsed for direct leases. It takes their keys from the
+// front, an unused run that the current log entry keeps in memory. ok is false, and no key has
+// moved, unless the front can supply all count keys.
 func (l *lengthState) moveFromFront(count uint64, row *pb.Used) (_ leasedRuns, ok bool) {
 	if !row.Direct || count > maxFront || !l.tx.Uses(cmdset.SharedFront) {
 		return leasedRuns{}, false
@@ -38,6 +39,8 @@ func (l *lengthState) moveFromFront(count uint64, row *pb.Used) (_ leasedRuns, o
 		return leasedRuns{}, false
 	}
 
+	// All lengths share one front. If it is that of another length, or the cursor has moved,
+	// openFront replaces it in place.
 	front := l.front
 	if front.length != l || front.cursor != l.row.Cursor {
 		l.openFront()

@@ -74,13 +74,15 @@ func (p *Proof) splitReturn(keys []grantedKey) (parts []*pb.ReturnKeys) {
 	return parts
 }
 
-// findUnreturnable returns the first key that has or had a link, or does not belong to the lease in
-// its receipt any more. It returns nil if there is none. Unlike positionToReturn, it does not check
-// for floors and recoveries. A duplicate key is in the result twice, so that the state machine
-// refuses it as a duplicate. The keys must be sorted by position.
+// findUnreturnable looks for a key that cannot be returned, and returns the keys of a command that
+// the state machine will refuse for it. ReturnParts sends that command first, so that the request
+// fails before any key is returned. The result is:
 //
-// ReturnParts asks this beforehand, so that a bad key in a later part refuses the request before
-// any key is returned.
+//   - one key, if that has or had a link, or has left the lease in its receipt;
+//   - the same key twice, if the request repeats it;
+//   - nil, if there is no such key.
+//
+// It does not check for floors and recoveries. The keys must be sorted by position.
 func (s *Spaces) findUnreturnable(db *store.DB, lengthID uint32, keys []grantedKey) ([]string, error) {
 	view, err := db.View()
 	if err != nil {
