@@ -27,8 +27,8 @@ type front struct {
 const maxFront = 4096
 
 // moveFromFront is the fast path of moveToUsed for direct leases. It takes their keys from the
-// front, an unused run that the current log entry keeps in memory. ok is false, and no key has
-// moved, unless the front can supply all count keys.
+// front, an unused run in memory, so that all such leases of a log entry share one write of
+// unused_keys. ok is false, and no key has moved, unless the front can supply all count keys.
 func (l *lengthState) moveFromFront(count uint64, row *pb.Used) (_ leasedRuns, ok bool) {
 	if !row.Direct || count > maxFront || !l.tx.Uses(cmdset.SharedFront) {
 		return leasedRuns{}, false

@@ -45,7 +45,7 @@ func (h *Handler) CreateSpace(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := checkCreated(wanted, created.Stats); err != nil {
+	if err := checkFlagsApplied(wanted, created.Stats); err != nil {
 		return err
 	}
 
@@ -57,9 +57,9 @@ func (h *Handler) CreateSpace(ctx context.Context, c echo.Context) error {
 	return respondKeyspace(c, created, strings.Join(notes, "; "))
 }
 
-// checkCreated returns an error if the request asked for a restricted or standalone key space, and
-// got an ordinary one. A custom httpapi.Service may ignore those fields.
-func checkCreated(wanted cluster.KeyspaceRequest, created cluster.KeyspaceStats) error {
+// checkFlagsApplied returns an error if the request asked for a restricted or standalone key space,
+// and got an ordinary one. A custom httpapi.Service may ignore those fields.
+func checkFlagsApplied(wanted cluster.KeyspaceRequest, created cluster.KeyspaceStats) error {
 	if wanted.Restricted && !created.Restricted {
 		return problem.InvalidKeyspace.Errorf(
 			"this node cannot restrict key spaces, so %s is open to all tokens", wanted.Name)
