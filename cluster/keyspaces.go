@@ -14,10 +14,10 @@ import (
 
 // CreateKeyspace adds a key space. If one with the same definition exists, it returns that one.
 func (n *Node) CreateKeyspace(ctx context.Context, r KeyspaceRequest, idem *Idempotency) (CreatedKeyspace, error) {
-	// The secret determines which key each position has, so nobody can predict the keys. If the
-	// cluster has a key space already, the state machine derives the secret from its first one
-	// instead. A key space that is lost and created again then has the same keys at the same
-	// positions, so a floor can keep it from issuing them twice.
+	// A secret determines which key each position has, so nobody can predict the keys. Only command
+	// sets before Recoveries use this random one. Later ones derive the secret from that of the
+	// default key space. A key space that is lost and created again then has the same keys at the
+	// same positions, so a floor can keep it from issuing them twice.
 	secret := make([]byte, keyspace.CipherKeySize)
 	rand.Read(secret)
 

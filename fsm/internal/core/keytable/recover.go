@@ -70,11 +70,13 @@ func (l *lengthState) burnForRecovery(mark uint64) *pb.RestoredKeyspace {
 	markBefore := l.row.HighWaterMark
 	usedBefore := l.row.Used
 
+	// BLOCKED is the stored name for burned positions. It has nothing to do with blocked words.
 	burnedRow := newUsed(l.tx, pb.Purpose_BLOCKED)
 	belowMark := keyspace.Run{To: mark}
 	l.burnQuarantine(burnedRow)
 
-	// Take empties unused_keys. The free positions are then just the gaps in used_keys.
+	// Take empties unused_keys, however many runs it has. The free positions are then just the gaps
+	// in used_keys.
 	l.unused().Take(l.row.Unused, math.MaxInt)
 	l.removeSkipped(belowMark)
 	for _, gap := range l.used().Gaps(belowMark) {
