@@ -116,8 +116,8 @@ func (f *forwarding) failPending(err error) {
 		case f.maybeDone[index]:
 			f.answers[index].Err = failure.UnknownOutcome(f.commands[index])
 		case err == nil, errors.Is(err, fsm.ErrOutcomeUnknown):
-			// Retry reports an unknown outcome for the commands as a whole. This command has
-			// certainly had no effect.
+			// Retry's result is about the commands as a whole. This one has certainly had no
+			// effect, so it must look neither successful nor unknown.
 			f.answers[index].Err = failure.ErrNoLeader
 		default:
 			f.answers[index].Err = err

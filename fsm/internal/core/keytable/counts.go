@@ -119,6 +119,7 @@ func (l *lengthState) countFreed(run keyspace.Run) {
 
 	excluded := l.countExcluded(run)
 	if excluded > 0 {
-		tally.AddExclusions(l.tally(), l.nth, 0, excluded)
+		const newRows = 0 // their rows in excluded_keys are counted already
+		tally.AddExclusions(l.tally(), l.nth, newRows, excluded)
 	}
 }
