@@ -34,8 +34,10 @@ func (a adapter) Adapted() any { return a.Service }
 
 // adapt returns s as a node, the interface that the handlers use. A node has more methods than a
 // Service, in groups called parts. Each part that s lacks comes from legacyService, which emulates
-// it or answers like a cluster that is not upgraded yet. Only tokenRule has no such fallback:
-// tokenRulesIn looks for it in the values that s wraps.
+// it or answers like a cluster that is not upgraded yet.
+//
+// Whether tokens are required (tokenRule) has no such fallback, because a wrong "no" would make
+// everybody an admin. If s wraps a node in one of its fields, tokenRulesIn finds that node.
 func adapt(s Service) node {
 	if complete, ok := s.(node); ok {
 		return complete

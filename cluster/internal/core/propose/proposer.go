@@ -232,7 +232,7 @@ func (p *Proposer) appendEntry(calls []*Call, done func()) {
 	entry := p.newEntry(calls, now)
 	data, err := proto.Marshal(entry)
 	if err != nil {
-		// One bad command must not fail the other calls.
+		// A bad command fails its whole call, but must not fail the other calls.
 		p.appendEntry(DropUnencodable(calls), done)
 		return
 	}
@@ -252,6 +252,8 @@ func (p *Proposer) appendEntry(calls []*Call, done func()) {
 	go func() {
 		defer done()
 		defer p.cfg.Futures.End()
+
+		// Bind ends the wait for the future if the node closes while its disk hangs.
 		p.cfg.Futures.Bind(future)
 		p.answerCalls(calls, future, proposedAt, len(entry.Commands))
 	}()

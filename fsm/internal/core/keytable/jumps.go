@@ -45,8 +45,8 @@ func (l *lengthState) jumpCursor(random uint64) {
 		return
 	}
 
-	// Leases do not update Reached before the first jump. So that jump starts at LeasedTo, the end
-	// of all leases so far.
+	// A jump starts at Reached, where the leases since the last jump end, so that it lands past
+	// them. The first jump finds Reached unset, and starts at the end of all leases.
 	if row.Jump == 0 {
 		row.Reached = row.LeasedTo
 	}

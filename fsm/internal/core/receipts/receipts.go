@@ -207,6 +207,7 @@ func (r Receipt) SealFor(owner string, dst, secret []byte) []byte {
 // OpenOwn verifies and decodes a receipt from Seal, SealOwned or SealFor. Unlike OpenAny, it
 // accepts only a receipt that belongs to owner or to nobody. Returning keys requires that.
 func OpenOwn(owner string, secret, signed []byte) (Receipt, error) {
+	// A receipt from SealOwned names its owner, by a tag.
 	if r, tag, err := openOwned(secret, signed); err == nil {
 		if owner == "" || tag != tagOf(owner) {
 			return Receipt{}, ErrInvalid

@@ -113,6 +113,7 @@ func RefuseGrowth(last *pb.Keyspace, all []*pb.Keyspace) *pb.Result {
 		return refusal.New(pb.Code_INVALID_KEYSPACE, "%q cannot grow: %v", last.Name, err)
 	}
 
+	// A key is unique in the whole cluster, unless its key space is standalone.
 	for _, other := range all {
 		if !last.Standalone && !other.Standalone && Space(other).Meets(next) {
 			return refusal.New(pb.Code_KEYSPACES_MEET,

@@ -52,6 +52,9 @@ func Count(lengths []*pb.Keyspace, unreported uint64, now int64) Counts {
 
 	buffered := first.Buffered - min(first.Buffered, unreported)
 	counts := classify(lengths, tally, buffered)
+
+	// Keys that were used before the tally began count as issued, although some may be burned or
+	// aliases. They are a part of Issued, which shrinks when keys are returned.
 	counts.Uncertain = min(tally.Uncertain, counts.Issued)
 	counts.Rate = rate(tally, counts.consumed(), now)
 	return counts

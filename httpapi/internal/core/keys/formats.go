@@ -101,7 +101,8 @@ func setTextHeaders(header http.Header, taken cluster.Keys, guessable bool) {
 		header["X-Kgs-Expires-At"] = []string{strictjson.FormatTime(taken.ExpiresAt)}
 	}
 
-	// A warning replaces a receipt that is too long, except for codes, which need no receipt.
+	// A warning replaces a receipt that is too long, except for codes, which need no receipt. Only
+	// codes are called guessable, so a response never has both warnings.
 	receiptFits := base64.RawURLEncoding.EncodedLen(len(taken.Receipt)) <= maxReceipt
 	if receiptFits {
 		header["X-Kgs-Receipt"] = []string{base64.RawURLEncoding.EncodeToString(taken.Receipt)}
