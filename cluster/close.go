@@ -19,23 +19,27 @@ const closeTimeout = 5 * time.Second
 
 // Close hands leadership and its keys over if it can. Then it stops the node, in the reverse order
 // of the start: first what makes requests, then raft, then the connections, then the files.
+//
+// Further calls wait until the first one has ended, and return nil.
 func (n *Node) Close() error {
-	var err error
-	n.closed.Do(func() {
-		n.stopping.Store(true)
-		n.giveUpLeadership()
+	if n.closing.Swap(true) {
+		<-n.closed
+		return nil
+	}
+	defer close(n.closed)
 
-		// A node whose state differs from the leader's exits before its metrics are scraped again.
-		// So it tells the others, which report it in kgs_peer_diverged.
-		if n.divergence != nil && errors.Is(n.dir.Fault(), fsm.ErrDiverged) {
-			n.divergence.Announce()
-		}
+	n.stopping.Store(true)
+	n.giveUpLeadership()
 
-		n.stop()
-		n.tasks.Wait()
-		err = n.closeParts()
-	})
-	return err
+	// A node whose state differs from the leader's exits before its metrics are scraped again.
+	// So it tells the others, which report it in kgs_peer_diverged.
+	if n.divergence != nil && errors.Is(n.dir.Fault(), fsm.ErrDiverged) {
+		n.divergence.Announce()
+	}
+
+	n.stop()
+	n.tasks.Wait()
+	return n.closeParts()
 }
 
 // giveUpLeadership returns the buffered keys and transfers leadership, if this node leads. A
