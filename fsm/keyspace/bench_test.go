@@ -3,11 +3,17 @@ package keyspace
 import "testing"
 
 func BenchmarkAppendKeys(b *testing.B) {
-	for _, s := range []Space{{Alphabet: Base62, Length: 6}, {Alphabet: Base62, Length: 7}, {Alphabet: Base62, Length: 10}, {Alphabet: "01", Length: 62}} {
+	for _, s := range []Space{
+		{Alphabet: Base62, Length: 6},
+		{Alphabet: Base62, Length: 7},
+		{Alphabet: Base62, Length: 10},
+		{Alphabet: "01", Length: 62},
+		{Alphabet: Alphabets["crockford32"], Length: 10, Prefix: "V-", Check: true},
+	} {
 		b.Run(spaceName(s), func(b *testing.B) {
 			const bulk = 10_000
 			p := newTestPermutation(b, s)
-			dst := make([]byte, 0, bulk*s.Length)
+			dst := make([]byte, 0, bulk*s.KeyLength())
 			b.ReportAllocs()
 			var from uint64
 			for b.Loop() {

@@ -39,6 +39,10 @@
 // reports it. The check character is Luhn mod N: it works with any alphabet of an even number
 // of characters and, unlike ISO 7064, needs no characters outside the alphabet.
 //
+// A space may leave out the keys with a leading zero. It then has fewer positions, which still
+// count from 0, so callers need not know. FF1 still works on all strings of the length, and is
+// applied again until the result has no leading zero.
+//
 // In a case-insensitive space, the letters of a key may be written in either case. Position
 // accepts every spelling, and [Permutation.Canonical] returns the key itself.
 //

@@ -17,7 +17,9 @@ var ErrCipherKey = errors.New("invalid cipher key")
 
 // Permutation is a bijection between the positions 0 to Size()-1 and the keys of a space:
 // key(i) = FF1_K(i), NIST SP 800-38G, AES-256, empty tweak. The position is the number
-// represented by the plaintext numeral string, most significant numeral first.
+// represented by the plaintext numeral string, most significant numeral first. A space without
+// leading zeros counts its positions from the first string that has none, and encrypts again
+// while the result has one.
 //
 // It is immutable and safe for concurrent use.
 type Permutation struct {
@@ -26,7 +28,8 @@ type Permutation struct {
 	feistel   feistel
 	tables    *tables // nil unless precomputed
 	radix     divisor
-	keyLength int // the characters in a key, including prefix and check character
+	keyLength int    // the characters in a key, including prefix and check character
+	lowestA   uint64 // the lowest half A of a key; only a space without leading zeros has one above 0
 
 	// Both are indexed by a character as somebody has written it.
 	numeral       [256]byte // its index in the alphabet, or notInAlphabet
@@ -59,6 +62,9 @@ func NewPermutation(s Space, key []byte) (*Permutation, error) {
 		feistel:   newFeistel(block, uint64(len(s.Alphabet)), s.Length),
 		radix:     newDivisor(uint64(len(s.Alphabet))),
 		keyLength: s.KeyLength(),
+	}
+	if s.NoLeadingZero {
+		p.lowestA = p.feistel.sizeA / p.radix.n
 	}
 
 	for c := range p.numeral {
@@ -118,7 +124,11 @@ func (p *Permutation) encryptKeys(out []byte, from uint64) {
 		p.splitPositions(work, from, count)
 		p.feistel.encrypt(work, count)
 		for lane := range count {
-			p.spell(out[lane*length:(lane+1)*length], work.a[lane], work.b[lane])
+			a, b := work.a[lane], work.b[lane]
+			if a < p.lowestA {
+				a, b = p.walkPastZeros(a, b)
+			}
+			p.spell(out[lane*length:(lane+1)*length], a, b)
 		}
 
 		from += uint64(count)
@@ -126,6 +136,22 @@ func (p *Permutation) encryptKeys(out []byte, from uint64) {
 	}
 
 	scratchPool.Put(work)
+}
+
+// walkPastZeros encrypts a string with a leading zero again and again, and returns the first result
+// without one. This is cycle walking (Black and Rogaway, "Ciphers with Arbitrary Finite Domains").
+//
+// Repeated encryption goes round a cycle, so it ends at the latest at the plaintext, which has no
+// leading zero. And each such string has one successor in its cycle, so no two get the same key.
+func (p *Permutation) walkPastZeros(a, b uint64) (uint64, uint64) {
+	work := scratchPool.Get().(*scratch)
+	defer scratchPool.Put(work)
+
+	work.a[0], work.b[0] = a, b
+	for work.a[0] < p.lowestA {
+		p.feistel.encrypt(work, 1)
+	}
+	return work.a[0], work.b[0]
 }
 
 // Position returns the position of key; it is the inverse of AppendKey. In a case-insensitive
@@ -139,8 +165,13 @@ func (p *Permutation) Position(key string) (pos uint64, ok bool) {
 
 	work := scratchPool.Get().(*scratch)
 	a, b = p.feistel.decrypt(work, a, b)
+	for a < p.lowestA {
+		// This undoes walkPastZeros.
+		a, b = p.feistel.decrypt(work, a, b)
+	}
 	scratchPool.Put(work)
-	return a*p.feistel.sizeB + b, true
+
+	return (a-p.lowestA)*p.feistel.sizeB + b, true
 }
 
 // Canonical returns key as AppendKey spells it. The two differ only in a case-insensitive
@@ -181,7 +212,7 @@ func (p *Permutation) halves(key string) (a, b uint64, ok bool) {
 	middle := p.space.Length / 2
 	a, okA := p.number(body[:middle])
 	b, okB := p.number(body[middle:])
-	if !okA || !okB {
+	if !okA || !okB || a < p.lowestA {
 		return 0, 0, false
 	}
 
@@ -230,6 +261,9 @@ func (p *Permutation) Fault(key string) string {
 		}
 	}
 
+	if p.space.NoLeadingZero && body[0] == '0' {
+		return "it has a leading zero, keys have none"
+	}
 	if p.space.Check && !p.isCheckCharacter(body, key[p.keyLength-1]) {
 		return "the check character is wrong: something in it is mistyped"
 	}
@@ -240,7 +274,7 @@ func (p *Permutation) Fault(key string) string {
 // (algorithm 7, step 2: A = X[1..u], B = X[u+1..n]).
 func (p *Permutation) splitPositions(work *scratch, from uint64, count int) {
 	sizeB := p.feistel.sizeB
-	a, b := from/sizeB, from%sizeB
+	a, b := p.lowestA+from/sizeB, from%sizeB
 	for lane := range count {
 		work.a[lane] = a
 		work.b[lane] = b

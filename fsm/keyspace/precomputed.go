@@ -107,6 +107,9 @@ func (p *Permutation) lookUpKeys(out []byte, from uint64) {
 			a, b = b, a
 			sizeA, sizeB = sizeB, sizeA
 		}
+		if p.space.NoLeadingZero {
+			p.walkBatch(a, b)
+		}
 
 		out = p.spellAll(out, a, b)
 		from += uint64(count)
@@ -116,7 +119,7 @@ func (p *Permutation) lookUpKeys(out []byte, from uint64) {
 // splitBatch fills a and b with the halves of the consecutive positions that start at from.
 func (p *Permutation) splitBatch(a, b []uint32, from uint64) {
 	sizeB := uint32(p.feistel.sizeB)
-	nextA, nextB := uint32(from/p.feistel.sizeB), uint32(from%p.feistel.sizeB)
+	nextA, nextB := uint32(p.lowestA+from/p.feistel.sizeB), uint32(from%p.feistel.sizeB)
 
 	// This lets the compiler drop the bounds check in the loop.
 	b = b[:len(a)]
@@ -128,6 +131,16 @@ func (p *Permutation) splitBatch(a, b []uint32, from uint64) {
 		if nextB == sizeB {
 			nextA++
 			nextB = 0
+		}
+	}
+}
+
+// walkBatch calls walkPastZeros for the keys of a batch that have a leading zero.
+func (p *Permutation) walkBatch(a, b []uint32) {
+	for i := range a {
+		if uint64(a[i]) < p.lowestA {
+			nextA, nextB := p.walkPastZeros(uint64(a[i]), uint64(b[i]))
+			a[i], b[i] = uint32(nextA), uint32(nextB)
 		}
 	}
 }

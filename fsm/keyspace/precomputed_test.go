@@ -13,6 +13,8 @@ func TestPrecomputedKeysAreTheSame(t *testing.T) {
 		{Alphabet: Base62, Length: 6}, {Alphabet: Base62, Length: 5}, {Alphabet: "01", Length: 21},
 		{Alphabet: Base62, Length: 4}, {Alphabet: "0123456789", Length: 7}, {Alphabet: "0123456789", Length: 8},
 		{Alphabet: "0123456789", Length: 7, Prefix: "a-", Check: true},
+		{Alphabet: "0123456789", Length: 6, NoLeadingZero: true},
+		{Alphabet: "0123456789", Length: 7, Check: true, NoLeadingZero: true},
 	} {
 		p := newTestPermutation(t, s)
 		fast := p.Precomputed()

@@ -31,6 +31,10 @@ type Space struct {
 	// CaseInsensitive accepts the letters of a key in either case. The letters of Alphabet and
 	// Prefix must all have the same case; generated keys use it.
 	CaseInsensitive bool
+
+	// NoLeadingZero leaves out the keys whose first variable character is 0, so that keys of digits
+	// survive in an integer column. Alphabet must begin with 0.
+	NoLeadingZero bool
 }
 
 // KeyLength returns the total length of a key.
@@ -46,6 +50,9 @@ func (s Space) KeyLength() int {
 func (s Space) charsAt(i int) string {
 	if i < len(s.Prefix) {
 		return s.Prefix[i : i+1]
+	}
+	if i == len(s.Prefix) && s.NoLeadingZero {
+		return strings.TrimPrefix(s.Alphabet, "0")
 	}
 	return s.Alphabet
 }
@@ -134,6 +141,9 @@ func (s Space) Validate() error {
 		faults = append(faults, "case-insensitive keys cannot have letters of both cases: "+
 			"choose an alphabet of one, as crockford32 or lowercase, and the prefix in the same")
 	}
+	if s.NoLeadingZero && !strings.HasPrefix(s.Alphabet, "0") {
+		faults = append(faults, "keys without a leading zero need an alphabet that begins with 0, such as digits")
+	}
 
 	if len(faults) == 0 {
 		return nil
@@ -203,13 +213,19 @@ func lengthsFor(radix uint64) (shortest, longest int) {
 	}
 }
 
-// Size returns the number of keys, radix^length. It returns 0 if there are no keys, or 2^63 or
-// more; Validate rejects both.
+// Size returns the number of keys: radix^length, less those that NoLeadingZero leaves out. It
+// returns 0 if there are no keys, or if radix^length is 2^63 or more; Validate rejects both.
 func (s Space) Size() uint64 {
 	if s.Alphabet == "" || s.Length < 1 {
 		return 0
 	}
-	return power(uint64(len(s.Alphabet)), s.Length)
+
+	radix := uint64(len(s.Alphabet))
+	all := power(radix, s.Length)
+	if s.NoLeadingZero {
+		return all - all/radix
+	}
+	return all
 }
 
 // Contains reports whether key has the length, the prefix and only characters of this space. It

@@ -97,7 +97,7 @@ type termCount struct{ term, keys uint64 }
 // raises the target to at least initial.
 func New(encoder Encoder, initial, minKeys, maxKeys int) *Buffer {
 	// A crash loses the buffered keys, so a buffer holds only a share of its key space. Even the
-	// smallest key space, with a million keys, allows a buffer of 10,000.
+	// smallest key space, with half a million keys, allows a buffer of 5,000.
 	share := encoder.Perm.Size() / MaxShare
 	maxKeys = int(min(uint64(maxKeys), share))
 	minKeys = min(minKeys, maxKeys)
