@@ -121,7 +121,10 @@ func newCodesRedeem(f *remote.Flags) *cobra.Command {
 		Short: "Use a code once",
 		Long: `Use a code once. The reference, such as an order id, names the redemption: a retry with
 the same one gets the same success at any later time, and takes no further use. Its
-output then has the row "replayed".`,
+output then has the row "replayed".
+
+The exit code is 2 if the code was refused or no node was available, and 3 if the answer
+was lost. After 3, the code may be redeemed: run the command again with the same reference.`,
 		Example: `  kgs codes redeem 7QK2M9XW4TBDH --reference order-1001 --keyspace gifts`,
 	}
 	return withReference(f, cmd, func(ctx context.Context, s *remote.Session, keyspace, code, reference string) error {

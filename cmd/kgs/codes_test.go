@@ -137,5 +137,5 @@ func TestCodesOfALimitedToken(t *testing.T) {
 		"POST /v1/codes/redeem":          func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "{") },
 	}))
 	wantRun(t, cli.ExitOK, "codes labels", "spring")
-	wantRun(t, cli.ExitServer, "codes redeem x --reference 1", "is unknown", "run it again")
+	wantRun(t, cli.ExitUnknown, "codes redeem x --reference 1", "is unknown", "run it again")
 }

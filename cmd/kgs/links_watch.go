@@ -46,7 +46,7 @@ At the end, it prints the --after with which to continue.`,
 					linksElsewhere.note(ctx, s)
 				}
 				if e.Kind != client.LogIndex {
-					if err := appendLine(s.Out.W, changeLine{e.ID, e.Kind, e.Key, e.Domain, e.Link}); err != nil {
+					if err := appendLine(s.Out.W, s.Cmd.OutOrStdout(), changeLine{e.ID, e.Kind, e.Key, e.Domain, e.Link}); err != nil {
 						return cli.Local(err) // after remains the last change that was written
 					}
 				}
@@ -69,14 +69,14 @@ At the end, it prints the --after with which to continue.`,
 }
 
 // appendLine writes v as a line of JSON, completely or not at all. A partial line, such as a
-// full disk causes, would make the next line of the file unreadable.
-func appendLine(w io.Writer, v any) error {
+// full disk causes, would make the next line of the file unreadable. w writes to stdout.
+func appendLine(w, stdout io.Writer, v any) error {
 	var line bytes.Buffer
 	if err := cli.WriteJSON(&line, v); err != nil {
 		return err
 	}
 	n, err := w.Write(line.Bytes())
-	if file, ok := w.(*os.File); ok && err != nil {
+	if file, ok := stdout.(*os.File); ok && err != nil {
 		takeBack(file, n)
 	}
 	return err

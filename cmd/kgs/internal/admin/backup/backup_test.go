@@ -168,8 +168,8 @@ func TestSnapshotRestoreWithUnknownOutcome(t *testing.T) {
 		}
 	}})
 	got := kgs.RunContext(ctx, "", "snapshot", "restore", goldenBackup, "--addr", url)
-	if len(keys) == 0 || got.Code != cli.ExitServer {
-		t.Fatalf("got %+v, want some keys and Code = %v", got, cli.ExitServer)
+	if len(keys) == 0 || got.Code != cli.ExitUnknown {
+		t.Fatalf("got %+v, want some keys and Code = %v", got, cli.ExitUnknown)
 	}
 	clitest.CheckOneLine(t, got.Stderr, "outcome_unknown", "--idempotency-key "+<-keys)
 }

@@ -90,7 +90,7 @@ func (w *progressWriter) Write(p []byte) (int, error) {
 func openStream(ctx context.Context, s *remote.Session, path string) (io.WriteCloser, error) {
 	there, err := os.Stat(path)
 	switch {
-	case path == stdio, err == nil && writesTo(s.Out.W, there): // such as /dev/stdout
+	case path == stdio, err == nil && writesTo(s.Cmd.OutOrStdout(), there): // such as /dev/stdout
 		return takeStdout(s)
 	case isS3(path), errors.Is(err, fs.ErrNotExist):
 		return nil, nil
@@ -143,7 +143,7 @@ var errTerminal = errors.New("a backup is binary and contains secrets, so it is 
 
 // takeStdout reserves standard output for the backup. The report goes to standard error instead.
 func takeStdout(s *remote.Session) (io.WriteCloser, error) {
-	out := stdout{Writer: s.Out.W}
+	out := stdout{Writer: s.Cmd.OutOrStdout()}
 	if display.IsTerminal(out.Writer) {
 		return nil, errTerminal
 	}

@@ -148,10 +148,10 @@ func TestImportOwnAliases(t *testing.T) {
 			if r := b.results[0]; r.err != nil {
 				t.Errorf("%+v", r)
 			}
-			if r := b.results[len(b.results)-1]; !r.unknown ||
+			if r := b.results[len(b.results)-1]; !r.unresolved ||
 				!strings.Contains(r.err.Error(), "unknown") ||
 				!b.isUnresolved() {
-				t.Errorf(`got %+v; want unknown = true, b.isUnresolved() = true and an error with "unknown"`,
+				t.Errorf(`got %+v; want unresolved = true, b.isUnresolved() = true and an error with "unknown"`,
 					r)
 			}
 		})

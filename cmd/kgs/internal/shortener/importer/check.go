@@ -24,8 +24,23 @@ var (
 	errOtherValues   = errors.New("an earlier import created this link with other values, such as its limits, owner or visits; --anew creates another link")
 )
 
+// lookupError means that the link of an ambiguous answer could not be fetched, so the row may or
+// may not be imported.
+type lookupError struct {
+	key string
+	err error
+}
+
+func (e lookupError) Error() string {
+	return fmt.Sprintf("unknown whether the existing link %s is from this row: %v", e.key, e.err)
+}
+
+func (e lookupError) Unwrap() error { return e.err }
+
+func (e lookupError) Is(target error) bool { return target == client.ErrOutcomeUnknown }
+
 // checkAll turns answers into results, and fetches the links of ambiguous answers. If the
-// cluster stops responding, the remaining results are unknown.
+// cluster stops responding, the remaining results are unresolved.
 func (im *importer) checkAll(ctx context.Context, links []client.NewLink, answers []client.BatchResult) []rowResult {
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
@@ -42,7 +57,7 @@ func (im *importer) checkAll(ctx context.Context, links []client.NewLink, answer
 		checks.Go(func() {
 			defer func() { <-im.checks }()
 			results[i] = im.check(ctx, links[i], a, key)
-			if results[i].unknown && isRetryable(results[i].err) {
+			if results[i].unresolved && isRetryable(results[i].err) {
 				giveUp(errors.Unwrap(results[i].err))
 			}
 		})
@@ -82,7 +97,7 @@ func (im *importer) resultOf(want client.NewLink, a client.BatchResult) rowResul
 		want.ExpiresAt.After(want.NotBefore):
 		return rowResult{err: fmt.Errorf("%w; to import links that expired so long ago, keep them longer with 'kgs cluster retention'", a.Err)}
 	case a.Err != nil:
-		return rowResult{err: a.Err, unknown: isRetryable(a.Err)}
+		return rowResult{err: a.Err, unresolved: isRetryable(a.Err)}
 	case a.Replay == client.ReplayDeleted:
 		return rowResult{link: a.Link, err: errDeleted}
 	}
@@ -112,7 +127,7 @@ func (im *importer) check(ctx context.Context, want client.NewLink, a client.Bat
 	missing := client.HasCode(err, "link_not_found") || client.HasCode(err, "link_expired") // expired and already deleted
 	switch {
 	case err != nil && !missing:
-		return rowResult{err: fmt.Errorf("unknown whether the existing link %s is from this row: %w", key, cmp.Or(context.Cause(ctx), err)), unknown: true}
+		return rowResult{err: lookupError{key, cmp.Or(context.Cause(ctx), err)}, unresolved: true}
 	case a.Err != nil && (missing || !matchesRow(link, want)):
 		return rowResult{err: a.Err}
 	case missing:

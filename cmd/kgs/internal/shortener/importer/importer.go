@@ -91,7 +91,7 @@ For every link, this prints KEY<TAB>URL, or the link with --format json, in the 
 the file. Refused rows are printed to stderr with line number and reason. --rejects also
 writes them to a file in the format of FILE with an additional column reason: correct that
 file and import it. The previous content of that file is kept in a copy. The exit code is 2
-if rows were refused.
+if rows were refused, and 3 if it is unknown whether some were imported.
 
 If an import is interrupted, run it again. Rows that were already imported in the last 24
 hours create no second link, even if their order has changed; rows with a key never do.

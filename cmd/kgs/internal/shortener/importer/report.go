@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"time"
 
@@ -31,10 +32,11 @@ type reporter struct {
 	reservedWords []string
 
 	imported, refused, failed int
+	unknown                   int      // rows that may or may not be imported
 	existed                   int      // imported links that existed before this run
 	aliases                   int      // imported links whose key is from the file
 	last                      int      // last line reported
-	done                      int      // line up to which no row failed
+	done                      int      // line up to which all rows are imported or refused
 	reserved                  []string // aliases that are reserved words, with their lines
 	rerunAdvice               string
 	advicePrefix              string // precedes rerunAdvice if a node refused a whole batch
@@ -63,7 +65,7 @@ func (r *reporter) reportAll(ctx context.Context, run *pipeline) error {
 		b, more := nextBatch(ctx, run.batches)
 		if !more {
 			r.printSummary()
-			return r.outcome(ctx, run)
+			return r.markUnknown(r.outcome(ctx, run))
 		}
 		if b != nil {
 			<-b.done
@@ -73,9 +75,17 @@ func (r *reporter) reportAll(ctx context.Context, run *pipeline) error {
 			return r.interruptedError()
 		}
 		if err := r.reportBatch(b); err != nil {
-			return cli.Local(fmt.Errorf("%w; once that is fixed, %s", err, r.rerunAdvice))
+			return r.markUnknown(cli.Local(fmt.Errorf("%w; once that is fixed, %s", err, r.rerunAdvice)))
 		}
 	}
+}
+
+// markUnknown gives err the exit code of an unknown outcome if any row has one.
+func (r *reporter) markUnknown(err error) error {
+	if r.unknown > 0 {
+		return cli.Unknown(err)
+	}
+	return err
 }
 
 // nextBatch returns the next batch, or nil if ctx ends first: a read from stdin may block forever.
@@ -102,7 +112,16 @@ func (r *reporter) interruptedError() error {
 
 // outcome returns the error of the import as a whole.
 func (r *reporter) outcome(ctx context.Context, run *pipeline) error {
-	failed, refused := display.Plural(r.failed, "row")+" failed", display.Plural(r.refused, "row")+" were refused"
+	var unresolved []string
+	if r.failed > 0 {
+		unresolved = append(unresolved, display.Plural(r.failed, "row")+" "+hasFailed)
+	}
+	if r.unknown > 0 {
+		unresolved = append(unresolved, display.Plural(r.unknown, "row")+" "+isUnknown)
+	}
+
+	failed := strings.Join(unresolved, ", ")
+	refused := display.Plural(r.refused, "row") + " were refused"
 	if r.refused == 1 {
 		refused = "1 row was refused"
 	}
@@ -116,7 +135,7 @@ func (r *reporter) outcome(ctx context.Context, run *pipeline) error {
 		return cli.Local(fmt.Errorf("after line %d: %w; once that is fixed, %s", r.last, run.readErr, r.rerunAdvice))
 	case !run.complete:
 		return fmt.Errorf("%s, rows after line %d were not tried, %s; %s%s", failed, r.last, refused, r.advicePrefix, r.rerunAdvice)
-	case r.failed > 0:
+	case len(unresolved) > 0:
 		return fmt.Errorf("%s, %s; %s%s", failed, refused, r.advicePrefix, r.rerunAdvice)
 	case r.refused > 0 && r.rejects != nil:
 		return fmt.Errorf("%s: correct %s and import that file", refused, r.rejects.path)
@@ -149,21 +168,22 @@ func (r *reporter) reportBatch(b *batch) error {
 
 	r.last = b.rows[len(b.rows)-1].Line
 	if b.err != nil {
-		r.failed += len(b.rows)
+		verdict := r.countUnresolved(b.err, len(b.rows))
 		if !isRetryable(b.err) {
 			r.advicePrefix = "once that is fixed, "
 		}
-		fmt.Fprintf(r.notes, "lines %d to %d failed: %s\n", b.rows[0].Line, r.last, display.OneLine(remote.Explain(b.err)))
+		fmt.Fprintf(r.notes, "lines %d to %d %s: %s\n", b.rows[0].Line, r.last, verdict, display.OneLine(remote.Explain(b.err)))
 		return nil
 	}
 
-	var unknown []rowResult
+	unresolved := map[string][]error{} // by verdict
 	for i, row := range b.rows {
 		fault := row.Fault
 		if fault == nil {
 			result := b.results[i]
-			if result.unknown {
-				unknown = append(unknown, result)
+			if result.unresolved {
+				verdict := r.countUnresolved(result.err, 1)
+				unresolved[verdict] = append(unresolved[verdict], result.err)
 				continue
 			}
 			if result.err == nil {
@@ -180,14 +200,31 @@ func (r *reporter) reportBatch(b *batch) error {
 		}
 	}
 
-	if len(unknown) > 0 {
-		r.failed += len(unknown)
-		fmt.Fprintf(r.notes, "%d of the lines %d to %d failed: %s\n", len(unknown), b.rows[0].Line, r.last, display.OneLine(remote.Explain(unknown[0].err)))
+	for _, verdict := range []string{hasFailed, isUnknown} {
+		if errs := unresolved[verdict]; len(errs) > 0 {
+			fmt.Fprintf(r.notes, "%d of the lines %d to %d %s: %s\n", len(errs), b.rows[0].Line, r.last, verdict, display.OneLine(remote.Explain(errs[0])))
+		}
 	}
-	if r.failed == 0 {
+	if r.failed+r.unknown == 0 {
 		r.done = r.last
 	}
 	return r.links.Flush()
+}
+
+// The verdicts on rows that are neither imported nor refused.
+const (
+	hasFailed = "failed"
+	isUnknown = "may or may not be imported"
+)
+
+// countUnresolved counts rows that another run must send again, and returns their verdict.
+func (r *reporter) countUnresolved(err error, rows int) string {
+	if errors.Is(err, client.ErrOutcomeUnknown) {
+		r.unknown += rows
+		return isUnknown
+	}
+	r.failed += rows
+	return hasFailed
 }
 
 // maxShown limits the refusals that are printed with --rejects.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
 )
@@ -50,12 +51,14 @@ type rowResult struct {
 	link    *client.Link
 	existed bool // the link was there before this run
 	err     error
-	unknown bool // the outcome is unknown: the link may exist despite err
+	// unresolved means that err is no refusal of the row, so another run may import it. If err is
+	// a client.ErrOutcomeUnknown, this run may have.
+	unresolved bool
 }
 
-// isUnresolved reports whether the batch failed, or has a row whose outcome is unknown.
+// isUnresolved reports whether the batch failed, or has an unresolved row.
 func (b *batch) isUnresolved() bool {
-	return b.err != nil || slices.ContainsFunc(b.results, func(r rowResult) bool { return r.unknown })
+	return b.err != nil || slices.ContainsFunc(b.results, func(r rowResult) bool { return r.unresolved })
 }
 
 // importer sends rows in concurrent batches.
@@ -231,7 +234,7 @@ func (im *importer) replace(ctx context.Context, links []client.NewLink, results
 	answers, err := im.submit(ctx, again)
 	if answers == nil {
 		for _, r := range open {
-			results[r.row] = rowResult{err: err, unknown: true}
+			results[r.row] = rowResult{err: err, unresolved: true}
 		}
 		return nil
 	}
@@ -263,7 +266,24 @@ func (im *importer) submit(ctx context.Context, links []client.NewLink) (answers
 		answers = got
 		return firstRetryable(got)
 	})
+	if errors.Is(err, client.ErrOutcomeUnknown) {
+		markUnknown(answers)
+	}
 	return answers, err
+}
+
+// markUnknown corrects the answers that are not final, after another attempt has lost its answer.
+func markUnknown(answers []client.BatchResult) {
+	for i, a := range answers {
+		if a.Err == nil || !isRetryable(a.Err) || errors.Is(a.Err, client.ErrOutcomeUnknown) {
+			continue
+		}
+		answers[i].Err = &client.Error{
+			Status: http.StatusGatewayTimeout,
+			Code:   client.CodeOutcomeUnknown,
+			Detail: a.Err.Error(),
+		}
+	}
 }
 
 // post sends links in one request, or in halves if that is too large for a proxy.
@@ -279,6 +299,9 @@ func (im *importer) post(ctx context.Context, links []client.NewLink) (answers [
 
 	for half := range slices.Chunk(links, (len(links)+1)/2) {
 		got, err := im.post(ctx, half)
+		if got == nil && answers != nil { // the caller does not learn which links exist
+			return nil, remote.KeepUnknown(client.ErrOutcomeUnknown, err)
+		}
 		if got == nil {
 			return nil, err
 		}
@@ -290,12 +313,15 @@ func (im *importer) post(ctx context.Context, links []client.NewLink) (answers [
 // retry calls try until it succeeds, a node refuses, or the timeout passes. Being throttled
 // restarts the timeout.
 func (im *importer) retry(ctx context.Context, try func(context.Context) error) error {
+	var outcome error // of all attempts so far
 	for end := time.Now().Add(im.timeout); ; {
 		within, cancel := context.WithDeadline(ctx, end)
 		err := try(within)
 		cancel()
+
+		outcome = remote.KeepUnknown(outcome, err)
 		if err == nil || !isRetryable(err) {
-			return err
+			return outcome
 		}
 		if ctx.Err() == nil {
 			im.waiting(err)
@@ -306,7 +332,7 @@ func (im *importer) retry(ctx context.Context, try func(context.Context) error) 
 
 		interrupt.Sleep(ctx, min(retryPause, time.Until(end)))
 		if ctx.Err() != nil || !time.Now().Before(end) {
-			return fmt.Errorf("gave up: %w", err)
+			return fmt.Errorf("gave up: %w", outcome)
 		}
 	}
 }

@@ -18,9 +18,10 @@ import (
 
 // Exit codes.
 const (
-	ExitOK     = 0
-	ExitLocal  = 1 // local error or usage error
-	ExitServer = 2 // the server refused the request or was unreachable
+	ExitOK      = 0
+	ExitLocal   = 1 // local error or usage error
+	ExitServer  = 2 // the server refused the request or was unreachable
+	ExitUnknown = 3 // a change may or may not have taken effect
 )
 
 // Setup applies the conventions to a root command that has all its subcommands.
@@ -75,6 +76,8 @@ func ExitCode(err error) int {
 	switch {
 	case err == nil:
 		return ExitOK
+	case IsUnknown(err):
+		return ExitUnknown
 	case errors.As(err, new(serverError)):
 		return ExitServer
 	}
@@ -92,6 +95,17 @@ func Server(err error) error { return serverError{err} }
 type serverError struct{ error }
 
 func (e serverError) Unwrap() error { return e.error }
+
+// Unknown marks an error after which a change may or may not have taken effect. That means
+// ExitUnknown, whatever else has failed.
+func Unknown(err error) error { return unknownError{err} }
+
+// IsUnknown reports whether Unknown has marked err.
+func IsUnknown(err error) bool { return errors.As(err, new(unknownError)) }
+
+type unknownError struct{ error }
+
+func (e unknownError) Unwrap() error { return e.error }
 
 // Local marks an error of a client command as one that does not come from the server.
 // Local(nil) is nil.

@@ -106,7 +106,13 @@ func (f *Flags) open(cmd *cobra.Command) (*Session, error) {
 	if err != nil {
 		return nil, cli.UsageError(cmd, "%v", from.Explain(fmt.Errorf("--addr: %w", err)))
 	}
-	return &Session{Client: c, Cmd: cmd, Out: f.Format.Output(cmd), Stderr: cmd.ErrOrStderr()}, nil
+
+	s := &Session{Client: c, Cmd: cmd, Out: f.Format.Output(cmd), Stderr: cmd.ErrOrStderr()}
+	if s.Out.JSON {
+		s.results = &resultWriter{Writer: s.Out.W}
+		s.Out.W = s.results
+	}
+	return s, nil
 }
 
 // splitPassword reports whether a comma in a password may have cut one address into two. That

@@ -7,6 +7,7 @@ package remote
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -22,14 +23,17 @@ import (
 type Session struct {
 	*client.Client
 	Cmd    *cobra.Command
-	Out    cli.Output
+	Out    cli.Output // with JSON, Out.W is never a file; Cmd.OutOrStdout may be one
 	Stderr io.Writer
 	// Printed must be set after the first output, which a retry would repeat.
 	Printed bool
+
+	results *resultWriter // Out.W; nil unless the format is JSON
 }
 
 // Action is the function of a client command. Its errors come from the server unless they are
-// marked by cli.Local.
+// marked by cli.Local. It must wrap the errors of the client, so that an unknown outcome gets its
+// exit code.
 type Action func(ctx context.Context, s *Session, args []string) error
 
 // targetFlags select what a command acts on. Without them it acts on something else: the node
@@ -51,9 +55,19 @@ func (f *Flags) Run(do Action) func(*cobra.Command, []string) error {
 
 		f.noteMissingHost(s)
 		err = f.retry(cmd.Context(), s, f.acceptShortURLs(do), args)
-		if err == nil || cli.IsLocal(err) {
+		if errors.Is(err, client.ErrOutcomeUnknown) {
+			err = cli.Unknown(err)
+		}
+
+		switch {
+		case cli.IsUnknown(err): // the action says how to find out, and more advice would bury that
+			s.printProblem(err)
+			return err
+		case err == nil, cli.IsLocal(err):
 			return err
 		}
+
+		s.printProblem(err)
 		return cli.Server(f.explain(cmd, err))
 	}
 }
