@@ -123,6 +123,10 @@ type Config struct {
 	// process should end its requests and call Left. It may be nil if there are none.
 	Leave func()
 
+	// Process, if not nil, returns what the status says about the backups and certificates of this
+	// node. It is called concurrently and often, and must not block.
+	Process func() ProcessReport
+
 	// Issued, if not nil, is called with the keys that this node as the leader hands out for
 	// TakeKeys of any node, except those with an idempotency key, which the log records. It
 	// must not block. The simulation uses it to tell keys that a leader lost from those whose

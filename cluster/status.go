@@ -47,9 +47,11 @@ func (n *Node) nodeStatus(member peers.Member, problem error, leader string) Nod
 		Role:    roleOf(member, leader),
 		Cluster: string(member.Address),
 		Healthy: problem == nil,
+		Silent:  member.Err != nil,
 	}
 	if problem != nil {
 		status.Problem = problem.Error()
+		status.Diverged = n.divergence.HasDiverged(status.ID)
 	}
 	if row, err := n.machine.Node(status.ID); err == nil && row != nil {
 		status.HTTP = row.Http
@@ -66,6 +68,7 @@ func (n *Node) nodeStatus(member peers.Member, problem error, leader string) Nod
 	status.OtherSide = member.Status.OtherSide
 	status.LastContact = time.Duration(member.Status.LastContactMs) * time.Millisecond
 	status.ClockAhead = n.clockAhead(member)
+	status.Report = reportOf(member.Status)
 	if member.Status.SlowDisk {
 		status.SlowWrite = member.WriteTime()
 	}
@@ -140,6 +143,7 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 		Restore:        n.restores.Status(),
 		UptimeMs:       max(time.Since(n.started).Milliseconds(), 1),
 		OtherSide:      n.lifecycle.OtherSide(),
+		Report:         n.ownReport(),
 	}
 
 	n.health.Report(status)

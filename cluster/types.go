@@ -246,6 +246,13 @@ type NodeStatus struct {
 	OtherSide string
 	// SlowWrite is how long its latest write to the log took if its disk is slow, and 0 otherwise.
 	SlowWrite time.Duration
+	// Silent is set if it has not answered. Problem says why.
+	Silent bool
+	// Diverged is set for ten minutes after it has stopped because its state differs from the
+	// leader's, unless it is healthy again.
+	Diverged bool
+	// Report is nil if it is silent, or runs a release that sends none.
+	Report *Report
 }
 
 // Clock compares the replicated time, which advances only with writes, with the nodes' time. Its

@@ -176,7 +176,7 @@ func TestOpenAPISchemasAreTheTypes(t *testing.T) {
 		"VisitReport": "client.VisitReport", "PeriodVisits": "client.PeriodVisits", "VisitTotals": "client.VisitTotals",
 		"VisitDetails": "client.VisitDetails", "VisitedLinks": "client.VisitedLinks", "VisitedLink": "client.VisitedLink",
 		"Stats": "visitreports.statsJSON", "Day": "client.DayVisits", "Name": "client.NamedVisits",
-		"Status": "members.statusJSON", "Digest": "client.Digest", "Node": "client.Node",
+		"Status": "members.statusJSON", "Warning": "client.Warning", "Digest": "client.Digest", "Node": "client.Node",
 		"RestoreJob": "backup.restoreJobJSON", "RestoreNode": "client.RestoreNode",
 		"Restored": "backup.restoredJSON", "Backup": "backup.backupJSON", "RestoredKeyspace": "client.RestoredKeyspace",
 		"Webhook": "webhooks.webhookJSON", "WebhookTest": "webhooks.webhookTestJSON", "WebhookEvent": "webhooks.webhookEventJSON",

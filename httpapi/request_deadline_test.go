@@ -25,6 +25,9 @@ func TestTimeoutReachesTheNode(t *testing.T) {
 				if ctx.Err() != nil { // a further call of the same request
 					return
 				}
+				if method == "Keyspaces" || method == "Webhooks" { // the status waits less for these
+					return
+				}
 
 				waits.Add(1)
 				<-ctx.Done()
@@ -37,7 +40,7 @@ func TestTimeoutReachesTheNode(t *testing.T) {
 			routes := [][3]string{
 				{"POST", "/v1/keys", ""}, {"POST", "/v1/links", `{"url":"https://a.example/"}`},
 				{"POST", "/v1/links/batch", `{"url":"https://a.example/"}`}, {"GET", "/v1/links/abc", ""}, {"GET", "/v1/cluster", ""},
-				{"GET", "/v1/keyspaces", ""}, {"GET", "/aB3xZ9", ""}, {"DELETE", "/v1/cluster/nodes/n2", ""},
+				{"GET", "/v1/keyspaces/default", ""}, {"GET", "/aB3xZ9", ""}, {"DELETE", "/v1/cluster/nodes/n2", ""},
 			}
 			for _, route := range routes {
 				var headers []string

@@ -180,7 +180,8 @@ func TestCluster(t *testing.T) {
 	}}
 	s := newFakeServer(t, node)
 	send(t, s, "GET", "/v1/cluster", "").wantStatus(200).wantBody(`{"cluster_id":"c","leader":"n2","term":4,"nodes":[{"id":"n1","role":"follower",` +
-		`"http":"http://h:1","cluster":"h:2","healthy":true,"applied_index":9,"last_contact_ms":1}],"digest":{"index":9,"chain":"00000000000000ab"},"no_geoip":true}` + "\n")
+		`"http":"http://h:1","cluster":"h:2","healthy":true,"applied_index":9,"last_contact_ms":1}],"digest":{"index":9,"chain":"00000000000000ab"},"no_geoip":true,` +
+		`"warnings":[],"warnings_incomplete":true}` + "\n")
 	node.Asked()
 	send(t, s, "POST", "/v1/cluster/nodes", `{"id":"n4","disk_id":"d","http":"http://h:3","cluster":"h:4","non_voter":true}`).wantStatus(200)
 	want := cluster.JoinRequest{ID: "n4", DiskID: "d", HTTP: "http://h:3", Cluster: "h:4", NonVoter: true}

@@ -772,6 +772,8 @@ type StatusResponse struct {
 	OtherSide string `protobuf:"bytes,25,opt,name=other_side,json=otherSide,proto3" json:"other_side,omitempty"`
 	// Its latest writes to the log were slow.
 	SlowDisk bool `protobuf:"varint,26,opt,name=slow_disk,json=slowDisk,proto3" json:"slow_disk,omitempty"`
+	// Builds before command set 14 send none.
+	Report *Report `protobuf:"bytes,40,opt,name=report,proto3" json:"report,omitempty"`
 	// Unset if the node knows of no running restore job.
 	Restore       *RestoreStatus `protobuf:"bytes,60,opt,name=restore,proto3" json:"restore,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -990,11 +992,119 @@ func (x *StatusResponse) GetSlowDisk() bool {
 	return false
 }
 
+func (x *StatusResponse) GetReport() *Report {
+	if x != nil {
+		return x.Report
+	}
+	return nil
+}
+
 func (x *StatusResponse) GetRestore() *RestoreStatus {
 	if x != nil {
 		return x.Restore
 	}
 	return nil
+}
+
+// Report is a cluster.Report. Times are Unix milliseconds.
+type Report struct {
+	state                  protoimpl.MessageState `protogen:"open.v1"`
+	DiskFree               int64                  `protobuf:"varint,1,opt,name=disk_free,json=diskFree,proto3" json:"disk_free,omitempty"`
+	DiskTotal              int64                  `protobuf:"varint,2,opt,name=disk_total,json=diskTotal,proto3" json:"disk_total,omitempty"`
+	DiskReserve            int64                  `protobuf:"varint,3,opt,name=disk_reserve,json=diskReserve,proto3" json:"disk_reserve,omitempty"`
+	BackupIntervalMs       int64                  `protobuf:"varint,4,opt,name=backup_interval_ms,json=backupIntervalMs,proto3" json:"backup_interval_ms,omitempty"`
+	LastBackup             *int64                 `protobuf:"varint,5,opt,name=last_backup,json=lastBackup,proto3,oneof" json:"last_backup,omitempty"`
+	BackupFailure          string                 `protobuf:"bytes,6,opt,name=backup_failure,json=backupFailure,proto3" json:"backup_failure,omitempty"`
+	ClusterCertificateEnds *int64                 `protobuf:"varint,7,opt,name=cluster_certificate_ends,json=clusterCertificateEnds,proto3,oneof" json:"cluster_certificate_ends,omitempty"`
+	HttpCertificateEnds    *int64                 `protobuf:"varint,8,opt,name=http_certificate_ends,json=httpCertificateEnds,proto3,oneof" json:"http_certificate_ends,omitempty"`
+	unknownFields          protoimpl.UnknownFields
+	sizeCache              protoimpl.SizeCache
+}
+
+func (x *Report) Reset() {
+	*x = Report{}
+	mi := &file_cluster_pb_rpc_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Report) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Report) ProtoMessage() {}
+
+func (x *Report) ProtoReflect() protoreflect.Message {
+	mi := &file_cluster_pb_rpc_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Report.ProtoReflect.Descriptor instead.
+func (*Report) Descriptor() ([]byte, []int) {
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *Report) GetDiskFree() int64 {
+	if x != nil {
+		return x.DiskFree
+	}
+	return 0
+}
+
+func (x *Report) GetDiskTotal() int64 {
+	if x != nil {
+		return x.DiskTotal
+	}
+	return 0
+}
+
+func (x *Report) GetDiskReserve() int64 {
+	if x != nil {
+		return x.DiskReserve
+	}
+	return 0
+}
+
+func (x *Report) GetBackupIntervalMs() int64 {
+	if x != nil {
+		return x.BackupIntervalMs
+	}
+	return 0
+}
+
+func (x *Report) GetLastBackup() int64 {
+	if x != nil && x.LastBackup != nil {
+		return *x.LastBackup
+	}
+	return 0
+}
+
+func (x *Report) GetBackupFailure() string {
+	if x != nil {
+		return x.BackupFailure
+	}
+	return ""
+}
+
+func (x *Report) GetClusterCertificateEnds() int64 {
+	if x != nil && x.ClusterCertificateEnds != nil {
+		return *x.ClusterCertificateEnds
+	}
+	return 0
+}
+
+func (x *Report) GetHttpCertificateEnds() int64 {
+	if x != nil && x.HttpCertificateEnds != nil {
+		return *x.HttpCertificateEnds
+	}
+	return 0
 }
 
 // RestoreStatus is what a node does for a restore job.
@@ -1015,7 +1125,7 @@ type RestoreStatus struct {
 
 func (x *RestoreStatus) Reset() {
 	*x = RestoreStatus{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[14]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1027,7 +1137,7 @@ func (x *RestoreStatus) String() string {
 func (*RestoreStatus) ProtoMessage() {}
 
 func (x *RestoreStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[14]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1040,7 +1150,7 @@ func (x *RestoreStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreStatus.ProtoReflect.Descriptor instead.
 func (*RestoreStatus) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{14}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RestoreStatus) GetId() string {
@@ -1092,7 +1202,7 @@ type BufferStatus struct {
 
 func (x *BufferStatus) Reset() {
 	*x = BufferStatus{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[15]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1104,7 +1214,7 @@ func (x *BufferStatus) String() string {
 func (*BufferStatus) ProtoMessage() {}
 
 func (x *BufferStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[15]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1117,7 +1227,7 @@ func (x *BufferStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BufferStatus.ProtoReflect.Descriptor instead.
 func (*BufferStatus) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{15}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *BufferStatus) GetKeyspace() string {
@@ -1176,7 +1286,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[16]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1188,7 +1298,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[16]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1201,7 +1311,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{16}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *JoinRequest) GetId() string {
@@ -1276,7 +1386,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[17]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1288,7 +1398,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[17]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1301,7 +1411,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{17}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -1322,7 +1432,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[18]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1334,7 +1444,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[18]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1347,7 +1457,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{18}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -1372,7 +1482,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[19]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1384,7 +1494,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[19]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1397,7 +1507,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{19}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{20}
 }
 
 type TransferRequest struct {
@@ -1410,7 +1520,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[20]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1422,7 +1532,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[20]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1435,7 +1545,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{20}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *TransferRequest) GetTo() string {
@@ -1453,7 +1563,7 @@ type TransferResponse struct {
 
 func (x *TransferResponse) Reset() {
 	*x = TransferResponse{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1465,7 +1575,7 @@ func (x *TransferResponse) String() string {
 func (*TransferResponse) ProtoMessage() {}
 
 func (x *TransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1478,7 +1588,7 @@ func (x *TransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferResponse.ProtoReflect.Descriptor instead.
 func (*TransferResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{21}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{22}
 }
 
 var File_cluster_pb_rpc_proto protoreflect.FileDescriptor
@@ -1527,7 +1637,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\blast_log\x18\x03 \x01(\x04R\alastLog\x12\x10\n" +
 	"\x03fit\x18\x04 \x01(\bR\x03fit\x12\x1b\n" +
 	"\tslow_disk\x18\x05 \x01(\bR\bslowDisk\"\x0f\n" +
-	"\rStatusRequest\"\xc6\x06\n" +
+	"\rStatusRequest\"\xf6\x06\n" +
 	"\x0eStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04disk\x18\x02 \x01(\tR\x04disk\x12\x1d\n" +
@@ -1558,9 +1668,24 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\tuptime_ms\x18\x18 \x01(\x03R\buptimeMs\x12\x1d\n" +
 	"\n" +
 	"other_side\x18\x19 \x01(\tR\totherSide\x12\x1b\n" +
-	"\tslow_disk\x18\x1a \x01(\bR\bslowDisk\x127\n" +
+	"\tslow_disk\x18\x1a \x01(\bR\bslowDisk\x12.\n" +
+	"\x06report\x18( \x01(\v2\x16.kgs.cluster.v1.ReportR\x06report\x127\n" +
 	"\arestore\x18< \x01(\v2\x1d.kgs.cluster.v1.RestoreStatusR\arestoreB\v\n" +
-	"\t_write_ms\"\x87\x01\n" +
+	"\t_write_ms\"\xa1\x03\n" +
+	"\x06Report\x12\x1b\n" +
+	"\tdisk_free\x18\x01 \x01(\x03R\bdiskFree\x12\x1d\n" +
+	"\n" +
+	"disk_total\x18\x02 \x01(\x03R\tdiskTotal\x12!\n" +
+	"\fdisk_reserve\x18\x03 \x01(\x03R\vdiskReserve\x12,\n" +
+	"\x12backup_interval_ms\x18\x04 \x01(\x03R\x10backupIntervalMs\x12$\n" +
+	"\vlast_backup\x18\x05 \x01(\x03H\x00R\n" +
+	"lastBackup\x88\x01\x01\x12%\n" +
+	"\x0ebackup_failure\x18\x06 \x01(\tR\rbackupFailure\x12=\n" +
+	"\x18cluster_certificate_ends\x18\a \x01(\x03H\x01R\x16clusterCertificateEnds\x88\x01\x01\x127\n" +
+	"\x15http_certificate_ends\x18\b \x01(\x03H\x02R\x13httpCertificateEnds\x88\x01\x01B\x0e\n" +
+	"\f_last_backupB\x1b\n" +
+	"\x19_cluster_certificate_endsB\x18\n" +
+	"\x16_http_certificate_ends\"\x87\x01\n" +
 	"\rRestoreStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
 	"\tattending\x18\x02 \x01(\bR\tattending\x12\x14\n" +
@@ -1607,7 +1732,7 @@ func file_cluster_pb_rpc_proto_rawDescGZIP() []byte {
 	return file_cluster_pb_rpc_proto_rawDescData
 }
 
-var file_cluster_pb_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_cluster_pb_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*ProposeRequest)(nil),    // 0: kgs.cluster.v1.ProposeRequest
 	(*Origin)(nil),            // 1: kgs.cluster.v1.Origin
@@ -1623,36 +1748,38 @@ var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*GoneResponse)(nil),      // 11: kgs.cluster.v1.GoneResponse
 	(*StatusRequest)(nil),     // 12: kgs.cluster.v1.StatusRequest
 	(*StatusResponse)(nil),    // 13: kgs.cluster.v1.StatusResponse
-	(*RestoreStatus)(nil),     // 14: kgs.cluster.v1.RestoreStatus
-	(*BufferStatus)(nil),      // 15: kgs.cluster.v1.BufferStatus
-	(*JoinRequest)(nil),       // 16: kgs.cluster.v1.JoinRequest
-	(*JoinResponse)(nil),      // 17: kgs.cluster.v1.JoinResponse
-	(*RemoveRequest)(nil),     // 18: kgs.cluster.v1.RemoveRequest
-	(*RemoveResponse)(nil),    // 19: kgs.cluster.v1.RemoveResponse
-	(*TransferRequest)(nil),   // 20: kgs.cluster.v1.TransferRequest
-	(*TransferResponse)(nil),  // 21: kgs.cluster.v1.TransferResponse
-	(*pb.Command)(nil),        // 22: kgs.fsm.v1.Command
-	(*pb.Result)(nil),         // 23: kgs.fsm.v1.Result
-	(*pb.Grant)(nil),          // 24: kgs.fsm.v1.Grant
-	(*pb.Floor)(nil),          // 25: kgs.fsm.v1.Floor
+	(*Report)(nil),            // 14: kgs.cluster.v1.Report
+	(*RestoreStatus)(nil),     // 15: kgs.cluster.v1.RestoreStatus
+	(*BufferStatus)(nil),      // 16: kgs.cluster.v1.BufferStatus
+	(*JoinRequest)(nil),       // 17: kgs.cluster.v1.JoinRequest
+	(*JoinResponse)(nil),      // 18: kgs.cluster.v1.JoinResponse
+	(*RemoveRequest)(nil),     // 19: kgs.cluster.v1.RemoveRequest
+	(*RemoveResponse)(nil),    // 20: kgs.cluster.v1.RemoveResponse
+	(*TransferRequest)(nil),   // 21: kgs.cluster.v1.TransferRequest
+	(*TransferResponse)(nil),  // 22: kgs.cluster.v1.TransferResponse
+	(*pb.Command)(nil),        // 23: kgs.fsm.v1.Command
+	(*pb.Result)(nil),         // 24: kgs.fsm.v1.Result
+	(*pb.Grant)(nil),          // 25: kgs.fsm.v1.Grant
+	(*pb.Floor)(nil),          // 26: kgs.fsm.v1.Floor
 }
 var file_cluster_pb_rpc_proto_depIdxs = []int32{
-	22, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
+	23, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
 	1,  // 1: kgs.cluster.v1.ProposeRequest.origins:type_name -> kgs.cluster.v1.Origin
 	3,  // 2: kgs.cluster.v1.ProposeResponse.answers:type_name -> kgs.cluster.v1.ProposeAnswer
-	23, // 3: kgs.cluster.v1.ProposeAnswer.result:type_name -> kgs.fsm.v1.Result
+	24, // 3: kgs.cluster.v1.ProposeAnswer.result:type_name -> kgs.fsm.v1.Result
 	5,  // 4: kgs.cluster.v1.TakeRequest.takes:type_name -> kgs.cluster.v1.TakeOne
 	1,  // 5: kgs.cluster.v1.TakeRequest.origins:type_name -> kgs.cluster.v1.Origin
 	7,  // 6: kgs.cluster.v1.TakeResponse.answers:type_name -> kgs.cluster.v1.TakeAnswer
-	24, // 7: kgs.cluster.v1.TakeAnswer.grants:type_name -> kgs.fsm.v1.Grant
-	15, // 8: kgs.cluster.v1.StatusResponse.buffers:type_name -> kgs.cluster.v1.BufferStatus
-	14, // 9: kgs.cluster.v1.StatusResponse.restore:type_name -> kgs.cluster.v1.RestoreStatus
-	25, // 10: kgs.cluster.v1.JoinRequest.floors:type_name -> kgs.fsm.v1.Floor
-	11, // [11:11] is the sub-list for method output_type
-	11, // [11:11] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	25, // 7: kgs.cluster.v1.TakeAnswer.grants:type_name -> kgs.fsm.v1.Grant
+	16, // 8: kgs.cluster.v1.StatusResponse.buffers:type_name -> kgs.cluster.v1.BufferStatus
+	14, // 9: kgs.cluster.v1.StatusResponse.report:type_name -> kgs.cluster.v1.Report
+	15, // 10: kgs.cluster.v1.StatusResponse.restore:type_name -> kgs.cluster.v1.RestoreStatus
+	26, // 11: kgs.cluster.v1.JoinRequest.floors:type_name -> kgs.fsm.v1.Floor
+	12, // [12:12] is the sub-list for method output_type
+	12, // [12:12] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_cluster_pb_rpc_proto_init() }
@@ -1661,13 +1788,14 @@ func file_cluster_pb_rpc_proto_init() {
 		return
 	}
 	file_cluster_pb_rpc_proto_msgTypes[13].OneofWrappers = []any{}
+	file_cluster_pb_rpc_proto_msgTypes[14].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_cluster_pb_rpc_proto_rawDesc), len(file_cluster_pb_rpc_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   22,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -24,7 +24,7 @@ func newCluster() *cobra.Command {
 func newStatus() *cobra.Command {
 	f := &remote.Flags{}
 	cmd := status.NewCommand(f)
-	cmd.Short, cmd.Example = "The same as 'kgs cluster status'", "  kgs status"
+	cmd.Short, cmd.Example = "The same as 'kgs cluster status'", "  kgs status\n  kgs status --check"
 	return f.Register(cmd)
 }
 

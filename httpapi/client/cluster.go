@@ -19,6 +19,21 @@ type ClusterStatus struct {
 	// NoGeoIP is set if the node does not know the countries of visitors, so that rules with
 	// countries never apply.
 	NoGeoIP bool `json:"no_geoip,omitempty"`
+	// Warnings lists what needs a person, as far as the token may see it. It is nil if the node
+	// runs a release without warnings.
+	Warnings []Warning `json:"warnings,omitzero"`
+	// WarningsIncomplete is set if Warnings may lack some, because a node does not answer or runs
+	// such a release.
+	WarningsIncomplete bool `json:"warnings_incomplete"`
+}
+
+// Warning is something that needs a person.
+type Warning struct {
+	Name     string `json:"name"`    // that of its alert, such as "KgsKeysLow"
+	Message  string `json:"message"` // for people
+	Command  string `json:"command"` // a shell command that repairs it, or helps to
+	Node     string `json:"node,omitempty"`
+	Keyspace string `json:"keyspace,omitempty"`
 }
 
 // Clock is the time according to the log, which decides when links and tokens expire, and
@@ -54,11 +69,26 @@ type Node struct {
 	// SlowWriteMS is how long its latest write to the log took if its disk is slow, and 0
 	// otherwise.
 	SlowWriteMS int64 `json:"slow_write_ms,omitempty"`
+
+	// The other fields are zero if they are unknown, or if the token is limited to a domain or a
+	// key space.
+
+	// DiskFreeBytes is nil, and not 0, if it is unknown.
+	DiskFreeBytes  *int64 `json:"disk_free_bytes,omitempty"`
+	DiskTotalBytes int64  `json:"disk_total_bytes,omitempty"`
+	// LastBackupAt is the time of the newest scheduled backup in the node's directory for them.
+	LastBackupAt time.Time `json:"last_backup_at,omitempty,omitzero"`
+	// CertificateExpiresAt is when the first of the node's certificate files, or their CA, expires.
+	CertificateExpiresAt time.Time `json:"certificate_expires_at,omitempty,omitzero"`
 }
 
 // ClusterStatus returns the state of the cluster.
 func (c *Client) ClusterStatus(ctx context.Context) (ClusterStatus, error) {
-	return read[ClusterStatus](ctx, c, "/v1/cluster", nil, nil)
+	status, err := read[ClusterStatus](ctx, c, "/v1/cluster", nil, nil)
+	if err == nil && status.Warnings == nil {
+		status.WarningsIncomplete = true
+	}
+	return status, err
 }
 
 // NewNode describes a node that joins the cluster.

@@ -860,7 +860,7 @@ paths:
       tags: [cluster]
       operationId: clusterStatus
       summary: Get the state of the cluster
-      description: This is the view of the answering node. It works without a leader.
+      description: This is the view of the answering node. It works without a leader, writes nothing, and waits a second for silent nodes.
       responses:
         '200':
           description: The nodes, and the digest of the answering node.
@@ -874,6 +874,8 @@ paths:
                 commands: 2
                 nodes: [{id: n1, role: leader, http: "http://127.0.0.1:8080", cluster: "127.0.0.1:9080", healthy: true, applied_index: 11, last_contact_ms: 0, version: dev, commands: 2}]
                 digest: {index: 11, chain: 5d1f0c3a9be27c84}
+                warnings: [{name: KgsKeysLow, message: the key space pins has 2000 of 10000 keys left, command: kgs keyspace update pins --grow=true, keyspace: pins}]
+                warnings_incomplete: false
   /v1/cluster/watch:
     get:
       tags: [cluster]
@@ -890,7 +892,7 @@ paths:
           content:
             text/event-stream:
               schema: {type: string}
-              example: "event: cluster\ndata: {\"cluster_id\":\"cae9609a01ac59aa\",\"leader\":\"n1\",\"term\":2,\"nodes\":[],\"digest\":{\"index\":11,\"chain\":\"5d1f0c3a9be27c84\"}}\n\n"
+              example: "event: cluster\ndata: {\"cluster_id\":\"cae9609a01ac59aa\",\"leader\":\"n1\",\"term\":2,\"nodes\":[],\"digest\":{\"index\":11,\"chain\":\"5d1f0c3a9be27c84\"},\"warnings\":[],\"warnings_incomplete\":false}\n\n"
   /v1/watch:
     get:
       tags: [links]
@@ -2934,7 +2936,7 @@ components:
 
     Status:
       type: object
-      required: [cluster_id, leader, term, nodes, digest]
+      required: [cluster_id, leader, term, nodes, digest, warnings, warnings_incomplete]
       properties:
         cluster_id: {type: string}
         leader: {type: string, description: 'The id of the leader, or `""` if there is none.'}
@@ -2944,6 +2946,17 @@ components:
         digest: {$ref: '#/components/schemas/Digest'}
         clock: {$ref: '#/components/schemas/Clock'}
         no_geoip: {type: boolean, description: 'This node runs without `--geoip`, so rules with `countries` never apply.'}
+        warnings: {type: array, items: Warning, description: 'What needs a person, the most urgent first. A token that is limited to a domain or a key space gets only the warnings about what it may read.'}
+        warnings_incomplete: {type: boolean, description: 'There may be more warnings, because a node does not answer or runs an older release, or the answering node is not up to date.'}
+    Warning:
+      type: object
+      required: [name, message, command]
+      properties:
+        name: {type: string, description: 'The name of its alert, such as `KgsKeysLow`. Later releases may add names.'}
+        message: {type: string, description: 'One sentence, for people. Its words may change.'}
+        command: {type: string, description: 'A shell command that repairs it, or helps to.'}
+        node: {type: string, description: The id of the node that it is about.}
+        keyspace: {type: string, description: The name of the key space that it is about.}
     Clock:
       type: object
       description: |
@@ -2986,6 +2999,10 @@ components:
         clock_ahead_ms: {type: integer, description: 'How far the node''s clock is ahead of `clock.nodes`. Negative if it is behind.'}
         other_side: {type: string, description: 'A running node from which a recovery has parted this one, as `ID at HOST:PORT`. One of the two sides must be stopped.'}
         slow_write_ms: {type: integer, description: How long the node's latest write to its log took. Only present while its disk is slow.}
+        disk_free_bytes: {type: integer, description: 'The free space on the disk of its data directory. This field and the next three are absent if they are unknown, and for a token that is limited to a domain or a key space.'}
+        disk_total_bytes: {type: integer, description: The size of that disk.}
+        last_backup_at: {type: string, format: date-time, description: 'The time of the newest scheduled backup in its `--backup-dir`.'}
+        certificate_expires_at: {type: string, format: date-time, description: 'When the first of its certificate files, or their CA, expires.'}
     NewNode:
       type: object
       additionalProperties: false

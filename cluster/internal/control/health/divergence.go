@@ -79,6 +79,13 @@ func (d *Divergence) Receive(_ context.Context, from mux.Identity, _ *emptypb.Em
 	return &emptypb.Empty{}, nil
 }
 
+// HasDiverged reports whether a member has recently stopped because its state differs.
+func (d *Divergence) HasDiverged(id string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.counts(id)
+}
+
 // counts reports whether there is a recent report of a member, and it has not been replaced since.
 func (d *Divergence) counts(id string) bool {
 	last, ok := d.reports[id]

@@ -69,6 +69,7 @@ type Guard struct {
 	mu      sync.Mutex
 	known   bool      // the file system reports its free space
 	free    int64     // at the last check, without the missing part of the ballast and the entries logged since
+	total   int64     // size of the file system
 	reserve int64     // required free space
 	noRoom  time.Time // when a write last failed for lack of space
 	level   level
@@ -128,6 +129,7 @@ func (g *Guard) measure() level {
 
 	if err == nil {
 		g.known = true
+		g.total = int64(usage.TotalBytes)
 		g.reserve = int64(min(maxReserve, usage.TotalBytes/4))
 		g.free = int64(usage.AvailBytes)
 		if !g.ballast.Load() { // releasing the ballast must not admit more entries
@@ -192,6 +194,13 @@ func (g *Guard) Free() int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return max(g.free, 0)
+}
+
+// Total returns the size of the disk; 0 if the file system does not report it.
+func (g *Guard) Total() int64 {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.total
 }
 
 // Reserve returns the required free space; 0 if the file system does not report it.

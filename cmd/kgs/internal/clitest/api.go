@@ -39,7 +39,8 @@ func Answer(status int, body string) http.HandlerFunc {
 const Status = `{"cluster_id":"c1","leader":"n1","term":3,"nodes":[` +
 	`{"id":"n2","role":"follower","http":"http://h2:1","cluster":"h2:2","healthy":true,"applied_index":100,"last_contact_ms":12},` +
 	`{"id":"n1","role":"leader","http":"http://h1:1","cluster":"h1:2","healthy":true,"applied_index":110,"last_contact_ms":0},` +
-	`{"id":"n3","role":"follower","http":"","cluster":"h3:2","healthy":false,"problem":"gone","applied_index":0,"last_contact_ms":0}]}`
+	`{"id":"n3","role":"follower","http":"","cluster":"h3:2","healthy":false,"problem":"gone","applied_index":0,"last_contact_ms":0}],` +
+	`"warnings":[],"warnings_incomplete":false}`
 
 // AnswerInTurn is a handler that sends one body after the other; "" means no_leader. It calls
 // end when the last one is requested again.

@@ -4,7 +4,6 @@ package members
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"net/http"
 	"net/url"
@@ -14,7 +13,7 @@ import (
 	"github.com/labstack/echo/v4"
 
 	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/domains"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
@@ -24,11 +23,10 @@ import (
 
 // Node is what this package needs of a *cluster.Node.
 type Node interface {
+	Observed
 	SetClock(ctx context.Context, now time.Time, from string) (cluster.ClockSet, error)
 	Readmit(ctx context.Context, id string) error
-	Keyspaces(ctx context.Context, l cluster.Level) ([]cluster.KeyspaceStats, error)
 	Counts(ctx context.Context, l cluster.Level) (cluster.Counts, error)
-	Status(ctx context.Context) (cluster.Status, error)
 	Join(ctx context.Context, r cluster.JoinRequest) error
 	Remove(ctx context.Context, id string, force bool) error
 	Transfer(ctx context.Context, to string) error
@@ -36,76 +34,17 @@ type Node interface {
 
 // Handler serves the routes for the cluster's members. It is safe for concurrent use.
 type Handler struct {
-	node   Node
-	stream *stream.Hub
-	watch  *watch
-	geoIP  bool
+	node     Node
+	stream   *stream.Hub
+	observer *observer
+	watch    *watch
 }
 
-// New returns a Handler. geoIP says whether this node knows the countries of visitors.
-func New(node Node, stream *stream.Hub, geoIP bool) *Handler {
-	return &Handler{node: node, stream: stream, geoIP: geoIP, watch: &watch{node: node, geoIP: geoIP}}
-}
-
-type statusJSON struct {
-	ClusterID string        `json:"cluster_id"`
-	Leader    string        `json:"leader"` // "" when there is none
-	Term      uint64        `json:"term"`
-	Commands  uint32        `json:"commands,omitempty"` // version of the command set in use
-	Nodes     []client.Node `json:"nodes"`
-	Digest    client.Digest `json:"digest"`
-	Clock     *clockJSON    `json:"clock,omitempty"`
-	NoGeoIP   bool          `json:"no_geoip,omitempty"`
-}
-
-// clockJSON is cluster.Clock.
-type clockJSON struct {
-	Cluster string `json:"cluster"`
-	Nodes   string `json:"nodes"`
-}
-
-// Status is GET /v1/cluster. It returns the view of this node and needs no leader.
-func (h *Handler) Status(ctx context.Context, c echo.Context) error {
-	status, err := h.node.Status(ctx)
-	if err != nil {
-		return err
-	}
-	return respond.JSON(c, http.StatusOK, newStatusJSON(status, h.geoIP))
-}
-
-func newStatusJSON(status cluster.Status, geoIP bool) statusJSON {
-	answer := statusJSON{
-		ClusterID: status.ClusterID,
-		Leader:    status.Leader,
-		Term:      status.Term,
-		Commands:  status.Commands,
-		Nodes:     []client.Node{},
-		Digest:    client.Digest{Index: status.Applied, Chain: fmt.Sprintf("%016x", status.Chain)},
-		NoGeoIP:   !geoIP,
-	}
-
-	for _, n := range status.Nodes {
-		answer.Nodes = append(answer.Nodes, client.Node{
-			ID:            n.ID,
-			Role:          string(n.Role),
-			HTTP:          n.HTTP,
-			Cluster:       n.Cluster,
-			Healthy:       n.Healthy,
-			Problem:       n.Problem,
-			AppliedIndex:  n.Applied,
-			LastContactMS: n.LastContact.Milliseconds(),
-			Version:       n.Version,
-			Commands:      n.Commands,
-			ClockAheadMS:  n.ClockAhead.Milliseconds(),
-			OtherSide:     n.OtherSide,
-			SlowWriteMS:   n.SlowWrite.Milliseconds(),
-		})
-	}
-
-	if c := status.Clock; !c.Cluster.IsZero() {
-		answer.Clock = &clockJSON{strictjson.FormatTime(c.Cluster.UnixMilli()), strictjson.FormatTime(c.Nodes.UnixMilli())}
-	}
-	return answer
+// New returns a Handler. certificates may be nil. geoIP says whether this node knows the countries
+// of visitors.
+func New(node Node, stream *stream.Hub, certificates domains.Certificates, geoIP bool) *Handler {
+	observer := &observer{node: node, certificates: certificates, geoIP: geoIP}
+	return &Handler{node: node, stream: stream, observer: observer, watch: &watch{observer: observer}}
 }
 
 // Join is POST /v1/cluster/nodes.

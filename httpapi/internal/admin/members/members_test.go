@@ -7,14 +7,25 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/apitest"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
+// withoutWebhooks adds the methods that a fake node lacks.
+type withoutWebhooks struct{ *fakenode.Node }
+
+func (withoutWebhooks) Webhooks(context.Context, cluster.Level) ([]*pb.Webhook, error) {
+	return nil, nil
+}
+
+func (withoutWebhooks) DomainSet() *fsm.DomainSet { return nil }
+
 func serve(t *testing.T, node *fakenode.Node) *apitest.API {
 	api := apitest.New(t, node)
-	h := New(node, nil, false)
+	h := New(withoutWebhooks{node}, nil, nil, false)
 	api.Handle("POST /v1/cluster/nodes", h.Join)
 	api.Handle("DELETE /v1/cluster/nodes/:id", h.Remove)
 	api.Handle("POST /v1/cluster/transfer", h.Transfer)
@@ -67,7 +78,7 @@ func TestTransferNamesTheNewLeader(t *testing.T) {
 func TestStreamsShareOnePoller(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		node := &fakenode.Node{}
-		w := &watch{node: node}
+		w := &watch{observer: &observer{node: withoutWebhooks{node}}}
 		wantCalls := func(want int) {
 			t.Helper()
 			time.Sleep(watchPeriod)

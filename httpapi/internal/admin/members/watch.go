@@ -8,7 +8,7 @@ import (
 
 	"github.com/labstack/echo/v4"
 
-	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/httpapi/internal/admin/warnings"
 	"github.com/kgs-cluster/kgs/httpapi/internal/core/keys"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
@@ -36,12 +36,14 @@ func (h *Handler) Watch(_ context.Context, c echo.Context) error {
 	seen := h.watch.enter()
 	defer h.watch.leave()
 
-	var sent view
+	viewer := viewerOf(c)
+	var sentStatus, sentKeyspaces []byte
 	for out := []byte(": \n\n"); ; out = nil { // sent at once, to show that the stream works
 		now, changed := seen.latest()
-		out = appendEvent(out, "cluster", sent.cluster, now.cluster)
-		out = appendEvent(out, "keyspaces", sent.keyspaces, now.keyspaces)
-		sent = now
+		status := now.statusFor(viewer)
+		out = appendEvent(out, "cluster", sentStatus, status)
+		out = appendEvent(out, "keyspaces", sentKeyspaces, now.keyspaces)
+		sentStatus, sentKeyspaces = status, now.keyspaces
 		if len(out) == 0 {
 			out = append(out, ": \n\n"...)
 		}
@@ -67,16 +69,27 @@ func appendEvent(dst []byte, name string, old, data []byte) []byte {
 // watch reads the cluster's state in one goroutine for all streams, because each read contacts
 // every node. Without streams there is no goroutine.
 type watch struct {
-	node  Node
-	geoIP bool
+	observer *observer
 
 	mu       sync.Mutex
 	watchers int
 	poller   *poller // nil: there are no streams
 }
 
-// view is the visible state, each field a line of JSON, or nil if not read yet.
-type view struct{ cluster, keyspaces []byte }
+// view is the visible state. Each field is nil if it was not read yet.
+type view struct {
+	observed  *observation
+	status    []byte // a line of JSON with all that an admin sees, so it shows every change
+	keyspaces []byte // a line of JSON
+}
+
+// statusFor returns the status as a token may see it, as a line of JSON, or nil.
+func (v view) statusFor(viewer warnings.Viewer) []byte {
+	if v.observed == nil {
+		return nil
+	}
+	return jsonLine(v.observed.statusFor(viewer))
+}
 
 // poller is the goroutine that reads the state, and its latest result.
 type poller struct {
@@ -130,27 +143,20 @@ func (w *watch) run(ctx context.Context, seen *poller) {
 	}
 }
 
-// read reads both at the same time, because a node that does not respond may delay either one
-// for a full period. The key spaces are this node's view, which needs no leader.
+// read takes at most a period, even if a node does not respond.
 func (w *watch) read(ctx context.Context) view {
 	ctx, cancel := context.WithTimeout(ctx, watchPeriod)
 	defer cancel()
+	seen := w.observer.observe(ctx)
 
 	var now view
-	var asked sync.WaitGroup
-	asked.Go(func() {
-		if status, err := w.node.Status(ctx); err == nil {
-			now.cluster = jsonLine(newStatusJSON(status, w.geoIP))
-		}
-	})
-
-	asked.Go(func() {
-		if spaces, err := w.node.Keyspaces(ctx, cluster.Local); err == nil {
-			now.keyspaces = jsonLine(keys.NewSpacesJSON(spaces))
-		}
-	})
-
-	asked.Wait()
+	if seen.statusErr == nil {
+		now.observed = seen
+		now.status = now.statusFor(warnings.Viewer{Admin: true})
+	}
+	if seen.keyspacesErr == nil {
+		now.keyspaces = jsonLine(keys.NewSpacesJSON(seen.keyspaces))
+	}
 	return now
 }
 
@@ -167,13 +173,13 @@ func (s *poller) set(now view) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	if now.cluster == nil {
-		now.cluster = s.last.cluster
+	if now.status == nil {
+		now.observed, now.status = s.last.observed, s.last.status
 	}
 	if now.keyspaces == nil {
 		now.keyspaces = s.last.keyspaces
 	}
-	if bytes.Equal(now.cluster, s.last.cluster) && bytes.Equal(now.keyspaces, s.last.keyspaces) {
+	if bytes.Equal(now.status, s.last.status) && bytes.Equal(now.keyspaces, s.last.keyspaces) {
 		return
 	}
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -25,6 +26,7 @@ type Schedule struct {
 	keep     int
 	s3       s3Flags
 	store    store // set by Check
+	outcome  outcome
 }
 
 // Register adds the flags.
@@ -76,6 +78,37 @@ func (f *Schedule) Start(ctx context.Context, node *cluster.Node, log hclog.Logg
 	}
 }
 
+// Report returns the interval between backups, the time of the newest one, and why the latest
+// attempt has failed. All are zero values without a directory. It is safe for concurrent use.
+func (f *Schedule) Report() (interval time.Duration, newest time.Time, failure string) {
+	if f.dir == "" {
+		return 0, time.Time{}, ""
+	}
+
+	f.outcome.mu.Lock()
+	defer f.outcome.mu.Unlock()
+	return f.interval, f.outcome.newest, f.outcome.failure
+}
+
+// outcome is what the scheduler has last found.
+type outcome struct {
+	mu      sync.Mutex
+	newest  time.Time
+	failure string
+}
+
+func (o *outcome) setNewest(newest time.Time) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.newest = newest
+}
+
+func (o *outcome) setFailure(failure string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.failure = failure
+}
+
 // scheduler regularly writes a backup file to a store and removes the oldest ones. The age of
 // the newest file determines when the next one is due. So a restart causes no extra backup, and
 // nodes that share the store take turns.
@@ -89,6 +122,7 @@ type scheduler struct {
 	catchUp func(context.Context) error
 	write   func(context.Context, io.Writer) error
 
+	outcome       *outcome
 	last          prometheus.Gauge
 	lastTimestamp prometheus.Gauge // last, under its newer name
 	failed        prometheus.Counter
@@ -108,6 +142,8 @@ func (f *Schedule) newScheduler(log hclog.Logger, registry prometheus.Registerer
 		every: f.interval,
 		keep:  f.keep,
 		log:   log.Named("backup"),
+
+		outcome: &f.outcome,
 		last: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "kgs_backup_last_success_seconds", Help: "Unix time of the newest backup file in --backup-dir, or 0 if there is none."}),
 		lastTimestamp: prometheus.NewGauge(prometheus.GaugeOpts{
@@ -125,15 +161,20 @@ func (b *scheduler) run(ctx context.Context) {
 	wait := min(b.every, time.Second) // lets the node start up
 	for interrupt.Sleep(ctx, wait) {
 		wait = min(b.every, checkInterval)
-		if err := b.runDue(ctx); err != nil && ctx.Err() == nil {
-			b.failed.Inc()
-			wait = min(b.every, retryInterval)
-			message := "scheduled backup failed"
-			if _, only := err.(deleteError); only {
-				message = "backups work, but old files remain"
-			}
-			b.log.Error(message, "error", err, "again in", wait)
+		err := b.runDue(ctx)
+		if err == nil || ctx.Err() != nil {
+			b.outcome.setFailure("")
+			continue
 		}
+
+		wait = min(b.every, retryInterval)
+		message := "scheduled backup failed"
+		if _, only := err.(deleteError); only {
+			message = "backups work, but old files remain"
+		}
+		b.failed.Inc()
+		b.outcome.setFailure(message + ": " + display.OneLine(err))
+		b.log.Error(message, "error", err, "again in", wait)
 	}
 }
 
@@ -195,6 +236,7 @@ func (b *scheduler) list(ctx context.Context, own series) (stock, error) {
 		return stock{}, err
 	}
 	found := own.stockOf(files)
+	b.outcome.setNewest(found.newest)
 	newest := float64(max(found.newest.Unix(), 0))
 	b.last.Set(newest)
 	b.lastTimestamp.Set(newest)

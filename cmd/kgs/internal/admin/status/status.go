@@ -1,5 +1,5 @@
 // Package status shows the health of a cluster, once or continuously: its leader, its nodes,
-// their clocks, and how many nodes can fail.
+// their clocks, how many nodes can fail, and the warnings.
 package status
 
 import (
@@ -18,13 +18,19 @@ import (
 // NewCommand returns 'kgs cluster status'.
 func NewCommand(f *remote.Flags) *cobra.Command {
 	var every time.Duration
+	var check bool
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show the leader, the health of all nodes, and how many nodes can fail",
+		Short: "Show the health of all nodes, how many can fail, and what needs attention",
 		Long: `Show the leader, the health and the log position of each node, and how many nodes can
-fail before the cluster stops. With --watch, a terminal refreshes it every 2 s until
-Ctrl-C. A file or a pipe gets one block for each change, or one line with --format json.`,
+fail before the cluster stops. Warnings follow: everything that needs a person, each with the
+command that helps.
+
+With --check, the exit code is 2 if a node is unhealthy, if there is a warning, or if the list
+of warnings is incomplete. With --watch, a terminal refreshes the status every 2 s until Ctrl-C.
+A file or a pipe gets one block for each change, or one line with --format json.`,
 		Example: `  kgs cluster status
+  kgs cluster status --check >/dev/null
   kgs cluster status --watch
   kgs cluster status --watch=10s --format json >>changes.jsonl`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -33,6 +39,9 @@ Ctrl-C. A file or a pipe gets one block for each change, or one line with --form
 			}
 			if cmd.Flags().Changed("watch") && every < minWatch {
 				return cli.UsageError(cmd, "--watch=%s: want %s or more", every, minWatch)
+			}
+			if check && every != 0 {
+				return cli.UsageError(cmd, "--check ends after one look, and --watch never: use one of them")
 			}
 			return cli.Args()(cmd, args)
 		},
@@ -44,10 +53,16 @@ Ctrl-C. A file or a pipe gets one block for each change, or one line with --form
 			if err != nil {
 				return err
 			}
-			return s.Out.Print(status, func(t *display.Table) { statusTable(t, status) })
+
+			err = s.Out.Print(status, func(t *display.Table) { statusTable(t, status) })
+			if err != nil || !check {
+				return err
+			}
+			return needsAttention(status)
 		}),
 	}
 
+	cmd.Flags().BoolVar(&check, "check", false, "exit with code 2 unless all nodes are healthy and there is no warning")
 	cmd.Flags().DurationVar(&every, "watch", 0, "repeat at this interval")
 	cmd.Flags().Lookup("watch").NoOptDefVal = watchEvery
 	return cmd

@@ -42,7 +42,8 @@ func TestStatusRemarks(t *testing.T) {
 		`{"id":"n1","role":"leader","http":"h1","cluster":"c1","healthy":true,"applied_index":9000,"last_contact_ms":0,"version":"v2"},` +
 		`{"id":"n2","role":"follower","http":"h2","cluster":"c2","healthy":true,"applied_index":8000,"last_contact_ms":4600,"version":"v1"},` +
 		`{"id":"n3","role":"follower","http":"h3","cluster":"c3","healthy":true,"applied_index":7999,"last_contact_ms":3000,"version":"v2"},` +
-		`{"id":"n4","role":"nonvoter","http":"h4","cluster":"c4","healthy":false,"problem":"gone","applied_index":0,"last_contact_ms":0}]}`
+		`{"id":"n4","role":"nonvoter","http":"h4","cluster":"c4","healthy":false,"problem":"gone","applied_index":0,"last_contact_ms":0}],` +
+		`"warnings":[],"warnings_incomplete":false}`
 	url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster": clitest.Answer(200, answer)})
 	kgs.CheckOutput(t, url, []string{"cluster", "status"}, `cluster c1   leader n1   term 3
 

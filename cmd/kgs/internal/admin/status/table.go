@@ -38,6 +38,7 @@ func statusTable(t *display.Table, status client.ClusterStatus) {
 	for _, remark := range clusterRemarks(status, nodes) {
 		t.Row(display.Cell{Text: remark, Style: display.Warning})
 	}
+	warningLines(t, status)
 }
 
 // nodeRow returns the cells of a node, without its version.
@@ -83,22 +84,19 @@ func toleranceCell(nodes []client.Node, leader string) display.Cell {
 	return cell
 }
 
-// clusterRemarks returns everything that needs attention.
+// clusterRemarks returns what explains the table of nodes.
 func clusterRemarks(status client.ClusterStatus, nodes []client.Node) []string {
 	var newestCommands uint32
 	for _, n := range nodes {
 		newestCommands = max(newestCommands, n.Commands)
 	}
 
-	remarks := otherSides(nodes)
+	var remarks []string
 	for _, n := range nodes {
 		remarks = append(remarks, nodeRemarks(status, n, newestCommands)...)
 	}
-
-	if ahead := status.Clock.Cluster.Sub(status.Clock.Nodes); ahead > maxClockOffset {
-		remarks = append(remarks, fmt.Sprintf(
-			"the cluster's clock, by which links expire, is %s; see 'kgs help cluster clock'",
-			aheadOf(ahead, "the nodes'")))
+	if status.Warnings == nil {
+		remarks = append(remarks, remarksForOlderNode(status, nodes)...)
 	}
 
 	// If a majority runs, the other remarks say what it lacks.
@@ -135,11 +133,25 @@ func nodeRemarks(status client.ClusterStatus, n client.Node, newestCommands uint
 		add("%s needs an upgrade: it supports command set %d, another node %d; the cluster uses %d",
 			n.ID, n.Commands, newestCommands, status.Commands)
 	}
+	return remarks
+}
 
-	ahead := time.Duration(n.ClockAheadMS) * time.Millisecond
-	if n.Problem == "" && ahead.Abs() > maxClockOffset {
-		add("%s: its clock is %s; correct the one that is wrong",
-			n.ID, aheadOf(ahead, "that of the answering node"))
+// remarksForOlderNode returns what the warnings would say about a split brain and about clocks, if
+// the answering node had warnings.
+func remarksForOlderNode(status client.ClusterStatus, nodes []client.Node) []string {
+	remarks := otherSides(nodes)
+	for _, n := range nodes {
+		ahead := time.Duration(n.ClockAheadMS) * time.Millisecond
+		if n.Problem == "" && ahead.Abs() > maxClockOffset {
+			remarks = append(remarks, fmt.Sprintf("%s: its clock is %s; correct the one that is wrong",
+				n.ID, aheadOf(ahead, "that of the answering node")))
+		}
+	}
+
+	if ahead := status.Clock.Cluster.Sub(status.Clock.Nodes); ahead > maxClockOffset {
+		remarks = append(remarks, fmt.Sprintf(
+			"the cluster's clock, by which links expire, is %s; see 'kgs help cluster clock'",
+			aheadOf(ahead, "the nodes'")))
 	}
 	return remarks
 }

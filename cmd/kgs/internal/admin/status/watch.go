@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -148,7 +149,8 @@ func printChanges(s *remote.Session) func(view) error {
 var numbers = regexp.MustCompile(`[0-9]+`)
 
 // fingerprint is equal for views that look the same to users: it ignores the progress of the
-// log and of the clocks, the time since the last contact, and how slow a slow disk is.
+// log and of the clocks, the time since the last contact, how slow a slow disk is, the free
+// space and the latest backup of a node, and the figures in warnings.
 func (v view) fingerprint() string {
 	if v.err != nil {
 		return "unreached"
@@ -167,6 +169,8 @@ func (v view) fingerprint() string {
 		n.AppliedIndex = 0
 		n.LastContactMS = 0
 		n.ClockAheadMS = 0
+		n.DiskFreeBytes = nil
+		n.LastBackupAt = time.Time{}
 		n.SlowWriteMS = min(n.SlowWriteMS, 1)
 		n.Problem = numbers.ReplaceAllString(n.Problem, "")
 		if lags {
@@ -178,6 +182,12 @@ func (v view) fingerprint() string {
 		if wrongClock {
 			n.ClockAheadMS = 1
 		}
+	}
+
+	s.Warnings = slices.Clone(s.Warnings)
+	for i := range s.Warnings {
+		w := &s.Warnings[i]
+		w.Message = numbers.ReplaceAllString(w.Message, "")
 	}
 
 	text, _ := json.Marshal([]any{s, clockAhead}) // cannot fail for these types

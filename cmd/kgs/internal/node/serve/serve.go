@@ -184,6 +184,7 @@ func (p *process) configure(httpAddr net.Addr) error {
 	c.Reserved, c.Version = httpapi.Reserved, p.version
 	c.Fatal = func(err error) { p.stop(fatalError{err}) }
 	c.Leave = func() { p.stop(errLeaving) }
+	c.Process = p.report
 	if p.flags.auth == "on" {
 		c.AdminToken = showAdminToken(p.stdout)
 	}

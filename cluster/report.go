@@ -1,0 +1,91 @@
+package cluster
+
+import (
+	"strings"
+	"time"
+
+	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+)
+
+// Report is what a node says about the things that an admin looks after.
+type Report struct {
+	// The disk of its data directory, in bytes. All are 0 if the file system does not tell.
+	DiskFree    int64
+	DiskTotal   int64
+	DiskReserve int64 // with less free space, the disk is full
+	// DiskFull is also set if writes fail despite free space, as under a quota.
+	DiskFull bool
+
+	Uptime  time.Duration
+	Process ProcessReport
+}
+
+// ProcessReport is the part of a Report that only the program around the node knows.
+type ProcessReport struct {
+	BackupInterval time.Duration // 0 if the node schedules no backups
+	LastBackup     time.Time     // of the newest scheduled backup; zero if there is none
+	BackupFailure  string        // why the latest attempt has failed; "" if it has not
+
+	// When the certificate file of a port, or its CA, expires. The time is zero if the port has no
+	// file of its own, and the Unix epoch if the file cannot be loaded.
+	ClusterCertificateEnds time.Time
+	HTTPCertificateEnds    time.Time
+}
+
+// ownReport returns this node's Report for its status.
+func (n *Node) ownReport() *clusterpb.Report {
+	var process ProcessReport
+	if n.cfg.Process != nil {
+		process = n.cfg.Process()
+	}
+
+	return &clusterpb.Report{
+		DiskFree:               n.dir.Disk.Free(),
+		DiskTotal:              n.dir.Disk.Total(),
+		DiskReserve:            n.dir.Disk.Reserve(),
+		BackupIntervalMs:       process.BackupInterval.Milliseconds(),
+		LastBackup:             optionalMillis(process.LastBackup),
+		ClusterCertificateEnds: optionalMillis(process.ClusterCertificateEnds),
+		HttpCertificateEnds:    optionalMillis(process.HTTPCertificateEnds),
+
+		// An error can quote a file's name, and protobuf encodes only UTF-8.
+		BackupFailure: strings.ToValidUTF8(process.BackupFailure, "?"),
+	}
+}
+
+// reportOf returns the Report in the status of a member, or nil if it has none.
+func reportOf(status *clusterpb.StatusResponse) *Report {
+	r := status.Report
+	if r == nil {
+		return nil
+	}
+
+	return &Report{
+		DiskFree:    r.DiskFree,
+		DiskTotal:   r.DiskTotal,
+		DiskReserve: r.DiskReserve,
+		DiskFull:    status.DiskFull != "",
+		Uptime:      time.Duration(status.UptimeMs) * time.Millisecond,
+		Process: ProcessReport{
+			BackupInterval:         time.Duration(r.BackupIntervalMs) * time.Millisecond,
+			LastBackup:             optionalTime(r.LastBackup),
+			BackupFailure:          r.BackupFailure,
+			ClusterCertificateEnds: optionalTime(r.ClusterCertificateEnds),
+			HTTPCertificateEnds:    optionalTime(r.HttpCertificateEnds),
+		},
+	}
+}
+
+func optionalMillis(t time.Time) *int64 {
+	if t.IsZero() {
+		return nil
+	}
+	return new(t.UnixMilli())
+}
+
+func optionalTime(millis *int64) time.Time {
+	if millis == nil {
+		return time.Time{}
+	}
+	return time.UnixMilli(*millis).UTC()
+}

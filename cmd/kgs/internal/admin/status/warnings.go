@@ -1,0 +1,62 @@
+package status
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+// warningLines writes each warning with its command. It writes nothing if there is nothing to do.
+func warningLines(t *display.Table, status client.ClusterStatus) {
+	if len(status.Warnings) == 0 && !status.WarningsIncomplete {
+		return
+	}
+
+	// These are lines and not rows, because a narrow terminal must not shorten a command.
+	t.Line("")
+	for _, w := range status.Warnings {
+		t.StyledLine(display.Warning, "%s", display.Printable(w.Name+": "+w.Message))
+		t.Line("    %s", display.Printable(w.Command))
+	}
+	if status.WarningsIncomplete {
+		t.StyledLine(display.Warning, "%s", whyIncomplete(status))
+	}
+}
+
+func whyIncomplete(status client.ClusterStatus) string {
+	const incomplete = "the list of warnings is incomplete"
+	isUnhealthy := func(n client.Node) bool { return !n.Healthy }
+
+	switch {
+	case status.Warnings == nil:
+		return incomplete + ": the answering node runs an older version, which has none"
+	case slices.ContainsFunc(status.Nodes, isUnhealthy):
+		return incomplete + " until all nodes are healthy"
+	}
+	return incomplete + ": a node runs an older version, or has just started"
+}
+
+// needsAttention returns the error of --check, or nil. The error names the findings, because cron
+// may mail nothing else.
+func needsAttention(status client.ClusterStatus) error {
+	var findings []string
+	for _, n := range byID(status.Nodes) {
+		if !n.Healthy {
+			findings = append(findings, n.ID+" is unhealthy")
+		}
+	}
+	for _, w := range status.Warnings {
+		findings = append(findings, w.Name)
+	}
+	if status.WarningsIncomplete {
+		findings = append(findings, "the list of warnings is incomplete")
+	}
+
+	if len(findings) == 0 {
+		return nil
+	}
+	return errors.New("the cluster needs attention: " + strings.Join(slices.Compact(findings), ", "))
+}

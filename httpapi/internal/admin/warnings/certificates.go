@@ -1,0 +1,77 @@
+package warnings
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/domains"
+)
+
+// renewBefore is how long before its end a certificate file should be replaced.
+const renewBefore = 14 * day
+
+func (l *List) checkCertificates(f Facts) {
+	for _, n := range f.Status.Nodes {
+		if n.Report == nil {
+			continue
+		}
+
+		if state := describeEnd(n.Report.Process.ClusterCertificateEnds, f.now()); state != "" {
+			l.add(inMetrics, client.Warning{
+				Name:    certificateEnds,
+				Message: fmt.Sprintf("the --tls-cert of %s, or its CA, %s: renew it", n.ID, state),
+				Command: "kgs help tls init",
+				Node:    n.ID,
+			})
+		}
+		if state := describeEnd(n.Report.Process.HTTPCertificateEnds, f.now()); state != "" {
+			l.add(inMetrics, client.Warning{
+				Name:    certificateEnds,
+				Message: fmt.Sprintf("the --http-tls-cert of %s %s: copy a new certificate and key over its files", n.ID, state),
+				Command: "kgs help serve",
+				Node:    n.ID,
+			})
+		}
+	}
+
+	for _, c := range f.Certificates {
+		l.checkOrder(c)
+	}
+}
+
+// describeEnd says when a certificate file ends. It returns "" if there is none, or still time.
+func describeEnd(end, now time.Time) string {
+	switch {
+	case end.IsZero(), end.Sub(now) >= renewBefore:
+		return ""
+	case end.Unix() == 0:
+		return "cannot be loaded"
+	case end.Before(now):
+		return "expired at " + timeText(end)
+	}
+	return "expires at " + timeText(end)
+}
+
+// checkOrder warns about a certificate from the CA. The cluster renews these itself, so their end
+// alone needs nobody.
+func (l *List) checkOrder(c domains.Served) {
+	w := warning{source: inDomains, domain: c.Domain}
+	w.Command = command("kgs", "domains", "retry", c.RetryAs)
+
+	switch {
+	case c.State == client.CertificateExpired:
+		w.Name = certificateExpired
+		w.Message = fmt.Sprintf("the certificate of %s has expired, so browsers refuse its links", c.Name)
+	case c.Cause != "":
+		w.Name = certificateOrderFails
+		w.Message = "the cluster cannot get a certificate for " + c.Name
+	default:
+		return
+	}
+
+	if c.Detail != "" {
+		w.Message += ": " + c.Detail
+	}
+	l.warnings = append(l.warnings, w)
+}

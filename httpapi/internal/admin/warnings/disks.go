@@ -1,0 +1,35 @@
+package warnings
+
+import (
+	"fmt"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+// lowDiskReserves is how many times its reserve a disk should have free.
+const lowDiskReserves = 8
+
+func (l *List) checkDisks(f Facts) {
+	const advice = "enlarge the volume, or free space on that machine"
+
+	for _, n := range f.Status.Nodes {
+		switch r := n.Report; {
+		case r == nil:
+		case r.DiskFull:
+			// The node's Problem says so too.
+			l.add(inStatus, client.Warning{
+				Name:    diskFull,
+				Message: fmt.Sprintf("the disk of %s is full: %s", n.ID, advice),
+				Command: "df -h",
+				Node:    n.ID,
+			})
+		case r.DiskFree < lowDiskReserves*r.DiskReserve:
+			l.add(inMetrics, client.Warning{
+				Name:    diskLow,
+				Message: fmt.Sprintf("the disk of %s has only %d MiB free: %s", n.ID, r.DiskFree>>20, advice),
+				Command: "df -h",
+				Node:    n.ID,
+			})
+		}
+	}
+}

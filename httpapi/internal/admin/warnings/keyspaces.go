@@ -1,0 +1,77 @@
+package warnings
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+const (
+	lowShare             = 0.25 // of all keys
+	nearlyExhaustedShare = 0.1
+
+	minForecast = 30 * day
+	// minUse is how long a key space must be in use before its forecast counts. A large first take
+	// makes it far too short.
+	minUse = day
+)
+
+func (l *List) checkKeyspaces(f Facts) {
+	for _, space := range f.Keyspaces {
+		if space.Codes.GetRedemptionsLost() {
+			l.add(inKeyspaces, client.Warning{
+				Name: redemptionsLost,
+				Message: fmt.Sprintf("no code of %s can be redeemed, because a recovery or a restore may have lost redemptions: "+
+					"compare them with your orders first", space.Name),
+				Command:  command("kgs", "keyspace", "update", space.Name, "--accept-lost-redemptions"),
+				Keyspace: space.Name,
+			})
+		}
+		l.checkKeysLeft(space, f.now())
+	}
+}
+
+// checkKeysLeft adds at most one warning: the more urgent one.
+func (l *List) checkKeysLeft(space cluster.KeyspaceStats, now time.Time) {
+	if space.Grows || space.Size == 0 {
+		return
+	}
+
+	w := client.Warning{
+		Message:  fmt.Sprintf("the key space %s has %d of %d keys left", space.Name, space.Left, space.Size),
+		Keyspace: space.Name,
+	}
+
+	switch share := float64(space.Left) / float64(space.Size); {
+	case share < nearlyExhaustedShare:
+		w.Name = keysNearlyExhausted
+	case runsOutSoon(space):
+		w.Name = keysNearlyExhausted
+		w.Message += fmt.Sprintf(", enough for less than %d days", max(space.Exhausted/day+1, 2))
+	case share <= lowShare:
+		w.Name = keysLow
+	default:
+		return
+	}
+
+	if space.GrowthBlocked == "" {
+		w.Message += ": allow longer keys, or move its users to another key space"
+		w.Command = command("kgs", "keyspace", "update", space.Name, "--grow=true")
+	} else {
+		w.Message += ", and cannot grow: move its users to another key space"
+		w.Command = command("kgs", "keyspace", "stats", space.Name)
+	}
+	l.add(inKeyspaces, w)
+}
+
+// runsOutSoon reports whether a forecast that deserves trust is too short.
+func runsOutSoon(space cluster.KeyspaceStats) bool {
+	if space.Exhausted == 0 || space.Exhausted >= minForecast {
+		return false
+	}
+
+	consumed := space.Size - space.Left - space.Burned - space.Excluded
+	return float64(consumed) >= space.Rate*minUse.Seconds()
+}

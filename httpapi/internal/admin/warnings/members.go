@@ -1,0 +1,109 @@
+package warnings
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+// watchCommand shows the progress of a repair that no command of kgs can make.
+const watchCommand = "kgs status --watch"
+
+// checkMembers warns about the leader, unhealthy nodes, a split brain and mixed versions.
+func (l *List) checkMembers(f Facts) {
+	l.checkLeader(f.Status)
+	for _, n := range f.Status.Nodes {
+		l.checkHealth(n)
+	}
+	l.checkOtherSides(f.Status.Nodes)
+	l.checkVersions(f.Status.Nodes)
+}
+
+// checkLeader ignores a short election, in which the nodes stay healthy.
+func (l *List) checkLeader(status cluster.Status) {
+	isHealthy := func(n cluster.NodeStatus) bool { return n.Healthy }
+	if status.Leader != "" || slices.ContainsFunc(status.Nodes, isHealthy) {
+		return
+	}
+
+	l.add(inStatus, client.Warning{
+		Name:    noLeader,
+		Message: "no leader is known, so writes wait: a majority of the voters must run and reach one another",
+		Command: watchCommand,
+	})
+}
+
+// checkHealth adds at most one warning about a node. Its Problem has the details.
+func (l *List) checkHealth(n cluster.NodeStatus) {
+	w := client.Warning{Node: n.ID, Command: watchCommand}
+	if n.HTTP != "" {
+		w.Command = command("kgs", "health", "--addr", n.HTTP)
+	}
+
+	switch {
+	case n.Healthy:
+		return
+	case n.Diverged:
+		w.Name = diverged
+		w.Message = n.ID + " has stopped because its state differs from the leader's: copy its directory and log, then let it rejoin"
+		w.Command = "kgs help cluster rejoin"
+	case n.Silent:
+		w.Name = nodeDown
+		w.Message = n.ID + " does not answer: start it, or open the way to its cluster port"
+	case n.Report != nil && n.Report.DiskFull:
+		return // checkDisks names the cause
+	default:
+		w.Name = nodeNotReady
+		w.Message = n.ID + " runs, but is not healthy: " + n.Problem
+	}
+	l.add(inStatus, w)
+}
+
+// checkOtherSides adds a warning for each node of another side that the members have met.
+func (l *List) checkOtherSides(nodes []cluster.NodeStatus) {
+	met := map[string]bool{}
+	for _, n := range nodes {
+		if n.OtherSide != "" {
+			met[n.OtherSide] = true
+		}
+	}
+
+	for _, other := range slices.Sorted(maps.Keys(met)) {
+		l.add(inStatus, client.Warning{
+			Name:    otherSide,
+			Message: fmt.Sprintf("another side of this cluster runs on %s since a recovery: stop one side, and let its nodes rejoin", other),
+			Command: "kgs help cluster rejoin",
+		})
+	}
+}
+
+// checkVersions also compares command sets, because all builds from source may be called "dev".
+func (l *List) checkVersions(nodes []cluster.NodeStatus) {
+	idsByBuild := map[string][]string{}
+	for _, n := range nodes {
+		if !n.Silent {
+			build := fmt.Sprintf("%s with command set %d", n.Version, n.Commands)
+			idsByBuild[build] = append(idsByBuild[build], n.ID)
+		}
+	}
+	if len(idsByBuild) < 2 {
+		return
+	}
+
+	var groups []string
+	for build, ids := range idsByBuild {
+		slices.Sort(ids)
+		groups = append(groups, strings.Join(ids, ", ")+": "+build)
+	}
+	slices.Sort(groups)
+
+	l.add(inStatus, client.Warning{
+		Name:    mixedVersions,
+		Message: fmt.Sprintf("the nodes run different versions (%s): finish the upgrade, one node at a time", strings.Join(groups, "; ")),
+		Command: watchCommand,
+	})
+}

@@ -1,0 +1,150 @@
+// Package warnings lists everything in a cluster that needs a person (P13).
+//
+// [Find] is a pure function of what the nodes know now. It keeps no history, so a warning appears
+// with its cause and goes with the repair. A warning has the name and the threshold of an alert in
+// deploy/prometheus-alerts.yaml, but does not wait as the alert does. alerts_test.go keeps the two
+// in step, and says why each of the other alerts has no warning.
+//
+// Each subject has a file. [List.For] decides what a token may see.
+package warnings
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/domains"
+)
+
+// The names of the warnings. They are part of the API.
+const (
+	noLeader           = "KgsNoLeader"
+	otherSide          = "KgsOtherSide"
+	diverged           = "KgsDiverged"
+	diskFull           = "KgsDiskFull"
+	clusterClockAhead  = "KgsClusterClockAhead"
+	redemptionsLost    = "KgsRedemptionsLost"
+	certificateExpired = "KgsCertificateExpired"
+
+	nodeDown              = "KgsNodeDown"
+	nodeNotReady          = "KgsNodeNotReady"
+	keysNearlyExhausted   = "KgsKeysNearlyExhausted"
+	diskLow               = "KgsDiskLow"
+	clockWrong            = "KgsClockWrong"
+	backupsFail           = "KgsBackupsFail"
+	backupOld             = "KgsBackupOld"
+	certificateEnds       = "KgsCertificateEnds"
+	certificateOrderFails = "KgsCertificateOrderFails"
+	keysLow               = "KgsKeysLow"
+	webhookPaused         = "KgsWebhookPaused"
+	webhookFails          = "KgsWebhookFails"
+	webhookBehind         = "KgsWebhookBehind"
+	mixedVersions         = "KgsMixedVersions"
+)
+
+// byUrgency is the order of the list. The names of critical alerts come first.
+var byUrgency = []string{
+	noLeader, otherSide, diverged, diskFull, clusterClockAhead, redemptionsLost, certificateExpired,
+
+	nodeDown, nodeNotReady, keysNearlyExhausted, diskLow, clockWrong, backupsFail, backupOld,
+	certificateEnds, certificateOrderFails, keysLow, webhookPaused, webhookFails, webhookBehind,
+	mixedVersions,
+}
+
+const day = 24 * time.Hour
+
+// Facts are what the answering node knows.
+type Facts struct {
+	Self   string // the id of the answering node
+	Status cluster.Status
+
+	// These come from its own copy of the state.
+	Keyspaces    []cluster.KeyspaceStats
+	Webhooks     []*pb.Webhook
+	Certificates []domains.Served
+	// StateUnread is set if it could not read all of them.
+	StateUnread bool
+}
+
+// now returns the time on which the nodes agree.
+func (f Facts) now() time.Time { return f.Status.Clock.Nodes }
+
+// List is the warnings of a cluster, the most urgent first.
+type List struct {
+	// Incomplete is set if there may be more.
+	Incomplete bool
+
+	warnings []warning
+}
+
+// warning is a client.Warning, and who may see it.
+type warning struct {
+	client.Warning
+	source source
+	domain string // for inDomains
+	// cause completes the message for admins. Other tokens cannot read it elsewhere.
+	cause string
+}
+
+// Find returns the warnings that follow from the facts.
+func Find(f Facts) List {
+	var l List
+	l.checkMembers(f)
+	l.checkDisks(f)
+	l.checkClocks(f)
+	l.checkKeyspaces(f)
+	l.checkBackups(f)
+	l.checkCertificates(f)
+	l.checkWebhooks(f)
+
+	slices.SortStableFunc(l.warnings, func(a, b warning) int {
+		return cmp.Or(
+			cmp.Compare(slices.Index(byUrgency, a.Name), slices.Index(byUrgency, b.Name)),
+			cmp.Compare(a.Node, b.Node),
+			cmp.Compare(a.Keyspace, b.Keyspace),
+		)
+	})
+
+	l.Incomplete = isIncomplete(f)
+	return l
+}
+
+func (l *List) add(source source, w client.Warning) {
+	l.warnings = append(l.warnings, warning{Warning: w, source: source})
+}
+
+// isIncomplete reports whether facts are missing. That is so if a member has sent no report, or if
+// the answering node is not healthy, because its state may then be old.
+func isIncomplete(f Facts) bool {
+	isCurrent := false
+	for _, n := range f.Status.Nodes {
+		if n.Report == nil {
+			return true
+		}
+		if n.ID == f.Self {
+			isCurrent = n.Healthy
+		}
+	}
+	return f.StateUnread || !isCurrent
+}
+
+// command joins words into a line that a shell splits into the same words.
+func command(words ...string) string {
+	const safe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:="
+
+	quoted := make([]string, len(words))
+	for i, word := range words {
+		quoted[i] = word
+		if strings.Trim(word, safe) != "" {
+			quoted[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+		}
+	}
+	return strings.Join(quoted, " ")
+}
+
+// timeText returns a time as the API writes it, to the second.
+func timeText(t time.Time) string { return t.UTC().Format(time.RFC3339) }
