@@ -159,6 +159,10 @@ groups:
           description: >-
             'kgs keyspace stats NAME' shows how long they will last. Plan for a key space with longer keys, or let this
             one grow: 'kgs keyspace update NAME --grow=true'. A recovery burns keys, so do not wait for the last ones.
+            {{- with printf "max(kgs_keys_returned{job='%s', keyspace='%s'}) > 0" $labels.job $labels.keyspace | query }}
+            {{ . | first | value | printf "%.0f" }} returned keys come back
+            {{- with printf "max(kgs_keys_returned_wait_seconds{job='%s', keyspace='%s'})" $labels.job $labels.keyspace | query }}
+            within {{ . | first | value | humanizeDuration }}{{ end }}.{{ end }}
 
       - alert: KgsKeysNearlyExhausted
         # A large first take makes the forecast of a new key space far too short. So the forecast counts only after a
@@ -183,6 +187,10 @@ groups:
             At kgs_keys_free_ratio 0 no more keys are handed out. Have callers return what they do not use, move them to a
             key space with longer keys, or let this one grow: kgs keyspace update NAME --grow=true; kgs keyspace stats NAME
             says if it cannot grow.
+            {{- with printf "max(kgs_keys_returned{job='%s', keyspace='%s'}) > 0" $labels.job $labels.keyspace | query }}
+            {{ . | first | value | printf "%.0f" }} returned keys come back
+            {{- with printf "max(kgs_keys_returned_wait_seconds{job='%s', keyspace='%s'})" $labels.job $labels.keyspace | query }}
+            within {{ . | first | value | humanizeDuration }}{{ end }}.{{ end }}
 
       - alert: KgsKeysGetLonger
         # The same condition, for key spaces that grow.

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/kgs-cluster/kgs/fsm/internal/core/keytable"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/tally"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -26,4 +27,17 @@ type KeyCounts = tally.Counts
 // rows still count as buffered.
 func CountKeys(lengths []*pb.Keyspace, unreported uint64, now int64) KeyCounts {
 	return tally.Count(lengths, unreported, now)
+}
+
+// Comeback says when the returned keys of a key space can be issued again. Its method
+// Describe(now) says that in words. Its fields are:
+//
+//	Keys  uint64    // the keys in quarantine
+//	First time.Time // the end of the earliest quarantine; zero without keys, and may be in the past
+//	Last  time.Time // the end of the latest one
+type Comeback = keytable.Comeback
+
+// Comeback returns the Comeback of the key space with these lengths.
+func (m *Machine) Comeback(lengths []*pb.Keyspace) (Comeback, error) {
+	return keytable.ReadComeback(m.db, lengths)
 }

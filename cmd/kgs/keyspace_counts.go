@@ -14,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
@@ -75,7 +76,7 @@ rate of the past week. Its definition and the details follow. These counts add u
 
   issued        received by callers or links, and not returned
   left          can still be issued; buffered ones are in the leader's memory
-  returned      are left again after 25 hours
+  returned      are left again after 25 hours; the row waiting says when
   lost          were in the memory of a leader that crashed
   burned        given up by a restore, a recovery or a floor
   excluded      by 'kgs keys exclude'
@@ -120,6 +121,7 @@ func keyspaceStatsRows(t *display.Table, k client.Keyspace) {
 	t.Row("sum", sumOfCounts(k))
 	t.Row("keys/s", fmt.Sprintf("%.1f", k.Rate))
 	t.Row("exhausted", exhaustion(k))
+	t.RowIf(comeback(k) != "", "waiting", comeback(k))
 
 	if c := k.Codes; c != nil {
 		t.Row("codes", c.Issued)
@@ -204,6 +206,9 @@ func warnIfLow(w io.Writer, k client.Keyspace) {
 		percent := math.Floor(1000*float64(k.Left)/float64(k.Size)) / 10
 		state = fmt.Sprintf("only %d of %d keys are left (%g%%)", k.Left, k.Size, percent)
 	}
+	if back := comeback(k); back != "" {
+		state += "; " + back
+	}
 
 	advice := fmt.Sprintf("create another key space, or allow longer keys with 'kgs keyspace update %s --grow'", k.Name)
 	if k.Grows {
@@ -212,6 +217,17 @@ func warnIfLow(w io.Writer, k client.Keyspace) {
 		advice = "create another key space, because this one cannot grow"
 	}
 	fmt.Fprintf(w, "warning: %s: %s; %s\n", k.Name, state, advice)
+}
+
+// comeback says how many returned keys come back, and when. It returns "" if none wait, or if the
+// node is too old to send the times.
+func comeback(k client.Keyspace) string {
+	if k.LastBackAt.IsZero() {
+		return ""
+	}
+
+	back := fsm.Comeback{Keys: k.Returned, First: k.FirstBackAt, Last: k.LastBackAt}
+	return back.Describe(time.Now())
 }
 
 // forecast returns the time until no key is left. ok is false if that is not in sight.

@@ -61,6 +61,12 @@ func TestKeyspaceBoundsAndWarnings(t *testing.T) {
 		{"grows", `"issued":999,"left":1,"grows":true`, "999 1", "left 1", "one character longer"},
 		{"cannot grow", `"issued":999,"left":1,"growth_blocked":"x"`, "999 1", "left 1", "cannot grow"},
 		{"empty", `"issued":1000,"blocked_words":1`, "1000 0 empty", "left 0 lasts no key is left", "no key is left"},
+		{
+			"returned keys wait", `"issued":400,"returned":600,"first_back_at":"2999-01-01T10:00:00Z","last_back_at":"2999-01-02T09:00:00Z"`,
+			"400 0 empty", "waiting 600 returned keys come back between 2999-01-01T10:00:00Z and 2999-01-02T09:00:00Z",
+			"no key is left; 600 returned keys come back between 2999-01-01T10:00:00Z and",
+		},
+		{"returned keys at an old node", `"issued":400,"returned":600`, "400 0 empty", "returned 600", "no key is left; create"},
 		{"blocked words", `"left":1000,"blocked_words":1`, "0 <=1000", "left at most 1000: kgs finds", ""},
 		{"old data", `"issued":9,"issued_uncertain":5,"left":991`, "<=9 991", "issued at most 9: an older release counted 5", ""},
 		{"old node", `"used":100,"buffered":60,"lost":7,"returned":3`, "<=30 960", "30 issued + 960 left", ""},

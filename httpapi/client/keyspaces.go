@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"time"
 )
 
 // Keyspace is the state of a key space. Counts are numbers of keys.
@@ -42,6 +43,11 @@ type Keyspace struct {
 	Returned  uint64 `json:"returned"`
 	Buffered  uint64 `json:"buffered"`
 	Lost      uint64 `json:"lost"`
+
+	// FirstBackAt and LastBackAt are when the first and the last of the returned keys can be issued
+	// again, or zero if none wait. After that time, keys count as returned until kgs needs them.
+	FirstBackAt time.Time `json:"first_back_at,omitempty,omitzero"`
+	LastBackAt  time.Time `json:"last_back_at,omitempty,omitzero"`
 
 	// Rate is the number of keys that leave the key space per second, averaged over up to a week.
 	Rate float64 `json:"rate"`

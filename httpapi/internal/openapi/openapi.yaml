@@ -2901,6 +2901,8 @@ components:
         unused: {type: integer}
         used: {type: integer}
         returned: {type: integer, description: 'Returned keys, which become unused again after 25 hours.'}
+        first_back_at: {type: string, format: date-time, description: 'When the first of the returned keys can be issued again. After that, they count as `returned` until kgs needs them.'}
+        last_back_at: {type: string, format: date-time, description: When the last of the returned keys can be issued again.}
         buffered: {type: integer, description: Keys in the leader's memory.}
         lost: {type: integer, description: Keys that were in the memory of leaders that crashed. They are never issued.}
         rate: {type: number, description: 'Keys that leave the key space per second, averaged over up to a week. Burned and excluded keys do not count.'}

@@ -25,6 +25,9 @@ export interface Keyspace {
   exhausted_in_seconds: number | null;
 
   returned: number;
+  /** When the first and the last of the returned keys can be issued again. */
+  first_back_at?: string;
+  last_back_at?: string;
   lost: number;
   /** By restores, recoveries and floors. */
   burned: number;

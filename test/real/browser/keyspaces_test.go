@@ -119,6 +119,12 @@ func TestKeyspaceCards(t *testing.T) {
 			health:  "Keys run out",
 		},
 		{
+			fields:  `issued: 999000, returned: 1000, left: 0, first_back_at: "2999-01-01T10:00:00Z", last_back_at: "2999-01-02T09:00:00Z"`,
+			figures: "999,000|0|none",
+			text:    "1,000 returned keys can be issued again: the first from",
+			health:  "Keys run out",
+		},
+		{
 			fields:  `issued: 500, issued_uncertain: 400, left: 999500`,
 			figures: "at most 500|999,500|no end in sight",
 			text:    "400 keys had been used before",

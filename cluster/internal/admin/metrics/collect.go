@@ -54,6 +54,9 @@ var (
 	keysFree     = describe("keys_free_ratio", prometheus.GaugeValue, "kgs_keys_left divided by kgs_keys_size: at 0 the key space is exhausted.", "keyspace")
 	exhaustion   = describe("keys_exhaustion_seconds", prometheus.GaugeValue, "Time until no key is left, at the average rate of up to a week; 0 if none is left, +Inf if more than 100 years.", "keyspace")
 
+	keysReturned = describe("keys_returned", prometheus.GaugeValue, "Returned keys that wait until they can be issued again.", "keyspace")
+	returnedWait = describe("keys_returned_wait_seconds", prometheus.GaugeValue, "Time until all returned keys can be issued again.", "keyspace")
+
 	keysUnused   = describe("keys_unused", prometheus.GaugeValue, "Keys in unused_keys.", "keyspace")
 	keysUsed     = describe("keys_used", prometheus.GaugeValue, "Keys in used_keys.", "keyspace")
 	keysLost     = describe("keys_lost_total", prometheus.CounterValue, "Upper bound of the keys left in the buffers of leaders that did not hand over; the same on every node.", "keyspace")
@@ -75,6 +78,7 @@ var (
 // Describe implements prometheus.Collector.
 func (keyspaceCollector) Describe(ch chan<- *prometheus.Desc) {
 	sendDescs(ch, keysSize, keysIssued, keysLeft, keysBurned, keysExcluded, keysBlocked, keysAliases, keysFree, exhaustion)
+	sendDescs(ch, keysReturned, returnedWait)
 	sendDescs(ch, keysUnused, keysUsed, keysLost, keysRegained, keysBuffered, bufferTarget, bufferLeases, handedOut, keyLength, keysGrow)
 	sendDescs(ch, codesIssued, codesRedeemed, codesRevoked, redemptions, redemptionsLost)
 }
@@ -95,6 +99,8 @@ func (c keyspaceCollector) Collect(ch chan<- prometheus.Metric) {
 	for _, stats := range keyrequests.Usages(c.machine, rows, buffers, c.now()) {
 		b := buffers[stats.Name]
 		sendUsage(ch, stats)
+		keysReturned.send(ch, float64(stats.Returned), stats.Name)
+		returnedWait.send(ch, max(stats.Comeback.Last.Sub(c.now()), 0).Seconds(), stats.Name)
 		keysUnused.send(ch, float64(stats.Unused), stats.Name)
 		keysUsed.send(ch, float64(stats.Used), stats.Name)
 		keysLost.send(ch, float64(stats.Lost+stats.Regained), stats.Name) // a counter never falls

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
@@ -15,12 +16,16 @@ type shortage struct {
 	left     uint64 // the keys that the key space still has
 	asked    uint64 // the keys that the caller wants
 	noGrowth error  // why a key space that is set to grow cannot; otherwise nil
+	comeback string // how many returned keys come back, and when; "" if none wait
 }
 
 func (s *shortage) Error() string {
 	text := fmt.Sprintf("%v: %d are left, %d were asked for", fsm.ErrKeyspaceExhausted, s.left, s.asked)
 	if s.noGrowth != nil {
 		text += ": " + s.noGrowth.Error()
+	}
+	if s.comeback != "" {
+		text += "; " + s.comeback
 	}
 	return text
 }
@@ -50,14 +55,30 @@ func preventsGrowth(err error) bool {
 // restateShortage adapts the shortage error of a refill to a caller who has asked the buffer for
 // count keys. Otherwise the client would be told the size of a lease that it never asked for. Other
 // errors, and nil, are returned as they are.
-func restateShortage(err error, b *keybuf.Buffer, count int) error {
+func (is *Issuer) restateShortage(err error, space string, b *keybuf.Buffer, count int) error {
 	short, ok := errors.AsType[*shortage](err)
 	if !ok {
 		return err
 	}
 
-	left := uint64(b.Stats().Available)
-	return &shortage{left: left, asked: uint64(count), noGrowth: short.noGrowth}
+	return &shortage{
+		left:     uint64(b.Stats().Available),
+		asked:    uint64(count),
+		noGrowth: short.noGrowth,
+		comeback: is.comeback(space),
+	}
+}
+
+// comeback describes the returned keys that wait in a key space. It returns "" if there are none,
+// or if it cannot read them: the shortage is the error that the caller needs.
+func (is *Issuer) comeback(space string) string {
+	lengths, err := is.cfg.Machine.Lengths(space)
+	if err != nil {
+		return ""
+	}
+
+	back, _ := is.cfg.Machine.Comeback(lengths)
+	return back.Describe(time.Now())
 }
 
 // releaseLastKeys helps a request whose own lease has found too few keys in a key space that cannot
@@ -73,7 +94,12 @@ func (is *Issuer) releaseLastKeys(ctx context.Context, b *keybuf.Buffer, demand 
 
 	left := demand.usable(row) + uint64(b.Stats().Available)
 	if left < demand.Count {
-		return &shortage{left: left, asked: demand.Count, noGrowth: short.noGrowth}
+		return &shortage{
+			left:     left,
+			asked:    demand.Count,
+			noGrowth: short.noGrowth,
+			comeback: is.comeback(demand.Keyspace),
+		}
 	}
 
 	// A refill would lease the released keys again before the oversize lease gets them.

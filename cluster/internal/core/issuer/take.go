@@ -107,10 +107,10 @@ func (is *Issuer) take(ctx context.Context, space string, count int, to recipien
 	switch {
 	case wait == NoWait:
 		grants, err = popNoWait(b, count, to)
-		err = restateShortage(err, b, count)
+		err = is.restateShortage(err, space, b, count)
 	case count <= b.MaxTake():
 		grants, err = popOrWait(ctx, b, count, to)
-		err = restateShortage(err, b, count)
+		err = is.restateShortage(err, space, b, count)
 	default:
 		grants, err = is.takeOversize(ctx, b, space, count, to)
 	}

@@ -52,6 +52,8 @@ type KeyspaceStats struct {
 	// Exhausted is the time until Left is 0 at that rate, and at least a nanosecond; 0 if it is
 	// over 100 years.
 	Exhausted time.Duration
+	// Comeback says when the returned keys are left again.
+	Comeback fsm.Comeback
 
 	Standalone bool // as in KeyspaceRequest
 	// CaseInsensitive is set if keys may be written in either case.
@@ -117,7 +119,8 @@ func Usage(m *fsm.Machine, lengths []*pb.Keyspace, buffer keybuf.Stats, now time
 	}
 	s.Generated = s.Unused + s.Used
 
-	// Only a redeemable key space has codes. An error of the store shows up elsewhere soon enough.
+	// An error of the store shows up elsewhere soon enough. Only a redeemable key space has codes.
+	s.Comeback, _ = m.Comeback(lengths)
 	if codes, err := m.Codes(newest.Name); err == nil {
 		s.Codes, _ = codes.Space()
 	}

@@ -129,6 +129,8 @@ func newKeyspaceJSON(stats cluster.KeyspaceStats) client.Keyspace {
 		Unused:          stats.Unused,
 		Used:            stats.Used,
 		Returned:        stats.Returned,
+		FirstBackAt:     stats.Comeback.First,
+		LastBackAt:      stats.Comeback.Last,
 		Buffered:        stats.Buffered,
 		Lost:            stats.Lost,
 		Issued:          stats.Issued,

@@ -1,6 +1,6 @@
 // The card of a key space: how many keys were issued, how many are left and for how long, and where the others went.
 import { h } from "./dom.js";
-import { about, count, percent, plural, span } from "./format.js";
+import { about, count, percent, plural, span, when } from "./format.js";
 import { usesTokens } from "./session.js";
 
 // These fields of a key space add up to its size.
@@ -111,12 +111,18 @@ function meter(k) {
 
 function remarks({ codes, ...k }) {
   return [
+    k.last_back_at && comeback(k),
     k.issued_uncertain > 0 && `Issued is an upper bound: ${plural(k.issued_uncertain, "key")} had been used before the cluster `
       + "began to count, and may include burned keys, blocked keys and aliases.",
     leftIsBound(k) && "Left is an upper bound: kgs finds the keys with blocked words only when it reaches them.",
     k.growth_blocked && `It is set to grow, but cannot: ${obstacle(k.growth_blocked)}.`,
     codes && `Codes: ${count(codes.redeemed)} without a use left, ${count(codes.revoked)} revoked, ${plural(codes.redemptions, "redemption")}.`,
   ].filter(Boolean);
+}
+
+function comeback({ returned, first_back_at: first, last_back_at: last }) {
+  const keys = `${plural(returned, "returned key")} can be issued again`;
+  return first === last ? [`${keys} from `, when(last), "."] : [`${keys}: the first from `, when(first), ", all from ", when(last), "."];
 }
 
 const obstacle = (reason) => reason.replace(/.*could be one of "([^"]+)".*/, "a longer key could also be a key of $1");

@@ -62,6 +62,9 @@ class Keyspace:
     codes: CodeCounts | None = None  # if it is redeemable
     redemptions_lost: bool = False  # it redeems nothing until an admin accepts that
 
+    first_back_at: datetime | None = None  # when the first of the returned keys can be issued again
+    last_back_at: datetime | None = None  # and the last
+
 
 @dataclass(frozen=True)
 class Lease:

@@ -103,3 +103,42 @@ tests:
         exp_samples:
           - {labels: '{alertname="KgsKeysLow", keyspace="pins"}', value: 1}
           - {labels: '{alertname="KgsKeysNearlyExhausted", keyspace="pins"}', value: 1}
+
+  - name: the alerts say how many returned keys come back, and when
+    interval: 5m
+    input_series:
+      - {series: 'kgs_keys_free_ratio{job="kgs", instance="n1", keyspace="orders"}', values: 0x24}
+      - {series: 'kgs_keys_returned{job="kgs", instance="n1", keyspace="orders"}', values: 6176000x24}
+      - {series: 'kgs_keys_returned_wait_seconds{job="kgs", instance="n1", keyspace="orders"}', values: 90000-300x24}
+      - {series: 'kgs_keys_free_ratio{job="kgs", instance="n1", keyspace="pins"}', values: 0.2x24}
+      - {series: 'kgs_keys_returned{job="kgs", instance="n1", keyspace="pins"}', values: 0x24}
+    alert_rule_test:
+      - alertname: KgsKeysLow
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {job: kgs, keyspace: orders, severity: warning}
+            exp_annotations:
+              runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgskeyslow
+              summary: The key space orders has 0% of its keys left
+              description: >-
+                'kgs keyspace stats NAME' shows how long they will last. Plan for a key space with longer keys, or let this
+                one grow: 'kgs keyspace update NAME --grow=true'. A recovery burns keys, so do not wait for the last ones.
+                6176000 returned keys come back within 23h 0m 0s.
+          - exp_labels: {job: kgs, keyspace: pins, severity: warning}
+            exp_annotations:
+              runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgskeyslow
+              summary: The key space pins has 20% of its keys left
+              description: >-
+                'kgs keyspace stats NAME' shows how long they will last. Plan for a key space with longer keys, or let this
+                one grow: 'kgs keyspace update NAME --grow=true'. A recovery burns keys, so do not wait for the last ones.
+      - alertname: KgsKeysNearlyExhausted
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {job: kgs, keyspace: orders, severity: warning}
+            exp_annotations:
+              runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgskeysnearlyexhausted
+              summary: The key space orders is running out of keys
+              description: >-
+                At kgs_keys_free_ratio 0 no more keys are handed out. Have callers return what they do not use, move them to a
+                key space with longer keys, or let this one grow: kgs keyspace update NAME --grow=true; kgs keyspace stats NAME
+                says if it cannot grow. 6176000 returned keys come back within 23h 0m 0s.
