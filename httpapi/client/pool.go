@@ -14,14 +14,20 @@ import (
 type PoolConfig struct {
 	Keyspace string // "": the default one
 	// Min and Max limit the number of keys per request. The pool holds up to two requests'
-	// keys, so a crash of the program loses up to 2*Max keys. Defaults: 100 or Max if that is
-	// less, and 10,000 or Min if that is more. The pool asks for less than Min if the key space
-	// has no more.
+	// keys, so a crash of the program loses up to 2*Max keys. Max defaults to 10,000, or to Min
+	// if that is more. If Min is set, even the first request asks for that many, unless the key
+	// space has no more.
 	Min, Max int
 }
 
-// poolAhead is how long the keys of one request should last.
-const poolAhead = 2 * time.Second
+const (
+	// poolAhead is how long the keys of one request should last.
+	poolAhead = 2 * time.Second
+	// poolFirst is the number of keys that a pool may hold although it has handed out fewer.
+	poolFirst = 10
+	// poolReserve is the size of a slow pool's requests, once it has handed out enough keys.
+	poolReserve = 100
+)
 
 // maxPoolKeys is the maximum number of keys per request.
 const maxPoolKeys = 100_000
@@ -33,36 +39,52 @@ var ErrPoolClosed = errors.New("the pool of keys is closed")
 // keys of one request are used, it fetches the next ones: as many as were used in two seconds
 // recently. It is safe for concurrent use.
 //
+// A pool starts with 10 keys. Beyond those, it never holds more keys than it has handed out,
+// unless PoolConfig.Min asks for more. So a short job ties up few keys.
+//
+// Copies of one memory snapshot (Lambda SnapStart, Firecracker) share the keys of a pool, and
+// repeat them. No pool can notice that, so create it after the snapshot is restored.
+//
 // A pool refuses a redeemable key space with CodeKeyspaceRedeemable, because the codes in it
 // would be valid already.
 type Pool struct {
-	client *Client
-	config PoolConfig
+	client  *Client
+	config  PoolConfig
+	minSize int // the lower limit of size
 
-	mu       sync.Mutex
-	left     []string // of the current request
-	receipt  string   // for left
-	next     *Keys    // fetched in advance; nil: not yet
-	size     int      // number of keys for the next request
-	began    time.Time
-	fetching chan struct{} // closed when the running request ends; nil: none is running
-	failed   error         // error of the last request
-	refused  bool          // the key space is redeemable, so no request follows
-	closed   bool
+	mu        sync.Mutex
+	left      []string  // of the current request
+	receipt   string    // for left
+	fetched   int       // number of keys that left began with
+	began     time.Time // when it did
+	next      *Keys     // fetched in advance; nil: not yet
+	size      int       // number of keys per request that suits the recent rate
+	handedOut int64
+	fetching  *poolRequest // nil: none is running
+	refusal   error        // the key space is redeemable, so no request follows
+	closed    bool
+}
+
+// poolRequest is a request for keys that runs in the background.
+type poolRequest struct {
+	done chan struct{}
+	err  error // set before done is closed
 }
 
 // NewPool returns a pool that must be closed. It fetches no keys before the first Take.
 func (c *Client) NewPool(config PoolConfig) (*Pool, error) {
-	config.Min = cmp.Or(config.Min, min(100, cmp.Or(config.Max, 100)))
 	config.Max = cmp.Or(config.Max, max(10_000, config.Min))
-	if config.Min < 1 || config.Max < config.Min || config.Max > maxPoolKeys {
-		return nil, fmt.Errorf("pool of %d to %d keys: want 1 <= Min <= Max <= %d", config.Min, config.Max, maxPoolKeys)
+	minSize := cmp.Or(config.Min, min(poolReserve, config.Max))
+	if minSize < 1 || config.Max < minSize || config.Max > maxPoolKeys {
+		return nil, fmt.Errorf("pool of %d to %d keys: want 1 <= Min <= Max <= %d", minSize, config.Max, maxPoolKeys)
 	}
-	return &Pool{client: c, config: config, size: config.Min}, nil
+
+	return &Pool{client: c, config: config, minSize: minSize, size: minSize}, nil
 }
 
 // Take returns a key that no one else has received or will receive. It only waits if the pool
-// is empty.
+// is empty. It only reports the error of a request that began after the call, so without a
+// cluster it can wait for twice the client's timeout.
 func (p *Pool) Take(ctx context.Context) (string, error) {
 	key, _, err := p.TakeWithReceipt(ctx)
 	return key, err
@@ -74,29 +96,27 @@ func (p *Pool) TakeWithReceipt(ctx context.Context) (key, receipt string, err er
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
+	// The error of this request may say nothing about the cluster: a serverless platform may have
+	// frozen the process until the request timed out.
+	earlier := p.fetching
+
 	for {
 		switch {
 		case p.closed:
 			return "", "", ErrPoolClosed
-		case p.refused:
-			return "", "", p.failed
+		case p.refusal != nil:
+			return "", "", p.refusal
 		case len(p.left) > 0:
-			key := p.left[len(p.left)-1]
-			p.left = p.left[:len(p.left)-1]
-			if len(p.left) <= p.size/2 && p.next == nil {
-				p.fetch()
-			}
-			return key, p.receipt, nil
+			return p.pop(), p.receipt, nil
 		case p.next != nil:
 			p.use(*p.next, time.Now())
 			continue
 		}
 
-		p.fetch()
-		fetched := p.fetching
+		request := p.fetch()
 		p.mu.Unlock()
 		select {
-		case <-fetched:
+		case <-request.done:
 		case <-ctx.Done():
 		}
 
@@ -104,54 +124,81 @@ func (p *Pool) TakeWithReceipt(ctx context.Context) (key, receipt string, err er
 		if err := ctx.Err(); err != nil {
 			return "", "", err
 		}
-		if p.next == nil && len(p.left) == 0 && p.failed != nil {
-			return "", "", p.failed
+		if request != earlier && request.err != nil {
+			return "", "", request.err
 		}
 	}
 }
 
-// use switches to the fetched keys. It adapts the size of the next request to how long the
-// previous keys lasted.
-func (p *Pool) use(keys Keys, now time.Time) {
-	if lasted := now.Sub(p.began); !p.began.IsZero() {
-		fit := float64(p.size) * float64(poolAhead) / float64(max(lasted, time.Millisecond))
-		p.size = min(max(int(fit), p.size/2, p.config.Min), 4*p.size, p.config.Max)
+// pop hands out a key of left, and starts the next request once few remain.
+func (p *Pool) pop() string {
+	key := p.left[len(p.left)-1]
+	p.left = p.left[:len(p.left)-1]
+	p.handedOut++
+
+	if p.next == nil && len(p.left) <= p.nextCount()/2 {
+		p.fetch()
 	}
+	return key
+}
+
+// nextCount returns the number of keys for a request that starts now. Together with those in left,
+// they are no more than the pool has handed out. A busy pool thus grows by half with each request.
+func (p *Pool) nextCount() int {
+	room := max(p.handedOut, poolFirst) - int64(len(p.left))
+	allowed := max(room, int64(p.config.Min))
+	return int(min(allowed, int64(p.size)))
+}
+
+// use switches to the fetched keys. It adapts the size of requests to how long the previous keys
+// lasted.
+func (p *Pool) use(keys Keys, now time.Time) {
+	if p.fetched > 0 {
+		lasted := max(now.Sub(p.began), time.Millisecond)
+		fit := float64(p.fetched) * float64(poolAhead) / float64(lasted)
+		p.size = min(max(int(fit), p.size/2, p.minSize), 4*p.size, p.config.Max)
+	}
+
 	p.left = keys.Keys
 	p.receipt = keys.Receipt
-	p.next = nil
+	p.fetched = len(keys.Keys)
 	p.began = now
+	p.next = nil
 }
 
-// fetch requests the next keys, unless a request is running.
-func (p *Pool) fetch() {
-	if p.fetching != nil || p.closed {
-		return
+// fetch returns the running request, and starts one if there is none.
+func (p *Pool) fetch() *poolRequest {
+	if p.fetching == nil {
+		p.fetching = &poolRequest{done: make(chan struct{})}
+		go p.refill(p.fetching, p.nextCount())
+	}
+	return p.fetching
+}
+
+// refill runs a request for count keys, and stores them in next.
+func (p *Pool) refill(request *poolRequest, count int) {
+	defer close(request.done)
+
+	keys, asked, err := p.takeUpTo(count)
+	isRedeemable := keys.Take != ""
+	if isRedeemable {
+		err = p.refuse(keys)
 	}
 
-	done, size := make(chan struct{}), p.size
-	p.fetching = done
-	go func() {
-		defer close(done)
+	p.mu.Lock()
+	defer p.mu.Unlock()
 
-		keys, asked, err := p.takeUpTo(size)
-		if keys.Take != "" {
-			err = p.refuse(keys)
-		}
-
-		p.mu.Lock()
-		defer p.mu.Unlock()
-
-		p.fetching = nil
-		p.failed = err
-		p.refused = keys.Take != ""
-		if asked < size {
-			p.size = asked
-		}
-		if err == nil && len(keys.Keys) > 0 {
-			p.next = &keys
-		}
-	}()
+	request.err = err
+	p.fetching = nil
+	if isRedeemable {
+		p.refusal = err
+	}
+	if asked < count {
+		p.size = asked
+	}
+	if err == nil && len(keys.Keys) > 0 {
+		p.next = &keys
+	}
 }
 
 // takeUpTo takes count keys. A key space refuses a request for more keys than it has left, so
@@ -183,7 +230,7 @@ func (p *Pool) Close(ctx context.Context) (returned int, err error) {
 	p.mu.Unlock()
 	if fetching != nil {
 		select {
-		case <-fetching:
+		case <-fetching.done:
 		case <-ctx.Done():
 			err = fmt.Errorf("client: keys of a running request are lost: %w", ctx.Err())
 		}

@@ -38,10 +38,12 @@ func TestConformance(t *testing.T) {
 					if name == "python" {
 						cases.run("fork", func(t *testing.T) { s.fork(t, in) })
 						cases.run("exit", func(t *testing.T) { s.exit(t, in) })
+						cases.run("asyncio", func(t *testing.T) { s.runProgram(t, in, "event_loop") })
 					}
 				}
 				cases.run("manual", s.manual)
 				s.calls(&cases, front)
+				s.pools(&cases, front)
 				s.codes(&cases, front)
 				s.takes(&cases, front)
 				s.keyspaces(&cases, front)

@@ -31,6 +31,11 @@ type order struct {
 	Version        uint64           `json:"version"`
 	Tag            string           `json:"tag"`
 
+	// For pools. Orders with the same name share a pool. The sizes are 0 for their defaults.
+	Pool string `json:"pool"`
+	Min  int    `json:"min,omitempty"`
+	Max  int    `json:"max,omitempty"`
+
 	// For codes. Key is the code.
 	Keyspace  string    `json:"keyspace,omitempty"` // except for the calls that only codes have
 	Label     string    `json:"label"`

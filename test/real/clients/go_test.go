@@ -65,6 +65,8 @@ func runInGo(ctx context.Context, c *client.Client, o order) (r result, err erro
 		r.Returned, err = c.Return(ctx, o.Receipt, o.Keys, once)
 	case "pool":
 		return usePool(ctx, c, o)
+	case "pool take", "pool close":
+		return useNamedPool(ctx, c, o)
 	case "exclude":
 		r.Exclusion, err = c.Exclude(ctx, o.Keyspace, o.Keys)
 	case "inspect":
@@ -184,4 +186,29 @@ func usePool(ctx context.Context, c *client.Client, o order) (r result, err erro
 		r.Returned, err = pool.Close(ctx)
 	}
 	return r, err
+}
+
+// goPools has the pools that outlive an order, by their names.
+var goPools sync.Map
+
+func useNamedPool(ctx context.Context, c *client.Client, o order) (r result, err error) {
+	fresh, err := c.NewPool(client.PoolConfig{Min: o.Min, Max: o.Max})
+	if err != nil {
+		return r, err
+	}
+	stored, _ := goPools.LoadOrStore(o.Pool, fresh)
+	pool := stored.(*client.Pool)
+
+	if o.Op == "pool close" {
+		r.Returned, err = pool.Close(ctx)
+		return r, err
+	}
+	for range o.Count {
+		key, err := pool.Take(ctx)
+		if err != nil {
+			return r, err
+		}
+		r.Keys = append(r.Keys, key)
+	}
+	return r, nil
 }

@@ -67,7 +67,7 @@ func packPython(t *testing.T) installation {
 	python := cmp.Or(os.Getenv("KGS_PYTHON"), "python3")
 	need(t, python, "-c", "import sys; sys.exit(sys.version_info < (3, 10))")
 	source := copyOf(t, "../../../httpapi/python", "pyproject.toml", "README.md", "src")
-	dir := copyOf(t, "testdata", "driver.py", "prefork.py", "exiting.py", "values.py")
+	dir := copyOf(t, "testdata", "driver.py", "prefork.py", "exiting.py", "event_loop.py", "values.py")
 	built := false
 	t.Run("wheel", func(t *testing.T) {
 		need(t, python, "-c", "import flit_core, pip")
@@ -100,6 +100,9 @@ func (in installation) runReadme(t *testing.T, c *proc.Cluster) {
 		t.Fatal(err)
 	}
 	outputs := []string{`(?m)^\w{6}\nhttp://\S+/\w{6} \S+\nlink_not_found$`, `(?m)^1 invalid\nused\n\d+ issued, 9\d{7} left$`, `(?m)^redeemed\nvalid$`}
+	if in.suffix == ".py" {
+		outputs = append(outputs, `(?m)^\w{6}\nhttp://\S+/\w{6}$`) // asyncio
+	}
 	examples := regexp.MustCompile("(?s)```(js|python)\n(.*?)```").FindAllSubmatch(readme, -1)
 	if len(examples) != len(outputs) {
 		t.Fatalf("the README has %d examples, want %d", len(examples), len(outputs))

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/httpapi"
@@ -151,6 +152,34 @@ func TestPoolDrainsAKeyspace(t *testing.T) {
 			name := fmt.Sprint(issued.Add(int64(request.Count)))
 			json.NewEncoder(w).Encode(client.Keys{Keys: slices.Repeat([]string{name}, request.Count), Receipt: name})
 		})
+	}
+}
+
+// The rule that a pool holds no more keys than it has handed out must not slow down a busy one.
+func TestBusyPoolSoonAsksForTheMaximum(t *testing.T) {
+	var requests, last atomic.Int64
+	inMemory(t, client.Config{}, func(t *testing.T, _ *network, c *client.Client) {
+		pool := must(c.NewPool(client.PoolConfig{}))(t)
+		for range 25_000 {
+			must(pool.Take(t.Context()))(t)
+		}
+		must(pool.Close(t.Context()))(t)
+	}, func(w http.ResponseWriter, r *http.Request) {
+		var request struct{ Count int }
+		json.NewDecoder(r.Body).Decode(&request)
+		if request.Count == 0 {
+			fmt.Fprint(w, `{"returned":1}`)
+			return
+		}
+
+		requests.Add(1)
+		last.Store(int64(request.Count))
+		time.Sleep(20 * time.Millisecond)
+		json.NewEncoder(w).Encode(client.Keys{Keys: slices.Repeat([]string{"k"}, request.Count), Receipt: "r"})
+	})
+
+	if requests.Load() > 21 || last.Load() != 10_000 {
+		t.Errorf("request %d is for %d keys, want 10,000 keys by request 21", requests.Load(), last.Load())
 	}
 }
 

@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import sys
 import threading
+from concurrent.futures import Future
 from dataclasses import dataclass, field
 from time import monotonic
 
@@ -12,26 +13,33 @@ from ._fork import PerProcess
 from ._types import Keys
 
 AHEAD = 2.0  # how long the keys of one request should last, in seconds
+FIRST = 10  # the keys that a pool may hold although it has handed out fewer
+RESERVE = 100  # the size of a slow pool's requests, once it has handed out enough keys
 
 
 @dataclass
 class _Stock:
     """The keys of one process."""
 
-    size: int  # of the next request
+    size: int  # the number of keys per request that suits the recent rate
     changed: threading.Condition = field(default_factory=threading.Condition)  # guards all fields
+    handed_out: int = 0
     current: Keys | None = None
+    fetched: int = 0  # the number of keys that current began with
+    began: float = 0.0  # when it did
     next: Keys | None = None
-    began: float = 0.0
-    fetching: bool = False
-    fetches: int = 0  # that have ended
-    error: Exception | None = None  # of the last one
+    fetching: Future[Exception | None] | None = None  # the running request; its result is its error
 
 
 class Pool:
     """Fetches keys in advance: as many as were used in two seconds recently.
 
-    Threads can share a pool. After a fork, the parent keeps its keys, and the child starts with none.
+    A pool starts with 10 keys. Beyond those, it never holds more keys than it has handed out, unless min_size asks for
+    more.
+
+    Threads and event loops can share a pool. After a fork, the parent keeps its keys, and the child starts with none.
+    But copies of one memory snapshot (Lambda SnapStart, Firecracker) share the keys of a pool, and repeat them. No pool
+    can notice that, so create it after the snapshot is restored.
 
     A pool refuses a redeemable key space with keyspace_redeemable, because the codes in it would be valid already.
     """
@@ -39,8 +47,9 @@ class Pool:
     def __init__(
         self, client: Client, *, keyspace: str | None = None, min_size: int | None = None, max_size: int | None = None
     ) -> None:
-        """Each request is for 100 to 10,000 keys by default. A crash of the program loses up to 2 * max_size keys."""
-        self._min = least = min(100, max_size or 100) if min_size is None else min_size
+        """The sizes limit the keys per request. A crash loses up to 2 * max_size keys; its default is 10,000."""
+        self._min_count = min_size or 0
+        self._min = least = min(RESERVE, max_size or RESERVE) if min_size is None else min_size
         self._max = max(10_000, least) if max_size is None else max_size
         if not 1 <= self._min <= self._max <= 100_000:
             raise ValueError(f"pool of {self._min} to {self._max} keys: want 1 <= min_size <= max_size <= 100000")
@@ -57,30 +66,49 @@ class Pool:
         self.close()
 
     def take(self) -> str:
-        """Return a key that no one else has received or will receive. This only waits if the pool is empty."""
+        """Return a key that no one else has received or will receive. This only waits if the pool is empty.
+
+        It only raises the error of a request that began after the call, so without a cluster it can wait for twice the
+        client's timeout.
+        """
         return self.take_with_receipt()[0]
 
     def take_with_receipt(self) -> tuple[str, str]:
         """Like take, with the receipt that some key spaces require for a link."""
         stock = self._own_stock()
         with stock.changed:
-            waited = False
-            while not self._closed:
-                if stock.current and stock.current.keys:
-                    key = stock.current.keys.pop()
-                    if not stock.next and len(stock.current.keys) <= stock.size // 2:
-                        self._fetch(stock)
-                    return key, stock.current.receipt
-                if stock.next:
-                    self._use_next(stock)
-                elif waited and stock.error:
-                    raise stock.error
-                else:
-                    waited, before = True, stock.fetches
-                    self._fetch(stock)
-                    while stock.fetches == before:  # the client's timeout limits the wait
-                        stock.changed.wait()
-        raise ValueError("the pool of keys is closed")
+            # The error of this request may say nothing about the cluster: a serverless platform may have frozen the
+            # process until the request timed out.
+            earlier = stock.fetching
+
+            while not (taken := self._pop(stock)):
+                request = self._fetch(stock)
+                stock.changed.wait_for(request.done)  # the client's timeout limits the wait
+                error = request.result()
+                if error and request is not earlier:
+                    raise error
+            return taken
+
+    async def take_async(self) -> str:
+        """Like take, for asyncio. It returns at once if the pool has a key. A cancelled call uses up no key."""
+        return (await self.take_with_receipt_async())[0]
+
+    async def take_with_receipt_async(self) -> tuple[str, str]:
+        """Like take_with_receipt, for asyncio."""
+        import asyncio  # at the top, it would slow down the start of every script
+
+        stock = self._own_stock()
+        earlier = stock.fetching  # see take_with_receipt
+
+        while True:
+            with stock.changed:  # nobody holds it during a request
+                if taken := self._pop(stock):
+                    return taken
+                request = self._fetch(stock)
+
+            error = await asyncio.wrap_future(request)
+            if error and request is not earlier:
+                raise error
 
     def close(self) -> int:
         """Return the remaining keys of this process, and report their number. Others are lost, never issued again."""
@@ -105,40 +133,82 @@ class Pool:
     def _own_stock(self) -> _Stock:
         stock = self._stock.get()
         if sys.is_finalizing():  # all other threads have stopped, perhaps in a fetch or with the lock
-            stock.changed, stock.fetching = threading.Condition(), False
+            stock.changed, stock.fetching = threading.Condition(), None
         return stock
 
-    def _use_next(self, stock: _Stock) -> None:
-        """Switch to the fetched keys, and adapt the size of the next request to how long the previous ones lasted."""
+    def _pop(self, stock: _Stock) -> tuple[str, str] | None:
+        """Hand out a key with its receipt, if there is one. Start the next request once few remain."""
+        if self._closed:
+            raise ValueError("the pool of keys is closed")
+        if stock.next and not (stock.current and stock.current.keys):
+            self._use_next(stock, stock.next)
+
+        current = stock.current
+        if not (current and current.keys):
+            return None
+        key = current.keys.pop()
+        stock.handed_out += 1
+
+        if not stock.next and len(current.keys) <= self._next_count(stock) // 2:
+            self._fetch(stock)
+        return key, current.receipt
+
+    def _next_count(self, stock: _Stock) -> int:
+        """Return the number of keys for a request that starts now.
+
+        Together with the current ones, they are no more than the pool has handed out. A busy pool thus grows by half
+        with each request.
+        """
+        room = max(stock.handed_out, FIRST) - (len(stock.current.keys) if stock.current else 0)
+        return min(max(room, self._min_count), stock.size)
+
+    def _use_next(self, stock: _Stock, taken: Keys) -> None:
+        """Switch to the fetched keys, and adapt the size of requests to how long the previous ones lasted."""
         now = monotonic()
         if stock.current:
-            fit = int(stock.size * AHEAD / max(now - stock.began, 0.001))
+            fit = int(stock.fetched * AHEAD / max(now - stock.began, 0.001))
             stock.size = min(max(fit, stock.size // 2, self._min), 4 * stock.size, self._max)
-        stock.current, stock.next, stock.began = stock.next, None, now
 
-    def _fetch(self, stock: _Stock) -> None:
-        if not stock.fetching:
-            stock.fetching, size = True, stock.size
-            in_background(lambda: self._refill(stock, size))
+        stock.current = taken
+        stock.fetched = len(taken.keys)
+        stock.began = now
+        stock.next = None
 
-    def _refill(self, stock: _Stock, size: int) -> None:
+    def _fetch(self, stock: _Stock) -> Future[Exception | None]:
+        """Return the running request, and start one if there is none."""
+        if stock.fetching:
+            return stock.fetching
+
+        request: Future[Exception | None] = Future()
+        request.set_running_or_notify_cancel()  # so a cancelled task does not cancel it for the other callers
+        stock.fetching = request
+        count = self._next_count(stock)
+        in_background(lambda: self._refill(stock, request, count))
+        return request
+
+    def _refill(self, stock: _Stock, request: Future[Exception | None], count: int) -> None:
+        asked = count
         taken = None
         failure: Exception | None = self._refusal
         while not taken and not failure:
             try:
-                taken = self._client.take(size, keyspace=self._keyspace)
+                taken = self._client.take(asked, keyspace=self._keyspace)
             except Exception as error:
                 # A key space refuses a request for more keys than it has left.
-                if size > 1 and isinstance(error, KgsError) and error.code == "keyspace_exhausted":
-                    size //= 2
+                if asked > 1 and isinstance(error, KgsError) and error.code == "keyspace_exhausted":
+                    asked //= 2
                 else:
                     failure = error
         if taken and taken.take:
             failure = self._refusal = self._refuse(taken)
             taken = None
+
         with stock.changed:
-            stock.size, stock.next, stock.error = size, taken, failure
-            stock.fetching, stock.fetches = False, stock.fetches + 1
+            if asked < count:
+                stock.size = asked
+            stock.next = taken
+            stock.fetching = None
+            request.set_result(failure)
             stock.changed.notify_all()
 
     def _refuse(self, taken: Keys) -> KgsError:

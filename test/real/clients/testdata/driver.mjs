@@ -16,6 +16,13 @@ const withoutCode = (change) => ({ ...change, code: "" });
 
 const keyspace = "vouchers";
 
+const pools = new Map();
+
+function namedPool(kgs, { pool, min, max }) {
+  if (!pools.has(pool)) pools.set(pool, new Pool(kgs, { min, max }));
+  return pools.get(pool);
+}
+
 const operations = {
   take: (kgs, order, options) => kgs.take(order.count, { ...options, keyspace: order.keyspace }),
   return: async (kgs, order, options) => ({ returned: await kgs.returnKeys(order, options) }),
@@ -28,6 +35,12 @@ const operations = {
     if (failure) return { ...verdict(failure.reason), keys };
     return pool.close().then((returned) => ({ keys, returned }), (error) => ({ ...verdict(error), keys }));
   },
+  async "pool take"(kgs, order) {
+    const keys = [];
+    while (keys.length < order.count) keys.push(await namedPool(kgs, order).take());
+    return { keys };
+  },
+  "pool close": async (kgs, order) => ({ returned: await namedPool(kgs, order).close() }),
   exclude: async (kgs, order) => ({ exclusion: await kgs.exclude(order.keys.values(), { keyspace: order.keyspace }) }),
   inspect: async (kgs, order) => ({ key_state: await kgs.inspect(order.key, { keyspace: order.keyspace }) }),
   keyspace: async (kgs, order) => ({ keyspaces: [await kgs.keyspace(order.keyspace)] }),

@@ -8,6 +8,7 @@ import traceback
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import asdict
 from datetime import datetime, timezone
+from typing import Any
 
 from kgs_client import Client, FailedError, KgsError, Pool, UnknownOutcomeError
 
@@ -41,6 +42,13 @@ def use_pool(kgs, order):
         return {**verdict(error), "keys": keys}
 
 
+pools: dict[str, Pool] = {}
+
+
+def named_pool(kgs: Client, order: dict[str, Any]) -> Pool:
+    return pools.setdefault(order["pool"], Pool(kgs, min_size=order.get("min"), max_size=order.get("max")))
+
+
 def run(kgs, order):
     once = {"idempotency_key": order.get("idempotency_key")}
     match order["op"]:
@@ -50,6 +58,11 @@ def run(kgs, order):
             return {"returned": kgs.return_keys(order["receipt"], order["keys"], **once)}
         case "pool":
             return use_pool(kgs, order)
+        case "pool take":
+            pool = named_pool(kgs, order)
+            return {"keys": [pool.take() for _ in range(order["count"])]}
+        case "pool close":
+            return {"returned": named_pool(kgs, order).close()}
         case "exclude":
             return {"exclusion": kgs.exclude(iter(order["keys"]), keyspace=order["keyspace"])}
         case "inspect":

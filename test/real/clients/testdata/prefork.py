@@ -24,9 +24,9 @@ def spawn(fork):
 
 work(1)
 children = [spawn(os.fork)]
-work(49)  # the last take starts a request, which is probably still running at the fork
+work(44)  # the last take starts a request, which is probably still running at the fork
 children.append(spawn(os.fork))
-work(70)
+work(75)
 pool.close()
 
 pool = Pool(Client(sys.argv[2:], token=sys.argv[1], timeout=120))
