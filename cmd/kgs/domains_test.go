@@ -82,7 +82,7 @@ func TestEverydayAliases(t *testing.T) {
 	}
 
 	const file = "shortCode,longUrl\nhelp,https://a.example/\ndocs,https://b.example/\nHealth,https://c.example/\n"
-	const first = `line 3: invalid_alias: Invalid alias: "docs" is reserved`
+	const first = `line 3: invalid_alias: "docs" is reserved`
 	const all = "2 short codes are reserved words: docs (line 3), Health (line 4)"
 	do(file, "links import - --keep-codes --dry-run", first, all, "would import 1, refuse 2")
 	do(file, "links import - --dry-run", "would import 3, refuse 0")

@@ -2,7 +2,12 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -32,11 +37,16 @@ restarts the node or takes it out of a load balancer.`,
 			}
 
 			shown := make([]string, len(f.Addrs))
+			faults := make([]error, len(f.Addrs))
+			var probes sync.WaitGroup
 			for i, addr := range f.Addrs {
 				shown[i] = settings.WithoutPassword(addr)
-				if err := remote.Probe(ctx, f.HTTPClient(), addr, page, f.Timeout); err != nil {
-					return fmt.Errorf("%s is not ready: %w", shown[i], remote.ExplainNotReady(err))
-				}
+				probes.Go(func() { faults[i] = remote.Probe(ctx, f.HTTPClient(), addr, page, f.Timeout) })
+			}
+
+			probes.Wait()
+			if errors.Join(faults...) != nil {
+				return remote.ExplainNotReady(notReadyError{shown, faults})
 			}
 
 			return s.Out.Print(map[string]any{"ready": shown}, func(t *display.Table) {
@@ -50,4 +60,48 @@ restarts the node or takes it out of a load balancer.`,
 	cmd.Flags().BoolVar(&redirects, "redirects", false, "only check that the node can redirect, like GET /readyz/redirects: it fails while the node starts or stops")
 	f.SetDefaultTimeout(cmd, remote.ProbeTimeout, "for each node")
 	return cmd
+}
+
+// notReadyError names all nodes that are not ready, and each cause once.
+type notReadyError struct {
+	addrs  []string
+	faults []error // by address; nil for a ready node
+}
+
+func (e notReadyError) Error() string {
+	var causes []string
+	addrs := map[string][]string{} // by cause
+	for i, fault := range e.faults {
+		if fault == nil {
+			continue
+		}
+
+		cause := failedChecks(remote.Reason(fault))
+		if addrs[cause] == nil {
+			causes = append(causes, cause)
+		}
+		addrs[cause] = append(addrs[cause], e.addrs[i])
+	}
+
+	var parts []string
+	for _, cause := range causes {
+		verb := "is"
+		if len(addrs[cause]) > 1 {
+			verb = "are"
+		}
+		parts = append(parts, fmt.Sprintf("%s %s not ready: %s", display.Enumerate(addrs[cause]), verb, cause))
+	}
+	return strings.Join(parts, "; ")
+}
+
+func (e notReadyError) Unwrap() []error {
+	return slices.DeleteFunc(slices.Clone(e.faults), func(err error) bool { return err == nil })
+}
+
+var passedCheck = regexp.MustCompile(`\[\+\]\S+ ok, `)
+
+// failedChecks returns a report of /readyz?verbose without the checks that have passed, and
+// without its verdict.
+func failedChecks(report string) string {
+	return strings.TrimSuffix(passedCheck.ReplaceAllString(report, ""), ", not ready")
 }

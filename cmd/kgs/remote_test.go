@@ -23,7 +23,7 @@ func TestServerErrors(t *testing.T) {
 		"refused":          {[]string{"links", "get", "abc", "--addr", refusing}, []string{"kgs links get: ", "link_not_found", "nope"}},
 		"absent":           {[]string{"cluster", "status", "--timeout", "1s", "--addr", absent}, []string{absent, "is a node running there?"}},
 		"nothing imported": {[]string{"links", "import", clitest.WriteFile(t, "https://a.example/\n"), "--addr", absent}, []string{absent, "is a node running there?"}},
-		"all absent":       {[]string{"keys", "take", "--addr", absent + "," + absent}, []string{absent + ": dial"}},
+		"all absent":       {[]string{"keys", "take", "--addr", absent + "," + absent}, []string{absent + ", " + absent + ": connection refused; is"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := kgs.Run(t, "", tt.args...)

@@ -42,6 +42,7 @@ type Error struct {
 	RetryAfter time.Duration `json:"-"`
 
 	logged bool // the log refused the mutation, so no other attempt of it took effect
+	ofRead bool // the request changes nothing, so it has no outcome
 }
 
 func (e *Error) Error() string {
@@ -49,7 +50,7 @@ func (e *Error) Error() string {
 	if text == "" {
 		text = fmt.Sprintf("HTTP status %d", e.Status)
 	}
-	if e.Title != "" && !startsWith(e.Detail, e.Title) {
+	if e.needsTitle() {
 		text += ": " + e.Title
 	}
 	if e.Detail != "" {
@@ -58,9 +59,16 @@ func (e *Error) Error() string {
 	return text
 }
 
-// startsWith reports whether the detail repeats the title.
-func startsWith(detail, title string) bool {
-	return len(detail) >= len(title) && strings.EqualFold(detail[:len(title)], title)
+// needsTitle reports whether the title says anything that the code and the detail do not.
+func (e *Error) needsTitle() bool {
+	title := strings.ToLower(e.Title)
+	switch {
+	case e.Detail == "":
+		return title != ""
+	case strings.HasPrefix(e.Code, "invalid_") && strings.HasPrefix(title, "invalid "):
+		return false
+	}
+	return title != strings.ReplaceAll(e.Code, "_", " ") && !strings.HasPrefix(strings.ToLower(e.Detail), title)
 }
 
 // Retryable reports whether nothing happened and the same request may succeed later or at
@@ -105,7 +113,10 @@ func isFinal(err error) bool {
 // Is makes an error match ErrOutcomeUnknown if it has CodeOutcomeUnknown, or if it is a line of
 // a batch that may have taken effect.
 func (e *Error) Is(target error) bool {
-	return target == ErrOutcomeUnknown && (e.Code == CodeOutcomeUnknown || e.Line > 0 && e.outcomeUnknown())
+	if target != ErrOutcomeUnknown || e.ofRead {
+		return false
+	}
+	return e.Code == CodeOutcomeUnknown || e.Line > 0 && e.outcomeUnknown()
 }
 
 // IdempotencyKey returns the idempotency key of the call that ended with ErrOutcomeUnknown, or

@@ -216,6 +216,10 @@ func (a *asking) recordFailure(t *try) error {
 	t.cancel(t.err)
 	t.err = t.node.withProxy(t.err)
 	refusal, _ := errors.AsType[*Error](t.err)
+	if refusal != nil {
+		refusal.ofRead = t.reads()
+	}
+
 	outcomeUnknown := t.mayHaveHappened(t.err)
 	a.remember(t, refusal, outcomeUnknown)
 
@@ -225,7 +229,7 @@ func (a *asking) recordFailure(t *try) error {
 	}
 	if outcomeUnknown && !a.call.repeatable() {
 		a.leave(t, t.err)
-		return unknownIf(true, t.err)
+		return unknownIf(true, &addressError{t.node.name, t.err})
 	}
 
 	// The call does not give up while another attempt can still succeed.
@@ -252,7 +256,7 @@ func (a *asking) recordFailure(t *try) error {
 func (a *asking) remember(t *try, refusal *Error, outcomeUnknown bool) {
 	// A timeout says less than an earlier error.
 	if a.errs[t.at] == nil || a.ctx.Err() == nil {
-		a.errs[t.at] = fmt.Errorf("%s: %w", t.node.name, t.err)
+		a.errs[t.at] = &addressError{t.node.name, t.err}
 	}
 	if refusal != nil && refusal.fromNode() {
 		a.client.failFast.Store(false)
@@ -302,33 +306,7 @@ func (a *asking) requestedWait() time.Duration {
 
 // giveUp returns the error of a call that ran out of rounds or time.
 func (a *asking) giveUp() error {
-	err := joinNodeErrors(a.errs)
-	if ended := a.ctx.Err(); ended != nil && !errors.Is(err, ended) {
-		err = fmt.Errorf("%w: %w", ended, err)
-	}
-	return withKey(a.call.idempotencyKey, unknownIf(a.mayHave, err))
-}
-
-// joinNodeErrors joins the errors of all addresses. Those of proxies come last, so that
-// errors.As prefers what a node has said.
-func joinNodeErrors(errs []error) error {
-	var first, last []error
-	for _, err := range errs {
-		if e, ok := errors.AsType[*Error](err); ok && !e.fromNode() {
-			last = append(last, err)
-		} else {
-			first = append(first, err)
-		}
-	}
-
-	err := errors.Join(append(first, last...)...)
-	if err == nil { // the deadline passed before the first attempt
-		return ErrUnreachable
-	}
-	if !errors.As(err, new(*Error)) {
-		return fmt.Errorf("%w: %w", ErrUnreachable, err)
-	}
-	return err
+	return withKey(a.call.idempotencyKey, newExhaustedError(a.errs, a.ctx.Err(), a.mayHave))
 }
 
 // unknownIf adds ErrOutcomeUnknown to err if mayHave is true.

@@ -109,14 +109,14 @@ func (c *Client) Watch(ctx context.Context, after string, handle func(Event) err
 			return err
 		}
 
-		errs[at] = fmt.Errorf("%s: %w", c.nodes[at].name, c.nodes[at].withProxy(err))
+		errs[at] = &addressError{c.nodes[at].name, c.nodes[at].withProxy(err)}
 		fails++
 		late := fails >= maxRounds*len(c.nodes)
 		switch {
 		case gone[at] != nil && (late || len(gone) == len(c.nodes)):
 			return err
 		case late && !reached && len(gone) == 0:
-			return joinNodeErrors(errs)
+			return newExhaustedError(errs, nil, false)
 		}
 
 		select {

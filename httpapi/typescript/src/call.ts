@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { Attempt, ForeignResponse } from "./attempt.js";
-import { FailedError, Problem, UnknownOutcomeError, type KgsError } from "./errors.js";
+import { FailedError, listCauses, Problem, UnknownOutcomeError, type KgsError } from "./errors.js";
 
 // All times are in milliseconds.
 const maxRounds = 8;
@@ -183,9 +183,11 @@ export class Call<T> {
 
   #gaveUp(why: string): KgsError {
     this.#cancel();
-    const each = this.#errors.flatMap((e, at) => (e ? [`${this.cluster.addresses[at]}: ${e.message || (e as NodeJS.ErrnoException).code}`] : []));
     const problems = this.#errors.filter((e) => e instanceof Problem);
-    return this.#error([why, ...each].join("; "), problems.find((e) => e.fromNode) ?? problems[0] ?? this.#errors.find(Boolean));
+    const causes = listCauses(this.cluster.addresses, this.#errors);
+    const nodeSaysWhy = problems.some((e) => e.code);
+    const message = nodeSaysWhy ? causes : [why, causes].filter(Boolean).join(": ");
+    return this.#error(message, problems.find((e) => e.fromNode) ?? problems[0] ?? this.#errors.find(Boolean));
   }
 
   #error(message: string, cause: unknown): KgsError {

@@ -39,7 +39,7 @@ export class UnknownOutcomeError extends KgsError {
   results?: BatchResult[];
 
   constructor(message: string, cause?: unknown, idempotencyKey?: string) {
-    super(`the outcome is unknown: ${message}`, cause);
+    super(message.startsWith("outcome_unknown:") ? message : `the outcome is unknown: ${message}`, cause);
     this.idempotencyKey = idempotencyKey;
   }
 }
@@ -73,7 +73,7 @@ export class Problem extends Error {
   readonly lasting: boolean;
 
   constructor({ status, code = "", title, detail, line = 0, returned = 0 }: ProblemBody, headers: Headers = new Headers()) {
-    super(`${code || `HTTP status ${status}`}: ${[title, detail].filter(Boolean).join(": ")}`);
+    super([code || `HTTP status ${status}`, needsTitle(code, title, detail) && title, detail].filter(Boolean).join(": "));
     this.status = status;
     this.code = code;
     this.line = line;
@@ -85,6 +85,49 @@ export class Problem extends Error {
     this.unclear = status >= 500 && !(code !== "" && [501, 503, 507].includes(status));
     this.lasting = !this.unclear && !this.limited && status !== 503;
   }
+}
+
+/** Reports whether the title says anything that the code and the detail do not. */
+function needsTitle(code: string, title?: string, detail?: string): boolean {
+  if (!detail) return true;
+
+  const words = String(title).toLowerCase(); // a proxy may send any JSON
+  if (String(code).startsWith("invalid_") && words.startsWith("invalid ")) return false;
+  return words.replaceAll(" ", "_") !== code && !String(detail).toLowerCase().startsWith(words);
+}
+
+/**
+ * Returns each cause once, with the addresses that have it. A node's problem begins the text; if other causes follow,
+ * it stands for all addresses that they do not name.
+ */
+export function listCauses(addresses: readonly string[], errors: readonly (Error | undefined)[]): string {
+  const failures = errors.flatMap((error, at) => (error ? [{ error, address: addresses[at]! }] : []));
+  failures.sort((a, b) => Number(!codeOf(a.error)) - Number(!codeOf(b.error)));
+
+  const groups = new Map<string, { error: Error; addresses: string[] }>();
+  for (const { error, address } of failures) {
+    const key = codeOf(error) || shortCause(error); // the details of a problem may differ between nodes
+    const group = groups.get(key) ?? { error, addresses: [] };
+    group.addresses.push(address);
+    groups.set(key, group);
+  }
+
+  const texts = [...groups.values()].map((group, i) => {
+    const names = group.addresses.join(", ");
+    if (i > 0 || !codeOf(group.error)) return `${names}: ${shortCause(group.error)}`;
+    return groups.size === 1 ? `${group.error.message} (${names})` : group.error.message;
+  });
+  return texts.join("; ");
+}
+
+function codeOf(error: Error): string {
+  return error instanceof Problem ? error.code : "";
+}
+
+/** Returns the text of an error without the address that Node adds to those of system calls. */
+function shortCause(error: Error): string {
+  const { syscall, code } = error as NodeJS.ErrnoException;
+  return syscall || !error.message ? (code ?? error.message) : error.message;
 }
 
 /** Corrects the error of an exclusion at an old node, which takes the path for that of the key "exclude". */

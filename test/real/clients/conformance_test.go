@@ -48,6 +48,7 @@ func TestConformance(t *testing.T) {
 				s.takes(&cases, front)
 				s.keyspaces(&cases, front)
 				s.origins(&cases, front)
+				s.messages(&cases, front)
 				s.faults(&cases, front)
 				cases.Wait()
 				t.Run("outage", func(t *testing.T) { s.endure(t, outage, arrive, &ready) })

@@ -142,6 +142,9 @@ func (m *Mux) answerHandshake(conn net.Conn) (kind Kind, peer Identity, err erro
 	if m.cfg.TLS == nil && isTLS(head[:]) {
 		return 0, peer, refuseTLS(conn, head[:])
 	}
+	if isHTTP(head[:]) {
+		return 0, peer, refuseHTTP(conn)
+	}
 
 	if version := head[len(magic)-1]; string(head[:len(magic)-1]) == protocolName &&
 		version > protocolVersion &&

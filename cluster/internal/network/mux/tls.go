@@ -97,8 +97,12 @@ func (m *Mux) secure(conn *trackedConn, addr string, dialed bool) (net.Conn, err
 
 	secured := tls.Server(conn, config)
 	err := secured.Handshake()
-	if plain := (tls.RecordHeaderError{}); errors.As(err, &plain) && string(plain.RecordHeader[:len(magic)]) == magic {
+	plain, _ := errors.AsType[tls.RecordHeaderError](err)
+	switch head := plain.RecordHeader[:]; {
+	case string(head[:len(magic)]) == magic:
 		tellPlainly(conn)
+	case isHTTP(head):
+		return nil, refuseHTTP(conn)
 	}
 	return secured, explainTLS(addr, err)
 }

@@ -330,7 +330,7 @@ func TestWireTLSGarbage(t *testing.T) {
 		return tls.Dial("tcp", w.cfg.Advertise, &tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{*own}})
 	}
 	for _, garbage := range []string{
-		"GET / HTTP/1.1\r\n\r\n", "KGS2R\x00\x00", "KGS1Z\x00\x00", "KGS1R\xff\xff", "KGS1K\x00\x02\xff\xff",
+		"SSH-2.0-OpenSSH\r\n", "KGS2R\x00\x00", "KGS1Z\x00\x00", "KGS1R\xff\xff", "KGS1K\x00\x02\xff\xff",
 		"\x16\x03\x01\xff\xff", "\x16\x03\x01\x00\x05\x01\x00\x00\x01\x00", strings.Repeat("\x00", 5000),
 	} {
 		for where, dial := range map[string]func() (net.Conn, error){

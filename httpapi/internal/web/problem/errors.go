@@ -81,7 +81,9 @@ func From(err error) *Error {
 		return p
 	}
 	if unknown, ok := errors.AsType[*cluster.UnknownOutcomeError](err); ok {
-		return &Error{Kind: OutcomeUnknown, Detail: err.Error(), request: unknown.Request}
+		// The title says that the outcome is unknown.
+		detail := strings.Replace(err.Error(), unknown.Error(), "request "+unknown.Request+" was not confirmed", 1)
+		return &Error{Kind: OutcomeUnknown, Detail: detail, request: unknown.Request}
 	}
 
 	if index, ok := errors.AsType[*fsm.IndexError](err); ok {

@@ -9,6 +9,8 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
 // Error is an error as the client sees it.
@@ -51,11 +53,25 @@ func (p *Error) Body() Body {
 		Title:    cmp.Or(p.title, p.Kind.Title),
 		Status:   p.Kind.Status,
 		Code:     p.Kind.Code,
-		Detail:   p.Detail,
+		Detail:   p.shownDetail(),
 		Request:  p.request,
 		Percent:  p.percent,
 		Returned: p.returned,
 	}
+}
+
+// keyspaceVerdicts removes the words with which the errors of package keyspace begin. The state
+// machine stores those texts, so they cannot change at their source.
+var keyspaceVerdicts = strings.NewReplacer(
+	keyspace.ErrInvalidSpace.Error()+": ", "",
+	keyspace.ErrInvalidBlocklist.Error()+": ", "blocklist: ")
+
+// shownDetail returns the detail without words that repeat the title.
+func (p *Error) shownDetail() string {
+	if p.Kind == InvalidKeyspace {
+		return keyspaceVerdicts.Replace(p.Detail)
+	}
+	return p.Detail
 }
 
 // Invalidf returns a problem of the most common kind, InvalidRequest.

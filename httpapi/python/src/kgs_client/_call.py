@@ -12,7 +12,7 @@ from time import monotonic
 from typing import Generic, TypeVar
 from uuid import UUID
 
-from ._errors import ForeignResponse, KgsError, Problem, verdict
+from ._errors import ForeignResponse, KgsError, Problem, list_causes, verdict
 from ._node import Attempt, Node
 
 T = TypeVar("T")
@@ -214,10 +214,13 @@ class Call(Generic[T]):
 
     def _gave_up(self, why: str) -> KgsError:
         self._cancel()
-        each = [f"{node.name}: {e}" for node, e in zip(self._cluster.nodes, self._errors, strict=True) if e]
         problems = [e for e in self._errors if isinstance(e, Problem)]
         causes = [*(e for e in problems if e.from_node), *problems, *filter(None, self._errors), None]
-        return verdict(self._may_have, "; ".join([why, *each]), causes[0], self._key)
+
+        message = list_causes([node.name for node in self._cluster.nodes], self._errors)
+        if not any(e.code for e in problems):  # otherwise a node has said why
+            message = f"{why}: {message}" if message else why
+        return verdict(self._may_have, message, causes[0], self._key)
 
 
 def _refused_by_proxy(error: Exception | None) -> bool:

@@ -1,4 +1,4 @@
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ._exclusion import Exclusion
@@ -53,8 +53,52 @@ class Problem(Exception):
         self.unclear = status >= 500 and not (self.code and status in (501, 503, 507))
         # The same address would refuse the request again.
         self.lasting = not self.unclear and not self.limited and status != 503
-        parts = (self.code or f"HTTP status {status}", body.get("title"), body.get("detail"))
+
+        title = str(body.get("title") or "")
+        detail = str(body.get("detail") or "")
+        if not _needs_title(str(self.code), title, detail):
+            title = ""
+        parts = (self.code or f"HTTP status {status}", title, detail)
         super().__init__(": ".join(str(part) for part in parts if part))
+
+
+def _needs_title(code: str, title: str, detail: str) -> bool:
+    """Report whether the title says anything that the code and the detail do not."""
+    if not detail:
+        return True
+
+    words = title.lower()
+    if code.startswith("invalid_") and words.startswith("invalid "):
+        return False
+    return words != code.replace("_", " ") and not detail.lower().startswith(words)
+
+
+def list_causes(addresses: Sequence[str], errors: Sequence[Exception | None]) -> str:
+    """Return each cause once, with the addresses that have it.
+
+    A node's problem begins the text; if other causes follow, it stands for all addresses that they do not name.
+    """
+    failures = [(address, error) for address, error in zip(addresses, errors, strict=True) if error]
+    failures.sort(key=lambda failure: not _code_of(failure[1]))
+
+    groups: dict[str, tuple[Exception, list[str]]] = {}
+    for address, error in failures:
+        key = _code_of(error) or str(error)  # the details of a problem may differ between nodes
+        groups.setdefault(key, (error, []))[1].append(address)
+
+    texts: list[str] = []
+    for error, names in groups.values():
+        if texts or not _code_of(error):
+            texts.append(f"{', '.join(names)}: {error}")
+        elif len(groups) == 1:
+            texts.append(f"{error} ({', '.join(names)})")
+        else:
+            texts.append(str(error))
+    return "; ".join(texts)
+
+
+def _code_of(error: Exception) -> str:
+    return str(error.code or "") if isinstance(error, Problem) else ""
 
 
 class ForeignResponse(Exception):
@@ -63,7 +107,10 @@ class ForeignResponse(Exception):
 
 def verdict(unknown: bool, message: str, cause: BaseException | None, idempotency_key: str | None) -> KgsError:
     """Return the error that the caller sees."""
-    error = UnknownOutcomeError(f"the outcome is unknown: {message}") if unknown else FailedError(message)
+    if unknown and not message.startswith("outcome_unknown:"):
+        message = f"the outcome is unknown: {message}"
+
+    error = UnknownOutcomeError(message) if unknown else FailedError(message)
     if isinstance(error, UnknownOutcomeError):
         error.idempotency_key = idempotency_key
     if isinstance(cause, Problem):

@@ -177,7 +177,7 @@ func TestSnapshotRestoreWithUnknownOutcome(t *testing.T) {
 func TestSnapshotRestoreTimesOut(t *testing.T) {
 	silent := clitest.API(t, map[string]http.HandlerFunc{"/": func(http.ResponseWriter, *http.Request) { <-t.Context().Done() }})
 	got := kgs.Run(t, "", "snapshot", "restore", goldenBackup, "--addr", silent, "--timeout", "10ms")
-	clitest.CheckOneLine(t, got.Stderr, "deadline exceeded")
+	clitest.CheckOneLine(t, got.Stderr, "no response in time")
 	if got.Code != cli.ExitServer {
 		t.Errorf("got %+v, want Code = %v", got, cli.ExitServer)
 	}

@@ -156,7 +156,7 @@ func (r rollout) judge(answers []readiness) (ready []string, err error) {
 func noneReady(answers []readiness) error {
 	for _, a := range answers {
 		if a.err != nil && a.exists() {
-			return fmt.Errorf("no voter is ready: %s: %s", a.addr, display.OneLine(a.err))
+			return fmt.Errorf("no voter is ready: %s: %s", a.addr, remote.Reason(a.err))
 		}
 	}
 	return errors.New("no voter is ready at these addresses")

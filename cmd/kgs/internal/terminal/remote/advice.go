@@ -1,13 +1,17 @@
 package remote
 
 import (
+	"cmp"
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"regexp"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -19,14 +23,20 @@ import (
 // Advice for an operator whose node has no leader.
 const (
 	AdviceNotJoined  = "the node is not in a cluster yet: start all nodes of its initial cluster, or check the addresses that it should join; its log says what it is waiting for"
-	AdviceNoMajority = "start or reconnect the missing nodes; if a majority is permanently lost, see 'kgs help cluster recover'"
+	AdviceNoMajority = "start the missing nodes; if they are lost for good, see 'kgs help cluster recover'"
 )
 
-// requestPrefix matches what net/http prepends to errors. The error already contains the address.
-var requestPrefix = regexp.MustCompile(`(Get|Post|Patch|Put|Delete) "[^"]*": `)
+// netPrefixes matches what packages net and net/http prepend to errors: the URL, the addresses
+// and the system call.
+var netPrefixes = regexp.MustCompile(`(Get|Post|Patch|Put|Delete) "[^"]*": |(dial|read|write) tcp( \S+)?: ((connect|read|write): )?`)
 
-// Reason returns the error of an HTTP request in one line, without the method and the URL.
-func Reason(err error) string { return requestPrefix.ReplaceAllString(display.OneLine(err), "") }
+// Reason returns the cause of a failed HTTP request in one line, without the address.
+func Reason(err error) string {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return "no response in time"
+	}
+	return netPrefixes.ReplaceAllString(display.OneLine(err), "")
+}
 
 // advice is what users can do about an error, by its code.
 var advice = map[string]string{
@@ -74,17 +84,41 @@ func Explain(err error) error {
 		return err
 	}
 
-	said := Reason(err)
+	next := connectionAdvice(err)
+	switch {
+	case isProxied && !isTLSMistake(err):
+		next = fmt.Sprintf("check the proxy in %s, or add %s to NO_PROXY to connect directly",
+			proxyVariable(proxied.Node.Scheme), proxied.Node.Hostname())
+	case next == "":
+		next = "is a node running there? Set other addresses with --addr or KGS_ADDR"
+	}
+	return fmt.Errorf("%w; %s", err, next)
+}
+
+func isTLSMistake(err error) bool {
+	return errors.As(err, new(*tls.CertificateVerificationError)) || errors.Is(err, http.ErrSchemeMismatch)
+}
+
+// connectionAdvice returns the advice for an address at which something listens, or "".
+func connectionAdvice(err error) string {
 	switch {
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return fmt.Errorf("%s; set the cluster's CA with --ca or KGS_CA, and use a host name from the certificate in --addr", said)
+		return "set the cluster's CA with --ca or KGS_CA, and use a host name from the certificate in --addr"
 	case errors.Is(err, http.ErrSchemeMismatch):
-		return fmt.Errorf("%s; this node does not use TLS: write its address with http://", said)
-	case isProxied:
-		return fmt.Errorf("%s; check the proxy in %s, or add %s to NO_PROXY to connect directly",
-			said, proxyVariable(proxied.Node.Scheme), proxied.Node.Hostname())
+		return "this node does not use TLS: write its address with http://"
+	case mayBeClusterPort(err):
+		return "if that is a node's cluster port, use the port of its --http-addr"
 	}
-	return fmt.Errorf("%s; is a node running there? Set other addresses with --addr or KGS_ADDR", said)
+	return ""
+}
+
+// mayBeClusterPort reports whether the other side has behaved like a cluster port that cannot say
+// so: because the request uses TLS, or because the node is of an older release.
+func mayBeClusterPort(err error) bool {
+	return errors.Is(err, syscall.ECONNRESET) ||
+		errors.Is(err, io.EOF) ||
+		errors.As(err, new(tls.RecordHeaderError)) ||
+		strings.Contains(err.Error(), "tls: certificate required") // crypto/tls does not export the alerts that it receives
 }
 
 // proxyVariable returns the environment variable from which net/http takes the proxy for a scheme.
@@ -106,9 +140,6 @@ func (f *Flags) explainNoLeader(cmd *cobra.Command, err error) error {
 			return fmt.Errorf("%w; %s: %s", err, settings.WithoutPassword(addr), AdviceNotJoined)
 		}
 	}
-	if cmd.Name() != "status" {
-		err = Explain(err)
-	}
 	return fmt.Errorf("%w; %s", err, AdviceNoMajority)
 }
 
@@ -125,7 +156,7 @@ func nextStep(report string) string {
 
 // ExplainNotReady adds advice to an error of CheckReady.
 func ExplainNotReady(err error) error {
-	if next := nextStep(err.Error()); next != "" {
+	if next := cmp.Or(nextStep(err.Error()), connectionAdvice(err)); next != "" {
 		return fmt.Errorf("%w; %s", err, next)
 	}
 	return err

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
@@ -42,7 +43,22 @@ func ProbeHeader(ctx context.Context, web *http.Client, url, page string, within
 
 	report, err := io.ReadAll(io.LimitReader(response.Body, 4096))
 	if err == nil && response.StatusCode != http.StatusOK {
-		err = errors.New(strings.ReplaceAll(strings.TrimSpace(string(report)), "\n", ", "))
+		err = errors.New(describeReport(response, report))
 	}
 	return response.Header, err
+}
+
+// describeReport returns a page of /readyz in one line. Something other than a node may have sent
+// another kind of page.
+func describeReport(response *http.Response, report []byte) string {
+	var problem struct{ Title, Detail string }
+	if json.Unmarshal(report, &problem) == nil && problem.Title != "" {
+		return strings.TrimSuffix(problem.Title+": "+problem.Detail, ": ")
+	}
+
+	text := strings.TrimSpace(string(report))
+	if text == "" || strings.HasPrefix(response.Header.Get("Content-Type"), "text/html") {
+		return "HTTP status " + response.Status
+	}
+	return strings.ReplaceAll(text, "\n", ", ")
 }
