@@ -14,7 +14,6 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
-	"github.com/kgs-cluster/kgs/httpapi"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/timetext"
 )
@@ -24,7 +23,7 @@ func newLinks() *cobra.Command {
 	return registerInDomain(f, cli.NewGroup("links", "Create, show, change, delete, import and export short links",
 		newLinksCreate(f), newLinksGet(f), newLinksStats(f), newLinksUpdate(f), newLinksBulkUpdate(f), newLinksPause(f), newLinksResume(f),
 		newLinksRetarget(f), newLinksList(f), newLinksDelete(f),
-		importer.NewCommand(f, httpapi.ReservedAliases), newLinksExport(f), newLinksWatch(f)))
+		importer.NewCommand(f), newLinksExport(f), newLinksWatch(f)))
 }
 
 func newLinksCreate(f *remote.Flags) *cobra.Command {

@@ -27,6 +27,10 @@ func (s *Site) CheckTarget(raw string, r *http.Request) error {
 	if err != nil {
 		return problem.InvalidURL.Errorf("%v", err)
 	}
+	if s == nil { // a check without a node, which has no addresses
+		return nil
+	}
+
 	prefix, isOwn := s.ownPaths[target]
 	if (isOwn || s.isReachedAt(target, r)) && isBelow(raw, prefix) && r.Context().Value(repeatKey{}) == nil {
 		return problem.InvalidURL.Errorf("the URL points to this service itself")

@@ -41,7 +41,7 @@ type previewRow struct {
 
 // dryRun reads the whole file, and shows what an import would do. It reports refused rows as
 // the import does.
-func dryRun(ctx context.Context, s *remote.Session, source *linkfile.File, r *reporter) error {
+func dryRun(ctx context.Context, s *remote.Session, source *linkfile.File, predict *predictor, r *reporter) error {
 	p := preview{Columns: []previewColumn{}, First: []previewRow{}}
 	for {
 		row, err := source.Next()
@@ -49,15 +49,15 @@ func dryRun(ctx context.Context, s *remote.Session, source *linkfile.File, r *re
 			break
 		}
 
-		row.Fault = r.predictFault(row)
+		fault := predict.fault(row)
 		err = errors.Join(err, context.Cause(ctx))
-		if err == nil && row.Fault != nil {
-			err = r.reportRefusal(row, row.Fault)
+		if err == nil && fault != nil {
+			err = r.reportRefusal(row, fault)
 		}
 		if err != nil {
 			return cli.Local(err)
 		}
-		if row.Fault == nil {
+		if fault == nil {
 			p.add(row)
 		}
 	}
@@ -73,7 +73,7 @@ func dryRun(ctx context.Context, s *remote.Session, source *linkfile.File, r *re
 
 	printNotes(s, p.Notes)
 	r.printReserved()
-	fmt.Fprintf(s.Stderr, "dry run, nothing was created: would import %d, refuse %d; the cluster may refuse more, such as aliases in use and invalid URLs\n", p.Links, p.Refused)
+	fmt.Fprintf(s.Stderr, "dry run, nothing was created: would import %d, refuse %d; the cluster may refuse more, such as aliases in use\n", p.Links, p.Refused)
 	if p.Refused > 0 {
 		return fmt.Errorf("%s would be refused", display.Plural(p.Refused, "row"))
 	}

@@ -41,14 +41,13 @@ type options struct {
 	salt     string // mixed into the rows' idempotency keys, so that they differ from those of other imports
 	commands uint32 // the version of the cluster's command set; 0: unknown
 	timeout  time.Duration
-	reserved []string // words that cannot be aliases
 
 	codesChosen bool // the user has said whether to keep short codes
 	yes         bool // ask nothing
 }
 
-// NewCommand returns 'kgs links import'. reserved are the words that nodes refuse as aliases.
-func NewCommand(f *remote.Flags, reserved []string) *cobra.Command {
+// NewCommand returns 'kgs links import'.
+func NewCommand(f *remote.Flags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Create links from a file",
@@ -109,7 +108,7 @@ that in 24 hours are refused.`,
 		ValidArgsFunction: cli.CompleteFile,
 	}
 
-	o := options{reserved: reserved}
+	var o options
 	flags := cmd.Flags()
 	flags.StringVar(&o.Format, "from", "", "format of FILE: "+strings.Join(linkfile.Formats, ", ")+" (default: detected)")
 	cli.CompleteFlag(cmd, "from", cobra.FixedCompletions(linkfile.Formats, cobra.ShellCompDirectiveNoFileComp))
@@ -119,7 +118,7 @@ that in 24 hours are refused.`,
 	flags.StringArrayVar(&pairs, "map", nil, "`THEIRS=OURS`: import the column THEIRS as the field OURS; can be repeated")
 	flags.StringArrayVar(&o.Ignore, "ignore", nil, "import the rows without this `COLUMN`; can be repeated")
 	flags.StringVar(&o.Owner, "owner", "", "`NAME` of the token that owns the links; needs the role editor (default: the owners in FILE, or you)")
-	flags.BoolVar(&o.dryRun, "dry-run", false, "show the columns, the first links and all notes, and create nothing")
+	flags.BoolVar(&o.dryRun, "dry-run", false, "show the columns, the first links and the invalid rows, and create nothing")
 	flags.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	flags.StringVar(&o.rejects, "rejects", "", "`FILE` to write refused rows to, with the reasons")
 	flags.BoolVar(&o.anew, "anew", false, "also create links for rows that were imported in the last 24 hours")
@@ -228,7 +227,7 @@ func importFile(ctx context.Context, s *remote.Session, in io.Reader, size int64
 	}
 
 	if o.dryRun {
-		return errors.Join(dryRun(ctx, s, source, report), cli.Local(report.rejects.close()))
+		return errors.Join(dryRun(ctx, s, source, newPredictor(o.Now), report), cli.Local(report.rejects.close()))
 	}
 
 	// If the user was asked, the question came with the notes.

@@ -28,7 +28,7 @@ import (
 
 var kgs = clitest.With(func() *cobra.Command {
 	f := &remote.Flags{}
-	return f.Register(cli.NewGroup("links", "", NewCommand(f, []string{"docs", "health", "v1"})))
+	return f.Register(cli.NewGroup("links", "", NewCommand(f)))
 })
 
 // linkAPI is a fake node that stores one link per idempotency key.

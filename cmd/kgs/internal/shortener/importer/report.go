@@ -28,8 +28,7 @@ type reporter struct {
 	bar   display.Progress
 	waits bool // the note about retries was printed
 
-	rejects       *rejects // nil without --rejects
-	reservedWords []string
+	rejects *rejects // nil without --rejects
 
 	imported, refused, failed int
 	unknown                   int      // rows that may or may not be imported
@@ -49,13 +48,12 @@ func newReporter(s *remote.Session, size int64, o options) *reporter {
 	}
 
 	return &reporter{
-		rerunAdvice:   rerunAdvice,
-		reservedWords: o.reserved,
-		links:         bufio.NewWriter(s.Out.W),
-		json:          s.Out.JSON,
-		notes:         s.Stderr,
-		bar:           display.NewProgress(s.Stderr, size),
-		began:         time.Now(),
+		rerunAdvice: rerunAdvice,
+		links:       bufio.NewWriter(s.Out.W),
+		json:        s.Out.JSON,
+		notes:       s.Stderr,
+		bar:         display.NewProgress(s.Stderr, size),
+		began:       time.Now(),
 	}
 }
 
@@ -232,13 +230,13 @@ const maxShown = 20
 
 func (r *reporter) reportRefusal(row linkfile.Row, fault error) error {
 	r.refused++
-	isReserved := client.HasCode(fault, "invalid_alias") && r.isReserved(row.Link.Alias)
-	if isReserved {
+	hasReservedAlias := row.Fault == nil && isReserved(row.Link.Alias)
+	if hasReservedAlias {
 		r.reserved = append(r.reserved, fmt.Sprintf("%s (line %d)", row.Link.Alias, row.Line))
 	}
 
 	switch {
-	case isReserved && len(r.reserved) > 1: // the summary has them
+	case hasReservedAlias && len(r.reserved) > 1: // the summary has them
 	case r.rejects == nil || r.refused <= maxShown:
 		fmt.Fprintf(r.notes, "line %d: %s\n", row.Line, display.OneLine(fault))
 	case r.refused == maxShown+1:
