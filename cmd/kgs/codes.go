@@ -16,12 +16,11 @@ import (
 
 func newCodes() *cobra.Command {
 	f := &remote.Flags{}
-	group := f.Register(cli.NewGroup("codes", "Verify, redeem and revoke vouchers and invite codes",
-		newCodesVerify(f), newCodesRedeem(f), newCodesUndo(f), newCodesRevoke(f), newCodesUpdate(f),
+	group := f.Register(cli.NewGroup("codes", "Issue, verify, redeem and revoke vouchers and invite codes",
+		newCodesIssue(f), newCodesVerify(f), newCodesRedeem(f), newCodesUndo(f), newCodesRevoke(f), newCodesUpdate(f),
 		newCodesTakes(f), newCodesLabels(f), newCodesRedemptions(f)))
-	group.Long = `Verify, redeem and revoke the codes of a redeemable key space, such as vouchers.
-'kgs keyspace create --redeemable --restricted' creates such a key space, and
-'kgs keys take' issues codes.`
+	group.Long = `Issue, verify, redeem and revoke the codes of a redeemable key space, such as vouchers.
+'kgs keyspace create --redeemable --restricted' creates such a key space.`
 	return group
 }
 
@@ -46,6 +45,25 @@ func inKeyspace(f *remote.Flags, cmd *cobra.Command, do codesAction) func(*cobra
 		}
 		return do(ctx, s, *keyspace, args)
 	})
+}
+
+func newCodesIssue(f *remote.Flags) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "issue",
+		Short: "Issue codes, printed one per line",
+		Long: `Issue codes, and print one per line. Keep them, because kgs shows them only once. This is
+'kgs keys take', except that it refuses a key space that is not redeemable.`,
+		Example: `  kgs codes issue -n 500 --keyspace gifts --label spring --ttl 90d >spring.txt`,
+		Args:    cli.Args(),
+	}
+
+	take := &takeCommand{}
+	take.register(cmd)
+	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, _ []string) error {
+		take.terms.Uses = max(take.terms.Uses, 1) // only a redeemable key space accepts terms
+		return take.run(ctx, s, keyspace)
+	})
+	return cmd
 }
 
 func newCodesVerify(f *remote.Flags) *cobra.Command {

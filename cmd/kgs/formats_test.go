@@ -63,6 +63,7 @@ var printing = map[string]struct{ args, route string }{
 	"kgs keys inspect":            {"abc", "GET /v1/keys/{key}"},
 	"kgs keys return":             {"--receipt r abc", "POST /v1/keys/return"},
 	"kgs keys exclude":            {"keys.txt", ""},
+	"kgs codes issue":             {"--keyspace v", "POST /v1/keys"},
 	"kgs codes redeem":            {"c --reference r --keyspace v", "POST /v1/codes/redeem"},
 	"kgs codes undo":              {"c --reference r --keyspace v", "POST /v1/codes/undo"},
 	"kgs codes revoke":            {"c --keyspace v", "POST /v1/codes/revoke"},

@@ -22,10 +22,6 @@ func newKeys() *cobra.Command {
 }
 
 func newKeysTake(f *remote.Flags) *cobra.Command {
-	var count int
-	var keyspace string
-	var terms client.CodeTerms
-	var once idempotency
 	cmd := &cobra.Command{
 		Use:   "take",
 		Short: "Take keys, printed one per line",
@@ -47,41 +43,61 @@ they expire is printed to stderr, and 'kgs codes update' changes it.`,
 		Args: cli.Args(),
 	}
 
-	cmd.Flags().IntVarP(&count, "count", "n", 1, "number of keys")
+	var keyspace string
 	addKeyspaceFlag(f, cmd, &keyspace)
-	cmd.Flags().StringVar(&terms.Label, "label", "", "`LABEL` under which the codes are counted")
-	cmd.Flags().Uint64Var(&terms.Uses, "uses", 0, "how often each code can be redeemed (default once)")
-	cmd.Flags().DurationVar(&terms.TTL, "ttl", 0, "how long the codes are valid, such as 30m (minutes), 24h or 90d (default: no expiry)")
-	cmd.Flags().Var((*timeFlag)(&terms.ExpiresAt), "expires-at", "`TIME` at which the codes expire, such as 2027-01-31 (0:00 UTC) or 2027-01-31T12:00:00Z")
-	once.register(cmd)
-	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
-		keys, err := s.Take(ctx, keyspace, count, client.WithTerms(terms), once.option())
-		if err != nil {
-			return once.explain(err)
-		}
-		noteExpiry(s, keys, terms)
-		noteMidnight(s)
-		if keys.Warning != "" {
-			fmt.Fprintf(s.Stderr, "warning: %s\n", keys.Warning)
-		}
-		return printKeys(ctx, s, keys)
-	})
 
-	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		switch given := cmd.Flags().Changed; {
-		case count < 1 || count > remote.MaxTake:
-			return cli.UsageError(cmd, "-n %d: want 1 to %d", count, remote.MaxTake)
-		case given("uses") && terms.Uses == 0:
-			return cli.UsageError(cmd, "--uses 0: want 1 or more")
-		case given("ttl") && terms.TTL <= 0:
-			return cli.UsageError(cmd, "--ttl %s: want more than 0", terms.TTL)
-		case given("ttl") && given("expires-at"):
-			return cli.UsageError(cmd, "want either --ttl or --expires-at")
-		}
-		return nil
+	take := &takeCommand{}
+	take.register(cmd)
+	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
+		return take.run(ctx, s, keyspace)
+	})
+	return cmd
+}
+
+// takeCommand is what 'kgs keys take' and 'kgs codes issue' share.
+type takeCommand struct {
+	count int
+	terms client.CodeTerms
+	once  idempotency
+}
+
+func (t *takeCommand) register(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.IntVarP(&t.count, "count", "n", 1, "number of keys")
+	flags.StringVar(&t.terms.Label, "label", "", "`LABEL` under which the codes are counted")
+	flags.Uint64Var(&t.terms.Uses, "uses", 0, "how often each code can be redeemed (default once)")
+	flags.DurationVar(&t.terms.TTL, "ttl", 0, "how long the codes are valid, such as 30m (minutes), 24h or 90d (default: no expiry)")
+	flags.Var((*timeFlag)(&t.terms.ExpiresAt), "expires-at", "`TIME` at which the codes expire, such as 2027-01-31 (0:00 UTC) or 2027-01-31T12:00:00Z")
+	t.once.register(cmd)
+	cmd.PreRunE = t.check
+}
+
+func (t *takeCommand) check(cmd *cobra.Command, _ []string) error {
+	switch given := cmd.Flags().Changed; {
+	case t.count < 1 || t.count > remote.MaxTake:
+		return cli.UsageError(cmd, "-n %d: want 1 to %d", t.count, remote.MaxTake)
+	case given("uses") && t.terms.Uses == 0:
+		return cli.UsageError(cmd, "--uses 0: want 1 or more")
+	case given("ttl") && t.terms.TTL <= 0:
+		return cli.UsageError(cmd, "--ttl %s: want more than 0", t.terms.TTL)
+	case given("ttl") && given("expires-at"):
+		return cli.UsageError(cmd, "want either --ttl or --expires-at")
+	}
+	return nil
+}
+
+func (t *takeCommand) run(ctx context.Context, s *remote.Session, keyspace string) error {
+	keys, err := s.Take(ctx, keyspace, t.count, client.WithTerms(t.terms), t.once.option())
+	if err != nil {
+		return t.once.explain(err)
 	}
 
-	return cmd
+	noteExpiry(s, keys, t.terms)
+	noteMidnight(s)
+	if keys.Warning != "" {
+		fmt.Fprintf(s.Stderr, "warning: %s\n", keys.Warning)
+	}
+	return printKeys(ctx, s, keys)
 }
 
 // printKeys prints keys. It returns those that it could not print to the cluster, because no

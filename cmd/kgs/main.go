@@ -58,6 +58,32 @@ const (
 	partMore    = "more"
 )
 
+// groupAliases are the other grammatical number of each group. Like all aliases, they can never
+// be removed, so less obvious names belong in guesses.
+var groupAliases = map[string]string{
+	"links":    "link",
+	"tags":     "tag",
+	"visits":   "visit",
+	"domains":  "domain",
+	"keys":     "key",
+	"codes":    "code",
+	"keyspace": "keyspaces",
+	"cluster":  "clusters",
+	"token":    "tokens",
+	"webhooks": "webhook",
+	"snapshot": "snapshots",
+	"bench":    "benches",
+	"config":   "configs",
+}
+
+// actionAliases are the short names of the commands in any group.
+var actionAliases = map[string]string{
+	"list":   "ls",
+	"delete": "rm",
+	"remove": "rm",
+	"revoke": "rm",
+}
+
 // guesses holds what users type for a command, because the web page, the manual or other
 // programs use these words.
 var guesses = map[string][]string{
@@ -67,10 +93,12 @@ var guesses = map[string][]string{
 	"links pause":      {"links disable"},
 	"links resume":     {"links enable", "links unpause"},
 	"visits":           {"clicks", "analytics", "statistics", "links visits"},
-	"keys take":        {"generate", "keys generate", "keys create", "codes create", "codes generate", "codes issue"},
+	"keys take":        {"generate", "keys generate", "keys create"},
+	"codes issue":      {"issue", "codes create", "codes generate", "codes take"},
+	"codes takes":      {"codes list", "codes ls"},
 	"codes":            {"voucher", "vouchers", "coupon", "coupons", "invite", "invites"},
 	"codes verify":     {"codes check"},
-	"cluster status":   {"node", "nodes", "members", "cluster list", "cluster nodes", "cluster members"},
+	"cluster status":   {"node", "nodes", "members", "cluster list", "cluster ls", "cluster nodes", "cluster members"},
 	"cluster join":     {"cluster add"},
 	"token":            {"login", "auth", "user", "users"},
 	"snapshot":         {"backup", "backups"},
@@ -114,6 +142,7 @@ First steps:
 		}
 	}
 
+	addAliases(root)
 	for path, words := range guesses {
 		cli.Suggest(root, path, words...)
 	}
@@ -122,4 +151,20 @@ First steps:
 	root.SetHelpCommandGroupID(partMore)
 	setCompletions(root)
 	return root
+}
+
+// addAliases gives the groups and their commands the other names that people try.
+func addAliases(root *cobra.Command) {
+	for _, group := range root.Commands() {
+		addAlias(group, groupAliases)
+		for _, action := range group.Commands() {
+			addAlias(action, actionAliases)
+		}
+	}
+}
+
+func addAlias(cmd *cobra.Command, aliases map[string]string) {
+	if alias, ok := aliases[cmd.Name()]; ok {
+		cmd.Aliases = append(cmd.Aliases, alias)
+	}
 }

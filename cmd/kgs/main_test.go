@@ -61,14 +61,14 @@ func TestGuessesLeadToCommands(t *testing.T) {
 		{"backup --help", "did you mean 'kgs snapshot'?"},
 		{"help backup", "did you mean 'kgs snapshot'?"},
 		{"Voucher", "did you mean 'kgs codes'?"},
-		{"codes create -n 5", "did you mean 'kgs keys take'?"},
+		{"codes create -n 5", "did you mean 'kgs codes issue'?"},
 		{"cluster backup", "did you mean 'kgs snapshot save'?"},
 		{"restore", "did you mean 'kgs snapshot restore'?"},
 		{"take", "did you mean 'kgs keys take'?"},
 		{"pause", "did you mean 'kgs links pause' or 'kgs webhooks pause'?; see 'kgs help'"},
 		{"links add https://go.dev/ --alias go", "did you mean 'kgs links create'?"},
-		{"token rm", "did you mean 'kgs token revoke'?"},
-		{"tokens", "did you mean 'kgs token'?"},
+		{"token delete", "did you mean 'kgs token revoke'?"},
+		{"tokn", "did you mean 'kgs token'?"},
 		{"keyspace delete", "want one of list, create"},
 	} {
 		t.Run(tt.args, func(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 
 // changingCommands have a line for each way in which commands send a change.
 var changingCommands = []string{
-	"keys take", "keys return --receipt R a",
+	"keys take", "codes issue --keyspace g", "keys return --receipt R a",
 	"codes redeem C --reference 1 --keyspace g", "codes undo C --reference 1 --keyspace g",
 	"codes revoke C --keyspace g", "codes update --take 1 --ttl 1h --keyspace g",
 	"keyspace create g --alphabet hex --length 9", "keyspace update g --restricted",

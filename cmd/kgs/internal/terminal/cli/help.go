@@ -57,6 +57,9 @@ func printUsage(cmd *cobra.Command, out display.Terminal) error {
 	}
 
 	fmt.Fprintf(w, "%s\n%s\n", out.Paint(display.Bold, "Usage:"), line)
+	if len(cmd.Aliases) > 0 {
+		section("Aliases", "  "+strings.Join(cmd.Aliases, ", "))
+	}
 	section("Examples", cmd.Example)
 	for _, part := range append(cmd.Groups(), &cobra.Group{Title: "Commands"}) {
 		var lines strings.Builder
