@@ -63,6 +63,9 @@ func (l *List) checkKeysLeft(space cluster.KeyspaceStats, now time.Time) {
 		w.Message += ", and cannot grow: move its users to another key space"
 		w.Command = command("kgs", "keyspace", "stats", space.Name)
 	}
+	if back := space.Comeback.Describe(now); back != "" {
+		w.Message += "; " + back
+	}
 	l.add(inKeyspaces, w)
 }
 
