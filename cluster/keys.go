@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/keyrequests"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -123,11 +124,22 @@ func (n *Node) ReturnKeys(ctx context.Context, as string, receipt []byte, keys [
 	}
 }
 
-// ExcludeKeys makes sure that up to fsm.MaxExclude keys are never issued from now on, and
-// revokes those that are issued codes. Texts that are no keys of the key space do not fail the
-// call; the report counts them.
+// ExcludeKeys makes sure that up to fsm.MaxExclude keys are never issued from now on. It leaves
+// issued codes alone, and lists them in the report. Texts that are no keys of the key space do not
+// fail the call; the report counts them.
 func (n *Node) ExcludeKeys(ctx context.Context, space string, keys []string, idem *Idempotency) (*pb.Excluded, Outcome) {
-	answer := n.keyRequests.Exclude(ctx, space, keys, idem.toProto())
+	return n.ExcludeKeysWith(ctx, space, keys, ExcludeOptions{}, idem)
+}
+
+// ExcludeOptions are the choices of ExcludeKeysWith. Its fields are:
+//
+//	RevokeIssued  bool  revoke the keys that are issued codes, instead of leaving them alone
+//	DryRun        bool  only report what the exclusion would do
+type ExcludeOptions = keyrequests.ExcludeOptions
+
+// ExcludeKeysWith is ExcludeKeys with options.
+func (n *Node) ExcludeKeysWith(ctx context.Context, space string, keys []string, o ExcludeOptions, idem *Idempotency) (*pb.Excluded, Outcome) {
+	answer := n.keyRequests.Exclude(ctx, space, keys, o, idem.toProto())
 	return answer.Result.GetExcluded(), outcomeOf(answer)
 }
 

@@ -3,7 +3,6 @@ package fsm
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -140,21 +139,6 @@ func TestALongerKeyStaysExcluded(t *testing.T) {
 
 	// hex does not grow, so a longer text is no key of it.
 	check.Equal(t, d.ok(d.exclusionOf(hex, "1234567")).Excluded.Invalid, uint64(1))
-}
-
-func TestAnExcludedCodeIsNotValid(t *testing.T) {
-	d, issued := shop(t)
-	passed := d.key(gifts.Name, 11)
-	d.ok(d.exclusionOf(gifts.Name, strings.ToLower(issued[0]), passed))
-	if later := d.gifts(5); len(later) != 5 || slices.Contains(later, passed) {
-		t.Errorf("the next codes are %v, want five other than %s", later, passed)
-	}
-
-	d.wantStates(map[string]pb.Code{
-		issued[0]: pb.Code_CODE_REVOKED,
-		issued[1]: pb.Code_OK,
-		passed:    pb.Code_CODE_NOT_ISSUED,
-	}, false)
 }
 
 // One lease passes over a limited number of positions, so it may grant none.

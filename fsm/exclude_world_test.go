@@ -59,6 +59,11 @@ func (w *world) exclusion() *pb.Command {
 		op.Keyspace = w.space()
 	}
 
+	if w.model.State.Version >= 14 {
+		op.RevokeIssued = w.chance(2, "revoke issued")
+		op.DryRun = w.chance(6, "dry run")
+	}
+
 	last := s.Perm.Size() - 1
 	for range w.draw(25, "excluded keys") {
 		key := w.written(s.Row, min(s.Row.LeasedTo-min(s.Row.LeasedTo, 20)+uint64(w.draw(60, "near the leases")), last))
@@ -95,7 +100,7 @@ func (p *promises) excludedKeys(op *pb.ExcludeKeys, report *pb.Excluded) string 
 			!p.hasBlockedWord(at) {
 			return fmt.Sprintf("somebody has %s: %+v", text, *h)
 		}
-		if _, linked := p.linked[state.Key]; !linked || !p.d.m.HasLinks(space) {
+		if _, linked := p.linked[state.Key]; !op.DryRun && (!linked || !p.d.m.HasLinks(space)) {
 			p.excluded[at] = true
 		}
 	}
@@ -117,7 +122,7 @@ func (p *promises) isClaimed(s length, key string) bool {
 // Logs in which many commands exclude keys, with growth, restores and a recovery.
 func TestExclusionsAgainstModel(t *testing.T) {
 	t.Parallel()
-	var added, issued, passed uint64
+	var added, issued, passed, leftAlone, revoked uint64
 	for seed := range uint64(6) {
 		random := rand.New(rand.NewPCG(seed, 13))
 		w := newWorld(func(n int, label string) int {
@@ -137,6 +142,8 @@ func TestExclusionsAgainstModel(t *testing.T) {
 			for _, r := range results {
 				added += r.Excluded.GetAdded()
 				issued += uint64(len(r.Excluded.GetMaybeIssued()))
+				leftAlone += uint64(len(r.Excluded.GetLeftAlone()))
+				revoked += uint64(len(r.Excluded.GetRevoked()))
 			}
 		}
 		for _, s := range w.model.Spaces {
@@ -145,5 +152,8 @@ func TestExclusionsAgainstModel(t *testing.T) {
 	}
 	if added == 0 || issued == 0 || passed == 0 {
 		t.Errorf("%d keys were excluded, %d reported as issued and %d passed over, want some of each", added, issued, passed)
+	}
+	if leftAlone == 0 || revoked == 0 {
+		t.Errorf("%d codes were left alone and %d revoked, want some of each", leftAlone, revoked)
 	}
 }

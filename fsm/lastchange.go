@@ -11,6 +11,8 @@ func IsChange(cmd *pb.Command) bool {
 		return op.Lease.GetDirect() || op.Lease.GetHandedOut() > 0
 	case *pb.Command_Release:
 		return op.Release.GetUnseal() || op.Release.GetHandedOut() > 0
+	case *pb.Command_ExcludeKeys:
+		return !op.ExcludeKeys.GetDryRun()
 	case *pb.Command_InitCluster, *pb.Command_RecoverCluster, *pb.Command_RaiseVersion, *pb.Command_RequireTokens, *pb.Command_SetClock,
 		*pb.Command_PutNode, *pb.Command_RemoveNode, *pb.Command_ReadmitNode, *pb.Command_ChangeCertificates,
 		*pb.Command_Generate, *pb.Command_GrowKeyspace, *pb.Command_BuildIndex,

@@ -86,13 +86,21 @@ func TestP14_AKeyThatOneSideExcludedAndTheOtherClaimedCountsOnce(t *testing.T) {
 	}
 }
 
-func TestP11_AFurtherBackupMakesNoExcludedCodeValid(t *testing.T) {
-	old := newCluster(t, "old", Version, 1)
+// A shop's export has the codes of kgs too, also those that a cluster has lost.
+func TestP11_AFurtherBackupRevokesNoExcludedCode(t *testing.T) {
+	for version, want := range map[uint32]pb.Code{13: pb.Code_CODE_REVOKED, Version: pb.Code_OK} {
+		mergeExcludedCodes(t, version, want)
+	}
+}
+
+// mergeExcludedCodes merges two clusters of which each has excluded a code of the other.
+func mergeExcludedCodes(t *testing.T, version uint32, want pb.Code) {
+	old := newCluster(t, "old", version, 1)
 	old.both(createKeyspace(gifts))
 	monday := old.backup()
 	theirs := old.keysOf(gifts.Name, old.both(takeCodes(gifts.Name, 2, 1)))
 
-	w := newCluster(t, "new", Version, 1)
+	w := newCluster(t, "new", version, 1)
 	w.mustRestore(monday)
 	own := w.keysOf(gifts.Name, w.both(takeCodes(gifts.Name, 2, 1)))
 	w.both(w.exclusionOf(gifts.Name, theirs[0]))
@@ -100,21 +108,22 @@ func TestP11_AFurtherBackupMakesNoExcludedCodeValid(t *testing.T) {
 
 	w.mustRestore(old.backup())
 	w.wantStates(map[string]pb.Code{
-		theirs[0]: pb.Code_CODE_REVOKED,
+		theirs[0]: want,
 		theirs[1]: pb.Code_OK,
-		own[0]:    pb.Code_CODE_REVOKED,
+		own[0]:    want,
 		own[1]:    pb.Code_OK,
 	}, true)
 }
 
 // The run of a take includes the positions with a blocked word, but they are no codes.
+// Only version 13 revokes codes in a merge.
 func TestAMergeRevokesNoKeyWithABlockedWord(t *testing.T) {
-	old := newCluster(t, "old", Version, 1)
+	old := newCluster(t, "old", 13, 1)
 	old.both(createKeyspace(coupons))
 	monday := old.backup()
 	old.both(takeCodes(coupons.Name, 200, 1))
 
-	w := newCluster(t, "new", Version, 1)
+	w := newCluster(t, "new", 13, 1)
 	w.mustRestore(monday)
 	var keys []string
 	for pos := range uint64(300) {

@@ -62,7 +62,10 @@ func Needs(cmd *pb.Command) uint32 {
 	case *pb.Command_UpdateTake:
 		return cmdset.TakeExpiry
 	case *pb.Command_ExcludeKeys:
-		return cmdset.Exclusions
+		return max(
+			cmdset.Exclusions,
+			needs(cmdset.SparedCodes, op.ExcludeKeys.GetRevokeIssued()),
+			needs(cmdset.ExclusionPreviews, op.ExcludeKeys.GetDryRun()))
 
 	// The shortener.
 	case *pb.Command_CreateLink:

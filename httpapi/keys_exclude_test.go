@@ -24,10 +24,16 @@ func TestExcludeKeys(t *testing.T) {
 		writer := "X-Api-Key: " + s.token(cluster.TokenRequest{Role: pb.Role_WRITE})
 		s.send("POST /v1/keys/exclude", body, writer).wantStatus(403)
 		s.send("POST /v1/keys/exclude", body).wantStatus(200).wantText(
-			`"new":2,"known":1,"invalid":2`,
+			`"new":1,"known":2,"invalid":2`,
 			`{"index":1,"key":"G-1","reason":"it has 3 characters, keys have 13"}`,
 			`{"index":4,"key":"`+strings.Repeat("ö", 40)+`"`,
-			`"maybe_issued":["`+typed+`"]`)
+			`"maybe_issued":["`+typed+`"],"left_alone":["`+typed+`"],"revoked":0`)
+		s.about("verify", issued, "").wantText(`"state":"valid"`)
+
+		revoke := fmt.Sprintf(`{"keyspace":"gifts","keys":[%q],"revoke_issued":true`, typed)
+		s.send("POST /v1/keys/exclude", revoke+`,"dry_run":true}`).wantText(`"left_alone":[],"revoked":1`)
+		s.about("verify", issued, "").wantText(`"state":"valid"`)
+		s.send("POST /v1/keys/exclude", revoke+`}`).wantText(`"left_alone":[],"revoked":1`)
 		s.about("verify", issued, "").wantText(`"state":"revoked"`)
 		s.send("GET /v1/keyspaces/gifts", "").wantText(`"issued":1,`, `"excluded":1,`)
 

@@ -27,10 +27,12 @@ const (
 
 // excludeOptions are the flags of 'kgs keys exclude'.
 type excludeOptions struct {
-	keyspace string
-	column   string
-	csv      bool
-	timeout  time.Duration
+	keyspace    string
+	file        keyfile.Options
+	request     client.ExcludeOptions
+	skipInvalid bool
+	csv         bool
+	timeout     time.Duration
 }
 
 func newKeysExclude(f *remote.Flags) *cobra.Command {
@@ -38,28 +40,33 @@ func newKeysExclude(f *remote.Flags) *cobra.Command {
 		Use:   "exclude FILE",
 		Short: "Never issue the keys in a file, such as those that another system has issued",
 		Long: `Make sure that kgs never issues the keys in FILE ("-" for stdin). This works while the key
-space serves, and needs the role admin. It cannot be undone. If the command is interrupted,
-run it again.
+space serves, and needs the role admin. It cannot be undone, so try --dry-run first. If the
+command is interrupted, run it again.
 
 FILE has one key per line, as databases and spreadsheets export them, and may be compressed
 with gzip. Quotes, blanks, a header, and the frames of psql and mysql do no harm. In a table,
-the command finds the column with the keys, or asks for --column.
+the command reads the only column with distinct keys, or asks for --column.
 
 The result counts the keys:
 
-  new           excluded by this run
-  known         excluded before, in FILE twice, or the alias of a link
-  invalid       lines that are no keys of the key space, and so are not excluded
+  new           excluded by this run; in a dry run, a key that is in FILE twice may count twice
+  known         excluded before, in FILE twice, the alias of a link, or left alone
+  too short     numbers below all keys of a key space without leading zeros; they do no harm
+  invalid       lines that are no keys of the key space, and rows of the wrong width
   maybe issued  keys that kgs may have issued before they were excluded
+  left alone    those of them that are issued codes; they stay valid
+  revoked       the same codes with --revoke-issued
 
-All keys of the last kind are listed; --csv prints only them. Look for duplicates of them in
-your database. In a redeemable key space, they are now revoked.
+The keys that kgs may have issued are all listed; --csv prints only them. Look for duplicates
+of them in your database. A client's pool or a cut-off former leader that holds one can still
+hand it out, so restart the programs that use pools.
 
-The first invalid lines are printed to stderr. They change the exit code only if no line is
-a key.`,
-		Example: `  kgs keys exclude order-numbers.txt --keyspace orders
+Exit code 0 means that every row was a key, and that kgs will not issue it from now on. If
+lines are invalid or numbers seem rounded, the command excludes the other keys and fails,
+unless you add --skip-invalid.`,
+		Example: `  kgs keys exclude order-numbers.txt --keyspace orders --dry-run
   kgs keys exclude orders.csv --column order_no --keyspace orders
-  psql -c 'select order_no from orders' shop | kgs keys exclude - --keyspace orders`,
+  psql -c 'select order_no from orders' shop | kgs keys exclude - --keyspace orders --pad-zeros`,
 		Args:              cli.Args("FILE"),
 		ValidArgsFunction: cli.CompleteFile,
 	}
@@ -67,7 +74,11 @@ a key.`,
 	var o excludeOptions
 	addKeyspaceFlag(f, cmd, &o.keyspace)
 	f.Format.RegisterCSV(cmd, &o.csv)
-	cmd.Flags().StringVar(&o.column, "column", "", "`NAME` or number of the column with the keys (default: detected)")
+	cmd.Flags().StringVar(&o.file.Column, "column", "", "`NAME` or number of the column with the keys (default: detected)")
+	cmd.Flags().BoolVar(&o.file.PadZeros, "pad-zeros", false, "read integers, and add the leading zeros that the keys have")
+	cmd.Flags().BoolVar(&o.skipInvalid, "skip-invalid", false, "succeed even if lines are invalid or numbers seem rounded")
+	cmd.Flags().BoolVar(&o.request.RevokeIssued, "revoke-issued", false, "revoke the codes in FILE that kgs has issued, for good")
+	cmd.Flags().BoolVar(&o.request.DryRun, "dry-run", false, "print the column, the first keys and the counts, and change nothing")
 	cmd.Flags().DurationVar(&o.timeout, "timeout", excludeTimeout, "for each request of 10,000 keys, including retries")
 
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
@@ -90,6 +101,10 @@ func excludeFile(ctx context.Context, s *remote.Session, path string, o excludeO
 	}
 	s.Printed = true // a retry of the whole action could not read stdin again
 
+	if o.request.RevokeIssued && !space.Redeemable {
+		return cli.Local(fmt.Errorf("--revoke-issued: the key space %q is not redeemable, so it has no codes to revoke", space.Name))
+	}
+
 	file, size, err := cli.Open(s.Cmd, path)
 	if err != nil {
 		return cli.Local(err)
@@ -97,7 +112,7 @@ func excludeFile(ctx context.Context, s *remote.Session, path string, o excludeO
 	defer file.Close()
 
 	counted := &countingReader{r: file}
-	source, err := keyfile.Open(counted, keyfile.FormOf(space), o.column)
+	source, err := keyfile.Open(counted, keyfile.FormOf(space), o.file)
 	if err != nil {
 		return cli.Local(fmt.Errorf("nothing was excluded: %w", err))
 	}
@@ -110,26 +125,26 @@ func excludeFile(ctx context.Context, s *remote.Session, path string, o excludeO
 	}
 
 	run := &excludeRun{
-		session:  s,
-		keyspace: space.Name,
-		timeout:  o.timeout,
-		source:   source,
-		file:     counted,
-		bar:      display.NewProgress(s.Stderr, size),
-		report:   newExcludeReport(s, space, o.csv),
+		session: s,
+		space:   space,
+		options: o,
+		source:  source,
+		file:    counted,
+		bar:     display.NewProgress(s.Stderr, size),
+		report:  newExcludeReport(s, space, source.Column(), o),
 	}
 	return run.finish(run.excludeAll(ctx))
 }
 
 // excludeRun sends the keys of a file, and reports the results in the order of the file.
 type excludeRun struct {
-	session  *remote.Session
-	keyspace string
-	timeout  time.Duration
-	source   *keyfile.Reader
-	file     *countingReader
-	bar      display.Progress
-	report   *excludeReport
+	session *remote.Session
+	space   client.Keyspace
+	options excludeOptions
+	source  *keyfile.Reader
+	file    *countingReader
+	bar     display.Progress
+	report  *excludeReport
 
 	lastLine int // up to which all keys are excluded
 }
@@ -138,7 +153,8 @@ type excludeRun struct {
 type excludeBatch struct {
 	keys     []string
 	lines    []int           // of keys
-	faulty   []keyfile.Entry // not sent, because they are no keys of any key space
+	faulty   []keyfile.Entry // not sent, because the cluster could misread them
+	tooShort int             // the number of lines that are not sent, because no key can equal them
 	lastLine int
 	offset   int64 // bytes of the file that have been read
 	readErr  error // what followed these lines; io.EOF after the last one
@@ -212,7 +228,7 @@ func (r *excludeRun) readAndSend(ctx context.Context, batches chan<- *excludeBat
 
 func (r *excludeRun) readBatch() *excludeBatch {
 	b := &excludeBatch{done: make(chan struct{})}
-	for len(b.keys)+len(b.faulty) < client.MaxExclude {
+	for len(b.keys)+len(b.faulty)+b.tooShort < client.MaxExclude {
 		entry, err := r.source.Next()
 		if err != nil {
 			b.readErr = err
@@ -220,12 +236,15 @@ func (r *excludeRun) readBatch() *excludeBatch {
 		}
 
 		b.lastLine = entry.Line
-		if entry.Fault != "" {
+		switch {
+		case entry.Fault != "":
 			b.faulty = append(b.faulty, entry)
-			continue
+		case entry.IsTooShort:
+			b.tooShort++
+		default:
+			b.keys = append(b.keys, entry.Text)
+			b.lines = append(b.lines, entry.Line)
 		}
-		b.keys = append(b.keys, entry.Text)
-		b.lines = append(b.lines, entry.Line)
 	}
 
 	b.offset = r.file.count
@@ -235,15 +254,24 @@ func (r *excludeRun) readBatch() *excludeBatch {
 // send excludes keys, and retries until the timeout. The client alone would give up before a
 // cluster has restarted.
 func (r *excludeRun) send(ctx context.Context, keys []string) (client.Exclusion, error) {
-	ctx, cancel := context.WithTimeout(ctx, r.timeout)
+	ctx, cancel := context.WithTimeout(ctx, r.options.timeout)
 	defer cancel()
 
 	for {
-		result, err := r.session.Exclude(ctx, r.keyspace, keys)
+		result, err := r.sendOnce(ctx, keys)
 		if !isTransient(err) || !interrupt.Sleep(ctx, excludeRetryPause) {
 			return result, err
 		}
 	}
+}
+
+// sendOnce leaves the options out if they do not matter, because older nodes refuse them. In a
+// redeemable key space that refusal is wanted: such a node would revoke the issued codes.
+func (r *excludeRun) sendOnce(ctx context.Context, keys []string) (client.Exclusion, error) {
+	if r.space.Redeemable || r.options.request.DryRun {
+		return r.session.ExcludeWith(ctx, r.space.Name, keys, r.options.request)
+	}
+	return r.session.Exclude(ctx, r.space.Name, keys)
 }
 
 // isTransient reports whether a request that is safe to repeat may succeed later.
@@ -259,6 +287,8 @@ func (r *excludeRun) finish(err error) error {
 	switch {
 	case err != nil && r.lastLine == 0:
 		return fmt.Errorf("%w; until the command succeeds, kgs may still issue the keys", err)
+	case err != nil && r.options.request.DryRun:
+		return errors.Join(fmt.Errorf("%w; the dry run ended after line %d", err, r.lastLine), r.report.print(nil))
 	case err != nil:
 		printErr := r.report.print(nil) // the source may still be in use
 		err = fmt.Errorf("%w; the keys up to line %d are excluded: run the command again for the rest", err, r.lastLine)
@@ -268,9 +298,33 @@ func (r *excludeRun) finish(err error) error {
 	case r.report.lines() == r.report.Invalid:
 		r.report.warnOfInvalid(r.source.Hints())
 		return cli.Local(fmt.Errorf("nothing was excluded: no line is a key of the key space %q; "+
-			"'kgs keyspace stats %[1]s' shows the form of its keys", r.keyspace))
+			"'kgs keyspace stats %[1]s' shows the form of its keys", r.space.Name))
 	}
-	return r.report.print(r.source.Hints())
+
+	hints := r.source.Hints()
+	if rounding := r.source.CheckRounding(); rounding != nil && r.options.skipInvalid {
+		hints = append(hints, rounding.Error())
+	}
+	if err := r.report.print(hints); err != nil {
+		return err
+	}
+	return r.checkLines()
+}
+
+// checkLines returns an error if the file may have keys that kgs can still issue, unless the user
+// accepts that.
+func (r *excludeRun) checkLines() error {
+	rounding := r.source.CheckRounding()
+	switch {
+	case r.options.skipInvalid:
+		return nil
+	case rounding != nil:
+		return fmt.Errorf("%w; if the numbers are right, add --skip-invalid", rounding)
+	case r.report.Invalid > 0:
+		return fmt.Errorf("%s; correct the file and run the command again, or add --skip-invalid",
+			display.Plural(r.report.Invalid, "invalid line"))
+	}
+	return nil
 }
 
 // countingReader counts the bytes that it has read.

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
@@ -15,8 +16,11 @@ import (
 	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
-// maxInvalidLines limits the invalid lines that 'kgs keys exclude' shows.
-const maxInvalidLines = 10
+// Limits of what 'kgs keys exclude' shows.
+const (
+	maxInvalidLines = 10
+	maxFirstKeys    = 5 // in a dry run
+)
 
 // excludeReport prints the result of 'kgs keys exclude'. There may be millions of keys that kgs
 // may have issued, so it prints them as they arrive, and the counts at the end.
@@ -30,13 +34,21 @@ type excludeReport struct {
 	redeemable bool
 }
 
-// excludeCounts has the fields of client.Exclusion that fit into memory.
+// excludeCounts is the result without the keys that kgs may have issued.
 type excludeCounts struct {
 	Keyspace        string        `json:"keyspace"`
 	New             int           `json:"new"`
 	Known           int           `json:"known"`
 	Invalid         int           `json:"invalid"`
 	InvalidExamples []invalidLine `json:"invalid_examples"`
+	TooShort        int           `json:"too_short,omitempty"`
+	LeftAlone       []string      `json:"left_alone"`
+	Revoked         int           `json:"revoked"`
+
+	// Only a dry run has these.
+	DryRun    bool     `json:"dry_run,omitempty"`
+	Column    string   `json:"column,omitempty"`
+	FirstKeys []string `json:"first_keys,omitempty"`
 }
 
 type invalidLine struct {
@@ -45,25 +57,53 @@ type invalidLine struct {
 	Reason string `json:"reason"`
 }
 
-func newExcludeReport(s *remote.Session, space client.Keyspace, csv bool) *excludeReport {
+func newExcludeReport(s *remote.Session, space client.Keyspace, column string, o excludeOptions) *excludeReport {
+	counts := excludeCounts{Keyspace: space.Name, InvalidExamples: []invalidLine{}, LeftAlone: []string{}}
+	if o.request.DryRun {
+		counts.DryRun = true
+		counts.Column = column
+	}
+
 	return &excludeReport{
-		excludeCounts: excludeCounts{Keyspace: space.Name, InvalidExamples: []invalidLine{}},
+		excludeCounts: counts,
 		session:       s,
 		out:           bufio.NewWriter(s.Out.W),
-		csv:           csv,
+		csv:           o.csv,
 		redeemable:    space.Redeemable,
 	}
 }
 
 // lines returns how many lines the report covers.
-func (r *excludeReport) lines() int { return r.New + r.Known + r.Invalid }
+func (r *excludeReport) lines() int { return r.New + r.Known + r.TooShort + r.Invalid }
 
 // add adds the result of a batch. It fails if it cannot write the output.
 func (r *excludeReport) add(b *excludeBatch) error {
 	r.New += b.result.New
 	r.Known += b.result.Known
+	r.TooShort += b.tooShort
 	r.Invalid += b.result.Invalid + len(b.faulty)
+	r.LeftAlone = append(r.LeftAlone, b.result.LeftAlone...)
+	r.Revoked += b.result.Revoked
+	r.addInvalidExamples(b)
 
+	if r.DryRun {
+		missing := maxFirstKeys - len(r.FirstKeys)
+		r.FirstKeys = append(r.FirstKeys, b.keys[:min(len(b.keys), missing)]...)
+	}
+
+	// Both lists are in the order of the file.
+	leftAlone := b.result.LeftAlone
+	for _, key := range b.result.MaybeIssued {
+		isLeftAlone := len(leftAlone) > 0 && leftAlone[0] == key
+		if isLeftAlone {
+			leftAlone = leftAlone[1:]
+		}
+		r.listKey(key, isLeftAlone)
+	}
+	return r.out.Flush()
+}
+
+func (r *excludeReport) addInvalidExamples(b *excludeBatch) {
 	examples := r.InvalidExamples
 	for _, entry := range b.faulty[:min(len(b.faulty), maxInvalidLines)] {
 		examples = append(examples, invalidLine{entry.Line, entry.Text, entry.Fault})
@@ -75,16 +115,11 @@ func (r *excludeReport) add(b *excludeBatch) error {
 	}
 	slices.SortFunc(examples, func(a, b invalidLine) int { return cmp.Compare(a.Line, b.Line) })
 	r.InvalidExamples = examples[:min(len(examples), maxInvalidLines)]
-
-	for _, key := range b.result.MaybeIssued {
-		r.listKey(key)
-	}
-	return r.out.Flush()
 }
 
 // listKey adds a key to the list of those that kgs may have issued. Flush returns the errors of
 // its writes.
-func (r *excludeReport) listKey(key string) {
+func (r *excludeReport) listKey(key string, isLeftAlone bool) {
 	if r.maybeIssued == 0 {
 		r.startList()
 	}
@@ -99,6 +134,8 @@ func (r *excludeReport) listKey(key string) {
 		r.out.Write(quoted)
 	case r.csv:
 		fmt.Fprintln(r.out, textfile.Inert(key))
+	case isLeftAlone:
+		fmt.Fprintln(r.out, display.Printable(key), " left alone")
 	default:
 		fmt.Fprintln(r.out, display.Printable(key))
 	}
@@ -122,15 +159,31 @@ func (r *excludeReport) print(hints []string) error {
 	}
 
 	r.warnOfInvalid(hints)
-	if r.maybeIssued == 0 {
-		return nil
-	}
-	if r.redeemable {
-		fmt.Fprintf(r.session.Stderr, "warning: kgs may already have issued %d of these codes; they are now revoked\n", r.maybeIssued)
+	r.warnOfIssued()
+	if r.DryRun {
+		fmt.Fprintln(r.session.Stderr, "note: this was a dry run; nothing was changed")
 	} else {
-		fmt.Fprintf(r.session.Stderr, "warning: kgs may already have issued %d of these keys; look for duplicates of them in your database\n", r.maybeIssued)
+		fmt.Fprintln(r.session.Stderr, "note: older backups lack these exclusions, so take a new one: 'kgs snapshot save FILE'")
 	}
 	return nil
+}
+
+// warnOfIssued says what has become of the keys that kgs may have issued, and what to do.
+func (r *excludeReport) warnOfIssued() {
+	stderr := r.session.Stderr
+	switch {
+	case len(r.LeftAlone) > 0:
+		fmt.Fprintf(stderr, "warning: kgs has issued %d of these codes; they are left alone and stay valid, unless you add --revoke-issued\n", len(r.LeftAlone))
+	case r.Revoked > 0 && r.DryRun:
+		fmt.Fprintf(stderr, "warning: kgs has issued %d of these codes; they would be revoked for good\n", r.Revoked)
+	case r.Revoked > 0:
+		fmt.Fprintf(stderr, "warning: kgs has issued %d of these codes; they are now revoked\n", r.Revoked)
+	case r.maybeIssued > 0 && r.redeemable:
+		fmt.Fprintf(stderr, "warning: kgs may already have issued %d of these codes; they are not valid\n", r.maybeIssued)
+	case r.maybeIssued > 0:
+		fmt.Fprintf(stderr, "warning: kgs may already have issued %d of these keys; look for duplicates of them in your database\n", r.maybeIssued)
+		fmt.Fprintln(stderr, "hint: a client's pool or a cut-off former leader that holds one can still hand it out; restart the programs that use pools")
+	}
 }
 
 func (r *excludeReport) printCounts() error {
@@ -156,10 +209,15 @@ func (r *excludeReport) printCounts() error {
 		table.Line("")
 	}
 	table.Row("keyspace", r.Keyspace)
+	table.RowIf(r.DryRun, "column", r.Column)
+	table.RowIf(r.DryRun, "first keys", strings.Join(r.FirstKeys, " "))
 	table.Row("new", r.New)
 	table.Row("known", r.Known)
+	table.RowIf(r.TooShort > 0, "too short", r.TooShort)
 	table.Row("invalid", r.Invalid)
 	table.Row("maybe issued", r.maybeIssued)
+	table.RowIf(len(r.LeftAlone) > 0, "left alone", len(r.LeftAlone))
+	table.RowIf(r.Revoked > 0, "revoked", r.Revoked)
 	return cmp.Or(r.out.Flush(), table.Flush())
 }
 

@@ -31,10 +31,13 @@ func TestExclude(t *testing.T) {
 	file := clitest.WriteFile(t, "pin\n"+numberLines(client.MaxExclude+5)+"\n1234\n000001\n00000\u0660\n")
 	exclude := "keys exclude --keyspace pins " + file
 
-	wantRun(t, cli.ExitOK, exclude,
+	wantRun(t, cli.ExitServer, exclude+" --dry-run",
+		`column 1 ("pin") first keys 000000 000001 000002 000003 000004 new 10006`, "nothing was changed", "2 invalid lines;")
+	wantRun(t, cli.ExitServer, exclude,
 		"keyspace pins new 10005 known 1 invalid 2 maybe issued 0", `line 1 is a header: "pin"`,
-		`2 invalid lines of 10008`, `line 10008: "1234": it has 4 characters`, "line 10010: ", "leading zeros")
-	wantRun(t, cli.ExitOK, exclude+" --json",
+		`2 invalid lines of 10008`, `line 10008: "1234": it has 4 characters`, "line 10010: ", "add --pad-zeros",
+		"kgs snapshot save", "or add --skip-invalid")
+	wantRun(t, cli.ExitOK, exclude+" --json --skip-invalid",
 		`{"maybe_issued":[],"keyspace":"pins","new":0,"known":10006,"invalid":2,"invalid_examples":[{"line":10008,"key":"1234",`)
 	wantRun(t, cli.ExitOK, "keyspace stats pins", "0 issued + 989995 left", "10005 excluded = 1000000")
 	wantRun(t, cli.ExitOK, "keys inspect 000001 --keyspace pins", "excluded yes")
@@ -44,36 +47,58 @@ func TestExclude(t *testing.T) {
 		"pin\n":         "the file has no keys",
 		"O-1\nO-2\nO-3": `no line is a key of the key space "pins"`,
 	} {
-		got := kgs.Run(t, content, "keys", "exclude", "-", "--keyspace", "pins")
+		got := kgs.Run(t, content, "keys", "exclude", "-", "--keyspace", "pins", "--skip-invalid")
 		if got.Code != cli.ExitLocal || got.Stdout != "" || !strings.Contains(got.Stderr, want) {
 			t.Errorf("%q: got %+v, want a failure with %q", content, got, want)
 		}
 	}
-	wantRun(t, cli.ExitOK, "keys exclude "+file, "without --keyspace", "keyspace default")
+	wantRun(t, cli.ExitOK, "keys exclude --skip-invalid "+file, "without --keyspace", "keyspace default")
 	wantRun(t, cli.ExitLocal, exclude+" --csv --json", "either --csv or JSON")
+	wantRun(t, cli.ExitLocal, exclude+" --revoke-issued", "not redeemable")
+
+	wantRun(t, cli.ExitOK, "keys exclude --keyspace pins --pad-zeros "+clitest.WriteFile(t, "7\n98765\n"), "new 1 known 1 invalid 0")
+	wantRun(t, cli.ExitOK, "keys inspect 098765 --keyspace pins", "excluded yes")
+
+	taken := kgs.Run(t, "", "keys", "take", "--keyspace", "pins").Stdout
+	wantRun(t, cli.ExitOK, "keys exclude --keyspace pins "+clitest.WriteFile(t, taken), "maybe issued 1", "restart the programs that use pools")
 }
 
-func TestExcludeListsIssuedCodes(t *testing.T) {
+func TestExcludeFailsForRoundedNumbers(t *testing.T) {
+	t.Setenv("KGS_ADDR", oneNode(t))
+	wantRun(t, cli.ExitOK, "keyspace create cards --alphabet digits --length 16 --standalone")
+	exclude := "keys exclude --keyspace cards " + clitest.WriteFile(t, "1234567890123450\n2234567890123450\n3234567890123450\n")
+
+	wantRun(t, cli.ExitServer, exclude, "new 3", "3 of 3 long numbers end in 0")
+	wantRun(t, cli.ExitOK, exclude+" --skip-invalid", "hint: 3 of 3 long numbers end in 0")
+}
+
+func TestP11_ExcludeRevokesIssuedCodesOnlyIfAsked(t *testing.T) {
 	t.Setenv("KGS_ADDR", oneNode(t))
 	wantRun(t, cli.ExitOK, "keyspace create gifts --alphabet crockford32 --length 12 --redeemable")
 	codes := kgs.Run(t, "", "keys", "take", "-n", "12", "--keyspace", "gifts").Stdout
 	exclude := func(format string) clitest.Result {
 		got := kgs.Run(t, codes, "keys", "exclude", "-", "--keyspace", "gifts", "--format", format)
-		clitest.CheckContains(t, got.Stderr, "12 of these codes; they are now revoked")
+		clitest.CheckContains(t, got.Stderr, "12 of these codes; they are left alone")
 		return got
 	}
 
-	clitest.CheckContains(t, exclude("table").Stdout, "these keys:\n"+codes+"\n", "maybe issued  12\n")
+	clitest.CheckContains(t, exclude("table").Stdout, "these keys:\n"+strings.ReplaceAll(codes, "\n", "  left alone\n"), "left alone    12\n")
 	if got, want := exclude("csv").Stdout, "maybe_issued\n"+codes; got != want {
 		t.Errorf("got the CSV %q, want %q", got, want)
 	}
 
 	var result client.Exclusion
 	err := json.Unmarshal([]byte(exclude("json").Stdout), &result)
-	if err != nil || !slices.Equal(result.MaybeIssued, strings.Fields(codes)) {
+	if err != nil || !slices.Equal(result.MaybeIssued, strings.Fields(codes)) || !slices.Equal(result.LeftAlone, result.MaybeIssued) {
 		t.Errorf("got %+v, %v; want the codes %q", result, err, codes)
 	}
-	wantRun(t, cli.ExitServer, "codes verify --keyspace gifts "+strings.Fields(codes)[0], "state revoked")
+
+	verify := "codes verify --keyspace gifts " + strings.Fields(codes)[0]
+	revoke := "keys exclude --keyspace gifts --revoke-issued " + clitest.WriteFile(t, codes)
+	wantRun(t, cli.ExitOK, revoke+" --dry-run", "revoked 12", "they would be revoked")
+	wantRun(t, cli.ExitOK, verify, "state valid")
+	wantRun(t, cli.ExitOK, revoke, "revoked 12", "they are now revoked")
+	wantRun(t, cli.ExitServer, verify, "state revoked")
 }
 
 // serveExclusions serves a key space of six digits. It excludes the keys of a request unless intercept has answered it.
@@ -143,6 +168,21 @@ func TestExcludeAtAnOldNode(t *testing.T) {
 	url := serveExclusions(t, func(w http.ResponseWriter, r *http.Request, _ string) bool {
 		clitest.Answer(405, `{"status":405,"code":"method_not_allowed","title":"Method not allowed"}`)(w, r)
 		return true
+	})
+	wantRun(t, cli.ExitServer, "keys exclude "+clitest.WriteFile(t, "000001")+" --addr "+url, "upgrade all nodes")
+}
+
+// Such a node would revoke the issued codes in the file.
+func TestExcludeKeepsCodesFromANodeWithoutRevokeIssued(t *testing.T) {
+	url := clitest.API(t, map[string]http.HandlerFunc{
+		"GET /v1/keyspaces/default": clitest.Answer(200, `{"name":"default","alphabet":"0123456789","length":6,"redeemable":true}`),
+		"POST /v1/keys/exclude": func(w http.ResponseWriter, r *http.Request) {
+			if body, _ := io.ReadAll(r.Body); !strings.Contains(string(body), "revoke_issued") {
+				clitest.Answer(200, `{"new":1}`)(w, r)
+				return
+			}
+			clitest.Answer(400, `{"status":400,"code":"invalid_request","detail":"unknown field \"revoke_issued\""}`)(w, r)
+		},
 	})
 	wantRun(t, cli.ExitServer, "keys exclude "+clitest.WriteFile(t, "000001")+" --addr "+url, "upgrade all nodes")
 }

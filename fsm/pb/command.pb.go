@@ -1839,15 +1839,18 @@ func (x *ReturnKeys) GetPartly() bool {
 	return false
 }
 
-// ExcludeKeys makes sure that no later lease grants the keys, and revokes those that are issued codes. It passes over
-// texts that are no keys of the key space.
+// ExcludeKeys makes sure that no later lease grants the keys. It passes over texts that are no keys of the key space.
 type ExcludeKeys struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Keyspace string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
 	Keys     []string               `protobuf:"bytes,2,rep,name=keys,proto3" json:"keys,omitempty"`
 	// Term in which the leader has made sure that its buffer has none of the keys. In any other term the command is
 	// refused.
-	Term          uint64 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
+	Term uint64 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
+	// Revoke the keys that are issued codes, instead of leaving them alone. Before version 14, every exclusion does so.
+	RevokeIssued bool `protobuf:"varint,4,opt,name=revoke_issued,json=revokeIssued,proto3" json:"revoke_issued,omitempty"`
+	// Only report what the command would do.
+	DryRun        bool `protobuf:"varint,5,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1903,17 +1906,35 @@ func (x *ExcludeKeys) GetTerm() uint64 {
 	return 0
 }
 
+func (x *ExcludeKeys) GetRevokeIssued() bool {
+	if x != nil {
+		return x.RevokeIssued
+	}
+	return false
+}
+
+func (x *ExcludeKeys) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
+}
+
 // Excluded is the result of ExcludeKeys. added, known and invalid add up to the number of keys.
 type Excluded struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Added uint64                 `protobuf:"varint,1,opt,name=added,proto3" json:"added,omitempty"`
-	// Keys that were excluded before, are named twice, or are aliases.
+	// Keys that were excluded before, are named twice, are aliases, or are left alone.
 	Known   uint64 `protobuf:"varint,2,opt,name=known,proto3" json:"known,omitempty"`
 	Invalid uint64 `protobuf:"varint,3,opt,name=invalid,proto3" json:"invalid,omitempty"`
 	// Indexes into ExcludeKeys.keys, in ascending order: of the first invalid keys, and of all keys that may have been
 	// issued before they were excluded.
-	FirstInvalid  []uint32 `protobuf:"varint,4,rep,packed,name=first_invalid,json=firstInvalid,proto3" json:"first_invalid,omitempty"`
-	MaybeIssued   []uint32 `protobuf:"varint,5,rep,packed,name=maybe_issued,json=maybeIssued,proto3" json:"maybe_issued,omitempty"`
+	FirstInvalid []uint32 `protobuf:"varint,4,rep,packed,name=first_invalid,json=firstInvalid,proto3" json:"first_invalid,omitempty"`
+	MaybeIssued  []uint32 `protobuf:"varint,5,rep,packed,name=maybe_issued,json=maybeIssued,proto3" json:"maybe_issued,omitempty"`
+	// The part of maybe_issued that are issued codes, and were not revoked before. revoke_issued decides which of the
+	// two lists has them. Both are empty before version 14.
+	LeftAlone     []uint32 `protobuf:"varint,6,rep,packed,name=left_alone,json=leftAlone,proto3" json:"left_alone,omitempty"`
+	Revoked       []uint32 `protobuf:"varint,7,rep,packed,name=revoked,proto3" json:"revoked,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1979,6 +2000,20 @@ func (x *Excluded) GetFirstInvalid() []uint32 {
 func (x *Excluded) GetMaybeIssued() []uint32 {
 	if x != nil {
 		return x.MaybeIssued
+	}
+	return nil
+}
+
+func (x *Excluded) GetLeftAlone() []uint32 {
+	if x != nil {
+		return x.LeftAlone
+	}
+	return nil
+}
+
+func (x *Excluded) GetRevoked() []uint32 {
+	if x != nil {
+		return x.Revoked
 	}
 	return nil
 }
@@ -4780,17 +4815,22 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\areceipt\x18\x01 \x01(\fR\areceipt\x12\x12\n" +
 	"\x04keys\x18\x02 \x03(\tR\x04keys\x12\x0e\n" +
 	"\x02as\x18\x03 \x01(\tR\x02as\x12\x16\n" +
-	"\x06partly\x18\x04 \x01(\bR\x06partly\"Q\n" +
+	"\x06partly\x18\x04 \x01(\bR\x06partly\"\x8f\x01\n" +
 	"\vExcludeKeys\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x12\n" +
 	"\x04keys\x18\x02 \x03(\tR\x04keys\x12\x12\n" +
-	"\x04term\x18\x03 \x01(\x04R\x04term\"\x98\x01\n" +
+	"\x04term\x18\x03 \x01(\x04R\x04term\x12#\n" +
+	"\rrevoke_issued\x18\x04 \x01(\bR\frevokeIssued\x12\x17\n" +
+	"\adry_run\x18\x05 \x01(\bR\x06dryRun\"\xd1\x01\n" +
 	"\bExcluded\x12\x14\n" +
 	"\x05added\x18\x01 \x01(\x04R\x05added\x12\x14\n" +
 	"\x05known\x18\x02 \x01(\x04R\x05known\x12\x18\n" +
 	"\ainvalid\x18\x03 \x01(\x04R\ainvalid\x12#\n" +
 	"\rfirst_invalid\x18\x04 \x03(\rR\ffirstInvalid\x12!\n" +
-	"\fmaybe_issued\x18\x05 \x03(\rR\vmaybeIssued\"\x94\x03\n" +
+	"\fmaybe_issued\x18\x05 \x03(\rR\vmaybeIssued\x12\x1d\n" +
+	"\n" +
+	"left_alone\x18\x06 \x03(\rR\tleftAlone\x12\x18\n" +
+	"\arevoked\x18\a \x03(\rR\arevoked\"\x94\x03\n" +
 	"\n" +
 	"CreateLink\x12\x14\n" +
 	"\x05alias\x18\x01 \x01(\tR\x05alias\x12\x1b\n" +

@@ -340,7 +340,7 @@ func (m *Model) restoreCodes(b *backup, adopts, ahead bool) {
 		lost = m.codesOf(name).add(theirs) || lost
 	}
 
-	if ahead {
+	if ahead && !m.since(14) {
 		m.revokeExcluded()
 	}
 	if lost {

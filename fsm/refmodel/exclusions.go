@@ -81,8 +81,13 @@ func (m *Model) excludeKeys(op *pb.ExcludeKeys) *pb.Result {
 			}
 		case seen[key]:
 			report.Known++
-		case m.excludeKey(s, key, report):
+		case m.since(14) && m.isUnrevokedCode(s, key):
+			m.excludeCode(op, s, key, uint32(i), report)
+		case m.excludeKey(op, s, key, report):
 			report.MaybeIssued = append(report.MaybeIssued, uint32(i))
+			if m.isUnrevokedCode(s, key) { // before version 14
+				m.Codes[s.Row.Name].Revoked[key] = true
+			}
 		}
 
 		seen[key] = true
@@ -101,22 +106,43 @@ func lengthOfText(lengths []*Space, text string) (*Space, string) {
 	return nil, ""
 }
 
+// isUnrevokedCode reports whether a key is an issued code that is not revoked.
+func (m *Model) isUnrevokedCode(s *Space, key string) bool {
+	c := m.Codes[s.Row.Name]
+	return c != nil && c.Issued[key] != 0 && !c.isRevoked(key)
+}
+
+// excludeCode leaves an unrevoked code alone, or excludes and revokes it if op says so.
+func (m *Model) excludeCode(op *pb.ExcludeKeys, s *Space, key string, index uint32, report *pb.Excluded) {
+	report.MaybeIssued = append(report.MaybeIssued, index)
+	if !op.RevokeIssued {
+		report.Known++
+		report.LeftAlone = append(report.LeftAlone, index)
+		return
+	}
+
+	m.excludeKey(op, s, key, report)
+	report.Revoked = append(report.Revoked, index)
+	if !op.DryRun {
+		m.Codes[s.Row.Name].Revoked[key] = true
+	}
+}
+
 // excludeKey counts a key in the report, and reports whether it may have been issued.
-func (m *Model) excludeKey(s *Space, key string, report *pb.Excluded) (issued bool) {
+func (m *Model) excludeKey(op *pb.ExcludeKeys, s *Space, key string, report *pb.Excluded) (issued bool) {
 	pos, _ := s.Perm.Position(key)
 	used := s.Used(pos)
 	excluded, issued := m.exclusion(s, pos)
 	isAlias := used != nil && (used.Purpose == pb.Purpose_ALIAS || pos >= s.Row.HighWaterMark)
 	if excluded || isAlias {
 		report.Known++
-	} else {
-		issued = used != nil && len(s.allowedKeys(pos, pos+1)) > 0
-		m.excluded[excludedKey{s.Row.Name, s.Row.Length, pos}] = issued
-		report.Added++
+		return issued
 	}
 
-	if c := m.Codes[s.Row.Name]; issued && c != nil && c.Issued[key] != 0 && !c.isRevoked(key) {
-		c.Revoked[key] = true
+	report.Added++
+	issued = used != nil && len(s.allowedKeys(pos, pos+1)) > 0
+	if !op.DryRun {
+		m.excluded[excludedKey{s.Row.Name, s.Row.Length, pos}] = issued
 	}
 	return issued
 }

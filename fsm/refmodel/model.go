@@ -229,10 +229,12 @@ func (m *Model) dispatch(c *pb.Command) *pb.Result {
 func isForClient(c *pb.Command) bool {
 	switch c.Op.(type) {
 	case *pb.Command_CreateLink, *pb.Command_UpdateLink, *pb.Command_DeleteLink, *pb.Command_VisitLink, *pb.Command_DeleteVisits,
-		*pb.Command_TakeCodes, *pb.Command_ChangeCode, *pb.Command_RevokeTake, *pb.Command_UpdateTake, *pb.Command_ReturnKeys, *pb.Command_ExcludeKeys,
+		*pb.Command_TakeCodes, *pb.Command_ChangeCode, *pb.Command_RevokeTake, *pb.Command_UpdateTake, *pb.Command_ReturnKeys,
 		*pb.Command_CreateKeyspace, *pb.Command_UpdateKeyspace, *pb.Command_CreateToken, *pb.Command_RevokeToken,
 		*pb.Command_PutDomain, *pb.Command_DeleteDomain, *pb.Command_PutWebhook, *pb.Command_SetRetention, *pb.Command_RestoreBackup:
 		return true
+	case *pb.Command_ExcludeKeys:
+		return !c.GetExcludeKeys().GetDryRun()
 	}
 	return c.GetLease().GetDirect() ||
 		c.GetRelease().GetUnseal() ||

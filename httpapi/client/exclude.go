@@ -17,14 +17,28 @@ const maxInvalidExamples = 10
 type Exclusion struct {
 	Keyspace string `json:"keyspace"`
 	New      int    `json:"new"`
-	Known    int    `json:"known"`   // excluded before, named twice, or in use as an alias
+	Known    int    `json:"known"`   // excluded before, named twice, in use as an alias, or left alone
 	Invalid  int    `json:"invalid"` // texts that cannot be keys of the key space
 
 	// InvalidExamples describes the first ten invalid texts.
 	InvalidExamples []InvalidKey `json:"invalid_examples"`
-	// MaybeIssued lists the keys that kgs may have issued before they were excluded. A repeated
-	// call lists them again.
+	// MaybeIssued lists the keys that kgs may have issued before they were excluded. A Pool or a
+	// cut-off former leader that holds one can still hand it out. A repeated call lists them again.
 	MaybeIssued []string `json:"maybe_issued"`
+
+	// LeftAlone is the part of MaybeIssued that are issued codes, and stay as they are.
+	LeftAlone []string `json:"left_alone"`
+	// Revoked is the number of issued codes that ExcludeOptions.RevokeIssued has revoked instead.
+	Revoked int `json:"revoked"`
+}
+
+// ExcludeOptions are the choices of ExcludeWith.
+type ExcludeOptions struct {
+	// RevokeIssued revokes the keys that are issued codes. That cannot be undone.
+	RevokeIssued bool `json:"revoke_issued"`
+	// DryRun only reports what the call would do. A key that is in two of the call's requests can
+	// count twice.
+	DryRun bool `json:"dry_run,omitempty"`
 }
 
 // InvalidKey is a text that cannot be a key of a key space.
@@ -35,23 +49,37 @@ type InvalidKey struct {
 }
 
 // Exclude makes sure that kgs never issues these keys, for example because another system has
-// issued them. In a redeemable key space, it also revokes those that kgs has issued. It needs
-// the role admin. Until all nodes are upgraded, the error has CodeUpgradePending.
+// issued them. It leaves the codes that kgs has issued alone. It needs the role admin. Until all
+// nodes are upgraded, the error has CodeUpgradePending.
 //
 // Exclude sends MaxExclude keys at a time. After an error, the result covers the requests that
 // have succeeded, and it is safe to repeat the whole call.
 func (c *Client) Exclude(ctx context.Context, keyspace string, keys []string) (Exclusion, error) {
+	return c.exclude(ctx, keyspace, keys, nil)
+}
+
+// ExcludeWith is Exclude with options. It sends them even if they are zero, so a node of a release
+// that revokes issued codes unasked refuses the call with CodeUpgradePending.
+func (c *Client) ExcludeWith(ctx context.Context, keyspace string, keys []string, o ExcludeOptions) (Exclusion, error) {
+	return c.exclude(ctx, keyspace, keys, &o)
+}
+
+func (c *Client) exclude(ctx context.Context, keyspace string, keys []string, o *ExcludeOptions) (Exclusion, error) {
 	total := Exclusion{Keyspace: keyspace}
 	for from := 0; from < len(keys); from += MaxExclude {
 		request := struct {
 			Keyspace string   `json:"keyspace,omitempty"`
 			Keys     []string `json:"keys"`
-		}{keyspace, keys[from:min(from+MaxExclude, len(keys))]}
+			*ExcludeOptions
+		}{keyspace, keys[from:min(from+MaxExclude, len(keys))], o}
 
 		part, err := write[Exclusion](ctx, c, http.MethodPost, "/v1/keys/exclude", request, nil)
-		if refusal, ok := errors.AsType[*Error](err); ok && refusal.Code == CodeMethodNotAllowed {
-			// An old node takes the path for that of the key "exclude".
-			refusal.needUpgrade("This node cannot exclude keys")
+		if refusal, ok := errors.AsType[*Error](err); ok {
+			refusal.explainOldNode()
+			if refusal.Code == CodeMethodNotAllowed {
+				// An old node takes the path for that of the key "exclude".
+				refusal.needUpgrade("This node cannot exclude keys")
+			}
 		}
 		if err != nil && from > 0 {
 			err = fmt.Errorf("after the first %d keys: %w", from, err)
@@ -73,6 +101,8 @@ func (e *Exclusion) add(part Exclusion, firstIndex int) {
 	e.Known += part.Known
 	e.Invalid += part.Invalid
 	e.MaybeIssued = append(e.MaybeIssued, part.MaybeIssued...)
+	e.LeftAlone = append(e.LeftAlone, part.LeftAlone...)
+	e.Revoked += part.Revoked
 
 	for _, example := range part.InvalidExamples {
 		if len(e.InvalidExamples) < maxInvalidExamples {

@@ -43,6 +43,7 @@ var laterFields = map[string]string{
 	"standalone":     "This node cannot create standalone key spaces",
 	"try_lower_case": "This node cannot try aliases in lower case",
 	"keyspace":       "This node cannot give a domain a key space",
+	"revoke_issued":  "This node can neither preview an exclusion nor leave issued codes alone",
 }
 
 // explainOldNode turns the refusal of a node that is too old to know a field into the one that

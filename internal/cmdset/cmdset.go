@@ -156,5 +156,11 @@ const (
 	RelatedBackups = 13 // a cluster merges another cluster's backup if it already has the key spaces of that cluster
 )
 
+// The changes of version 14 to exclusions.
+const (
+	SparedCodes       = 14 // an exclusion revokes issued codes only if it says so, and a restore revokes none
+	ExclusionPreviews = 14 // ExcludeKeys as a dry run
+)
+
 // Of returns the version that a cluster uses.
 func Of(state *pb.ClusterState) uint32 { return max(state.Version, First) }

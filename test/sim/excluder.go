@@ -15,6 +15,8 @@ import (
 type excluder struct {
 	client
 	spaces []string // "" is the default one
+
+	mayBeRevoked map[string]bool // the codes that any request has asked to revoke
 }
 
 // reach is the number of next keys among which the excluder chooses.
@@ -54,27 +56,37 @@ func (e *excluder) exclude(space string, keys []string) bool {
 	}
 
 	e.number++
+	op := oracle.Op{
+		Kind:         oracle.Exclude,
+		Keyspace:     space,
+		Standalone:   space != "",
+		Keys:         keys,
+		Idempotency:  e.idempotency(2),
+		RevokeIssued: space == campaign && e.random.IntN(2) == 0,
+		DryRun:       e.random.IntN(6) == 0,
+	}
+	revokes := op.RevokeIssued && !op.DryRun
+	if revokes {
+		for _, code := range keys {
+			e.mayBeRevoked[code] = true
+		}
+	}
+
 	recoveries := e.w.recoveries.Load()
-	op := e.do(oracle.Op{
-		Kind:        oracle.Exclude,
-		Keyspace:    space,
-		Standalone:  space != "",
-		Keys:        keys,
-		Idempotency: e.idempotency(2),
-	})
-	if op.Outcome != oracle.OK {
+	if e.do(op).Outcome != oracle.OK {
 		return false
 	}
 
 	e.w.counts.checked("excluded keys", len(keys))
 	if space == campaign {
-		e.verify(keys[len(keys)-1], recoveries)
+		e.verify(keys[len(keys)-1], revokes, recoveries)
 	}
 	return true
 }
 
-// verify sees that an excluded code is not valid, unless there has been another recovery, which may have lost that.
-func (e *excluder) verify(code string, recoveries int32) {
+// verify sees that a code is revoked only if a request has said so (P11). If the last one has, the code must not be
+// valid, unless there has been another recovery, which may have lost that.
+func (e *excluder) verify(code string, isRevoked bool, recoveries int32) {
 	e.move()
 	if e.home == nil {
 		return
@@ -89,7 +101,10 @@ func (e *excluder) verify(code string, recoveries int32) {
 	})
 	var got struct{ State string }
 	a.Decode(&got) // a problem has no state
-	if got.State == "valid" && e.w.recoveries.Load() == recoveries {
+	if got.State == "revoked" && !e.mayBeRevoked[code] {
+		e.w.violate("excluded keys", "the code %s is revoked although no exclusion said so, says %s", code, e.home.name)
+	}
+	if got.State == "valid" && isRevoked && e.w.recoveries.Load() == recoveries {
 		e.w.violate("excluded keys", "the code %s is valid after its exclusion, says %s", code, e.home.name)
 	}
 }

@@ -37,7 +37,7 @@ func (w *world) inviteToKeys(working *sync.WaitGroup, stop <-chan struct{}) {
 		user.every(stop, 300*time.Millisecond, user.work)
 	})
 
-	admin := &excluder{client: w.newKeyClient(1), spaces: append([]string{"", ""}, spaces...)}
+	admin := &excluder{client: w.newKeyClient(1), spaces: append([]string{"", ""}, spaces...), mayBeRevoked: map[string]bool{}}
 	working.Go(func() { admin.every(stop, 700*time.Millisecond, admin.work) })
 }
 

@@ -116,7 +116,8 @@ paths:
         Once this has succeeded, kgs never issues the keys. It cannot be undone, and it is safe to repeat. Texts that cannot be keys of the
         key space are counted, and do not fail the request. If the key space grows, longer keys stay excluded when their length is reached.
 
-        In a redeemable key space, an excluded code is not valid: one that kgs has issued is revoked.
+        Codes that kgs has issued stay valid, unless the request has `revoke_issued`. During an upgrade from a release that revoked them
+        unasked, a redeemable key space answers `upgrade_pending`.
       parameters: [Idempotency-Key]
       x-codes: [keyspace_not_found, idempotency_mismatch, too_many_records]
       requestBody:
@@ -129,7 +130,7 @@ paths:
           content:
             application/json:
               schema: Exclusion
-              example: {keyspace: default, new: 2, known: 0, invalid: 1, maybe_issued: [],
+              example: {keyspace: default, new: 2, known: 0, invalid: 1, maybe_issued: [], left_alone: [], revoked: 0,
                 invalid_examples: [{index: 2, key: '12345', reason: 'it has 5 characters, keys have 6'}]}
   /v1/keys/{key}:
     get:
@@ -2237,17 +2238,21 @@ components:
       properties:
         keyspace: {type: string, description: 'The default is `default`.'}
         keys: {type: array, items: {type: string}, minItems: 1, maxItems: 10000}
+        revoke_issued: {type: boolean, description: 'Revoke the keys that are issued codes, instead of leaving them alone. That cannot be undone.'}
+        dry_run: {type: boolean, description: 'Answer as usual, but exclude and revoke nothing.'}
     Exclusion:
       type: object
       description: '`new`, `known` and `invalid` add up to the number of keys in the request.'
-      required: [keyspace, new, known, invalid, invalid_examples, maybe_issued]
+      required: [keyspace, new, known, invalid, invalid_examples, maybe_issued, left_alone, revoked]
       properties:
         keyspace: {type: string}
         new: {type: integer}
-        known: {type: integer, description: 'Keys that were excluded before, are named twice, or are in use as aliases.'}
+        known: {type: integer, description: 'Keys that were excluded before, are named twice, are in use as aliases, or are left alone.'}
         invalid: {type: integer, description: Texts that cannot be keys of the key space.}
         invalid_examples: {type: array, items: InvalidKey, description: The first ten invalid texts.}
-        maybe_issued: {type: array, items: {type: string}, description: 'The keys that kgs may have issued before they were excluded. A repeated request lists them again.'}
+        maybe_issued: {type: array, items: {type: string}, description: 'The keys that kgs may have issued before they were excluded. A pool or a cut-off former leader that holds one can still hand it out. A repeated request lists them again.'}
+        left_alone: {type: array, items: {type: string}, description: 'The part of `maybe_issued` that are issued codes, and stay as they are because the request lacks `revoke_issued`.'}
+        revoked: {type: integer, description: The number of issued codes that this request has revoked.}
     InvalidKey:
       type: object
       required: [index, key, reason]

@@ -3,7 +3,7 @@ import { Batch } from "./batch.js";
 import { Call, type Cluster } from "./call.js";
 import type { Code, CodeQuery, CodeTerms, Label, Redemption, Revoked, Take, Undone } from "./codes.js";
 import { explainOldNode, FailedError, KgsError, UnknownOutcomeError } from "./errors.js";
-import { addExclusion, splitKeys, type Exclusion } from "./exclusion.js";
+import { addExclusion, emptyExclusion, splitKeys, type ExcludeOptions, type Exclusion } from "./exclusion.js";
 import { encode, idText, withVersion } from "./json.js";
 import { withCounts, type Keyspace, type KeyState } from "./keyspaces.js";
 import { readOptions } from "./options.js";
@@ -102,15 +102,19 @@ export class Client {
 
   /**
    * Makes sure that kgs never issues these keys, for example because another system has. It needs the role admin.
-   * In a redeemable key space, it also revokes those that kgs has issued. Texts that are no keys are only counted, so look at `invalid`.
+   * Codes that kgs has issued stay valid, unless `revokeIssued` is set. Texts that are no keys are only counted, so look at `invalid`.
    * Each request has up to 10,000 keys and its own timeout. After an error, repeat the call.
    */
-  async exclude(keys: Iterable<Id> | AsyncIterable<Id>, options: ReadOptions & KeyspaceOption = {}): Promise<Exclusion> {
-    const { keyspace, signal } = readOptions(options as ChangeOptions & KeyspaceOption, "keyspace", ...common);
-    const total: Exclusion = { keyspace: keyspace ?? "", new: 0, known: 0, invalid: 0, invalid_examples: [], maybe_issued: [] };
+  async exclude(keys: Iterable<Id> | AsyncIterable<Id>, options: ReadOptions & KeyspaceOption & ExcludeOptions = {}): Promise<Exclusion> {
+    const given = options as ChangeOptions & KeyspaceOption & ExcludeOptions;
+    const { keyspace, revokeIssued, dryRun, signal } = readOptions(given, "keyspace", "revokeIssued", "dryRun", ...common);
+    // An older node refuses these fields even if they are false.
+    const choices = { revoke_issued: revokeIssued || undefined, dry_run: dryRun || undefined };
+
+    const total = emptyExclusion(keyspace ?? "");
     try {
       for await (const part of splitKeys(keys)) {
-        addExclusion(total, await this.#change("POST", "/v1/keys/exclude", { keyspace, keys: part }, ["known"], { signal }));
+        addExclusion(total, await this.#change("POST", "/v1/keys/exclude", { keyspace, keys: part, ...choices }, ["known"], { signal }));
       }
     } catch (caught) {
       const error = explainOldNode(caught);

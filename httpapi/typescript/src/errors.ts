@@ -130,10 +130,15 @@ function shortCause(error: Error): string {
   return syscall || !error.message ? (code ?? error.message) : error.message;
 }
 
-/** Corrects the error of an exclusion at an old node, which takes the path for that of the key "exclude". */
+/** Corrects the error of an exclusion at a node that lacks the route or its options. */
 export function explainOldNode(error: unknown): unknown {
-  if (!(error instanceof FailedError) || error.code !== "method_not_allowed") return error;
+  if (!(error instanceof FailedError)) return error;
 
-  const problem = new Problem({ status: 409, code: "upgrade_pending", title: "This node cannot exclude keys", detail: "upgrade all nodes first" });
+  const lacksRoute = error.code === "method_not_allowed"; // the node takes the path for that of the key "exclude"
+  const lacksOption = error.status === 400 && error.message.includes("unknown field");
+  if (!lacksRoute && !lacksOption) return error;
+
+  const title = lacksRoute ? "This node cannot exclude keys" : "This node can neither preview an exclusion nor leave issued codes alone";
+  const problem = new Problem({ status: 409, code: "upgrade_pending", title, detail: "upgrade all nodes first" });
   return new FailedError(problem.message, problem);
 }

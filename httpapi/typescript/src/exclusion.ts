@@ -9,7 +9,7 @@ const maxExamples = 10;
 export interface Exclusion {
   keyspace: string;
   new: number;
-  /** Excluded before, named twice, or in use as an alias. */
+  /** Excluded before, named twice, in use as an alias, or left alone. */
   known: number;
   /** Texts that cannot be keys of the key space. */
   invalid: number;
@@ -17,6 +17,18 @@ export interface Exclusion {
   invalid_examples: InvalidKey[];
   /** The keys that kgs may have issued before they were excluded. */
   maybe_issued: string[];
+  /** Those of them that are issued codes, and stay as they are. */
+  left_alone: string[];
+  /** The number of issued codes that `revokeIssued` has revoked instead. */
+  revoked: number;
+}
+
+/** The choices of `exclude`. */
+export interface ExcludeOptions {
+  /** Revoke the keys that are issued codes. That cannot be undone. */
+  revokeIssued?: boolean | undefined;
+  /** Only report what the call would do. */
+  dryRun?: boolean | undefined;
 }
 
 /** A text that cannot be a key of the key space. */
@@ -45,6 +57,11 @@ export async function* splitKeys(keys: Iterable<Id> | AsyncIterable<Id>): AsyncG
   if (part.length > 0) yield part;
 }
 
+/** Returns the result of a call without keys. */
+export function emptyExclusion(keyspace: string): Exclusion {
+  return { keyspace, new: 0, known: 0, invalid: 0, invalid_examples: [], maybe_issued: [], left_alone: [], revoked: 0 };
+}
+
 /** Adds the response to the next request. */
 export function addExclusion(total: Exclusion, part: Exclusion): void {
   const first = total.new + total.known + total.invalid;
@@ -57,4 +74,6 @@ export function addExclusion(total: Exclusion, part: Exclusion): void {
   total.known += part.known;
   total.invalid += part.invalid;
   total.maybe_issued.push(...(part.maybe_issued ?? []));
+  total.left_alone.push(...(part.left_alone ?? []));
+  total.revoked += part.revoked ?? 0;
 }

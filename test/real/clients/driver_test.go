@@ -44,6 +44,10 @@ type order struct {
 	ExpiresAt time.Time `json:"expires_at,omitzero"`
 	Reference string    `json:"reference"`
 	Take      string    `json:"take"`
+
+	// For exclusions.
+	RevokeIssued bool `json:"revoke_issued"`
+	DryRun       bool `json:"dry_run"`
 }
 
 // The values of result.Outcome.

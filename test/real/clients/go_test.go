@@ -68,7 +68,11 @@ func runInGo(ctx context.Context, c *client.Client, o order) (r result, err erro
 	case "pool take", "pool close":
 		return useNamedPool(ctx, c, o)
 	case "exclude":
-		r.Exclusion, err = c.Exclude(ctx, o.Keyspace, o.Keys)
+		if o.RevokeIssued || o.DryRun {
+			r.Exclusion, err = c.ExcludeWith(ctx, o.Keyspace, o.Keys, client.ExcludeOptions{RevokeIssued: o.RevokeIssued, DryRun: o.DryRun})
+		} else {
+			r.Exclusion, err = c.Exclude(ctx, o.Keyspace, o.Keys)
+		}
 	case "inspect":
 		r.KeyState, err = c.Inspect(ctx, o.Keyspace, o.Key)
 	case "keyspace":

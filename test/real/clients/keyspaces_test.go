@@ -75,6 +75,26 @@ func (s subject) keyspaces(cases *group, front *proxy) {
 		}
 	})
 
+	cases.run("an exclusion revokes issued codes only if it says so", func(t *testing.T) {
+		s.excludeIssuedCodes(t)
+	})
+
+	cases.run("an older node cannot preview an exclusion", func(t *testing.T) {
+		older := func(w http.ResponseWriter, _ *http.Request, _ func() response) {
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusBadRequest)
+			fmt.Fprint(w, `{"status":400,"code":"invalid_request","title":"Invalid request","detail":"unknown field \"revoke_issued\""}`)
+		}
+		exclude := order{
+			Op:       "exclude",
+			Keyspace: "old",
+			Keys:     []string{"123456"},
+			DryRun:   true,
+			Addrs:    front.script(older).addrs,
+		}
+		s.want(t, exclude, failed, "upgrade_pending")
+	})
+
 	cases.run("a failed exclusion reports its earlier requests", func(t *testing.T) {
 		refuseLast := func(w http.ResponseWriter, r *http.Request, forward func() response) {
 			if r.Method == http.MethodPost && r.ContentLength < client.MaxExclude {

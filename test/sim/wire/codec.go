@@ -34,6 +34,9 @@ func Encode(op oracle.Op, timeout time.Duration) (r Request) {
 		r.Method, r.Path, r.Body = http.MethodPost, "/v1/keys/return", Object("receipt", op.Receipt, "keys", op.Keys)
 	case oracle.Exclude:
 		r.Method, r.Path, r.Body = http.MethodPost, "/v1/keys/exclude", Object("keyspace", space(op), "keys", op.Keys)
+		if op.RevokeIssued || op.DryRun {
+			r.Body = Merge(r.Body, Object("revoke_issued", op.RevokeIssued, "dry_run", op.DryRun))
+		}
 	case oracle.Redirect:
 		r.Method, r.Path = http.MethodGet, "/"+op.Key
 	}

@@ -172,7 +172,7 @@ func (m *matching) excludedFault(c Counters, h *History) string {
 	var added uint64
 	maybeIssued := map[string]bool{}
 	for _, x := range m.executed {
-		if op := x.command.GetExcludeKeys(); op.GetKeyspace() == c.Name {
+		if op := x.command.GetExcludeKeys(); op.GetKeyspace() == c.Name && !op.DryRun {
 			added += x.result.Excluded.Added
 			for _, i := range x.result.Excluded.MaybeIssued {
 				maybeIssued[op.Keys[i]] = true

@@ -16,7 +16,7 @@ func (m *matching) exclusions(h *History, rules Rules) {
 	ops := h.Ops()
 	excluded := map[spaceKey][]*Op{}
 	for i := range ops {
-		if x := &ops[i]; x.Kind == Exclude && x.Outcome == OK {
+		if x := &ops[i]; x.Kind == Exclude && x.Outcome == OK && !x.DryRun {
 			for _, key := range x.Keys {
 				excluded[spaceKey{x.space(), key}] = append(excluded[spaceKey{x.space(), key}], x)
 			}
@@ -86,6 +86,6 @@ func (m *matching) fromDeposedLeader(space, key string, x *Op, issued []Handout)
 func (m *matching) excludedBeforeRecovery(op *Op, key string) bool {
 	return op.Kind == Recover && slices.ContainsFunc(m.executed, func(e executed) bool {
 		command := e.command.GetExcludeKeys()
-		return e.index < op.Index && command.GetKeyspace() == op.space() && slices.Contains(command.Keys, key)
+		return e.index < op.Index && command.GetKeyspace() == op.space() && !command.DryRun && slices.Contains(command.Keys, key)
 	})
 }

@@ -33,6 +33,8 @@ func signature(c *pb.Command) string {
 		o.Kind = Exclude
 		o.Keyspace = op.ExcludeKeys.Keyspace
 		o.Keys = op.ExcludeKeys.Keys
+		o.RevokeIssued = op.ExcludeKeys.RevokeIssued
+		o.DryRun = op.ExcludeKeys.DryRun
 	case *pb.Command_Lease, *pb.Command_TakeCodes:
 		if o.Idempotency == "" {
 			return "" // into a buffer, or straight out of the log
@@ -58,7 +60,7 @@ func (o *Op) signature() string {
 	case Return:
 		return fmt.Sprintf("return %q with %s under %s", o.Keys, o.Receipt, o.Idempotency) // the receipt names the key space
 	case Exclude:
-		return fmt.Sprintf("exclude %q from %s under %s", o.Keys, o.space(), o.Idempotency)
+		return fmt.Sprintf("exclude %q from %s (revoke %t, dry run %t) under %s", o.Keys, o.space(), o.RevokeIssued, o.DryRun, o.Idempotency)
 	}
 	return o.body() + o.Idempotency
 }

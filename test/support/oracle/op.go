@@ -84,6 +84,10 @@ type Op struct {
 	Level       string   // Get; "" is linearizable
 	File        string   // Backup, Restore: a name for the backup
 
+	// The options of an Exclude.
+	RevokeIssued bool
+	DryRun       bool
+
 	// What was answered.
 	GotKeys    []string // Take; Exclude: maybe_issued; Recover: those that were given, and are not in the log
 	GotReceipt string   // Take

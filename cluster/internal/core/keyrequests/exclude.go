@@ -7,19 +7,42 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // maxKeyText is more than the length of any key, in bytes.
 const maxKeyText = 256
 
+// ExcludeOptions are the choices of an exclusion.
+type ExcludeOptions struct {
+	// RevokeIssued revokes the keys that are issued codes, instead of leaving them alone.
+	RevokeIssued bool
+	// DryRun only reports what the exclusion would do.
+	DryRun bool
+}
+
 // Exclude writes the command that excludes keys, which may be spelled as people type them.
-func (h *Handler) Exclude(ctx context.Context, space string, keys []string, idem *pb.IdempotencyKey) propose.Answer {
+func (h *Handler) Exclude(ctx context.Context, space string, keys []string, o ExcludeOptions, idem *pb.IdempotencyKey) propose.Answer {
 	// RespellKey needs the key space, which may just have been created through another node.
 	if err := h.Reads.CatchUp(ctx); err != nil {
 		return propose.Answer{Err: err}
 	}
 
-	op := &pb.ExcludeKeys{Keyspace: issuer.SpaceName(space), Keys: make([]string, len(keys))}
+	// An older command set would revoke the issued codes unasked, so their key spaces must wait.
+	space = issuer.SpaceName(space)
+	hasCodes := h.Machine.IsRedeemable(space)
+	if hasCodes {
+		if err := propose.CheckVersion(h.Machine, cmdset.SparedCodes); err != nil {
+			return propose.Answer{Err: err}
+		}
+	}
+
+	op := &pb.ExcludeKeys{
+		Keyspace:     space,
+		Keys:         make([]string, len(keys)),
+		RevokeIssued: o.RevokeIssued && hasCodes,
+		DryRun:       o.DryRun,
+	}
 	for i, text := range keys {
 		// Text that is too long or not UTF-8 cannot be a key. Its entry stays empty, which the
 		// state machine counts as invalid. It is not dropped, because the result refers to keys

@@ -13,7 +13,12 @@ import (
 // CheckSupported returns failure.ErrUpgrade if cmd needs a newer version of the command set than
 // the cluster uses. A member that runs an older release could not apply such a command.
 func CheckSupported(m *fsm.Machine, cmd *pb.Command) error {
-	needed := fsm.Needs(cmd)
+	return CheckVersion(m, fsm.Needs(cmd))
+}
+
+// CheckVersion returns failure.ErrUpgrade unless the cluster uses at least this version of the
+// command set.
+func CheckVersion(m *fsm.Machine, needed uint32) error {
 	if needed <= m.Version() {
 		return nil
 	}

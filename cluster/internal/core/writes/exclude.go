@@ -43,9 +43,11 @@ func exclusionInTerm(cmd *pb.Command, term uint64) *pb.Command {
 		Idempotency: cmd.Idempotency,
 		Token:       cmd.Token,
 		Op: &pb.Command_ExcludeKeys{ExcludeKeys: &pb.ExcludeKeys{
-			Keyspace: op.Keyspace,
-			Keys:     op.Keys,
-			Term:     term,
+			Keyspace:     op.Keyspace,
+			Keys:         op.Keys,
+			Term:         term,
+			RevokeIssued: op.RevokeIssued,
+			DryRun:       op.DryRun,
 		}},
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/core/codes"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
 )
 
@@ -39,7 +40,7 @@ func (e *edit) finishCodes(store.Table) {
 
 	merger := codes.NewMerger(e.rows)
 	e.note(merger.Finish(spacerow.Redeemable(rows), e.result.Adopted || e.ahead))
-	if e.ahead {
+	if e.ahead && !e.now.uses(cmdset.SparedCodes) {
 		e.note(merger.RevokeExcluded(rows))
 	}
 }

@@ -7,31 +7,60 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// RevokeExcluded revokes the issued codes among the keys that op has just excluded. report is op's
-// result, and lists the indexes of the keys that may have been issued. The other keys never become
-// codes, because later takes pass over them. It does nothing unless the key space is redeemable.
+// Unrevoked returns the indexes of those keys of op that are issued codes and not revoked. It
+// returns none in command sets before SparedCodes, whose exclusions do not treat codes differently.
+func (t *Table) Unrevoked(op *pb.ExcludeKeys) map[uint32]bool {
+	lengths, refused := t.keys.CodeLengths(op.Keyspace)
+	if refused != nil || !t.tx.Uses(cmdset.SparedCodes) {
+		return nil
+	}
+
+	unrevoked := map[uint32]bool{}
+	for i, text := range op.Keys {
+		code := t.find(lengths, text)
+		if code != nil && !code.isRevoked() {
+			unrevoked[uint32(i)] = true
+		}
+	}
+	return unrevoked
+}
+
+// RevokeExcluded revokes the codes that report, the result of op, lists as revoked. In command
+// sets before SparedCodes, it revokes all issued codes among the keys. The other keys never become
+// codes, because later takes pass over them.
 func (t *Table) RevokeExcluded(op *pb.ExcludeKeys, report *pb.Excluded) {
 	lengths, refused := t.keys.CodeLengths(op.Keyspace)
-	if refused != nil {
+	if refused != nil || op.DryRun {
 		return
 	}
 
-	for _, i := range report.GetMaybeIssued() {
-		id, _, refused := locate(lengths, op.Keys[i])
-		if refused != nil {
-			continue
-		}
-		if code := t.ledger.code(id); code != nil {
+	indexes := report.GetRevoked()
+	if !t.tx.Uses(cmdset.SparedCodes) {
+		indexes = report.GetMaybeIssued()
+	}
+	for _, i := range indexes {
+		if code := t.find(lengths, op.Keys[i]); code != nil {
 			t.ledger.revoke(code)
 		}
 	}
 }
 
+// find returns the issued code that a text spells, or nil.
+func (t *Table) find(lengths []spacerow.Length, text string) *issuedCode {
+	id, _, refused := locate(lengths, text)
+	if refused != nil {
+		return nil
+	}
+	return t.ledger.code(id)
+}
+
 // RevokeExcluded revokes the codes that the cluster has issued and the backup has excluded, or
-// the other way round. A restore calls it after Finish if the backup has entries that the cluster
-// has lost. rows has one row for each length of each key space, shorter lengths first.
+// the other way round. In command sets before SparedCodes, a restore calls it after Finish if the
+// backup has entries that the cluster has lost. rows has one row for each length of each key space,
+// shorter lengths first.
 func (m *Merger) RevokeExcluded(rows []*pb.Keyspace) error {
 	for _, row := range rows {
 		if !row.Redeemable {

@@ -240,6 +240,9 @@ type issuedCode struct {
 	hasRow bool // whether use is stored; a code without that row has no redemptions
 }
 
+// isRevoked reports whether the code or its whole take is revoked.
+func (c *issuedCode) isRevoked() bool { return c.use.Revoked || c.take.RevokedAt != 0 }
+
 // code returns the code with this id, or nil if no take has its position. It does not check for
 // blocked words: a key with one can lie in a run although it was never issued, so the caller must
 // rule that out.
@@ -332,7 +335,7 @@ func (l *ledger) undo(code *issuedCode, reference string, redemption *pb.Redempt
 
 // revoke revokes a code. It returns false if the code or its take was revoked already.
 func (l *ledger) revoke(code *issuedCode) bool {
-	if code.use.Revoked || code.take.RevokedAt != 0 {
+	if code.isRevoked() {
 		return false
 	}
 

@@ -33,7 +33,11 @@ type keyPlace struct {
 
 // Exclude makes sure that no later lease grants the keys. The leader of op.Term has taken them out
 // of its buffer. In any other term the command is refused, because another buffer may hold them.
-func (t *Tables) Exclude(op *pb.ExcludeKeys) *pb.Result {
+//
+// unrevoked has the indexes of the keys that are issued codes and not revoked. Exclude leaves those
+// alone, unless op.RevokeIssued is set. No lease can grant them anyway, because codes cannot be
+// returned.
+func (t *Tables) Exclude(op *pb.ExcludeKeys, unrevoked map[uint32]bool) *pb.Result {
 	lengths, refused := t.lengthsOf(op.Keyspace)
 	if refused != nil {
 		return refused
@@ -49,18 +53,35 @@ func (t *Tables) Exclude(op *pb.ExcludeKeys) *pb.Result {
 	report := &pb.Excluded{}
 	places := locateAll(reachableLengths(lengths), op.Keys, report)
 	for _, place := range places {
-		status, added := addExclusion(lengths, place)
-		if added {
+		isCode := unrevoked[place.index]
+		if isCode && !op.RevokeIssued {
+			report.MaybeIssued = append(report.MaybeIssued, place.index)
+			report.LeftAlone = append(report.LeftAlone, place.index)
+			continue
+		}
+
+		found := findExclusion(lengths, place)
+		if found.isNew {
 			report.Added++
 		}
-		if status == schema.MaybeIssued {
+		if found.isNew && !op.DryRun {
+			addExclusion(lengths[0], place, found)
+		}
+
+		// The row of a code says NeverIssued if a restore has brought the code after the row.
+		if found.status == schema.MaybeIssued || isCode {
 			report.MaybeIssued = append(report.MaybeIssued, place.index)
+		}
+		if isCode {
+			report.Revoked = append(report.Revoked, place.index)
 		}
 	}
 
-	// The other keys were excluded before, are named twice, or are aliases.
+	// The other keys were excluded before, are named twice, are aliases, or are left alone.
 	report.Known = uint64(len(op.Keys)) - report.Invalid - report.Added
 	slices.Sort(report.MaybeIssued)
+	slices.Sort(report.LeftAlone)
+	slices.Sort(report.Revoked)
 	return &pb.Result{Excluded: report}
 }
 
@@ -102,32 +123,39 @@ func locateAll(lengths []spacerow.Length, keys []string, report *pb.Excluded) []
 	})
 }
 
-// addExclusion adds a key to excluded_keys, unless it is there already or is an alias. It
-// returns the key's status, which says whether the key may have been issued before.
-func addExclusion(lengths []*lengthState, place keyPlace) (status schema.Exclusion, added bool) {
+// exclusion is the row that a key has in excluded_keys, or would get there.
+type exclusion struct {
+	status schema.Exclusion // whether the key may have been issued before
+	isNew  bool             // the key has no row yet, and is no alias, which needs none
+	isFree bool             // the key of a new row is unused or ungenerated
+}
+
+// findExclusion returns what excluding a key comes to. It only reads the tables.
+func findExclusion(lengths []*lengthState, place keyPlace) exclusion {
 	first := lengths[0]
-	batch := first.tx.Batch
 	key := schema.ExcludedKey(first.row.Id, place.nth, place.pos)
-	status = schema.ExcludedRow(batch.Get(store.ExcludedKeys, key))
+	status := schema.ExcludedRow(first.tx.Batch.Get(store.ExcludedKeys, key))
 	if status != schema.NotExcluded {
-		return status, false
+		return exclusion{status: status}
 	}
 
 	// In a length that does not exist yet, all keys are free.
-	status = schema.NeverIssued
-	isFree := true
-	if place.nth < len(lengths) {
-		status, isFree = lengths[place.nth].exclusionFor(place.pos)
-	}
-	if status == schema.NotExcluded {
-		return status, false
+	if place.nth >= len(lengths) {
+		return exclusion{status: schema.NeverIssued, isNew: true, isFree: true}
 	}
 
-	batch.Add(store.ExcludedKeys, key, []byte{byte(status)})
+	status, isFree := lengths[place.nth].exclusionFor(place.pos)
+	return exclusion{status: status, isNew: status != schema.NotExcluded, isFree: isFree}
+}
+
+// addExclusion adds a new row to excluded_keys. first is the first length of the key space.
+func addExclusion(first *lengthState, place keyPlace, row exclusion) {
+	key := schema.ExcludedKey(first.row.Id, place.nth, place.pos)
+	first.tx.Batch.Add(store.ExcludedKeys, key, []byte{byte(row.status)})
 
 	// The tally also counts the excluded positions that leases have yet to pass over.
 	var ahead uint64
-	if isFree {
+	if row.isFree {
 		ahead = 1
 	}
 	tally.AddExclusions(first.tally(), place.nth, 1, ahead)
@@ -135,7 +163,6 @@ func addExclusion(lengths []*lengthState, place keyPlace) (status schema.Exclusi
 	// The front is an unused run in memory, from which direct leases take keys without looking for
 	// exclusions. It may contain this position, so the next lease must open a new one.
 	first.front.close()
-	return status, true
 }
 
 // exclusionFor returns the status that a position would get if it were excluded now, and whether it

@@ -28,7 +28,15 @@ type excluder interface {
 	ExcludeKeys(ctx context.Context, space string, keys []string, idem *cluster.Idempotency) (*pb.Excluded, cluster.Outcome)
 }
 
-var _ excluder = (*cluster.Node)(nil)
+// optionsExcluder is the optional part of a node that also takes the options of an exclusion.
+type optionsExcluder interface {
+	ExcludeKeysWith(ctx context.Context, space string, keys []string, o cluster.ExcludeOptions, idem *cluster.Idempotency) (*pb.Excluded, cluster.Outcome)
+}
+
+var (
+	_ excluder        = (*cluster.Node)(nil)
+	_ optionsExcluder = (*cluster.Node)(nil)
+)
 
 // Exclude is POST /v1/keys/exclude. It makes sure that the key space never issues these keys,
 // for example because another system has.
@@ -49,15 +57,28 @@ func (h *Handler) Exclude(ctx context.Context, c echo.Context) error {
 		return err
 	}
 
-	node, err := optional.Part[excluder](h.Node, "exclude keys")
-	if err != nil {
-		return err
-	}
-	report, outcome := node.ExcludeKeys(ctx, space, withoutLongTexts(r.keys), idem)
+	report, outcome := h.exclude(ctx, space, withoutLongTexts(r.keys), r.options, idem)
 	if err := respond.MarkOutcome(c, outcome); err != nil {
 		return err
 	}
 	return respond.JSON(c, http.StatusOK, h.newExclusionJSON(space, r.keys, report))
+}
+
+// exclude calls the node. A request without options also works with a Service that knows none.
+func (h *Handler) exclude(ctx context.Context, space string, keys []string, o cluster.ExcludeOptions, idem *cluster.Idempotency) (*pb.Excluded, cluster.Outcome) {
+	if o == (cluster.ExcludeOptions{}) {
+		node, err := optional.Part[excluder](h.Node, "exclude keys")
+		if err != nil {
+			return nil, cluster.Outcome{Err: err}
+		}
+		return node.ExcludeKeys(ctx, space, keys, idem)
+	}
+
+	node, err := optional.Part[optionsExcluder](h.Node, "exclude keys with revoke_issued or dry_run")
+	if err != nil {
+		return nil, cluster.Outcome{Err: err}
+	}
+	return node.ExcludeKeysWith(ctx, space, keys, o, idem)
 }
 
 // exclusionRequest is the request of Exclude.
@@ -65,12 +86,15 @@ type exclusionRequest struct {
 	body     []byte
 	keyspace string
 	keys     []string
+	options  cluster.ExcludeOptions
 }
 
 func decodeExclusion(c echo.Context) (r exclusionRequest, err error) {
 	r.body, err = request.Decode(c, strictjson.NullIsAbsent,
 		strictjson.String("keyspace", &r.keyspace),
-		strictjson.Strings("keys", &r.keys).AtMost(fsm.MaxExclude))
+		strictjson.Strings("keys", &r.keys).AtMost(fsm.MaxExclude),
+		strictjson.Bool("revoke_issued", &r.options.RevokeIssued),
+		strictjson.Bool("dry_run", &r.options.DryRun))
 	if err != nil {
 		return r, err
 	}
@@ -117,5 +141,7 @@ func (h *Handler) newExclusionJSON(space string, keys []string, report *pb.Exclu
 		Invalid:         int(report.Invalid),
 		InvalidExamples: respond.List(report.FirstInvalid, invalidKeyAt),
 		MaybeIssued:     respond.List(report.MaybeIssued, keyAt),
+		LeftAlone:       respond.List(report.LeftAlone, keyAt),
+		Revoked:         len(report.Revoked),
 	}
 }

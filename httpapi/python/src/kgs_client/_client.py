@@ -139,15 +139,23 @@ class Client:
             raise
         return returned
 
-    def exclude(self, keys: Iterable[str | int | UUID], *, keyspace: str | None = None) -> Exclusion:
+    def exclude(
+        self,
+        keys: Iterable[str | int | UUID],
+        *,
+        keyspace: str | None = None,
+        revoke_issued: bool = False,
+        dry_run: bool = False,
+    ) -> Exclusion:
         """Make sure that kgs never issues these keys, for example because another system has. This needs an admin.
 
-        In a redeemable key space, it also revokes those that kgs has issued. Texts that are no keys are only counted,
-        so look at `invalid`. Each request has up to 10,000 keys and its own timeout. After an error, repeat the call.
+        Codes that kgs has issued stay valid, unless revoke_issued is set. dry_run only reports what the call would do.
+        Texts that are no keys are only counted, so look at `invalid`. Each request has up to 10,000 keys and its own
+        timeout. After an error, repeat the call.
         """
         total = Exclusion(keyspace or "")
         for part in split_keys(keys):
-            body = _given(keyspace=keyspace or None, keys=part)
+            body = _given(keyspace=keyspace or None, keys=part, revoke_issued=revoke_issued or None, dry_run=dry_run or None)
             try:
                 add_exclusion(total, self._change("POST", "/v1/keys/exclude", body, None, ["known"], decode_exclusion))
             except KgsError as error:

@@ -121,7 +121,16 @@ def verdict(unknown: bool, message: str, cause: BaseException | None, idempotenc
 
 
 def explain_old_node(error: KgsError) -> None:
-    """Correct the error of an exclusion at an old node, which takes the path for that of the key "exclude"."""
-    if isinstance(error, FailedError) and error.code == "method_not_allowed":
-        error.code, error.status = "upgrade_pending", 409
-        error.args = (f"{error.code}: This node cannot exclude keys: upgrade all nodes first",)
+    """Correct the error of an exclusion at a node that lacks the route or its options."""
+    if not isinstance(error, FailedError):
+        return
+
+    if error.code == "method_not_allowed":  # the node takes the path for that of the key "exclude"
+        title = "This node cannot exclude keys"
+    elif error.status == 400 and "unknown field" in str(error):
+        title = "This node can neither preview an exclusion nor leave issued codes alone"
+    else:
+        return
+
+    error.code, error.status = "upgrade_pending", 409
+    error.args = (f"{error.code}: {title}: upgrade all nodes first",)

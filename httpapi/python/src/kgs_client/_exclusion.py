@@ -28,10 +28,12 @@ class Exclusion:
 
     keyspace: str
     new: int = 0
-    known: int = 0  # excluded before, named twice, or in use as an alias
+    known: int = 0  # excluded before, named twice, in use as an alias, or left alone
     invalid: int = 0  # texts that cannot be keys of the key space
     invalid_examples: list[InvalidKey] = field(default_factory=list)  # the first ten
     maybe_issued: list[str] = field(default_factory=list)  # keys that kgs may have issued before they were excluded
+    left_alone: list[str] = field(default_factory=list)  # those of them that are issued codes, and stay as they are
+    revoked: int = 0  # issued codes that revoke_issued has revoked instead
 
 
 def split_keys(keys: Iterable[object]) -> Iterator[list[str]]:
@@ -48,7 +50,13 @@ def split_keys(keys: Iterable[object]) -> Iterator[list[str]]:
 def decode_exclusion(body: bytes) -> Exclusion:
     data = json.loads(body)
     examples = [build(InvalidKey, example) for example in data.get("invalid_examples") or []]
-    return build(Exclusion, data, invalid_examples=examples, maybe_issued=data.get("maybe_issued") or [])
+    return build(
+        Exclusion,
+        data,
+        invalid_examples=examples,
+        maybe_issued=data.get("maybe_issued") or [],
+        left_alone=data.get("left_alone") or [],
+    )
 
 
 def add_exclusion(total: Exclusion, part: Exclusion) -> None:
@@ -62,3 +70,5 @@ def add_exclusion(total: Exclusion, part: Exclusion) -> None:
     total.known += part.known
     total.invalid += part.invalid
     total.maybe_issued += part.maybe_issued
+    total.left_alone += part.left_alone
+    total.revoked += part.revoked

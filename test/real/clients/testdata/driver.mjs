@@ -41,7 +41,8 @@ const operations = {
     return { keys };
   },
   "pool close": async (kgs, order) => ({ returned: await namedPool(kgs, order).close() }),
-  exclude: async (kgs, order) => ({ exclusion: await kgs.exclude(order.keys.values(), { keyspace: order.keyspace }) }),
+  exclude: async (kgs, { keys, keyspace, revoke_issued: revokeIssued, dry_run: dryRun }) =>
+    ({ exclusion: await kgs.exclude(keys.values(), { keyspace, revokeIssued, dryRun }) }),
   inspect: async (kgs, order) => ({ key_state: await kgs.inspect(order.key, { keyspace: order.keyspace }) }),
   keyspace: async (kgs, order) => ({ keyspaces: [await kgs.keyspace(order.keyspace)] }),
   keyspaces: async (kgs) => ({ keyspaces: await kgs.keyspaces() }),

@@ -64,7 +64,8 @@ def run(kgs, order):
         case "pool close":
             return {"returned": named_pool(kgs, order).close()}
         case "exclude":
-            return {"exclusion": kgs.exclude(iter(order["keys"]), keyspace=order["keyspace"])}
+            options = {name: order[name] for name in ("keyspace", "revoke_issued", "dry_run")}
+            return {"exclusion": kgs.exclude(iter(order["keys"]), **options)}
         case "inspect":
             return {"key_state": kgs.inspect(order["key"], keyspace=order["keyspace"])}
         case "keyspace":

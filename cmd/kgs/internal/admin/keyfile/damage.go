@@ -2,6 +2,7 @@ package keyfile
 
 import (
 	"fmt"
+	"math"
 	"strings"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
@@ -16,25 +17,23 @@ const (
 	formatted
 	wrongCase
 	noPrefix
+	inURL
 	amongOthers
-	causes // their number
+	misplaced // in a row whose cells do not line up with the columns
+	causes    // their number
 )
 
-const (
-	// exactDigits is how many digits of a number a spreadsheet keeps. It replaces the others
-	// with zeros.
-	exactDigits = 15
-	// minRounded is how many long numbers must end in zeros before that is unlikely to be chance.
-	minRounded = 3
-)
+// minRoundedDigits is the length of the shortest number that a spreadsheet rounds. It shows and
+// saves one of 12 digits as 1.23457E+11, which a later step can turn into 123457000000. Of a longer
+// one it keeps at most 15 digits.
+const minRoundedDigits = 12
 
 // damage counts the signs that keys have been changed on their way into the file.
 type damage struct {
 	counts [causes]int
 	first  [causes]Entry
 
-	// Keys that are numbers of more than exactDigits, and those of them that end in zeros. They
-	// are valid, but may be wrong.
+	// Keys that are numbers of at least minRoundedDigits, and those of them that end in 0.
 	long, rounded int
 }
 
@@ -46,25 +45,42 @@ func (d *damage) add(c cause, entry Entry) {
 }
 
 func (d *damage) addKey(key string) {
-	significant := strings.TrimLeft(key, "0")
-	if len(significant) <= exactDigits || !digitsOnly.MatchString(key) {
+	if len(strings.TrimLeft(key, "0")) < minRoundedDigits || !digitsOnly.MatchString(key) {
 		return
 	}
 
 	d.long++
-	if strings.Trim(significant[exactDigits:], "0") == "" {
+	if strings.HasSuffix(key, "0") {
 		d.rounded++
 	}
 }
 
+// checkRounding returns an error if too many long numbers end in 0. A tenth of them do by chance,
+// and the limit is five standard deviations above that: 3 of 3 exceed it, and so do 148 of 1,000.
+func (d *damage) checkRounding() error {
+	const chance = 0.1
+	expected := chance * float64(d.long)
+	deviation := math.Sqrt(expected * (1 - chance))
+	if float64(d.rounded) <= expected+5*deviation {
+		return nil
+	}
+	return fmt.Errorf("%d of %d long numbers end in 0, so a spreadsheet has probably rounded them; %s", d.rounded, d.long, exportAgain)
+}
+
+const exportAgain = "export the keys again as text, and do not save the file in a spreadsheet"
+
 func (d *damage) hints(form Form) (hints []string) {
-	const exportAgain = "export the keys again as text, and do not save the file in a spreadsheet"
 	advice := [causes]string{
 		noZeros:     "too few digits; if a spreadsheet has dropped leading zeros, " + exportAgain,
 		formatted:   "a formatted number, as spreadsheets write it; " + exportAgain,
 		wrongCase:   "a key in the wrong case; if your system ignores case, convert the file to the case of the key space",
 		noPrefix:    fmt.Sprintf("a key without the prefix; if these are the same keys, put %s before each", form.space.Prefix),
 		amongOthers: "a key among other text; write one key per line, and nothing else",
+		inURL:       "a key in a URL; write only the keys, one per line",
+		misplaced:   "a row that does not fit the columns; export only the column with the keys",
+	}
+	if form.checkPadding() == nil {
+		advice[noZeros] = "too few digits; if these are integers, or keys that have lost their leading zeros, add --pad-zeros"
 	}
 
 	for c := unknown + 1; c < causes; c++ {
@@ -72,11 +88,6 @@ func (d *damage) hints(form Form) (hints []string) {
 			hints = append(hints, fmt.Sprintf("%s like %q (line %d): %s",
 				display.Plural(d.counts[c], "line"), d.first[c].Text, d.first[c].Line, advice[c]))
 		}
-	}
-
-	if d.long >= minRounded && d.rounded == d.long {
-		hints = append(hints, fmt.Sprintf("all keys have only zeros after %d digits, so a spreadsheet has probably rounded them; %s",
-			exactDigits, exportAgain))
 	}
 	return hints
 }

@@ -1,7 +1,6 @@
 package keyfile
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
@@ -14,7 +13,9 @@ type Form struct {
 	space   keyspace.Space // with the shortest length
 	longest int            // length, as in Space
 
-	redeemable bool
+	redeemable    bool
+	hasGrown      bool // it has keys of several lengths
+	noLeadingZero bool
 }
 
 // FormOf returns the form of a key space's keys, including the lengths that it has had or may
@@ -30,6 +31,7 @@ func FormOf(k client.Keyspace) Form {
 		},
 		longest:    k.Length,
 		redeemable: k.Redeemable,
+		hasGrown:   len(k.Lengths) > 1,
 	}
 	if len(k.Lengths) > 0 {
 		f.space.Length = k.Lengths[0].Length
@@ -51,33 +53,31 @@ func (f Form) fits(text string) bool {
 	return space.Length >= f.space.Length && space.Length <= f.longest && space.Contains(text)
 }
 
+func (f Form) mayGrow() bool { return f.longest > f.space.Length }
+
 // resembles reports whether a text is a key, or what has become of one.
 func (f Form) resembles(text string) bool {
-	if f.fits(text) {
+	if f.fits(text) || f.mayForgive(text) || f.isTooShort(text) {
 		return true
 	}
 
 	switch f.diagnose(text) {
-	case wrongCase, noPrefix:
+	case wrongCase, noPrefix, inURL:
 		return true
 	case noZeros, formatted: // few keys of an alphabet with letters are numbers
-		return digitsOnly.MatchString(f.space.Alphabet)
+		return f.isNumeric()
 	}
 	return false
 }
-
-var (
-	digitsOnly = regexp.MustCompile(`^\d+$`)
-	// formattedNumber matches 1.2E+5, 123456.0 and 123,456.
-	formattedNumber = regexp.MustCompile(`^(\d([.,]\d+)?[eE]\+\d+|\d{4,}[.,]0+|\d{1,3}([.,' \x{a0}\x{202f}]\d{3})+)$`)
-)
 
 // diagnose returns what has probably made a key into this text, which does not fit.
 func (f Form) diagnose(text string) cause {
 	prefix := f.space.Prefix
 	missing := f.space.KeyLength() - len(text)
 	switch {
-	case f.redeemable && f.mayForgive(text) && !formattedNumber.MatchString(text): // 12345.0 is not 123450
+	case f.hasNumbers() && decimalNumber.MatchString(text):
+		return formatted
+	case f.redeemable && f.mayForgive(text):
 		return unknown
 	case f.fits(strings.ToUpper(text)), f.fits(strings.ToLower(text)), f.fitsWithPrefixInOtherCase(text):
 		return wrongCase
@@ -85,8 +85,10 @@ func (f Form) diagnose(text string) cause {
 		return noPrefix
 	case missing > 0 && digitsOnly.MatchString(text) && f.hasNumbers() && f.fits(strings.Repeat("0", missing)+text):
 		return noZeros
-	case f.hasNumbers() && formattedNumber.MatchString(text):
+	case f.hasNumbers() && groupedNumber.MatchString(text):
 		return formatted
+	case f.keyInURL(text) != "":
+		return inURL
 	case slices.ContainsFunc(words(text), f.fits):
 		return amongOthers
 	}
@@ -99,9 +101,19 @@ func (f Form) fitsWithPrefixInOtherCase(text string) bool {
 	return len(text) > len(prefix) && strings.EqualFold(text[:len(prefix)], prefix) && f.fits(prefix+text[len(prefix):])
 }
 
-// hasNumbers reports whether a spreadsheet takes some keys for numbers.
-func (f Form) hasNumbers() bool {
-	return strings.Contains(f.space.Alphabet, "0") && strings.Trim(f.space.Prefix, "0123456789") == ""
+// keyInURL returns the key at the end of a short URL, or "". A plain word does not count, because
+// many other URLs end with one.
+func (f Form) keyInURL(text string) string {
+	path, _, _ := strings.Cut(text, "?")
+	path = strings.TrimSuffix(path, "/")
+	slash := strings.LastIndexByte(path, '/')
+	last := path[slash+1:]
+
+	keysLookLikeWords := f.space.Alphabet == strings.ToLower(f.space.Alphabet)
+	if slash < 0 || !f.fits(last) || isWord(last) && !keysLookLikeWords {
+		return ""
+	}
+	return last
 }
 
 // words splits a text at the characters that no key contains.

@@ -14,7 +14,7 @@ const maxHeaders = 10
 
 // usualName matches names of columns that can pass for a key, or for a damaged one.
 var usualName = regexp.MustCompile(`(?i)^(order|short|key|code|id|no|nr|number|voucher|coupon|ticket|serial|` +
-	`token|pin|slug|alias|value|column|invoice|reference|s|_)+$`)
+	`token|pin|slug|alias|value|column|invoice|reference|url|link|bitlink|hash|keyword|path|gift|promo|invite|ref|num|name|s|_)+$`)
 
 // styledName matches gift_code and "Gift code". People do not write a key so.
 var styledName = regexp.MustCompile(`^(\pL+(_\pL+)+|\p{Lu}\p{Ll}+( ?\pL\p{Ll}*)*)$`)
@@ -40,13 +40,16 @@ func (r *Reader) skipHeaders() {
 		r.headers[header.text] = true
 		r.notes = append(r.notes, fmt.Sprintf("line %d is a header: %q", header.number, shorten(soleValue(header.text))))
 	}
+	if count > 0 && !r.layout.isTable() {
+		r.layout.name = fmt.Sprintf("1 (%.30q)", soleValue(r.sample[count-1].text))
+	}
 	r.sample = r.sample[count:]
 
 	if len(r.sample) == 0 {
 		return
 	}
 	first := r.sample[0]
-	text, _ := r.layout.keyOf(first.text)
+	text, _ := r.keyOf(first)
 	if usualName.MatchString(text) && r.form.fits(text) {
 		r.notes = append(r.notes, fmt.Sprintf("line %d may be a header, but %q is a valid key, so it counts as one", first.number, text))
 	}
@@ -61,18 +64,69 @@ func (r *Reader) countHeaders() int {
 
 	// What follows the name of the column is data, even if it is a word such as NULL.
 	for i, l := range slices.Backward(top[:count]) {
-		name, _ := r.layout.keyOf(l.text)
+		name, _ := r.keyOf(l)
 		if usualName.MatchString(name) {
 			return i + 1
 		}
 	}
+	if i := slices.IndexFunc(top[:count], r.namesColumns); i >= 0 {
+		return i + 1
+	}
+	if r.isOnlyKeyAName(r.sample[count:]) {
+		return count + 1
+	}
+
+	// Without a header of the right width, a row of another width is no title. If it is the header,
+	// all rows have a separator too many, and the column may be wrong.
+	if count > 0 && r.layout.isTable() && r.countCells(top[count-1]) > 1 {
+		return count - 1
+	}
 	return count
+}
+
+// isOnlyKeyAName reports whether the first line is a word that has the form of a key, such as
+// shortUrl, and no other line has a key. Such a file must not count as one with a key.
+func (r *Reader) isOnlyKeyAName(lines []line) bool {
+	hasKey := func(l line) bool {
+		text, fault := r.keyOf(l)
+		return fault == "" && (r.form.fits(text) || r.form.mayForgive(text))
+	}
+	if !hasKey(lines[0]) || slices.ContainsFunc(lines[1:], hasKey) {
+		return false
+	}
+
+	// A file may well have a single key, and that may consist of letters.
+	text, _ := r.keyOf(lines[0])
+	isAlone := len(lines) == 1 && !r.hasFrame
+	return usualName.MatchString(text) || !isAlone && lettersOnly.MatchString(text)
+}
+
+// namesColumns reports whether a header has the shape of a row, and so is no title.
+func (r *Reader) namesColumns(l line) bool {
+	text, fault := r.keyOf(l)
+	if r.layout.isTable() {
+		return fault == "" && r.countCells(l) > 1
+	}
+	return !strings.Contains(text, " ")
+}
+
+// countCells returns the number of cells with content in a line of a table.
+func (r *Reader) countCells(l line) (n int) {
+	for _, cell := range splitCells(l.text, r.layout.separator) {
+		if cell != "" {
+			n++
+		}
+	}
+	return n
 }
 
 // isHeader reports whether a line at the start of the file is a header. In doubt it is not, so
 // that it is reported.
 func (r *Reader) isHeader(l line) bool {
-	text, _ := r.layout.keyOf(l.text)
+	text, _ := r.keyOf(l)
+	if r.options.Column != "" && strings.EqualFold(text, r.options.Column) && !digitsOnly.MatchString(text) {
+		return true
+	}
 	if r.form.fits(text) {
 		return false
 	}
@@ -86,6 +140,8 @@ func (r *Reader) isHeader(l line) bool {
 	}
 	return usualName.MatchString(text) || looksLikeName(text) && cause == unknown
 }
+
+var lettersOnly = regexp.MustCompile(`^\pL+$`)
 
 // plainWord matches a word as people write it.
 var plainWord = regexp.MustCompile(`^\pL\p{Ll}+$`)

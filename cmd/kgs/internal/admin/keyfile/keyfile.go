@@ -3,8 +3,8 @@
 //
 // A key that is misread would be issued a second time. So the reader skips only what cannot be
 // a key: blank lines, headers, and the frames and footers of SQL clients. It returns every
-// other line, for the cluster to judge. It never repairs a key; Hints says what seems to have
-// happened to it.
+// other line, for the cluster to judge. It repairs no key, except that it adds leading zeros if
+// asked to. Hints says what seems to have happened to the others.
 //
 // The first lines decide which lines are headers, and which column of a table has the keys. The
 // rest is streamed.
@@ -13,6 +13,7 @@ package keyfile
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -23,7 +24,10 @@ import (
 )
 
 const (
-	sampleLines  = 1000 // inspected to find the headers and the column
+	// The sample, which is inspected to find the headers and the column, ends at either limit.
+	sampleLines = 1000
+	sampleBytes = 1 << 20
+
 	maxLineBytes = 1 << 20
 	maxKeyLength = 64
 )
@@ -32,15 +36,30 @@ const (
 type Entry struct {
 	Line  int    // from 1
 	Text  string // without quotes and blanks; shortened if it has a Fault
-	Fault string // why Text is no key of any key space; "" if it may be one
+	Fault string // why Text must not be taken for a key; "" if it may be one
+
+	// IsTooShort says that Text is a number below all keys of a key space without leading zeros.
+	// It is no key, but no mistake either, because no key can equal it.
+	IsTooShort bool
+}
+
+// Options say how to read a file.
+type Options struct {
+	// Column is the name or the number of the column with the keys. If it is "", Open finds the
+	// column, and fails if there is any doubt.
+	Column string
+	// PadZeros reads integers, and gives them the leading zeros that keys have.
+	PadZeros bool
 }
 
 // Reader reads the entries of a file.
 type Reader struct {
-	form   Form
-	lines  *bufio.Scanner
-	number int    // of the last line that was scanned
-	sample []line // scanned, but not returned yet
+	form     Form
+	options  Options
+	lines    *bufio.Scanner
+	number   int    // of the last line that was scanned
+	sample   []line // scanned, but not returned yet
+	hasFrame bool   // a rule or a footer was scanned
 
 	layout  layout
 	headers map[string]bool // concatenated exports repeat them
@@ -54,10 +73,14 @@ type line struct {
 	text   string
 }
 
-// Open reads the start of a file, which may be compressed with gzip. column is the name or the
-// number of the column with the keys. If it is "", Open finds the column, and fails if there is
-// any doubt.
-func Open(file io.Reader, form Form, column string) (*Reader, error) {
+// Open reads the start of a file, which may be compressed with gzip.
+func Open(file io.Reader, form Form, o Options) (*Reader, error) {
+	if o.PadZeros {
+		if err := form.checkPadding(); err != nil {
+			return nil, fmt.Errorf("--pad-zeros: %w", err)
+		}
+	}
+
 	text, err := linkfile.Decode(file)
 	if err != nil {
 		return nil, err
@@ -65,39 +88,59 @@ func Open(file io.Reader, form Form, column string) (*Reader, error) {
 
 	r := &Reader{
 		form:    form,
+		options: o,
 		lines:   bufio.NewScanner(text),
 		headers: map[string]bool{},
 	}
 	r.lines.Buffer(make([]byte, 64<<10), maxLineBytes)
 	r.lines.Split(splitLines)
+	if err := r.readSample(); err != nil {
+		return nil, err
+	}
 
-	for len(r.sample) < sampleLines {
+	r.layout, err = findLayout(r.sample, form, o.Column)
+	if err != nil {
+		return nil, err
+	}
+	r.skipHeaders()
+
+	if r.layout.isTable() && o.Column == "" {
+		r.notes = append(r.notes, fmt.Sprintf("the keys are in column %s; the other columns are ignored", r.layout.name))
+	}
+	if o.PadZeros && form.mayGrow() && !form.noLeadingZero {
+		r.notes = append(r.notes, "once the key space grows, a longer key with leading zeros can equal one of these numbers")
+	}
+	return r, nil
+}
+
+func (r *Reader) readSample() error {
+	for size := 0; len(r.sample) < sampleLines && size < sampleBytes; {
 		next, err := r.scan()
 		if err == io.EOF {
 			break
 		}
 		if err != nil {
-			return nil, err
+			return err
 		}
-		r.sample = append(r.sample, next)
-	}
 
-	r.layout, err = findLayout(r.sample, form, column)
-	if err != nil {
-		return nil, err
+		r.sample = append(r.sample, next)
+		size += len(next.text)
 	}
-	r.skipHeaders()
-	if r.layout.isTable() && column == "" {
-		r.notes = append(r.notes, fmt.Sprintf("the keys are in column %s; the other columns are ignored", r.layout.name))
-	}
-	return r, nil
+	return nil
 }
+
+// Column names the column that Next reads, for people.
+func (r *Reader) Column() string { return cmp.Or(r.layout.name, "1") }
 
 // Notes says what Open has decided: which lines it skips, and which column it reads.
 func (r *Reader) Notes() []string { return r.notes }
 
 // Hints says what seems to have damaged the keys that Next has returned, and how to fix that.
 func (r *Reader) Hints() []string { return r.damage.hints(r.form) }
+
+// CheckRounding returns an error if the keys that Next has returned seem to be rounded numbers.
+// Each of them is a valid key, but not the one that was meant.
+func (r *Reader) CheckRounding() error { return r.damage.checkRounding() }
 
 // Next returns the next entry, or io.EOF.
 func (r *Reader) Next() (Entry, error) {
@@ -107,23 +150,33 @@ func (r *Reader) Next() (Entry, error) {
 			return Entry{}, err
 		}
 
-		text, fault := r.layout.keyOf(next.text)
-		entry := Entry{Line: next.number, Text: text, Fault: fault}
-		if fault == "" && r.form.fits(text) {
+		text, fault := r.keyOf(next)
+		entry := Entry{Line: next.number, Text: shorten(text), Fault: fault}
+		switch {
+		case fault == "" && r.form.isTooShort(text):
+			entry.IsTooShort = true
+		case fault == "" && r.form.fits(text):
 			r.damage.addKey(text)
-			return entry, nil
-		}
-		if r.headers[next.text] {
+		case r.headers[next.text]:
 			continue
+		case fault != "":
+			r.damage.add(misplaced, entry)
+		default:
+			cause := r.form.diagnose(entry.Text)
+			entry.Fault = faultOf(text, cause)
+			r.damage.add(cause, entry)
 		}
-
-		if fault == "" {
-			entry.Fault = faultOf(text)
-		}
-		entry.Text = shorten(text)
-		r.damage.add(r.form.diagnose(text), entry)
 		return entry, nil
 	}
+}
+
+// keyOf is layout.keyOf with the zeros that the options ask for.
+func (r *Reader) keyOf(l line) (key, fault string) {
+	key, fault = r.layout.keyOf(l.text)
+	if r.options.PadZeros && fault == "" {
+		key = r.form.pad(key)
+	}
+	return key, fault
 }
 
 func (r *Reader) nextLine() (line, error) {
@@ -143,8 +196,9 @@ func (r *Reader) scan() (line, error) {
 		r.number++
 		text := r.lines.Text()
 		if r.form.fits(text) || !r.isFiller(text) {
-			return line{r.number, strings.TrimPrefix(text, "\ufeff")}, nil
+			return line{number: r.number, text: strings.TrimPrefix(text, "\ufeff")}, nil
 		}
+		r.hasFrame = r.hasFrame || soleValue(text) != ""
 	}
 
 	switch err := r.lines.Err(); {
@@ -184,9 +238,9 @@ func splitLines(data []byte, atEOF bool) (advance int, text []byte, err error) {
 	return end + 1, data[:end], nil
 }
 
-// faultOf says why a text is no key of any key space, or returns "". The cluster counts bytes,
-// so its reason would mislead for a character that only looks like one of a key.
-func faultOf(text string) string {
+// faultOf says why a text must not go to the cluster, or returns "". The cluster counts bytes, so
+// its reason would mislead for a character that only looks like one of a key.
+func faultOf(text string, c cause) string {
 	if !utf8.ValidString(text) {
 		return "it is not UTF-8: save the file in this encoding"
 	}
@@ -198,12 +252,19 @@ func faultOf(text string) string {
 	if len(text) > maxKeyLength {
 		return "it is longer than any key"
 	}
+
+	// The cluster forgives punctuation in codes, so it would read 12345.0 as 123450.
+	if c == formatted && decimalNumber.MatchString(text) {
+		return "it is a formatted number"
+	}
 	return ""
 }
 
+// shorten returns a copy of a text, cut off if it is longer than any key. A cell that is not
+// copied keeps its whole line in memory.
 func shorten(text string) string {
 	if len(text) <= maxKeyLength {
-		return text
+		return strings.Clone(text)
 	}
 	return strings.ToValidUTF8(text[:maxKeyLength], "") + "..."
 }

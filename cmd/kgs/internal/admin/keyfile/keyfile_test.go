@@ -30,6 +30,7 @@ var (
 type content struct {
 	entries      []Entry
 	notes, hints string
+	rounding     error
 }
 
 func (c content) texts() (texts []string) {
@@ -39,8 +40,12 @@ func (c content) texts() (texts []string) {
 	return texts
 }
 
-func read(file io.Reader, space client.Keyspace, column string) (c content, err error) {
-	r, err := Open(file, FormOf(space), column)
+func read(file io.Reader, space client.Keyspace, column string) (content, error) {
+	return readWith(file, FormOf(space), Options{Column: column})
+}
+
+func readWith(file io.Reader, form Form, o Options) (c content, err error) {
+	r, err := Open(file, form, o)
 	if err != nil {
 		return c, err
 	}
@@ -50,6 +55,7 @@ func read(file io.Reader, space client.Keyspace, column string) (c content, err 
 		if err == io.EOF {
 			c.notes = strings.Join(r.Notes(), "\n")
 			c.hints = strings.Join(r.Hints(), "\n")
+			c.rounding = r.CheckRounding()
 			return c, nil
 		}
 		if err != nil {
@@ -125,7 +131,7 @@ func TestNoKeyIsSkipped(t *testing.T) {
 		space client.Keyspace
 		first string
 	}{
-		{links, "number"},   // perhaps a header
+		{links, "abcdef"},   // perhaps a header
 		{links, "BZh91A"},   // the start of a bzip2 file
 		{hyphens, "------"}, // a rule
 		{orders, "O-12345"}, // mistyped
@@ -209,15 +215,21 @@ func TestColumn(t *testing.T) {
 
 func TestFaults(t *testing.T) {
 	many := strings.Repeat("O-000001\n", sampleLines)
-	for file, want := range map[string]Entry{
-		"O-000001\r\n\r\nO\u2011000002\r\n":   {3, "O\u2011000002", "it contains U+2011 '\u2011', which no key does"},
-		many + "O-000002\xa0\n":               {1001, "O-000002\xa0", "it is not UTF-8: save the file in this encoding"},
-		many + strings.Repeat("x", 70_000):    {1001, strings.Repeat("x", 64) + "...", "it is longer than any key"},
-		many + "O-000002,O-000003\n":          {1001, "O-000002,O-000003", ""},
-		"n,no\na,O-000001\nb,O-000002\n\"c\n": {4, `"c`, `it has nothing in column 2 ("no"); if cells have line breaks, export only that column`},
-		"n,no\na,O-000001\nb,\n":              {3, "b,", `it has nothing in column 2 ("no")`},
+	for _, tt := range []struct {
+		file        string
+		line        int
+		text, fault string
+	}{
+		{"O-000001\r\n\r\nO\u2011000002\r\n", 3, "O\u2011000002", "it contains U+2011 '\u2011', which no key does"},
+		{many + "O-000002\xa0\n", 1001, "O-000002\xa0", "it is not UTF-8: save the file in this encoding"},
+		{many + strings.Repeat("x", 70_000), 1001, strings.Repeat("x", 64) + "...", "it is longer than any key"},
+		{many + "O-000002,O-000003\n", 1001, "O-000002,O-000003", ""},
+		{"n,no\na,O-000001\nb,O-000002\n\"c\n", 4, `"c`, "it has 0 separators, other rows have 1"},
+		{"n|no\na|O-000001\nb|O-000002|O-000003\n", 3, "b|O-000002|O-000003", "it has 2 separators, other rows have 1"},
+		{"n,no\na,O-000001\nb,\n", 3, "b,", `it has nothing in column 2 ("no")`},
 	} {
-		entries := mustRead(t, file, orders, "").entries
+		entries := mustRead(t, tt.file, orders, "").entries
+		want := Entry{Line: tt.line, Text: tt.text, Fault: tt.fault}
 		if got := entries[len(entries)-1]; got != want {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
@@ -225,12 +237,13 @@ func TestFaults(t *testing.T) {
 }
 
 func TestHints(t *testing.T) {
-	long := client.Keyspace{Alphabet: "0123456789", Length: 18}
 	for _, tt := range []struct {
 		space      client.Keyspace
 		file, want string
 	}{
 		{pins, "567890\n1234\n12\n", `2 lines like "1234" (line 2): too few digits`},
+		{pins, "1234\n", "add --pad-zeros"},
+		{links, "https://s.example/9KrSOU\n", "a key in a URL"},
 		{pins, "1.2E+5\n", "formatted number"},
 		{pins, "\"567,890\"\n", "formatted number"},
 		{pins, "567890.0\n", "formatted number"},
@@ -241,8 +254,6 @@ func TestHints(t *testing.T) {
 		{orders, "000001\n", "put O- before each"},
 		{orders, "name,no\na,000001\n", "put O- before each"},
 		{orders, "O-000001  paid\n", "among other text"},
-		{long, "123456789012345000\n223456789012345000\n323456789012345000\n", "rounded"},
-		{long, "123456789012345000\n223456789012345000\n323456789012345000\n423456789012345001\n", ""},
 		{orders, "O-000001\nNULL\n", ""},
 	} {
 		got := mustRead(t, tt.file, tt.space, "").hints
@@ -263,7 +274,7 @@ func TestRefusals(t *testing.T) {
 		{"zip,pin\n560001,001234\n", "", `columns 1 ("zip"), 2 ("pin") could all have keys`},
 		{"zip,pin\n560001,1234\n", "", "could all have keys"},
 		{"001234,567890,111111\n", "", "one key per line"},
-		{"a,b\nx,y\n", "", "none starts with keys"},
+		{"a,b\nx,y\n", "", "none starts with distinct keys"},
 		{"zip,pin\n560001,001234\n", "code", "want the name or the number"},
 		{"zip,pin\n560001,001234\n", "3", "want the name or the number"},
 		{"pin\n001234\n", "2", "only one column"},

@@ -5,11 +5,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 )
 
 // layout says where in a line the key is. The zero value is a list with one value per line.
 type layout struct {
 	separator rune
+	width     int    // the number of cells in a row
 	column    int    // index into the cells
 	name      string // of the column, for people
 }
@@ -23,29 +26,36 @@ func (l layout) keyOf(text string) (key, fault string) {
 		return soleValue(text), ""
 	}
 
+	// psql and sqlite3 do not quote a separator in a cell. It moves the key to another column.
 	cells := splitCells(text, l.separator)
-	if l.column >= len(cells) || cells[l.column] == "" {
+	switch {
+	case len(cells) != l.width:
+		fault = fmt.Sprintf("it has %s, other rows have %d", display.Plural(len(cells)-1, "separator"), l.width-1)
+	case cells[l.column] == "":
 		fault = "it has nothing in column " + l.name
-		if strings.Count(text, `"`)%2 == 1 {
-			fault += "; if cells have line breaks, export only that column"
-		}
-		return strings.TrimFunc(text, isBlank), fault
+	default:
+		return cells[l.column], ""
 	}
-	return cells[l.column], ""
+	return strings.TrimFunc(text, isBlank), fault
 }
 
 // table is the start of a file with several columns.
 type table struct {
 	separator rune
-	rows      [][]string // from the first line that is as wide as most
+	rows      [][]string // those that are as wide as most
 	first     int        // index of the first column: 1 if a frame begins each row, as in the output of mysql
 }
+
+// maxColumns is more than a table of any database has.
+const maxColumns = 5000
 
 // findLayout decides from the first lines where the keys are. choice is the column that the
 // user has named, or "".
 func findLayout(sample []line, form Form, choice string) (layout, error) {
 	t, isTable := findTable(sample)
 	switch {
+	case isTable && t.width() > maxColumns:
+		return layout{}, fmt.Errorf("the lines have %d cells each, as in a dump of a database: write one key per line", t.width())
 	case !isTable && (choice == "" || choice == "1" || hasHeader(sample, choice)):
 		return layout{}, nil
 	case !isTable:
@@ -54,23 +64,7 @@ func findLayout(sample []line, form Form, choice string) (layout, error) {
 		return t.choose(choice)
 	}
 
-	// A column of damaged keys counts too. Otherwise one of postal codes could win against it.
-	var candidates []int
-	for _, column := range t.columns() {
-		if t.hasKeys(column, form) {
-			candidates = append(candidates, column)
-		}
-	}
-
-	switch len(candidates) {
-	case 1:
-		return t.layoutOf(candidates[0]), nil
-	case 0:
-		return layout{}, fmt.Errorf("the file has the columns %s, and none starts with keys of this key space: "+
-			"check --keyspace, or name the column with --column", t.names(t.columns()))
-	}
-	return layout{}, fmt.Errorf("the columns %s could all have keys: name one with --column, or write one key per line",
-		t.names(candidates))
+	return t.detect(form)
 }
 
 func hasHeader(sample []line, name string) bool {
@@ -104,8 +98,8 @@ func findTable(sample []line) (best table, ok bool) {
 			continue
 		}
 
-		start := slices.IndexFunc(rows, func(row []string) bool { return len(row) == usualWidth })
-		t := table{separator: separator, rows: rows[start:]}
+		rows = slices.DeleteFunc(rows, func(row []string) bool { return len(row) != usualWidth })
+		t := table{separator: separator, rows: rows}
 		if (separator == '|' || separator == '│') && !t.hasContent(0) {
 			t.first = 1
 		}
@@ -118,14 +112,11 @@ func findTable(sample []line) (best table, ok bool) {
 	return best, mostAgreeing > 0
 }
 
+func (t table) width() int { return len(t.rows[0]) }
+
 // columns returns the indexes of the columns that have content.
 func (t table) columns() (indexes []int) {
-	width := 0
-	for _, row := range t.rows {
-		width = max(width, len(row))
-	}
-
-	for column := range width {
+	for column := range t.width() {
 		if t.hasContent(column) {
 			indexes = append(indexes, column)
 		}
@@ -134,28 +125,7 @@ func (t table) columns() (indexes []int) {
 }
 
 func (t table) hasContent(column int) bool {
-	return slices.ContainsFunc(t.rows, func(row []string) bool { return column < len(row) && row[column] != "" })
-}
-
-// hasKeys reports whether a column has keys, even damaged ones. A name in the first row does
-// not count.
-func (t table) hasKeys(column int, form Form) bool {
-	filled, forgiven := 0, 0
-	for i, row := range t.rows {
-		if column >= len(row) || row[column] == "" || i == 0 && len(t.rows) > 1 && looksLikeName(row[column]) {
-			continue
-		}
-		if form.resembles(row[column]) {
-			return true
-		}
-
-		filled++
-		if form.mayForgive(row[column]) {
-			forgiven++
-		}
-	}
-
-	return 2*forgiven > filled // a few names and addresses have the letters of a key too
+	return slices.ContainsFunc(t.rows, func(row []string) bool { return row[column] != "" })
 }
 
 // choose returns the layout for a column's name or number.
@@ -179,7 +149,7 @@ func (t table) choose(choice string) (layout, error) {
 }
 
 func (t table) layoutOf(column int) layout {
-	return layout{separator: t.separator, column: column, name: t.names([]int{column})}
+	return layout{separator: t.separator, width: t.width(), column: column, name: t.names([]int{column})}
 }
 
 // number returns the number under which people know a column.
@@ -193,7 +163,7 @@ func (t table) names(columns []int) string {
 	var names []string
 	for _, column := range columns[:min(len(columns), maxNames)] {
 		name := strconv.Itoa(t.number(column))
-		if top := t.rows[0]; column < len(top) && top[column] != "" {
+		if top := t.rows[0]; top[column] != "" {
 			name += fmt.Sprintf(" (%.30q)", top[column])
 		}
 		names = append(names, name)

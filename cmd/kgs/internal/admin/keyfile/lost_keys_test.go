@@ -1,0 +1,142 @@
+package keyfile
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+// tableOf returns a header and count rows.
+func tableOf(header string, count int, row func(i int) string) string {
+	lines := []string{header}
+	for i := range count {
+		lines = append(lines, row(i))
+	}
+	return strings.Join(lines, "\n") + "\n"
+}
+
+func linkKey(i int) string { return fmt.Sprintf("k%02dX%02d", i%100, i/100) }
+
+func status(i int) string { return []string{"active", "expired", "active"}[i%3] }
+
+func TestOnlyAColumnOfDistinctKeysIsChosen(t *testing.T) {
+	for _, tt := range []struct {
+		header string
+		row    func(i int) string
+		want   string // in the notes, or in the error
+	}{
+		{"code,status", func(i int) string { return linkKey(i) + "," + status(i) }, `are in column 1 ("code")`},
+		{"short_url,key", func(i int) string { return "https://s.example/" + linkKey(i) + "," + linkKey(i) }, `are in column 2 ("key")`},
+		{"short_url,status", func(i int) string { return "s.example/" + linkKey(i) + "," + status(i) }, `are in column 1 ("short_url")`},
+		{"short_url,user", func(i int) string { return fmt.Sprintf("https://s.example/%s,user%03d", linkKey(i), i) }, "could all have keys"},
+		{"alias,status", func(i int) string { return fmt.Sprintf("my-%d,%s", i, status(i)) }, "none starts with distinct keys"},
+		{"code,n", func(i int) string { return linkKey(i/3) + ",1" }, "many repeat"},
+		{"code,item", func(i int) string { return fmt.Sprintf("%s,item%03d", linkKey(i/3), i) }, "could all have keys"},
+	} {
+		got, err := read(strings.NewReader(tableOf(tt.header, 90, tt.row)), links, "")
+		check.Contains(t, fmt.Sprint(got.notes, err), tt.want)
+	}
+}
+
+func TestAHeaderIsNeverTheOnlyKey(t *testing.T) {
+	for _, file := range []string{
+		"shortUrl\n",
+		" backhalf\n----------\n(0 rows)\n",
+		"backhalf\nhttps://s.example/9KrSOU\n",
+		"Our links\nshortUrl\nhttps://s.example/9KrSOU\n",
+	} {
+		got := mustRead(t, file, links, "").texts()
+		if slices.ContainsFunc(got, FormOf(links).fits) {
+			t.Errorf("%q: got %q, want no key", file, got)
+		}
+	}
+
+	got := mustRead(t, "backhalf,n\n9KrSOU,1\n", links, "backhalf").texts()
+	check.DeepEqual(t, got, []string{"9KrSOU"})
+	got = mustRead(t, " code\n------\n abcdef\n(1 row)\n", links, "").texts()
+	check.DeepEqual(t, got, []string{"abcdef"})
+}
+
+func TestDataIsNotTakenForAHeader(t *testing.T) {
+	for _, tt := range []struct {
+		file, column string
+		want         []string
+	}{
+		{"Kurzlink_alt\nabcde\n9KrSOU\n", "", []string{"abcde", "9KrSOU"}},
+		{"Titel|Kurz link\nAcme|Jobs|Abcdef\na|9KrSOU\nb|ZDDlP5\n", "", []string{"Acme|Jobs|Abcdef", "9KrSOU", "ZDDlP5"}},
+		// Every title has a bar, so only the header shows that the column is wrong.
+		{"title|code\nAcme|Careers|9KrSOU\nAcme|Contact|ZDDlP5\n", "2", []string{"title|code", "Careers", "Contact"}},
+	} {
+		check.DeepEqual(t, mustRead(t, tt.file, links, tt.column).texts(), tt.want)
+	}
+}
+
+// The cluster ignores punctuation in codes, so it would exclude another code.
+func TestAFormattedNumberIsNoCode(t *testing.T) {
+	codes := client.Keyspace{Alphabet: "0123456789", Length: 6, Redeemable: true}
+	for text, isFault := range map[string]bool{"12345.0": true, "1234.00": true, "1.23E+11": true, "123 456": false} {
+		check.Equal(t, mustRead(t, "111111\n"+text+"\n", codes, "").entries[1].Fault != "", isFault)
+	}
+}
+
+func TestRoundedNumbers(t *testing.T) {
+	for _, tt := range []struct {
+		name      string
+		length    int
+		number    func(i int) int
+		isRounded bool
+	}{
+		{"intact", 16, func(i int) int { return 4e15 + i*7919 }, false},
+		{"to 15 digits", 16, func(i int) int { return 4e15 + i*10 }, true},
+		{"to 6 digits", 12, func(i int) int { return 4e11 + i*1e6 }, true},
+		{"every third one", 16, func(i int) int { return 4e15 + i*10 + i%3 }, true},
+		{"too short to be rounded", 8, func(i int) int { return 4e7 + i*10 }, false},
+	} {
+		space := client.Keyspace{Alphabet: "0123456789", Length: tt.length}
+		file := tableOf("code", 200, func(i int) string { return fmt.Sprint(tt.number(i)) })
+		if err := mustRead(t, file, space, "").rounding; (err != nil) != tt.isRounded {
+			t.Errorf("%s: CheckRounding = %v, want an error: %t", tt.name, err, tt.isRounded)
+		}
+	}
+}
+
+func TestPadZeros(t *testing.T) {
+	got, err := readWith(strings.NewReader("order_no,state\n0,paid\n1234,paid\n567890,paid\n-5,new\n1234.0,new\n"), FormOf(pins), Options{PadZeros: true})
+	check.NoError(t, err)
+	check.DeepEqual(t, got.texts(), []string{"000000", "001234", "567890", "-5", "1234.0"})
+
+	grown := client.Keyspace{Alphabet: "0123456789", Length: 7, Lengths: []client.Length{{Length: 6}, {Length: 7}}}
+	for _, space := range []client.Keyspace{links, orders, grown} {
+		_, err := readWith(strings.NewReader("1234\n"), FormOf(space), Options{PadZeros: true})
+		check.Contains(t, fmt.Sprint(err), "--pad-zeros: ")
+	}
+}
+
+// endless repeats a line, and counts the bytes that were read.
+type endless struct {
+	line string
+	read int
+}
+
+func (e *endless) Read(p []byte) (int, error) {
+	if e.read > 20*sampleBytes {
+		return 0, io.EOF
+	}
+	n := copy(p, e.line[e.read%len(e.line):])
+	e.read += n
+	return n, nil
+}
+
+func TestTheSampleOfADumpIsSmall(t *testing.T) {
+	dump := &endless{line: "INSERT INTO t VALUES " + strings.Repeat("(1,'9KrSOU'),", 20_000) + "(2,'x');\n"}
+	_, err := Open(dump, FormOf(links), Options{})
+	check.Contains(t, fmt.Sprint(err), "a dump of a database")
+	if dump.read > 3*sampleBytes {
+		t.Errorf("Open has read %d bytes, want about %d", dump.read, sampleBytes)
+	}
+}

@@ -1,0 +1,54 @@
+package keyfile
+
+import (
+	"errors"
+	"regexp"
+	"strings"
+)
+
+var (
+	digitsOnly = regexp.MustCompile(`^\d+$`)
+	// decimalNumber matches 1.2E+5 and 123456.0.
+	decimalNumber = regexp.MustCompile(`^(\d([.,]\d+)?[eE]\+\d+|\d+[.,]00?|\d{4,}[.,]0+)$`)
+	// groupedNumber matches 123,456.
+	groupedNumber = regexp.MustCompile(`^\d{1,3}([.,' \x{a0}\x{202f}]\d{3})+$`)
+)
+
+// isNumeric reports whether the keys have only digits after their prefix.
+func (f Form) isNumeric() bool { return digitsOnly.MatchString(f.space.Alphabet) }
+
+// hasNumbers reports whether a spreadsheet takes some keys for numbers.
+func (f Form) hasNumbers() bool {
+	return strings.Contains(f.space.Alphabet, "0") && strings.Trim(f.space.Prefix, "0123456789") == ""
+}
+
+// checkPadding returns an error unless each integer stands for at most one key.
+func (f Form) checkPadding() error {
+	switch {
+	case !f.isNumeric() || !f.hasNumbers():
+		return errors.New("the keys of this key space are not numbers")
+	case f.hasGrown && !f.noLeadingZero:
+		return errors.New("the key space has grown, so a number can stand for keys of several lengths; export the keys as text")
+	}
+	return nil
+}
+
+// pad returns an integer with the leading zeros that make it as long as a key. It returns any other
+// text unchanged.
+func (f Form) pad(text string) string {
+	missing := f.space.KeyLength() - len(text)
+	if missing <= 0 || !digitsOnly.MatchString(text) {
+		return text
+	}
+	return strings.Repeat("0", missing) + text
+}
+
+// isTooShort reports whether a text is a number below all keys of a key space without leading
+// zeros. No key equals it, neither as a text nor as a number.
+func (f Form) isTooShort(text string) bool {
+	number, hasPrefix := strings.CutPrefix(text, f.space.Prefix)
+	if !f.noLeadingZero || !f.isNumeric() || !hasPrefix || !digitsOnly.MatchString(number) {
+		return false
+	}
+	return len(f.space.Prefix)+len(strings.TrimLeft(number, "0")) < f.space.KeyLength()
+}
