@@ -9,16 +9,32 @@ package keyspace
 // neighbours, unless they are the first and the last character of the alphabet.
 func (p *Permutation) checkDigit(body string) uint64 {
 	var sum uint64
-	double := true
-	for i := len(body) - 1; i >= 0; i-- {
-		digit := uint64(p.numeral[body[i]])
-		if double {
-			digit *= 2
-			digit = digit/p.radix.n + digit%p.radix.n
-		}
-
-		sum += digit
-		double = !double
+	for i := range len(body) {
+		sum += p.addend(p.numeral[body[i]], len(body)-1-i)
 	}
-	return (p.radix.n - sum%p.radix.n) % p.radix.n
+	return p.completeSum(sum)
+}
+
+// addends holds what each numeral adds to the sum: first if it is doubled, then if it is not.
+type addends [2][maxRadix]byte
+
+func newAddends(radix int) (a addends) {
+	for numeral := range radix {
+		doubled := 2 * numeral
+		a[0][numeral] = byte(doubled/radix + doubled%radix)
+		a[1][numeral] = byte(numeral)
+	}
+	return a
+}
+
+// addend returns what a numeral adds to the sum, given the number of numerals that follow it.
+func (p *Permutation) addend(numeral byte, following int) uint64 {
+	return uint64(p.addends[following&1][numeral%maxRadix])
+}
+
+// completeSum returns the numeral that makes a sum a multiple of the radix.
+func (p *Permutation) completeSum(sum uint64) uint64 {
+	radix := p.radix.n
+	nextMultiple := p.radix.divideSmall(sum+radix-1) * radix
+	return nextMultiple - sum
 }

@@ -25,3 +25,10 @@ func (d divisor) divide(x uint64) (quotient, remainder uint64) {
 	reduced, borrow := bits.Sub64(remainder, d.n, 0)
 	return quotient + 1 - borrow, reduced + (d.n & -borrow)
 }
+
+// divideSmall returns x/d.n for an x below 2^64/d.n, such as a half of a key. For these, rounding
+// the inverse up makes the product exact, which saves the correction. d.n must be at least 2.
+func (d divisor) divideSmall(x uint64) uint64 {
+	quotient, _ := bits.Mul64(x, d.inverse+1)
+	return quotient
+}

@@ -21,3 +21,18 @@ func TestDivisorAgreesWithTheProcessor(t *testing.T) {
 		}
 	}
 }
+
+func TestSmallDivisionIsExact(t *testing.T) {
+	random := rand.New(rand.NewPCG(2, 0))
+	for n := uint64(minRadix); n <= maxRadix; n++ {
+		limit := math.MaxUint64 / n
+		for range 1000 {
+			multiple := (n + random.Uint64N(limit-n)>>random.IntN(64)) / n * n
+			for _, x := range []uint64{0, multiple - 1, multiple, limit - 1} {
+				if got := newDivisor(n).divideSmall(x); got != x/n {
+					t.Fatalf("%d / %d = %d, want %d", x, n, got, x/n)
+				}
+			}
+		}
+	}
+}

@@ -28,6 +28,7 @@ type Permutation struct {
 	feistel   feistel
 	tables    *tables // nil unless precomputed
 	radix     divisor
+	addends   addends
 	keyLength int    // the characters in a key, including prefix and check character
 	lowestA   uint64 // the lowest half A of a key; only a space without leading zeros has one above 0
 
@@ -61,6 +62,7 @@ func NewPermutation(s Space, key []byte) (*Permutation, error) {
 		size:      s.Size(),
 		feistel:   newFeistel(block, uint64(len(s.Alphabet)), s.Length),
 		radix:     newDivisor(uint64(len(s.Alphabet))),
+		addends:   newAddends(len(s.Alphabet)),
 		keyLength: s.KeyLength(),
 	}
 	if s.NoLeadingZero {
@@ -286,36 +288,6 @@ func (p *Permutation) splitPositions(work *scratch, from uint64, count int) {
 			b = 0
 		}
 	}
-}
-
-// spell writes the key with the halves a and b to key: the prefix, A || B (STR, algorithm 3) and
-// the check character.
-func (p *Permutation) spell(key []byte, a, b uint64) {
-	// Most spaces have neither prefix nor check character, and need no call of copy.
-	body := key
-	if p.keyLength != p.space.Length {
-		prefixLength := copy(key, p.space.Prefix)
-		body = key[prefixLength:]
-	}
-
-	middle := p.space.Length / 2
-	for i := p.space.Length - 1; i >= middle; i-- {
-		body[i], b = p.lastCharacter(b)
-	}
-	for i := middle - 1; i >= 0; i-- {
-		body[i], a = p.lastCharacter(a)
-	}
-
-	if p.space.Check {
-		check := p.checkDigit(string(body[:p.space.Length]))
-		body[p.space.Length] = p.space.Alphabet[check]
-	}
-}
-
-// lastCharacter returns the character of a number's last numeral, and the number without it.
-func (p *Permutation) lastCharacter(number uint64) (c byte, rest uint64) {
-	rest, numeral := p.radix.divide(number)
-	return p.space.Alphabet[numeral], rest
 }
 
 // number returns the value of a numeral string (NUM_radix, algorithm 1).

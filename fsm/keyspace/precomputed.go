@@ -78,12 +78,9 @@ func (p *Permutation) spellHalves() []uint32 {
 
 	spelled := make([]uint32, p.feistel.sizeB)
 	for half := range spelled {
-		rest := uint64(half)
-		for range p.keyLength - p.keyLength/2 {
-			var c byte
-			c, rest = p.lastCharacter(rest)
-			spelled[half] = spelled[half]<<8 | uint32(c)
-		}
+		var chars [4]byte
+		p.spellHalf(chars[:p.keyLength-p.keyLength/2], uint64(half), 0)
+		spelled[half] = binary.LittleEndian.Uint32(chars[:])
 	}
 
 	return spelled

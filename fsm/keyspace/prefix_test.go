@@ -82,6 +82,24 @@ func TestCheckCharacterIsLuhns(t *testing.T) {
 	if got := p.checkDigit("7992739871"); got != 3 {
 		t.Errorf("the check digit of 7992739871 is %d, want 3", got)
 	}
+
+	// Every second character is doubled, so the halves must fit together at odd and even lengths.
+	for _, c := range []struct {
+		length int
+		a, b   uint64
+		want   string
+	}{
+		{10, 79927, 39871, "79927398713"},
+		{11, 7992, 739871, "079927398713"},
+		{12, 7992, 739871, "0079927398713"},
+	} {
+		p := newTestPermutation(t, Space{Alphabet: digits, Length: c.length, Check: true})
+		key := make([]byte, c.length+1)
+		p.spell(key, c.a, c.b)
+		if string(key) != c.want {
+			t.Errorf("got %s, want %s", key, c.want)
+		}
+	}
 }
 
 // Two spaces that do not meet have no key in common.

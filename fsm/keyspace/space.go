@@ -11,6 +11,7 @@ const (
 	upperCase = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 	lowerCase = "abcdefghijklmnopqrstuvwxyz"
 	minRadix  = 2
+	maxRadix  = 64
 	maxLength = 64
 	minSize   = 1_000_000 // SP 800-38G Revision 1: radix^minlen >= 1,000,000
 	sizeLimit = 1 << 63   // keeps positions, and sums of two halves, below 2^64
