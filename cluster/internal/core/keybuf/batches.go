@@ -42,11 +42,11 @@ func isCloseAfter(before, run keyspace.Run) bool {
 
 // encodeBatch computes the keys of a batch from cutBatch, and returns them as grants. It leaves
 // out the keys with a blocked word.
-func (e Encoder) encodeBatch(lease uint64, batch []keyspace.Run) iter.Seq[Grant] {
+func (e Encoder) encodeBatch(how encoding, lease uint64, batch []keyspace.Run) iter.Seq[Grant] {
 	return func(yield func(Grant) bool) {
 		span := keyspace.Run{From: batch[0].From, To: batch[len(batch)-1].To}
 		length := uint64(e.Perm.Space().KeyLength())
-		keys := e.Perm.AppendKeys(make([]byte, 0, span.Len()*length), span.From, span.Len())
+		keys := how.keys(span)
 
 		for _, run := range batch {
 			from := (run.From - span.From) * length

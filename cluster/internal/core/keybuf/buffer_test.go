@@ -376,18 +376,18 @@ func BenchmarkBufferPop(b *testing.B) {
 func TestOnlyABusyBufferKeepsPrecomputedTables(t *testing.T) {
 	b, now := testBuffer(10, 100), time.Now()
 	b.Open(1, now)
-	if b.fastest(bufferSpace()) != bufferSpace() {
+	if b.chooseEncoding(bufferSpace()).perm != bufferSpace() {
 		t.Error("a quiet buffer has precomputed tables, want none")
 	}
 	for i, taken := range []uint64{hotKeys - 1, 1, hotKeys - 1, hotKeys - 1} {
-		if b.fastest(bufferSpace()) != bufferSpace() {
+		if b.chooseEncoding(bufferSpace()).perm != bufferSpace() {
 			t.Errorf("tables after %d looks: single large requests do not pay for them", i)
 		}
 		b.taken, now = taken, now.Add(200*time.Millisecond)
 		b.NextRefill(now)
 	}
 	b.Add(1, b.Encoder, 1, run(7, 8))
-	if fast := b.hot.fast; fast == nil || fast != b.fastest(bufferSpace()) {
+	if fast := b.hot.fast; fast == nil || fast != b.chooseEncoding(bufferSpace()).perm {
 		t.Error("a busy buffer does not keep its tables")
 	}
 	if keys, err := popped(b, 1); err != nil || keys[0] != string(bufferSpace().AppendKey(nil, 7)) {

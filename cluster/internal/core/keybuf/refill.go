@@ -17,8 +17,8 @@ const (
 	// firstChunkKeys is the size of the first of several chunks. Callers wait for it after an
 	// election, and a full chunk takes milliseconds.
 	firstChunkKeys = 256
-	// hotRate is the number of keys per second from which a precomputed permutation is worth
-	// its memory.
+	// hotRate is the number of keys per second from which a faster [encoding] is worth its
+	// memory or its cores.
 	hotRate = 500_000
 	// hotKeys is how many keys must be taken at that rate before the permutation is
 	// precomputed. Encoding that many keys takes as long as precomputing it.
@@ -151,14 +151,6 @@ func (b *Buffer) requestRefill() { pace.Wake(b.RefillDue) }
 // as it is encoded. It reports false if the term of the lease has ended: then the remaining keys
 // are abandoned.
 func (b *Buffer) Add(term uint64, encoder Encoder, lease uint64, runs ...keyspace.Run) bool {
-	// In high demand, encode with a precomputed permutation, in batches of the size that suits it.
-	batchSize := uint64(ChunkKeys)
-	fastest := b.fastest(encoder.Perm)
-	if fastest != encoder.Perm {
-		encoder.Perm = fastest
-		batchSize = keyspace.PrecomputedBatch
-	}
-
 	var rest []keyspace.Run
 	var total uint64
 	for _, run := range runs {
@@ -167,7 +159,8 @@ func (b *Buffer) Add(term uint64, encoder Encoder, lease uint64, runs ...keyspac
 	}
 
 	// A large lease begins with a small batch, because callers may be waiting for its first keys.
-	nextSize := batchSize
+	how := b.chooseEncoding(encoder.Perm)
+	nextSize := how.batchSize
 	if total > ChunkKeys {
 		nextSize = firstChunkKeys
 	}
@@ -175,9 +168,9 @@ func (b *Buffer) Add(term uint64, encoder Encoder, lease uint64, runs ...keyspac
 	for len(rest) > 0 {
 		var batch []keyspace.Run
 		batch, rest = cutBatch(rest, nextSize)
-		nextSize = batchSize
+		nextSize = how.batchSize
 
-		for g := range encoder.encodeBatch(lease, batch) {
+		for g := range encoder.encodeBatch(how, lease, batch) {
 			if !b.pushInChunks(term, g) {
 				return false
 			}
@@ -219,34 +212,4 @@ func (b *Buffer) push(term uint64, chunk Grant) bool {
 	b.clearRefillError()
 	b.wake()
 	return true
-}
-
-// hotPermutation is a permutation in high demand, with its precomputed copy.
-type hotPermutation struct{ plain, fast *keyspace.Permutation }
-
-// fastest returns perm, or its precomputed copy while keys are in high demand. The copy encodes
-// faster, but takes time to build and memory to keep.
-func (b *Buffer) fastest(perm *keyspace.Permutation) *keyspace.Permutation {
-	b.mu.Lock()
-	hot := b.hot
-	burst := b.burst
-	term := b.term
-	b.mu.Unlock()
-
-	if hot.plain == perm {
-		return hot.fast
-	}
-	if burst < hotKeys || term == 0 {
-		return perm
-	}
-
-	// Precomputing is slow, so it happens without the lock.
-	fast := perm.Precomputed()
-
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.term == term {
-		b.hot = hotPermutation{plain: perm, fast: fast}
-	}
-	return fast
 }
