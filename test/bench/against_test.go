@@ -25,6 +25,7 @@ var againstRows = []row{
 		unit: "requests/s",
 	},
 	{id: "keys-1000", what: "keys in batches of 1,000", kgs: "kgs/keys/1000", by: items, unit: "keys/s"},
+	{id: "keys-long", what: "keys of 13 characters in batches of 1,000", kgs: "kgs/keys/long", by: items, unit: "keys/s"},
 	{id: "keys-pool", what: "keys through the Go client's Pool", kgs: "kgs/keys/pool", by: items, unit: "keys/s"},
 	{
 		id:   "keys-idempotent",

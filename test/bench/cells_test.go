@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/client/load"
 	"github.com/kgs-cluster/kgs/test/support/proc"
 )
@@ -135,6 +136,19 @@ func onKgs(clients int, at func(*bench) load.Target, op func(*bench) func() load
 
 func takeKeys(count int, text bool) func(*bench) func() load.Operation {
 	return func(*bench) func() load.Operation { return load.TakeKeys(count, text) }
+}
+
+// takeLongKeys takes keys of the manual's example, such as V-7K3M9QXA2BD.
+func takeLongKeys(b *bench) (measure, error) {
+	_, err := b.client(b.kgs().URLs()).CreateKeyspace(b.ctx, client.NewKeyspace{
+		Name:     "orders",
+		Alphabet: "crockford32",
+		Length:   10,
+		Prefix:   "V-",
+		Check:    true,
+	})
+	take := load.TakeKeysOf("orders", 1000, true)
+	return func() (sample, error) { return b.load(16, b.leader().Connect(take)) }, err
 }
 
 func createLinks(b *bench) func() load.Operation { return load.CreateLinks(b.urls) }

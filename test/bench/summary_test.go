@@ -18,6 +18,7 @@ var summaryRows = []struct{ id, what, rival string }{
 	{"keys-nextval", "One key per request, at the leader", "Postgres sequence"},
 	{"keys-follower", "One key per request, through a follower", "empty handler"},
 	{"keys-1000", "1,000 keys per request", "Redis"},
+	{"keys-long", "1,000 keys of 13 characters per request", "Redis"},
 	{"keys-pool", "Keys through the Go client's pool", "Redis, 1,000 per request"},
 	{"create-nats", "New links", "NATS"},
 	{"create-postgres", "New links", "Postgres"},

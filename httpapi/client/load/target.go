@@ -110,10 +110,15 @@ func wrongAnswer(format string, args ...any) error {
 }
 
 // TakeKeys takes count keys per request, as JSON or as text with one key per line.
-func TakeKeys(count int, text bool) func() Operation {
+func TakeKeys(count int, text bool) func() Operation { return TakeKeysOf("", count, text) }
+
+// TakeKeysOf is TakeKeys for a key space. An empty name means the default one.
+func TakeKeysOf(keyspace string, count int, text bool) func() Operation {
 	return func() Operation {
 		op := &takeKeys{count: count}
-		if count > 1 {
+		if keyspace != "" {
+			op.body = fmt.Appendf(nil, `{"keyspace":%q,"count":%d}`, keyspace, count)
+		} else if count > 1 {
 			op.body = fmt.Appendf(nil, `{"count":%d}`, count)
 		}
 		if text {
