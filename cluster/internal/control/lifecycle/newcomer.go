@@ -201,9 +201,11 @@ func isFailedHandshake(err error) bool {
 // stepJoining returns an error if the cluster will never add this node.
 func (l *Loop) stepJoining() error {
 	level, why := hclog.Info, error(nil)
+	mayJoin := false
 	for _, addr := range l.entrances() {
 		switch c := l.contacts[mux.At("", addr)]; {
-		case c == nil || !c.answered():
+		case c == nil || !c.answered() || c.accepted() && c.failed == nil:
+			mayJoin = true
 		case errors.Is(c.failed, ErrUnwelcome):
 			return fmt.Errorf("%s: %w", addr, c.failed)
 		case l.noteOutside(c):
@@ -216,7 +218,7 @@ func (l *Loop) stepJoining() error {
 		}
 	}
 
-	if cluster := l.File.Name().Cluster; why != nil && level == hclog.Info && cluster != "" {
+	if cluster := l.File.Name().Cluster; why != nil && !mayJoin && level == hclog.Info && cluster != "" {
 		level, why = hclog.Warn, fmt.Errorf("%w; this node waits for cluster %s; to form a new cluster instead, stop all nodes, and only then empty their data directories", why, cluster)
 	}
 	if why != nil {

@@ -6,9 +6,13 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestANewNodeAsksOnlyMembersToAddIt(t *testing.T) {
@@ -43,6 +47,37 @@ func TestAFailedHandshakeNamesThePortToJoin(t *testing.T) {
 			if err := n.askToJoin(n.t.Context(), "", "n2:8080").err; strings.Contains(err.Error(), "cluster port") != want {
 				n.t.Errorf("got %v, want it to mention the cluster port: %t", err, want)
 			}
+		})
+	}
+}
+
+// Of the three nodes of a recovered cluster, n2 is still down when n1 is replaced.
+func TestOnlyANodeThatNobodyCanAddIsToldHowToStartAnew(t *testing.T) {
+	for name, c := range map[string]struct {
+		survivor fakePeer
+		warns    bool
+	}{
+		"the survivor answers": {fakePeer{cluster: "c"}, false},
+		"the survivor is slow": {fakePeer{hangs: true}, false},
+		"the survivor is down": {fakePeer{down: true}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withNode(t, "n1", func(n *fakeNode) {
+				var log strings.Builder
+				n.Log = hclog.New(&hclog.LoggerOptions{Output: &log, Mutex: &n.mu})
+				check.NoError(n.t, n.File.Expected(identity.Card{ClusterID: "c", NodeID: "n3", Address: "n3:1"}))
+				n.set(fakePeer{down: true}, "n2:1")
+				n.set(c.survivor, "n3:1")
+
+				n.start()
+				time.Sleep(2 * time.Minute)
+
+				n.mu.Lock()
+				defer n.mu.Unlock()
+				if warns := strings.Contains(log.String(), "empty their data directories"); warns != c.warns {
+					n.t.Errorf("the node warns: %t, want %t; its log:\n%s", warns, c.warns, &log)
+				}
+			})
 		})
 	}
 }
