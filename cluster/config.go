@@ -117,6 +117,7 @@ type Config struct {
 	// Fatal is called once when the node cannot go on: its state may no longer
 	// be trusted, its disk hangs, or it was removed. The process should exit. Until then, one
 	// check of Ready is Failed, so that load balancers drop the node. Default: an error to Logger.
+	// After a RefusedError, close the node and call SendFloors.
 	Fatal func(error)
 
 	// Leave is called when this node is about to be removed from the cluster: the

@@ -199,20 +199,24 @@ func (e removedError) Unwrap() error { return e.refusal }
 
 // fromMembers wraps the handlers so that the leader rejects peers that were removed after their
 // handshake. Followers skip the check: their state may be old, and they change nothing without
-// the leader. Any peer may still ask for the status.
+// the leader. Any peer may still ask for the status. The loser of a split brain is no member, and
+// can only have its keys burned.
 func (n *Node) fromMembers(handlers map[rpc.Method]rpc.Handler) map[rpc.Method]rpc.Handler {
 	for method, handler := range handlers {
-		if method != peers.MethodStatus {
+		if method != peers.MethodStatus && method != peers.MethodBurn {
 			handlers[method] = n.requireMember(handler)
 		}
 	}
 	return handlers
 }
 
-// requireMember returns next with a check in front: while this node leads, it rejects the calls of
-// a peer that was removed after it had connected.
+// requireMember returns next with checks in front. It rejects the loser of a split brain, and while
+// this node leads, a peer that was removed after it had connected.
 func (n *Node) requireMember(next rpc.Handler) rpc.Handler {
 	return func(ctx context.Context, from mux.Identity, payload []byte) ([]byte, error) {
+		if from.Yielded {
+			return nil, fmt.Errorf("%w: %s has yielded, and may only send its floors", ErrRefused, from.NodeID)
+		}
 		if n.leadership.Serves() {
 			if err := n.roster.Recheck(from); err != nil {
 				// ErrNotLeader makes the peer's clients try another node.

@@ -13,14 +13,40 @@ import (
 //
 // Rejoin reaches the cluster through the nodes of cfg.Join or cfg.InitialCluster, and through the
 // members that the directory remembers. It refuses an intact member, unless RequestRejoin has
-// marked it.
+// marked it. It also refuses if it finds that a member was rolled back; see ForceRejoin.
 func Rejoin(ctx context.Context, cfg Config) (Config, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.Validate(); err != nil {
 		return cfg, err
 	}
 
-	join, err := recovery.Rejoin(ctx, recovery.Member{
+	join, err := recovery.Rejoin(ctx, cfg.member())
+	if err != nil {
+		return cfg, err
+	}
+
+	cfg.InitialCluster = nil
+	cfg.Join = join
+	return cfg, nil
+}
+
+// SendFloors has the winner of a split brain burn the keys that this node has issued on the losing
+// side, so that it does not issue them again. Call it after Close if Config.Fatal has reported a
+// RefusedError. It tries for up to 10 seconds, and its error says what the operator must do.
+//
+// It does nothing if the node has stopped for another reason, has leased no keys on its side,
+// or has sent its floors before.
+func SendFloors(ctx context.Context, cfg Config) error {
+	cfg = cfg.withDefaults()
+	if err := cfg.Validate(); err != nil {
+		return err
+	}
+	return recovery.SendFloors(ctx, cfg.member())
+}
+
+// member returns the settings with which a stopped node reaches its cluster.
+func (cfg Config) member() recovery.Member {
+	return recovery.Member{
 		Dir:       cfg.dataDir(),
 		Initial:   cfg.InitialCluster,
 		Join:      cfg.Join,
@@ -31,14 +57,7 @@ func Rejoin(ctx context.Context, cfg Config) (Config, error) {
 		TLS:       cfg.TLS,
 		Heartbeat: cfg.Heartbeat,
 		Now:       cfg.Now,
-	})
-	if err != nil {
-		return cfg, err
 	}
-
-	cfg.InitialCluster = nil
-	cfg.Join = join
-	return cfg, nil
 }
 
 // RequestRejoin marks the data directory of a stopped node, and returns the node's id. It only
@@ -46,7 +65,13 @@ func Rejoin(ctx context.Context, cfg Config) (Config, error) {
 // succeeds. It refuses a directory that is in use, a clone, and an only member that knows of no
 // other node.
 func RequestRejoin(cfg Config) (node string, err error) {
-	return recovery.RequestRejoin(cfg.withDefaults().dataDir())
+	return recovery.RequestRejoin(cfg.withDefaults().dataDir(), false)
+}
+
+// ForceRejoin is RequestRejoin for a node that must rejoin even if the other members were rolled
+// back. The changes that only this node has are then lost, and the cluster burns their keys.
+func ForceRejoin(cfg Config) (node string, err error) {
+	return recovery.RequestRejoin(cfg.withDefaults().dataDir(), true)
 }
 
 // RejoinRequested reports whether RequestRejoin has marked the data directory. Then call Rejoin

@@ -27,6 +27,7 @@ func (n *Node) handlers() map[rpc.Method]rpc.Handler {
 		peers.MethodLeave:     handle(n.departure.Drain),
 		peers.MethodGone:      handle(n.failover.Answer),
 		peers.MethodDiverged:  handle(n.divergence.Receive),
+		peers.MethodBurn:      handle(n.changes.Burn),
 	}
 }
 

@@ -1421,6 +1421,97 @@ func (x *JoinResponse) GetClusterId() string {
 	return ""
 }
 
+// BurnRequest is sent by a node that has lost a split brain to the side that has won.
+type BurnRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The node may have issued the keys below these floors.
+	Floors        []*pb.Floor `protobuf:"bytes,1,rep,name=floors,proto3" json:"floors,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BurnRequest) Reset() {
+	*x = BurnRequest{}
+	mi := &file_cluster_pb_rpc_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BurnRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BurnRequest) ProtoMessage() {}
+
+func (x *BurnRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_cluster_pb_rpc_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BurnRequest.ProtoReflect.Descriptor instead.
+func (*BurnRequest) Descriptor() ([]byte, []int) {
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *BurnRequest) GetFloors() []*pb.Floor {
+	if x != nil {
+		return x.Floors
+	}
+	return nil
+}
+
+type BurnResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// For each floor that the cluster has refused: its key space, and the reason.
+	Refused       []string `protobuf:"bytes,1,rep,name=refused,proto3" json:"refused,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BurnResponse) Reset() {
+	*x = BurnResponse{}
+	mi := &file_cluster_pb_rpc_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BurnResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BurnResponse) ProtoMessage() {}
+
+func (x *BurnResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_cluster_pb_rpc_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BurnResponse.ProtoReflect.Descriptor instead.
+func (*BurnResponse) Descriptor() ([]byte, []int) {
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *BurnResponse) GetRefused() []string {
+	if x != nil {
+		return x.Refused
+	}
+	return nil
+}
+
 type RemoveRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -1432,7 +1523,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[19]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1444,7 +1535,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[19]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1457,7 +1548,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{19}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -1482,7 +1573,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[20]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1494,7 +1585,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[20]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1507,7 +1598,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{20}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{22}
 }
 
 type TransferRequest struct {
@@ -1520,7 +1611,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1532,7 +1623,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1545,7 +1636,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{21}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *TransferRequest) GetTo() string {
@@ -1563,7 +1654,7 @@ type TransferResponse struct {
 
 func (x *TransferResponse) Reset() {
 	*x = TransferResponse{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[22]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1575,7 +1666,7 @@ func (x *TransferResponse) String() string {
 func (*TransferResponse) ProtoMessage() {}
 
 func (x *TransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[22]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1588,7 +1679,7 @@ func (x *TransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferResponse.ProtoReflect.Descriptor instead.
 func (*TransferResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{22}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{24}
 }
 
 var File_cluster_pb_rpc_proto protoreflect.FileDescriptor
@@ -1711,7 +1802,11 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\x06floors\x18\t \x03(\v2\x11.kgs.fsm.v1.FloorR\x06floors\"-\n" +
 	"\fJoinResponse\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x01 \x01(\tR\tclusterId\"5\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\"8\n" +
+	"\vBurnRequest\x12)\n" +
+	"\x06floors\x18\x01 \x03(\v2\x11.kgs.fsm.v1.FloorR\x06floors\"(\n" +
+	"\fBurnResponse\x12\x18\n" +
+	"\arefused\x18\x01 \x03(\tR\arefused\"5\n" +
 	"\rRemoveRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05force\x18\x02 \x01(\bR\x05force\"\x10\n" +
@@ -1732,7 +1827,7 @@ func file_cluster_pb_rpc_proto_rawDescGZIP() []byte {
 	return file_cluster_pb_rpc_proto_rawDescData
 }
 
-var file_cluster_pb_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_cluster_pb_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*ProposeRequest)(nil),    // 0: kgs.cluster.v1.ProposeRequest
 	(*Origin)(nil),            // 1: kgs.cluster.v1.Origin
@@ -1753,33 +1848,36 @@ var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*BufferStatus)(nil),      // 16: kgs.cluster.v1.BufferStatus
 	(*JoinRequest)(nil),       // 17: kgs.cluster.v1.JoinRequest
 	(*JoinResponse)(nil),      // 18: kgs.cluster.v1.JoinResponse
-	(*RemoveRequest)(nil),     // 19: kgs.cluster.v1.RemoveRequest
-	(*RemoveResponse)(nil),    // 20: kgs.cluster.v1.RemoveResponse
-	(*TransferRequest)(nil),   // 21: kgs.cluster.v1.TransferRequest
-	(*TransferResponse)(nil),  // 22: kgs.cluster.v1.TransferResponse
-	(*pb.Command)(nil),        // 23: kgs.fsm.v1.Command
-	(*pb.Result)(nil),         // 24: kgs.fsm.v1.Result
-	(*pb.Grant)(nil),          // 25: kgs.fsm.v1.Grant
-	(*pb.Floor)(nil),          // 26: kgs.fsm.v1.Floor
+	(*BurnRequest)(nil),       // 19: kgs.cluster.v1.BurnRequest
+	(*BurnResponse)(nil),      // 20: kgs.cluster.v1.BurnResponse
+	(*RemoveRequest)(nil),     // 21: kgs.cluster.v1.RemoveRequest
+	(*RemoveResponse)(nil),    // 22: kgs.cluster.v1.RemoveResponse
+	(*TransferRequest)(nil),   // 23: kgs.cluster.v1.TransferRequest
+	(*TransferResponse)(nil),  // 24: kgs.cluster.v1.TransferResponse
+	(*pb.Command)(nil),        // 25: kgs.fsm.v1.Command
+	(*pb.Result)(nil),         // 26: kgs.fsm.v1.Result
+	(*pb.Grant)(nil),          // 27: kgs.fsm.v1.Grant
+	(*pb.Floor)(nil),          // 28: kgs.fsm.v1.Floor
 }
 var file_cluster_pb_rpc_proto_depIdxs = []int32{
-	23, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
+	25, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
 	1,  // 1: kgs.cluster.v1.ProposeRequest.origins:type_name -> kgs.cluster.v1.Origin
 	3,  // 2: kgs.cluster.v1.ProposeResponse.answers:type_name -> kgs.cluster.v1.ProposeAnswer
-	24, // 3: kgs.cluster.v1.ProposeAnswer.result:type_name -> kgs.fsm.v1.Result
+	26, // 3: kgs.cluster.v1.ProposeAnswer.result:type_name -> kgs.fsm.v1.Result
 	5,  // 4: kgs.cluster.v1.TakeRequest.takes:type_name -> kgs.cluster.v1.TakeOne
 	1,  // 5: kgs.cluster.v1.TakeRequest.origins:type_name -> kgs.cluster.v1.Origin
 	7,  // 6: kgs.cluster.v1.TakeResponse.answers:type_name -> kgs.cluster.v1.TakeAnswer
-	25, // 7: kgs.cluster.v1.TakeAnswer.grants:type_name -> kgs.fsm.v1.Grant
+	27, // 7: kgs.cluster.v1.TakeAnswer.grants:type_name -> kgs.fsm.v1.Grant
 	16, // 8: kgs.cluster.v1.StatusResponse.buffers:type_name -> kgs.cluster.v1.BufferStatus
 	14, // 9: kgs.cluster.v1.StatusResponse.report:type_name -> kgs.cluster.v1.Report
 	15, // 10: kgs.cluster.v1.StatusResponse.restore:type_name -> kgs.cluster.v1.RestoreStatus
-	26, // 11: kgs.cluster.v1.JoinRequest.floors:type_name -> kgs.fsm.v1.Floor
-	12, // [12:12] is the sub-list for method output_type
-	12, // [12:12] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	28, // 11: kgs.cluster.v1.JoinRequest.floors:type_name -> kgs.fsm.v1.Floor
+	28, // 12: kgs.cluster.v1.BurnRequest.floors:type_name -> kgs.fsm.v1.Floor
+	13, // [13:13] is the sub-list for method output_type
+	13, // [13:13] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_cluster_pb_rpc_proto_init() }
@@ -1795,7 +1893,7 @@ func file_cluster_pb_rpc_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_cluster_pb_rpc_proto_rawDesc), len(file_cluster_pb_rpc_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   23,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

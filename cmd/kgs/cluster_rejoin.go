@@ -16,6 +16,7 @@ import (
 
 func newClusterRejoin(f *remote.Flags) *cobra.Command {
 	var dataDir string
+	var force bool
 	cmd := &cobra.Command{
 		Use:   "rejoin --data-dir DIR",
 		Short: "Let a stopped node get its data from the cluster again, on the machine of that node",
@@ -26,10 +27,13 @@ empty member of the same id, which copies the data from the others.
 The old data moves to DIR/damaged-TIME, but only once a majority has accepted the node.
 Until then, deleting DIR/rejoin.json takes this command back.
 
+If the node finds that another member was rolled back, it keeps its data and exits, because
+it may have the only good copy. With --force it rejoins anyway, and its keys are burned.
+
 If a recovery has split the cluster, run this on each node of the side that you give up.
 The other side then burns the keys that this one has issued. To save this side's links:
 
-  1. Let its nodes rejoin first. Otherwise the other side can issue their keys again.
+  1. Let its nodes rejoin.
   2. Move damaged-TIME elsewhere, and run 'kgs cluster recover --copy --yes' on it.
   3. Start that copy with addresses of its own, export its links, and import them.
 
@@ -37,14 +41,20 @@ To keep a side that has stopped, and give up the other, see 'kgs help cluster re
 		Example: `  kgs cluster rejoin --data-dir /var/lib/kgs`,
 		Args:    cli.Args(),
 		RunE: f.RunWithoutToken(func(_ context.Context, s *remote.Session, _ []string) error {
+			request := cluster.RequestRejoin
+			if force {
+				request = cluster.ForceRejoin
+			}
+
 			return cli.Local(inDataDir(s, dataDir, func(cfg cluster.Config) error {
-				node, err := cluster.RequestRejoin(cfg)
+				node, err := request(cfg)
 				return s.Confirm(err, "Start %s with its usual settings. It then rejoins its cluster, and keeps its old data in damaged-TIME.", node)
 			}))
 		}),
 	}
 
 	cmd.Flags().StringVar(&dataDir, "data-dir", "", "data `DIR` of the stopped node")
+	cmd.Flags().BoolVar(&force, "force", false, "rejoin even if the other members were rolled back, and give up the changes that they lack")
 	return cmd
 }
 

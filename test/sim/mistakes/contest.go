@@ -1,12 +1,12 @@
 package mistakes
 
-// A contest is the time in which an admin runs two recoveries of one cluster, until one yields.
+// A contest is the time in which an admin runs two recoveries of one cluster, until one has yielded and sent its floors.
 //
 // Both continue at the same position, and only jumps keep their keys apart. The simulation turns
 // jumps off. So if the loser serves alone before they meet, the winner issues its keys again, and
 // the manual warns of that. All other repeats are faults: those of a key from before the
 // recoveries, of a node's own key, of the winner's key by a loser that has not stopped in time,
-// and of the loser's key after it has rejoined.
+// and of the loser's key after the two have met.
 type contest struct {
 	keys    map[*machine]map[string]bool // what each of the two has issued
 	repeats map[*machine]string          // a key that it has issued after the other one
@@ -35,7 +35,7 @@ func (c *contest) record(m *machine, key string) (twice bool) {
 	return twice
 }
 
-// endContest judges the loser, gives up its links, and sets its keys aside. The caller holds mu.
+// endContest judges the loser, gives up its links, and books the keys of both. The caller holds mu.
 func (w *world) endContest(winner, loser *machine) {
 	c := w.books.contest
 	w.books.contest = nil
@@ -51,14 +51,6 @@ func (w *world) endContest(winner, loser *machine) {
 		if w.books.links[key].by == loser {
 			delete(w.books.links, key)
 		}
-	}
-	loser.issuedApart = c.keys[loser]
-}
-
-// bookIssuedApart books the keys that m has issued as the loser of a contest. The cluster must
-// have burned them when m rejoined. The caller holds mu.
-func (w *world) bookIssuedApart(m *machine) {
-	for key := range m.issuedApart {
-		w.books.keys[key] = m.name + " before it yielded"
+		w.books.keys[key] = loser.name + " before it yielded"
 	}
 }

@@ -23,6 +23,7 @@ func TestOnlyTheWinnerOfAContestMayRepeatAKey(t *testing.T) {
 		"the winner twice":               {during: []*machine{winner, winner}, violations: 1},
 		"the loser twice":                {during: []*machine{loser, loser}, violations: 1},
 		"a key from before":              {before: []*machine{loser}, during: []*machine{winner}, violations: 1},
+		"the loser's key after they met": {during: []*machine{loser}, after: []*machine{winner}, violations: 1},
 		"the winner's key at a new node": {during: []*machine{winner}, after: []*machine{third}, violations: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -42,22 +43,4 @@ func TestOnlyTheWinnerOfAContestMayRepeatAKey(t *testing.T) {
 			check.Equal(t, len(w.result.Violations), c.violations)
 		})
 	}
-}
-
-func TestTheLosersKeysCountOnceItHasRejoined(t *testing.T) {
-	winner := &machine{name: "winner"}
-	loser := &machine{name: "loser"}
-	w := &world{schedule: hclog.NewNullLogger(), books: books{keys: map[string]string{}}}
-
-	w.books.contest = newContest(winner, loser)
-	w.book(loser, "first")
-	w.book(loser, "second")
-	w.endContest(winner, loser)
-
-	w.book(winner, "first")
-	check.Equal(t, len(w.result.Violations), 0)
-
-	w.bookIssuedApart(loser)
-	w.book(winner, "second")
-	check.Equal(t, len(w.result.Violations), 1)
 }

@@ -27,8 +27,8 @@ type machine struct {
 	ends     int       // of processes by themselves, since the admin started one
 	cut      bool      // from all other machines
 
-	// issuedApart holds the keys that the machine has issued in a contest that it has lost.
-	issuedApart map[string]bool
+	// sentFloors is set if the last process that was refused has left no keys for the cluster to burn.
+	sentFloors bool
 }
 
 func (m *machine) id() string     { return m.cfg.NodeID }

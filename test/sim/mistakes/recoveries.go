@@ -106,6 +106,7 @@ func (a *admin) giveUp() (lost []*machine) {
 	}
 
 	for _, loser := range without(recovered, left...) {
+		a.awaitFloors(loser)
 		a.locked(func() { a.endContest(left[0], loser) })
 	}
 	lost = without(a.members, left...)
@@ -114,6 +115,14 @@ func (a *admin) giveUp() (lost []*machine) {
 	a.stands(sound, left...)
 	a.awaitWhole()
 	return lost
+}
+
+// awaitFloors demands that the winner of a contest burns the loser's keys as soon as the two have met.
+func (a *admin) awaitFloors(loser *machine) {
+	if !await(endsWithin, func() bool { return len(a.those([]*machine{loser}, hasSentFloors)) == 1 }) {
+		a.fail("distinct keys", "%s has yielded, and its keys are not burned within %s", loser, endsWithin)
+	}
+	time.Sleep(poll) // for the answers that were on their way to a client
 }
 
 // startRecovered starts one or two recovered machines in turn. It returns the first one if that
@@ -154,13 +163,10 @@ func (a *admin) bringBack(m *machine) {
 	a.members = append(a.members, m)
 	if refused && a.oneIn(2) {
 		a.rejoin(m)
-		a.locked(func() { a.bookIssuedApart(m) })
 	} else {
 		a.joinsOthers(m)
 		a.empty(m)
 	}
-
-	a.locked(func() { m.issuedApart = nil })
 	a.awaitWhole()
 }
 

@@ -2,6 +2,7 @@ package mistakes
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -75,20 +76,28 @@ func (w *world) start(machines ...*machine) {
 	for _, m := range machines {
 		if m.process == nil {
 			w.noteLocked("%s starts at %s, %s", m, m.addr(), m.standing)
-			m.ends = 0
+			m.ends, m.sentFloors = 0, false
 			w.spawn(m)
 		}
 	}
 }
 
-// spawn starts a process. The caller holds mu.
-func (w *world) spawn(m *machine) {
+// newProcess gives a machine a new process, and returns it with its settings. The caller holds mu.
+func (w *world) newProcess(m *machine) (*process, cluster.Config) {
 	p := &process{machine: m, port: w.portOf(m), started: time.Now()}
 	p.alive, p.kill = context.WithCancel(context.Background())
 	m.process = p
-	m.disk.starts++
-	cfg, hasClient := m.cfg, m.standing != apart
+
+	cfg := m.cfg
 	cfg.Network, cfg.Disk = p.port, m.disk
+	return p, cfg
+}
+
+// spawn starts a node. The caller holds mu.
+func (w *world) spawn(m *machine) {
+	p, cfg := w.newProcess(m)
+	m.disk.starts++
+	hasClient := m.standing != apart
 	cfg.Fatal = func(err error) { go w.failed(p, err) }
 	w.tasks.Go(func() {
 		node, err := cluster.Open(cfg)
@@ -119,6 +128,37 @@ func (w *world) failed(p *process, err error) {
 		w.violateLocked("sound members", "%s has all its data, and ends: %v", m, err)
 	}
 	m.ends++
+	if errors.As(err, new(*cluster.RefusedError)) {
+		w.sendFloors(m)
+	} else {
+		w.restartLater(m)
+	}
+}
+
+// sendFloors does what 'kgs serve' does before it exits with a refusal. That is a process of its
+// own here, so it must do with what a crash leaves on the disk. The caller holds mu.
+func (w *world) sendFloors(m *machine) {
+	p, cfg := w.newProcess(m)
+	w.tasks.Go(func() {
+		err := cluster.SendFloors(p.alive, cfg)
+
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if p.alive.Err() != nil {
+			return
+		}
+		if err != nil {
+			w.noteLocked("%s warns: %v", m, err)
+		}
+		m.sentFloors = err == nil
+		w.end(p)
+		w.restartLater(m)
+	})
+}
+
+// restartLater starts the next process after a pause, unless the admin intervenes. The caller holds mu.
+func (w *world) restartLater(m *machine) {
+	p := m.process
 	time.AfterFunc(time.Duration(min(m.ends, 4))*time.Second, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -192,8 +232,9 @@ func (w *world) those(machines []*machine, so func(*machine) bool) []*machine {
 	return slices.DeleteFunc(slices.Clone(machines), func(m *machine) bool { return !so(m) })
 }
 
-func runsIntact(m *machine) bool { return m.standing == sound && m.process != nil && !m.cut }
-func hasEnded(m *machine) bool   { return m.ends > 0 }
+func runsIntact(m *machine) bool    { return m.standing == sound && m.process != nil && !m.cut }
+func hasEnded(m *machine) bool      { return m.ends > 0 }
+func hasSentFloors(m *machine) bool { return m.sentFloors }
 
 // cutOff cuts or heals all links of a machine.
 func (w *world) cutOff(m *machine, cut bool) {

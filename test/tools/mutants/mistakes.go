@@ -55,6 +55,20 @@ var unguarded = []bug{
 		profile: sim.Mistakes,
 	},
 	{
+		name:  "loser-keeps-floors",
+		words: "the winner of a split brain issues the loser's keys again",
+		edits: []edit{{"cluster/internal/control/membership/floors.go", "c.raiseFloors(ctx, from.NodeID, r.Floors)", "c.raiseFloors(ctx, from.NodeID, nil)"}},
+		pkg:   "./test/cluster/membership",
+		run:   "TestTheWinnerBurnsTheLosersKeys",
+	},
+	{
+		name:  "rejoin-trusts-old-copies",
+		words: "a node with the only good copy lets members that were rolled back replace it",
+		edits: []edit{{"cluster/internal/admin/recovery/rejoin.go", "		m.witness = id\n", "		m.witness = nil\n"}},
+		pkg:   "./test/cluster/membership",
+		run:   "TestRejoinKeepsTheOnlyGoodCopy",
+	},
+	{
 		name:    "joiner-inherits-vote",
 		words:   "a node that catches up takes the vote of an earlier member with its id",
 		edits:   []edit{{"cluster/internal/network/raftnet/joiners.go", "{ t.electorate.Store(&e) }", "{}"}},

@@ -14,12 +14,14 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/control/lifecycle"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/rpc"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/datadir"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
@@ -53,6 +55,10 @@ type Member struct {
 	TLS           mux.Credentials
 	Heartbeat     time.Duration // see mux.Config
 	Now           func() time.Time
+
+	// witness is the identity by which the node recognizes members that were rolled back. It is nil
+	// if the node accepts them.
+	witness *identity.File
 }
 
 // Rejoin has the cluster replace the member, and moves its data to a subdirectory. It returns
@@ -68,7 +74,12 @@ func Rejoin(ctx context.Context, m Member) (join []string, err error) {
 	defer id.Close()
 
 	request := identity.RejoinRequest(m.Dir.Files, m.Dir.Path)
-	m.Join = lifecycle.Entrances(id, m.Initial, slices.AppendSeq(slices.Clone(m.Join), maps.Values(id.Lost())))
+	m.Join = m.addresses(id)
+
+	// What a node with a verdict remembers may be of a history that the cluster has abandoned.
+	if id.Verdict() == nil && !id.IsRejoinForced() {
+		m.witness = id
+	}
 
 	err = rejoin(ctx, m, id, request != "")
 	switch {
@@ -78,6 +89,13 @@ func Rejoin(ctx context.Context, m Member) (join []string, err error) {
 		return nil, fmt.Errorf("%w; to start this node with the data that it has, delete %s", err, request)
 	}
 	return nil, err
+}
+
+// addresses returns the addresses of all other nodes that the settings name or the identity
+// remembers.
+func (m Member) addresses(id *identity.File) []string {
+	join := slices.AppendSeq(slices.Clone(m.Join), maps.Values(id.Lost()))
+	return lifecycle.Entrances(id, m.Initial, join)
 }
 
 // rejoin does the work of Rejoin. Unless an admin has requested it for this directory, it
@@ -97,7 +115,10 @@ func rejoin(ctx context.Context, m Member, id *identity.File, requested bool) er
 			return err
 		}
 	case damage == nil:
-		_, damage = findRemoval(m, id.Card())
+		_, damage, err = findRemoval(m, id.Card())
+		if err != nil {
+			return err
+		}
 		if damage == nil {
 			return fmt.Errorf("%w: %s is not damaged, and no member says that it was removed; start this node without --wipe-and-rejoin", failure.ErrRefused, m.Dir.Path)
 		}
@@ -109,7 +130,10 @@ func rejoin(ctx context.Context, m Member, id *identity.File, requested bool) er
 	}
 
 	m.Dir.Log.Warn("asking the cluster to replace this node", "reason", damage)
-	floors, err := issuedApart(ctx, m, id, damage)
+	var floors []*pb.Floor
+	if id.IsRejoinForced() || isOtherSide(damage) {
+		floors, err = readFloors(ctx, m, id)
+	}
 	if isObstacle(err) {
 		return err
 	} else if err != nil {
@@ -184,35 +208,6 @@ func (m Member) dir(ctx context.Context, id *identity.File) (_ *datadir.Dir, clo
 	}
 }
 
-// issuedApart returns floors above all keys of a node that may have served on the losing side
-// of a recovery. The cluster would otherwise reach those keys later.
-func issuedApart(ctx context.Context, m Member, id *identity.File, damage error) (floors []*pb.Floor, err error) {
-	verdict, ok := errors.AsType[*identity.Refusal](damage)
-	if !ok || verdict.Reason != identity.OtherLineage || verdict.Winner != nil && !verdict.Changed {
-		return nil, nil
-	}
-
-	d, closeDir := m.dir(ctx, id)
-	defer closeDir()
-
-	for _, step := range []func() error{d.GuardDisk, d.Open, d.Replay} {
-		if err := step(); err != nil {
-			return nil, err
-		}
-	}
-
-	lengths, err := d.Machine.Keyspaces()
-	generated := map[string]uint64{}
-	for _, row := range lengths {
-		generated[row.Name] += row.HighWaterMark
-	}
-
-	for name, position := range generated {
-		floors = append(floors, &pb.Floor{Keyspace: name, Position: position})
-	}
-	return floors, err
-}
-
 // readAll opens the state and the log, and reads every row and every entry. Unless the
 // directory is fresh, it is an error if there are none.
 func readAll(d *datadir.Dir, fresh bool) (err error) {
@@ -249,19 +244,23 @@ func readAll(d *datadir.Dir, fresh bool) (err error) {
 
 // findRemoval returns a member's word that the directory was removed, or nil. A node that was
 // off has not heard of it. Without one, it returns the card of a member that serves, if there
-// is any.
-func findRemoval(m Member, own identity.Card) (serving *identity.Card, removal error) {
+// is any. It returns err if a member was rolled back.
+func findRemoval(m Member, own identity.Card) (serving *identity.Card, removal, err error) {
 	port := m.port(identity.Card{ClusterID: own.ClusterID, NodeID: own.NodeID, DiskID: own.DiskID, Damaged: true}, nil)
 	defer port.Close()
 
 	for _, addr := range m.Join {
 		met, _ := port.Greet(addr, port.DialTimeout())
+		if isOldCopy(met.Ours) {
+			return nil, nil, m.errRolledBack(met.Peer.NodeID)
+		}
+
 		if r := met.Theirs; r != nil && r.Sure && r.Reason == identity.Removed {
 			if !met.Peer.Lineage.Same(own.Lineage) {
 				r.Reason = identity.OtherLineage
-				return nil, r.WithCaution()
+				return nil, r.WithCaution(), nil
 			}
-			return nil, r
+			return nil, r, nil
 		}
 
 		isOldBuild := met.Peer.Process == 0 // it does not say whether it serves
@@ -269,7 +268,7 @@ func findRemoval(m Member, own identity.Card) (serving *identity.Card, removal e
 			serving = &met.Peer
 		}
 	}
-	return serving, nil
+	return serving, nil, nil
 }
 
 // awaitCluster returns why an intact directory is replaced. It waits for a member that can
@@ -281,7 +280,10 @@ func awaitCluster(ctx context.Context, m Member, own identity.Card) (reason, err
 
 	m.Dir.Log.Info("looking for the cluster that this node is to rejoin", "addresses", m.Join)
 	for ; ctx.Err() == nil; await.Sleep(ctx, rejoinRetry) {
-		switch serving, removal := findRemoval(m, own); {
+		serving, removal, err := findRemoval(m, own)
+		switch {
+		case err != nil:
+			return nil, err
 		case removal != nil:
 			return removal, nil
 		case serving == nil:
@@ -349,9 +351,24 @@ func askToReplace(ctx context.Context, m Member, id *identity.File, next identit
 
 // askOnce asks one member, and shows it the card. If the member refuses the card, askOnce says why.
 func askOnce(ctx context.Context, m Member, addr string, self identity.Card, request *clusterpb.JoinRequest) (why identity.Reason, err error) {
-	var theirs atomic.Pointer[identity.Refusal]
+	met, err := m.call(ctx, addr, self, peers.MethodJoin, request, &clusterpb.JoinResponse{})
+	if isOldCopy(met.Ours) {
+		return "", m.errRolledBack(met.Peer.NodeID)
+	}
+
+	if refusal := met.Theirs; refusal != nil && (refusal.Sure || refusal.Reason == identity.Barred) {
+		why = refusal.Reason
+	}
+	return why, err
+}
+
+// call makes one RPC on a connection of its own. It also returns the handshake, which is zero if
+// there was none.
+func (m Member) call(ctx context.Context, addr string, self identity.Card, method rpc.Method, request, response proto.Message) (identity.Meeting, error) {
+	var last atomic.Pointer[identity.Meeting]
+	last.Store(&identity.Meeting{})
 	port := m.port(self, func(met identity.Meeting) error {
-		theirs.Store(met.Theirs)
+		last.Store(&met)
 		return nil
 	})
 	defer port.Close()
@@ -362,11 +379,8 @@ func askOnce(ctx context.Context, m Member, addr string, self identity.Card, req
 	ctx, cancel := context.WithTimeout(ctx, port.DialTimeout()+peers.AskTimeout)
 	defer cancel()
 
-	err = peers.Call(ctx, client, addr, peers.MethodJoin, request, &clusterpb.JoinResponse{})
-	if refusal := theirs.Load(); refusal != nil && (refusal.Sure || refusal.Reason == identity.Barred) {
-		why = refusal.Reason
-	}
-	return why, err
+	err := peers.Call(ctx, client, addr, method, request, response)
+	return *last.Load(), err
 }
 
 // port returns a port that only dials, and shows the card. met may be nil.
@@ -376,7 +390,9 @@ func (m Member) port(self identity.Card, met func(identity.Meeting) error) *mux.
 		Network:   m.Network,
 		Advertise: m.Address,
 		Self:      func() mux.Identity { return self },
-		Check:     func(met identity.Meeting) *identity.Refusal { return identity.Judge(self, identity.Knowledge{}, met) },
+		Check: func(met identity.Meeting) *identity.Refusal {
+			return identity.Judge(self, m.knowledgeOf(met.Peer), met)
+		},
 		Met:       met,
 		TLS:       m.TLS,
 		Heartbeat: m.Heartbeat,

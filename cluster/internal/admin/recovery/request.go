@@ -12,8 +12,8 @@ import (
 
 // RequestRejoin marks the directory of a stopped node, so that its next start calls Rejoin. It
 // returns the node's id. It asks no other node, because only the start has the node's addresses
-// and certificates.
-func RequestRejoin(dir datadir.Config) (node string, err error) {
+// and certificates. With force, the node rejoins even members that were rolled back.
+func RequestRejoin(dir datadir.Config, force bool) (node string, err error) {
 	name, err := identity.Read(dir.Files, dir.Path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", fmt.Errorf("no node has used %s; check the path and its volume, or if the node has lost its data, run kgs cluster replace ID", dir.Path)
@@ -35,7 +35,7 @@ func RequestRejoin(dir datadir.Config) (node string, err error) {
 	if err := refuseClone(id); err != nil {
 		return "", err
 	}
-	if err := id.RequestRejoin(); err != nil {
+	if err := id.RequestRejoin(force); err != nil {
 		return "", fmt.Errorf("data directory: %w", err)
 	}
 	return name.Node, nil

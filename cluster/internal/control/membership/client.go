@@ -13,7 +13,6 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // Client asks the leader for changes on behalf of an admin or of a joining node. It runs on any
@@ -136,24 +135,8 @@ func (c *Client) Join(ctx context.Context, _ mux.Identity, r *clusterpb.JoinRequ
 		return response, err
 	}
 
-	return response, c.raiseFloors(ctx, r.Id, floors)
-}
-
-// raiseFloors burns the keys that a joining node has issued apart from this cluster.
-func (c *Client) raiseFloors(ctx context.Context, id string, floors []*pb.Floor) error {
-	for _, floor := range floors {
-		op := &pb.UpdateKeyspace{Keyspace: floor.Keyspace, Floor: floor.Position}
-		_, err := c.Writes.WriteOne(ctx, &pb.Command{Op: &pb.Command_UpdateKeyspace{UpdateKeyspace: op}})
-		switch what := []any{"node", id, "keyspace", floor.Keyspace, "floor", floor.Position}; {
-		case err == nil:
-			c.Local.cfg.Audit.Info("keys of the other side of a recovery are burned", what...)
-		case errors.Is(err, fsm.ErrKeyspaceNotFound), errors.Is(err, fsm.ErrInvalidKeyspace), errors.Is(err, failure.ErrUpgrade):
-			c.Local.cfg.Log.Warn("keys of the other side of a recovery cannot be burned, and may be issued again", append(what, "reason", err)...)
-		default:
-			return err
-		}
-	}
-	return nil
+	_, err = c.raiseFloors(ctx, r.Id, floors)
+	return response, err
 }
 
 func validateJoin(r *clusterpb.JoinRequest) error {

@@ -27,6 +27,7 @@ const (
 	MethodLeave
 	MethodGone
 	MethodDiverged
+	MethodBurn
 )
 
 // StatusTimeout limits a request for a node's status. It is short, because transfers and the

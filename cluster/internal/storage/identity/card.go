@@ -26,6 +26,7 @@ type Card struct {
 	Committed    uint64           // up to here, it knows that its log is committed
 	Serves       bool             // it has caught up, and leads or has just heard from its leader
 	Damaged      bool             // its log counts for nothing: it is ending, or asks to be replaced
+	Yielded      bool             // it has lost a split brain, and connects only to send its floors
 	OldRule      bool             // a build before command set 13, which chooses between two sides differently
 
 	Address string            // that it advertises

@@ -150,6 +150,7 @@ func (f *File) Condemn(verdict *Refusal, by Card) {
 			By:      by.Address,
 			Winner:  verdict.Winner,
 			Changed: verdict.Changed,
+			Fork:    verdict.Fork,
 			Cluster: verdict.Cluster,
 		}
 		if by.NodeID != h.Node && by.Address != "" {
@@ -157,6 +158,17 @@ func (f *File) Condemn(verdict *Refusal, by Card) {
 		}
 
 		return true
+	})
+}
+
+// RecordBurn records that the winner of a split brain has burned the keys of this node, which must
+// have a verdict.
+func (f *File) RecordBurn() error {
+	return f.update(func(h *history) error {
+		verdict := *h.Verdict
+		verdict.Burned = true
+		h.Verdict = &verdict
+		return nil
 	})
 }
 

@@ -41,6 +41,8 @@ type Refusal struct {
 	By      string   `json:"by,omitempty"`      // of a verdict: the address of the node that has proved it
 	Winner  *Lineage `json:"winner,omitempty"`  // of a verdict with OtherLineage: the one that goes on
 	Changed bool     `json:"changed,omitempty"` // and whether this node has changes that it lacks
+	Burned  bool     `json:"burned,omitempty"`  // and whether it has burned the keys of this node
+	Fork    uint64   `json:"fork,omitempty"`    // and the index of the last entry that both have
 	Cluster string   `json:"cluster,omitempty"` // of a verdict with OtherCluster: the one that expects this node
 	Defers  bool     `json:"-"`                 // with OtherLineage: the judge will yield if the peer's side elects a leader
 	Sure    bool     `json:"-"`                 // the judge would say the same if it had caught up

@@ -30,15 +30,23 @@ const planFile = "rejoin.json"
 type plan struct {
 	Name
 	Requested bool `json:"requested,omitempty"`
+	Forced    bool `json:"forced,omitempty"`
 }
 
-// RequestRejoin records that the directory is to be replaced.
-func (f *File) RequestRejoin() error {
+// RequestRejoin records that the directory is to be replaced. With force, that holds even if the
+// other members were rolled back.
+func (f *File) RequestRejoin(force bool) error {
 	next, err := f.Successor()
 	if err != nil {
 		return err
 	}
-	return f.write(planFile, plan{Name: next, Requested: true})
+	return f.write(planFile, plan{Name: next, Requested: true, Forced: force})
+}
+
+// IsRejoinForced reports whether RequestRejoin was last called with force.
+func (f *File) IsRejoinForced() bool {
+	planned, err := readJSON[plan](f.fs, f.dir, planFile)
+	return err == nil && planned.Forced
 }
 
 // RejoinRequest returns the path of the file with a directory's request, or "" if there is none.

@@ -72,6 +72,8 @@ func Judge(self Card, k Knowledge, m Meeting) *Refusal {
 		return refuse(Namesake, false, "two nodes have the id %s", self.NodeID)
 	case peer.NodeID == self.NodeID:
 		return refuse(Twin, false, "two processes run on copies of the data directory of %s", self.NodeID)
+	case peer.Yielded:
+		return judgeLoser(self, k, m)
 	case self.IsOtherSide(peer):
 		return judgeLineage(self, k, m)
 	}

@@ -114,6 +114,7 @@ func yield(self, to Card) *Refusal {
 	verdict := refuse(OtherLineage, true, "a recovery has split the cluster, and %s stops. %s, and has %s. %[1]s has %[4]s",
 		self.NodeID, winner, describeChanges(at, to.Changed), describeChanges(at, self.Changed))
 	verdict.Winner = &to.Lineage
+	verdict.Fork = at.Index
 	verdict.Changed = written(at, self.Changed) > 0
 
 	switch {
@@ -137,4 +138,19 @@ func describeChanges(fork, change raftlog.Position) string {
 	default:
 		return fmt.Sprintf("changes in %d log entries since the split", entries)
 	}
+}
+
+// judgeLoser decides whether a node that has lost a split brain may have its keys burned. Its disk
+// does not matter: this side may have removed or replaced it, or never have known it.
+func judgeLoser(self Card, k Knowledge, m Meeting) *Refusal {
+	peer := m.Peer
+	sharesPast := self.HasLog() && peer.ClusterID == self.ClusterID && peer.Lineage.Drill == self.Lineage.Drill
+
+	switch {
+	case m.Raft || !sharesPast || peer.Lineage.Same(self.Lineage):
+		return refuse(Unjudged, false, "%s is not on a side to which %s can have yielded", self.NodeID, peer.NodeID)
+	case k.Row.Barred:
+		return Bar(peer.NodeID)
+	}
+	return nil
 }

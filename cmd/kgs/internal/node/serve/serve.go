@@ -11,6 +11,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -167,7 +168,14 @@ func (p *process) run(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	return p.runNode(ctx, listener)
+
+	err = p.runNode(ctx, listener)
+	if errors.As(err, new(*cluster.RefusedError)) {
+		if unsent := cluster.SendFloors(ctx, p.config); unsent != nil {
+			return fmt.Errorf("%w. Warning: %w", err, unsent)
+		}
+	}
+	return err
 }
 
 // configure connects the configuration of the node to this process: its logs, metrics,

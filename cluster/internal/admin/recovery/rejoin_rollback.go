@@ -1,0 +1,33 @@
+package recovery
+
+import (
+	"fmt"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+)
+
+// If a majority of the disks is rolled back, those nodes form a working cluster, and the node that
+// has kept its data looks like the odd one out. An admin may then let it rejoin, which would discard
+// the only good copy. So a node that rejoins still checks its peers for old copies.
+
+// knowledgeOf returns what the node knows about a peer's disk. It knows nothing about a peer from
+// another lineage: a recovery has burned keys, and an admin has accepted its losses.
+func (m Member) knowledgeOf(peer identity.Card) identity.Knowledge {
+	if m.witness == nil || !m.witness.Card().Lineage.Same(peer.Lineage) {
+		return identity.Knowledge{}
+	}
+	return identity.Knowledge{Mark: m.witness.Mark(peer)}
+}
+
+func isOldCopy(refusal *identity.Refusal) bool {
+	return refusal != nil && refusal.Reason == identity.OldCopy
+}
+
+// errRolledBack returns the refusal to rejoin through a member that is an old copy.
+func (m Member) errRolledBack(member string) error {
+	return fmt.Errorf("%w: %s was rolled back to an old copy of its data directory, so %s may have the only copy of later changes, "+
+		"and the cluster may issue keys twice. To keep those changes, stop all nodes, and run kgs cluster recover --data-dir %s --floor auto --yes. "+
+		"To give them up, run kgs cluster rejoin --data-dir %[4]s --force",
+		failure.ErrRefused, member, m.Dir.Node, m.Dir.Path)
+}
