@@ -90,6 +90,7 @@ func RejoinRequested(cfg Config) bool {
 //	Recover(Floors) error           makes the node the only member, repairs the Damage, and
 //	                                burns the keys that lost entries may have issued
 //	FloorCosts(Floors) []FloorCost  estimates how many keys Recover burns
+//	KeyCounts()                     returns the fsm.KeyCounts of each key space, by its name
 //	DeclareCopy() string            makes Recover give the cluster a new id, and returns it
 //	IsCopy() bool                   tells whether DeclareCopy is needed
 //	Close() error                   unlocks the directory

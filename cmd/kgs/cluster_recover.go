@@ -104,6 +104,7 @@ type survivorView struct {
 	Damage    *damageView        `json:"damage,omitempty"`
 	Steps     []string           `json:"next_steps,omitempty"`
 	copy      string             // the new cluster id
+	isCounted bool               // Costs has the figures of the counters, and not estimates
 }
 
 type damageView struct {
@@ -155,9 +156,12 @@ func (r *recovery) run(ctx context.Context, s *remote.Session, cfg cluster.Confi
 	if err := view.checkMajorityLost(); err != nil && !r.force && !isCopy {
 		return err
 	}
+
+	before := stopped.KeyCounts()
 	if err := stopped.Recover(r.floors.Floors); err != nil {
 		return err
 	}
+	view.isCounted = backup.ReplaceEstimates(view.Costs, before, stopped.KeyCounts())
 
 	view.Damage = (*damageView)(stopped.Survivor().Damage)
 	if err := stopped.Close(); err != nil {
@@ -347,7 +351,11 @@ func isUnresolved(err error) bool { return errors.As(err, new(*net.DNSError)) }
 func (v survivorView) table(t *display.Table) {
 	t.Row("node", fmt.Sprintf("%s of cluster %s", v.Node, v.Cluster))
 	t.Row("last entry", fmt.Sprintf("term %d, index %d", v.LastTerm, v.LastIndex))
-	backup.CostRows(t, v.Costs)
+	if v.isCounted {
+		backup.CounterRows(t, v.Costs)
+	} else {
+		backup.CostRows(t, v.Costs)
+	}
 	if v.Damage != nil {
 		t.Row("damage", v.Damage.Problem)
 	}

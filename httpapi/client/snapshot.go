@@ -105,13 +105,14 @@ type BackupOrigin struct {
 	Time      time.Time `json:"time"`
 }
 
-// RestoredKeyspace is a key space after a restore.
+// RestoredKeyspace is a length of a key space after a restore. It counts positions, whether their
+// keys are excluded or not. Keyspace has the counters.
 type RestoredKeyspace struct {
 	Name          string `json:"name"`
 	Length        int    `json:"length,omitempty"` // if the key space has grown; it then has an entry for each length
-	Burned        uint64 `json:"burned"`           // keys that cannot be issued any more
+	Burned        uint64 `json:"burned"`           // positions that are used now, but were not in the backup
 	HighWaterMark uint64 `json:"high_water_mark"`
-	Left          uint64 `json:"left"` // keys that can still be generated, and skipped ones that stay unused
+	Left          uint64 `json:"left"` // positions that can still be generated, and skipped ones that stay unused
 }
 
 // WithFloor sets the floor of a restore for one key space.

@@ -3063,6 +3063,7 @@ components:
       properties: {cluster_id: {type: string}, index: {type: integer}, term: {type: integer}, time: {$ref: '#/components/schemas/Time'}}
     RestoredKeyspace:
       type: object
+      description: '`burned` counts the positions that are used now but were not in the backup, and `left` those that remain, excluded or not. The key space itself has the counters.'
       required: [name, burned, high_water_mark, left]
       properties: {name: {type: string}, length: {type: integer}, burned: {type: integer}, high_water_mark: {type: integer, description: New keys are generated from this position on.}, left: {type: integer}}
 

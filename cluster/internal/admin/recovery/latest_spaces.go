@@ -30,3 +30,18 @@ func (s *Stopped) latestSpaces() []*pb.Keyspace {
 	}
 	return rows
 }
+
+// KeyCounts returns the counters that each key space will have once the node has applied its log.
+// After Recover, they include what that has burned.
+func (s *Stopped) KeyCounts() map[string]fsm.KeyCounts {
+	lengths := map[string][]*pb.Keyspace{}
+	for _, row := range s.latestSpaces() {
+		lengths[row.Name] = append(lengths[row.Name], row)
+	}
+
+	counts := map[string]fsm.KeyCounts{}
+	for name, rows := range lengths {
+		counts[name] = fsm.CountKeys(rows, 0, 0)
+	}
+	return counts
+}

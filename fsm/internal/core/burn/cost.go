@@ -11,7 +11,7 @@ import (
 // Cost is what a restore or a recovery costs a key space.
 type Cost struct {
 	Keyspace string
-	Burned   uint64 // the number of keys that are burned in what has been its last length
+	Burned   uint64 // the number of keys that are burned in what has been its last length, excluded ones too
 	Left     uint64 // the number of keys that remain in that length
 
 	Ends      bool   // it has keys now, but none afterwards, and cannot grow
@@ -63,23 +63,28 @@ func (f Floors) Costs(rows []*pb.Keyspace) []Cost {
 func Compare(before, after []*pb.Keyspace) (costs []Cost) {
 	for _, row := range before {
 		if _, isLast := spacerow.Offset(row, before); isLast {
-			costs = append(costs, costOf(row, after))
+			costs = append(costs, costOf(row, before, after))
 		}
 	}
 	return costs
 }
 
-// costOf returns the cost for one key space. last is the row of its last length before the burn,
-// and after has the rows of all key spaces afterwards.
-func costOf(last *pb.Keyspace, after []*pb.Keyspace) Cost {
+// costOf returns the cost for one key space. last is the row of its last length before the burn.
+// before and after have the rows of all key spaces.
+func costOf(last *pb.Keyspace, before, after []*pb.Keyspace) Cost {
 	// lengths[0] is the row of last after the burn. The others are lengths that the burn adds.
 	lengths := slices.DeleteFunc(slices.Clone(after), func(other *pb.Keyspace) bool {
 		return other.Name != last.Name || other.Length < last.Length
 	})
 
-	had := keysLeft(last, after)
-	left := keysLeft(lengths[0], after)
-	cost := Cost{Keyspace: last.Name, Burned: had - left, Left: left}
+	// As in the counters of a key space, an excluded or returned key that is burned counts as burned.
+	free := freePositions(last)
+	remaining := min(freePositions(lengths[0]), free)
+	had := free - min(free, exclusionsIn(last, before).GetAhead())
+
+	// The permutation spreads the excluded keys evenly over the free positions.
+	left := mulDiv(remaining, had, max(free, 1))
+	cost := Cost{Keyspace: last.Name, Burned: free - remaining + last.Returned, Left: left}
 
 	if len(lengths) > 1 {
 		longest := lengths[len(lengths)-1]
@@ -99,6 +104,10 @@ func costOf(last *pb.Keyspace, after []*pb.Keyspace) Cost {
 func keysLeft(row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	size := spacerow.Space(row).Size()
 	issuable := size - min(size, excludedIn(row, rows))
-	free := size - row.HighWaterMark + row.Unused
-	return mulDiv(free, issuable, size)
+	return mulDiv(freePositions(row), issuable, size)
+}
+
+// freePositions returns the number of a length's positions that are unused or not generated yet.
+func freePositions(row *pb.Keyspace) uint64 {
+	return spacerow.Space(row).Size() - row.HighWaterMark + row.Unused
 }

@@ -33,13 +33,18 @@ func aboveExclusions(mark uint64, row *pb.Keyspace, rows []*pb.Keyspace) uint64 
 
 // excludedIn returns the number of excluded keys of a length. rows are those of all key spaces.
 func excludedIn(row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
+	return exclusionsIn(row, rows).GetRows()
+}
+
+// exclusionsIn returns the counts of a length's excluded keys, or nil if it has none.
+func exclusionsIn(row *pb.Keyspace, rows []*pb.Keyspace) *pb.Exclusions {
 	// The row of a key space's first length has the counters (Tally) for all its lengths.
 	for _, first := range rows {
 		if first.Name == row.Name {
-			return tally.Exclusions(first.Tally, int(row.Length-first.Length)).GetRows()
+			return tally.Exclusions(first.Tally, int(row.Length-first.Length))
 		}
 	}
-	return 0
+	return nil
 }
 
 // mulDiv returns a*b/c, which must fit in 64 bits.

@@ -132,7 +132,10 @@ func TestSnapshotRestore(t *testing.T) {
 		body, _ := io.ReadAll(r.Body)
 		sent, query, key = string(body), r.URL.RawQuery, r.Header.Get("Idempotency-Key")
 		clitest.Answer(status, answer)(w, r)
-	}, "GET /v1/cluster/snapshot": headerAnswer(t, func(*cluster.BackupHeader) {})})
+	},
+		"GET /v1/cluster/snapshot":  headerAnswer(t, func(*cluster.BackupHeader) {}),
+		"GET /v1/keyspaces/default": clitest.Answer(200, `{"name":"default","burned":100,"left":7}`),
+	})
 	kgs.CheckOutput(t, url, []string{"snapshot", "restore", goldenBackup},
 		"restored    at log index 15\nbackup      cluster c, log index 5, "+display.Time(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC))+
 			"\nlinks       3\nlinks lost  1\nkey space   default: 100 keys burned, new ones from position 120 on, 7 left\n", answer+"\n")

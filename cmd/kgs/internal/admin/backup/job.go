@@ -79,15 +79,16 @@ func showRestore(ctx context.Context, s *remote.Session, id string, wait bool) e
 	if err != nil {
 		return err
 	}
-	if err := printRestoreJob(s, job); err != nil || !wait {
+	if err := printRestoreJob(ctx, s, job); err != nil || !wait {
 		return err
 	}
 	return job.Err()
 }
 
-func printRestoreJob(s *remote.Session, job client.RestoreJob) error {
+func printRestoreJob(ctx context.Context, s *remote.Session, job client.RestoreJob) error {
 	if job.Result != nil {
 		printWarnings(s.Stderr, job.Result.Warnings)
+		useCounters(ctx, s, job.Result)
 	}
 	return s.Out.Print(job, func(t *display.Table) {
 		if job.ID != "" {

@@ -124,7 +124,7 @@ func restore(ctx context.Context, s *remote.Session, file *os.File, size int64, 
 			return err
 		}
 		printWarnings(s.Stderr, warnings)
-		return printRestoreJob(s, job)
+		return printRestoreJob(ctx, s, job)
 	}
 
 	done, err := s.Restore(ctx, sent, size, floors.Others, opts...)
@@ -143,6 +143,7 @@ func restore(ctx context.Context, s *remote.Session, file *os.File, size int64, 
 	printWarnings(s.Stderr, done.Warnings)
 	spaces, _ := s.Keyspaces(ctx) // the restore has succeeded, even if this fails
 	s.WarnLostRedemptions(spaces)
+	useCounters(ctx, s, &done)
 	return s.Out.Print(done, func(t *display.Table) { restoredRows(t, done) })
 }
 
@@ -163,7 +164,11 @@ func restoredRows(t *display.Table, done client.Restored) {
 	t.Row("backup", fmt.Sprintf("cluster %s, log index %d, %s", done.Backup.ClusterID, done.Backup.Index, display.Time(done.Backup.Time)))
 	t.Row("links", done.Links)
 	t.Row("links lost", done.LinksLost)
-	for _, k := range done.Keyspaces {
+	for i, k := range done.Keyspaces {
+		if !isLastLength(done.Keyspaces, i) {
+			continue
+		}
+
 		of := k.Name
 		if k.Length != 0 {
 			of = fmt.Sprintf("%s, length %d", k.Name, k.Length)
