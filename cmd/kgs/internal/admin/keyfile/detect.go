@@ -31,6 +31,9 @@ func (t table) detect(form Form) (layout, error) {
 	case !last.isDistinct():
 		return layout{}, fmt.Errorf("the values of column %s have the form of keys, but many repeat: "+
 			"if they are the keys, name it with --column", t.names(candidates))
+	case last.isMostlyWords():
+		return layout{}, fmt.Errorf("the values of column %s have the form of keys, but are words: "+
+			"if they are the keys, name it with --column", t.names(candidates))
 	}
 	return t.layoutOf(candidates[0]), nil
 }
@@ -40,10 +43,13 @@ type columnCounts struct {
 	filled   int
 	keys     int // those that are keys, even damaged ones
 	distinct int // the different values among the keys
+	words    int // the keys that are written like words
 }
 
 // isMostlyKeys is false for a column of names or titles, of which a few have the form of a key.
 func (c columnCounts) isMostlyKeys() bool { return 2*c.keys > c.filled }
+
+func (c columnCounts) isMostlyWords() bool { return 2*c.words > c.keys }
 
 // isCategory reports whether a few values fill the column, such as "active" and "expired".
 func (c columnCounts) isCategory() bool {
@@ -67,9 +73,14 @@ func (t table) count(column int, form Form) (counts columnCounts) {
 		// A short URL adds nothing if its key has a column of its own.
 		key := form.keyInURL(cell)
 		isRedundant := key != "" && slices.Contains(row, key)
-		if form.resembles(cell) && !isRedundant {
-			counts.keys++
-			seen[cell] = true
+		if !form.resembles(cell) || isRedundant {
+			continue
+		}
+
+		counts.keys++
+		seen[cell] = true
+		if form.isRatherAWord(cell) {
+			counts.words++
 		}
 	}
 

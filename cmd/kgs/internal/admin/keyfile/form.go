@@ -109,11 +109,16 @@ func (f Form) keyInURL(text string) string {
 	slash := strings.LastIndexByte(path, '/')
 	last := path[slash+1:]
 
-	keysLookLikeWords := f.space.Alphabet == strings.ToLower(f.space.Alphabet)
-	if slash < 0 || !f.fits(last) || isWord(last) && !keysLookLikeWords {
+	if slash < 0 || !f.fits(last) || f.isRatherAWord(last) {
 		return ""
 	}
 	return last
+}
+
+// isRatherAWord reports whether a text is written like a word, although few keys are.
+func (f Form) isRatherAWord(text string) bool {
+	hasUpperCase := f.space.Alphabet != strings.ToLower(f.space.Alphabet)
+	return hasUpperCase && f.fits(text) && isWord(text)
 }
 
 // words splits a text at the characters that no key contains.

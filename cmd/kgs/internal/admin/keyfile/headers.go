@@ -33,6 +33,18 @@ func looksLikeName(text string) bool {
 	return letters > 0 && digits <= 1 || letters > 2 && strings.Contains(text, " ")
 }
 
+var (
+	alphanumeric = regexp.MustCompile(`^[A-Za-z0-9]+$`)
+	// identifier matches pin, PIN, shortUrl, OrderID and col1.
+	identifier = regexp.MustCompile(`^([A-Z]+|[A-Z]*[a-z]+([A-Z][a-z]+)*([A-Z]{2,})?)\d?$`)
+)
+
+// looksLikeData reports whether a text is a URL, or random characters such as a part of a key.
+func looksLikeData(text string) bool {
+	isURL := strings.Contains(text, "://") && !strings.Contains(text, " ")
+	return isURL || alphanumeric.MatchString(text) && !identifier.MatchString(text)
+}
+
 // skipHeaders removes the headers from the sample, and notes each one.
 func (r *Reader) skipHeaders() {
 	count := r.countHeaders()
@@ -132,6 +144,10 @@ func (r *Reader) isHeader(l line) bool {
 	}
 	if r.form.mayForgive(text) {
 		return usualName.MatchString(text) || styledName.MatchString(text)
+	}
+
+	if looksLikeData(text) {
+		return usualName.MatchString(text)
 	}
 
 	cause := r.form.diagnose(text)

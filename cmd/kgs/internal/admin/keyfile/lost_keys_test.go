@@ -35,6 +35,7 @@ func TestOnlyAColumnOfDistinctKeysIsChosen(t *testing.T) {
 		{"short_url,status", func(i int) string { return "s.example/" + linkKey(i) + "," + status(i) }, `are in column 1 ("short_url")`},
 		{"short_url,user", func(i int) string { return fmt.Sprintf("https://s.example/%s,user%03d", linkKey(i), i) }, "could all have keys"},
 		{"alias,status", func(i int) string { return fmt.Sprintf("my-%d,%s", i, status(i)) }, "none starts with distinct keys"},
+		{"alias,city", func(i int) string { return fmt.Sprintf("my-%d,Berl%c%c", i, 'a'+i/10, 'a'+i%10) }, "are words"},
 		{"code,n", func(i int) string { return linkKey(i/3) + ",1" }, "many repeat"},
 		{"code,item", func(i int) string { return fmt.Sprintf("%s,item%03d", linkKey(i/3), i) }, "could all have keys"},
 	} {
@@ -67,6 +68,8 @@ func TestDataIsNotTakenForAHeader(t *testing.T) {
 		file, column string
 		want         []string
 	}{
+		{"aBcdE\n9KrSOU\n", "", []string{"aBcdE", "9KrSOU"}},
+		{"https://s.example/Abcdef\n9KrSOU\n", "", []string{"https://s.example/Abcdef", "9KrSOU"}},
 		{"Kurzlink_alt\nabcde\n9KrSOU\n", "", []string{"abcde", "9KrSOU"}},
 		{"Titel|Kurz link\nAcme|Jobs|Abcdef\na|9KrSOU\nb|ZDDlP5\n", "", []string{"Acme|Jobs|Abcdef", "9KrSOU", "ZDDlP5"}},
 		// Every title has a bar, so only the header shows that the column is wrong.
