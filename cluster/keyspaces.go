@@ -7,6 +7,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keyrequests"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -14,6 +15,41 @@ import (
 
 // CreateKeyspace adds a key space. If one with the same definition exists, it returns that one.
 func (n *Node) CreateKeyspace(ctx context.Context, r KeyspaceRequest, idem *Idempotency) (CreatedKeyspace, error) {
+	cmd := r.command()
+	cmd.Idempotency = idem.toProto()
+	return n.writeKeyspace(ctx, cmd)
+}
+
+// PreviewKeyspace returns what CreateKeyspace would return, or its error, and changes nothing. New
+// tells whether it would create the key space.
+func (n *Node) PreviewKeyspace(ctx context.Context, r KeyspaceRequest) (CreatedKeyspace, error) {
+	if err := n.catchUp(ctx, Linearizable); err != nil {
+		return CreatedKeyspace{}, err
+	}
+
+	cmd := r.command()
+	if err := propose.CheckSupported(n.machine, cmd); err != nil {
+		return CreatedKeyspace{}, err
+	}
+	result, err := n.machine.PreviewKeyspace(cmd.GetCreateKeyspace())
+	if err != nil {
+		return CreatedKeyspace{}, err
+	}
+
+	if result.Count == 0 {
+		existing, err := n.Keyspace(ctx, Local, r.Name)
+		return CreatedKeyspace{Stats: existing}, err
+	}
+
+	stats := keyrequests.Usage(n.machine, []*pb.Keyspace{result.Keyspace}, keybuf.Stats{}, n.cfg.Now())
+	if r.Redeemable {
+		stats.Codes = &pb.CodeSpace{Counts: &pb.CodeCounts{}}
+	}
+	return CreatedKeyspace{Stats: stats, New: true}, nil
+}
+
+// command returns the command that creates the key space.
+func (r KeyspaceRequest) command() *pb.Command {
 	// A secret determines which key each position has, so nobody can predict the keys. Only command
 	// sets before Recoveries use this random one. Later ones derive the secret from that of the
 	// default key space. A key space that is lost and created again then has the same keys at the
@@ -28,6 +64,7 @@ func (n *Node) CreateKeyspace(ctx context.Context, r KeyspaceRequest, idem *Idem
 		Prefix:          r.Space.Prefix,
 		Check:           r.Space.Check,
 		CaseInsensitive: r.Space.CaseInsensitive,
+		NoLeadingZero:   r.Space.NoLeadingZero,
 		Blocklist:       r.Blocklist,
 		Grow:            r.Grow,
 		PermutationKey:  secret,
@@ -37,10 +74,7 @@ func (n *Node) CreateKeyspace(ctx context.Context, r KeyspaceRequest, idem *Idem
 		Standalone:      r.Standalone,
 	}
 	op := &pb.CreateKeyspace{Keyspace: row, Floor: r.Floor}
-	return n.writeKeyspace(ctx, &pb.Command{
-		Idempotency: idem.toProto(),
-		Op:          &pb.Command_CreateKeyspace{CreateKeyspace: op},
-	})
+	return &pb.Command{Op: &pb.Command_CreateKeyspace{CreateKeyspace: op}}
 }
 
 // UpdateKeyspace changes whether a key space grows. "" is the default key space.
@@ -58,6 +92,7 @@ func (n *Node) ChangeKeyspace(ctx context.Context, c KeyspaceChange, idem *Idemp
 		Floor:                 c.Floor,
 		AcceptLostRedemptions: c.AcceptLostRedemptions,
 		Restricted:            c.Restricted,
+		Retired:               c.Retired,
 	}
 	return n.writeKeyspace(ctx, &pb.Command{
 		Idempotency: idem.toProto(),
@@ -97,7 +132,7 @@ func (n *Node) writeKeyspace(ctx context.Context, cmd *pb.Command) (CreatedKeysp
 	}, err
 }
 
-// Keyspaces returns the statistics of all key spaces.
+// Keyspaces returns the statistics of all key spaces, including the retired ones.
 func (n *Node) Keyspaces(ctx context.Context, level Level) ([]KeyspaceStats, error) {
 	// Ask the leader about its buffers before reading the key space's rows. In the other order, a
 	// buffer could hold keys of a lease that the rows do not count yet.

@@ -147,6 +147,9 @@ type KeyspaceChange struct {
 	// AcceptLostRedemptions lets a redeemable key space redeem again after a recovery or a restore.
 	AcceptLostRedemptions bool
 	Restricted            *bool // as in KeyspaceRequest
+	// Retired sets whether the key space refuses to issue keys, with fsm.ErrKeyspaceRetired. Its
+	// links and codes keep working.
+	Retired *bool
 }
 
 // CreatedKeyspace is the result of creating or changing a key space.
@@ -166,6 +169,8 @@ type CreatedKeyspace struct {
 //	Check            bool           each key ends with a check character
 //	Blocked          int            the number of blocked words
 //	CaseInsensitive  bool           keys may be written in either case
+//	NoLeadingZero    bool           no key has 0 as its first character after the prefix
+//	Retired          bool           it issues no keys
 //	Standalone       bool           as in KeyspaceRequest
 //	Restricted       bool           as in KeyspaceRequest
 //	RequireReceipt   bool           as in KeyspaceRequest

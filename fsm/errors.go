@@ -34,6 +34,8 @@ var (
 	ErrInvalidKeyspace   = newRefusal(pb.Code_INVALID_KEYSPACE, "invalid key space definition")
 	ErrTooManyKeyspaces  = newRefusal(pb.Code_TOO_MANY_KEYSPACES, "too many key spaces")
 	ErrStandalone        = newRefusal(pb.Code_STANDALONE, "the keys of a standalone key space get no links")
+	ErrKeyspaceRetired   = newRefusal(pb.Code_KEYSPACE_RETIRED, "the key space is retired, and issues no keys")
+	ErrKeyspaceInUse     = newRefusal(pb.Code_KEYSPACE_IN_USE, "the key space cannot be retired")
 
 	ErrKeyBound = withCode(pb.Code_GENERATED_KEY_BOUND,
 		newRefusal(pb.Code_KEY_BOUND, "the key is or was bound to a link"))

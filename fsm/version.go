@@ -56,7 +56,8 @@ func Needs(cmd *pb.Command) uint32 {
 			needs(cmdset.RequiredReceipts, u.RequireReceipt != nil),
 			needs(cmdset.RaisedFloors, u.Floor != 0),
 			needs(cmdset.RedeemableCodes, u.AcceptLostRedemptions),
-			needs(cmdset.Restrictions, u.Restricted != nil))
+			needs(cmdset.Restrictions, u.Restricted != nil),
+			needs(cmdset.Retirement, u.Retired != nil))
 	case *pb.Command_TakeCodes, *pb.Command_ChangeCode, *pb.Command_RevokeTake:
 		return cmdset.RedeemableCodes
 	case *pb.Command_UpdateTake:
@@ -222,6 +223,10 @@ func keyspacesNeed(rows []*pb.Keyspace) uint32 {
 
 func keyspaceNeeds(row *pb.Keyspace) uint32 {
 	switch {
+	case row.GetNoLeadingZero():
+		return cmdset.NoLeadingZero
+	case row.GetRetired():
+		return cmdset.Retirement
 	case row.GetStandalone():
 		return cmdset.Standalone
 	case row.GetTally() != nil:

@@ -42,7 +42,7 @@ const (
 // compares random logs with the model until they have had every field of every command.
 func TestEveryFieldAgainstModel(t *testing.T) {
 	t.Parallel()
-	const leastLogs, mostLogs = 8, 60
+	const leastLogs, mostLogs = 8, 300
 
 	set := fieldSet{}
 	tourWithJumps(t, set)

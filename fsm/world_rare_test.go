@@ -38,7 +38,7 @@ func (w *world) withRareFields(plain *pb.Command) *pb.Command {
 		w.fill(op.RecoverCluster, "cluster_id")
 		w.fill(op.RecoverCluster.Node, "http", "cluster", "non_voter")
 	case *pb.Command_CreateKeyspace:
-		w.fill(op.CreateKeyspace.Keyspace, "restricted", "require_receipt")
+		w.fill(op.CreateKeyspace.Keyspace, "restricted", "require_receipt", "no_leading_zero", "retired")
 		w.fill(op.CreateKeyspace.Keyspace, keyspaceState...)
 	case *pb.Command_Lease:
 		w.fill(op.Lease, "sealed")

@@ -173,6 +173,9 @@ func (w *world) command() *pb.Command {
 	if w.model.State.Version >= 13 && w.chance(10, "of exclusions") {
 		draw = w.exclusionCommand
 	}
+	if w.model.State.Version >= 14 && w.chance(16, "of retirement") {
+		draw = w.retirementCommand
+	}
 	if w.thorough && w.chance(6, "rare") {
 		draw = w.rareCommand
 	}

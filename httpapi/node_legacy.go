@@ -70,6 +70,8 @@ func refuseNewerChanges(c cluster.KeyspaceChange) error {
 		return problem.NotFound.Errorf("this node has no key spaces that require receipts")
 	case c.Restricted != nil:
 		return problem.NotFound.Errorf("this node cannot restrict key spaces")
+	case c.Retired != nil:
+		return problem.NotFound.Errorf("this node cannot retire key spaces")
 	case c.AcceptLostRedemptions:
 		return errNoCodes
 	case c.Floor != 0:

@@ -144,7 +144,7 @@ func (s *Server) routes() []router.Route {
 		route("POST /v1/domains/:name/certificate/retry", admin, neutral, s.domains.RetryCertificate),
 		route("GET /v1/tls/ask", public, closed, s.domains.Ask, "domain"),
 
-		route("GET /v1/keyspaces", read, neutral, s.keys.ListSpaces),
+		route("GET /v1/keyspaces", read, neutral, s.keys.ListSpaces, "all"),
 		route("POST /v1/keyspaces", admin, neutral, s.keys.CreateSpace),
 		route("GET /v1/keyspaces/:name", read, neutral, s.keys.GetSpace),
 		route("PATCH /v1/keyspaces/:name", admin, neutral, s.keys.UpdateSpace),

@@ -28,6 +28,7 @@ func newKeyspace() *cobra.Command {
 func keyspaceRows(t *display.Table, k client.Keyspace) {
 	t.Row("name", k.Name)
 	definitionRows(t, k)
+	t.RowIf(len(k.Examples) > 0, "examples", strings.Join(k.Examples, " "))
 }
 
 func definitionRows(t *display.Table, k client.Keyspace) {
@@ -36,6 +37,7 @@ func definitionRows(t *display.Table, k client.Keyspace) {
 	t.RowIf(k.Prefix != "", "prefix", k.Prefix)
 	t.RowIf(k.Check, "check", "a character at the end")
 	t.RowIf(k.AnyCase, "case", "either: abc is ABC")
+	t.RowIf(k.NoLeadingZero, "leading 0", "never")
 	t.RowIf(k.Blocked > 0, "blocked", fmt.Sprintf("%d words", k.Blocked))
 	t.Row("size", k.Size)
 	if len(k.Lengths) > 1 {
@@ -51,6 +53,7 @@ func definitionRows(t *display.Table, k client.Keyspace) {
 		t.Row("grows", "no: "+k.GrowthBlocked)
 	}
 
+	t.RowIf(k.Retired, "retired", "it issues no keys; its links and codes keep working")
 	t.RowIf(k.Standalone, "standalone", "its keys get no links, and are unique only within it")
 	t.RowIf(k.RequireReceipt, "receipt", "required for links under taken keys")
 	t.RowIf(k.Restricted, "restricted", "to admins, and tokens that are limited to it")
@@ -60,13 +63,16 @@ func definitionRows(t *display.Table, k client.Keyspace) {
 
 func newKeyspaceUpdate(f *remote.Flags) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "update NAME [--grow=true|false] [--require-receipt=true|false] [--restricted=true|false] [--floor POSITION] [--accept-lost-redemptions]",
-		Short: "Change the options of a key space, raise its floor, or let it redeem again",
+		Use:   "update NAME [--grow=true|false] [--require-receipt=true|false] [--restricted=true|false] [--retired=true|false] [--floor POSITION] [--accept-lost-redemptions]",
+		Short: "Change the options of a key space, retire it, raise its floor, or let it redeem again",
 		Long: `Change the options of a key space.
 
 With --grow, keys get one character longer when all are used. By default, only the key
 space "default" grows. With --require-receipt, creating a link under a taken key needs the
 receipt that came with the key.
+
+--retired ends a key space: it issues no more keys, and only 'kgs keyspace list --all' shows it.
+Its links and codes keep working. --retired=false undoes that.
 
 --floor burns all keys below a position, for example if the floor of a restore or a recovery
 was too low. This cannot be undone.
@@ -76,14 +82,16 @@ After a recovery, or a restore into another cluster, a redeemable key space refu
 redeemed. So first redo the lost revocations, stop your shop, and undo the redemptions whose
 success it never saw. Afterwards redo those of your latest successful orders.`,
 		Example: `  kgs keyspace update default --grow=false
-  kgs keyspace update default --require-receipt`,
+  kgs keyspace update default --require-receipt
+  kgs keyspace update spring-sale --retired`,
 		Args:              cli.Args("NAME"),
-		ValidArgsFunction: f.CompleteFirst(completeKeyspaces),
+		ValidArgsFunction: f.CompleteFirst(completeAllKeyspaces),
 	}
 
 	grow := cmd.Flags().Bool("grow", false, "whether keys get one character longer when all are used")
 	receipt := cmd.Flags().Bool("require-receipt", false, "whether links under taken keys need the receipt")
 	restricted := cmd.Flags().Bool("restricted", false, "whether only admins, and tokens that are limited to the key space, can use it")
+	retired := cmd.Flags().Bool("retired", false, "whether the key space has stopped issuing keys")
 	floor := cmd.Flags().Uint64("floor", 0, "`POSITION` below which no keys are issued from now on")
 	var changes client.KeyspaceChanges
 	cmd.Flags().BoolVar(&changes.AcceptLostRedemptions, "accept-lost-redemptions", false, "redeem codes again, although redemptions may have been lost")
@@ -99,9 +107,10 @@ success it never saw. Afterwards redo those of your latest successful orders.`,
 		changes.Grow = ifGiven(cmd.Flags(), "grow", grow)
 		changes.RequireReceipt = ifGiven(cmd.Flags(), "require-receipt", receipt)
 		changes.Restricted = ifGiven(cmd.Flags(), "restricted", restricted)
+		changes.Retired = ifGiven(cmd.Flags(), "retired", retired)
 		changes.Floor = *floor
 		if changes == (client.KeyspaceChanges{}) {
-			return cli.UsageError(cmd, "want --grow=true, --grow=false, --require-receipt=true, --require-receipt=false, --restricted=true, --restricted=false, --floor POSITION or --accept-lost-redemptions")
+			return cli.UsageError(cmd, "want --floor POSITION, --accept-lost-redemptions, or one of --grow, --require-receipt, --restricted and --retired with =true or =false")
 		}
 		return nil
 	}
@@ -126,8 +135,10 @@ func newKeyspaceCreate(f *remote.Flags) *cobra.Command {
 		Short: "Create a key space",
 		Long: `Create a key space. Its keys consist of the prefix, L characters of the alphabet and, with
 --check, a check character that detects nearly all typing errors (Luhn mod N). Keys have 3
-to 64 characters, and there must be at least a million. Creating a key space again with the
-same definition has no effect.
+to 64 characters, and alphabet and length must allow at least a million. Creating a key space
+again with the same definition has no effect.
+
+A key space cannot be deleted, and its form cannot be changed. So look at it with --dry-run first.
 
 Any key can become a link, so a definition that could produce keys of another key space is
 refused. If the keys are not for links, such as order numbers or PINs, add --standalone.
@@ -141,7 +152,8 @@ that look like a name or a range, write chars: before them.`,
 		Example: `  kgs keyspace create vouchers --alphabet crockford32 --length 10 --prefix V- --check
   kgs keys take -n 5 --keyspace vouchers
   kgs keyspace create gifts --alphabet crockford32 --length 12 --check --redeemable --restricted
-  kgs keyspace create pins --alphabet digits --length 6 --standalone`,
+  kgs keyspace create pins --alphabet digits --length 6 --standalone
+  kgs keyspace create orders --alphabet digits --length 8 --no-leading-zero --standalone --dry-run`,
 		Args: cli.Args("NAME"),
 	}
 
@@ -150,18 +162,24 @@ that look like a name or a range, write chars: before them.`,
 	cmd.Flags().StringVar(&k.Prefix, "prefix", "", "prefix of all keys")
 	cmd.Flags().BoolVar(&k.Check, "check", false, "add a check character at the end")
 	cmd.Flags().BoolVar(&k.AnyCase, "ignore-case", false, "make keys work in upper and lower case; the letters of alphabet and prefix must have one case")
+	cmd.Flags().BoolVar(&k.NoLeadingZero, "no-leading-zero", false, "leave out the keys that start with 0 after the prefix, so that digits fit an integer column")
 	cmd.Flags().StringVar(&blocklist, "blocklist", "", "`FILE` of words that no key may contain in upper or lower case, one per line; # starts a comment")
 	cmd.Flags().Uint64Var(&k.Floor, "floor", 0, "to recreate a key space that a recovery or a restore has lost: a `POSITION` above all keys that it may have issued")
 	cmd.Flags().BoolVar(&k.RequireReceipt, "require-receipt", false, "require a taken key's receipt to create a link under it")
 	cmd.Flags().BoolVar(&k.Redeemable, "redeemable", false, "make the keys codes that can be verified and redeemed; this cannot be changed later")
 	cmd.Flags().BoolVar(&k.Standalone, "standalone", false, "allow keys of any form, which never become links; this cannot be changed later")
 	cmd.Flags().BoolVar(&k.Restricted, "restricted", false, "admit only admins, and tokens that are limited to the key space")
+	cmd.Flags().BoolVar(&k.DryRun, "dry-run", false, "show the size and a few keys of this form, and create nothing")
 	grow := cmd.Flags().Bool("grow", false, "make keys one character longer when all are used")
 	cmd.RunE = f.Run(remote.Show(keyspaceRows, func(ctx context.Context, s *remote.Session, args []string) (client.Keyspace, error) {
 		k.Name, k.Grow = args[0], ifGiven(cmd.Flags(), "grow", grow)
 		made, err := s.CreateKeyspace(ctx, k)
 		if made.Note != "" {
 			fmt.Fprintf(s.Stderr, "note: %s\n", made.Note)
+		}
+		if err == nil && k.DryRun {
+			noteDryRun(s.Stderr, made)
+			return made, nil
 		}
 		if made.Redeemable && !made.Restricted {
 			fmt.Fprintf(s.Stderr, "note: every token and person with the role keys, write or editor can issue codes and undo redemptions; "+
@@ -194,6 +212,15 @@ that look like a name or a range, write chars: before them.`,
 	}
 
 	return cmd
+}
+
+// noteDryRun says what the command would have done.
+func noteDryRun(w io.Writer, k client.Keyspace) {
+	if k.Exists {
+		fmt.Fprintf(w, "dry run: %s exists already, with this definition\n", k.Name)
+		return
+	}
+	fmt.Fprintf(w, "dry run: %s was not created; the examples only show its form\n", k.Name)
 }
 
 // wordsComment matches a comment. A # within a word, as in sh#t, ends only that word, because a
@@ -233,13 +260,26 @@ func readWords(cmd *cobra.Command, path string) (words []string, err error) {
 	return words, nil
 }
 
-func completeKeyspaces(ctx context.Context, s *remote.Session) (names []cobra.Completion, err error) {
+func completeKeyspaces(ctx context.Context, s *remote.Session) ([]cobra.Completion, error) {
 	spaces, err := s.Keyspaces(ctx)
+	return keyspaceCompletions(spaces), err
+}
+
+// completeAllKeyspaces offers the retired key spaces too.
+func completeAllKeyspaces(ctx context.Context, s *remote.Session) ([]cobra.Completion, error) {
+	spaces, err := s.AllKeyspaces(ctx)
+	return keyspaceCompletions(spaces), err
+}
+
+func keyspaceCompletions(spaces []client.Keyspace) (names []cobra.Completion) {
 	for _, k := range spaces {
-		names = append(names, cobra.CompletionWithDesc(k.Name, fmt.Sprintf("%s issued, %s left",
-			bound(k.Issued, issuedDoubt(k)), bound(k.Left, leftDoubt(k)))))
+		description := fmt.Sprintf("%s issued, %s left", bound(k.Issued, issuedDoubt(k)), bound(k.Left, leftDoubt(k)))
+		if k.Retired {
+			description = "retired"
+		}
+		names = append(names, cobra.CompletionWithDesc(k.Name, description))
 	}
-	return names, err
+	return names
 }
 
 // addKeyspaceFlag adds the flag --keyspace.

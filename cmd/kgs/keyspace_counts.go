@@ -25,48 +25,6 @@ const (
 	maxForecast = 100 * year
 )
 
-func newKeyspaceList(f *remote.Flags) *cobra.Command {
-	return &cobra.Command{
-		Use:   "list",
-		Short: "List key spaces, with the keys that are issued and left",
-		Long: `List all key spaces: how many keys each has issued, how many are left, and how long they
-last at the rate of the past week. <= marks a number that is an upper bound. A warning
-names each key space that has a quarter of its keys left, or less.
-
-'kgs help keyspace stats' explains the other columns.`,
-		Example: `  kgs keyspace list`,
-		Args:    cli.Args(),
-		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
-			spaces, err := s.Keyspaces(ctx)
-			if err != nil {
-				return err
-			}
-
-			err = s.Out.Print(map[string]any{"keyspaces": spaces}, func(t *display.Table) {
-				keyspaceListRows(t, spaces)
-			})
-			s.WarnLostRedemptions(spaces)
-			for _, k := range spaces {
-				if !s.Out.JSON {
-					noteBounds(s.Stderr, k)
-				}
-				warnIfLow(s.Stderr, k)
-			}
-			return err
-		}),
-	}
-}
-
-// keyspaceListRows keeps spaces out of all cells but the last, so that scripts can find a
-// column by its heading.
-func keyspaceListRows(t *display.Table, spaces []client.Keyspace) {
-	t.Head("NAME", "ISSUED", "LEFT", "LASTS", "[LENGTH]", "SIZE", "[UNUSED]", "[USED]", "[BUFFERED]", "[LOST]", "[KEYS/S]", "[EXHAUSTED]")
-	for _, k := range spaces {
-		t.Row(k.Name, bound(k.Issued, issuedDoubt(k)), bound(k.Left, leftDoubt(k)), lastsBriefly(k),
-			k.Length, k.Size, k.Unused, k.Used, k.Buffered, k.Lost, fmt.Sprintf("%.1f", k.Rate), exhaustion(k))
-	}
-}
-
 func newKeyspaceStats(f *remote.Flags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "stats [NAME]",
@@ -86,7 +44,7 @@ rate of the past week. Its definition and the details follow. These counts add u
 The rows generated, unused and used count the positions in the key tables.`,
 		Example:           `  kgs keyspace stats`,
 		Args:              cli.Args("[NAME]"),
-		ValidArgsFunction: f.CompleteFirst(completeKeyspaces),
+		ValidArgsFunction: f.CompleteFirst(completeAllKeyspaces),
 		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
 			k, err := s.Keyspace(ctx, cmp.Or(s.Cmd.Flags().Arg(0), "default"))
 			if err != nil {
@@ -195,9 +153,9 @@ func noteBounds(w io.Writer, k client.Keyspace) {
 	}
 }
 
-// warnIfLow prints a warning if a key space has at most a quarter of its keys left.
+// warnIfLow prints a warning if a key space in use has at most a quarter of its keys left.
 func warnIfLow(w io.Writer, k client.Keyspace) {
-	if k.Size == 0 || k.Left > k.Size/4 {
+	if k.Retired || k.Size == 0 || k.Left > k.Size/4 {
 		return
 	}
 
@@ -260,6 +218,8 @@ func lasts(k client.Keyspace) string {
 
 	var text string
 	switch {
+	case k.Retired:
+		return "retired"
 	case k.Left == 0 && k.Grows:
 		return "no key of this length is left; longer ones follow"
 	case k.Left == 0:
@@ -282,6 +242,8 @@ func lasts(k client.Keyspace) string {
 func lastsBriefly(k client.Keyspace) string {
 	left, inSight := forecast(k)
 	switch {
+	case k.Retired:
+		return "retired"
 	case k.Left == 0 && k.Grows:
 		return "grows"
 	case k.Left == 0:
@@ -302,6 +264,8 @@ func exhaustion(k client.Keyspace) string {
 
 	var text string
 	switch {
+	case k.Retired:
+		return "not in sight"
 	case k.Left == 0:
 		text = "now"
 	case !inSight:

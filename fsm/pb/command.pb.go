@@ -67,11 +67,14 @@ const (
 	Code_INVALID_KEYSPACE   Code = 42
 	Code_TOO_MANY_KEYSPACES Code = 43
 	// The keys of a standalone key space get no links.
-	Code_STANDALONE   Code = 44
-	Code_LINK_EXPIRED Code = 30
-	Code_LINK_NOT_YET Code = 31
-	Code_LINK_USED_UP Code = 32
-	Code_LINK_PAUSED  Code = 160
+	Code_STANDALONE       Code = 44
+	Code_KEYSPACE_RETIRED Code = 45
+	// New links get their keys from the key space, so it cannot be retired.
+	Code_KEYSPACE_IN_USE Code = 46
+	Code_LINK_EXPIRED    Code = 30
+	Code_LINK_NOT_YET    Code = 31
+	Code_LINK_USED_UP    Code = 32
+	Code_LINK_PAUSED     Code = 160
 	// A shorter retention would delete expired links at once.
 	Code_LINKS_DUE Code = 161
 	// The link would never redirect.
@@ -146,6 +149,8 @@ var (
 		42:  "INVALID_KEYSPACE",
 		43:  "TOO_MANY_KEYSPACES",
 		44:  "STANDALONE",
+		45:  "KEYSPACE_RETIRED",
+		46:  "KEYSPACE_IN_USE",
 		30:  "LINK_EXPIRED",
 		31:  "LINK_NOT_YET",
 		32:  "LINK_USED_UP",
@@ -210,6 +215,8 @@ var (
 		"INVALID_KEYSPACE":       42,
 		"TOO_MANY_KEYSPACES":     43,
 		"STANDALONE":             44,
+		"KEYSPACE_RETIRED":       45,
+		"KEYSPACE_IN_USE":        46,
 		"LINK_EXPIRED":           30,
 		"LINK_NOT_YET":           31,
 		"LINK_USED_UP":           32,
@@ -4160,6 +4167,7 @@ type UpdateKeyspace struct {
 	// Clears CodeSpace.redemptions_lost.
 	AcceptLostRedemptions bool  `protobuf:"varint,120,opt,name=accept_lost_redemptions,json=acceptLostRedemptions,proto3" json:"accept_lost_redemptions,omitempty"`
 	Restricted            *bool `protobuf:"varint,121,opt,name=restricted,proto3,oneof" json:"restricted,omitempty"`
+	Retired               *bool `protobuf:"varint,5,opt,name=retired,proto3,oneof" json:"retired,omitempty"`
 	unknownFields         protoimpl.UnknownFields
 	sizeCache             protoimpl.SizeCache
 }
@@ -4232,6 +4240,13 @@ func (x *UpdateKeyspace) GetAcceptLostRedemptions() bool {
 func (x *UpdateKeyspace) GetRestricted() bool {
 	if x != nil && x.Restricted != nil {
 		return *x.Restricted
+	}
+	return false
+}
+
+func (x *UpdateKeyspace) GetRetired() bool {
+	if x != nil && x.Retired != nil {
+		return *x.Retired
 	}
 	return false
 }
@@ -5043,7 +5058,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\fGrowKeyspace\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x1f\n" +
 	"\vfrom_length\x18\x02 \x01(\rR\n" +
-	"fromLength\"\x92\x02\n" +
+	"fromLength\"\xbd\x02\n" +
 	"\x0eUpdateKeyspace\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x17\n" +
 	"\x04grow\x18\x02 \x01(\bH\x00R\x04grow\x88\x01\x01\x12,\n" +
@@ -5052,10 +5067,13 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x17accept_lost_redemptions\x18x \x01(\bR\x15acceptLostRedemptions\x12#\n" +
 	"\n" +
 	"restricted\x18y \x01(\bH\x02R\n" +
-	"restricted\x88\x01\x01B\a\n" +
+	"restricted\x88\x01\x01\x12\x1d\n" +
+	"\aretired\x18\x05 \x01(\bH\x03R\aretired\x88\x01\x01B\a\n" +
 	"\x05_growB\x12\n" +
 	"\x10_require_receiptB\r\n" +
-	"\v_restricted\"]\n" +
+	"\v_restrictedB\n" +
+	"\n" +
+	"\b_retired\"]\n" +
 	"\x05Grant\x12\x14\n" +
 	"\x05lease\x18\x01 \x01(\x04R\x05lease\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\x04R\x04from\x12\x14\n" +
@@ -5098,7 +5116,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x0fhigh_water_mark\x18\x03 \x01(\x04R\rhighWaterMark\x12\x16\n" +
 	"\x06margin\x18\x04 \x01(\x04R\x06margin\x12\x12\n" +
 	"\x04left\x18\x05 \x01(\x04R\x04left\x12\x16\n" +
-	"\x06length\x18\x06 \x01(\rR\x06length*\xdb\t\n" +
+	"\x06length\x18\x06 \x01(\rR\x06length*\x86\n" +
+	"\n" +
 	"\x04Code\x12\x06\n" +
 	"\x02OK\x10\x00\x12\x13\n" +
 	"\x0fUNKNOWN_COMMAND\x10\x01\x12\x16\n" +
@@ -5134,7 +5153,9 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x10INVALID_KEYSPACE\x10*\x12\x16\n" +
 	"\x12TOO_MANY_KEYSPACES\x10+\x12\x0e\n" +
 	"\n" +
-	"STANDALONE\x10,\x12\x10\n" +
+	"STANDALONE\x10,\x12\x14\n" +
+	"\x10KEYSPACE_RETIRED\x10-\x12\x13\n" +
+	"\x0fKEYSPACE_IN_USE\x10.\x12\x10\n" +
 	"\fLINK_EXPIRED\x10\x1e\x12\x10\n" +
 	"\fLINK_NOT_YET\x10\x1f\x12\x10\n" +
 	"\fLINK_USED_UP\x10 \x12\x10\n" +

@@ -257,7 +257,11 @@ type Keyspace struct {
 	// The keys never become links, and are unique only within the key space.
 	Standalone bool `protobuf:"varint,32,opt,name=standalone,proto3" json:"standalone,omitempty"`
 	// The row of the first length has it for all lengths, from version 13 on.
-	Tally         *Tally `protobuf:"bytes,33,opt,name=tally,proto3" json:"tally,omitempty"`
+	Tally *Tally `protobuf:"bytes,33,opt,name=tally,proto3" json:"tally,omitempty"`
+	// No key has 0 as its first character after the prefix.
+	NoLeadingZero bool `protobuf:"varint,34,opt,name=no_leading_zero,json=noLeadingZero,proto3" json:"no_leading_zero,omitempty"`
+	// The key space issues no keys. The row of the last length decides.
+	Retired       bool `protobuf:"varint,35,opt,name=retired,proto3" json:"retired,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -535,6 +539,20 @@ func (x *Keyspace) GetTally() *Tally {
 		return x.Tally
 	}
 	return nil
+}
+
+func (x *Keyspace) GetNoLeadingZero() bool {
+	if x != nil {
+		return x.NoLeadingZero
+	}
+	return false
+}
+
+func (x *Keyspace) GetRetired() bool {
+	if x != nil {
+		return x.Retired
+	}
+	return false
 }
 
 // Tally says what has become of the used positions of a key space. Those that are not counted here, nor as buffered,
@@ -1210,7 +1228,7 @@ type Domain struct {
 	// Visitors of a key that has never had a link get the alias with the same letters in lower case.
 	TryLowerCase bool `protobuf:"varint,170,opt,name=try_lower_case,json=tryLowerCase,proto3" json:"try_lower_case,omitempty"`
 	// Key space of the generated keys of new links that name none; "" is the default key space. After a restore, it
-	// may be missing or have no links.
+	// may be missing, be retired or have no links.
 	Keyspace string `protobuf:"bytes,171,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
 	// Number of links. It is not stored for the default domain.
 	Links         uint64 `protobuf:"varint,6,opt,name=links,proto3" json:"links,omitempty"`
@@ -2666,7 +2684,7 @@ var File_fsm_pb_rows_proto protoreflect.FileDescriptor
 const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\n" +
 	"\x11fsm/pb/rows.proto\x12\n" +
-	"kgs.fsm.v1\"\xc5\b\n" +
+	"kgs.fsm.v1\"\x87\t\n" +
 	"\bKeyspace\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\balphabet\x18\x02 \x01(\tR\balphabet\x12\x16\n" +
@@ -2713,7 +2731,9 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\n" +
 	"standalone\x18  \x01(\bR\n" +
 	"standalone\x12'\n" +
-	"\x05tally\x18! \x01(\v2\x11.kgs.fsm.v1.TallyR\x05tally\"-\n" +
+	"\x05tally\x18! \x01(\v2\x11.kgs.fsm.v1.TallyR\x05tally\x12&\n" +
+	"\x0fno_leading_zero\x18\" \x01(\bR\rnoLeadingZero\x12\x18\n" +
+	"\aretired\x18# \x01(\bR\aretired\"-\n" +
 	"\x04Seal\x12\v\n" +
 	"\aNO_SEAL\x10\x00\x12\n" +
 	"\n" +

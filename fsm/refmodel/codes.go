@@ -98,6 +98,9 @@ func (m *Model) takeCodes(op *pb.TakeCodes) *pb.Result {
 	if (op.Ttl != 0 || op.ExpiresAt != 0) && take.ExpiresAt <= m.State.Clock {
 		return code(pb.Code_LINK_TIMES)
 	}
+	if s.Row.Retired {
+		return code(pb.Code_KEYSPACE_RETIRED)
+	}
 
 	r := &pb.Result{Count: op.Count}
 	var issued []string

@@ -77,6 +77,8 @@ func (m *Model) putDomain(op *pb.PutDomain) *pb.Result {
 		return code(pb.Code_REDEEMABLE)
 	case m.Space(space).Row.Standalone:
 		return code(pb.Code_STANDALONE)
+	case m.isRetired(space):
+		return code(pb.Code_KEYSPACE_RETIRED)
 	}
 
 	m.Domains[op.Name] = row

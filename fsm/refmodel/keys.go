@@ -191,6 +191,9 @@ func (m *Model) lease(op *pb.Lease) *pb.Result {
 	if len(all) == 0 {
 		return code(pb.Code_KEYSPACE_NOT_FOUND)
 	}
+	if m.isRetired(op.Keyspace) {
+		return code(pb.Code_KEYSPACE_RETIRED)
+	}
 	for _, length := range all {
 		m.endQuarantine(length)
 	}

@@ -28,7 +28,41 @@ func described(row *pb.Keyspace) keyspace.Space {
 		Prefix:          row.Prefix,
 		Check:           row.Check,
 		CaseInsensitive: row.CaseInsensitive,
+		NoLeadingZero:   row.NoLeadingZero,
 	}
+}
+
+// copySettings gives a row the name and the settings of another one.
+func copySettings(row, from *pb.Keyspace) {
+	row.Name = from.Name
+	row.Alphabet = from.Alphabet
+	row.Prefix = from.Prefix
+	row.Check = from.Check
+	row.CaseInsensitive = from.CaseInsensitive
+	row.NoLeadingZero = from.NoLeadingZero
+	row.Blocklist = from.Blocklist
+	row.Redeemable = from.Redeemable
+	row.Standalone = from.Standalone
+	row.Grow = from.Grow
+	row.RequireReceipt = from.RequireReceipt
+	row.Restricted = from.Restricted
+	row.Retired = from.Retired
+}
+
+func (m *Model) isRetired(name string) bool {
+	s := m.Space(name)
+	return s != nil && s.Row.Retired
+}
+
+// servesLinks reports whether new links can get keys of a key space without naming it.
+func (m *Model) servesLinks(name string) bool {
+	for _, domain := range m.Domains {
+		if name != "" && domain.Keyspace == name {
+			return true
+		}
+	}
+	s := m.Space(name)
+	return s != nil && s.Row.Name == defaultKeyspace
 }
 
 // spaceOf returns the key space row with an id.
@@ -92,21 +126,13 @@ func (m *Model) newKeyspaceRow(given *pb.Keyspace) *pb.Keyspace {
 	}
 
 	row := &pb.Keyspace{
-		Name:            name,
-		Alphabet:        given.Alphabet,
-		Length:          given.Length,
-		Prefix:          given.Prefix,
-		Check:           given.Check,
-		PermutationKey:  given.PermutationKey,
-		Id:              m.State.NextKeyspace,
-		CreatedAt:       m.State.Clock,
-		Grow:            given.Grow,
-		CaseInsensitive: given.CaseInsensitive,
-		RequireReceipt:  given.RequireReceipt,
-		Redeemable:      given.Redeemable,
-		Restricted:      given.Restricted,
-		Standalone:      given.Standalone,
+		Id:             m.State.NextKeyspace,
+		CreatedAt:      m.State.Clock,
+		Length:         given.Length,
+		PermutationKey: given.PermutationKey,
 	}
+	copySettings(row, given)
+	row.Retired = false
 
 	words, err := keyspace.CleanBlocklist(described(row), given.Blocklist)
 	if described(row).Validate() != nil || err != nil {
@@ -213,21 +239,8 @@ func nextOf(s *Space, all []*Space) (*Space, pb.Code) {
 
 	mac := hmac.New(sha256.New, s.Row.PermutationKey)
 	mac.Write([]byte("one character more"))
-	row := &pb.Keyspace{
-		Name:            s.Row.Name,
-		Alphabet:        s.Row.Alphabet,
-		Length:          s.Row.Length + 1,
-		Prefix:          s.Row.Prefix,
-		Check:           s.Row.Check,
-		Blocklist:       s.Row.Blocklist,
-		Grow:            s.Row.Grow,
-		CaseInsensitive: s.Row.CaseInsensitive,
-		RequireReceipt:  s.Row.RequireReceipt,
-		Redeemable:      s.Row.Redeemable,
-		Restricted:      s.Row.Restricted,
-		Standalone:      s.Row.Standalone,
-		PermutationKey:  mac.Sum(nil),
-	}
+	row := &pb.Keyspace{Length: s.Row.Length + 1, PermutationKey: mac.Sum(nil)}
+	copySettings(row, s.Row)
 
 	perm, err := keyspace.NewPermutation(described(row), row.PermutationKey)
 	if err != nil {
@@ -245,6 +258,10 @@ func nextOf(s *Space, all []*Space) (*Space, pb.Code) {
 }
 
 func (m *Model) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
+	if op.GetRetired() && m.servesLinks(op.Keyspace) {
+		return code(pb.Code_KEYSPACE_IN_USE)
+	}
+
 	s := m.Space(op.Keyspace)
 	if s == nil {
 		return code(pb.Code_KEYSPACE_NOT_FOUND)
@@ -261,6 +278,9 @@ func (m *Model) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 	}
 	if op.Restricted != nil {
 		s.Row.Restricted = *op.Restricted
+	}
+	if op.Retired != nil {
+		s.Row.Retired = *op.Retired
 	}
 	if op.AcceptLostRedemptions && s.Row.Redeemable {
 		c := m.codesOf(s.Row.Name)
@@ -299,6 +319,9 @@ func patterns(row *pb.Keyspace) []string {
 		places = append(places, row.Alphabet)
 	}
 
+	if row.NoLeadingZero {
+		places[len(row.Prefix)] = strings.ReplaceAll(row.Alphabet, "0", "")
+	}
 	if row.Check {
 		places = append(places, row.Alphabet)
 	}

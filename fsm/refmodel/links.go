@@ -81,7 +81,9 @@ func (m *Model) keyOfNewLink(op *pb.CreateLink) (string, pb.Code) {
 		return "", pb.Code_STANDALONE
 	case op.TakenKey != "":
 		return m.folded(op.TakenKey), m.checkTaken(op)
-	case op.FindIfExists && op.Generated == nil:
+	case m.isRetired(op.Keyspace):
+		return "", pb.Code_KEYSPACE_RETIRED
+	case op.Generated == nil && (op.FindIfExists || m.since(14)):
 		return "", pb.Code_GENERATED_KEY_BOUND
 	}
 	return op.Generated.GetKey(), m.checkGenerated(op.Keyspace, op.Generated)

@@ -217,9 +217,7 @@ func (m *Model) continues(b *backup) bool {
 // inherit gives a length of the backup the settings of the one before it. It returns how many
 // of its positions that one has burned in advance.
 func (s *Space) inherit(previous *Space) (burned uint64) {
-	s.Row.Grow = previous.Row.Grow
-	s.Row.Restricted = previous.Row.Restricted
-	s.Row.RequireReceipt = previous.Row.RequireReceipt
+	copySettings(s.Row, previous.Row)
 	s.Row.NextBurned = max(s.Row.NextBurned, minus(previous.Row.NextBurned, s.Perm.Size()))
 	return min(previous.Row.NextBurned, s.Perm.Size())
 }

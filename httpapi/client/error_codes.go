@@ -77,6 +77,8 @@ const (
 	CodeTooManyDomains     = "too_many_domains"
 	CodeKeyspaceExists     = "keyspace_exists"
 	CodeKeyspacesMeet      = "keyspaces_meet"
+	CodeKeyspaceRetired    = "keyspace_retired"
+	CodeKeyspaceInUse      = "keyspace_in_use"
 	CodeTooManyKeyspaces   = "too_many_keyspaces"
 	CodeWrongCluster       = "wrong_cluster"
 	CodeTooManyWebhooks    = "too_many_webhooks"

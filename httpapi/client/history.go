@@ -38,12 +38,15 @@ type LinkHistory struct {
 
 // laterFields are the fields of requests that older nodes lack, with what that means.
 var laterFields = map[string]string{
-	"history":        "This node cannot keep the history of a link",
-	"paused":         "This node cannot pause links",
-	"standalone":     "This node cannot create standalone key spaces",
-	"try_lower_case": "This node cannot try aliases in lower case",
-	"keyspace":       "This node cannot give a domain a key space",
-	"revoke_issued":  "This node can neither preview an exclusion nor leave issued codes alone",
+	"history":         "This node cannot keep the history of a link",
+	"paused":          "This node cannot pause links",
+	"standalone":      "This node cannot create standalone key spaces",
+	"no_leading_zero": "This node cannot leave out keys with a leading zero",
+	"retired":         "This node cannot retire key spaces",
+	"dry_run":         "This node cannot do a dry run",
+	"try_lower_case":  "This node cannot try aliases in lower case",
+	"keyspace":        "This node cannot give a domain a key space",
+	"revoke_issued":   "This node can neither preview an exclusion nor leave issued codes alone",
 }
 
 // explainOldNode turns the refusal of a node that is too old to know a field into the one that

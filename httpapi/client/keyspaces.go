@@ -61,6 +61,8 @@ type Keyspace struct {
 	RequireReceipt     bool        `json:"require_receipt,omitempty"` // as in NewKeyspace
 	Redeemable         bool        `json:"redeemable,omitempty"`      // as in NewKeyspace
 	Standalone         bool        `json:"standalone,omitempty"`      // as in NewKeyspace
+	NoLeadingZero      bool        `json:"no_leading_zero,omitempty"` // as in NewKeyspace
+	Retired            bool        `json:"retired,omitempty"`         // as in KeyspaceChanges
 	Codes              *CodeCounts `json:"codes,omitempty"`           // if Redeemable
 	// RedemptionsLost means that the key space refuses to redeem; see
 	// KeyspaceChanges.AcceptLostRedemptions.
@@ -68,6 +70,10 @@ type Keyspace struct {
 	// Note says which words of the blocklist were skipped, and which key spaces this one keeps
 	// from growing. Only CreateKeyspace sets it.
 	Note string `json:"note,omitempty"`
+	// Examples are a few keys of this form, which are not issued. Exists tells that the key space
+	// exists already. Only a dry run sets them.
+	Examples []string `json:"examples,omitempty"`
+	Exists   bool     `json:"exists,omitempty"`
 }
 
 // deriveCounts sets Issued and Left if the node was too old to send them. A newer node has only
@@ -101,11 +107,25 @@ type Length struct {
 	Used   uint64 `json:"used"`
 }
 
-// Keyspaces returns all key spaces.
+// Keyspaces returns the key spaces that are not retired.
 func (c *Client) Keyspaces(ctx context.Context, opts ...Option) ([]Keyspace, error) {
+	return c.listKeyspaces(ctx, nil, opts)
+}
+
+// AllKeyspaces returns all key spaces, including the retired ones.
+func (c *Client) AllKeyspaces(ctx context.Context, opts ...Option) ([]Keyspace, error) {
+	spaces, err := c.listKeyspaces(ctx, url.Values{"all": {"true"}}, opts)
+	if HasCode(err, CodeInvalidRequest) {
+		// An older node refuses the parameter. Its cluster cannot have retired key spaces.
+		return c.Keyspaces(ctx, opts...)
+	}
+	return spaces, err
+}
+
+func (c *Client) listKeyspaces(ctx context.Context, query url.Values, opts []Option) ([]Keyspace, error) {
 	list, err := read[struct {
 		Keyspaces []Keyspace `json:"keyspaces"`
-	}](ctx, c, "/v1/keyspaces", nil, opts)
+	}](ctx, c, "/v1/keyspaces", query, opts)
 	for i := range list.Keyspaces {
 		list.Keyspaces[i].deriveCounts()
 	}
@@ -144,6 +164,12 @@ type NewKeyspace struct {
 	// Standalone allows keys of any form, even that of another key space. They get no links,
 	// and are unique only within this key space.
 	Standalone bool `json:"standalone,omitempty"`
+	// NoLeadingZero leaves out the keys that have 0 as their first character after the prefix, so
+	// that keys of digits fit an integer column. The alphabet must start with 0.
+	NoLeadingZero bool `json:"no_leading_zero,omitempty"`
+	// DryRun creates nothing. The result, or the error, is the one that the creation would have,
+	// with Keyspace.Examples.
+	DryRun bool `json:"dry_run,omitempty"`
 }
 
 // CreateKeyspace creates a key space, or returns the existing one if it is the same. The error
@@ -167,11 +193,19 @@ type KeyspaceChanges struct {
 	// of a backup from another log. Codes whose redemptions were lost can then be redeemed a
 	// second time.
 	AcceptLostRedemptions bool `json:"accept_lost_redemptions,omitempty"`
+	// Retired makes the key space refuse to issue keys, with CodeKeyspaceRetired, and hides it from
+	// Keyspaces. Its links and codes keep working. The key space "default", and one that a domain
+	// uses, cannot be retired: the error has CodeKeyspaceInUse.
+	Retired *bool `json:"retired,omitempty"`
 }
 
 // UpdateKeyspace changes a key space.
 func (c *Client) UpdateKeyspace(ctx context.Context, name string, changes KeyspaceChanges, opts ...Option) (Keyspace, error) {
-	return withCounts(write[Keyspace](ctx, c, http.MethodPatch, "/v1/keyspaces/"+url.PathEscape(name), changes, opts))
+	changed, err := write[Keyspace](ctx, c, http.MethodPatch, "/v1/keyspaces/"+url.PathEscape(name), changes, opts)
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		refusal.explainOldNode()
+	}
+	return withCounts(changed, err)
 }
 
 // KeyTable is one of the two key tables of a key space.

@@ -162,5 +162,11 @@ const (
 	ExclusionPreviews = 14 // ExcludeKeys as a dry run
 )
 
+// The changes of version 14 to key spaces.
+const (
+	NoLeadingZero = 14 // key spaces whose keys do not start with 0
+	Retirement    = 14 // retired key spaces; a new link that lacks its generated key is retried with one
+)
+
 // Of returns the version that a cluster uses.
 func Of(state *pb.ClusterState) uint32 { return max(state.Version, First) }

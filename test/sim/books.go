@@ -32,6 +32,7 @@ type balance struct {
 // check takes a key in a healthy cluster, and compares the balance with the last one.
 func (b *books) check(w *world) {
 	before, in := b.last, w.office()
+	retirementOverlaps := w.watchRetirements()
 	if b.last = (balance{}); in.leader == nil || !b.take(w, in.leader) {
 		return
 	}
@@ -40,6 +41,9 @@ func (b *books) check(w *world) {
 	a := w.send(in.leader, wire.Request{Method: http.MethodGet, Path: "/v1/keyspaces/" + booked, Timeout: patience})
 	if a.Status != http.StatusOK || a.Decode(&now) != nil || !b.take(w, in.leader) || w.office() != in {
 		return // the leader was handing over
+	}
+	if retirementOverlaps() {
+		return
 	}
 	now.missing = now.Used - now.Buffered - (b.given - 1)
 	if why := now.fault(before, b.doubtful, w.plan.profile.graceful); why != "" {
@@ -53,10 +57,11 @@ func (b *books) check(w *world) {
 // checkCounters compares what each node says with the keys that the user has (P14). The leader has not yet reported the
 // newest of them to the log.
 func (b *books) checkCounters(w *world, in office) {
+	retirementOverlaps := w.watchRetirements()
 	for _, p := range w.alive() {
 		c := oracle.Counters{Node: p.member.id}
 		a := w.send(p, wire.Request{Method: http.MethodGet, Path: "/v1/keyspaces/" + booked, Timeout: patience})
-		if a.Status != http.StatusOK || a.Decode(&c) != nil || w.office() != in {
+		if a.Status != http.StatusOK || a.Decode(&c) != nil || w.office() != in || retirementOverlaps() {
 			return
 		}
 
@@ -72,7 +77,7 @@ func (b *books) checkCounters(w *world, in office) {
 func (w *world) readCounters() {
 	for _, p := range w.alive() {
 		var list struct{ Keyspaces []oracle.Counters }
-		a := w.send(p, wire.Request{Method: http.MethodGet, Path: "/v1/keyspaces", Timeout: patience})
+		a := w.send(p, wire.Request{Method: http.MethodGet, Path: "/v1/keyspaces?all=true", Timeout: patience})
 		if a.Decode(&list) != nil || len(list.Keyspaces) == 0 {
 			w.violate("counters", "%s lists no key spaces: %d %.200s", p.name, a.Status, a.Body)
 		}

@@ -37,11 +37,16 @@ func (v *printer) work(p *process) {
 	if v.spaces == 0 || v.spaces < 3 && v.random.IntN(15) == 0 {
 		v.spaces++
 		name := fmt.Sprint("p", v.spaces)
+		size, noLeadingZero := 1_000_000, v.random.IntN(2) == 0
+		if noLeadingZero {
+			size = 900_000
+		}
 		v.w.send(p, wire.Request{
 			Method:  http.MethodPost,
 			Path:    "/v1/keyspaces",
 			Timeout: patience,
-			Body:    wire.Object("name", name, "alphabet", "digits", "length", 6, "prefix", name+"-", "grow", v.random.IntN(2) == 0, "floor", 1_000_000-3000),
+			Body: wire.Object("name", name, "alphabet", "digits", "length", 6, "prefix", name+"-",
+				"no_leading_zero", noLeadingZero, "grow", v.random.IntN(2) == 0, "floor", size-3000),
 		})
 		return
 	}

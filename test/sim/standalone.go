@@ -21,7 +21,8 @@ const (
 // pinsAtFirst is how many keys pins and campaign have when they are made. Most runs use them up, so that they grow.
 const pinsAtFirst = 3000
 
-// inviteToKeys starts a user of standalone key spaces, and an admin who excludes keys of these and of the default one.
+// inviteToKeys starts a user of standalone key spaces, an admin who excludes keys of these and of the default one, and
+// one who retires key spaces.
 func (w *world) inviteToKeys(working *sync.WaitGroup, stop <-chan struct{}) {
 	spaces := []string{pins, campaign, twin}
 	if w.plan.profile.restores { // the model needs memory for each key that is burned, and twin would have millions
@@ -39,6 +40,9 @@ func (w *world) inviteToKeys(working *sync.WaitGroup, stop <-chan struct{}) {
 
 	admin := &excluder{client: w.newKeyClient(1), spaces: append([]string{"", ""}, spaces...), mayBeRevoked: map[string]bool{}}
 	working.Go(func() { admin.every(stop, 700*time.Millisecond, admin.work) })
+
+	seasonal := &retirer{client: w.newKeyClient(2)}
+	working.Go(func() { seasonal.every(stop, 2*time.Second, seasonal.work) })
 }
 
 func (w *world) newKeyClient(n int) client {

@@ -38,6 +38,7 @@ type world struct {
 	log     func(id string) hclog.Logger
 
 	recoveries atomic.Int32 // that have begun
+	retiring   atomic.Int32 // odd while the retirer changes a key space
 
 	mu         sync.Mutex
 	members    []*member // in the order of their first start; never shrinks

@@ -70,7 +70,7 @@ paths:
 
         The keys of a redeemable key space are codes. Send an `Idempotency-Key` for them: if the response is lost, they are issued anyway.
       parameters: [Idempotency-Key, PreferBuffered]
-      x-codes: [wrong_domain, not_acceptable, not_redeemable, invalid_times, keyspace_not_found, keyspace_exhausted, idempotency_mismatch, too_many_records]
+      x-codes: [wrong_domain, not_acceptable, not_redeemable, invalid_times, keyspace_not_found, keyspace_exhausted, keyspace_retired, idempotency_mismatch, too_many_records]
       requestBody:
         content:
           application/json: {schema: TakeKeys, example: {count: 2}}
@@ -306,7 +306,7 @@ paths:
         a majority of the nodes has stored the link.
       parameters: [Idempotency-Key]
       x-codes: [invalid_url, invalid_alias, invalid_times, alias_taken, keyspace_redeemable, keyspace_standalone, key_not_taken, key_bound, invalid_receipt, receipt_required, too_many_links, not_in_keyspace,
-        keyspace_not_found, keyspace_exhausted, idempotency_mismatch, too_many_records]
+        keyspace_not_found, keyspace_exhausted, keyspace_retired, idempotency_mismatch, too_many_records]
       requestBody:
         required: true
         content:
@@ -599,7 +599,7 @@ paths:
       summary: Add a domain
       description: Its host then serves only its own links. There can be 1,000 domains besides the default one.
       parameters: [Idempotency-Key]
-      x-codes: [invalid_url, domain_exists, too_many_domains, keyspace_not_found, keyspace_redeemable, keyspace_standalone, idempotency_mismatch, too_many_records]
+      x-codes: [invalid_url, domain_exists, too_many_domains, keyspace_not_found, keyspace_retired, keyspace_redeemable, keyspace_standalone, idempotency_mismatch, too_many_records]
       requestBody:
         required: true
         content:
@@ -624,7 +624,7 @@ paths:
       summary: Change a domain
       description: Fields that are absent stay as they are. The name `default` stands for the default domain.
       parameters: [HostName, Idempotency-Key]
-      x-codes: [invalid_url, domain_not_found, keyspace_not_found, keyspace_redeemable, keyspace_standalone, idempotency_mismatch, too_many_records]
+      x-codes: [invalid_url, domain_not_found, keyspace_not_found, keyspace_retired, keyspace_redeemable, keyspace_standalone, idempotency_mismatch, too_many_records]
       requestBody:
         required: true
         content:
@@ -767,10 +767,10 @@ paths:
       tags: [key spaces]
       operationId: listKeyspaces
       summary: List key spaces
-      parameters: [Consistency]
+      parameters: [AllKeyspaces, Consistency]
       responses:
         '200':
-          description: All key spaces.
+          description: The key spaces.
           content:
             application/json: {schema: Keyspaces, example: {keyspaces: [&keyspace {name: default,
               alphabet: 0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz, length: 6, size: 56800235584,
@@ -782,7 +782,7 @@ paths:
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Create a key space
       description: |
-        A key space cannot be deleted, and only `grow`, `require_receipt`, `restricted` and `floor` can be changed. A definition that could produce keys of another key space is refused, unless one of the two is `standalone`.
+        A key space cannot be deleted, and only `grow`, `require_receipt`, `restricted`, `retired` and `floor` can be changed. A definition that could produce keys of another key space is refused, unless one of the two is `standalone`.
       parameters: [Idempotency-Key]
       x-codes: [invalid_keyspace, keyspace_exists, keyspaces_meet, too_many_keyspaces, idempotency_mismatch, too_many_records]
       requestBody:
@@ -797,7 +797,7 @@ paths:
               check: true, size: 1125899906842624, issued: 0, left: 1125899906842624, burned: 0, excluded: 0, blocked: 0, aliases: 0,
               generated: 0, unused: 0, used: 0, returned: 0, buffered: 0, lost: 0, rate: 0, exhausted_in_seconds: null}}
         '200':
-          description: An identical key space already exists.
+          description: An identical key space already exists, or the request was a dry run.
           content:
             application/json: {schema: Keyspace, example: *vouchers}
   /v1/keyspaces/{name}:
@@ -818,7 +818,7 @@ paths:
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Change the settings of a key space
       parameters: [Name, Idempotency-Key]
-      x-codes: [keyspace_not_found, invalid_keyspace, idempotency_mismatch, too_many_records]
+      x-codes: [keyspace_not_found, invalid_keyspace, keyspace_in_use, idempotency_mismatch, too_many_records]
       requestBody:
         required: true
         content:
@@ -1390,7 +1390,7 @@ paths:
         `GET /rest/v3/short-urls/shorten?apiKey=TOKEN&longUrl=URL` does the same. With `format=txt`, it returns only the short URL. The token
         is then in the logs of every proxy on the way.
       parameters: [Idempotency-Key]
-      x-codes: [invalid_url, invalid_alias, invalid_times, alias_taken, too_many_links, keyspace_exhausted, keyspace_not_found, keyspace_redeemable, keyspace_standalone,
+      x-codes: [invalid_url, invalid_alias, invalid_times, alias_taken, too_many_links, keyspace_exhausted, keyspace_not_found, keyspace_retired, keyspace_redeemable, keyspace_standalone,
         idempotency_mismatch, too_many_records]
       requestBody:
         required: true
@@ -1927,6 +1927,7 @@ components:
     WebhookID: {name: id, in: path, required: true, schema: {type: string}, example: wh_k3tq7mzp2a}
     File: {name: file, in: path, required: true, schema: {type: string}, example: app.js}
     Keyspace: {name: keyspace, in: query, schema: {type: string, default: default}}
+    AllKeyspaces: {name: all, in: query, description: Whether retired key spaces are listed too., schema: {type: boolean, default: false}}
     Consistency:
       name: consistency
       in: query
@@ -2861,6 +2862,7 @@ components:
         prefix: {type: string}
         check: {type: boolean, description: 'Whether keys end with a check character that detects typing errors (Luhn mod N).'}
         case_insensitive: {type: boolean, description: 'Whether keys work in upper and lower case. The letters of alphabet and prefix must then have one case, as in crockford32.'}
+        no_leading_zero: &noLeadingZero {type: boolean, description: 'Whether keys with 0 as their first character after the prefix are left out, so that keys of digits fit an integer column. The alphabet must start with 0.'}
         blocklist: {type: array, items: {type: string}, maxItems: 10000, description: 'Words that keys must not contain. Words that no key can contain, and those of fewer than 3 characters, are skipped. At most 1,000 may remain.'}
         grow: {type: boolean, description: 'Whether keys get one character longer when all are used. The default is true for the key space `default` and false for others.'}
         require_receipt: &requireReceipt {type: boolean, description: 'Whether each request that creates a link with a taken `key` needs the `receipt` that came with the key.'}
@@ -2868,6 +2870,7 @@ components:
         redeemable: {type: boolean, description: 'Whether the keys are codes, which are verified and redeemed. They get no links, and cannot be returned.'}
         standalone: &standalone {type: boolean, description: 'Whether the keys get no links, and are unique only within this key space. They may then have any form, and keep no other key space from growing.'}
         floor: {type: integer, minimum: 0, description: 'Keys below this position are never issued. To recreate a key space that was lost in a recovery or a restore, set it above all keys issued so far.'}
+        dry_run: {type: boolean, description: 'True creates nothing. The response is the key space as it would be, with `examples`, or the error that the creation would get.'}
     KeyspaceChanges:
       type: object
       additionalProperties: false
@@ -2875,6 +2878,7 @@ components:
         grow: {type: boolean, description: Whether keys get one character longer when all are used.}
         require_receipt: *requireReceipt
         restricted: *restricted
+        retired: &retired {type: boolean, description: 'Whether the key space issues no keys, and is only listed with `all=true`. Its links and codes keep working. `default`, and a key space that a domain uses, cannot be retired.'}
         accept_lost_redemptions: {type: boolean, description: 'True lets a key space with `redemptions_lost` redeem again. Codes whose redemptions were lost can then be redeemed a second time.'}
         floor: {type: integer, minimum: 0, description: 'No key below this position is issued from now on. This cannot be undone.'}
     Keyspace:
@@ -2893,7 +2897,11 @@ components:
         codes: {$ref: '#/components/schemas/CodeCounts'}
         redemptions_lost: *redemptionsLost
         standalone: *standalone
+        no_leading_zero: *noLeadingZero
+        retired: *retired
         note: {type: string, description: 'Which words of the blocklist were skipped, and which key spaces this one keeps from growing. Only in the response to a creation.'}
+        examples: {type: array, items: {type: string}, description: 'A few keys of this form, which are not issued. Only in the response to a dry run.'}
+        exists: {type: boolean, description: Whether the key space exists already. Only in the response to a dry run.}
         size: {type: integer}
         issued: {type: integer, description: 'Keys that callers and links have received, and have not returned. Those of the last second before a leader crashed count as `lost`.'}
         issued_uncertain: {type: integer, description: 'The part of `issued` that an earlier release has used. It may include burned and blocked keys, and aliases.'}

@@ -136,9 +136,18 @@ export class Client {
     return withCounts(await this.#read(keyspacePath(name), "alphabet", options));
   }
 
-  /** Resolves to all key spaces with their counters. */
-  async keyspaces(options: ReadOptions = {}): Promise<Keyspace[]> {
-    return (await this.#read<{ keyspaces: Keyspace[] }>("/v1/keyspaces", "keyspaces", options)).keyspaces.map(withCounts);
+  /** Resolves to the key spaces with their counters. `all` includes the retired ones. */
+  async keyspaces(options: ReadOptions & { all?: boolean } = {}): Promise<Keyspace[]> {
+    const { all, signal } = readOptions(options as ChangeOptions & { all?: boolean }, "all", ...common);
+    const target = all ? "/v1/keyspaces?all=true" : "/v1/keyspaces";
+    try {
+      return (await this.#read<{ keyspaces: Keyspace[] }>(target, "keyspaces", { signal })).keyspaces.map(withCounts);
+    } catch (error) {
+      if (!all || !(error instanceof KgsError && error.code === "invalid_request")) throw error;
+    }
+
+    // An older node refuses the parameter. Its cluster cannot have retired key spaces.
+    return this.keyspaces({ signal });
   }
 
   /** Resolves to the state of a code. It reserves nothing: only `redeem` decides who gets a valid code. */

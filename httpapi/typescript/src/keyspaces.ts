@@ -44,6 +44,8 @@ export interface Keyspace {
   prefix?: string;
   check?: boolean;
   case_insensitive?: boolean;
+  /** No key has 0 as its first character after the prefix. */
+  no_leading_zero?: boolean;
   blocked_words?: number;
   grows?: boolean;
   /** Why it cannot grow although `grows` is set. */
@@ -53,6 +55,8 @@ export interface Keyspace {
   restricted?: boolean;
   require_receipt?: boolean;
   standalone?: boolean;
+  /** It issues no keys, but its links and codes keep working. */
+  retired?: boolean;
   redeemable?: boolean;
   /** Set if it is redeemable. */
   codes?: CodeCounts;

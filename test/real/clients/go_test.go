@@ -80,6 +80,8 @@ func runInGo(ctx context.Context, c *client.Client, o order) (r result, err erro
 		return result{Keyspaces: []client.Keyspace{space}}, err
 	case "keyspaces":
 		r.Keyspaces, err = c.Keyspaces(ctx)
+	case "all keyspaces":
+		r.Keyspaces, err = c.AllKeyspaces(ctx)
 	case "create":
 		return oneLine(c.CreateLink(ctx, o.Links[0], once))
 	case "batch":

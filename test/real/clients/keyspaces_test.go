@@ -171,4 +171,24 @@ func (s subject) keyspaces(cases *group, front *proxy) {
 		link := client.NewLink{URL: "https://example.org/", Keyspace: space}
 		s.want(t, order{Op: "create", Links: []client.NewLink{link}}, failed, "keyspace_standalone")
 	})
+
+	cases.run("a retired key space is listed only on request", func(t *testing.T) {
+		space := client.NewKeyspace{Name: "retired-" + s.name, Alphabet: "digits", Length: 6, Standalone: true, NoLeadingZero: true}
+		if _, err := s.admin.CreateKeyspace(t.Context(), space); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := s.admin.UpdateKeyspace(t.Context(), space.Name, client.KeyspaceChanges{Retired: new(true)}); err != nil {
+			t.Fatal(err)
+		}
+		s.want(t, order{Op: "take", Keyspace: space.Name, Count: 1}, failed, "keyspace_retired")
+
+		isIt := func(k client.Keyspace) bool { return k.Name == space.Name }
+		if spaces := s.want(t, order{Op: "keyspaces"}, ok, "").Keyspaces; slices.ContainsFunc(spaces, isIt) {
+			t.Errorf("got %+v, want no %s", spaces, space.Name)
+		}
+		all := s.want(t, order{Op: "all keyspaces"}, ok, "").Keyspaces
+		if at := slices.IndexFunc(all, isIt); at < 0 || !all[at].Retired || !all[at].NoLeadingZero {
+			t.Errorf("got %+v, want %s, retired and without a leading zero", all, space.Name)
+		}
+	})
 }

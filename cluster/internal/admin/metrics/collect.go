@@ -67,6 +67,7 @@ var (
 	handedOut    = describe("keys_handed_out_total", prometheus.CounterValue, "Keys that this process handed out from its buffer.", "keyspace")
 	keyLength    = describe("keyspace_length", prometheus.GaugeValue, "Length of new keys, without prefix and check character.", "keyspace")
 	keysGrow     = describe("keyspace_grows", prometheus.GaugeValue, "1 if the key space continues with longer keys when it runs out.", "keyspace")
+	keysRetired  = describe("keyspace_retired", prometheus.GaugeValue, "1 if the key space is retired. It then lacks kgs_keys_free_ratio, kgs_keys_exhaustion_seconds and kgs_buffer_target_keys, so that no alert asks for more keys.", "keyspace")
 
 	codesIssued     = describe("codes_issued", prometheus.GaugeValue, "Codes that a redeemable key space has issued.", "keyspace")
 	codesRedeemed   = describe("codes_redeemed", prometheus.GaugeValue, "Codes without a use left.", "keyspace")
@@ -79,7 +80,7 @@ var (
 func (keyspaceCollector) Describe(ch chan<- *prometheus.Desc) {
 	sendDescs(ch, keysSize, keysIssued, keysLeft, keysBurned, keysExcluded, keysBlocked, keysAliases, keysFree, exhaustion)
 	sendDescs(ch, keysReturned, returnedWait)
-	sendDescs(ch, keysUnused, keysUsed, keysLost, keysRegained, keysBuffered, bufferTarget, bufferLeases, handedOut, keyLength, keysGrow)
+	sendDescs(ch, keysUnused, keysUsed, keysLost, keysRegained, keysBuffered, bufferTarget, bufferLeases, handedOut, keyLength, keysGrow, keysRetired)
 	sendDescs(ch, codesIssued, codesRedeemed, codesRevoked, redemptions, redemptionsLost)
 }
 
@@ -107,6 +108,7 @@ func (c keyspaceCollector) Collect(ch chan<- prometheus.Metric) {
 		keysRegained.send(ch, float64(stats.Regained), stats.Name)
 		keyLength.send(ch, float64(stats.Length), stats.Name)
 		keysGrow.send(ch, oneIf(stats.Grows), stats.Name)
+		keysRetired.send(ch, oneIf(stats.Retired), stats.Name)
 		if counts := stats.Codes.GetCounts(); stats.Codes != nil {
 			codesIssued.send(ch, float64(counts.GetIssued()), stats.Name)
 			codesRedeemed.send(ch, float64(counts.GetRedeemed()), stats.Name)
@@ -118,7 +120,7 @@ func (c keyspaceCollector) Collect(ch chan<- prometheus.Metric) {
 		// Followers export these too: a counter that fell to 0 would look like a restart.
 		bufferLeases.send(ch, float64(b.Leases), stats.Name)
 		handedOut.send(ch, float64(b.Total), stats.Name)
-		if !leading {
+		if !leading || stats.Retired {
 			keysBuffered.send(ch, 0, stats.Name)
 			continue
 		}
@@ -138,6 +140,10 @@ func sendUsage(ch chan<- prometheus.Metric, stats keyrequests.KeyspaceStats) {
 	keysBlocked.send(ch, float64(stats.BlockedKeys), stats.Name)
 	keysAliases.send(ch, float64(stats.Aliases), stats.Name)
 
+	// Alerts watch these two, and a retired key space cannot run out.
+	if stats.Retired {
+		return
+	}
 	keysFree.send(ch, float64(stats.Left)/float64(stats.Size), stats.Name)
 	exhaustion.send(ch, secondsLeft(stats), stats.Name)
 }

@@ -33,6 +33,7 @@ var wireErrors = []error{
 	19: ErrRevoked,
 	20: ErrClock,
 	21: fsm.ErrNodeBarred,
+	22: fsm.ErrKeyspaceRetired,
 }
 
 // Code returns the number that identifies err in an RPC, or 0 if it has none. FromCode turns it

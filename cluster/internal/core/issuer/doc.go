@@ -13,8 +13,8 @@
 //   - A key space is exhausted if it has too few keys left and cannot grow to longer ones.
 //   - A peer is another node, which asks the leader for keys on behalf of its clients.
 //   - A borrower is a caller that may have keys on loan (Enter).
-//   - The leader is paused while it hands over leadership, restores a backup or raises a floor.
-//     It leases no keys and accepts no writes then.
+//   - The leader is paused while it hands over leadership, restores a backup, raises a floor or
+//     retires a key space. It leases no keys and accepts no writes then.
 //   - A sealed lease promises the log that none of its keys is handed out before the leader has
 //     broken the seal with another entry. So the log can prove that a new cluster has never
 //     issued a key, which it must to adopt another cluster's backup (seal.go).

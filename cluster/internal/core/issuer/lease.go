@@ -65,6 +65,10 @@ func (is *Issuer) refill(ctx context.Context, term uint64, space string, b *keyb
 	if is.cfg.Leadership.Paused() {
 		return false, failure.ErrNotLeader
 	}
+	// The log would refuse the lease. The buffer stays open, because Holds and WithoutKeys need it.
+	if is.cfg.Machine.IsRetired(space) {
+		return false, nil
+	}
 
 	count, handedOut := b.NextRefill(time.Now())
 	var result *pb.Result

@@ -3,6 +3,7 @@ package issuer
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
@@ -74,7 +75,7 @@ func (is *Issuer) lendLastKeys(ctx context.Context, loan *keybuf.Loan, count int
 // takeBuffered takes keys if this node leads and its buffer has them. It never waits, so it also
 // reports false if the seal must be broken first, which takes a log entry.
 func (is *Issuer) takeBuffered(space string, count int, to recipient) (grants []keybuf.Grant, ok bool) {
-	b, err := is.bufferOf(space)
+	b, err := is.bufferToTakeFrom(space)
 	if err != nil || is.mustBreakSeal(space) {
 		return nil, false
 	}
@@ -87,7 +88,7 @@ func (is *Issuer) takeBuffered(space string, count int, to recipient) (grants []
 // take takes count keys from the buffer. A request that is too large for the buffer gets a lease of
 // its own instead (takeOversize).
 func (is *Issuer) take(ctx context.Context, space string, count int, to recipient, wait WaitMode) ([]keybuf.Grant, error) {
-	b, err := is.bufferOf(space)
+	b, err := is.bufferToTakeFrom(space)
 	if err != nil {
 		return nil, err
 	}
@@ -117,6 +118,16 @@ func (is *Issuer) take(ctx context.Context, space string, count int, to recipien
 
 	is.reportIssued(space, grants, to)
 	return grants, err
+}
+
+// bufferToTakeFrom is bufferOf for a caller that wants keys. It refuses a retired key space.
+func (is *Issuer) bufferToTakeFrom(space string) (*keybuf.Buffer, error) {
+	// bufferOf comes first: only a leader knows that the key space is still retired.
+	b, err := is.bufferOf(space)
+	if err == nil && is.cfg.Machine.IsRetired(space) {
+		return nil, fmt.Errorf("%w: %q", fsm.ErrKeyspaceRetired, space)
+	}
+	return b, err
 }
 
 // popNoWait takes keys from the buffer, or returns ErrWouldWait if it has too few.

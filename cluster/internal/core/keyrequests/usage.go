@@ -60,6 +60,8 @@ type KeyspaceStats struct {
 	CaseInsensitive bool
 	Restricted      bool // as in KeyspaceRequest
 	RequireReceipt  bool // as in KeyspaceRequest
+	NoLeadingZero   bool // as in keyspace.Space
+	Retired         bool // as in KeyspaceChange
 	// Lengths lists the key lengths, shortest first. All but the last are fully generated.
 	Lengths []LengthStats
 	Grows   bool // whether it continues with longer keys when it runs out
@@ -112,6 +114,8 @@ func Usage(m *fsm.Machine, lengths []*pb.Keyspace, buffer keybuf.Stats, now time
 		Blocked:         len(newest.Blocklist),
 		Buffered:        uint64(buffer.Available),
 		Standalone:      newest.Standalone,
+		NoLeadingZero:   newest.NoLeadingZero,
+		Retired:         newest.Retired,
 	}
 
 	for _, row := range lengths {
@@ -134,11 +138,7 @@ func Usage(m *fsm.Machine, lengths []*pb.Keyspace, buffer keybuf.Stats, now time
 
 // addLength adds the row of one key length to the statistics.
 func (s *KeyspaceStats) addLength(row *pb.Keyspace) {
-	size := uint64(1)
-	for range row.Length {
-		size *= uint64(len(row.Alphabet))
-	}
-
+	size := fsm.SpaceOf(row).Size()
 	s.Lengths = append(s.Lengths, LengthStats{
 		Length: int(row.Length),
 		Size:   size,

@@ -36,7 +36,7 @@ func (l *Leader) burnsKeys(cmd *pb.Command) bool {
 	return true
 }
 
-// ProposePaused proposes a command that burns keys: a restore, or a floor (see burnsKeys). After
+// ProposePaused proposes a command that burns keys (see burnsKeys) or retires a key space. After
 // the command, the leader issues keys only from new leases, whatever the outcome of the proposal.
 //
 // The leader pauses, so it issues no keys and accepts no other commands. It returns all buffered

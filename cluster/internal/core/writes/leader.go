@@ -40,7 +40,7 @@ func (l *Leader) proposeAll(ctx context.Context, commands []*pb.Command, wait is
 	if _, err := l.Leadership.Leading(); err != nil {
 		return propose.FailAll(len(commands), err)
 	}
-	if len(commands) == 1 && l.burnsKeys(commands[0]) {
+	if len(commands) == 1 && (l.burnsKeys(commands[0]) || propose.Retires(commands[0])) {
 		return []propose.Answer{l.ProposePaused(ctx, commands[0])}
 	}
 

@@ -49,6 +49,9 @@ func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, policy key
 			p.dropToken(i)
 		case link.TakenKey != "":
 			l.prepareTakenKey(p, i)
+		case l.Machine.IsRetired(link.Keyspace):
+			// The state machine refuses it, unless it is a retry or finds an existing link.
+			p.dropToken(i)
 		case searches && policy == keyUnlessURLExists:
 			// The search will probably find an existing link, so this one gets no key yet.
 			p.dropToken(i)

@@ -63,9 +63,7 @@ func (p *plan) mergeRelated(backed []*pb.Keyspace) {
 // cluster had grown: the settings, and the positions that earlier floors have burned in
 // advance.
 func continueLength(row, previous *pb.Keyspace) {
-	row.Grow = previous.Grow
-	row.Restricted = previous.Restricted
-	row.RequireReceipt = previous.RequireReceipt
+	spacerow.Inherit(row, previous)
 
 	burned := min(previous.NextBurned, spacerow.Space(row).Size())
 	row.HighWaterMark = max(row.HighWaterMark, burned)

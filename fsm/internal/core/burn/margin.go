@@ -151,20 +151,10 @@ func NextLength(row *pb.Keyspace, all []*pb.Keyspace) (*pb.Keyspace, *pb.Result)
 	}
 
 	next := &pb.Keyspace{
-		Name:            row.Name,
-		Alphabet:        row.Alphabet,
-		Length:          row.Length + 1,
-		Prefix:          row.Prefix,
-		Check:           row.Check,
-		PermutationKey:  spacerow.NextPermutationKey(row.PermutationKey),
-		Blocklist:       row.Blocklist,
-		Grow:            row.Grow,
-		CaseInsensitive: row.CaseInsensitive,
-		RequireReceipt:  row.RequireReceipt,
-		Redeemable:      row.Redeemable,
-		Restricted:      row.Restricted,
-		Standalone:      row.Standalone,
+		Length:         row.Length + 1,
+		PermutationKey: spacerow.NextPermutationKey(row.PermutationKey),
 	}
+	spacerow.Inherit(next, row)
 
 	// NextBurned is the part of earlier floors and margins that lies in the new length. Existing
 	// aliases may be keys of that length. ClaimFrom starts the search that claims them.

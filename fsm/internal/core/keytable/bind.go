@@ -8,6 +8,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
 )
 
@@ -28,13 +29,12 @@ func (t *Tables) Assign(op *pb.CreateLink) (key string, refused *pb.Result) {
 	case op.TakenKey != "":
 		key = t.folding.Canonical(op.TakenKey)
 		refused = t.bindTaken(op, key)
-	case op.FindIfExists && op.Generated == nil:
-		// The leader expected a link with this URL to exist, so it sent no key. The link does not
-		// exist, and this refusal makes the leader retry with a key.
-		refused = refusal.New(pb.Code_GENERATED_KEY_BOUND, "none was given")
 	default:
 		key = op.Generated.GetKey()
-		refused = t.bindGenerated(op.Keyspace, op.Generated)
+		refused = t.refuseGenerated(op)
+		if refused == nil {
+			refused = t.bindGenerated(op.Keyspace, op.Generated)
+		}
 	}
 	if refused != nil {
 		return key, refused
@@ -53,10 +53,25 @@ func (t *Tables) Assign(op *pb.CreateLink) (key string, refused *pb.Result) {
 	return key, nil
 }
 
-// RefuseUnlessLinkable returns a refusal unless name is "" or the name of a key space whose keys
-// can get links.
+// refuseGenerated refuses a link that needs a generated key if its key space is retired, or if the
+// leader has sent no key.
+func (t *Tables) refuseGenerated(op *pb.CreateLink) *pb.Result {
+	if refused := t.refuseRetired(op.Keyspace); refused != nil {
+		return refused
+	}
+
+	// The leader sends no key if it expects a link with this URL to exist, or the key space to be
+	// retired. Neither is so, and this refusal makes the leader retry with a key.
+	if op.Generated == nil && (op.FindIfExists || t.tx.Uses(cmdset.Retirement)) {
+		return refusal.New(pb.Code_GENERATED_KEY_BOUND, "none was given")
+	}
+	return nil
+}
+
+// RefuseUnlessLinkable returns a refusal unless name is "" or the name of a key space from which
+// new links can get their keys.
 func (t *Tables) RefuseUnlessLinkable(name string) *pb.Result {
-	return cmp.Or(t.RefuseUnknown(name), t.refuseLinks(name))
+	return cmp.Or(t.RefuseUnknown(name), t.refuseLinks(name), t.refuseRetired(name))
 }
 
 // refuseLinks returns a refusal if the key space is redeemable or standalone, because such keys

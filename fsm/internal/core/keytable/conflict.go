@@ -39,6 +39,7 @@ func differences(first, last, wanted *pb.Keyspace) (found []string) {
 	compare("prefix", first.Prefix, wanted.Prefix)
 	compare("check", first.Check, wanted.Check)
 	compare("case_insensitive", first.CaseInsensitive, wanted.CaseInsensitive)
+	compare("no_leading_zero", first.NoLeadingZero, wanted.NoLeadingZero)
 	compare("redeemable", first.Redeemable, wanted.Redeemable)
 	compare("standalone", first.Standalone, wanted.Standalone)
 	if !slices.Equal(first.Blocklist, wanted.Blocklist) {

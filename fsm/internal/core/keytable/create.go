@@ -36,19 +36,8 @@ func (t *Tables) Create(op *pb.CreateKeyspace) *pb.Result {
 		return t.createAgain(lengths, row, op.Floor)
 	}
 
-	if len(t.all) >= MaxSpaces {
-		return refusal.New(pb.Code_TOO_MANY_KEYSPACES, "there are %d", MaxSpaces)
-	}
-	if refused := t.refuseOverlap(row); refused != nil {
+	if refused := t.admit(row, op.Floor); refused != nil {
 		return refused
-	}
-
-	// Lost log entries may have created the same key space, and issued some of its keys. Command
-	// sets before Recoveries do not guard against that.
-	if t.tx.Uses(cmdset.Recoveries) {
-		if refused := t.guardAgainstLostTwin(row, op.Floor); refused != nil {
-			return refused
-		}
 	}
 
 	length, err := t.newLengthState(row)
@@ -62,6 +51,24 @@ func (t *Tables) Create(op *pb.CreateKeyspace) *pb.Result {
 	length.burnStart()
 	length.claimExistingAliases()
 	return &pb.Result{Keyspace: spacerow.WithoutSecret(row), Count: 1}
+}
+
+// admit refuses a new key space unless it can exist beside the others. It sets the position at
+// which the row starts, and changes nothing else.
+func (t *Tables) admit(row *pb.Keyspace, floor uint64) *pb.Result {
+	if len(t.all) >= MaxSpaces {
+		return refusal.New(pb.Code_TOO_MANY_KEYSPACES, "there are %d", MaxSpaces)
+	}
+	if refused := t.refuseOverlap(row); refused != nil {
+		return refused
+	}
+
+	// Lost log entries may have created the same key space, and issued some of its keys. Command
+	// sets before Recoveries do not guard against that.
+	if !t.tx.Uses(cmdset.Recoveries) {
+		return nil
+	}
+	return t.guardAgainstLostTwin(row, floor)
 }
 
 // createAgain answers a request to create a key space that exists. It succeeds if the key space
@@ -180,21 +187,14 @@ func (t *Tables) newKeyspaceRow(given *pb.Keyspace) (*pb.Keyspace, *pb.Result) {
 	}
 
 	row := &pb.Keyspace{
-		Name:            name,
-		Alphabet:        given.Alphabet,
-		Length:          given.Length,
-		Prefix:          given.Prefix,
-		Check:           given.Check,
-		PermutationKey:  given.PermutationKey,
-		Id:              t.tx.State.NextKeyspace,
-		CreatedAt:       t.tx.State.Clock,
-		Grow:            given.Grow,
-		CaseInsensitive: given.CaseInsensitive,
-		RequireReceipt:  given.RequireReceipt,
-		Redeemable:      given.Redeemable,
-		Restricted:      given.Restricted,
-		Standalone:      given.Standalone,
+		Id:             t.tx.State.NextKeyspace,
+		CreatedAt:      t.tx.State.Clock,
+		Length:         given.Length,
+		PermutationKey: given.PermutationKey,
 	}
+	spacerow.Inherit(row, given)
+	// Only Update retires a key space, because some must not be retired.
+	row.Retired = false
 
 	if err := spacerow.Space(row).Validate(); err != nil {
 		return nil, refusal.New(pb.Code_INVALID_KEYSPACE, "%v", err)

@@ -84,6 +84,8 @@
 //     alias as used there, even if the key has not been generated yet.
 //   - A redeemable key space holds vouchers (package codes). They are never buffered, and
 //     aliases ignore them.
+//   - A retired key space leases no keys, and gives none to new links. The keys that it has issued
+//     can still be bound and returned, and its form stays reserved.
 //   - No string can be a key of two key spaces, because all links are in one table. A new key
 //     space that overlaps with another one is refused. A standalone key space is exempt: its
 //     keys get no links, and aliases ignore it.

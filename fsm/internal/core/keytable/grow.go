@@ -74,6 +74,9 @@ func (t *Tables) Update(op *pb.UpdateKeyspace) *pb.Result {
 	// The row of the last length has the settings of the key space.
 	last := lastOf(lengths)
 
+	if op.GetRetired() && last.row.Name == spacerow.Default {
+		return refusal.New(pb.Code_KEYSPACE_IN_USE, "%q serves all requests that name no key space", last.row.Name)
+	}
 	if op.Floor > 0 {
 		mayGrow := spacerow.Grows(last.row)
 		if op.Grow != nil {
@@ -94,15 +97,22 @@ func (t *Tables) Update(op *pb.UpdateKeyspace) *pb.Result {
 	}
 	if op.Restricted != nil {
 		last.row.Restricted = *op.Restricted
-		last.dirty = true
-
-		// Other goroutines read this setting from a copy of the key spaces. These two lines make
-		// Publish replace that copy after the commit.
-		t.readers = nil
-		t.tx.Unpublished = true
+		t.republish(last)
+	}
+	if op.Retired != nil {
+		last.row.Retired = *op.Retired
+		t.republish(last)
 	}
 
 	return &pb.Result{Keyspace: spacerow.WithoutSecret(last.row)}
+}
+
+// republish records a change of a setting that other goroutines read from their copy of the key
+// spaces. It makes Publish replace that copy after the commit.
+func (t *Tables) republish(changed *lengthState) {
+	changed.dirty = true
+	t.readers = nil
+	t.tx.Unpublished = true
 }
 
 // burnStart burns the positions of a new length that lie below its high-water mark. The mark is

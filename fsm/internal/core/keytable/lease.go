@@ -1,6 +1,7 @@
 package keytable
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
@@ -26,7 +27,7 @@ func (t *Tables) Lease(op *pb.Lease) *pb.Result {
 	if refused != nil {
 		return refused
 	}
-	if refused := t.refuseRedeemable(op.Keyspace); refused != nil {
+	if refused := cmp.Or(t.refuseRedeemable(op.Keyspace), t.refuseRetired(op.Keyspace)); refused != nil {
 		return refused
 	}
 

@@ -55,6 +55,7 @@ func (l *lengthState) describe() spacerow.Length {
 		Redeemable: l.row.Redeemable,
 		Standalone: l.row.Standalone,
 		Restricted: l.row.Restricted,
+		Retired:    l.row.Retired,
 	}
 }
 

@@ -62,19 +62,12 @@ func (t *Tables) Publish() {
 	t.published.Store(spaces)
 }
 
-// formatOf returns a copy of a row that has only its id, its name and the format of its keys.
-// Readers in other goroutines keep the copy while commands change the row.
+// formatOf returns a copy of a row that has only its id, its length and its settings. Readers in
+// other goroutines keep the copy while commands change the row.
 func formatOf(row *pb.Keyspace) *pb.Keyspace {
-	return &pb.Keyspace{
-		Id:              row.Id,
-		Name:            row.Name,
-		Alphabet:        row.Alphabet,
-		Length:          row.Length,
-		Prefix:          row.Prefix,
-		Check:           row.Check,
-		CaseInsensitive: row.CaseInsensitive,
-		Standalone:      row.Standalone,
-	}
+	format := &pb.Keyspace{Id: row.Id, Length: row.Length}
+	spacerow.Inherit(format, row)
+	return format
 }
 
 // Published returns the key spaces for readers.

@@ -34,8 +34,11 @@ func (t *Tables) Redeemable() []uint32 { return spacerow.Redeemable(rowsOf(t.all
 // spans are the leased runs without the excluded keys. The caller stores them for the batch. It
 // does not store the grants, because each key with a blocked word can split a grant in two.
 func (t *Tables) LeaseCodes(op *pb.TakeCodes, count uint64) (_ *pb.Result, spans []keyspace.Run) {
-	lengths, _ := t.lengthsOf(op.Keyspace)
+	if refused := t.refuseRetired(op.Keyspace); refused != nil {
+		return refused, nil
+	}
 
+	lengths, _ := t.lengthsOf(op.Keyspace)
 	last := lastOf(lengths)
 	// A restore, or a recovery that adds a length, can leave the search for aliases pending, and
 	// then leases are refused. No alias can claim a code, so Generate ends that search at once.

@@ -127,6 +127,16 @@ func (t *Tables) RefuseUnknown(name string) *pb.Result {
 	return refused
 }
 
+// refuseRetired returns a refusal if the key space is retired. Every command that issues keys asks
+// it first. It returns nil for an unknown name.
+func (t *Tables) refuseRetired(name string) *pb.Result {
+	lengths := t.byName[name]
+	if lengths != nil && lastOf(lengths).row.Retired {
+		return refusal.New(pb.Code_KEYSPACE_RETIRED, "%q", name)
+	}
+	return nil
+}
+
 func lastOf(lengths []*lengthState) *lengthState { return lengths[len(lengths)-1] }
 
 // lengthByID returns the length with this id, or nil.

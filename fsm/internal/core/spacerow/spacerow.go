@@ -6,8 +6,9 @@
 //
 // A position is the number of a key within its length, and the secret permutation maps positions
 // to keys. A key space grows by adding a length. A redeemable one holds vouchers. A standalone one
-// has no links, and so may share keys with others. To fold a key is to give it its canonical case,
-// and to respell it is to correct look-alike characters that a person has typed.
+// has no links, and so may share keys with others. A retired one issues no keys. To fold a key is
+// to give it its canonical case, and to respell it is to correct look-alike characters that a
+// person has typed.
 package spacerow
 
 import (
@@ -33,6 +34,7 @@ func Space(row *pb.Keyspace) keyspace.Space {
 		Prefix:          row.Prefix,
 		Check:           row.Check,
 		CaseInsensitive: row.CaseInsensitive,
+		NoLeadingZero:   row.NoLeadingZero,
 	}
 }
 
@@ -184,7 +186,10 @@ type Length struct {
 	Blocklist  *keyspace.Blocklist
 	Redeemable bool
 	Standalone bool
-	Restricted bool // only the value of the last length applies
+
+	// Only the values of the last length apply.
+	Restricted bool
+	Retired    bool
 }
 
 // Redeemable returns the ids of the first lengths of the redeemable key spaces. Package codes

@@ -139,6 +139,17 @@ func (t *Table) RefuseDeletion(name string) *pb.Result {
 	return nil
 }
 
+// RefuseRetirement refuses to retire a key space from which a domain takes the keys of new links.
+func (t *Table) RefuseRetirement(space string) *pb.Result {
+	for _, name := range slices.Sorted(maps.Keys(t.rows)) {
+		if space != "" && t.rows[name].Keyspace == space {
+			return refusal.New(pb.Code_KEYSPACE_IN_USE,
+				"the domain %s uses it; first run 'kgs domains update %[1]s --keyspace NAME'", name)
+		}
+	}
+	return nil
+}
+
 // Delete deletes a domain and returns its row.
 func (t *Table) Delete(name string) *pb.Domain {
 	row := t.rows[name]

@@ -98,6 +98,9 @@ var methods = map[string]func(context.Context, *client.Client) error{
 	"CreateKeyspace": func(ctx context.Context, c *client.Client) error {
 		return second(c.CreateKeyspace(ctx, client.NewKeyspace{Name: "more", Alphabet: "base62", Length: 8}))
 	},
+	"AllKeyspaces": func(ctx context.Context, c *client.Client) error {
+		return second(c.AllKeyspaces(ctx))
+	},
 	"UpdateKeyspace": func(ctx context.Context, c *client.Client) error {
 		return second(c.UpdateKeyspace(ctx, "default", client.KeyspaceChanges{Grow: new(bool)}))
 	},

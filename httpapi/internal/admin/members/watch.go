@@ -155,7 +155,7 @@ func (w *watch) read(ctx context.Context) view {
 		now.status = now.statusFor(warnings.Viewer{Admin: true})
 	}
 	if seen.keyspacesErr == nil {
-		now.keyspaces = jsonLine(keys.NewSpacesJSON(seen.keyspaces))
+		now.keyspaces = jsonLine(keys.NewSpacesJSON(keys.WithoutRetired(seen.keyspaces)))
 	}
 	return now
 }

@@ -35,7 +35,7 @@ func (l *List) checkKeyspaces(f Facts) {
 
 // checkKeysLeft adds at most one warning: the more urgent one.
 func (l *List) checkKeysLeft(space cluster.KeyspaceStats, now time.Time) {
-	if space.Grows || space.Size == 0 {
+	if space.Grows || space.Retired || space.Size == 0 {
 		return
 	}
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -24,15 +25,18 @@ import (
 const maxWords = 10 * keyspace.MaxBlocklist
 
 // CreateSpace is POST /v1/keyspaces. It responds with 201, or with 200 if the same key space exists
-// already.
+// already, or if the request is a dry run.
 func (h *Handler) CreateSpace(ctx context.Context, c echo.Context) error {
-	raw, body, err := decodeKeyspace(c)
+	raw, dryRun, body, err := decodeKeyspace(c)
 	if err != nil {
 		return err
 	}
 	wanted, blocklistNote, err := h.resolveKeyspace(ctx, raw)
 	if err != nil {
 		return err
+	}
+	if dryRun {
+		return h.previewSpace(ctx, c, wanted, blocklistNote)
 	}
 
 	idem, err := access.Idempotency(c, body)
@@ -49,16 +53,28 @@ func (h *Handler) CreateSpace(ctx context.Context, c echo.Context) error {
 		return err
 	}
 
+	return respondKeyspace(c, created, h.creationNote(ctx, created, blocklistNote))
+}
+
+// creationNote returns what the admin should know about a key space that a request has created, or
+// has found to exist. It may be empty.
+func (h *Handler) creationNote(ctx context.Context, created cluster.CreatedKeyspace, blocklistNote string) string {
 	var notes []string
+	if created.Stats.Retired {
+		notes = append(notes, fmt.Sprintf(retiredNote, created.Stats.Name))
+	}
 	if blocklistNote != "" {
 		notes = append(notes, blocklistNote)
 	}
 	notes = append(notes, h.growthNotes(ctx, created.Stats)...)
-	return respondKeyspace(c, created, strings.Join(notes, "; "))
+	return strings.Join(notes, "; ")
 }
 
-// checkFlagsApplied returns an error if the request asked for a restricted or standalone key space,
-// and got an ordinary one. A custom httpapi.Service may ignore those fields.
+// retiredNote takes the name of a key space.
+const retiredNote = "%s is retired, and issues no keys until an admin runs 'kgs keyspace update %[1]s --retired=false'"
+
+// checkFlagsApplied returns an error if the key space lacks a setting that the request has asked
+// for. A custom httpapi.Service may ignore the settings that are newer than it.
 func checkFlagsApplied(wanted cluster.KeyspaceRequest, created cluster.KeyspaceStats) error {
 	if wanted.Restricted && !created.Restricted {
 		return problem.InvalidKeyspace.Errorf(
@@ -68,12 +84,16 @@ func checkFlagsApplied(wanted cluster.KeyspaceRequest, created cluster.KeyspaceS
 		return problem.InvalidKeyspace.Errorf(
 			"this node has no standalone key spaces, so %s is an ordinary one", wanted.Name)
 	}
+	if wanted.Space.NoLeadingZero && !created.NoLeadingZero {
+		return problem.InvalidKeyspace.Errorf(
+			"this node does not know no_leading_zero, so keys of %s can start with 0", wanted.Name)
+	}
 	return nil
 }
 
 // decodeKeyspace reads the request of CreateSpace, with the alphabet and the blocklist as the
 // client wrote them. It also returns the raw body, for the idempotency fingerprint.
-func decodeKeyspace(c echo.Context) (r cluster.KeyspaceRequest, body []byte, err error) {
+func decodeKeyspace(c echo.Context) (r cluster.KeyspaceRequest, dryRun bool, body []byte, err error) {
 	body, err = request.Decode(c, strictjson.NullIsAbsent,
 		strictjson.String("name", &r.Name),
 		strictjson.String("alphabet", &r.Space.Alphabet),
@@ -81,22 +101,24 @@ func decodeKeyspace(c echo.Context) (r cluster.KeyspaceRequest, body []byte, err
 		strictjson.String("prefix", &r.Space.Prefix),
 		strictjson.Bool("check", &r.Space.Check),
 		strictjson.Bool("case_insensitive", &r.Space.CaseInsensitive),
+		strictjson.Bool("no_leading_zero", &r.Space.NoLeadingZero),
 		strictjson.Strings("blocklist", &r.Blocklist).AtMost(maxWords),
 		strictjson.Bool("grow", &r.Grow),
 		strictjson.Bool("require_receipt", &r.RequireReceipt),
 		strictjson.Bool("redeemable", &r.Redeemable),
 		strictjson.Bool("restricted", &r.Restricted),
 		strictjson.Bool("standalone", &r.Standalone),
-		strictjson.Number("floor", &r.Floor))
+		strictjson.Number("floor", &r.Floor),
+		strictjson.Bool("dry_run", &dryRun))
 	if err != nil {
-		return r, nil, err
+		return r, false, nil, err
 	}
 
 	if len(r.Name) > fsm.MaxKeyspaceName {
-		return r, nil, problem.InvalidKeyspace.Errorf(
+		return r, false, nil, problem.InvalidKeyspace.Errorf(
 			"name %.80q: at most %d characters", r.Name, fsm.MaxKeyspaceName)
 	}
-	return r, body, nil
+	return r, dryRun, body, nil
 }
 
 // resolveKeyspace parses the alphabet and the blocklist of a request. note describes the words

@@ -28,7 +28,9 @@ func (h *Handler) growthNotes(ctx context.Context, created cluster.KeyspaceStats
 	}
 
 	for _, space := range all {
-		if space.GrowthBlocked == "" || space.Standalone {
+		// In a dry run, nothing blocks the growth yet.
+		isSetToGrow := space.Grows || space.GrowthBlocked != ""
+		if !isSetToGrow || space.Standalone || space.Retired {
 			continue
 		}
 
@@ -51,5 +53,6 @@ func formOf(k cluster.KeyspaceStats) keyspace.Space {
 		Prefix:          k.Prefix,
 		Check:           k.Check,
 		CaseInsensitive: k.CaseInsensitive,
+		NoLeadingZero:   k.NoLeadingZero,
 	}
 }

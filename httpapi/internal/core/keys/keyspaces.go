@@ -20,9 +20,17 @@ import (
 
 // ListSpaces is GET /v1/keyspaces.
 func (h *Handler) ListSpaces(ctx context.Context, c echo.Context) error {
+	all := c.QueryParam("all")
+	if all != "" && all != "true" && all != "false" {
+		return problem.Invalidf("all %.100q: want true or false", all)
+	}
+
 	spaces, err := h.Node.Keyspaces(ctx, request.Level(c))
 	if err != nil {
 		return err
+	}
+	if all != "true" {
+		spaces = WithoutRetired(spaces)
 	}
 
 	// A token that is limited to one key space does not see the others.
@@ -33,6 +41,13 @@ func (h *Handler) ListSpaces(ctx context.Context, c echo.Context) error {
 	}
 
 	return respond.JSON(c, http.StatusOK, NewSpacesJSON(spaces))
+}
+
+// WithoutRetired returns the key spaces that a list shows unless the client asks for all.
+func WithoutRetired(spaces []cluster.KeyspaceStats) []cluster.KeyspaceStats {
+	return slices.DeleteFunc(slices.Clone(spaces), func(space cluster.KeyspaceStats) bool {
+		return space.Retired
+	})
 }
 
 // GetSpace is GET /v1/keyspaces/{name}. access.Checker.EnterKeyspace has already refused a token
@@ -72,6 +87,7 @@ func decodeKeyspaceChange(c echo.Context) (change cluster.KeyspaceChange, body [
 		strictjson.Bool("grow", &change.Grow),
 		strictjson.Bool("require_receipt", &change.RequireReceipt),
 		strictjson.Bool("restricted", &change.Restricted),
+		strictjson.Bool("retired", &change.Retired),
 		strictjson.Number("floor", &change.Floor),
 		strictjson.Bool("accept_lost_redemptions", &change.AcceptLostRedemptions))
 	if err != nil {
@@ -123,6 +139,8 @@ func newKeyspaceJSON(stats cluster.KeyspaceStats) client.Keyspace {
 		RequireReceipt: stats.RequireReceipt,
 		Restricted:     stats.Restricted,
 		Standalone:     stats.Standalone,
+		NoLeadingZero:  stats.NoLeadingZero,
+		Retired:        stats.Retired,
 
 		Size:            stats.Size,
 		Generated:       stats.Generated,

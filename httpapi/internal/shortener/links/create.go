@@ -70,7 +70,13 @@ func explainAlias(m *fsm.Machine, id string, refusal error) error {
 }
 
 // keyspaceFaults are the refusals that another key space would avoid.
-var keyspaceFaults = []error{fsm.ErrKeyspaceExhausted, fsm.ErrKeyspaceNotFound, fsm.ErrStandalone, fsm.ErrRedeemable}
+var keyspaceFaults = []error{
+	fsm.ErrKeyspaceExhausted,
+	fsm.ErrKeyspaceNotFound,
+	fsm.ErrKeyspaceRetired,
+	fsm.ErrStandalone,
+	fsm.ErrRedeemable,
+}
 
 // explainKeyspace adds to the refusal of a key space that the link's domain has chosen it. It
 // returns other errors, and nil, as they are.

@@ -108,6 +108,8 @@ var (
 	TooManyDomains   = kindOf(fsm.ErrTooManyDomains, http.StatusConflict, "too_many_domains")
 	KeyspaceExists   = kindOf(fsm.ErrKeyspaceExists, http.StatusConflict, "keyspace_exists")
 	KeyspacesMeet    = kindOf(fsm.ErrKeyspacesMeet, http.StatusConflict, "keyspaces_meet")
+	KeyspaceRetired  = kindOf(fsm.ErrKeyspaceRetired, http.StatusConflict, "keyspace_retired")
+	KeyspaceInUse    = kindOf(fsm.ErrKeyspaceInUse, http.StatusConflict, "keyspace_in_use")
 	TooManyKeyspaces = kindOf(fsm.ErrTooManyKeyspaces, http.StatusConflict, "too_many_keyspaces")
 	WrongCluster     = newKind(http.StatusConflict, "wrong_cluster", "The node belongs to another cluster")
 

@@ -173,9 +173,17 @@ class Client:
         """Return a key space with its counters."""
         return self._read(_keyspace_path(name), "alphabet", decode_keyspace)
 
-    def keyspaces(self) -> list[Keyspace]:
-        """Return all key spaces with their counters."""
-        return self._read("/v1/keyspaces", "keyspaces", lambda data: [decode_keyspace(k) for k in data["keyspaces"]])
+    def keyspaces(self, *, all: bool = False) -> list[Keyspace]:
+        """Return the key spaces with their counters. all includes the retired ones."""
+        target = "/v1/keyspaces?all=true" if all else "/v1/keyspaces"
+        try:
+            return self._read(target, "keyspaces", lambda data: [decode_keyspace(k) for k in data["keyspaces"]])
+        except KgsError as error:
+            if not all or error.code != "invalid_request":
+                raise
+
+        # An older node refuses the parameter. Its cluster cannot have retired key spaces.
+        return self.keyspaces()
 
     def verify(self, code: str, *, keyspace: str | None = None) -> Code:
         """Return the state of a code. This reserves nothing: only redeem decides who gets a valid code."""

@@ -46,6 +46,7 @@ const operations = {
   inspect: async (kgs, order) => ({ key_state: await kgs.inspect(order.key, { keyspace: order.keyspace }) }),
   keyspace: async (kgs, order) => ({ keyspaces: [await kgs.keyspace(order.keyspace)] }),
   keyspaces: async (kgs) => ({ keyspaces: await kgs.keyspaces() }),
+  "all keyspaces": async (kgs) => ({ keyspaces: await kgs.keyspaces({ all: true }) }),
   create: async (kgs, order, options) => ({ lines: [line(await kgs.createLink(order.links[0], options))] }),
   batch: async (kgs, order, options) => ({ lines: (await kgs.createLinks(order.links, options)).map(line) }),
   get: async (kgs, order) => ({ lines: [line(await kgs.getLink(order.key))] }),

@@ -72,6 +72,8 @@ def run(kgs, order):
             return {"keyspaces": [kgs.keyspace(order["keyspace"])]}
         case "keyspaces":
             return {"keyspaces": kgs.keyspaces()}
+        case "all keyspaces":
+            return {"keyspaces": kgs.keyspaces(all=True)}
         case "create":
             return lines([kgs.create_link(**order["links"][0], **once)])
         case "batch":

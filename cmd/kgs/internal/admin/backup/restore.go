@@ -141,7 +141,7 @@ func restore(ctx context.Context, s *remote.Session, file *os.File, size int64, 
 	}
 
 	printWarnings(s.Stderr, done.Warnings)
-	spaces, _ := s.Keyspaces(ctx) // the restore has succeeded, even if this fails
+	spaces, _ := s.AllKeyspaces(ctx) // the restore has succeeded, even if this fails
 	s.WarnLostRedemptions(spaces)
 	useCounters(ctx, s, &done)
 	return s.Out.Print(done, func(t *display.Table) { restoredRows(t, done) })

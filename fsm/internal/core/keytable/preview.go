@@ -1,0 +1,55 @@
+package keytable
+
+import (
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/txn"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Preview returns what [Tables.Create] would answer in a cluster with this state and these rows of
+// key spaces. It writes nothing, so any goroutine may call it. The row of a new key space counts
+// the positions that it would burn, but not the aliases that it would claim.
+func Preview(state *pb.ClusterState, rows []*pb.Keyspace, op *pb.CreateKeyspace) (*pb.Result, error) {
+	// These tables have no batch. The checks below only read the state and the rows.
+	t := New(&txn.Txn{State: state})
+	var all []*lengthState
+	for _, row := range rows {
+		length, err := t.newLengthState(row)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, length)
+	}
+	t.setLengths(all)
+
+	row, refused := t.newKeyspaceRow(op.GetKeyspace())
+	if refused != nil {
+		return refused, nil
+	}
+	if lengths := t.byName[row.Name]; lengths != nil {
+		return t.previewAgain(lengths, row, op.Floor), nil
+	}
+	if refused := t.admit(row, op.Floor); refused != nil {
+		return refused, nil
+	}
+
+	row.Used = row.HighWaterMark
+	row.Tally = &pb.Tally{Since: state.Clock, Burned: row.Used}
+	return &pb.Result{Keyspace: spacerow.WithoutSecret(row), Count: 1}, nil
+}
+
+// previewAgain is createAgain, except that it only checks the floor.
+func (t *Tables) previewAgain(lengths []*lengthState, wanted *pb.Keyspace, floor uint64) *pb.Result {
+	if refused := t.refuseDifferent(lengths, wanted); refused != nil {
+		return refused
+	}
+
+	last := lastOf(lengths).row
+	if floor > 0 {
+		_, refused := t.effectiveFloor(lengths[0].row, last, floor, spacerow.Grows(last))
+		if refused != nil {
+			return refused
+		}
+	}
+	return &pb.Result{Keyspace: spacerow.WithoutSecret(last)}
+}

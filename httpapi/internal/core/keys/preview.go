@@ -1,0 +1,69 @@
+package keys
+
+import (
+	"context"
+	"crypto/rand"
+	"net/http"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/optional"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+)
+
+const (
+	// exampleCount is the number of keys that a dry run shows.
+	exampleCount = 5
+	// maxExampleTries ends the search for examples if the blocklist leaves nearly no key.
+	maxExampleTries = 10_000
+)
+
+// previewer is the optional part of a node that tells what the creation of a key space would do.
+type previewer interface {
+	PreviewKeyspace(ctx context.Context, r cluster.KeyspaceRequest) (cluster.CreatedKeyspace, error)
+}
+
+var _ previewer = (*cluster.Node)(nil)
+
+// previewSpace answers the dry run of CreateSpace.
+func (h *Handler) previewSpace(ctx context.Context, c echo.Context, wanted cluster.KeyspaceRequest, blocklistNote string) error {
+	node, err := optional.Part[previewer](h.Node, "preview key spaces")
+	if err != nil {
+		return err
+	}
+	preview, err := node.PreviewKeyspace(ctx, wanted)
+	if err != nil {
+		return err
+	}
+
+	answer := newKeyspaceJSON(preview.Stats)
+	answer.Exists = !preview.New
+	answer.Note = h.creationNote(ctx, preview, blocklistNote)
+	answer.Examples, err = exampleKeys(formOf(preview.Stats), wanted.Blocklist)
+	if err != nil {
+		return err
+	}
+	return respond.JSON(c, http.StatusOK, answer)
+}
+
+// exampleKeys returns a few keys of a form, without blocked words. They come from a secret of their
+// own, so they tell nothing about the keys that a key space issues.
+func exampleKeys(form keyspace.Space, blockedWords []string) (keys []string, err error) {
+	secret := make([]byte, keyspace.CipherKeySize)
+	rand.Read(secret)
+	perm, err := keyspace.NewPermutation(form, secret)
+	if err != nil {
+		return nil, err
+	}
+
+	blocklist := keyspace.NewBlocklist(blockedWords)
+	for pos := uint64(0); pos < maxExampleTries && len(keys) < exampleCount; pos++ {
+		key := perm.AppendKey(nil, pos)
+		if !blocklist.Blocks(key) {
+			keys = append(keys, string(key))
+		}
+	}
+	return keys, nil
+}
