@@ -1,6 +1,7 @@
 # Alert rules for Prometheus. They expect the job "kgs" with one instance per node, as in
 # prometheus.yaml, and a scrape interval of at most a minute. docs/reference/metrics.md describes the metrics.
 # Each alert links to its entry in docs/troubleshooting.md, which says what to do.
+# 'kgs status' has a warning with the same name and threshold for most of them; docs/health.md lists those.
 groups:
   - name: kgs
     rules:
@@ -88,6 +89,15 @@ groups:
           description: >-
             It catches up by itself after a start or an outage. If the lag does not shrink, compare its disk
             (raft_boltdb_store_logs_seconds) and processor (raft_thread_fsm_saturation_ratio) with the other nodes'.
+
+      - alert: KgsMixedVersions
+        expr: count by (job) (group by (job, version) (kgs_build_info{job="kgs"})) > 1
+        for: 1h # longer than a rolling upgrade takes
+        labels: {severity: warning}
+        annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsmixedversions
+          summary: The nodes run {{ $value }} different versions
+          description: Finish the upgrade, one node at a time. 'kgs status' shows the version of each node.
 
       - alert: KgsDiskLow
         expr: kgs_disk_free_bytes{job="kgs"} < 8 * kgs_disk_reserve_bytes{job="kgs"}
@@ -338,8 +348,31 @@ groups:
           summary: "{{ $labels.instance }} has not counted some visits"
           description: The cluster took no writes for longer than the node could keep them in memory. The node's log has the cause.
 
+      - alert: KgsWebhookPaused
+        # Only ready nodes count for webhooks: one that is cut off misses new events, and never sees old ones delivered.
+        expr: max by (job, webhook) (kgs_webhook_paused{job="kgs"} and on (job, instance) kgs_ready{job="kgs"} == 1) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgswebhookpaused
+          summary: "Webhook {{ $labels.webhook }} is paused"
+          description: Its events wait. 'kgs webhooks get' shows who has paused it. Run 'kgs webhooks resume', or delete it.
+
+      - alert: KgsWebhookFails
+        expr: >-
+          group by (job, webhook) (
+            kgs_webhook_failures{job="kgs"} > 0
+            and kgs_webhook_paused{job="kgs"} == 0
+            and on (job, instance) kgs_ready{job="kgs"} == 1
+          )
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgswebhookfails
+          summary: "Webhook {{ $labels.webhook }} cannot deliver its events"
+          description: Repair the receiver; 'kgs webhooks get' shows the error. 'kgs webhooks resume' then retries at once.
+
       - alert: KgsWebhookBehind
-        # Only ready nodes count: one that is cut off misses new events, and never sees old ones delivered.
         expr: max by (job, webhook) (kgs_webhook_backlog_age_seconds{job="kgs"} and on (job, instance) kgs_ready{job="kgs"} == 1) > 3600
         for: 5m
         labels: {severity: warning}

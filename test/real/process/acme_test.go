@@ -124,9 +124,12 @@ func (c acmeCluster) repairDNS() {
 			c.t.Errorf("%s has no metric for the failure", n.ID)
 		}
 	}
+	admin := newOnCall(c.t, c.Cluster, c.Nodes[2], "")
+	failed := admin.sees("KgsCertificateOrderFails", "")
 	c.ca.Resolve("typo.example", true)
-	c.kgs(c.Nodes[2], "domains", "retry", "typo.example")
+	admin.pastes(failed)
 	c.awaitServed("typo.example")
+	admin.seesNo("KgsCertificateOrderFails")
 }
 
 func (c acmeCluster) wantNoKeys() {
@@ -143,7 +146,7 @@ func (c acmeCluster) wantNoKeys() {
 	}
 }
 
-// TestACMERenewal: all nodes switch to the renewed certificate.
+// TestACMERenewal: all nodes switch to the renewed certificate. If renewals fail, the status warns.
 func TestACMERenewal(t *testing.T) {
 	t.Parallel()
 	c := startWithACME(t, pebble.Start(t, 15*time.Second), 2, "--log-level", "debug")
@@ -167,6 +170,14 @@ func TestACMERenewal(t *testing.T) {
 		})
 	}
 	c.wantNoKeys()
+
+	admin := newOnCall(t, c.Cluster, c.Nodes[0], "")
+	c.ca.Resolve("s.example", false)
+	expired := admin.sees("KgsCertificateExpired", "")
+	c.ca.Resolve("s.example", true)
+	admin.pastes(expired)
+	c.awaitServed("s.example")
+	admin.seesNo("KgsCertificateExpired")
 }
 
 func (c acmeCluster) kgs(n *proc.Node, args ...string) string {

@@ -215,6 +215,13 @@ func TestAlertsOfTwoSides(t *testing.T) {
 		})
 	}
 
+	admin, lost := newOnCall(t, c, c.Nodes[0], ""), c.Nodes[1]
+	admin.pastes(admin.sees("KgsOtherSide", ""))
+	lost.Kill()
+	kgs(t, "cluster", "rejoin", "--data-dir", lost.Dir)
+	lost.Start()
+	admin.seesNothing()
+
 	needPromtool(t)
 	wantAlerts(t, "two sides", split, split, "KgsOtherSide", "KgsNodeNotReady")
 }

@@ -78,6 +78,12 @@ func TestP8_DivergedProcessEnds(t *testing.T) {
 		needPromtool(t)
 		wantAlerts(t, "a node has diverged", after, after, "KgsDiverged", "KgsNodeDown")
 	})
+
+	admin := newOnCall(t, c, leader, "")
+	admin.pastes(admin.sees("KgsDiverged", liar.ID))
+	kgs(t, "cluster", "rejoin", "--data-dir", liar.Dir)
+	liar.Start()
+	admin.seesNothing()
 }
 
 // forge adds a row to the state of a stopped node.

@@ -25,8 +25,8 @@ type Schedule struct {
 	interval time.Duration
 	keep     int
 	s3       s3Flags
-	store    store // set by Check
-	outcome  outcome
+	store    store    // set by Check
+	outcome  *outcome // set by Check
 }
 
 // Register adds the flags.
@@ -37,8 +37,11 @@ func (f *Schedule) Register(flags *pflag.FlagSet) {
 	f.s3.register(flags)
 }
 
-// Check checks the settings, and must be called before Start. It does not access the directory.
+// Check checks the settings, and must be called before Start and Report. It does not access the
+// directory.
 func (f *Schedule) Check() (err error) {
+	f.outcome = &outcome{}
+
 	switch {
 	case f.dir == "":
 	case f.interval < time.Second:
@@ -143,7 +146,7 @@ func (f *Schedule) newScheduler(log hclog.Logger, registry prometheus.Registerer
 		keep:  f.keep,
 		log:   log.Named("backup"),
 
-		outcome: &f.outcome,
+		outcome: f.outcome,
 		last: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "kgs_backup_last_success_seconds", Help: "Unix time of the newest backup file in --backup-dir, or 0 if there is none."}),
 		lastTimestamp: prometheus.NewGauge(prometheus.GaugeOpts{

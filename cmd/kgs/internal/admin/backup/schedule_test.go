@@ -24,7 +24,7 @@ import (
 // error.
 func newTestBackups(t *testing.T, content []byte) (b *scheduler, fail func(error)) {
 	t.Helper()
-	b = (&Schedule{store: dirStore(filepath.Join(t.TempDir(), "made")), interval: time.Hour, keep: 3}).
+	b = (&Schedule{store: dirStore(filepath.Join(t.TempDir(), "made")), interval: time.Hour, keep: 3, outcome: &outcome{}}).
 		newScheduler(hclog.NewNullLogger(), prometheus.NewRegistry())
 	var failure atomic.Pointer[error]
 	b.state = func() (*pb.ClusterState, error) { return &pb.ClusterState{ClusterId: "c1"}, nil }

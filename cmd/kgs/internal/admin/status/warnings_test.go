@@ -1,0 +1,67 @@
+package status
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+func TestWarningsAndCheck(t *testing.T) {
+	const (
+		healthy   = `{"cluster_id":"c1","leader":"n1","nodes":[{"id":"n1","role":"leader","healthy":true}]`
+		unhealthy = `{"cluster_id":"c1","leader":"n1","nodes":[{"id":"n1","role":"leader","problem":"stuck"}]`
+		low       = `{"name":"KgsKeysLow","message":"few\u001b left","command":"kgs grow"}`
+	)
+	for _, tt := range []struct{ name, answer, ending, complaint string }{
+		{"nothing to do", healthy + `,"warnings":[]}`, "add nodes to have 3 or 5\n", ""},
+		{"warnings", healthy + `,"warnings":[` + low + "," + low + `]}`, " left\n    kgs grow\n", "needs attention: KgsKeysLow\n"},
+		{"an unhealthy node", unhealthy + `,"warnings":[]}`, "n1: stuck\n", "n1 is unhealthy"},
+		{"an older member", healthy + `,"warnings":[],"warnings_incomplete":true}`, "or has just started\n", "incomplete"},
+		{"an older node answers", healthy + `}`, "an older version, which has none\n", "incomplete"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster": clitest.Answer(200, tt.answer)})
+
+			plain := kgs.Run(t, "", "cluster", "status", "--addr", url)
+			check.Equal(t, plain.Code, cli.ExitOK)
+			if !strings.HasSuffix(plain.Stdout, tt.ending) || strings.Contains(plain.Stdout, "\x1b") {
+				t.Errorf("got %q, want it to end with %q, and no control character", plain.Stdout, tt.ending)
+			}
+
+			wantCode := cli.ExitServer
+			if tt.complaint == "" {
+				wantCode = cli.ExitOK
+			}
+			checked := kgs.Run(t, "", "cluster", "status", "--check", "--addr", url)
+			check.Equal(t, checked.Stdout, plain.Stdout)
+			check.Equal(t, checked.Code, wantCode)
+			check.Contains(t, checked.Stderr, tt.complaint)
+
+			asJSON := kgs.Run(t, "", "cluster", "status", "--check", "--format", "json", "--addr", url)
+			check.Equal(t, asJSON.Code, wantCode)
+		})
+	}
+}
+
+func TestCheckDoesNotWatch(t *testing.T) {
+	url := clitest.API(t, nil)
+	run := kgs.Run(t, "", "cluster", "status", "--check", "--watch", "--addr", url)
+	check.Equal(t, run.Code, cli.ExitLocal)
+	check.Contains(t, run.Stderr, "use one of them")
+}
+
+func TestWatchReportsNewWarningsButNotTheirFigures(t *testing.T) {
+	fingerprint := func(free int64, warnings ...client.Warning) string {
+		nodes := []client.Node{{ID: "n1", DiskFreeBytes: &free}}
+		return view{status: client.ClusterStatus{Nodes: nodes, Warnings: warnings}}.fingerprint()
+	}
+	low := func(message string) client.Warning { return client.Warning{Name: "KgsKeysLow", Message: message} }
+
+	check.Equal(t, fingerprint(9, low("200 left")), fingerprint(8, low("199 left")))
+	check.NotEqual(t, fingerprint(9, low("200 left")), fingerprint(9))
+}

@@ -1,0 +1,275 @@
+package warnings
+
+import (
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/domains"
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+var (
+	now   = time.Date(2027, 3, 1, 12, 0, 0, 0, time.UTC)
+	admin = Viewer{Admin: true}
+)
+
+// world is Facts with short ways to its parts.
+type world struct {
+	Facts
+	n1, n2, n3 *cluster.NodeStatus
+	pins       *cluster.KeyspaceStats
+	hook       *pb.Webhook
+	site       *domains.Served
+}
+
+// newWorld returns a cluster that needs nobody. n1 leads and answers.
+func newWorld() *world {
+	w := &world{Facts: Facts{
+		Self:      "n1",
+		Status:    cluster.Status{Leader: "n1", Clock: cluster.Clock{Cluster: now.Add(-day), Nodes: now}},
+		Keyspaces: []cluster.KeyspaceStats{{Name: "pins", Size: 1000, Left: 1000}},
+		Webhooks:  []*pb.Webhook{{Id: "wh_1", Url: "https://crm.example/secret"}},
+		Certificates: []domains.Served{{
+			Certificate: client.Certificate{Name: "go.example", State: client.CertificateValid, ExpiresAt: now.Add(day)},
+			Domain:      "go.example",
+			RetryAs:     "go.example",
+		}},
+	}}
+	for _, id := range []string{"n1", "n2", "n3"} {
+		w.Status.Nodes = append(w.Status.Nodes, cluster.NodeStatus{
+			ID:       id,
+			HTTP:     "http://" + id + ":8080",
+			Healthy:  true,
+			Version:  "v2",
+			Commands: 14,
+			Report:   &cluster.Report{DiskFree: 800, DiskTotal: 9000, DiskReserve: 100, Uptime: 9 * day},
+		})
+	}
+
+	w.n1, w.n2, w.n3 = &w.Status.Nodes[0], &w.Status.Nodes[1], &w.Status.Nodes[2]
+	w.pins, w.hook, w.site = &w.Keyspaces[0], w.Webhooks[0], &w.Certificates[0]
+	return w
+}
+
+func silence(n *cluster.NodeStatus) {
+	*n = cluster.NodeStatus{ID: n.ID, HTTP: n.HTTP, Silent: true, Problem: "refused"}
+}
+
+func schedule(n *cluster.NodeStatus, interval, age time.Duration) {
+	n.Report.Process.BackupInterval = interval
+	n.Report.Process.LastBackup = now.Add(-age)
+}
+
+// summary returns the names and subjects of the warnings that a token sees.
+func summary(l List, v Viewer) string {
+	var parts []string
+	for _, w := range l.For(v) {
+		parts = append(parts, strings.TrimSpace(w.Name+" "+w.Node+w.Keyspace))
+	}
+	if l.Incomplete {
+		parts = append(parts, "incomplete")
+	}
+	return strings.Join(parts, ", ")
+}
+
+type findCase struct {
+	name   string
+	change func(*world)
+	want   string
+}
+
+func checkCases(t *testing.T, cases []findCase) {
+	for _, tt := range cases {
+		t.Run(tt.name, func(t *testing.T) {
+			w := newWorld()
+			tt.change(w)
+			list := Find(w.Facts)
+
+			check.Equal(t, summary(list, admin), tt.want)
+			for _, warning := range list.For(admin) {
+				check.True(t, slices.Contains(byUrgency, warning.Name), "the name is in byUrgency")
+				check.NotEqual(t, warning.Message, "")
+				check.NotEqual(t, warning.Command, "")
+			}
+		})
+	}
+}
+
+func TestMembers(t *testing.T) {
+	checkCases(t, []findCase{
+		{"all is well", func(*world) {}, ""},
+		{"a short election", func(w *world) { w.Status.Leader = "" }, ""},
+		{"a silent node", func(w *world) { silence(w.n2) }, "KgsNodeDown n2, incomplete"},
+		{"an unhealthy node", func(w *world) { w.n2.Healthy = false }, "KgsNodeNotReady n2"},
+		{"the answering node is unhealthy", func(w *world) { w.n1.Healthy = false }, "KgsNodeNotReady n1, incomplete"},
+		{"it has not joined", func(w *world) { w.Status = cluster.Status{} }, "KgsNoLeader, incomplete"},
+		{"it cannot read its state", func(w *world) { w.StateUnread = true }, "incomplete"},
+		{"no majority", func(w *world) {
+			w.Status.Leader, w.n1.Healthy = "", false
+			silence(w.n3)
+			silence(w.n2)
+		}, "KgsNoLeader, KgsNodeDown n2, KgsNodeDown n3, KgsNodeNotReady n1, incomplete"},
+		{"a diverged node", func(w *world) {
+			silence(w.n3)
+			w.n3.Diverged = true
+		}, "KgsDiverged n3, incomplete"},
+		{"two nodes meet one of another side", func(w *world) {
+			w.n1.OtherSide, w.n2.OtherSide = "n9 at h:1", "n9 at h:1"
+		}, "KgsOtherSide"},
+		{"another version", func(w *world) { w.n2.Version = "v3" }, "KgsMixedVersions"},
+		{"an older release of the same name", func(w *world) { w.n2.Commands, w.n2.Report = 13, nil }, "KgsMixedVersions, incomplete"},
+	})
+}
+
+func TestDisks(t *testing.T) {
+	checkCases(t, []findCase{
+		{"low", func(w *world) { w.n2.Report.DiskFree = 799 }, "KgsDiskLow n2"},
+		{"unknown", func(w *world) { w.n2.Report = &cluster.Report{} }, ""},
+		{"full", func(w *world) {
+			w.n2.Healthy, w.n2.Report.DiskFull, w.n2.Report.DiskFree = false, true, 0
+		}, "KgsDiskFull n2"},
+	})
+}
+
+func TestClocks(t *testing.T) {
+	checkCases(t, []findCase{
+		{"at the limit", func(w *world) { w.n2.ClockAhead = 30 * time.Second }, ""},
+		{"behind", func(w *world) { w.n2.ClockAhead = -31 * time.Second }, "KgsClockWrong n2"},
+		{"the answering node's is wrong", func(w *world) {
+			w.n2.ClockAhead, w.n3.ClockAhead = 45*time.Second, 44*time.Second
+		}, "KgsClockWrong n1"},
+		{"two disagree", func(w *world) {
+			w.Status.Nodes = w.Status.Nodes[:2]
+			w.n2.ClockAhead = time.Hour
+		}, "KgsClockWrong n2"},
+		{"a silent node has no say", func(w *world) {
+			w.n1.ClockAhead, w.n2.ClockAhead = time.Hour, time.Hour
+			silence(w.n3)
+		}, "KgsNodeDown n3, incomplete"},
+		{"the cluster's is ahead", func(w *world) { w.Status.Clock.Cluster = now.Add(61 * time.Second) }, "KgsClusterClockAhead"},
+	})
+}
+
+func TestKeyspaces(t *testing.T) {
+	checkCases(t, []findCase{
+		{"over a quarter", func(w *world) { w.pins.Left = 251 }, ""},
+		{"a quarter", func(w *world) { w.pins.Left = 250 }, "KgsKeysLow pins"},
+		{"a tenth", func(w *world) { w.pins.Left = 100 }, "KgsKeysLow pins"},
+		{"less", func(w *world) { w.pins.Left = 99 }, "KgsKeysNearlyExhausted pins"},
+		{"none", func(w *world) { w.pins.Left = 0 }, "KgsKeysNearlyExhausted pins"},
+		{"it grows", func(w *world) { w.pins.Left, w.pins.Grows = 0, true }, ""},
+		{"it cannot grow", func(w *world) { w.pins.Left, w.pins.GrowthBlocked = 200, "too long" }, "KgsKeysLow pins"},
+		{"suspended redemptions", func(w *world) { w.pins.Codes = &pb.CodeSpace{RedemptionsLost: true} }, "KgsRedemptionsLost pins"},
+	})
+}
+
+func TestAdviceAboutKeys(t *testing.T) {
+	w := newWorld()
+	w.pins.Left = 0
+
+	got := Find(w.Facts).For(admin)[0]
+	check.Contains(t, got.Message, "0 of 1000 keys left")
+	check.Equal(t, got.Command, "kgs keyspace update pins --grow=true")
+
+	w.pins.GrowthBlocked = "too long"
+	got = Find(w.Facts).For(admin)[0]
+	check.Contains(t, got.Message, "cannot grow")
+	check.Equal(t, got.Command, "kgs keyspace stats pins")
+}
+
+func TestBackups(t *testing.T) {
+	checkCases(t, []findCase{
+		{"two days old", func(w *world) { schedule(w.n2, day, 2*day) }, ""},
+		{"older", func(w *world) { schedule(w.n2, day, 2*day+time.Second) }, "KgsBackupOld"},
+		{"weekly", func(w *world) { schedule(w.n2, 7*day, 8*day) }, ""},
+		{"weekly, and overdue", func(w *world) { schedule(w.n2, 7*day, 15*day) }, "KgsBackupOld"},
+		{"another node has a newer one", func(w *world) {
+			schedule(w.n2, day, time.Hour)
+			schedule(w.n3, day, 9*day)
+		}, ""},
+		{"none ever", func(w *world) { w.n2.Report.Process.BackupInterval = day }, "KgsBackupOld"},
+		{"the first one runs", func(w *world) { w.n2.Report.Process.BackupInterval, w.n2.Report.Uptime = day, time.Minute }, ""},
+		{"failed", func(w *world) {
+			schedule(w.n2, day, day)
+			w.n2.Report.Process.BackupFailure = "no space"
+		}, "KgsBackupsFail n2"},
+	})
+}
+
+func TestCertificates(t *testing.T) {
+	checkCases(t, []findCase{
+		{"14 days", func(w *world) { w.n2.Report.Process.ClusterCertificateEnds = now.Add(14 * day) }, ""},
+		{"less", func(w *world) { w.n2.Report.Process.ClusterCertificateEnds = now.Add(13 * day) }, "KgsCertificateEnds n2"},
+		{"expired", func(w *world) { w.n3.Report.Process.HTTPCertificateEnds = now.Add(-day) }, "KgsCertificateEnds n3"},
+		{"unreadable", func(w *world) { w.n3.Report.Process.HTTPCertificateEnds = time.Unix(0, 0) }, "KgsCertificateEnds n3"},
+		{"the first order runs", func(w *world) { w.site.State = client.CertificatePending }, ""},
+		{"an order fails", func(w *world) { w.site.State, w.site.Cause = client.CertificateRenewalFailed, "dns" }, "KgsCertificateOrderFails"},
+		{"for too long", func(w *world) { w.site.State, w.site.Cause = client.CertificateExpired, "dns" }, "KgsCertificateExpired"},
+	})
+}
+
+func TestWebhooks(t *testing.T) {
+	old := now.Add(-61 * time.Minute).UnixMilli()
+	checkCases(t, []findCase{
+		{"paused", func(w *world) { w.hook.Pause, w.hook.Failures = pb.Webhook_BY_RECEIVER, 1 }, "KgsWebhookPaused"},
+		{"failing", func(w *world) { w.hook.Failures = 1 }, "KgsWebhookFails"},
+		{"repaired", func(w *world) { w.hook.Error, w.hook.Oldest = "500", old }, ""},
+		{"busy", func(w *world) { w.hook.Tail, w.hook.Oldest = 5, now.Add(-time.Hour).UnixMilli() }, ""},
+		{"behind", func(w *world) { w.hook.Tail, w.hook.Oldest = 5, old }, "KgsWebhookBehind"},
+	})
+}
+
+func TestTokensSeeOnlyWhatTheyMayRead(t *testing.T) {
+	w := newWorld()
+	w.n2.Healthy = false
+	w.n3.Report.Process.BackupFailure = "cannot open /secret"
+	w.pins.Left = 200
+	w.site.Cause = "dns"
+	w.hook.Failures, w.hook.Error = 1, "no such host secret.example"
+	list := Find(w.Facts)
+
+	const all = "KgsNodeNotReady n2, KgsBackupsFail n3, KgsCertificateOrderFails, KgsKeysLow pins, KgsWebhookFails"
+	for viewer, want := range map[Viewer]string{
+		admin:                              all,
+		{}:                                 all,
+		{Domain: "go.example"}:             "KgsNodeNotReady n2, KgsCertificateOrderFails, KgsKeysLow pins",
+		{Domain: "other.example"}:          "KgsNodeNotReady n2, KgsKeysLow pins",
+		{Keyspace: "pins"}:                 "KgsNodeNotReady n2, KgsKeysLow pins",
+		{Keyspace: "gifts"}:                "KgsNodeNotReady n2",
+		{Keyspace: "pins", Checkout: true}: "KgsNodeNotReady n2",
+	} {
+		if got := summary(list, viewer); got != want {
+			t.Errorf("%+v sees %q, want %q", viewer, got, want)
+		}
+
+		secrets, wantSecrets := 0, 0
+		if viewer.Admin {
+			wantSecrets = 2
+		}
+		for _, warning := range list.For(viewer) {
+			secrets += strings.Count(warning.Message, "secret")
+		}
+		if secrets != wantSecrets {
+			t.Errorf("%+v sees %d errors, want %d", viewer, secrets, wantSecrets)
+		}
+	}
+}
+
+// A node chooses its own URL, and people paste the command into a shell.
+func TestCommandKeepsItsWords(t *testing.T) {
+	if _, err := exec.LookPath("sh"); err != nil {
+		t.Skip(err)
+	}
+
+	for _, word := range []string{"pins", "http://[::1]:8080", "http://h/a b", "it's", "a$HOME;b", "a*b"} {
+		out, err := exec.Command("sh", "-c", command("printf", "<%s>", word)).Output()
+		check.NoError(t, err)
+		check.Equal(t, string(out), "<"+word+">")
+	}
+}
