@@ -49,6 +49,9 @@ func asked(op oracle.Op) oracle.Op {
 		Key:         op.Key,
 		Receipt:     op.Receipt,
 		Keys:        op.Keys,
+
+		RevokeIssued: op.RevokeIssued,
+		DryRun:       op.DryRun,
 	}
 }
 
