@@ -4,7 +4,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
+
+// newestCommands is the command set of a cluster whose upgrade is complete.
+const newestCommands = int(cmdset.Newest)
 
 // The card of a key space follows it from the first key to the last.
 func TestKeysRunOut(t *testing.T) {
@@ -67,7 +72,7 @@ func TestKeyspaceCards(t *testing.T) {
 	t.Parallel()
 	p := open(t, 1280, single(t).URL+"/ui/#keys")
 	p.run(inventedKeyspace)
-	p.streamKeyspaces(13)
+	p.streamKeyspaces(newestCommands)
 
 	for _, c := range []struct{ fields, figures, text, health string }{
 		{
@@ -157,7 +162,7 @@ func TestDetailsOfKeyspaces(t *testing.T) {
 	for _, width := range widths {
 		p := open(t, width, node.URL+"/ui/#keys")
 		p.run(inventedKeyspace)
-		p.streamKeyspaces(13)
+		p.streamKeyspaces(newestCommands)
 		p.run(`send([
 			space({ issued: 600000, issued_uncertain: 20000, left: 200000, buffered: 9000, returned: 100, lost: 4000, burned: 150000,
 				excluded: 45000, blocked: 899, aliases: 1, blocked_words: 2, rate: 0.02, exhausted_in_seconds: 1e7 }),

@@ -87,7 +87,7 @@ func TestScreenshots(t *testing.T) {
 	p.picture(filepath.Join(dir, "cluster.png"), 526)
 
 	p.run(inventedKeyspace)
-	p.streamKeyspaces(13)
+	p.streamKeyspaces(newestCommands)
 	p.run(`location.hash = "#keys";
 		send([space({ prefix: "O-", issued: 612480, left: 204105, excluded: 181915, lost: 1500, rate: 0.0162, exhausted_in_seconds: 126e5 })])`)
 	p.shows("#spaces", "204,105")
