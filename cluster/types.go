@@ -201,6 +201,7 @@ type CreatedKeyspace struct {
 //	Rate             float64        keys that leave per second, averaged over up to a week
 //	Exhausted        time.Duration  the time until Left is 0 at that rate; 0 if over 100 years
 //	Comeback         fsm.Comeback   when the returned keys are left again
+//	History          []fsm.KeyPeriod  the use that Rate is the average of
 type KeyspaceStats = keyrequests.KeyspaceStats
 
 // LengthStats is the usage of one key length of a key space. Its fields are:

@@ -31,6 +31,8 @@ type CodeState = codes.State
 //	Label string // only items with this label; "" selects all; Labels ignores it
 //	From  string // the end of the previous page; "" for the first one
 //	Limit int    // the most items on the page
+//
+//	NewestFirst bool // reverses the order of Takes
 type CodeQuery = codes.Query
 
 // Redemption is one use of a code. Its fields are:

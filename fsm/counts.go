@@ -41,3 +41,15 @@ type Comeback = keytable.Comeback
 func (m *Machine) Comeback(lengths []*pb.Keyspace) (Comeback, error) {
 	return keytable.ReadComeback(m.db, lengths)
 }
+
+// KeyPeriod is the use of a key space in six hours. Its fields are:
+//
+//	Start int64  // in Unix milliseconds
+//	Keys  uint64 // issued, lost, blocked or claimed as aliases, less the returned ones
+type KeyPeriod = tally.Period
+
+// KeyHistory returns the periods of the week that counts.Rate covers, the oldest first. counts is
+// the result of CountKeys for the same lengths and time.
+func KeyHistory(lengths []*pb.Keyspace, counts KeyCounts, now int64) []KeyPeriod {
+	return tally.History(lengths[0].Tally, counts, now)
+}

@@ -172,7 +172,7 @@ func TestOpenAPISchemasAreTheTypes(t *testing.T) {
 		"Replay": "links.replayJSON", "LinkPage": "links.linkPage", "BulkStep": "links.BulkResult",
 		"ImportColumn": "imports.columnJSON", "ImportField": "imports.fieldJSON", "ImportRow": "imports.rowJSON",
 		"KeyState": "keys.keyJSON", "Lease": "keys.leaseJSON", "Row": "keys.rowJSON", "RowPage": "keys.rowPage",
-		"Keyspace": "client.Keyspace", "Keyspaces": "keys.SpacesJSON",
+		"Keyspace": "client.Keyspace", "Keyspaces": "keys.SpacesJSON", "KeyHistory": "keys.historyJSON", "KeyPeriod": "keys.periodJSON",
 		"VisitReport": "client.VisitReport", "PeriodVisits": "client.PeriodVisits", "VisitTotals": "client.VisitTotals",
 		"VisitDetails": "client.VisitDetails", "VisitedLinks": "client.VisitedLinks", "VisitedLink": "client.VisitedLink",
 		"Stats": "visitreports.statsJSON", "Day": "client.DayVisits", "Name": "client.NamedVisits",

@@ -148,9 +148,10 @@ func (s *Server) routes() []router.Route {
 		route("POST /v1/keyspaces", admin, neutral, s.keys.CreateSpace),
 		route("GET /v1/keyspaces/:name", read, neutral, s.keys.GetSpace),
 		route("PATCH /v1/keyspaces/:name", admin, neutral, s.keys.UpdateSpace),
+		route("GET /v1/keyspaces/:name/history", read, closed, s.keys.History),
 		route("GET /v1/keyspaces/:name/unused", read, closed, s.keys.UnusedRows, "limit", "cursor"),
 		route("GET /v1/keyspaces/:name/used", read, closed, s.keys.UsedRows, "limit", "cursor"),
-		route("GET /v1/keyspaces/:name/takes", read, closed, s.codes.Takes, "limit", "cursor", "label"),
+		route("GET /v1/keyspaces/:name/takes", read, closed, s.codes.Takes, "limit", "cursor", "label", "order"),
 		route("PATCH /v1/keyspaces/:name/takes/:id", admin, closed, s.codes.UpdateTake),
 		route("GET /v1/keyspaces/:name/labels", read, closed, s.codes.Labels, "limit", "cursor"),
 		// This list reveals the codes themselves, which are secrets, so it needs more than the role

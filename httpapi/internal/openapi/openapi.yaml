@@ -237,8 +237,7 @@ paths:
       tags: [codes]
       operationId: listTakes
       summary: List the batches of codes of a redeemable key space
-      description: The oldest comes first.
-      parameters: [Name, Limit, Cursor, Label, Consistency]
+      parameters: [Name, Limit, Cursor, Label, TakeOrder, Consistency]
       x-codes: [keyspace_not_found, not_redeemable]
       responses:
         '200':
@@ -828,6 +827,19 @@ paths:
           description: The changed key space.
           content:
             application/json: {schema: Keyspace, example: *keyspace}
+  /v1/keyspaces/{name}/history:
+    get:
+      tags: [key spaces]
+      operationId: keyspaceHistory
+      summary: Get the use of a key space in the last week
+      description: The `rate` of the key space is the average of this use. Each period has six hours, and the last one is still running.
+      parameters: [Name, Consistency]
+      x-codes: [keyspace_not_found]
+      responses:
+        '200':
+          description: 28 periods, the oldest first.
+          content:
+            application/json: {schema: KeyHistory, example: {periods: [{start: "2026-11-24T12:00:00.000Z", keys: 1250}, {start: "2026-11-24T18:00:00.000Z", keys: 310}]}}
   /v1/keyspaces/{name}/unused:
     get:
       tags: [key spaces]
@@ -1936,6 +1948,7 @@ components:
         and work without a leader.
       schema: {type: string, enum: [linearizable, local], default: linearizable}
     Label: {name: label, in: query, description: 'Only those with this label. A page can then be short or empty, and still have a `next_cursor`.', schema: {type: string}}
+    TakeOrder: {name: order, in: query, description: Which batch comes first. A cursor belongs to one order., schema: {type: string, enum: [oldest, newest], default: oldest}}
     Limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
     Cursor: {name: cursor, in: query, description: The unchanged `next_cursor` of the previous page., schema: {type: string}}
     Tag: {name: tag, in: query, description: Only links with this tag. Repeat it for links that have several., schema: {type: array, maxItems: 16, items: {type: string, maxLength: 64}}}
@@ -2925,6 +2938,13 @@ components:
         require_receipt: *requireReceipt
         restricted: *restricted
         lengths: {type: array, items: Length, description: 'The counts per key length, if the key space has grown. The remaining shorter keys are issued first.'}
+    KeyHistory: {type: object, required: [periods], properties: {periods: {type: array, items: KeyPeriod}}}
+    KeyPeriod:
+      type: object
+      required: [start, keys]
+      properties:
+        start: {$ref: '#/components/schemas/Time'}
+        keys: {type: integer, description: 'Keys that were issued, lost, blocked or claimed as aliases, less the returned ones.'}
     Length:
       type: object
       required: [length, size, unused, used]

@@ -54,6 +54,8 @@ type KeyspaceStats struct {
 	Exhausted time.Duration
 	// Comeback says when the returned keys are left again.
 	Comeback fsm.Comeback
+	// History is the use that Rate is the average of.
+	History []fsm.KeyPeriod
 
 	Standalone bool // as in KeyspaceRequest
 	// CaseInsensitive is set if keys may be written in either case.
@@ -133,6 +135,7 @@ func Usage(m *fsm.Machine, lengths []*pb.Keyspace, buffer keybuf.Stats, now time
 	lengths = withoutOldBuffer(lengths, m.AppliedTerm())
 	counts := fsm.CountKeys(lengths, unreported(lengths[0], buffer), now.UnixMilli())
 	s.setCounts(counts)
+	s.History = fsm.KeyHistory(lengths, counts, now.UnixMilli())
 	return s
 }
 

@@ -181,6 +181,8 @@ type Query struct {
 	Label string // "" selects all
 	From  string // the end of the previous page; "" for the first one
 	Limit int
+
+	NewestFirst bool // only for takes
 }
 
 // page scans the rows of one kind from q.From on, and passes each to add. add reports whether the
@@ -194,7 +196,7 @@ func (r Reader) page(kind byte, q Query, add func(l *ledger, key, value []byte) 
 
 	var added, scanned int
 	err = r.view(func(rows *viewRows, l *ledger) {
-		rows.Scan(store.Codes, from, to, func(key, value []byte) bool {
+		visit := func(key, value []byte) bool {
 			if added == q.Limit || scanned == maxScanned {
 				next = string(key[prefixSize:])
 				return false
@@ -205,13 +207,19 @@ func (r Reader) page(kind byte, q Query, add func(l *ledger, key, value []byte) 
 				added++
 			}
 			return true
-		})
+		}
+
+		if kind == takeRows && q.NewestFirst {
+			rows.scanTakesBack(space, q.From, visit)
+		} else {
+			rows.Scan(store.Codes, from, to, visit)
+		}
 	})
 
 	return next, err
 }
 
-// Takes returns a page of takes, the oldest first, and Query.From for the next one.
+// Takes returns a page of takes, by default the oldest first, and Query.From for the next one.
 func (r Reader) Takes(q Query) (takes []*pb.Take, next string, err error) {
 	next, err = r.page(takeRows, q, func(l *ledger, _, value []byte) bool {
 		take := &pb.Take{}

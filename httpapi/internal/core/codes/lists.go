@@ -9,12 +9,13 @@ import (
 	"github.com/labstack/echo/v4"
 
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
 )
 
-// Takes is GET /v1/keyspaces/{name}/takes. It sends one page of takes, the oldest first. A take is
-// the batch of codes that one request has issued.
+// Takes is GET /v1/keyspaces/{name}/takes. It sends one page of takes. A take is the batch of
+// codes that one request has issued.
 func (h *Handler) Takes(ctx context.Context, c echo.Context) error {
 	reader, query, err := h.openList(ctx, c)
 	if err != nil {
@@ -89,10 +90,16 @@ func parseListQuery(params url.Values) (fsm.CodeQuery, error) {
 		return fsm.CodeQuery{}, request.ErrCursor
 	}
 
+	order := params.Get("order")
+	if order != "" && order != "oldest" && order != "newest" {
+		return fsm.CodeQuery{}, problem.Invalidf("order: want oldest or newest").About("order")
+	}
+
 	return fsm.CodeQuery{
-		Label: params.Get("label"),
-		From:  string(from),
-		Limit: limit,
+		Label:       params.Get("label"),
+		From:        string(from),
+		Limit:       limit,
+		NewestFirst: order == "newest",
 	}, nil
 }
 
