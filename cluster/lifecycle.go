@@ -26,15 +26,15 @@ type lifecycleNode struct{ n *Node }
 // stop. The loop does nothing before Run.
 func (n *Node) newLifecycle() *lifecycle.Loop {
 	// n.mux does not exist yet, so it is looked up at each call.
-	greet := func(target string) (identity.Meeting, error) {
-		return n.mux.Greet(target, n.mux.DialTimeout())
+	probe := func(target string) (identity.Handshake, error) {
+		return n.mux.Probe(target, n.mux.DialTimeout())
 	}
 
 	return lifecycle.NewLoop(lifecycle.Config{
 		File:        n.dir.ID,
 		Roster:      n.roster,
 		Node:        lifecycleNode{n},
-		Greet:       greet,
+		Probe:       probe,
 		Address:     n.cfg.ClusterAdvertise,
 		Initial:     n.cfg.InitialCluster,
 		InitialList: n.cfg.initialCluster(),
@@ -73,7 +73,7 @@ func (l lifecycleNode) Facts() lifecycle.Facts {
 
 // Status asks the node at target for its status.
 func (l lifecycleNode) Status(ctx context.Context, target string) (*clusterpb.StatusResponse, error) {
-	// A greeting has just succeeded, so earlier failures to connect no longer matter.
+	// A probe has just succeeded, so earlier failures to connect no longer matter.
 	l.n.client.ResetBackoff(target)
 	return l.n.peers.StatusAt(ctx, target)
 }
@@ -105,23 +105,23 @@ func (l lifecycleNode) Join(ctx context.Context, target string, moves bool) (clu
 	response := &clusterpb.JoinResponse{}
 	n.client.ResetBackoff(target)
 	err = peers.Call(ctx, n.client, target, peers.MethodJoin, request, response)
-	if isUnwelcome(err) {
-		err = fmt.Errorf("%w: %w", lifecycle.ErrUnwelcome, err)
+	if isJoinRefused(err) {
+		err = fmt.Errorf("%w: %w", lifecycle.ErrJoinRefused, err)
 	}
 	return response.ClusterId, err
 }
 
-// isUnwelcome reports whether the cluster has refused a join for a reason that a retry cannot
+// isJoinRefused reports whether the cluster has refused a join for a reason that a retry cannot
 // cure. Only the other node's answer to the request counts, not a failure to connect.
-func isUnwelcome(err error) bool {
+func isJoinRefused(err error) bool {
 	if _, isRemote := errors.AsType[*RemoteError](err); !isRemote {
 		return false
 	}
 	return errors.Is(err, fsm.ErrNodeConflict) || errors.Is(err, ErrUpgrade)
 }
 
-// Found starts a new raft cluster with the nodes of Config.InitialCluster.
-func (l lifecycleNode) Found() error {
+// Bootstrap starts a new raft cluster with the nodes of Config.InitialCluster.
+func (l lifecycleNode) Bootstrap() error {
 	n := l.n
 	var initial raft.Configuration
 	for id, addr := range n.cfg.InitialCluster {
@@ -136,7 +136,7 @@ func (l lifecycleNode) Found() error {
 	n.log.Info("cluster formed", "cluster", n.dir.ID.Name().Cluster, "nodes", n.cfg.initialCluster())
 
 	// Raft would wait for a heartbeat timeout before it campaigns. The lifecycle loop has waited
-	// that long before it called Found, so the election can start at once.
+	// that long before it called Bootstrap, so the election can start at once.
 	if !n.health.AvoidsLeadership() {
 		n.transport.ElectNow(n.ctx, n.raft.CurrentTerm())
 	}

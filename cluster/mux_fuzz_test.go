@@ -149,7 +149,7 @@ func FuzzWire(f *testing.F) {
 		}
 		conn.Close()
 		// The port accepts in order. Otherwise it might not know conn yet, and its cost would count for the next input.
-		if _, err := target.mux.Greet("a", 10*time.Second); err != nil {
+		if _, err := target.mux.Probe("a", 10*time.Second); err != nil {
 			t.Fatal(err)
 		}
 		check.Until(t, 10*time.Second, func() (bool, string) {

@@ -166,7 +166,7 @@ func (n *Node) assembleControl() {
 func (n *Node) assembleAdmin() {
 	n.tokens = &tokens.Checker{
 		Setting:   n.cfg.AdminToken != nil,
-		IsNew:     n.lifecycle.Card().MemberAt == 0,
+		IsNew:     n.lifecycle.Hello().MemberAt == 0,
 		Machine:   n.machine,
 		Disk:      n.dir.Disk,
 		Reads:     n.reads,

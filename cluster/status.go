@@ -120,7 +120,7 @@ func (n *Node) replicationProblem(id raft.ServerID) error {
 // ownStatus returns what this node tells others that poll it. Its uptime is at least 1 ms, because
 // 0 stands for an older build that reports none.
 func (n *Node) ownStatus() *clusterpb.StatusResponse {
-	self := n.dir.ID.Card()
+	self := n.dir.ID.Hello()
 	_, leading := n.Age()
 
 	status := &clusterpb.StatusResponse{

@@ -38,7 +38,7 @@ type Hello struct {
 	// Only builds before command set 7 send these, and judge a node only if it does.
 	Began       uint64 `protobuf:"varint,5,opt,name=began,proto3" json:"began,omitempty"`
 	BeganBefore uint64 `protobuf:"varint,6,opt,name=began_before,json=beganBefore,proto3" json:"began_before,omitempty"`
-	// See identity.Card for the following fields. Older builds do not know them.
+	// See identity.Hello for the following fields. Older builds do not know them.
 	Process      uint64            `protobuf:"fixed64,8,opt,name=process,proto3" json:"process,omitempty"`
 	Incarnations []uint64          `protobuf:"fixed64,9,rep,packed,name=incarnations,proto3" json:"incarnations,omitempty"`
 	Lineage      *Lineage          `protobuf:"bytes,10,opt,name=lineage,proto3" json:"lineage,omitempty"`

@@ -17,7 +17,7 @@ var fixes = []bug{
 		name:  "first-refusal-is-final",
 		words: "a node that joins ends when a member that lags refuses it",
 		edits: []edit{
-			{"cluster/internal/storage/identity/rule.go", "refuse(Occupied, k.Current && !knowsMore, ", "refuse(Occupied, true, "},
+			{"cluster/internal/storage/identity/rule.go", "refuse(IDInUse, k.Current && !knowsMore, ", "refuse(IDInUse, true, "},
 			{"cluster/internal/control/lifecycle/lifecycle.go", "const patience = 2 * time.Second\n", "const patience = 0\n"}},
 		pkg:     "./cluster",
 		run:     "TestAJoinerOutlastsARefusalForLackOfNews",

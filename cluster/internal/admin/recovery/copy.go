@@ -31,24 +31,24 @@ func (s *Stopped) IsCopy() bool {
 		return true
 	}
 
-	// The card names no member, so that no build draws conclusions from it.
+	// The hello names no member, so that no build draws conclusions from it.
 	visitor := Member{Dir: datadir.Config{Log: hclog.NewNullLogger()}, Network: s.settings.Network}
-	port := visitor.port(identity.Card{NodeID: "(recover)", Damaged: true}, nil)
+	port := visitor.port(identity.Hello{NodeID: "(recover)", Damaged: true}, nil)
 	defer port.Close()
 
 	addr := string(s.members.Servers[at].Address)
-	met, _ := port.Greet(addr, port.DialTimeout())
-	if met.Peer.NodeID == "" && met.Theirs != nil { // it demands TLS
+	h, _ := port.Probe(addr, port.DialTimeout())
+	if h.Peer.NodeID == "" && h.PeerRefusal != nil { // it demands TLS
 		return mux.CertifiedID(s.settings.Network, addr, port.DialTimeout()) == s.node
 	}
-	return met.Peer.DiskID == id.Name().Disk
+	return h.Peer.DiskID == id.Name().Disk
 }
 
-// isClone reports whether the node has stopped because it has met its original.
+// isClone reports whether the node has stopped because it has reached its original.
 func isClone(id *identity.File) bool {
 	if id == nil {
 		return false
 	}
-	verdict := id.Verdict()
-	return verdict != nil && verdict.Reason == identity.Twin
+	fenced := id.FenceReason()
+	return fenced != nil && fenced.Reason == identity.Clone
 }

@@ -48,8 +48,8 @@ func sendFloors(ctx context.Context, m Member) error {
 	}
 	defer id.Close()
 
-	verdict := id.Verdict()
-	if verdict == nil || !isOtherSide(verdict) || verdict.Burned {
+	fenced := id.FenceReason()
+	if fenced == nil || !isOtherSide(fenced) || fenced.Burned {
 		return nil
 	}
 
@@ -58,10 +58,10 @@ func sendFloors(ctx context.Context, m Member) error {
 		return err
 	}
 
-	// The node that has proved the verdict comes first, because it is known to be on the other side.
-	others := slices.DeleteFunc(m.addresses(id), func(addr string) bool { return addr == verdict.By })
-	m.Join = append([]string{verdict.By}, others...)
-	refused, err := askToBurn(ctx, m, id.Card(), floors)
+	// The node that has fenced this one comes first, because it is known to be on the other side.
+	others := slices.DeleteFunc(m.addresses(id), func(addr string) bool { return addr == fenced.By })
+	m.Join = append([]string{fenced.By}, others...)
+	refused, err := askToBurn(ctx, m, id.Hello(), floors)
 	if err != nil {
 		return fmt.Errorf("%w; keep this data directory, and start the node again or let it rejoin once that side has a leader", err)
 	}
@@ -78,11 +78,11 @@ func sendFloors(ctx context.Context, m Member) error {
 
 // askToBurn sends the floors to the nodes in m.Join, until one has raised them. It returns those
 // that the cluster has refused.
-func askToBurn(ctx context.Context, m Member, own identity.Card, floors []*pb.Floor) (refused []string, err error) {
+func askToBurn(ctx context.Context, m Member, own identity.Hello, floors []*pb.Floor) (refused []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
 
-	self := identity.Card{
+	self := identity.Hello{
 		ClusterID: own.ClusterID,
 		NodeID:    own.NodeID,
 		DiskID:    own.DiskID,
@@ -140,8 +140,8 @@ func readFloors(ctx context.Context, m Member, id *identity.File) ([]*pb.Floor, 
 
 	// Keys from a leader's buffer leave no trace in the log for a while. So even a side without
 	// changes may have issued keys, but only of the key spaces in which it has leased some.
-	if verdict := id.Verdict(); verdict != nil && verdict.Winner != nil && !verdict.Changed {
-		if leased, ok := leasedSpaces(d.Logs, verdict.Fork+1, logEnd); ok {
+	if fenced := id.FenceReason(); fenced != nil && fenced.Winner != nil && !fenced.Changed {
+		if leased, ok := leasedSpaces(d.Logs, fenced.Fork+1, logEnd); ok {
 			maps.DeleteFunc(generated, func(name string, _ uint64) bool { return !leased[name] })
 		}
 	}

@@ -184,13 +184,13 @@ func (s *Stopped) appendRecovery(self raft.Server, entry []byte) error {
 func (s *Stopped) burns(floors fsm.Floors) bool {
 	id := s.dir.ID
 	switch {
-	case len(s.members.Servers) > 1, id != nil && id.Verdict() != nil, floors.String() != "", s.copy != "", s.wasJoining():
+	case len(s.members.Servers) > 1, id != nil && id.FenceReason() != nil, floors.String() != "", s.copy != "", s.wasJoining():
 		return true
 	case s.damage == nil:
 		return false
 	}
-	// A repair that was interrupted may have lifted a verdict, and not installed the recovery.
-	return s.damage.Lossy || id != nil && id.Card().Lineage.Untried
+	// A repair that was interrupted may have lifted a fence, and not installed the recovery.
+	return s.damage.Lossy || id != nil && id.Hello().Lineage.Untried
 }
 
 // wasJoining reports whether the only member in the log is an earlier node with this id.

@@ -76,8 +76,8 @@ func Rejoin(ctx context.Context, m Member) (join []string, err error) {
 	request := identity.RejoinRequest(m.Dir.Files, m.Dir.Path)
 	m.Join = m.addresses(id)
 
-	// What a node with a verdict remembers may be of a history that the cluster has abandoned.
-	if id.Verdict() == nil && !id.IsRejoinForced() {
+	// What a fenced node remembers may be of a history that the cluster has abandoned.
+	if id.FenceReason() == nil && !id.IsRejoinForced() {
 		m.witness = id
 	}
 
@@ -95,7 +95,7 @@ func Rejoin(ctx context.Context, m Member) (join []string, err error) {
 // remembers.
 func (m Member) addresses(id *identity.File) []string {
 	join := slices.AppendSeq(slices.Clone(m.Join), maps.Values(id.Lost()))
-	return lifecycle.Entrances(id, m.Initial, join)
+	return lifecycle.Seeds(id, m.Initial, join)
 }
 
 // rejoin does the work of Rejoin. Unless an admin has requested it for this directory, it
@@ -110,12 +110,12 @@ func rejoin(ctx context.Context, m Member, id *identity.File, requested bool) er
 	case damage == nil && id.Name().Replaces != "": // an earlier call has done it
 		return id.WithdrawRejoin()
 	case damage == nil && requested:
-		damage, err = awaitCluster(ctx, m, id.Card())
+		damage, err = awaitCluster(ctx, m, id.Hello())
 		if err != nil {
 			return err
 		}
 	case damage == nil:
-		_, damage, err = findRemoval(m, id.Card())
+		_, damage, err = findRemoval(m, id.Hello())
 		if err != nil {
 			return err
 		}
@@ -167,8 +167,8 @@ func examine(ctx context.Context, m Member, id *identity.File) (damage, err erro
 	if err := refuseClone(id); err != nil {
 		return nil, err
 	}
-	if verdict := id.Verdict(); verdict != nil {
-		return verdict, nil
+	if fenced := id.FenceReason(); fenced != nil {
+		return fenced, nil
 	}
 
 	d, closeDir := m.dir(ctx, id)
@@ -243,29 +243,29 @@ func readAll(d *datadir.Dir, fresh bool) (err error) {
 }
 
 // findRemoval returns a member's word that the directory was removed, or nil. A node that was
-// off has not heard of it. Without one, it returns the card of a member that serves, if there
+// off has not heard of it. Without one, it returns the hello of a member that serves, if there
 // is any. It returns err if a member was rolled back.
-func findRemoval(m Member, own identity.Card) (serving *identity.Card, removal, err error) {
-	port := m.port(identity.Card{ClusterID: own.ClusterID, NodeID: own.NodeID, DiskID: own.DiskID, Damaged: true}, nil)
+func findRemoval(m Member, own identity.Hello) (serving *identity.Hello, removal, err error) {
+	port := m.port(identity.Hello{ClusterID: own.ClusterID, NodeID: own.NodeID, DiskID: own.DiskID, Damaged: true}, nil)
 	defer port.Close()
 
 	for _, addr := range m.Join {
-		met, _ := port.Greet(addr, port.DialTimeout())
-		if isOldCopy(met.Ours) {
-			return nil, nil, m.errRolledBack(met.Peer.NodeID)
+		h, _ := port.Probe(addr, port.DialTimeout())
+		if isOldCopy(h.OwnRefusal) {
+			return nil, nil, m.errRolledBack(h.Peer.NodeID)
 		}
 
-		if r := met.Theirs; r != nil && r.Sure && r.Reason == identity.Removed {
-			if !met.Peer.Lineage.Same(own.Lineage) {
+		if r := h.PeerRefusal; r != nil && r.Final && r.Reason == identity.Removed {
+			if !h.Peer.Lineage.Same(own.Lineage) {
 				r.Reason = identity.OtherLineage
 				return nil, r.WithCaution(), nil
 			}
 			return nil, r, nil
 		}
 
-		isOldBuild := met.Peer.Process == 0 // it does not say whether it serves
-		if met.Ours == nil && met.Peer.ClusterID != "" && (met.Peer.Serves || isOldBuild) {
-			serving = &met.Peer
+		isOldBuild := h.Peer.Process == 0 // it does not say whether it serves
+		if h.OwnRefusal == nil && h.Peer.ClusterID != "" && (h.Peer.Serves || isOldBuild) {
+			serving = &h.Peer
 		}
 	}
 	return serving, nil, nil
@@ -274,7 +274,7 @@ func findRemoval(m Member, own identity.Card) (serving *identity.Card, removal, 
 // awaitCluster returns why an intact directory is replaced. It waits for a member that can
 // tell, because the keys of a directory from another side must be burned, and all nodes may be
 // starting at once.
-func awaitCluster(ctx context.Context, m Member, own identity.Card) (reason, err error) {
+func awaitCluster(ctx context.Context, m Member, own identity.Hello) (reason, err error) {
 	ctx, cancel := context.WithTimeout(ctx, rejoinTimeout)
 	defer cancel()
 
@@ -299,10 +299,10 @@ func awaitCluster(ctx context.Context, m Member, own identity.Card) (reason, err
 // askToReplace asks the cluster to replace the member with the old disk by one with the next.
 func askToReplace(ctx context.Context, m Member, id *identity.File, next identity.Name, floors []*pb.Floor) (err error) {
 	old := id.Name()
-	occupied := identity.Superseded(old.Node, old.Cluster, true) // why another disk is the member
-	if verdict := id.Verdict(); verdict != nil && verdict.Cluster != "" {
-		old.Cluster = verdict.Cluster
-		occupied = verdict
+	idInUse := identity.Superseded(old.Node, old.Cluster, true) // why another disk is the member
+	if fenced := id.FenceReason(); fenced != nil && fenced.Cluster != "" {
+		old.Cluster = fenced.Cluster
+		idInUse = fenced
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, rejoinTimeout)
@@ -320,15 +320,15 @@ func askToReplace(ctx context.Context, m Member, id *identity.File, next identit
 	barred := false
 	for began := time.Now(); ctx.Err() == nil; await.Sleep(ctx, rejoinRetry) {
 		for _, addr := range m.Join {
-			self := identity.Card{ClusterID: old.Cluster, NodeID: old.Node, DiskID: old.Disk, Damaged: true}
+			self := identity.Hello{ClusterID: old.Cluster, NodeID: old.Node, DiskID: old.Disk, Damaged: true}
 			first, answer := askOnce(ctx, m, addr, self, request)
 			if errors.As(answer, new(*mux.RefusedError)) { // the old member was already replaced or removed
 				self.DiskID = next.Disk
 				var second identity.Reason
 				second, answer = askOnce(ctx, m, addr, self, request)
 				barred = second == identity.Barred
-				if first == identity.Occupied && second == first && time.Since(began) > removalSpreads {
-					return fmt.Errorf("%w: %w", failure.ErrRefused, occupied)
+				if first == identity.IDInUse && second == first && time.Since(began) > removalSpreads {
+					return fmt.Errorf("%w: %w", failure.ErrRefused, idInUse)
 				}
 			}
 
@@ -349,14 +349,14 @@ func askToReplace(ctx context.Context, m Member, id *identity.File, next identit
 	return errNotTakenBack(cmp.Or(err, ctx.Err()))
 }
 
-// askOnce asks one member, and shows it the card. If the member refuses the card, askOnce says why.
-func askOnce(ctx context.Context, m Member, addr string, self identity.Card, request *clusterpb.JoinRequest) (why identity.Reason, err error) {
-	met, err := m.call(ctx, addr, self, peers.MethodJoin, request, &clusterpb.JoinResponse{})
-	if isOldCopy(met.Ours) {
-		return "", m.errRolledBack(met.Peer.NodeID)
+// askOnce asks one member, and shows it the hello. If the member refuses the hello, askOnce says why.
+func askOnce(ctx context.Context, m Member, addr string, self identity.Hello, request *clusterpb.JoinRequest) (why identity.Reason, err error) {
+	h, err := m.call(ctx, addr, self, peers.MethodJoin, request, &clusterpb.JoinResponse{})
+	if isOldCopy(h.OwnRefusal) {
+		return "", m.errRolledBack(h.Peer.NodeID)
 	}
 
-	if refusal := met.Theirs; refusal != nil && (refusal.Sure || refusal.Reason == identity.Barred) {
+	if refusal := h.PeerRefusal; refusal != nil && (refusal.Final || refusal.Reason == identity.Barred) {
 		why = refusal.Reason
 	}
 	return why, err
@@ -364,11 +364,11 @@ func askOnce(ctx context.Context, m Member, addr string, self identity.Card, req
 
 // call makes one RPC on a connection of its own. It also returns the handshake, which is zero if
 // there was none.
-func (m Member) call(ctx context.Context, addr string, self identity.Card, method rpc.Method, request, response proto.Message) (identity.Meeting, error) {
-	var last atomic.Pointer[identity.Meeting]
-	last.Store(&identity.Meeting{})
-	port := m.port(self, func(met identity.Meeting) error {
-		last.Store(&met)
+func (m Member) call(ctx context.Context, addr string, self identity.Hello, method rpc.Method, request, response proto.Message) (identity.Handshake, error) {
+	var last atomic.Pointer[identity.Handshake]
+	last.Store(&identity.Handshake{})
+	port := m.port(self, func(h identity.Handshake) error {
+		last.Store(&h)
 		return nil
 	})
 	defer port.Close()
@@ -383,20 +383,20 @@ func (m Member) call(ctx context.Context, addr string, self identity.Card, metho
 	return *last.Load(), err
 }
 
-// port returns a port that only dials, and shows the card. met may be nil.
-func (m Member) port(self identity.Card, met func(identity.Meeting) error) *mux.Mux {
+// port returns a port that only dials, and shows the hello. after may be nil.
+func (m Member) port(self identity.Hello, after func(identity.Handshake) error) *mux.Mux {
 	return mux.New(mux.Config{
 		Listener:  noListener{},
 		Network:   m.Network,
 		Advertise: m.Address,
 		Self:      func() mux.Identity { return self },
-		Check: func(met identity.Meeting) *identity.Refusal {
-			return identity.Judge(self, m.knowledgeOf(met.Peer), met)
+		Check: func(h identity.Handshake) *identity.Refusal {
+			return identity.CheckPeer(self, m.viewOf(h.Peer), h)
 		},
-		Met:       met,
-		TLS:       m.TLS,
-		Heartbeat: m.Heartbeat,
-		Logger:    m.Dir.Log.Named("wire"),
+		AfterHandshake: after,
+		TLS:            m.TLS,
+		Heartbeat:      m.Heartbeat,
+		Logger:         m.Dir.Log.Named("wire"),
 	})
 }
 

@@ -11,13 +11,13 @@ import (
 // has kept its data looks like the odd one out. An admin may then let it rejoin, which would discard
 // the only good copy. So a node that rejoins still checks its peers for old copies.
 
-// knowledgeOf returns what the node knows about a peer's disk. It knows nothing about a peer from
+// viewOf returns what the node knows about a peer's disk. It knows nothing about a peer from
 // another lineage: a recovery has burned keys, and an admin has accepted its losses.
-func (m Member) knowledgeOf(peer identity.Card) identity.Knowledge {
-	if m.witness == nil || !m.witness.Card().Lineage.Same(peer.Lineage) {
-		return identity.Knowledge{}
+func (m Member) viewOf(peer identity.Hello) identity.View {
+	if m.witness == nil || !m.witness.Hello().Lineage.Same(peer.Lineage) {
+		return identity.View{}
 	}
-	return identity.Knowledge{Mark: m.witness.Mark(peer)}
+	return identity.View{Progress: m.witness.Progress(peer)}
 }
 
 func isOldCopy(refusal *identity.Refusal) bool {

@@ -67,7 +67,7 @@ func isOnlyMember(dir datadir.Config) bool {
 // refuseClone returns an error for a directory that would replace its original.
 func refuseClone(id *identity.File) error {
 	if isClone(id) {
-		return fmt.Errorf("%w: %w", failure.ErrRefused, id.Verdict())
+		return fmt.Errorf("%w: %w", failure.ErrRefused, id.FenceReason())
 	}
 	return nil
 }

@@ -114,7 +114,7 @@ func (c *Checker) KnownRequired() bool {
 // checkJoined returns the reason why the cluster does not let this node join, as an error for
 // its clients.
 func (c *Checker) checkJoined() error {
-	if reason := c.Lifecycle.Outside(); reason != "" && !c.Progress.EverCaughtUp() { // only a member can catch up
+	if reason := c.Lifecycle.JoinRefusal(); reason != "" && !c.Progress.EverCaughtUp() { // only a member can catch up
 		return fmt.Errorf("%w: %s", failure.ErrNoLeader, reason)
 	}
 	return nil

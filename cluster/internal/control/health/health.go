@@ -79,7 +79,7 @@ type Router interface {
 
 // Lifecycle knows why the node has not joined; see lifecycle.Loop.
 type Lifecycle interface {
-	Outside() string
+	JoinRefusal() string
 }
 
 // Monitor judges one node. It is safe for concurrent use.
@@ -205,7 +205,7 @@ func (m *Monitor) checkContact(leader string) Check {
 
 func (m *Monitor) checkJoined() Check {
 	c := Check{Name: "cluster", OK: m.Machine.ClusterID() != "", Detail: "not formed, or not joined yet"}
-	if reason := m.Lifecycle.Outside(); reason != "" {
+	if reason := m.Lifecycle.JoinRefusal(); reason != "" {
 		c.Detail = "not joined yet: " + reason
 	}
 	return c

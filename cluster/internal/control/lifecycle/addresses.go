@@ -22,7 +22,7 @@ type detour struct{ configured, actual string }
 const maxMoved = 8
 
 // hear notes the addresses on a card, and reports whether there is a new one.
-func (a *addresses) hear(card identity.Card, members map[string]string) (news bool) {
+func (a *addresses) hear(card identity.Hello, members map[string]string) (news bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 

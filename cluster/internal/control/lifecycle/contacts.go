@@ -26,7 +26,7 @@ type contact struct {
 // answer is the result of a greeting, and of the request that followed it.
 type answer struct {
 	of      *contact
-	meeting identity.Meeting
+	meeting identity.Handshake
 	err     error // why there was no agreement
 
 	status *pb.StatusResponse // in the state New
@@ -43,9 +43,9 @@ const slowly = time.Second
 // which a founder listens for callers.
 func (l *Loop) quickly() time.Duration { return min(200*time.Millisecond, l.Heartbeat*3/4) }
 
-// Hurry makes the node greet everybody, and keep at it until a leader that is gone would be
+// ProbeOften makes the node greet everybody, and keep at it until a leader that is gone would be
 // missed. Raft takes up to three heartbeat timeouts for that.
-func (l *Loop) Hurry() {
+func (l *Loop) ProbeOften() {
 	l.hurry.Store(time.Now().Add(4 * l.Heartbeat).UnixNano())
 	l.Nudge()
 }
@@ -142,6 +142,6 @@ func (l *Loop) isDue(c *contact, f Facts) bool {
 
 // greet greets one address.
 func (l *Loop) greet(id, addr string) (a answer) {
-	a.meeting, a.err = l.Greet(mux.At(id, addr))
+	a.meeting, a.err = l.Probe(mux.At(id, addr))
 	return a
 }

@@ -15,7 +15,7 @@
 //
 // A node starts as a Member if it has a log, and otherwise as New. Removed and Refused end the
 // process. A removal, a copy, a recovery and a second founding are verdicts, which last until
-// an admin lets the node rejoin or recovers it (identity.Concede). The next start checks other
+// an admin lets the node rejoin or recovers it (identity.CheckSelf). The next start checks other
 // refusals again.
 //
 // The loop learns everything by greeting: it dials a node, makes the handshake, and hangs up. A

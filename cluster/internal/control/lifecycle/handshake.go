@@ -6,13 +6,13 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 )
 
-// Card returns what this node says about itself.
-func (l *Loop) Card() identity.Card { return l.card(l.Node.Facts()) }
+// Hello returns what this node says about itself.
+func (l *Loop) Hello() identity.Hello { return l.card(l.Node.Facts()) }
 
-func (l *Loop) card(f Facts) identity.Card {
-	c, at := l.File.Card(), l.Roster.MemberAt(l.File.Name())
-	if l.File.Verdict() != nil { // nobody may yield to it
-		return identity.Card{
+func (l *Loop) card(f Facts) identity.Hello {
+	c, at := l.File.Hello(), l.Roster.MemberAt(l.File.Name())
+	if l.File.FenceReason() != nil { // nobody may yield to it
+		return identity.Hello{
 			ClusterID: c.ClusterID,
 			NodeID:    c.NodeID,
 			DiskID:    c.DiskID,
@@ -35,24 +35,24 @@ func (l *Loop) card(f Facts) identity.Card {
 // isInUse reports whether a recovered node serves and has changes. Builds before command set 12
 // that have a leader stop for every recovery that is not Untried, so only such a one, or a
 // chosen one, may say that it is not.
-func isInUse(c identity.Card) bool { return c.Serves && c.Applied.Index > c.Lineage.From.Index }
+func isInUse(c identity.Hello) bool { return c.Serves && c.Applied.Index > c.Lineage.From.Index }
 
-// Judge returns why this node refuses the peer of a meeting, or nil.
-func (l *Loop) Judge(m identity.Meeting) *identity.Refusal {
+// CheckPeer returns why this node refuses the peer of a meeting, or nil.
+func (l *Loop) CheckPeer(m identity.Handshake) *identity.Refusal {
 	f := l.Node.Facts()
 	self := l.card(f) // a verdict can arrive at any time, so only this card says whether there is one
 
-	row, err := l.Roster.Row(m.Peer.NodeID)
+	row, err := l.Roster.Record(m.Peer.NodeID)
 	if self.Damaged {
 		err = errEnded // what it knows may be of a past that never was
 	}
 	if err != nil {
-		return &identity.Refusal{Reason: identity.Unjudged, Text: err.Error()}
+		return &identity.Refusal{Reason: identity.Unspecified, Text: err.Error()}
 	}
 
-	return identity.Judge(self, identity.Knowledge{
-		Row:      row,
-		Mark:     l.File.Mark(m.Peer),
+	return identity.CheckPeer(self, identity.View{
+		Record:   row,
+		Progress: l.File.Progress(m.Peer),
 		Address:  l.knownAddresses(f)[m.Peer.NodeID],
 		Current:  f.Current,
 		Leads:    f.Leads,
@@ -69,13 +69,13 @@ func (l *Loop) knownAddresses(f Facts) map[string]string {
 	return known
 }
 
-// Met draws the conclusions from a handshake, however it has ended. If raft is to use the
-// connection, Met waits until the node is admitted. An error closes the connection.
-func (l *Loop) Met(m identity.Meeting) error {
+// AfterHandshake draws the conclusions from a handshake, however it has ended. If raft is to use the
+// connection, AfterHandshake waits until the node is admitted. An error closes the connection.
+func (l *Loop) AfterHandshake(m identity.Handshake) error {
 	f := l.Node.Facts()
 	self := l.card(f)
 	if verdict := l.concede(self, f, m); verdict != nil {
-		l.File.Condemn(verdict, m.Peer)
+		l.File.Fence(verdict, m.Peer)
 		l.Nudge()
 		return nil // one side has refused already
 	}
@@ -87,12 +87,12 @@ func (l *Loop) Met(m identity.Meeting) error {
 	l.noteOtherSide(self, f, m)
 	if l.isExpected(self, m) {
 		defer l.Nudge()
-		return l.File.Expected(m.Peer)
+		return l.File.RecordExpected(m.Peer)
 	}
 	if self.HasLog() && m.Peer.ClusterID == self.ClusterID && m.Peer.Process != l.process {
 		l.learn(self, f, m)
 	}
-	if !m.Raft || !m.Agreed() {
+	if !m.Raft || !m.Accepted() {
 		return nil
 	}
 
@@ -103,40 +103,40 @@ func (l *Loop) Met(m identity.Meeting) error {
 		}
 	}
 
-	if m.Found() {
-		l.followers.Store(m.Wanted, func(index uint64) { l.File.Holds(&m.Peer, index) })
+	if m.ReachedTarget() {
+		l.followers.Store(m.Wanted, func(index uint64) { l.File.RecordAck(&m.Peer, index) })
 	}
 	return l.awaitAdmission(nil)
 }
 
 // concede returns the verdict against this node that a meeting proves, or nil.
-func (l *Loop) concede(self identity.Card, f Facts, m identity.Meeting) *identity.Refusal {
+func (l *Loop) concede(self identity.Hello, f Facts, m identity.Handshake) *identity.Refusal {
 	if l.hasFoundedAgain(self, f, m) {
-		return identity.Refounded(self, m.Peer)
+		return identity.SecondBootstrap(self, m.Peer)
 	}
-	return identity.Concede(self, f.Members, m)
+	return identity.CheckSelf(self, f.Members, m)
 }
 
 // learn notes what a node of this cluster has shown. What a caller says is only a reason to
 // greet it.
-func (l *Loop) learn(self identity.Card, f Facts, m identity.Meeting) {
+func (l *Loop) learn(self identity.Hello, f Facts, m identity.Handshake) {
 	peer, known := m.Peer, l.knownAddresses(f)
 	switch {
 	case peer.NodeID == l.id:
 	case peer.Process == 0: // an older build shows too little
-	case m.Ours != nil && m.Ours.Reason == identity.OtherCluster: // a drill of an older build has this cluster's id
-	case m.Found() && m.Agreed() && f.Members[peer.NodeID] != "":
+	case m.OwnRefusal != nil && m.OwnRefusal.Reason == identity.OtherCluster: // a drill of an older build has this cluster's id
+	case m.ReachedTarget() && m.Accepted() && f.Members[peer.NodeID] != "":
 		l.addresses.hear(peer, known)
-		if l.File.Witness(peer, m.Dialed) {
+		if l.File.RecordPeer(peer, m.Dialed) {
 			_ = l.File.Sync() // the loop repeats it, and reports an error
 		}
 	case known[peer.NodeID] != "":
 		moved, called := l.addresses.hear(peer, known), m.Dialed == ""
-		if called && m.Agreed() && f.Members[peer.NodeID] != "" && !l.File.Knows(peer) {
+		if called && m.Accepted() && f.Members[peer.NodeID] != "" && !l.File.KnowsIncarnation(peer) {
 			l.greetNow()
 		}
 		if moved || called && self.IsOtherSide(peer) {
-			l.Hurry()
+			l.ProbeOften()
 		}
 	}
 }

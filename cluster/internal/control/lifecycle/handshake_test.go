@@ -31,7 +31,7 @@ func (n *fakeNode) withRoster() {
 type condemnedNode struct{ *fakeNode }
 
 func (n condemnedNode) Facts() Facts {
-	n.File.Condemn(&identity.Refusal{Reason: identity.OtherLineage}, identity.Card{})
+	n.File.Fence(&identity.Refusal{Reason: identity.OtherLineage}, identity.Hello{})
 	return n.fakeNode.Facts()
 }
 
@@ -42,9 +42,9 @@ func TestAVerdictDuringAHandshakeEndsTheJudging(t *testing.T) {
 		n.withRoster()
 		n.Node = condemnedNode{n}
 
-		got := n.Judge(identity.Meeting{Peer: identity.Card{ClusterID: "c", NodeID: "n2", Process: 2, Stored: 5}})
-		if got == nil || got.Reason != identity.Unjudged {
-			n.t.Errorf("Judge = %#v, want the reason %s", got, identity.Unjudged)
+		got := n.CheckPeer(identity.Handshake{Peer: identity.Hello{ClusterID: "c", NodeID: "n2", Process: 2, Stored: 5}})
+		if got == nil || got.Reason != identity.Unspecified {
+			n.t.Errorf("CheckPeer = %#v, want the reason %s", got, identity.Unspecified)
 		}
 	})
 }
@@ -56,11 +56,11 @@ func TestOnlyAChosenRecoveryStopsOldBuildsBeforeItIsUsed(t *testing.T) {
 			n.withRoster()
 			n.facts.HasLeader = true
 			n.facts.Current = true
-			if err := errors.Join(n.File.Recover(identity.Recovery{Floor: floor}), n.File.Tried()); err != nil {
+			if err := errors.Join(n.File.Recover(identity.Recovery{Floor: floor}), n.File.RecordLeading()); err != nil {
 				n.t.Fatal(err)
 			}
 
-			if got := n.Card().Lineage.Untried; got == floor {
+			if got := n.Hello().Lineage.Untried; got == floor {
 				n.t.Errorf("with a floor: %t; Untried = %t, want %t", floor, got, !floor)
 			}
 		})

@@ -31,9 +31,9 @@ type Config struct {
 	File   *identity.File
 	Roster *identity.Roster
 	Node   Node
-	// Greet makes a handshake with a target (mux.At) and hangs up. The error is nil if both
+	// Probe makes a handshake with a target (mux.At) and hangs up. The error is nil if both
 	// sides agree.
-	Greet func(target string) (identity.Meeting, error)
+	Probe func(target string) (identity.Handshake, error)
 
 	Address     string            // that the node advertises
 	Initial     map[string]string // addresses of the initial nodes by id
@@ -49,28 +49,28 @@ type Node interface {
 	// Status asks a target for its status.
 	Status(ctx context.Context, target string) (*pb.StatusResponse, error)
 	// Join asks a member to add this node, or to record its new address if it moves. The target
-	// "" is this node. It returns the cluster's id, or an error that is ErrUnwelcome if asking
+	// "" is this node. It returns the cluster's id, or an error that is ErrJoinRefused if asking
 	// again cannot help.
 	Join(ctx context.Context, target string, moves bool) (cluster string, err error)
-	// Found makes the initial nodes the members of a new cluster.
-	Found() error
+	// Bootstrap makes the initial nodes the members of a new cluster.
+	Bootstrap() error
 	// End stops the node's part in the cluster, and makes the process exit.
 	End(why error)
 }
 
-// ErrUnwelcome: the cluster will not add this node as it is.
-var ErrUnwelcome = errors.New("the cluster does not accept this node")
+// ErrJoinRefused: the cluster will not add this node as it is.
+var ErrJoinRefused = errors.New("the cluster does not accept this node")
 
 // Facts is what raft and the state say about a node.
 type Facts struct {
 	Members           map[string]string // addresses by id, in raft's latest configuration
-	Stored, Committed uint64            // as in identity.Card
+	Stored, Committed uint64            // as in identity.Hello
 	HasLeader         bool
 	CaughtUp          bool // at some time since its start
 
 	Alone bool // it is the only voter
 
-	Current, Leads, Upgraded bool // as in identity.Knowledge
+	Current, Leads, Upgraded bool // as in identity.View
 }
 
 // Loop moves one node through its states.
@@ -172,7 +172,7 @@ func (l *Loop) loop(ctx context.Context) error {
 
 // step makes the transitions that are due. It returns why the node must stop, or nil.
 func (l *Loop) step(f Facts) (end error) {
-	verdict := l.File.Verdict()
+	verdict := l.File.FenceReason()
 	if verdict != nil && verdict.Winner == nil && (f.Alone || verdict.Reason == identity.OtherLineage) { // the latter is an older build's
 		verdict = verdict.WithCaution()
 	}
@@ -245,7 +245,7 @@ func (l *Loop) keptOut(f Facts) error {
 			return nil
 		}
 
-		refusal := c.meeting.Theirs
+		refusal := c.meeting.PeerRefusal
 		if refusal != nil && refusal.Reason == identity.OtherCluster {
 			alien = c.err
 			continue
@@ -270,10 +270,10 @@ func (l *Loop) isFirm(refusal *identity.Refusal, f Facts) bool {
 	case identity.Removed:
 		// The removal is in an entry that is not known to be committed.
 		return true
-	case identity.Occupied:
-		return refusal.Sure || f.Stored == 0 && len(l.Join) == 0
-	case identity.Unjudged:
-		return refusal.Sure && f.Stored == 0
+	case identity.IDInUse:
+		return refusal.Final || f.Stored == 0 && len(l.Join) == 0
+	case identity.Unspecified:
+		return refusal.Final && f.Stored == 0
 	}
 	return false
 }
@@ -285,7 +285,7 @@ func (l *Loop) admit() {
 	if isClosed(l.admitted) {
 		return
 	}
-	if l.state == Member && (time.Now().Before(l.listens) || l.File.Card().Lineage.Untried) {
+	if l.state == Member && (time.Now().Before(l.listens) || l.File.Hello().Lineage.Untried) {
 		for _, c := range l.contacts {
 			if !c.answered() {
 				return
@@ -301,7 +301,7 @@ var errEnded = errors.New("this node is ending")
 func (l *Loop) awaitAdmission(done <-chan struct{}) error {
 	select {
 	case <-l.admitted:
-		if !isClosed(l.ended) && l.File.Verdict() == nil {
+		if !isClosed(l.ended) && l.File.FenceReason() == nil {
 			return nil
 		}
 	case <-l.ended:
@@ -320,15 +320,15 @@ func (l *Loop) MayLead(ctx context.Context) bool {
 	if ctx.Err() != nil || l.awaitAdmission(nil) != nil {
 		return false
 	}
-	if err := l.File.Tried(); err != nil {
+	if err := l.File.RecordLeading(); err != nil {
 		l.Log.Warn("cannot record that the recovered node leads", "reason", err)
 	}
 	return true
 }
 
-// Outside returns why the cluster does not let this node join, or "" if it does or has not
+// JoinRefusal returns why the cluster does not let this node join, or "" if it does or has not
 // answered.
-func (l *Loop) Outside() string {
+func (l *Loop) JoinRefusal() string {
 	if reason := l.outside.Load(); reason != nil {
 		return *reason
 	}

@@ -47,7 +47,7 @@ type fakeNode struct {
 	mu    sync.Mutex
 	facts Facts
 	peers map[string]fakePeer // by address
-	calls []string            // of Found, Join and End
+	calls []string            // of Bootstrap, Join and End
 }
 
 // withNode runs a test in virtual time, with a node that is empty and not started.
@@ -61,7 +61,7 @@ func withNode(t *testing.T, id string, test func(n *fakeNode)) {
 		n.Loop = NewLoop(Config{
 			File:        file,
 			Node:        n,
-			Greet:       n.answerGreeting,
+			Probe:       n.answerGreeting,
 			Address:     three[id],
 			Initial:     three,
 			InitialList: list,
@@ -136,7 +136,7 @@ func (n *fakeNode) mayLeadWithin(d time.Duration) bool {
 	return n.MayLead(ctx)
 }
 
-func (n *fakeNode) answerGreeting(target string) (identity.Meeting, error) {
+func (n *fakeNode) answerGreeting(target string) (identity.Handshake, error) {
 	p := n.peer(target)
 	wanted, addr := mux.Split(target)
 	id, _, _ := strings.Cut(addr, ":")
@@ -144,22 +144,22 @@ func (n *fakeNode) answerGreeting(target string) (identity.Meeting, error) {
 		<-n.t.Context().Done()
 	}
 	if p.hangs || p.down {
-		return identity.Meeting{}, errors.New("no answer")
+		return identity.Handshake{}, errors.New("no answer")
 	}
-	m := identity.Meeting{
-		Dialed: addr,
-		Wanted: wanted,
-		Peer:   identity.Card{NodeID: id, ClusterID: p.cluster},
-		Theirs: p.refusal,
+	m := identity.Handshake{
+		Dialed:      addr,
+		Wanted:      wanted,
+		Peer:        identity.Hello{NodeID: id, ClusterID: p.cluster},
+		PeerRefusal: p.refusal,
 	}
 	if p.cluster != "" {
 		m.Peer.Stored = 5
 	}
 	if id == n.id {
-		m.Theirs = &identity.Refusal{Reason: identity.Itself}
+		m.PeerRefusal = &identity.Refusal{Reason: identity.SelfDial}
 	}
-	if m.Theirs != nil {
-		return m, m.Theirs
+	if m.PeerRefusal != nil {
+		return m, m.PeerRefusal
 	}
 	return m, nil
 }
@@ -185,7 +185,7 @@ func (n *fakeNode) Join(_ context.Context, target string, moves bool) (string, e
 	return p.cluster, p.joinErr
 }
 
-func (n *fakeNode) Found() error {
+func (n *fakeNode) Bootstrap() error {
 	n.record("found")
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -254,23 +254,23 @@ func TestANewNodeJoinsAClusterWithAnotherList(t *testing.T) {
 func TestAnUnwelcomeNodeEnds(t *testing.T) {
 	withNode(t, "n1", func(n *fakeNode) {
 		n.Initial, n.Config.Join = nil, []string{"n2:1"}
-		n.set(fakePeer{cluster: "c", joinErr: ErrUnwelcome}, "n2:1")
+		n.set(fakePeer{cluster: "c", joinErr: ErrJoinRefused}, "n2:1")
 		n.start()
-		n.expectAfter(long, "join", "end: n2:1: "+ErrUnwelcome.Error())
+		n.expectAfter(long, "join", "end: n2:1: "+ErrJoinRefused.Error())
 	})
 }
 
 func TestOnlyAFirmRefusalEndsAMember(t *testing.T) {
 	refuses := func(reason identity.Reason, sure bool) fakePeer {
-		return fakePeer{cluster: "c", refusal: &identity.Refusal{Reason: reason, Sure: sure, Text: string(reason)}}
+		return fakePeer{cluster: "c", refusal: &identity.Refusal{Reason: reason, Final: sure, Text: string(reason)}}
 	}
 	for name, c := range map[string]struct {
 		n2, n3 fakePeer
 		want   []string
 	}{
-		"one is sure, one is down": {refuses(identity.Occupied, true), fakePeer{down: true}, []string{"end: occupied"}},
-		"one is sure, one accepts": {refuses(identity.Occupied, true), fakePeer{cluster: "c"}, nil},
-		"both lag":                 {refuses(identity.Occupied, false), refuses(identity.Occupied, false), nil},
+		"one is sure, one is down": {refuses(identity.IDInUse, true), fakePeer{down: true}, []string{"end: occupied"}},
+		"one is sure, one accepts": {refuses(identity.IDInUse, true), fakePeer{cluster: "c"}, nil},
+		"both lag":                 {refuses(identity.IDInUse, false), refuses(identity.IDInUse, false), nil},
 		"both are strangers":       {refuses(identity.OtherCluster, true), refuses(identity.OtherCluster, true), []string{"end: other-cluster"}},
 		"a stranger, and one down": {refuses(identity.OtherCluster, true), fakePeer{down: true}, nil},
 	} {
@@ -292,7 +292,7 @@ func TestAVerdictEndsAMember(t *testing.T) {
 		if !n.mayLeadWithin(heartbeat / 2) {
 			n.t.Error("it may not lead although all peers have answered")
 		}
-		n.File.Condemn(&identity.Refusal{Reason: identity.OldCopy, Text: "an old copy"}, identity.Card{})
+		n.File.Fence(&identity.Refusal{Reason: identity.OldCopy, Text: "an old copy"}, identity.Hello{})
 		if n.mayLeadWithin(long) {
 			n.t.Error("it may lead after the verdict")
 		}
@@ -332,7 +332,7 @@ func TestARecoveredNodeAwaitsEveryGreeting(t *testing.T) {
 func TestAJoinerKeepsLookingForTheLostNodes(t *testing.T) {
 	withMember(t, func(n *fakeNode) {
 		lineage := identity.Lineage{Count: 1, From: raftlog.Position{Index: 8, Term: 1}}
-		if err := n.File.Follow(identity.Card{
+		if err := n.File.Follow(identity.Hello{
 			ClusterID: "c",
 			Lineage:   lineage,
 			Lost:      map[string]string{"n2": "n2:1"},
@@ -353,7 +353,7 @@ func TestAMemberIsDialedWhereItWasFound(t *testing.T) {
 	withMember(t, func(n *fakeNode) {
 		n.set(fakePeer{down: true}, "n2:1")
 		n.set(fakePeer{cluster: "c"}, "n2:2", "n3:2")
-		n.addresses.hear(identity.Card{Moved: map[string]string{"n2": "n2:2", "n3": "n3:2"}}, three)
+		n.addresses.hear(identity.Hello{Moved: map[string]string{"n2": "n2:2", "n3": "n3:2"}}, three)
 		n.start()
 		n.expectAfter(long)
 		// n3 still answers at its configured address, so the other one may be a clone's.
@@ -369,7 +369,7 @@ func TestALeaderThatHasHungUpIsCalledUntilItIsMissed(t *testing.T) {
 	withMember(t, func(n *fakeNode) {
 		var last atomic.Pointer[time.Time]
 		n.facts.HasLeader, n.facts.CaughtUp = true, true
-		n.Greet = func(target string) (identity.Meeting, error) {
+		n.Probe = func(target string) (identity.Handshake, error) {
 			if strings.HasPrefix(target, "n2") {
 				last.Store(new(time.Now()))
 			}
@@ -378,7 +378,7 @@ func TestALeaderThatHasHungUpIsCalledUntilItIsMissed(t *testing.T) {
 		n.start()
 		time.Sleep(long)
 		n.set(fakePeer{down: true}, "n2:1")
-		n.Hurry()
+		n.ProbeOften()
 		for range 30 {
 			time.Sleep(heartbeat / 10)
 			if time.Since(*last.Load()) > n.quickly() {

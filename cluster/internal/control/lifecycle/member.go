@@ -70,7 +70,7 @@ func (l *Loop) search(ctx context.Context, a answer, id, configured string) answ
 			continue
 		}
 		tried = append(tried, addr)
-		if next := l.greet(id, addr); next.meeting.Found() && next.meeting.Peer.ClusterID == l.File.Name().Cluster {
+		if next := l.greet(id, addr); next.meeting.ReachedTarget() && next.meeting.Peer.ClusterID == l.File.Name().Cluster {
 			a = next
 		}
 	}
@@ -92,7 +92,7 @@ func (l *Loop) moves(f Facts) bool {
 func (l *Loop) stepMember(f Facts) {
 	// The state of a joiner can be ahead of its log, whose members may still be those from
 	// before a recovery.
-	if !f.CaughtUp || f.Stored <= l.File.Card().Lineage.From.Index {
+	if !f.CaughtUp || f.Stored <= l.File.Hello().Lineage.From.Index {
 		return
 	}
 
@@ -110,7 +110,7 @@ func (l *Loop) stepMember(f Facts) {
 	if len(f.Members) < 2 || members == l.members {
 		return
 	}
-	if err := l.File.Incarnate(); err != nil {
+	if err := l.File.BeginIncarnation(); err != nil {
 		l.report(hclog.Warn, "cannot record this start in the data directory", err)
 		return
 	}

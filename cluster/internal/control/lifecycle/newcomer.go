@@ -45,7 +45,7 @@ func (l *Loop) stepNew() error {
 	}
 
 	// An admin may still add this node.
-	if mistake != nil || missing != nil && l.Outside() != "" {
+	if mistake != nil || missing != nil && l.JoinRefusal() != "" {
 		l.report(hclog.Warn, "waiting to be added to a cluster", errors.Join(mistake, missing))
 		return nil
 	}
@@ -77,7 +77,7 @@ func (l *Loop) surveyInitial() (cluster string, missing, mistake error) {
 		switch c := l.contacts[mux.At(id, addr)]; {
 		case c == nil || !c.answered():
 			missing = errNoAnswer
-		case c.meeting.Ours != nil && c.meeting.Ours.Reason == identity.WrongNode:
+		case c.meeting.OwnRefusal != nil && c.meeting.OwnRefusal.Reason == identity.WrongNode:
 			mistake = fmt.Errorf("%s is the address of node %q, but of %q in the initial cluster: correct one of them",
 				addr, c.meeting.Peer.NodeID, id)
 		case c.err != nil || c.failed != nil:
@@ -100,12 +100,12 @@ var errNoAnswer = errors.New("no answer yet")
 
 func (l *Loop) formCluster() error {
 	defer l.Nudge()
-	err := l.File.Found()
+	err := l.File.Bootstrap()
 	if errors.Is(err, identity.ErrExpected) {
 		return nil
 	}
 	if err == nil {
-		err = l.Node.Found()
+		err = l.Node.Bootstrap()
 	}
 	if err != nil {
 		return fmt.Errorf("bootstrap: %w", err)
@@ -116,27 +116,27 @@ func (l *Loop) formCluster() error {
 // isExpected reports whether a cluster has called this empty initial node as a member with
 // another disk. A caller that the list has at another address belongs to a cluster that this
 // host has left.
-func (l *Loop) isExpected(self identity.Card, m identity.Meeting) bool {
+func (l *Loop) isExpected(self identity.Hello, m identity.Handshake) bool {
 	listed, known := l.Initial[m.Peer.NodeID]
 	return !self.HasLog() && len(l.Initial) > 0 && m.Dialed == "" && m.Wanted == l.id && m.Peer.Address != "" &&
-		m.Theirs != nil && m.Theirs.Reason == identity.Occupied && (!known || listed == m.Peer.Address)
+		m.PeerRefusal != nil && m.PeerRefusal.Reason == identity.IDInUse && (!known || listed == m.Peer.Address)
 }
 
 // hasFoundedAgain reports whether another cluster has called this node as a member after it has
 // founded one by itself. It has then started without its data, and before anybody could call
 // it. A caller with this node's id is a copy that looks at its former address.
-func (l *Loop) hasFoundedAgain(self identity.Card, f Facts, m identity.Meeting) bool {
+func (l *Loop) hasFoundedAgain(self identity.Hello, f Facts, m identity.Handshake) bool {
 	isLoneFounder := len(l.Initial) == 1 && f.Alone && self.Lineage.Count == 0
 	isCalled := m.Dialed == "" && m.Wanted == l.id && m.Peer.NodeID != l.id && m.Peer.HasLog()
-	isOtherCluster := m.Ours != nil && m.Ours.Reason == identity.OtherCluster && m.Peer.ClusterID != self.ClusterID
+	isOtherCluster := m.OwnRefusal != nil && m.OwnRefusal.Reason == identity.OtherCluster && m.Peer.ClusterID != self.ClusterID
 	return isLoneFounder && isCalled && isOtherCluster
 }
 
 // entrances returns the addresses of the nodes that can add this one to the cluster.
-func (l *Loop) entrances() []string { return Entrances(l.File, l.Initial, l.Join) }
+func (l *Loop) entrances() []string { return Seeds(l.File, l.Initial, l.Join) }
 
-// Entrances returns the addresses of the other nodes that the settings name or the file remembers.
-func Entrances(file *identity.File, initial map[string]string, join []string) []string {
+// Seeds returns the addresses of the other nodes that the settings name or the file remembers.
+func Seeds(file *identity.File, initial map[string]string, join []string) []string {
 	addrs := slices.AppendSeq(slices.Clone(join), maps.Values(file.Addresses()))
 	for id, addr := range initial {
 		if id != file.Name().Node {
@@ -185,7 +185,7 @@ func (l *Loop) askToJoin(ctx context.Context, _, addr string) answer {
 
 // isInCluster reports whether a peer has been part of a cluster. The first release shows only
 // its cluster's id.
-func isInCluster(peer identity.Card) bool {
+func isInCluster(peer identity.Hello) bool {
 	return peer.HasLog() || peer.Process == 0 && peer.ClusterID != ""
 }
 
@@ -206,7 +206,7 @@ func (l *Loop) stepJoining() error {
 		switch c := l.contacts[mux.At("", addr)]; {
 		case c == nil || !c.answered() || c.accepted() && c.failed == nil:
 			mayJoin = true
-		case errors.Is(c.failed, ErrUnwelcome):
+		case errors.Is(c.failed, ErrJoinRefused):
 			return fmt.Errorf("%s: %w", addr, c.failed)
 		case l.noteOutside(c):
 			level, why = hclog.Warn, c.err
@@ -229,8 +229,8 @@ func (l *Loop) stepJoining() error {
 
 // noteOutside records a contact's refusal for clients, and reports whether there is one.
 func (l *Loop) noteOutside(c *contact) bool {
-	refusal := c.meeting.Theirs
-	if refusal == nil || refusal.Reason == identity.Itself {
+	refusal := c.meeting.PeerRefusal
+	if refusal == nil || refusal.Reason == identity.SelfDial {
 		return false
 	}
 	l.outside.Store(&refusal.Text)

@@ -17,18 +17,18 @@ import (
 
 func TestANewNodeAsksOnlyMembersToAddIt(t *testing.T) {
 	for name, c := range map[string]struct {
-		peer identity.Card
+		peer identity.Hello
 		want []string
 	}{
-		"a member of the first release":   {identity.Card{NodeID: "n2", ClusterID: "c"}, []string{"join"}},
-		"a new node of the first release": {identity.Card{NodeID: "n2"}, nil},
-		"a node that waits for its log":   {identity.Card{NodeID: "n2", ClusterID: "c", Process: 1}, nil},
+		"a member of the first release":   {identity.Hello{NodeID: "n2", ClusterID: "c"}, []string{"join"}},
+		"a new node of the first release": {identity.Hello{NodeID: "n2"}, nil},
+		"a node that waits for its log":   {identity.Hello{NodeID: "n2", ClusterID: "c", Process: 1}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withNode(t, "n1", func(n *fakeNode) {
 				n.Initial, n.Config.Join = nil, []string{"n2:1"}
 				n.set(fakePeer{cluster: "c"}, "n2:1")
-				n.Greet = func(string) (identity.Meeting, error) { return identity.Meeting{Peer: c.peer}, nil }
+				n.Probe = func(string) (identity.Handshake, error) { return identity.Handshake{Peer: c.peer}, nil }
 				n.start()
 				n.expectAfter(long, c.want...)
 			})
@@ -43,7 +43,7 @@ func TestAFailedHandshakeNamesThePortToJoin(t *testing.T) {
 		&mux.RefusedError{Reason: "removed"}:                  false,
 	} {
 		withNode(t, "n1", func(n *fakeNode) {
-			n.Greet = func(string) (identity.Meeting, error) { return identity.Meeting{}, failure }
+			n.Probe = func(string) (identity.Handshake, error) { return identity.Handshake{}, failure }
 			if err := n.askToJoin(n.t.Context(), "", "n2:8080").err; strings.Contains(err.Error(), "cluster port") != want {
 				n.t.Errorf("got %v, want it to mention the cluster port: %t", err, want)
 			}
@@ -65,7 +65,7 @@ func TestOnlyANodeThatNobodyCanAddIsToldHowToStartAnew(t *testing.T) {
 			withNode(t, "n1", func(n *fakeNode) {
 				var log strings.Builder
 				n.Log = hclog.New(&hclog.LoggerOptions{Output: &log, Mutex: &n.mu})
-				check.NoError(n.t, n.File.Expected(identity.Card{ClusterID: "c", NodeID: "n3", Address: "n3:1"}))
+				check.NoError(n.t, n.File.RecordExpected(identity.Hello{ClusterID: "c", NodeID: "n3", Address: "n3:1"}))
 				n.set(fakePeer{down: true}, "n2:1")
 				n.set(c.survivor, "n3:1")
 

@@ -21,14 +21,14 @@ type sighting struct {
 const sightingLasts = 10 * time.Second
 
 // noteOtherSide records a meeting with another side that does not stop this node.
-func (l *Loop) noteOtherSide(self identity.Card, f Facts, m identity.Meeting) {
+func (l *Loop) noteOtherSide(self identity.Hello, f Facts, m identity.Handshake) {
 	if !self.IsOtherSide(m.Peer) {
 		return
 	}
 
 	l.otherSide.Store(&sighting{fmt.Sprintf("%s at %s", m.Peer.NodeID, m.Peer.Address), time.Now()})
 
-	if m.Ours != nil && m.Ours.Defers && !f.CaughtUp {
+	if m.OwnRefusal != nil && m.OwnRefusal.MayYield && !f.CaughtUp {
 		l.defersUntil.CompareAndSwap(nil, new(time.Now().Add(4*l.Heartbeat+slowly)))
 	}
 }

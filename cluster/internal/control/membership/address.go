@@ -24,7 +24,7 @@ func (m *Manager) probeJoiner(ctx context.Context, r *clusterpb.JoinRequest) err
 		m.cfg.Client.ResetBackoff(r.Cluster) // the node may just have started, or been readmitted
 		status, err = m.cfg.Peers.StatusAt(ctx, r.Cluster)
 	}
-	if own := new(identity.Refusal); errors.As(err, &own) && own.Reason == identity.Itself {
+	if own := new(identity.Refusal); errors.As(err, &own) && own.Reason == identity.SelfDial {
 		status, err = m.cfg.OwnStatus(), nil
 	}
 

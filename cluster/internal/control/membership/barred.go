@@ -40,8 +40,8 @@ func readmission(id string) *pb.Command {
 
 // isBarredAt reports whether the barred node with this id answers at addr.
 func (m *Manager) isBarredAt(id, addr string) bool {
-	met, _ := m.cfg.Mux.Greet(mux.At(id, addr), m.cfg.Mux.DialTimeout())
-	return met.Ours != nil && met.Ours.Reason == identity.Barred
+	h, _ := m.cfg.Mux.Probe(mux.At(id, addr), m.cfg.Mux.DialTimeout())
+	return h.OwnRefusal != nil && h.OwnRefusal.Reason == identity.Barred
 }
 
 // barsRemoved reports whether a node that an admin removes is barred.

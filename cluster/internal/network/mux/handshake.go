@@ -59,8 +59,8 @@ var errNotKGS = errors.New("the other side does not speak the protocol of kgs no
 
 // offerHandshake is the dialer's side of the handshake. conn has a deadline, which is removed
 // on success.
-func (m *Mux) offerHandshake(conn net.Conn, kind Kind, wanted, addr string) (identity.Meeting, error) {
-	met := identity.Meeting{Raft: kind == Raft, Dialed: addr, Wanted: wanted}
+func (m *Mux) offerHandshake(conn net.Conn, kind Kind, wanted, addr string) (identity.Handshake, error) {
+	h := identity.Handshake{Raft: kind == Raft, Dialed: addr, Wanted: wanted}
 	head := append([]byte(magic), byte(kind))
 	var welcome pb.Welcome
 	err := writeMessage(conn, head, helloOf(m.cfg.Self(), wanted))
@@ -70,15 +70,15 @@ func (m *Mux) offerHandshake(conn net.Conn, kind Kind, wanted, addr string) (ide
 
 	switch {
 	case err != nil && m.cfg.TLS != nil:
-		return met, explainTLS(addr, err) // the acceptor only checks the certificate after the dialer has finished its part of TLS
+		return h, explainTLS(addr, err) // the acceptor only checks the certificate after the dialer has finished its part of TLS
 	case err != nil:
-		return met, fmt.Errorf("handshake with %s: %w", addr, err)
+		return h, fmt.Errorf("handshake with %s: %w", addr, err)
 	}
 
-	met.Theirs = decodeRefusal(welcome.Refusal, welcome.Unsure, welcome.Ground)
-	if welcome.Hello == nil && met.Theirs != nil { // it does not say who it is
-		met.Theirs.Reason = identity.Unjudged
-		return met, refusedError(addr, met)
+	h.PeerRefusal = decodeRefusal(welcome.Refusal, welcome.Unsure, welcome.Ground)
+	if welcome.Hello == nil && h.PeerRefusal != nil { // it does not say who it is
+		h.PeerRefusal.Reason = identity.Unspecified
+		return h, refusedError(addr, h)
 	}
 
 	peer := identityOf(welcome.Hello)
@@ -86,50 +86,50 @@ func (m *Mux) offerHandshake(conn net.Conn, kind Kind, wanted, addr string) (ide
 		var verdict pb.Verdict
 		verdict.Refusal = reasonOf(err)
 		_ = writeMessage(conn, nil, &verdict) // the connection ends anyway
-		return identity.Meeting{}, &RefusedError{Addr: addr, Reason: verdict.Refusal, Err: err}
+		return identity.Handshake{}, &RefusedError{Addr: addr, Reason: verdict.Refusal, Err: err}
 	}
 
-	met.Peer = peer
-	met.Ours = m.cfg.Check(met)
-	if met.Ours != nil && met.Ours.Reason == identity.WrongNode && met.Theirs != nil {
-		met.Theirs = nil // whatever it says, it is not the node that was asked
-	} else if met.Theirs == nil {
+	h.Peer = peer
+	h.OwnRefusal = m.cfg.Check(h)
+	if h.OwnRefusal != nil && h.OwnRefusal.Reason == identity.WrongNode && h.PeerRefusal != nil {
+		h.PeerRefusal = nil // whatever it says, it is not the node that was asked
+	} else if h.PeerRefusal == nil {
 		var verdict pb.Verdict
-		verdict.Refusal, verdict.Unsure, verdict.Ground = encodeRefusal(met.Ours)
+		verdict.Refusal, verdict.Unsure, verdict.Ground = encodeRefusal(h.OwnRefusal)
 		if err := writeMessage(conn, nil, &verdict); err != nil {
-			return met, fmt.Errorf("handshake with %s: %w", addr, err)
+			return h, fmt.Errorf("handshake with %s: %w", addr, err)
 		}
 	}
 
-	return met, m.conclude(conn, addr, met)
+	return h, m.conclude(conn, addr, h)
 }
 
 // conclude ends a handshake in which the peer has shown who it is.
-func (m *Mux) conclude(conn net.Conn, addr string, met identity.Meeting) error {
+func (m *Mux) conclude(conn net.Conn, addr string, h identity.Handshake) error {
 	var err error
-	if m.cfg.Met != nil {
-		err = m.cfg.Met(met)
+	if m.cfg.AfterHandshake != nil {
+		err = m.cfg.AfterHandshake(h)
 	}
 	switch {
-	case !met.Agreed():
-		return refusedError(addr, met)
+	case !h.Accepted():
+		return refusedError(addr, h)
 	case err != nil:
 		return &RefusedError{Addr: addr, Reason: reasonOf(err), Err: err}
 	}
 	return conn.SetDeadline(time.Time{})
 }
 
-func refusedError(addr string, met identity.Meeting) *RefusedError {
-	if r := met.Theirs; r != nil {
+func refusedError(addr string, h identity.Handshake) *RefusedError {
+	if r := h.PeerRefusal; r != nil {
 		return &RefusedError{
 			Addr:   addr,
 			Reason: r.Plain(),
 			ByPeer: true,
-			Unsure: !r.Sure,
+			Unsure: !r.Final,
 			Alien:  r.Reason == identity.OtherCluster,
 		}
 	}
-	return &RefusedError{Addr: addr, Reason: met.Ours.Plain(), Err: met.Ours}
+	return &RefusedError{Addr: addr, Reason: h.OwnRefusal.Plain(), Err: h.OwnRefusal}
 }
 
 // answerHandshake is the acceptor's side of the handshake. conn has a deadline, which is
@@ -169,22 +169,22 @@ func (m *Mux) answerHandshake(conn net.Conn) (kind Kind, peer Identity, err erro
 		return 0, peer, errors.Join(refused, writeMessage(conn, nil, &pb.Welcome{Refusal: refused.Reason}))
 	}
 
-	met := identity.Meeting{Peer: peer, Raft: kind == Raft, Wanted: hello.Wanted}
-	met.Ours = m.cfg.Check(met)
+	h := identity.Handshake{Peer: peer, Raft: kind == Raft, Wanted: hello.Wanted}
+	h.OwnRefusal = m.cfg.Check(h)
 	welcome := &pb.Welcome{Hello: helloOf(m.cfg.Self(), "")}
-	welcome.Refusal, welcome.Unsure, welcome.Ground = encodeRefusal(met.Ours)
+	welcome.Refusal, welcome.Unsure, welcome.Ground = encodeRefusal(h.OwnRefusal)
 	if err := writeMessage(conn, nil, welcome); err != nil {
 		return 0, peer, err
 	}
 
-	if met.Ours == nil {
+	if h.OwnRefusal == nil {
 		var verdict pb.Verdict
 		if err := readMessage(conn, &verdict); err != nil {
 			return 0, peer, err
 		}
-		met.Theirs = decodeRefusal(verdict.Refusal, verdict.Unsure, verdict.Ground)
+		h.PeerRefusal = decodeRefusal(verdict.Refusal, verdict.Unsure, verdict.Ground)
 	}
-	return kind, peer, m.conclude(conn, addr, met)
+	return kind, peer, m.conclude(conn, addr, h)
 }
 
 var errVersion = errors.New("unknown version of the protocol between nodes")

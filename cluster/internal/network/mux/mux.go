@@ -58,10 +58,10 @@ type Config struct {
 	Self      func() Identity
 	// Check is called by both sides, and returns why this one refuses the other, or nil. It is
 	// called concurrently and must not block.
-	Check func(identity.Meeting) *identity.Refusal
-	// Met is called by both sides after Check, with the refusals. An error closes the
+	Check func(identity.Handshake) *identity.Refusal
+	// AfterHandshake is called by both sides after Check, with the refusals. An error closes the
 	// connection. nil: not called.
-	Met func(identity.Meeting) error
+	AfterHandshake func(identity.Handshake) error
 	// Resolve returns the address that Dial uses for a target with an id. nil: that of the target.
 	Resolve func(id, addr string) string
 	// Ready is closed when the other functions may be called. Until then, connections wait.
@@ -246,7 +246,7 @@ func (m *Mux) logRefusal(remote net.Addr, peer Identity, err error) {
 		m.cfg.Logger.Debug("handshake failed", "remote", remote, "error", err)
 		return
 	}
-	if own := new(identity.Refusal); errors.As(err, &own) && own.Reason == identity.Itself { // it looks for a clone
+	if own := new(identity.Refusal); errors.As(err, &own) && own.Reason == identity.SelfDial { // it looks for a clone
 		return
 	}
 	if m.warned.Allow(peer.NodeID + "\x00" + refused.Reason) {
@@ -267,34 +267,34 @@ func (m *Mux) Dial(kind Kind, target string, timeout time.Duration) (net.Conn, I
 	if id != "" && m.cfg.Resolve != nil {
 		addr = m.cfg.Resolve(id, addr)
 	}
-	conn, met, err := m.dial(kind, id, addr, timeout)
-	return conn, met.Peer, err
+	conn, h, err := m.dial(kind, id, addr, timeout)
+	return conn, h.Peer, err
 }
 
-// Greet is like Dial for the handshake alone. It dials the very address of the target.
-func (m *Mux) Greet(target string, timeout time.Duration) (identity.Meeting, error) {
+// Probe is like Dial for the handshake alone. It dials the very address of the target.
+func (m *Mux) Probe(target string, timeout time.Duration) (identity.Handshake, error) {
 	id, addr := Split(target)
-	conn, met, err := m.dial(RPC, id, addr, timeout)
+	conn, h, err := m.dial(RPC, id, addr, timeout)
 	if err == nil {
 		conn.Close()
 	}
-	return met, err
+	return h, err
 }
 
-func (m *Mux) dial(kind Kind, id, addr string, timeout time.Duration) (_ net.Conn, met identity.Meeting, _ error) {
+func (m *Mux) dial(kind Kind, id, addr string, timeout time.Duration) (_ net.Conn, h identity.Handshake, _ error) {
 	if !m.awaitReady() {
-		return nil, met, net.ErrClosed
+		return nil, h, net.ErrClosed
 	}
 
 	deadline := time.Now().Add(timeout)
 	raw, err := m.cfg.Network.Dial(addr, timeout)
 	if err != nil {
-		return nil, met, err
+		return nil, h, err
 	}
 
 	conn, err := m.track(raw)
 	if err != nil {
-		return nil, met, err
+		return nil, h, err
 	}
 
 	var stream net.Conn
@@ -302,17 +302,17 @@ func (m *Mux) dial(kind Kind, id, addr string, timeout time.Duration) (_ net.Con
 		stream, err = m.secure(conn, addr, true)
 	}
 	if err == nil {
-		met, err = m.offerHandshake(stream, kind, id, addr)
+		h, err = m.offerHandshake(stream, kind, id, addr)
 	}
 	if err == nil && kind == Raft && !m.raft.adopt(conn) {
 		err = net.ErrClosed
 	}
 	if err != nil {
 		conn.Close()
-		return nil, met, err
+		return nil, h, err
 	}
 
-	return stream, met, nil
+	return stream, h, nil
 }
 
 // AcceptRPC waits for the next RPC connection. After Close it returns net.ErrClosed.

@@ -45,7 +45,7 @@ func start(t testing.TB, network testNetwork, addr string, change func(*Config))
 		Network:   network,
 		Advertise: listener.Addr().String(),
 		Self:      func() Identity { return Identity{ClusterID: "c", NodeID: "node-" + addr, DiskID: "disk-" + addr} },
-		Check:     func(identity.Meeting) *identity.Refusal { return nil },
+		Check:     func(identity.Handshake) *identity.Refusal { return nil },
 		Logger:    hclog.NewNullLogger(),
 	}
 	if change != nil {
@@ -124,7 +124,7 @@ func echo(t *testing.T, a, b net.Conn) {
 func TestWireRefusal(t *testing.T) {
 	check.Leaks(t)
 	reason := &identity.Refusal{Text: "another cluster"}
-	refuse := func(c *Config) { c.Check = func(identity.Meeting) *identity.Refusal { return reason } }
+	refuse := func(c *Config) { c.Check = func(identity.Handshake) *identity.Refusal { return reason } }
 	open := start(t, tcp{}, "127.0.0.1:0", nil)
 	strict := start(t, tcp{}, "127.0.0.1:0", refuse)
 
@@ -150,7 +150,7 @@ func TestWireRefusal(t *testing.T) {
 func TestWireRefusalOfLongAndEmptyReasons(t *testing.T) {
 	for _, reason := range []string{"", strings.Repeat("ä", maxHandshakeSize), "\xff"} {
 		strict := start(t, tcp{}, "127.0.0.1:0", func(c *Config) {
-			c.Check = func(identity.Meeting) *identity.Refusal { return &identity.Refusal{Text: reason} }
+			c.Check = func(identity.Handshake) *identity.Refusal { return &identity.Refusal{Text: reason} }
 		})
 		var refused *RefusedError
 		_, _, err := strict.Dial(RPC, strict.cfg.Advertise, 5*time.Second)

@@ -6,9 +6,9 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// Card is what a node says about itself in a handshake. Builds before command set 7 send only
+// Hello is what a node says about itself in a handshake. Builds before command set 7 send only
 // the first five fields.
-type Card struct {
+type Hello struct {
 	ClusterID string // "" until the node knows its cluster
 	NodeID    string
 	DiskID    string
@@ -35,10 +35,10 @@ type Card struct {
 }
 
 // HasLog reports whether the node has been part of its cluster.
-func (c Card) HasLog() bool { return c.Stored > 0 || c.MemberAt > 0 }
+func (c Hello) HasLog() bool { return c.Stored > 0 || c.MemberAt > 0 }
 
 // Incarnation returns the latest incarnation, or 0 if there is none.
-func (c Card) Incarnation() uint64 {
+func (c Hello) Incarnation() uint64 {
 	if len(c.Incarnations) == 0 {
 		return 0
 	}
@@ -51,26 +51,26 @@ const maxIncarnations = 32
 // nextIncarnations appends an incarnation. Its upper half counts, so that incarnations ascend,
 // and its lower half tells apart those of two copies.
 func nextIncarnations(past []uint64, random uint32) []uint64 {
-	next := (Card{Incarnations: past}.Incarnation()>>32+1)<<32 | uint64(random)
+	next := (Hello{Incarnations: past}.Incarnation()>>32+1)<<32 | uint64(random)
 	return append(slices.Clone(past[max(len(past)+1-maxIncarnations, 0):]), next)
 }
 
-// Mark is what a member has been seen to have. It has that for ever, unless it is an old copy.
-type Mark struct {
+// Progress is what a member has been seen to have. It has that for ever, unless it is an old copy.
+type Progress struct {
 	Incarnation uint64 `json:"incarnation,omitempty"`
 	Index       uint64 `json:"index,omitempty"` // a committed index in its log
 }
 
-// Mark returns what the card shows of the node.
-func (c Card) Mark() Mark { return Mark{c.Incarnation(), c.Committed} }
+// Progress returns what the card shows of the node.
+func (c Hello) Progress() Progress { return Progress{c.Incarnation(), c.Committed} }
 
 // join returns a mark with everything that either has.
-func (m Mark) join(other Mark) Mark {
-	return Mark{max(m.Incarnation, other.Incarnation), max(m.Index, other.Index)}
+func (m Progress) join(other Progress) Progress {
+	return Progress{max(m.Incarnation, other.Incarnation), max(m.Index, other.Index)}
 }
 
 // lacks reports whether the node is without something in the mark.
-func (c Card) lacks(m Mark) bool {
+func (c Hello) lacks(m Progress) bool {
 	unlisted := m.Incarnation == 0 ||
 		len(c.Incarnations) == maxIncarnations && m.Incarnation>>32 < c.Incarnations[0]>>32
 	return c.Stored < m.Index || !unlisted && !slices.Contains(c.Incarnations, m.Incarnation)

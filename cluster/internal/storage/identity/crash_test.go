@@ -37,18 +37,18 @@ func condemned(t *testing.T) (*vfs.MemFS, *File) {
 		must(disk.MakeDir(files, filepath.Join(testDir, name)))
 		must(disk.ReplaceFile(files, filepath.Join(testDir, name, "file"), []byte(name)))
 	}
-	must(errors.Join(f.Adopt("c"), f.Recover(Recovery{From: raftlog.Position{Index: 5, Term: 1}, Lost: map[string]string{"lost": "gone"}}), f.Incarnate()))
-	f.Witness(witnessed, "at b")
-	f.Condemn(refuse(OldCopy, true, "old"), member("c"))
+	must(errors.Join(f.Adopt("c"), f.Recover(Recovery{From: raftlog.Position{Index: 5, Term: 1}, Lost: map[string]string{"lost": "gone"}}), f.BeginIncarnation()))
+	f.RecordPeer(witnessed, "at b")
+	f.Fence(refuse(OldCopy, true, "old"), member("c"))
 	must(errors.Join(f.Sync(), f.Close()))
 	return files, f
 }
 
-var witnessed = Card{NodeID: "b", DiskID: "disk of b", Process: 1, Committed: 9, Incarnations: []uint64{1 << 32}}
+var witnessed = Hello{NodeID: "b", DiskID: "disk of b", Process: 1, Committed: 9, Incarnations: []uint64{1 << 32}}
 
 // knowledge returns all that a file tells.
 func knowledge(f *File) []any {
-	return []any{f.Name(), f.Card(), f.Verdict(), f.Mark(Card{
+	return []any{f.Name(), f.Hello(), f.FenceReason(), f.Progress(Hello{
 		NodeID:  "b",
 		DiskID:  witnessed.DiskID,
 		Process: 2,
@@ -61,7 +61,7 @@ func TestHistorySurvivesAPowerLoss(t *testing.T) {
 	if got, want := knowledge(f), knowledge(before); !reflect.DeepEqual(got, want) {
 		t.Errorf("%v became %v", want, got)
 	}
-	if c := f.Card(); f.Verdict() == nil || !f.Knows(witnessed) || c.Lineage.Count != 1 || c.Incarnation() == 0 {
+	if c := f.Hello(); f.FenceReason() == nil || !f.KnowsIncarnation(witnessed) || c.Lineage.Count != 1 || c.Incarnation() == 0 {
 		t.Errorf("it knows only %v", knowledge(f))
 	}
 }
@@ -78,7 +78,7 @@ func TestSyncWaitsForAnotherWrite(t *testing.T) {
 		}
 		return nil
 	})))
-	f.Condemn(refuse(OldCopy, true, "old"), member("b"))
+	f.Fence(refuse(OldCopy, true, "old"), member("b"))
 	after := make(chan *vfs.MemFS, 1)
 	during = func() {
 		go func() {
@@ -88,7 +88,7 @@ func TestSyncWaitsForAnotherWrite(t *testing.T) {
 		time.Sleep(20 * time.Millisecond) // a chance to return too early
 	}
 	must(f.Sync())
-	if openIn(t, <-after).Verdict() == nil {
+	if openIn(t, <-after).FenceReason() == nil {
 		t.Error("the verdict is lost")
 	}
 }
@@ -153,7 +153,7 @@ func TestNamesOfReleasedBuildsOpen(t *testing.T) {
 		bare := powerLoss(files)
 		must(bare.Remove(filepath.Join(testDir, historyFile)))
 		for _, files := range []*vfs.MemFS{files, bare} {
-			if f := openIn(t, files); f.Name() != want || f.Verdict() != nil || f.Card().Incarnation() != 0 {
+			if f := openIn(t, files); f.Name() != want || f.FenceReason() != nil || f.Hello().Incarnation() != 0 {
 				t.Errorf("%s: got %v, want the name %v, no verdict and incarnation 0",
 					content, knowledge(f), want)
 			}
@@ -218,9 +218,9 @@ func checkReplaced(files *vfs.MemFS, old *File, told Name, done bool) error {
 	name := f.Name()
 	if name.Replaces != old.Name().Disk ||
 		told.Disk != "" && name.Disk != told.Disk ||
-		!reflect.DeepEqual(f.Card(), Card{NodeID: "a", DiskID: name.Disk}) ||
-		f.Verdict() != nil ||
-		f.Knows(witnessed) ||
+		!reflect.DeepEqual(f.Hello(), Hello{NodeID: "a", DiskID: name.Disk}) ||
+		f.FenceReason() != nil ||
+		f.KnowsIncarnation(witnessed) ||
 		!reflect.DeepEqual(f.Addresses(), old.Addresses()) ||
 		hasData(files, testDir) {
 		return fmt.Errorf("the successor %v has become %v; data: %t", told, knowledge(f), hasData(files, testDir))

@@ -12,14 +12,14 @@
 //
 // An address is none of them. It is only a hint where to dial.
 //
-// In the handshake of every connection, both nodes show a [Card]. [Judge] decides whether to
-// accept the other one, and [Concede] whether the meeting proves that this node must stop
+// In the handshake of every connection, both nodes show a [Hello]. [CheckPeer] decides whether to
+// accept the other one, and [CheckSelf] whether the meeting proves that this node must stop
 // permanently. Both are pure functions. A [File] stores what they need after a restart, and a
 // [Roster] reads the members from the log.
 //
 // # Evidence
 //
-// A node keeps a [Mark] for each other member: its latest incarnation, and a committed index
+// A node keeps a [Progress] for each other member: its latest incarnation, and a committed index
 // that it holds. A data directory that lacks either is an old copy. Marks come only from
 // connections that this node has dialed to reach the member. A clone can call anybody and claim
 // anything, but nobody calls it while its original answers. So it cannot make the original look

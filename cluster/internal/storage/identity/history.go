@@ -16,7 +16,7 @@ import (
 type peer struct {
 	Addr string `json:"address"`
 	Disk string `json:"disk,omitempty"`
-	Mark
+	Progress
 
 	process uint64 // that has last raised the mark
 	raised  time.Time
@@ -29,11 +29,11 @@ func (f *File) Name() Name {
 	return f.now.Name
 }
 
-// Card returns the part of the node's card that the file knows.
-func (f *File) Card() Card {
+// Hello returns the part of the node's card that the file knows.
+func (f *File) Hello() Hello {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return Card{
+	return Hello{
 		ClusterID:    f.now.Cluster,
 		NodeID:       f.now.Node,
 		DiskID:       f.now.Disk,
@@ -62,10 +62,10 @@ func (f *File) Adopt(cluster string) error {
 
 // Follow records cluster and lineage of the node from which this one is about to get its first
 // entries.
-func (f *File) Follow(leader Card) error {
+func (f *File) Follow(leader Hello) error {
 	lineage := leader.Lineage
 	lineage.Untried = false
-	if own := f.Card(); own.ClusterID == leader.ClusterID && own.Lineage == lineage && f.Followed() {
+	if own := f.Hello(); own.ClusterID == leader.ClusterID && own.Lineage == lineage && f.Followed() {
 		return nil
 	}
 
@@ -89,11 +89,11 @@ func (f *File) Followed() bool {
 	return f.now.Followed
 }
 
-// ErrExpected is the error of Found in a directory that knows members of an existing cluster.
+// ErrExpected is the error of Bootstrap in a directory that knows members of an existing cluster.
 var ErrExpected = errors.New("a cluster expects this node")
 
-// Found draws the id of a new cluster, unless an earlier call has.
-func (f *File) Found() error {
+// Bootstrap draws the id of a new cluster, unless an earlier call has.
+func (f *File) Bootstrap() error {
 	cluster := RandomID()
 	return f.update(func(h *history) error {
 		if len(h.Peers) > 0 {
@@ -106,9 +106,9 @@ func (f *File) Found() error {
 	})
 }
 
-// Expected records that a member of a cluster has called this empty node as one of its own.
+// RecordExpected records that a member of a cluster has called this empty node as one of its own.
 // From now on, the node forms no cluster, and joins no other one.
-func (f *File) Expected(by Card) error {
+func (f *File) RecordExpected(by Hello) error {
 	if f.Name().Cluster == by.ClusterID && f.Addresses()[by.NodeID] == by.Address {
 		return nil
 	}
@@ -118,8 +118,8 @@ func (f *File) Expected(by Card) error {
 	})
 }
 
-// Incarnate begins a new incarnation.
-func (f *File) Incarnate() error {
+// BeginIncarnation begins a new incarnation.
+func (f *File) BeginIncarnation() error {
 	random := rand.Uint32()
 	return f.update(func(h *history) error {
 		h.Incarnations = nextIncarnations(h.Incarnations, random)
@@ -136,9 +136,9 @@ func (f *File) note(change func(*history) bool) (changed bool) {
 	return changed
 }
 
-// Condemn records a verdict against this node, and the member that has told it. The first
+// Fence records a verdict against this node, and the member that has told it. The first
 // verdict stays.
-func (f *File) Condemn(verdict *Refusal, by Card) {
+func (f *File) Fence(verdict *Refusal, by Hello) {
 	f.note(func(h *history) bool {
 		if h.Verdict != nil {
 			return false
@@ -172,8 +172,8 @@ func (f *File) RecordBurn() error {
 	})
 }
 
-// Verdict returns the verdict against this node, or nil.
-func (f *File) Verdict() *Refusal {
+// FenceReason returns the verdict against this node, or nil.
+func (f *File) FenceReason() *Refusal {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.now.Verdict
@@ -186,9 +186,9 @@ func (h *history) put(id string, p peer) {
 	h.Peers[id] = p
 }
 
-// Witness records a member that this node has found at addr and has accepted. It reports
+// RecordPeer records a member that this node has found at addr and has accepted. It reports
 // whether the member has a new incarnation.
-func (f *File) Witness(member Card, addr string) (news bool) {
+func (f *File) RecordPeer(member Hello, addr string) (news bool) {
 	f.note(func(h *history) bool {
 		old := h.Peers[member.NodeID]
 		p := old
@@ -196,18 +196,18 @@ func (f *File) Witness(member Card, addr string) (news bool) {
 			p = peer{Disk: member.DiskID}
 		}
 		p.Addr, news = addr, member.Incarnation() > p.Incarnation
-		p.raise(member.Process, member.Mark())
+		p.raise(member.Process, member.Progress())
 		h.put(member.NodeID, p)
 		return p != old
 	})
 	return news
 }
 
-// Holds records that a member of which Witness was told has acknowledged a committed index.
-func (f *File) Holds(member *Card, index uint64) {
+// RecordAck records that a member of which RecordPeer was told has acknowledged a committed index.
+func (f *File) RecordAck(member *Hello, index uint64) {
 	f.note(func(h *history) bool {
 		p := h.Peers[member.NodeID]
-		if p.Disk != member.DiskID || !p.raise(member.Process, Mark{Index: index}) {
+		if p.Disk != member.DiskID || !p.raise(member.Process, Progress{Index: index}) {
 			return false
 		}
 		h.put(member.NodeID, p)
@@ -216,33 +216,33 @@ func (f *File) Holds(member *Card, index uint64) {
 }
 
 // raise adds to the mark what a process has shown, and reports whether that is news.
-func (p *peer) raise(process uint64, shown Mark) bool {
-	mark := p.Mark.join(shown)
-	if mark == p.Mark {
+func (p *peer) raise(process uint64, shown Progress) bool {
+	mark := p.Progress.join(shown)
+	if mark == p.Progress {
 		return false
 	}
-	p.Mark, p.process, p.raised = mark, process, time.Now()
+	p.Progress, p.process, p.raised = mark, process, time.Now()
 	return true
 }
 
 // cardAge is the longest time between the making of a card and its judgment.
 const cardAge = 5 * time.Second
 
-// Mark returns what the node with this card must have. It is nothing if this very process has
+// Progress returns what the node with this card must have. It is nothing if this very process has
 // just raised the mark, possibly after it made the card. Later the mark counts again: a virtual
 // machine can be rolled back with its processes.
-func (f *File) Mark(of Card) Mark {
+func (f *File) Progress(of Hello) Progress {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	p := f.now.Peers[of.NodeID]
 	if p.Disk != of.DiskID || p.process == of.Process && time.Since(p.raised) < cardAge {
-		return Mark{}
+		return Progress{}
 	}
-	return p.Mark
+	return p.Progress
 }
 
-// Knows reports whether the file has the latest incarnation of the node with this card.
-func (f *File) Knows(member Card) bool {
+// KnowsIncarnation reports whether the file has the latest incarnation of the node with this card.
+func (f *File) KnowsIncarnation(member Hello) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	p := f.now.Peers[member.NodeID]

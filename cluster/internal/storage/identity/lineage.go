@@ -40,12 +40,12 @@ func (l Lineage) after(other Lineage) bool {
 // maxAncestors is how many earlier recoveries a card lists.
 const maxAncestors = 16
 
-// UnknownChange is Card.Changed of a node that cannot tell. It counts as a change after every fork.
+// UnknownChange is Hello.Changed of a node that cannot tell. It counts as a change after every fork.
 var UnknownChange = raftlog.Position{Index: math.MaxUint64}
 
 // recovery returns the node's recovery with this count, or the zero value if the card does not
 // list it.
-func (c Card) recovery(count uint64) Lineage {
+func (c Hello) recovery(count uint64) Lineage {
 	for _, l := range append(slices.Clip(c.Ancestors), c.Lineage) {
 		if l.Count == count {
 			return l
@@ -56,7 +56,7 @@ func (c Card) recovery(count uint64) Lineage {
 
 // fork returns the last entry that two lineages can share, or zero if their cards do not reach
 // back that far.
-func fork(a, b Card) raftlog.Position {
+func fork(a, b Hello) raftlog.Position {
 	var shared uint64 // recoveries
 	for _, l := range append(slices.Clip(a.Ancestors), a.Lineage) {
 		if b.recovery(l.Count).Same(l) {

@@ -100,8 +100,8 @@ func (w *world) check(seed maphash.Seed, known map[uint64]bool) (fault string) {
 func checkCall(a, b *node) (fault string) {
 	for id, r := range a.rows {
 		if r.member() && r.addr == b.addr && id != b.id {
-			if out, in := handshake(a, b, ids[id], true); out.Ours == nil ||
-				in.Ours == nil ||
+			if out, in := handshake(a, b, ids[id], true); out.OwnRefusal == nil ||
+				in.OwnRefusal == nil ||
 				a.concede(out) != nil ||
 				b.concede(in) != nil {
 				return "a call for another node is accepted, or ends one"
@@ -112,13 +112,13 @@ func checkCall(a, b *node) (fault string) {
 	verdict := a.concede(out)
 	switch {
 	case a.card().isOtherCluster(b.card()):
-		if out.Ours == nil || in.Ours == nil || verdict != nil || b.concede(in) != nil {
+		if out.OwnRefusal == nil || in.OwnRefusal == nil || verdict != nil || b.concede(in) != nil {
 			return "another cluster is accepted, or ends a node"
 		}
 		return ""
 	case a.id == b.id:
 		twins := a != b && a.disk == b.disk && len(a.members()) != 1
-		if out.Ours == nil || in.Ours == nil || b.concede(in) != nil || (verdict != nil) != twins {
+		if out.OwnRefusal == nil || in.OwnRefusal == nil || b.concede(in) != nil || (verdict != nil) != twins {
 			return "of two nodes with one id, only a dialer that finds its twin ends, and neither accepts the other"
 		}
 		return ""
@@ -126,7 +126,7 @@ func checkCall(a, b *node) (fault string) {
 		back, _ := handshake(b, a, ids[a.id], true)
 		ours, theirs := a.card().Lineage, b.card().Lineage
 		switch ends, endsToo := verdict != nil, b.concede(back) != nil; {
-		case out.Ours == nil || in.Ours == nil:
+		case out.OwnRefusal == nil || in.OwnRefusal == nil:
 			return "another lineage is accepted"
 		case b.concede(in) != nil:
 			return "a caller of another lineage is believed"
@@ -182,7 +182,7 @@ func checkCall(a, b *node) (fault string) {
 func (n *node) hasMoreThan(other *node) bool { return !strings.HasPrefix(other.log, n.log[:n.changed]) }
 
 // checkJudge checks one side of a handshake between different ids of one lineage.
-func checkJudge(n, peer *node, m Meeting) (fault string) {
+func checkJudge(n, peer *node, m Handshake) (fault string) {
 	r, seen := n.rows[peer.id], n.seen[peer.id]
 	forked := !strings.HasPrefix(n.log, peer.log) && !strings.HasPrefix(peer.log, n.log)
 	listed := r.member() && r.disk == peer.disk
@@ -194,30 +194,30 @@ func checkJudge(n, peer *node, m Meeting) (fault string) {
 	// A mark cannot tell a log that has grown anew from the one that it has seen, so only the length counts.
 	lacks := seen.disk == peer.disk && (len(peer.log) < seen.entries ||
 		seen.incarnation != 0 && !slices.Contains(m.Peer.Incarnations, seen.incarnation))
-	atHome := m.Found() || r.addr == peer.addr
+	atHome := m.ReachedTarget() || r.addr == peer.addr
 	verdict := n.concede(m)
 	switch {
-	case m.Ours == nil && n.log != "" && !listed && !joinedLater:
+	case m.OwnRefusal == nil && n.log != "" && !listed && !joinedLater:
 		return "accepts a disk that is not the member's"
-	case m.Ours == nil && lacks:
+	case m.OwnRefusal == nil && lacks:
 		return "accepts a directory that lacks what it has seen"
-	case m.Ours != nil && n.original && peer.original && !forked && (listed || joinedLater):
-		return "refuses a sound member: " + m.Ours.Text
+	case m.OwnRefusal != nil && n.original && peer.original && !forked && (listed || joinedLater):
+		return "refuses a sound member: " + m.OwnRefusal.Text
 	case verdict != nil && n.original && !excused(n, peer, m):
 		return "is sound, but ends: " + verdict.Text
 	case verdict == nil &&
-		m.Ours == nil &&
-		m.Theirs != nil &&
+		m.OwnRefusal == nil &&
+		m.PeerRefusal != nil &&
 		n.log != "" &&
 		atHome &&
-		(!forked || m.Theirs.Reason == OldCopy):
-		return "goes on although it is refused: " + m.Theirs.Text
+		(!forked || m.PeerRefusal.Reason == OldCopy):
+		return "goes on although it is refused: " + m.PeerRefusal.Text
 	}
 	return ""
 }
 
 // excused reports whether a sound node has no way to doubt a peer that tells it to end.
-func excused(n, peer *node, m Meeting) bool {
+func excused(n, peer *node, m Handshake) bool {
 	leftBehind := n.log == "" && peer.card().Lineage.Count > 0 // by a recovery, before its first entry
-	return leftBehind || m.Ours == nil && peer.clone && (m.Found() || n.rows[peer.id].addr == peer.addr)
+	return leftBehind || m.OwnRefusal == nil && peer.clone && (m.ReachedTarget() || n.rows[peer.id].addr == peer.addr)
 }

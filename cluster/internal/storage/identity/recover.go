@@ -60,8 +60,8 @@ func (f *File) Recover(r Recovery) error {
 // that has yielded must first burn as many as the other side has, or it would continue with the
 // very keys that the other side has issued.
 func (f *File) RecoveryRounds() int {
-	own := f.Card().Lineage.Count
-	switch verdict := f.Verdict(); {
+	own := f.Hello().Lineage.Count
+	switch verdict := f.FenceReason(); {
 	case verdict == nil || verdict.Reason != OtherLineage:
 	case verdict.Winner == nil: // older builds did not record it
 		return 2
@@ -71,8 +71,8 @@ func (f *File) RecoveryRounds() int {
 	return 1
 }
 
-// Tried records that the node is about to lead. It counts even if it cannot be saved yet.
-func (f *File) Tried() error {
+// RecordLeading records that the node is about to lead. It counts even if it cannot be saved yet.
+func (f *File) RecordLeading() error {
 	if f.note(func(h *history) (was bool) {
 		was, h.Lineage.Untried = h.Lineage.Untried, false
 		return was

@@ -14,39 +14,39 @@ var ErrOtherCluster = errors.New("another cluster")
 // Reason is why a node refuses another one. The values are sent in handshakes and stored in files.
 type Reason string
 
-// The reasons of Judge, in the order in which it checks them.
+// The reasons of CheckPeer, in the order in which it checks them.
 const (
 	OtherCluster Reason = "other-cluster"
 	WrongNode    Reason = "wrong-node"    // the dialer meant another one
-	Itself       Reason = "itself"        // the node has dialed itself
-	Namesake     Reason = "namesake"      // it has the judge's id and another disk
-	Twin         Reason = "twin"          // it has the judge's id and disk
+	SelfDial     Reason = "itself"        // the node has dialed itself
+	DuplicateID  Reason = "namesake"      // it has the judge's id and another disk
+	Clone        Reason = "twin"          // it has the judge's id and disk
 	OtherLineage Reason = "other-lineage" // a recovery has parted the two
-	LeftBehind   Reason = "left-behind"   // a recovery has parted the two, and the judge must stop
+	MustYield    Reason = "left-behind"   // a recovery has parted the two, and the judge must stop
 	Removed      Reason = "removed"       // its disk was a member, and never will be again
 	Barred       Reason = "barred"        // an admin must readmit its id
-	Occupied     Reason = "occupied"      // another disk is the member with its id
+	IDInUse      Reason = "occupied"      // another disk is the member with its id
 	NotJoined    Reason = "not-joined"    // it is no member, and the connection is raft's
 	OldCopy      Reason = "old-copy"
 
-	// Unjudged is the reason of refusals that say nothing about the other node, such as those
+	// Unspecified is the reason of refusals that say nothing about the other node, such as those
 	// of a node that ends.
-	Unjudged Reason = "unjudged"
+	Unspecified Reason = "unjudged"
 )
 
 // Refusal is one node's reason not to talk to another one. Its text tells an admin what to do.
 type Refusal struct {
-	Reason  Reason   `json:"reason"`
-	Text    string   `json:"text"`
-	By      string   `json:"by,omitempty"`      // of a verdict: the address of the node that has proved it
-	Winner  *Lineage `json:"winner,omitempty"`  // of a verdict with OtherLineage: the one that goes on
-	Changed bool     `json:"changed,omitempty"` // and whether this node has changes that it lacks
-	Burned  bool     `json:"burned,omitempty"`  // and whether it has burned the keys of this node
-	Fork    uint64   `json:"fork,omitempty"`    // and the index of the last entry that both have
-	Cluster string   `json:"cluster,omitempty"` // of a verdict with OtherCluster: the one that expects this node
-	Defers  bool     `json:"-"`                 // with OtherLineage: the judge will yield if the peer's side elects a leader
-	Sure    bool     `json:"-"`                 // the judge would say the same if it had caught up
-	Mark    Mark     `json:"-"`                 // with OldCopy: what the node lacks
+	Reason   Reason   `json:"reason"`
+	Text     string   `json:"text"`
+	By       string   `json:"by,omitempty"`      // of a verdict: the address of the node that has proved it
+	Winner   *Lineage `json:"winner,omitempty"`  // of a verdict with OtherLineage: the one that goes on
+	Changed  bool     `json:"changed,omitempty"` // and whether this node has changes that it lacks
+	Burned   bool     `json:"burned,omitempty"`  // and whether it has burned the keys of this node
+	Fork     uint64   `json:"fork,omitempty"`    // and the index of the last entry that both have
+	Cluster  string   `json:"cluster,omitempty"` // of a verdict with OtherCluster: the one that expects this node
+	MayYield bool     `json:"-"`                 // with OtherLineage: the judge will yield if the peer's side elects a leader
+	Final    bool     `json:"-"`                 // the judge would say the same if it had caught up
+	Progress Progress `json:"-"`                 // with OldCopy: what the node lacks
 }
 
 func (r *Refusal) Error() string { return r.Text }
@@ -77,7 +77,7 @@ func (r *Refusal) Unwrap() error {
 		return ErrOtherCluster
 	case Barred:
 		return fsm.ErrNodeBarred
-	case Namesake, Twin, OtherLineage, LeftBehind, Removed, Occupied, OldCopy:
+	case DuplicateID, Clone, OtherLineage, MustYield, Removed, IDInUse, OldCopy:
 		return fsm.ErrNodeConflict
 	}
 	return nil
@@ -85,7 +85,7 @@ func (r *Refusal) Unwrap() error {
 
 // refuse returns a refusal whose text begins with that of its error.
 func refuse(reason Reason, sure bool, format string, args ...any) *Refusal {
-	r := &Refusal{Reason: reason, Sure: sure, Text: fmt.Sprintf(format, args...)}
+	r := &Refusal{Reason: reason, Final: sure, Text: fmt.Sprintf(format, args...)}
 	if err := r.Unwrap(); err != nil {
 		r.Text = err.Error() + ": " + r.Text
 	}
@@ -103,10 +103,10 @@ func Superseded(id, cluster string, sure bool) *Refusal {
 		id, cluster, rejoin)
 }
 
-// Refounded returns the verdict against a first node that has founded a cluster although the
+// SecondBootstrap returns the verdict against a first node that has founded a cluster although the
 // caller's expects it. A recovery lifts it, because the caller may be a forgotten node of a
 // former cluster.
-func Refounded(self, caller Card) *Refusal {
+func SecondBootstrap(self, caller Hello) *Refusal {
 	verdict := refuse(OtherCluster, true, "%s at %s expects %s in cluster %s, but %[3]s has founded cluster %[5]s, "+
 		"and has the only copy of the changes that it has accepted. Start it with its right data directory. "+
 		"If that is lost, run kgs cluster replace %[3]s; then %[6]s. "+
@@ -119,8 +119,8 @@ func Refounded(self, caller Card) *Refusal {
 // Parse returns the refusal that an older build has sent as a mere text. It is never a verdict,
 // because older builds take a clone's word.
 func Parse(text string, sure bool) *Refusal {
-	r := &Refusal{Reason: Unjudged, Text: text, Sure: sure}
-	for _, reason := range []Reason{OtherCluster, Barred, Occupied} {
+	r := &Refusal{Reason: Unspecified, Text: text, Final: sure}
+	for _, reason := range []Reason{OtherCluster, Barred, IDInUse} {
 		if strings.HasPrefix(text, (&Refusal{Reason: reason}).Unwrap().Error()) {
 			r.Reason = reason
 		}

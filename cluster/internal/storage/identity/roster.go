@@ -69,8 +69,8 @@ func (r *Roster) MemberAt(name Name) raftlog.Position {
 	return raftlog.Position{}
 }
 
-// Row returns the row of an id according to the whole log.
-func (r *Roster) Row(id string) (Row, error) {
+// Record returns the row of an id according to the whole log.
+func (r *Roster) Record(id string) (Record, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
@@ -79,7 +79,7 @@ func (r *Roster) Row(id string) (Row, error) {
 		err = r.follow(r.log, applied.Index)
 	}
 	if err != nil {
-		return Row{}, err
+		return Record{}, err
 	}
 
 	at := applied
@@ -98,7 +98,7 @@ func (r *Roster) Row(id string) (Row, error) {
 // case the file has forgotten that.
 func (r *Roster) Supports(f *File, joins bool, lastIndex uint64) bool {
 	if joins || f.Followed() {
-		if row, err := r.Row(f.Name().Node); err != nil || row.Disk != "" && row.Disk != f.Name().Disk {
+		if row, err := r.Record(f.Name().Node); err != nil || row.Disk != "" && row.Disk != f.Name().Disk {
 			return false
 		}
 	}
@@ -129,8 +129,8 @@ func (r *Roster) Changed() (stored, applied raftlog.Position) {
 	return applied, applied
 }
 
-func (r *Roster) rowOf(row *pb.Node, at raftlog.Position, applied bool) Row {
-	return Row{
+func (r *Roster) rowOf(row *pb.Node, at raftlog.Position, applied bool) Record {
+	return Record{
 		Listed:  row != nil,
 		Disk:    row.GetDiskId(),
 		Address: row.GetCluster(),
@@ -150,7 +150,7 @@ type appliedRow struct {
 
 // Recheck judges the disk of a peer again, by the state alone. The leader calls it for each
 // request, because a removed node may keep using the connections that it has.
-func (r *Roster) Recheck(peer Card) error {
+func (r *Roster) Recheck(peer Hello) error {
 	revision := r.machine.Revision()
 	cached, _ := r.applied.Load(peer.NodeID)
 	last, ok := cached.(appliedRow)
@@ -167,8 +167,8 @@ func (r *Roster) Recheck(peer Card) error {
 		return nil
 	}
 
-	k := Knowledge{Row: r.rowOf(last.row, last.at, true), Leads: true}
-	if refusal := judgeDisk(Card{ClusterID: r.machine.ClusterID()}, k, Meeting{Peer: peer}); refusal != nil {
+	k := View{Record: r.rowOf(last.row, last.at, true), Leads: true}
+	if refusal := judgeDisk(Hello{ClusterID: r.machine.ClusterID()}, k, Handshake{Peer: peer}); refusal != nil {
 		return refusal
 	}
 	return nil

@@ -55,8 +55,8 @@ func TestRosterFollowsTheLog(t *testing.T) {
 	}
 	expect := func(when, disk string, removed bool, at uint64) {
 		t.Helper()
-		row, err := roster.Row("n3")
-		if want := (Row{
+		row, err := roster.Record("n3")
+		if want := (Record{
 			Listed:  disk != "",
 			Disk:    disk,
 			Removed: removed,
@@ -88,11 +88,11 @@ func TestRosterFollowsTheLog(t *testing.T) {
 	expect("removed", "a", true, 4)
 
 	// Raft may send a node its own removal. It must still be told that it was removed, not that its id is taken.
-	for disk, want := range map[string]Reason{"a": Removed, "new": Occupied} {
+	for disk, want := range map[string]Reason{"a": Removed, "new": IDInUse} {
 		at := roster.MemberAt(Name{Node: "n3", Disk: disk})
-		peer := Card{NodeID: "n3", DiskID: disk, MemberAt: at.Index, MemberTerm: at.Term}
-		successor := Row{Listed: true, Disk: "b", At: raftlog.Position{Index: 5, Term: 2}}
-		if got := Judge(Card{NodeID: "n1"}, Knowledge{Row: successor}, Meeting{Peer: peer}); got == nil || got.Reason != want {
+		peer := Hello{NodeID: "n3", DiskID: disk, MemberAt: at.Index, MemberTerm: at.Term}
+		successor := Record{Listed: true, Disk: "b", At: raftlog.Position{Index: 5, Term: 2}}
+		if got := CheckPeer(Hello{NodeID: "n1"}, View{Record: successor}, Handshake{Peer: peer}); got == nil || got.Reason != want {
 			t.Errorf("disk %s: %v; want %s", disk, got, want)
 		}
 	}

@@ -6,25 +6,25 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// Meeting is a handshake as one of its two nodes sees it.
-type Meeting struct {
-	Peer   Card
+// Handshake is a handshake as one of its two nodes sees it.
+type Handshake struct {
+	Peer   Hello
 	Raft   bool   // raft will use the connection
 	Dialed string // the address that this node has dialed; "" if it was called
 	Wanted string // the id that the dialer meant; "" for any
 
-	Ours, Theirs *Refusal // by this node and by the peer; nil if it has none
+	OwnRefusal, PeerRefusal *Refusal // by this node and by the peer; nil if it has none
 }
 
-// Agreed reports whether neither node has refused the other.
-func (m Meeting) Agreed() bool { return m.Ours == nil && m.Theirs == nil }
+// Accepted reports whether neither node has refused the other.
+func (m Handshake) Accepted() bool { return m.OwnRefusal == nil && m.PeerRefusal == nil }
 
-// Found reports whether this node has dialed the very node that it met. Only such a meeting is
+// ReachedTarget reports whether this node has dialed the very node that it met. Only such a meeting is
 // evidence.
-func (m Meeting) Found() bool { return m.Dialed != "" && m.Wanted == m.Peer.NodeID }
+func (m Handshake) ReachedTarget() bool { return m.Dialed != "" && m.Wanted == m.Peer.NodeID }
 
-// Row is what a node's log says about an id.
-type Row struct {
+// Record is what a node's log says about an id.
+type Record struct {
 	Listed  bool // there is a row
 	Disk    string
 	Address string
@@ -34,11 +34,11 @@ type Row struct {
 	Applied bool             // it is committed
 }
 
-// Knowledge is what a node knows about the id of a peer, and about itself.
-type Knowledge struct {
-	Row     Row
-	Mark    Mark   // of the peer's disk
-	Address string // of the id in the configuration, or in that before a recovery
+// View is what a node knows about the id of a peer, and about itself.
+type View struct {
+	Record   Record
+	Progress Progress // of the peer's disk
+	Address  string   // of the id in the configuration, or in that before a recovery
 
 	Current  bool // this node has caught up, and has just heard from the leader or leads
 	Leads    bool
@@ -51,8 +51,8 @@ const rejoin = "run kgs cluster rejoin --data-dir DIR, and start it again"
 // onlyCopy follows that advice if the node may have served apart from its cluster.
 const onlyCopy = "; if it has accepted changes apart from the cluster, it may have their only copy, so keep its old data"
 
-// Judge returns why a node refuses the peer of a meeting, or nil if it accepts it.
-func Judge(self Card, k Knowledge, m Meeting) *Refusal {
+// CheckPeer returns why a node refuses the peer of a meeting, or nil if it accepts it.
+func CheckPeer(self Hello, k View, m Handshake) *Refusal {
 	peer, answers := m.Peer, self
 	if m.Dialed != "" {
 		answers = peer
@@ -67,11 +67,11 @@ func Judge(self Card, k Knowledge, m Meeting) *Refusal {
 	case m.Wanted != "" && m.Wanted != answers.NodeID:
 		return refuse(WrongNode, false, "%s answers at the address of %s", answers.NodeID, m.Wanted)
 	case peer.NodeID == self.NodeID && peer.Process == self.Process:
-		return refuse(Itself, false, "%s has dialed itself", self.NodeID)
+		return refuse(SelfDial, false, "%s has dialed itself", self.NodeID)
 	case peer.NodeID == self.NodeID && peer.DiskID != self.DiskID:
-		return refuse(Namesake, false, "two nodes have the id %s", self.NodeID)
+		return refuse(DuplicateID, false, "two nodes have the id %s", self.NodeID)
 	case peer.NodeID == self.NodeID:
-		return refuse(Twin, false, "two processes run on copies of the data directory of %s", self.NodeID)
+		return refuse(Clone, false, "two processes run on copies of the data directory of %s", self.NodeID)
 	case peer.Yielded:
 		return judgeLoser(self, k, m)
 	case self.IsOtherSide(peer):
@@ -83,25 +83,25 @@ func Judge(self Card, k Knowledge, m Meeting) *Refusal {
 	}
 
 	// An older build shows no incarnations. It may be a member until all are upgraded.
-	if !peer.Damaged && (peer.Process != 0 || k.Upgraded) && peer.lacks(k.Mark) {
-		return oldCopy(peer.NodeID, k.Mark)
+	if !peer.Damaged && (peer.Process != 0 || k.Upgraded) && peer.lacks(k.Progress) {
+		return oldCopy(peer.NodeID, k.Progress)
 	}
 	return nil
 }
 
 // oldCopy returns the refusal of a node that lacks what is in the mark. One witness is enough
 // to prove that, even against a majority that was rolled back together and has served since.
-func oldCopy(id string, mark Mark) *Refusal {
+func oldCopy(id string, mark Progress) *Refusal {
 	refusal := refuse(OldCopy, true, "%s has an old copy of its data directory, which lacks its later votes and log entries. "+
 		"If a majority was rolled back, it may have the only copy of changes since then, which kgs cluster recover --floor auto keeps. "+
 		"Otherwise %s", id, rejoin)
-	refusal.Mark = mark
+	refusal.Progress = mark
 	return refusal
 }
 
 // judgeDisk compares the peer's disk with the row of its id.
-func judgeDisk(self Card, k Knowledge, m Meeting) *Refusal {
-	peer, row := m.Peer, k.Row
+func judgeDisk(self Hello, k View, m Handshake) *Refusal {
+	peer, row := m.Peer, k.Record
 	// A later term at an earlier index is a fork, unless this node's entries are not committed.
 	knowsMore := row.At.Before(raftlog.Position{Index: peer.MemberAt, Term: peer.MemberTerm}) &&
 		(peer.MemberAt > row.At.Index || !row.Applied)
@@ -121,7 +121,7 @@ func judgeDisk(self Card, k Knowledge, m Meeting) *Refusal {
 	case knowsMore && !k.Current: // otherwise the leader will soon tell
 		return nil
 	case !row.Removed:
-		return refuse(Occupied, k.Current && !knowsMore, "%s is a member of cluster %s with another data directory; start it with that one, or if that is lost, run kgs cluster replace %s",
+		return refuse(IDInUse, k.Current && !knowsMore, "%s is a member of cluster %s with another data directory; start it with that one, or if that is lost, run kgs cluster replace %s",
 			peer.NodeID, self.ClusterID, peer.NodeID)
 	case m.Raft:
 		return refuse(NotJoined, false, "%s has not joined again since its removal", peer.NodeID)
@@ -130,18 +130,18 @@ func judgeDisk(self Card, k Knowledge, m Meeting) *Refusal {
 	return nil
 }
 
-// Concede returns the verdict against this node that a meeting proves, or nil. Only a recovery
+// CheckSelf returns the verdict against this node that a meeting proves, or nil. Only a recovery
 // lifts a verdict. members has the addresses in the node's log, by id.
-func Concede(self Card, members map[string]string, m Meeting) *Refusal {
-	ours, theirs := cmp.Or(m.Ours, &Refusal{}), cmp.Or(m.Theirs, &Refusal{})
+func CheckSelf(self Hello, members map[string]string, m Handshake) *Refusal {
+	ours, theirs := cmp.Or(m.OwnRefusal, &Refusal{}), cmp.Or(m.PeerRefusal, &Refusal{})
 
 	// This node's own judgement can turn against it.
-	if ours.Reason == Twin && m.Found() && !m.Peer.Damaged && len(members) != 1 {
-		return refuse(Twin, true, "this data directory is a clone: %s runs at its address %s; delete the clone, or make a cluster of its own from it with kgs cluster recover --yes --copy",
+	if ours.Reason == Clone && m.ReachedTarget() && !m.Peer.Damaged && len(members) != 1 {
+		return refuse(Clone, true, "this data directory is a clone: %s runs at its address %s; delete the clone, or make a cluster of its own from it with kgs cluster recover --yes --copy",
 			self.NodeID, m.Dialed)
 	}
 	// The cards are compared again, because this node may have written more during the handshake.
-	if ours.Reason == LeftBehind && self.yieldsTo(m.Peer) {
+	if ours.Reason == MustYield && self.yieldsTo(m.Peer) {
 		return yield(self, m.Peer)
 	}
 
@@ -150,21 +150,21 @@ func Concede(self Card, members map[string]string, m Meeting) *Refusal {
 	}
 
 	switch {
-	case theirs.Reason == Removed && theirs.Sure:
+	case theirs.Reason == Removed && theirs.Final:
 		return theirs
-	case theirs.Reason == Occupied && isCalledWhileAlone(self, members, m):
+	case theirs.Reason == IDInUse && isCalledWhileAlone(self, members, m):
 		// An only member that really knew more would know the caller, and refuse it as removed.
 		return Superseded(self.NodeID, self.ClusterID, true)
-	case theirs.Reason == OldCopy && self.lacks(theirs.Mark):
+	case theirs.Reason == OldCopy && self.lacks(theirs.Progress):
 		// The mark is checked again, because the card that the peer has judged may be out of date.
-		return oldCopy(self.NodeID, theirs.Mark)
+		return oldCopy(self.NodeID, theirs.Progress)
 	}
 	return nil
 }
 
 // isWitness reports whether the peer's refusal can prove anything. ours is the reason for which
 // this node refuses the peer, if it does.
-func isWitness(members map[string]string, m Meeting, ours Reason) bool {
+func isWitness(members map[string]string, m Handshake, ours Reason) bool {
 	// What a damaged peer knows may be of a past that never was.
 	if m.Peer.Damaged {
 		return false
@@ -183,8 +183,8 @@ func isWitness(members map[string]string, m Meeting, ours Reason) bool {
 
 // isCalledWhileAlone reports whether this node is the only member in its log, and accepts a
 // caller. A caller does not count if its build is so old that its card names no process.
-func isCalledWhileAlone(self Card, members map[string]string, m Meeting) bool {
-	acceptsCaller := m.Ours == nil && m.Dialed == "" && m.Peer.Process != 0
+func isCalledWhileAlone(self Hello, members map[string]string, m Handshake) bool {
+	acceptsCaller := m.OwnRefusal == nil && m.Dialed == "" && m.Peer.Process != 0
 	isOnlyMember := len(members) == 1 && members[self.NodeID] != "" && self.MemberAt > 0
 	return acceptsCaller && isOnlyMember
 }

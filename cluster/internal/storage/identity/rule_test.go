@@ -14,8 +14,8 @@ import (
 
 // These tests cover what the world of TestRuleAgainstModel does not have.
 
-func member(id string) Card {
-	return Card{
+func member(id string) Hello {
+	return Hello{
 		ClusterID:  "c",
 		NodeID:     id,
 		DiskID:     "disk of " + id,
@@ -27,11 +27,11 @@ func member(id string) Card {
 	}
 }
 
-func TestJudge(t *testing.T) {
-	newcomer := Card{NodeID: "b", DiskID: "new", Process: 2}
+func TestCheckPeer(t *testing.T) {
+	newcomer := Hello{NodeID: "b", DiskID: "new", Process: 2}
 	type (
-		K = Knowledge
-		M = Meeting
+		K = View
+		M = Handshake
 	)
 	for _, c := range []struct {
 		name   string
@@ -42,67 +42,67 @@ func TestJudge(t *testing.T) {
 	}{
 		{"sound", func(k *K, m *M) {}, "", false, ""},
 		{"another cluster", func(k *K, m *M) { m.Peer.ClusterID = "d" }, OtherCluster, true, "cluster d"},
-		{"itself", func(k *K, m *M) { m.Peer = member("a") }, Itself, false, ""},
+		{"itself", func(k *K, m *M) { m.Peer = member("a") }, SelfDial, false, ""},
 		{"a call for another node", func(k *K, m *M) { m.Wanted = "c" }, WrongNode, false, "a answers"},
 		{"a call for any node", func(k *K, m *M) { m.Wanted = "" }, "", false, ""},
-		{"replaced", func(k *K, m *M) { k.Row.Disk = "new" }, Removed, true, "replace b"},
-		{"an unlisted id", func(k *K, m *M) { k.Row, m.Peer = Row{}, newcomer }, "", false, ""},
-		{"removed", func(k *K, m *M) { k.Row.Removed = true }, Removed, true, rejoin},
-		{"removed, uncommitted", func(k *K, m *M) { k.Row.Removed, k.Row.Applied = true, false }, Removed, false, ""},
+		{"replaced", func(k *K, m *M) { k.Record.Disk = "new" }, Removed, true, "replace b"},
+		{"an unlisted id", func(k *K, m *M) { k.Record, m.Peer = Record{}, newcomer }, "", false, ""},
+		{"removed", func(k *K, m *M) { k.Record.Removed = true }, Removed, true, rejoin},
+		{"removed, uncommitted", func(k *K, m *M) { k.Record.Removed, k.Record.Applied = true, false }, Removed, false, ""},
 		{"removed and barred", func(k *K, m *M) {
-			k.Row.Removed, k.Row.Barred = true, true
+			k.Record.Removed, k.Record.Barred = true, true
 		}, Removed, true, "replace b"},
-		{"a new disk", func(k *K, m *M) { m.Peer = newcomer }, Occupied, false, "replace b"},
-		{"a new disk, for sure", func(k *K, m *M) { m.Peer, k.Current = newcomer, true }, Occupied, true, ""},
-		{"a new disk asks to join", func(k *K, m *M) { m.Peer, k.Row.Removed = newcomer, true }, "", false, ""},
+		{"a new disk", func(k *K, m *M) { m.Peer = newcomer }, IDInUse, false, "replace b"},
+		{"a new disk, for sure", func(k *K, m *M) { m.Peer, k.Current = newcomer, true }, IDInUse, true, ""},
+		{"a new disk asks to join", func(k *K, m *M) { m.Peer, k.Record.Removed = newcomer, true }, "", false, ""},
 		{"a new disk speaks raft", func(k *K, m *M) {
 			m.Peer = newcomer
-			k.Row.Removed = true
+			k.Record.Removed = true
 			m.Raft = true
 		}, NotJoined, false, ""},
 		{"a barred id", func(k *K, m *M) {
 			m.Peer = newcomer
-			k.Row.Removed = true
-			k.Row.Barred = true
+			k.Record.Removed = true
+			k.Record.Barred = true
 		}, Barred, false, "replace b"},
 		{"a barred id may be readmitted by now", func(k *K, m *M) {
-			k.Row.Disk = "old"
-			k.Row.Barred = true
+			k.Record.Disk = "old"
+			k.Record.Barred = true
 			m.Peer.MemberAt = 11
 		}, "", false, ""},
 		{"the leader would know that", func(k *K, m *M) {
-			k.Row.Disk = "old"
-			k.Row.Barred = true
+			k.Record.Disk = "old"
+			k.Record.Barred = true
 			m.Peer.MemberAt = 11
 			k.Leads = true
 		}, Barred, false, ""},
 		{"a later term replaces uncommitted entries", func(k *K, m *M) {
-			k.Row.Disk = "old"
-			k.Row.Applied = false
+			k.Record.Disk = "old"
+			k.Record.Applied = false
 			m.Peer.MemberAt = 9
 			m.Peer.MemberTerm = 3
 		}, "", false, ""},
 		{"a later term at an earlier index is a fork", func(k *K, m *M) {
-			k.Row.Disk = "new"
+			k.Record.Disk = "new"
 			m.Peer.MemberAt = 9
 			m.Peer.MemberTerm = 3
 		}, Removed, true, ""},
 		{"a current node waits for the leader's word", func(k *K, m *M) {
-			k.Row.Disk = "old"
+			k.Record.Disk = "old"
 			m.Peer.MemberAt = 11
 			k.Current = true
-		}, Occupied, false, ""},
-		{"an old copy", func(k *K, m *M) { k.Mark.Index = 11 }, OldCopy, true, rejoin},
+		}, IDInUse, false, ""},
+		{"an old copy", func(k *K, m *M) { k.Progress.Index = 11 }, OldCopy, true, rejoin},
 		{"a damaged node asks to be replaced", func(k *K, m *M) {
-			k.Mark.Index, m.Peer.Damaged = 11, true
+			k.Progress.Index, m.Peer.Damaged = 11, true
 		}, "", false, ""},
 		{"an older build", func(k *K, m *M) {
-			k.Mark.Index = 5
+			k.Progress.Index = 5
 			m.Peer.Process = 0
 			m.Peer.Stored = 0
 		}, "", false, ""},
 		{"an older build after the upgrade", func(k *K, m *M) {
-			k.Mark.Index = 5
+			k.Progress.Index = 5
 			m.Peer.Process = 0
 			m.Peer.Stored = 0
 			k.Upgraded = true
@@ -120,57 +120,57 @@ func TestJudge(t *testing.T) {
 		self, m := member("a"), M{Peer: member("b"), Wanted: "a"}
 		self.Lineage = Lineage{Count: 1, ID: 7}
 		m.Peer.Lineage = self.Lineage
-		k := K{Row: Row{Listed: true, Disk: m.Peer.DiskID, At: raftlog.Position{Index: 10, Term: 2}, Applied: true}}
+		k := K{Record: Record{Listed: true, Disk: m.Peer.DiskID, At: raftlog.Position{Index: 10, Term: 2}, Applied: true}}
 		c.change(&k, &m)
-		got := Judge(self, k, m)
-		if (M{Ours: got}).Agreed() != (got == nil) || (M{Theirs: got}).Agreed() != (got == nil) {
-			t.Errorf("%s: Agreed contradicts %v", c.name, got)
+		got := CheckPeer(self, k, m)
+		if (M{OwnRefusal: got}).Accepted() != (got == nil) || (M{PeerRefusal: got}).Accepted() != (got == nil) {
+			t.Errorf("%s: Accepted contradicts %v", c.name, got)
 		}
 		if got == nil {
 			got = &Refusal{}
 		}
-		if got.Reason != c.want || got.Sure != c.sure || !strings.Contains(got.Text, c.says) {
-			t.Errorf("%s: got %#v; want Reason = %q, Sure = %v and %q in Text",
+		if got.Reason != c.want || got.Final != c.sure || !strings.Contains(got.Text, c.says) {
+			t.Errorf("%s: got %#v; want Reason = %q, Final = %v and %q in Text",
 				c.name, got, c.want, c.sure, c.says)
 		}
 	}
 }
 
-func TestConcede(t *testing.T) {
-	self, removed := member("a"), &Refusal{Reason: Removed, Sure: true}
+func TestCheckSelf(t *testing.T) {
+	self, removed := member("a"), &Refusal{Reason: Removed, Final: true}
 	later := member("b")
 	later.Lineage.Count, later.Serves = 1, true
 	for _, c := range []struct {
 		name string
-		m    Meeting
+		m    Handshake
 		ends bool
 	}{
-		{"removed", Meeting{Peer: member("b"), Theirs: removed}, true},
-		{"removed, says a member that it does not know", Meeting{Peer: member("c"), Theirs: removed}, true},
-		{"removed, uncommitted", Meeting{Peer: member("b"), Theirs: &Refusal{Reason: Removed}}, false},
-		{"removed, says a removed node", Meeting{Peer: member("b"), Ours: removed, Theirs: removed}, false},
-		{"removed, says a barred node", Meeting{Peer: member("b"), Ours: Bar("b"), Theirs: removed}, false},
-		{"removed, says a node that has ended", Meeting{
-			Peer:   Card{NodeID: "b", Damaged: true},
-			Dialed: "at b",
-			Theirs: removed,
+		{"removed", Handshake{Peer: member("b"), PeerRefusal: removed}, true},
+		{"removed, says a member that it does not know", Handshake{Peer: member("c"), PeerRefusal: removed}, true},
+		{"removed, uncommitted", Handshake{Peer: member("b"), PeerRefusal: &Refusal{Reason: Removed}}, false},
+		{"removed, says a removed node", Handshake{Peer: member("b"), OwnRefusal: removed, PeerRefusal: removed}, false},
+		{"removed, says a barred node", Handshake{Peer: member("b"), OwnRefusal: Bar("b"), PeerRefusal: removed}, false},
+		{"removed, says a node that has ended", Handshake{
+			Peer:        Hello{NodeID: "b", Damaged: true},
+			Dialed:      "at b",
+			PeerRefusal: removed,
 		}, false},
-		{"an old copy", Meeting{Peer: member("b"), Theirs: &Refusal{Reason: OldCopy, Mark: Mark{Index: 11}}}, true},
-		{"its card was out of date", Meeting{Peer: member("b"), Theirs: &Refusal{Reason: OldCopy, Mark: Mark{Index: 10}}}, false},
-		{"a twin where any node may answer", Meeting{Peer: self, Dialed: "seed", Ours: &Refusal{Reason: Twin}}, false},
-		{"a twin that is ending", Meeting{
-			Peer:   Card{NodeID: "a", Damaged: true},
-			Dialed: "at a",
-			Wanted: "a",
-			Ours:   &Refusal{Reason: Twin},
+		{"an old copy", Handshake{Peer: member("b"), PeerRefusal: &Refusal{Reason: OldCopy, Progress: Progress{Index: 11}}}, true},
+		{"its card was out of date", Handshake{Peer: member("b"), PeerRefusal: &Refusal{Reason: OldCopy, Progress: Progress{Index: 10}}}, false},
+		{"a twin where any node may answer", Handshake{Peer: self, Dialed: "seed", OwnRefusal: &Refusal{Reason: Clone}}, false},
+		{"a twin that is ending", Handshake{
+			Peer:       Hello{NodeID: "a", Damaged: true},
+			Dialed:     "at a",
+			Wanted:     "a",
+			OwnRefusal: &Refusal{Reason: Clone},
 		}, false},
-		{"a lineage where any node may answer", Meeting{
-			Peer:   later,
-			Dialed: "seed",
-			Ours:   Judge(self, Knowledge{Address: "seed"}, Meeting{Peer: later, Dialed: "seed"}),
+		{"a lineage where any node may answer", Handshake{
+			Peer:       later,
+			Dialed:     "seed",
+			OwnRefusal: CheckPeer(self, View{Address: "seed"}, Handshake{Peer: later, Dialed: "seed"}),
 		}, false},
 	} {
-		if got := Concede(self, map[string]string{"a": "at a", "b": "at b"}, c.m); (got != nil) != c.ends {
+		if got := CheckSelf(self, map[string]string{"a": "at a", "b": "at b"}, c.m); (got != nil) != c.ends {
 			t.Errorf("%s: got %v, want a verdict: %t", c.name, got, c.ends)
 		}
 	}
@@ -178,11 +178,11 @@ func TestConcede(t *testing.T) {
 
 // A replaced disk from the time when its node was alone can lead by itself, and then seems to know more.
 func TestAnOnlyMemberLearnsThatItWasReplaced(t *testing.T) {
-	m := Meeting{Peer: member("b"), Wanted: "a", Theirs: &Refusal{Reason: Occupied}}
-	if got := Concede(member("a"), map[string]string{"a": "at a"}, m); got == nil || got.Reason != Removed {
+	m := Handshake{Peer: member("b"), Wanted: "a", PeerRefusal: &Refusal{Reason: IDInUse}}
+	if got := CheckSelf(member("a"), map[string]string{"a": "at a"}, m); got == nil || got.Reason != Removed {
 		t.Errorf("alone: got %v, want Reason = %q", got, Removed)
 	}
-	if got := Concede(member("a"), map[string]string{"a": "at a", "b": "at b"}, m); got != nil {
+	if got := CheckSelf(member("a"), map[string]string{"a": "at a", "b": "at b"}, m); got != nil {
 		t.Errorf("the caller is a member that may lag: got %v, want nil", got)
 	}
 }
@@ -191,30 +191,30 @@ func TestOlderBuildsGiveNoVerdict(t *testing.T) {
 	for text, want := range map[string]Reason{
 		ErrOtherCluster.Error() + ": b belongs to d":    OtherCluster,
 		fsm.ErrNodeBarred.Error() + ": readmit a":       Barred,
-		fsm.ErrNodeConflict.Error() + ": a was removed": Occupied,
-		"the disk is full":                              Unjudged,
+		fsm.ErrNodeConflict.Error() + ": a was removed": IDInUse,
+		"the disk is full":                              Unspecified,
 	} {
 		got := Parse(text, true)
-		if got.Reason != want || !got.Sure || got.Error() != text || Parse(text, false).Sure {
-			t.Errorf("%q: got %#v; want Reason = %q, Sure = true, the result = %q and Parse(text, false).Sure = false",
+		if got.Reason != want || !got.Final || got.Error() != text || Parse(text, false).Final {
+			t.Errorf("%q: got %#v; want Reason = %q, Final = true, the result = %q and Parse(text, false).Final = false",
 				text, got, want, text)
 		}
-		if verdict := Concede(member("a"), nil, Meeting{
-			Peer:   member("b"),
-			Dialed: "at b",
-			Wanted: "b",
-			Theirs: got,
+		if verdict := CheckSelf(member("a"), nil, Handshake{
+			Peer:        member("b"),
+			Dialed:      "at b",
+			Wanted:      "b",
+			PeerRefusal: got,
 		}); verdict != nil {
 			t.Errorf("%q ends the node", text)
 		}
 	}
-	if r := refuse(OldCopy, true, "old"); !errors.Is(r, fsm.ErrNodeConflict) || Parse(r.Text, true).Reason != Occupied {
+	if r := refuse(OldCopy, true, "old"); !errors.Is(r, fsm.ErrNodeConflict) || Parse(r.Text, true).Reason != IDInUse {
 		t.Errorf("an older build would not understand %q", r.Text)
 	}
 }
 
 func TestIncarnationsBeyondTheCard(t *testing.T) {
-	var c Card
+	var c Hello
 	var all []uint64
 	for i := range 2 * maxIncarnations {
 		c.Incarnations = nextIncarnations(c.Incarnations, uint32(1000-i))
@@ -224,11 +224,11 @@ func TestIncarnationsBeyondTheCard(t *testing.T) {
 			t.Fatalf("%x of %x", c.Incarnations, all)
 		}
 		for j, own := range all {
-			if c.lacks(Mark{Incarnation: own}) {
+			if c.lacks(Progress{Incarnation: own}) {
 				t.Fatalf("after %d incarnations, it lacks its own number %d", len(all), j)
 			}
 			for _, copys := range []uint64{own - 1, own + 1} {
-				if c.lacks(Mark{Incarnation: copys}) != (j >= forgotten) {
+				if c.lacks(Progress{Incarnation: copys}) != (j >= forgotten) {
 					t.Fatalf("after %d incarnations, a copy's number %d is misjudged", len(all), j)
 				}
 			}
@@ -242,20 +242,20 @@ func TestAMarkSparesOnlyARecentCard(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		f, b := new(File), member("b")
 		b.Committed, b.Incarnations = 8, []uint64{3}
-		f.Witness(b, "at b")
-		f.Holds(&b, 12)
-		f.Holds(&b, 11)
+		f.RecordPeer(b, "at b")
+		f.RecordAck(&b, 12)
+		f.RecordAck(&b, 11)
 		restarted, replaced := b, b
 		restarted.Process, replaced.DiskID = 2, "new"
-		f.Holds(&replaced, 13)
-		if f.Mark(b).Index != 0 || f.Mark(restarted).Index != 12 {
-			t.Errorf("at once: %v for the process, %v for another one; want f.Mark(b).Index = 0 and f.Mark(restarted).Index = 12",
-				f.Mark(b), f.Mark(restarted))
+		f.RecordAck(&replaced, 13)
+		if f.Progress(b).Index != 0 || f.Progress(restarted).Index != 12 {
+			t.Errorf("at once: %v for the process, %v for another one; want f.Progress(b).Index = 0 and f.Progress(restarted).Index = 12",
+				f.Progress(b), f.Progress(restarted))
 		}
 		time.Sleep(cardAge)
-		if f.Mark(b) != (Mark{3, 12}) || f.Mark(replaced).Index != 0 {
-			t.Errorf("later: %v for the process, %v for another disk; want f.Mark(b) = %v and f.Mark(replaced).Index = 0",
-				f.Mark(b), f.Mark(replaced), Mark{3, 12})
+		if f.Progress(b) != (Progress{3, 12}) || f.Progress(replaced).Index != 0 {
+			t.Errorf("later: %v for the process, %v for another disk; want f.Progress(b) = %v and f.Progress(replaced).Index = 0",
+				f.Progress(b), f.Progress(replaced), Progress{3, 12})
 		}
 	})
 }

@@ -17,11 +17,11 @@ import (
 // side. Then each side would have written more than the other.
 
 // IsOtherSide reports whether a recovery has parted two nodes of one cluster.
-func (c Card) IsOtherSide(peer Card) bool {
+func (c Hello) IsOtherSide(peer Hello) bool {
 	return c.HasLog() && peer.HasLog() && !c.isOtherCluster(peer) && !c.Lineage.Same(peer.Lineage)
 }
 
-func (c Card) isOtherCluster(peer Card) bool {
+func (c Hello) isOtherCluster(peer Hello) bool {
 	if c.ClusterID != "" && peer.ClusterID != "" && c.ClusterID != peer.ClusterID {
 		return true
 	}
@@ -42,7 +42,7 @@ func written(fork, change raftlog.Position) uint64 {
 }
 
 // losesTo reports whether the peer's side wins if its last change is the given one.
-func (c Card) losesTo(peer Card, change raftlog.Position) bool {
+func (c Hello) losesTo(peer Hello, change raftlog.Position) bool {
 	if c.Lineage.Chosen != peer.Lineage.Chosen {
 		return c.Lineage.Chosen < peer.Lineage.Chosen
 	}
@@ -65,19 +65,19 @@ func (c Card) losesTo(peer Card, change raftlog.Position) bool {
 // side must have a leader: single lost nodes with newer entries than the survivor's are what
 // every recovery expects. So must an old build, which would otherwise stop for this node at the
 // same time.
-func (c Card) yieldsTo(peer Card) bool {
+func (c Hello) yieldsTo(peer Hello) bool {
 	needsNoLeader := peer.Lineage.after(c.Lineage) && !peer.OldRule
 	return c.losesTo(peer, peer.Applied) && (peer.Serves || needsNoLeader)
 }
 
 // judgeLineage returns the refusal of a peer on another side.
-func judgeLineage(self Card, k Knowledge, m Meeting) *Refusal {
+func judgeLineage(self Hello, k View, m Handshake) *Refusal {
 	peer := m.Peer
 	isMember := isInPlace(k, m)
 
 	switch {
 	case isMember && self.yieldsTo(peer):
-		return refuse(LeftBehind, false, "%s yields to %s after a recovery", self.NodeID, peer.NodeID)
+		return refuse(MustYield, false, "%s yields to %s after a recovery", self.NodeID, peer.NodeID)
 	case peer.Process == 0: // such an old build stops only if it is told to
 		return refuse(OtherLineage, true, "%s was removed from cluster %s by a recovery; %s%s",
 			peer.NodeID, self.ClusterID, rejoin, onlyCopy)
@@ -85,24 +85,24 @@ func judgeLineage(self Card, k Knowledge, m Meeting) *Refusal {
 
 	refusal := refuse(OtherLineage, false, "%s and %s were parted by a recovery of cluster %s",
 		self.NodeID, peer.NodeID, self.ClusterID)
-	refusal.Defers = isMember && self.losesTo(peer, peer.Changed)
+	refusal.MayYield = isMember && self.losesTo(peer, peer.Changed)
 	return refusal
 }
 
 // isInPlace reports whether this node has dialed the peer as a present or lost member, and has
 // found it at that member's address, or elsewhere with all that the member had.
-func isInPlace(k Knowledge, m Meeting) bool {
-	if !m.Found() || k.Address == "" {
+func isInPlace(k View, m Handshake) bool {
+	if !m.ReachedTarget() || k.Address == "" {
 		return false
 	}
 
 	survivor := m.Peer
 	survivor.Stored = survivor.Lineage.From.Index
-	return k.Address == m.Dialed || k.Row.Disk == survivor.DiskID && !survivor.lacks(k.Mark)
+	return k.Address == m.Dialed || k.Record.Disk == survivor.DiskID && !survivor.lacks(k.Progress)
 }
 
 // yield returns the verdict of a node against itself in favor of another side.
-func yield(self, to Card) *Refusal {
+func yield(self, to Hello) *Refusal {
 	at := fork(self, to)
 	isChosen := to.Lineage.Chosen > self.Lineage.Chosen
 
@@ -142,14 +142,14 @@ func describeChanges(fork, change raftlog.Position) string {
 
 // judgeLoser decides whether a node that has lost a split brain may have its keys burned. Its disk
 // does not matter: this side may have removed or replaced it, or never have known it.
-func judgeLoser(self Card, k Knowledge, m Meeting) *Refusal {
+func judgeLoser(self Hello, k View, m Handshake) *Refusal {
 	peer := m.Peer
 	sharesPast := self.HasLog() && peer.ClusterID == self.ClusterID && peer.Lineage.Drill == self.Lineage.Drill
 
 	switch {
 	case m.Raft || !sharesPast || peer.Lineage.Same(self.Lineage):
-		return refuse(Unjudged, false, "%s is not on a side to which %s can have yielded", self.NodeID, peer.NodeID)
-	case k.Row.Barred:
+		return refuse(Unspecified, false, "%s is not on a side to which %s can have yielded", self.NodeID, peer.NodeID)
+	case k.Record.Barred:
 		return Bar(peer.NodeID)
 	}
 	return nil

@@ -14,7 +14,7 @@ import (
 func at(term, index uint64) raftlog.Position { return raftlog.Position{Term: term, Index: index} }
 
 // side returns the card of a node that serves, and has applied its last change.
-func side(id string, lineage Lineage, change raftlog.Position, ancestors ...Lineage) Card {
+func side(id string, lineage Lineage, change raftlog.Position, ancestors ...Lineage) Hello {
 	c := member(id)
 	c.Lineage = lineage
 	c.Ancestors = ancestors
@@ -25,10 +25,10 @@ func side(id string, lineage Lineage, change raftlog.Position, ancestors ...Line
 }
 
 // dial returns the verdict of a node that finds the peer at the address of its member.
-func dial(self, peer Card) *Refusal {
-	m := Meeting{Peer: peer, Dialed: peer.Address, Wanted: peer.NodeID}
-	m.Ours = Judge(self, Knowledge{Address: peer.Address}, m)
-	return Concede(self, nil, m)
+func dial(self, peer Hello) *Refusal {
+	m := Handshake{Peer: peer, Dialed: peer.Address, Wanted: peer.NodeID}
+	m.OwnRefusal = CheckPeer(self, View{Address: peer.Address}, m)
+	return CheckSelf(self, nil, m)
 }
 
 var (
@@ -39,7 +39,7 @@ var (
 )
 
 func TestWhichSideStops(t *testing.T) {
-	for name, c := range map[string]struct{ stops, goesOn Card }{
+	for name, c := range map[string]struct{ stops, goesOn Hello }{
 		"an unused recovery":               {side("a", recovered, at(2, 10)), side("b", unrecovered, at(2, 10))},
 		"the lost nodes have written more": {side("a", recovered, at(100, 20)), side("b", unrecovered, at(3, 21))},
 		"the survivor has written more":    {side("a", unrecovered, at(3, 20)), side("b", recovered, at(100, 21))},
@@ -107,7 +107,7 @@ type moment struct {
 	serves          bool
 }
 
-func (m moment) card(id string, lineage Lineage) Card {
+func (m moment) card(id string, lineage Lineage) Hello {
 	c := side(id, lineage, at(2, m.stored))
 	c.Applied = at(2, m.applied)
 	c.Serves = m.serves
@@ -161,44 +161,44 @@ func TestExactlyOneSideKeepsItsMajority(t *testing.T) {
 
 func TestANodeThatHasPulledAheadDuringTheHandshakeGoesOn(t *testing.T) {
 	self := side("a", recovered, at(100, 20))
-	m := Meeting{Peer: side("b", unrecovered, at(3, 21)), Dialed: "at b", Wanted: "b"}
-	m.Ours = Judge(self, Knowledge{Address: "at b"}, m)
+	m := Handshake{Peer: side("b", unrecovered, at(3, 21)), Dialed: "at b", Wanted: "b"}
+	m.OwnRefusal = CheckPeer(self, View{Address: "at b"}, m)
 
 	self.Changed = at(100, 22)
-	if got := Concede(self, nil, m); m.Ours.Reason != LeftBehind || got != nil {
-		t.Errorf("judged as %s, verdict %v; want %s and none", m.Ours.Reason, got, LeftBehind)
+	if got := CheckSelf(self, nil, m); m.OwnRefusal.Reason != MustYield || got != nil {
+		t.Errorf("judged as %s, verdict %v; want %s and none", m.OwnRefusal.Reason, got, MustYield)
 	}
 }
 
 func TestANodeStopsOnlyForItsMember(t *testing.T) {
 	self := side("a", unrecovered, at(2, 10))
 	peer := side("b", chosen, at(100, 20))
-	row := Row{Listed: true, Disk: peer.DiskID}
+	row := Record{Listed: true, Disk: peer.DiskID}
 
 	for name, c := range map[string]struct {
-		k              Knowledge
+		k              View
 		dialed, wanted string
 		stops          bool
 	}{
-		"at its address": {Knowledge{Address: "at b"}, "at b", "b", true},
-		"moved": {Knowledge{
-			Address: "before",
-			Row:     row,
-			Mark:    Mark{Index: 10},
+		"at its address": {View{Address: "at b"}, "at b", "b", true},
+		"moved": {View{
+			Address:  "before",
+			Record:   row,
+			Progress: Progress{Index: 10},
 		}, "at b", "b", true},
-		"an old copy elsewhere": {Knowledge{
-			Address: "before",
-			Row:     row,
-			Mark:    Mark{Index: 11},
+		"an old copy elsewhere": {View{
+			Address:  "before",
+			Record:   row,
+			Progress: Progress{Index: 11},
 		}, "at b", "b", false},
-		"another disk elsewhere":      {Knowledge{Address: "before"}, "at b", "b", false},
-		"a removed node":              {Knowledge{Row: row}, "at b", "b", false},
-		"a caller":                    {Knowledge{Address: "at b", Row: row}, "", "a", false},
-		"where any node could answer": {Knowledge{Address: "at b", Row: row}, "at b", "", false},
+		"another disk elsewhere":      {View{Address: "before"}, "at b", "b", false},
+		"a removed node":              {View{Record: row}, "at b", "b", false},
+		"a caller":                    {View{Address: "at b", Record: row}, "", "a", false},
+		"where any node could answer": {View{Address: "at b", Record: row}, "at b", "", false},
 	} {
-		m := Meeting{Peer: peer, Dialed: c.dialed, Wanted: c.wanted}
-		m.Ours = Judge(self, c.k, m)
-		if got := Concede(self, nil, m); (got != nil) != c.stops {
+		m := Handshake{Peer: peer, Dialed: c.dialed, Wanted: c.wanted}
+		m.OwnRefusal = CheckPeer(self, c.k, m)
+		if got := CheckSelf(self, nil, m); (got != nil) != c.stops {
 			t.Errorf("%s: verdict %v, want one: %t", name, got, c.stops)
 		}
 	}
@@ -241,12 +241,12 @@ func TestAnOldDrillStaysASeparateCluster(t *testing.T) {
 	defer f.Close()
 	must(f.Recover(Recovery{From: at(100, 20), Floor: true}))
 
-	drill := side("b", f.Card().Lineage, at(200, 900))
+	drill := side("b", f.Hello().Lineage, at(200, 900))
 	production := side("a", unrecovered, at(2, 10))
 	if got := dial(production, drill); got != nil || production.IsOtherSide(drill) {
 		t.Errorf("production takes the drill for its other side; verdict: %v", got)
 	}
-	if got := Judge(drill, Knowledge{}, Meeting{Peer: production}); got == nil || got.Reason != OtherCluster {
+	if got := CheckPeer(drill, View{}, Handshake{Peer: production}); got == nil || got.Reason != OtherCluster {
 		t.Errorf("the drill's refusal is %#v, want %s", got, OtherCluster)
 	}
 }

@@ -109,7 +109,7 @@ func must(err error) {
 	}
 }
 
-func (n *node) runs() bool { return n.addr != 0 && !n.stopped && n.file().Verdict() == nil }
+func (n *node) runs() bool { return n.addr != 0 && !n.stopped && n.file().FenceReason() == nil }
 
 func (n *node) isMember() bool { return n.rows[n.id].member() && n.rows[n.id].disk == n.disk }
 
@@ -127,8 +127,8 @@ func (s *state) end() raftlog.Position {
 	return raftlog.Position{Index: uint64(len(s.log)), Term: uint64(s.term)}
 }
 
-func (n *node) card() Card {
-	c := n.file().Card()
+func (n *node) card() Hello {
+	c := n.file().Hello()
 	c.Process, c.Address, c.Serves = uint64(n.addr), label(n.addr), n.hasLeader
 	c.Changed = raftlog.Position{Index: uint64(n.changed), Term: uint64(n.changedIn)}
 	c.Applied = c.Changed
@@ -139,11 +139,11 @@ func (n *node) card() Card {
 	return c
 }
 
-func (n *node) judge(peer *node, m Meeting) *Refusal {
+func (n *node) judge(peer *node, m Handshake) *Refusal {
 	r := n.rows[peer.id]
-	return Judge(n.card(), Knowledge{
-		Row:      Row{Listed: r.disk != 0, Disk: label(r.disk), Removed: r.removed, At: n.end(), Applied: true},
-		Mark:     n.file().Mark(m.Peer),
+	return CheckPeer(n.card(), View{
+		Record:   Record{Listed: r.disk != 0, Disk: label(r.disk), Removed: r.removed, At: n.end(), Applied: true},
+		Progress: n.file().Progress(m.Peer),
 		Address:  n.members()[m.Peer.NodeID],
 		Current:  n.hasLeader,
 		Upgraded: true,
@@ -151,21 +151,21 @@ func (n *node) judge(peer *node, m Meeting) *Refusal {
 }
 
 // handshake returns the meeting as the dialer a and the acceptor b see it.
-func handshake(a, b *node, wanted string, raft bool) (out, in Meeting) {
-	out = Meeting{Peer: b.card(), Raft: raft, Wanted: wanted, Dialed: label(b.addr)}
-	in = Meeting{Peer: a.card(), Raft: raft, Wanted: wanted}
-	out.Ours, in.Ours = a.judge(b, out), b.judge(a, in)
-	if out.Theirs = in.Ours; in.Ours == nil { // an acceptor that refuses hangs up
-		in.Theirs = out.Ours
+func handshake(a, b *node, wanted string, raft bool) (out, in Handshake) {
+	out = Handshake{Peer: b.card(), Raft: raft, Wanted: wanted, Dialed: label(b.addr)}
+	in = Handshake{Peer: a.card(), Raft: raft, Wanted: wanted}
+	out.OwnRefusal, in.OwnRefusal = a.judge(b, out), b.judge(a, in)
+	if out.PeerRefusal = in.OwnRefusal; in.OwnRefusal == nil { // an acceptor that refuses hangs up
+		in.PeerRefusal = out.OwnRefusal
 	}
 	return out, in
 }
 
-func (n *node) concede(m Meeting) *Refusal { return Concede(n.card(), n.members(), m) }
+func (n *node) concede(m Handshake) *Refusal { return CheckSelf(n.card(), n.members(), m) }
 
-func (n *node) conclude(m Meeting) {
+func (n *node) conclude(m Handshake) {
 	if verdict := n.concede(m); verdict != nil {
-		n.edit(func(f *File) { f.Condemn(verdict, m.Peer) })
+		n.edit(func(f *File) { f.Fence(verdict, m.Peer) })
 	}
 }
 
@@ -174,10 +174,10 @@ func (w *world) meet(a, b *node, id int, raft bool) bool {
 	out, in := handshake(a, b, ids[id], raft)
 	a.conclude(out)
 	b.conclude(in)
-	if !out.Agreed() {
+	if !out.Accepted() {
 		return false
 	}
-	a.edit(func(f *File) { f.Witness(out.Peer, out.Dialed) })
+	a.edit(func(f *File) { f.RecordPeer(out.Peer, out.Dialed) })
 	if s := &a.seen[id]; s.disk != b.disk || s.entries <= len(b.log) {
 		*s = sighting{b.disk, len(b.log), out.Peer.Incarnation()}
 	}
@@ -255,7 +255,7 @@ func (w *world) commit(a *node, change func(*state)) bool {
 }
 
 // follow makes a node catch up.
-func (n *node) follow(leader Card, next state) {
+func (n *node) follow(leader Hello, next state) {
 	n.edit(func(f *File) {
 		if n.log == "" {
 			f.fs = vfs.NewMem()
@@ -263,7 +263,7 @@ func (n *node) follow(leader Card, next state) {
 		}
 		if f.now.Lineage.Untried {
 			f.fs = vfs.NewMem()
-			must(f.Tried())
+			must(f.RecordLeading())
 		}
 		members := next.members()
 		f.Retain(members)
@@ -317,13 +317,13 @@ func (w *world) copy() {
 }
 
 func (w *world) recover(n *node, floor bool) {
-	if n.addr == 0 || !n.isMember() || len(n.members()) == 1 && n.file().Verdict() == nil {
+	if n.addr == 0 || !n.isMember() || len(n.members()) == 1 && n.file().FenceReason() == nil {
 		return
 	}
 	n.edit(func(f *File) {
 		f.fs = vfs.NewMem()
 		r := Recovery{From: n.end(), Floor: floor}
-		if verdict := f.Verdict(); verdict != nil && verdict.Reason == Twin {
+		if verdict := f.FenceReason(); verdict != nil && verdict.Reason == Clone {
 			r.Cluster = "copy " + label(w.draw())
 		}
 		must(f.Recover(r))
@@ -347,7 +347,7 @@ func newWorld(members int) (w world) {
 		w.empty(n, id)
 		first.rows[id] = row{disk: n.disk, addr: n.addr}
 	}
-	w.nodes[0].follow(Card{ClusterID: "cluster"}, first)
+	w.nodes[0].follow(Hello{ClusterID: "cluster"}, first)
 	w.commit(&w.nodes[0], func(*state) {})
 	w.copy()
 	return w

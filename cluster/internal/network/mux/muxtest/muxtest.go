@@ -44,7 +44,7 @@ func Start(t testing.TB, network Network, addr string) *mux.Mux {
 		Self: func() mux.Identity {
 			return mux.Identity{ClusterID: "c", NodeID: addr, DiskID: "disk-" + addr}
 		},
-		Check:  func(identity.Meeting) *identity.Refusal { return nil },
+		Check:  func(identity.Handshake) *identity.Refusal { return nil },
 		Logger: hclog.NewNullLogger(),
 	})
 

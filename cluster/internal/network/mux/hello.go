@@ -12,7 +12,7 @@ import (
 )
 
 // Identity is what a node sends about itself on each connection.
-type Identity = identity.Card
+type Identity = identity.Hello
 
 func helloOf(c Identity, wanted string) *pb.Hello {
 	h := &pb.Hello{
@@ -115,10 +115,10 @@ func encodeRefusal(r *identity.Refusal) (text string, unsure bool, ground *pb.Gr
 	if r == nil {
 		return "", false, nil
 	}
-	return reasonOf(r), !r.Sure, &pb.Ground{
+	return reasonOf(r), !r.Final, &pb.Ground{
 		Reason:      string(r.Reason),
-		Incarnation: r.Mark.Incarnation,
-		Index:       r.Mark.Index,
+		Incarnation: r.Progress.Incarnation,
+		Index:       r.Progress.Index,
 	}
 }
 
@@ -131,10 +131,10 @@ func decodeRefusal(text string, unsure bool, ground *pb.Ground) *identity.Refusa
 		return identity.Parse(text, !unsure)
 	}
 	return &identity.Refusal{
-		Reason: identity.Reason(ground.Reason),
-		Text:   text,
-		Sure:   !unsure,
-		Mark:   identity.Mark{Incarnation: ground.Incarnation, Index: ground.Index},
+		Reason:   identity.Reason(ground.Reason),
+		Text:     text,
+		Final:    !unsure,
+		Progress: identity.Progress{Incarnation: ground.Incarnation, Index: ground.Index},
 	}
 }
 
