@@ -274,7 +274,7 @@ var assorted = []bug{
 		name:  "members-by-flushed-state",
 		words: "peers are judged by the state of the last flush, as a crash leaves it",
 		edits: []edit{
-			{"cluster/internal/storage/identity/roster.go", "		err = r.follow(r.log, applied.Index)\n", "\n"},
+			{"cluster/internal/storage/identity/roster.go", "		err = r.readLog(applied.Index)\n", "\n"},
 			{"cluster/raft.go", "	if err := n.dir.Replay(); err != nil {\n", "	if err := error(nil); err != nil {\n"}},
 		pkg:     "./test/cluster/storage",
 		run:     "PowerLoss",
@@ -343,7 +343,7 @@ var assorted = []bug{
 	{
 		name:    "healthy-member-refused",
 		words:   "a member that was killed is refused for good as an old copy of itself",
-		edits:   []edit{{"cluster/internal/storage/identity/card.go", "return c.Stored < m.Index || ", "return c.Stored <= m.Index && m.Index > 0 || "}},
+		edits:   []edit{{"cluster/internal/storage/identity/progress.go", "return h.Stored < p.Index || ", "return h.Stored <= p.Index && p.Index > 0 || "}},
 		profile: "kills",
 	},
 	{

@@ -5,10 +5,9 @@ package main
 // with the fix is run, if the bug is named.
 var fixes = []bug{
 	{
-		name:  "lagging-member-refuses",
-		words: "a member that lags turns a healthy one away for good",
-		edits: []edit{
-			{"cluster/internal/storage/identity/rule.go", "	knowsMore := row.At.Before(", "	knowsMore := false && row.At.Before("}},
+		name:    "lagging-member-refuses",
+		words:   "a member that lags turns a healthy one away for good",
+		edits:   []edit{{"cluster/internal/storage/identity/admission.go", "	if !record.At.Before(", "	if true || !record.At.Before("}},
 		pkg:     "./test/cluster/storage",
 		run:     "TestAPowerLossAfterADiskWasReplaced|TestAPowerLossAfterAPromotion",
 		profile: "outages",
@@ -17,8 +16,8 @@ var fixes = []bug{
 		name:  "first-refusal-is-final",
 		words: "a node that joins ends when a member that lags refuses it",
 		edits: []edit{
-			{"cluster/internal/storage/identity/rule.go", "refuse(IDInUse, k.Current && !knowsMore, ", "refuse(IDInUse, true, "},
-			{"cluster/internal/control/lifecycle/lifecycle.go", "const patience = 2 * time.Second\n", "const patience = 0\n"}},
+			{"cluster/internal/storage/identity/admission_outcomes.go", "refusal.Final = a.view.Current && !a.peerIsAhead()", "refusal.Final = true"},
+			{"cluster/internal/control/lifecycle/keptout.go", "const keptOutLimit = 2 * time.Second\n", "const keptOutLimit = 0\n"}},
 		pkg:     "./cluster",
 		run:     "TestAJoinerOutlastsARefusalForLackOfNews",
 		profile: "admins",

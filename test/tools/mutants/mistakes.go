@@ -8,26 +8,26 @@ var unguarded = []bug{
 	{
 		name:    "anybody-answers",
 		words:   "any node that answers at a member's address votes and acknowledges in its place",
-		edits:   []edit{{"cluster/internal/storage/identity/rule.go", `	case m.Wanted != "" && m.Wanted != answers.NodeID:`, `	case false:`}},
+		edits:   []edit{{"cluster/internal/storage/identity/admission.go", "a.Wanted != \"\" && a.Wanted != a.acceptor()", "false"}},
 		profile: sim.Mistakes,
 	},
 	// Old copies and recoveries.
 	{
 		name:    "verdict-forgotten",
 		words:   "a node that was refused for good runs again after a restart",
-		edits:   []edit{{"cluster/internal/storage/identity/file.go", "	f.dirty = true // one of the files may be missing\n", "	f.dirty, f.now.Verdict = true, nil\n"}},
+		edits:   []edit{{"cluster/internal/storage/identity/file.go", "	f.dirty = true\n", "	f.dirty, f.history.Fenced = true, nil\n"}},
 		profile: sim.Mistakes,
 	},
 	{
 		name:    "witnesses-forget",
 		words:   "a node that restarts no longer recognizes old copies of the others",
-		edits:   []edit{{"cluster/internal/storage/identity/file.go", "	f.dirty = true // one of the files may be missing\n", "	f.dirty, f.now.Peers = true, f.now.addresses()\n"}},
+		edits:   []edit{{"cluster/internal/storage/identity/file.go", "	f.dirty = true\n", "	f.dirty, f.history.Peers = true, f.history.peersWithoutProgress()\n"}},
 		profile: sim.Mistakes,
 	},
 	{
 		name:    "callers-not-heeded",
 		words:   "a node goes on although a caller proves that it is an old copy",
-		edits:   []edit{{"cluster/internal/control/lifecycle/handshake.go", "f, m); verdict != nil {", `f, m); verdict != nil && m.Dialed != "" {`}},
+		edits:   []edit{{"cluster/internal/control/lifecycle/handshake.go", "f, h); why != nil {", "f, h); why != nil && !h.IsInbound() {"}},
 		profile: sim.Mistakes,
 	},
 	{
@@ -39,13 +39,13 @@ var unguarded = []bug{
 	{
 		name:    "recovery-always-wins",
 		words:   "a recovery that has served nobody stops a majority that has",
-		edits:   []edit{{"cluster/internal/storage/identity/sides.go", "	case isLater && peer.OldRule:", "	case c.Lineage.Count != peer.Lineage.Count:\n		return !isLater\n	case isLater && peer.OldRule:"}},
+		edits:   []edit{{"cluster/internal/storage/identity/splitbrain.go", "	{\"an old build yields", "	{\"planted\", func(s sides) bool { return s.own.Count != s.peer.Count }, func(s sides) bool { return !s.isLater() }},\n	{\"an old build yields"}},
 		profile: sim.Mistakes,
 	},
 	{
 		name:    "both-sides-stop",
 		words:   "two sides that have written about equally much stop for each other",
-		edits:   []edit{{"cluster/internal/storage/identity/sides.go", "	return ours < theirs\n", "	return ours < theirs+20 && theirs > 0\n"}},
+		edits:   []edit{{"cluster/internal/storage/identity/splitbrain.go", "s.ownWrites < s.peerWrites", "s.ownWrites < s.peerWrites+20 && s.peerWrites > 0"}},
 		profile: sim.Mistakes,
 	},
 	{
@@ -78,14 +78,14 @@ var unguarded = []bug{
 	{
 		name:    "founder-founds-again",
 		words:   "a first node with an empty disk forms a second cluster while the first one calls it",
-		edits:   []edit{{"cluster/internal/control/lifecycle/handshake.go", "	if l.isExpected(self, m) {", "	if false {"}},
+		edits:   []edit{{"cluster/internal/control/lifecycle/handshake.go", "	if l.isExpected(self, h) {", "	if false {"}},
 		profile: sim.Mistakes,
 	},
 	// Healthy nodes that stay out.
 	{
 		name:    "moved-members-lost",
 		words:   "without a leader, nobody finds a member that has moved",
-		edits:   []edit{{"cluster/internal/control/lifecycle/member.go", "		if a.err == nil || ctx.Err() != nil ||", "		if true || ctx.Err() != nil ||"}},
+		edits:   []edit{{"cluster/internal/control/lifecycle/member.go", "		if r.err == nil || ctx.Err() != nil {", "		if true {"}},
 		profile: sim.Mistakes,
 	},
 }

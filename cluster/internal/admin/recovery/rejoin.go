@@ -251,7 +251,7 @@ func findRemoval(m Member, own identity.Hello) (serving *identity.Hello, removal
 
 	for _, addr := range m.Join {
 		h, _ := port.Probe(addr, port.DialTimeout())
-		if isOldCopy(h.OwnRefusal) {
+		if h.OwnRefusal.Has(identity.OldCopy) {
 			return nil, nil, m.errRolledBack(h.Peer.NodeID)
 		}
 
@@ -263,8 +263,8 @@ func findRemoval(m Member, own identity.Hello) (serving *identity.Hello, removal
 			return nil, r, nil
 		}
 
-		isOldBuild := h.Peer.Process == 0 // it does not say whether it serves
-		if h.OwnRefusal == nil && h.Peer.ClusterID != "" && (h.Peer.Serves || isOldBuild) {
+		// A legacy build does not say whether it serves.
+		if h.OwnRefusal == nil && h.Peer.ClusterID != "" && (h.Peer.Serves || h.Peer.IsLegacy()) {
 			serving = &h.Peer
 		}
 	}
@@ -352,7 +352,7 @@ func askToReplace(ctx context.Context, m Member, id *identity.File, next identit
 // askOnce asks one member, and shows it the hello. If the member refuses the hello, askOnce says why.
 func askOnce(ctx context.Context, m Member, addr string, self identity.Hello, request *clusterpb.JoinRequest) (why identity.Reason, err error) {
 	h, err := m.call(ctx, addr, self, peers.MethodJoin, request, &clusterpb.JoinResponse{})
-	if isOldCopy(h.OwnRefusal) {
+	if h.OwnRefusal.Has(identity.OldCopy) {
 		return "", m.errRolledBack(h.Peer.NodeID)
 	}
 

@@ -20,10 +20,6 @@ func (m Member) viewOf(peer identity.Hello) identity.View {
 	return identity.View{Progress: m.witness.Progress(peer)}
 }
 
-func isOldCopy(refusal *identity.Refusal) bool {
-	return refusal != nil && refusal.Reason == identity.OldCopy
-}
-
 // errRolledBack returns the refusal to rejoin through a member that is an old copy.
 func (m Member) errRolledBack(member string) error {
 	return fmt.Errorf("%w: %s was rolled back to an old copy of its data directory, so %s may have the only copy of later changes, "+

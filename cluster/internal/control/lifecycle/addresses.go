@@ -6,68 +6,104 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 )
 
-// addresses knows where members are that raft's configuration has elsewhere. Changing the
-// configuration needs a leader, and electing one may need these addresses. They are used only
-// after a greeting has missed the member at its configured address and has found it there.
-type addresses struct {
-	mu      sync.Mutex
-	claims  map[string]string // by id, where a member is said to be
-	detours map[string]detour // by id
+// addressBook knows where members are that raft's configuration has elsewhere. Changing the
+// configuration needs a leader, and electing one may need these addresses.
+//
+// What a peer says is only a hint where to probe. A move counts once a probe has missed the member
+// at its configured address, and has found it at the other one.
+type addressBook struct {
+	mu sync.Mutex
+
+	// Both maps are by id.
+	hints map[string]string
+	moves map[string]move
 }
 
-// detour is the address at which a member was found instead of its configured one.
-type detour struct{ configured, actual string }
+// move says where a probe has found a member instead of at its configured address.
+type move struct {
+	configured string
+	actual     string
+}
 
-// maxMoved keeps a card small enough for a handshake.
-const maxMoved = 8
+// addHints records the addresses that a hello has for known nodes. It reports whether one of them
+// is a reason to probe.
+func (b *addressBook) addHints(hello identity.Hello, known map[string]string) (isNew bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
 
-// hear notes the addresses on a card, and reports whether there is a new one.
-func (a *addresses) hear(card identity.Hello, members map[string]string) (news bool) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+	add := func(id, addr string) {
+		if known[id] == "" || addr == "" || addr == b.hints[id] {
+			return
+		}
+		b.hints[id] = addr
 
-	note := func(id, addr string) {
-		if members[id] != "" && addr != "" && addr != a.claims[id] {
-			news = news || addr != members[id] || a.detours[id] != detour{}
-			a.claims[id] = addr
+		// The configured address is only news if the member had left it.
+		if _, hasMoved := b.moves[id]; hasMoved || addr != known[id] {
+			isNew = true
 		}
 	}
 
-	for id, addr := range card.Moved {
-		if _, found := a.detours[id]; !found {
-			note(id, addr)
+	// This node trusts its own probes more than those of the peer.
+	for id, addr := range hello.Moved {
+		if _, hasMoved := b.moves[id]; !hasMoved {
+			add(id, addr)
 		}
 	}
-
-	note(card.NodeID, card.Address)
-	return news
+	add(hello.NodeID, hello.Address)
+	return isNew
 }
 
-func (a *addresses) claim(id string) string {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.claims[id]
+func (b *addressBook) hint(id string) string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.hints[id]
 }
 
-// noteFound records where a greeting has found a member, and reports whether that is a new detour.
-func (a *addresses) noteFound(id, configured, actual string) (news bool) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+// recordFound records where a probe has found a member, and reports whether that is a new move.
+func (b *addressBook) recordFound(id, configured, actual string) (isNew bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
 	if actual == configured {
-		delete(a.detours, id)
+		delete(b.moves, id)
 		return false
 	}
-	news = a.detours[id] != detour{configured, actual}
-	a.detours[id] = detour{configured, actual}
-	return news
+
+	found := move{configured: configured, actual: actual}
+	isNew = b.moves[id] != found
+	b.moves[id] = found
+	return isNew
+}
+
+// maxMoved keeps a hello small enough for a handshake.
+const maxMoved = 8
+
+// moved returns, by id, the actual addresses that the configuration still lacks.
+func (b *addressBook) moved(members map[string]string) map[string]string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	var addrs map[string]string
+	for id, m := range b.moves {
+		if m.configured != members[id] || len(addrs) == maxMoved {
+			continue
+		}
+		if addrs == nil {
+			addrs = map[string]string{}
+		}
+		addrs[id] = m.actual
+	}
+	return addrs
 }
 
 // Resolve returns the address at which to dial the member whose configured address is addr.
 func (l *Loop) Resolve(id, addr string) string {
 	l.addresses.mu.Lock()
 	defer l.addresses.mu.Unlock()
-	if d, ok := l.addresses.detours[id]; ok && (addr == d.configured || addr == Vacated(id)) {
-		return d.actual
+
+	m, hasMoved := l.addresses.moves[id]
+	if hasMoved && (addr == m.configured || addr == Vacated(id)) {
+		return m.actual
 	}
 	return addr
 }
@@ -75,24 +111,12 @@ func (l *Loop) Resolve(id, addr string) string {
 // IsElsewhere reports whether a member, which may be this node, is known not to be at its
 // configured address.
 func (l *Loop) IsElsewhere(id, configured string) bool {
-	return id == l.id && configured != l.Address || l.Resolve(id, configured) != configured
+	if id == l.id && configured != l.Address {
+		return true
+	}
+	return l.Resolve(id, configured) != configured
 }
 
 // Vacated returns what the configuration has for a member between giving up its address and
 // getting another one. Dialing it fails at once.
 func Vacated(id string) string { return "(" + id + " is moving)" }
-
-// detoursFor returns the detours that are still needed, for other nodes.
-func (a *addresses) detoursFor(members map[string]string) (moved map[string]string) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for id, d := range a.detours {
-		if d.configured == members[id] && len(moved) < maxMoved {
-			if moved == nil {
-				moved = map[string]string{}
-			}
-			moved[id] = d.actual
-		}
-	}
-	return moved
-}

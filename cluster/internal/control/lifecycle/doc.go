@@ -1,5 +1,8 @@
 // Package lifecycle takes a node into its cluster, keeps it in touch with the other members,
-// and stops it when it no longer belongs. One loop drives this state machine:
+// and stops it when it no longer belongs. Package identity has the rules, and this package
+// gathers their inputs and acts on their results.
+//
+// One [Loop] drives this state machine:
 //
 //	from      when                                                  to
 //	New       it has nodes to join, or a cluster expects it         Joining
@@ -7,18 +10,24 @@
 //	New       it is the first initial node, and all are new         Member
 //	New       a leader sends it entries                             Member
 //	Joining   a member adds it, or a leader sends it entries        Member
-//	any       a member knows that it was removed                    Removed
-//	any       it is an old copy or a clone, or a recovery has       Refused
-//	          left it behind
-//	Member    it has founded a cluster, and another one expects it  Refused
+//	any       it is fenced because it was removed                   Removed
+//	any       it is fenced for another reason                       Refused
 //	any       its settings or its peers keep it out                 Refused
 //
-// A node starts as a Member if it has a log, and otherwise as New. Removed and Refused end the
-// process. A removal, a copy, a recovery and a second founding are verdicts, which last until
-// an admin lets the node rejoin or recovers it (identity.CheckSelf). The next start checks other
-// refusals again.
+// A node starts as a Member if it has a log, and otherwise as New. Removed and Refused stop the
+// process. A fenced node stops again at every start. Any other gets a new chance, because an admin
+// may have corrected its settings or the members.
 //
-// The loop learns everything by greeting: it dials a node, makes the handshake, and hangs up. A
-// member greets all others before it votes, and again whenever the log has grown, a leader is
-// missing, or a caller brings news.
+// # Probes
+//
+// Raft alone would never reach a node that it has removed, or that a recovery has left behind. So
+// the loop probes: it dials a node, makes the handshake, and closes the connection. A member probes
+// all others before it votes, and again whenever the log has grown, the leader is missing, or a
+// peer shows something new.
+//
+// # Goroutines
+//
+// The methods in handshake.go run on the goroutines of connections, inbound and outbound. They
+// record what they learn in the identity file, and wake the loop. Only the loop changes the state.
+// Each probe has a goroutine of its own, and sends its result to the loop.
 package lifecycle

@@ -6,58 +6,73 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 )
 
-// Hello returns what this node says about itself.
-func (l *Loop) Hello() identity.Hello { return l.card(l.Node.Facts()) }
+// The cluster port calls Hello, CheckPeer and AfterHandshake for every connection, whichever node
+// has dialed.
 
-func (l *Loop) card(f Facts) identity.Hello {
-	c, at := l.File.Hello(), l.Roster.MemberAt(l.File.Name())
-	if l.File.FenceReason() != nil { // nobody may yield to it
+// Hello returns what this node says about itself.
+func (l *Loop) Hello() identity.Hello { return l.hello(l.Node.Facts()) }
+
+func (l *Loop) hello(f Facts) identity.Hello {
+	hello := l.File.Hello()
+	memberAt := l.Roster.MemberAt(l.File.Name())
+
+	// A fenced node shows no log and no lineage, so that nobody yields to it.
+	if l.File.FenceReason() != nil {
 		return identity.Hello{
-			ClusterID: c.ClusterID,
-			NodeID:    c.NodeID,
-			DiskID:    c.DiskID,
+			ClusterID: hello.ClusterID,
+			NodeID:    hello.NodeID,
+			DiskID:    hello.DiskID,
 			Process:   l.process,
 			Damaged:   true,
 		}
 	}
 
-	c.MemberAt, c.MemberTerm = at.Index, at.Term
-	c.Changed, c.Applied = l.Roster.Changed()
-	c.Process = l.process
-	c.Stored = f.Stored
-	c.Committed = f.Committed
-	c.Serves = f.HasLeader && f.Current
-	c.Lineage.Untried = c.Lineage.Count > 0 && c.Lineage.Chosen == 0 && !isInUse(c)
-	c.Address, c.Moved = l.Address, l.addresses.detoursFor(f.Members)
-	return c
+	hello.MemberAt = memberAt.Index
+	hello.MemberTerm = memberAt.Term
+	hello.Process = l.process
+	hello.Stored = f.Stored
+	hello.Committed = f.Committed
+	hello.Changed, hello.Applied = l.Roster.Changed()
+	hello.Serves = f.HasLeader && f.Current
+	hello.Address = l.Address
+	hello.Moved = l.addresses.moved(f.Members)
+	hello.Lineage.Untried = mustSpareOldBuilds(hello)
+	return hello
 }
 
-// isInUse reports whether a recovered node serves and has changes. Builds before command set 12
-// that have a leader stop for every recovery that is not Untried, so only such a one, or a
-// chosen one, may say that it is not.
-func isInUse(c identity.Hello) bool { return c.Serves && c.Applied.Index > c.Lineage.From.Index }
+// mustSpareOldBuilds reports whether a recovered node calls itself untried. Builds before command
+// set 12 stop for every recovery that does not, even if they have a leader. That is only right if
+// an admin has chosen the recovery, or if it serves and has changes.
+func mustSpareOldBuilds(hello identity.Hello) bool {
+	lineage := hello.Lineage
+	isInUse := hello.Serves && hello.Applied.Index > lineage.From.Index
+	return lineage.Count > 0 && lineage.Chosen == 0 && !isInUse
+}
 
-// CheckPeer returns why this node refuses the peer of a meeting, or nil.
-func (l *Loop) CheckPeer(m identity.Handshake) *identity.Refusal {
+// CheckPeer returns why this node refuses the peer of a handshake, or nil.
+func (l *Loop) CheckPeer(h identity.Handshake) *identity.Refusal {
 	f := l.Node.Facts()
-	self := l.card(f) // a verdict can arrive at any time, so only this card says whether there is one
+	self := l.hello(f)
 
-	row, err := l.Roster.Record(m.Peer.NodeID)
+	// A fenced node may remember a history that the cluster has abandoned. Another handshake can
+	// fence it at any time, so this asks the hello that the rules would get, and not the file.
 	if self.Damaged {
-		err = errEnded // what it knows may be of a past that never was
+		return &identity.Refusal{Reason: identity.Unspecified, Text: errEnded.Error()}
 	}
+	record, err := l.Roster.Record(h.Peer.NodeID)
 	if err != nil {
 		return &identity.Refusal{Reason: identity.Unspecified, Text: err.Error()}
 	}
 
-	return identity.CheckPeer(self, identity.View{
-		Record:   row,
-		Progress: l.File.Progress(m.Peer),
-		Address:  l.knownAddresses(f)[m.Peer.NodeID],
+	view := identity.View{
+		Record:   record,
+		Progress: l.File.Progress(h.Peer),
+		Address:  l.knownAddresses(f)[h.Peer.NodeID],
 		Current:  f.Current,
 		Leads:    f.Leads,
 		Upgraded: f.Upgraded,
-	}, m)
+	}
+	return identity.CheckPeer(self, view, h)
 }
 
 // knownAddresses returns the addresses of the members, and of the nodes that a recovery has
@@ -69,83 +84,103 @@ func (l *Loop) knownAddresses(f Facts) map[string]string {
 	return known
 }
 
-// AfterHandshake draws the conclusions from a handshake, however it has ended. If raft is to use the
-// connection, AfterHandshake waits until the node is admitted. An error closes the connection.
-func (l *Loop) AfterHandshake(m identity.Handshake) error {
+// AfterHandshake acts on a handshake, whether or not it has succeeded. If raft is to use the
+// connection, it waits until this node may take part in raft. An error closes the connection.
+func (l *Loop) AfterHandshake(h identity.Handshake) error {
 	f := l.Node.Facts()
-	self := l.card(f)
-	if verdict := l.concede(self, f, m); verdict != nil {
-		l.File.Fence(verdict, m.Peer)
+	self := l.hello(f)
+
+	// Only a handshake with a refusal can fence a node, so the connection closes anyway.
+	if why := l.checkSelf(self, f, h); why != nil {
+		l.File.Fence(why, h.Peer)
 		l.Nudge()
-		return nil // one side has refused already
+		return nil
 	}
-
-	if self.Damaged || m.Peer.Damaged {
+	if self.Damaged || h.Peer.Damaged {
 		return nil
 	}
 
-	l.noteOtherSide(self, f, m)
-	if l.isExpected(self, m) {
+	l.noteOtherSide(self, f, h)
+	if l.isExpected(self, h) {
 		defer l.Nudge()
-		return l.File.RecordExpected(m.Peer)
+		return l.File.RecordExpected(h.Peer)
 	}
-	if self.HasLog() && m.Peer.ClusterID == self.ClusterID && m.Peer.Process != l.process {
-		l.learn(self, f, m)
-	}
-	if !m.Raft || !m.Accepted() {
-		return nil
+	if l.isClusterPeer(self, h) {
+		l.learnFrom(self, f, h)
 	}
 
-	if !self.HasLog() && m.Peer.ClusterID != "" {
+	if !h.Raft || !h.Accepted() {
+		return nil
+	}
+	return l.prepareForRaft(self, h)
+}
+
+// checkSelf returns why a handshake fences this node, or nil.
+func (l *Loop) checkSelf(self identity.Hello, f Facts, h identity.Handshake) *identity.Refusal {
+	if l.hasBootstrappedAgain(self, f, h) {
+		return identity.SecondBootstrap(self, h.Peer)
+	}
+	return identity.CheckSelf(self, f.Members, h)
+}
+
+// isClusterPeer reports whether the peer is another node of the cluster whose log this node has,
+// and shows enough to learn from.
+func (l *Loop) isClusterPeer(self identity.Hello, h identity.Handshake) bool {
+	// A drill of an older build has this cluster's id, but is refused as another cluster.
+	inCluster := self.HasLog() && h.Peer.ClusterID == self.ClusterID && !h.OwnRefusal.Has(identity.OtherCluster)
+	isOtherNode := h.Peer.Process != l.process && h.Peer.NodeID != l.id
+	return inCluster && isOtherNode && !h.Peer.IsLegacy()
+}
+
+// learnFrom records the progress of a member that this node has dialed. Any other peer may be a
+// clone, so what it shows is only a reason to probe.
+func (l *Loop) learnFrom(self identity.Hello, f Facts, h identity.Handshake) {
+	peer := h.Peer
+	known := l.knownAddresses(f)
+	if known[peer.NodeID] == "" {
+		return
+	}
+
+	hasNewHint := l.addresses.addHints(peer, known)
+	isAcceptedMember := h.Accepted() && f.Members[peer.NodeID] != ""
+
+	if isAcceptedMember && h.ReachedTarget() {
+		if isNewIncarnation := l.File.RecordPeer(peer, h.Dialed); isNewIncarnation {
+			// If this fails, the loop tries again and reports the error.
+			_ = l.File.Sync()
+		}
+		return
+	}
+
+	if isAcceptedMember && h.IsInbound() && !l.File.KnowsIncarnation(peer) {
+		l.probeAll()
+	}
+	if hasNewHint || h.IsInbound() && self.IsOtherSide(peer) {
+		l.ProbeOften()
+	}
+}
+
+// prepareForRaft returns once raft may use a connection that both nodes have accepted.
+func (l *Loop) prepareForRaft(self identity.Hello, h identity.Handshake) error {
+	// An empty node is about to get its first entries. It records whose they are first.
+	if !self.HasLog() && h.Peer.ClusterID != "" {
 		defer l.Nudge()
-		if err := l.File.Follow(m.Peer); err != nil {
+		if err := l.File.Follow(h.Peer); err != nil {
 			return err
 		}
 	}
 
-	if m.ReachedTarget() {
-		l.followers.Store(m.Wanted, func(index uint64) { l.File.RecordAck(&m.Peer, index) })
+	if h.ReachedTarget() {
+		l.ackRecorders.Store(h.Wanted, func(index uint64) { l.File.RecordAck(&h.Peer, index) })
 	}
-	return l.awaitAdmission(nil)
-}
-
-// concede returns the verdict against this node that a meeting proves, or nil.
-func (l *Loop) concede(self identity.Hello, f Facts, m identity.Handshake) *identity.Refusal {
-	if l.hasFoundedAgain(self, f, m) {
-		return identity.SecondBootstrap(self, m.Peer)
-	}
-	return identity.CheckSelf(self, f.Members, m)
-}
-
-// learn notes what a node of this cluster has shown. What a caller says is only a reason to
-// greet it.
-func (l *Loop) learn(self identity.Hello, f Facts, m identity.Handshake) {
-	peer, known := m.Peer, l.knownAddresses(f)
-	switch {
-	case peer.NodeID == l.id:
-	case peer.Process == 0: // an older build shows too little
-	case m.OwnRefusal != nil && m.OwnRefusal.Reason == identity.OtherCluster: // a drill of an older build has this cluster's id
-	case m.ReachedTarget() && m.Accepted() && f.Members[peer.NodeID] != "":
-		l.addresses.hear(peer, known)
-		if l.File.RecordPeer(peer, m.Dialed) {
-			_ = l.File.Sync() // the loop repeats it, and reports an error
-		}
-	case known[peer.NodeID] != "":
-		moved, called := l.addresses.hear(peer, known), m.Dialed == ""
-		if called && m.Accepted() && f.Members[peer.NodeID] != "" && !l.File.KnowsIncarnation(peer) {
-			l.greetNow()
-		}
-		if moved || called && self.IsOtherSide(peer) {
-			l.ProbeOften()
-		}
-	}
+	return l.awaitRaft(nil)
 }
 
 // Follower returns the function that records which committed index a member has acknowledged.
 // Get it before the request, because the member may be replaced in the meantime.
-func (l *Loop) Follower(id string) (holds func(index uint64)) {
-	if holds, ok := l.followers.Load(id); ok {
-		return holds.(func(uint64))
+func (l *Loop) Follower(id string) (recordAck func(index uint64)) {
+	if recorder, ok := l.ackRecorders.Load(id); ok {
+		return recorder.(func(uint64))
 	}
 	return func(uint64) {}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// withRoster gives the node an empty state and log, so that it can make its card.
+// withRoster gives the node an empty state and log, so that it can make its hello.
 func (n *fakeNode) withRoster() {
 	db, err := store.Open(store.Options{Dir: "state", FS: vfs.NewMem()})
 	if err != nil {
@@ -27,20 +27,20 @@ func (n *fakeNode) withRoster() {
 	n.Roster = identity.NewRoster(db, machine, raft.NewInmemStore())
 }
 
-// condemnedNode gets a verdict from another handshake while it is asked for its facts.
-type condemnedNode struct{ *fakeNode }
+// fencedNode is fenced by another handshake while it is asked for its facts.
+type fencedNode struct{ *fakeNode }
 
-func (n condemnedNode) Facts() Facts {
+func (n fencedNode) Facts() Facts {
 	n.File.Fence(&identity.Refusal{Reason: identity.OtherLineage}, identity.Hello{})
 	return n.fakeNode.Facts()
 }
 
-// The card of a condemned node has no lineage. If it judged with that, it would tell the winning side that the
+// The hello of a fenced node has no lineage. If it checked a peer with that, it would tell the winning side that the
 // recovery has removed it.
-func TestAVerdictDuringAHandshakeEndsTheJudging(t *testing.T) {
+func TestANodeThatIsFencedDuringAHandshakeChecksNobody(t *testing.T) {
 	withMember(t, func(n *fakeNode) {
 		n.withRoster()
-		n.Node = condemnedNode{n}
+		n.Node = fencedNode{n}
 
 		got := n.CheckPeer(identity.Handshake{Peer: identity.Hello{ClusterID: "c", NodeID: "n2", Process: 2, Stored: 5}})
 		if got == nil || got.Reason != identity.Unspecified {

@@ -33,10 +33,10 @@ var three = map[string]string{"n1": "n1:1", "n2": "n2:1", "n3": "n3:1"}
 type fakePeer struct {
 	cluster string            // to which it belongs, with a log
 	list    string            // its initial cluster, if that differs
-	refusal *identity.Refusal // of greetings
+	refusal *identity.Refusal // of probes
 	joinErr error
-	down    bool // a greeting fails at once
-	hangs   bool // a greeting does not end
+	down    bool // a probe fails at once
+	hangs   bool // a probe does not end
 }
 
 // fakeNode is a Node with its peers. A peer's id is the host of its address.
@@ -61,7 +61,7 @@ func withNode(t *testing.T, id string, test func(n *fakeNode)) {
 		n.Loop = NewLoop(Config{
 			File:        file,
 			Node:        n,
-			Probe:       n.answerGreeting,
+			Probe:       n.answerProbe,
 			Address:     three[id],
 			Initial:     three,
 			InitialList: list,
@@ -136,7 +136,7 @@ func (n *fakeNode) mayLeadWithin(d time.Duration) bool {
 	return n.MayLead(ctx)
 }
 
-func (n *fakeNode) answerGreeting(target string) (identity.Handshake, error) {
+func (n *fakeNode) answerProbe(target string) (identity.Handshake, error) {
 	p := n.peer(target)
 	wanted, addr := mux.Split(target)
 	id, _, _ := strings.Cut(addr, ":")
@@ -279,14 +279,14 @@ func TestOnlyAFirmRefusalEndsAMember(t *testing.T) {
 				n.set(c.n2, "n2:1")
 				n.set(c.n3, "n3:1")
 				n.start()
-				n.expectAfter(patience - time.Millisecond)
+				n.expectAfter(keptOutLimit - time.Millisecond)
 				n.expectAfter(long, c.want...)
 			})
 		})
 	}
 }
 
-func TestAVerdictEndsAMember(t *testing.T) {
+func TestAFencedMemberStops(t *testing.T) {
 	withMember(t, func(n *fakeNode) {
 		n.start()
 		if !n.mayLeadWithin(heartbeat / 2) {
@@ -294,7 +294,7 @@ func TestAVerdictEndsAMember(t *testing.T) {
 		}
 		n.File.Fence(&identity.Refusal{Reason: identity.OldCopy, Text: "an old copy"}, identity.Hello{})
 		if n.mayLeadWithin(long) {
-			n.t.Error("it may lead after the verdict")
+			n.t.Error("it may lead although it is fenced")
 		}
 		n.expectAfter(long, "end: an old copy")
 	})
@@ -323,7 +323,7 @@ func TestARecoveredNodeAwaitsEveryGreeting(t *testing.T) {
 		n.set(fakePeer{hangs: true}, "n2:1")
 		n.start()
 		if n.mayLeadWithin(long) {
-			n.t.Error("it may lead during the greeting of a lost node")
+			n.t.Error("it may lead during the probe of a lost node")
 		}
 	})
 }
@@ -353,7 +353,7 @@ func TestAMemberIsDialedWhereItWasFound(t *testing.T) {
 	withMember(t, func(n *fakeNode) {
 		n.set(fakePeer{down: true}, "n2:1")
 		n.set(fakePeer{cluster: "c"}, "n2:2", "n3:2")
-		n.addresses.hear(identity.Hello{Moved: map[string]string{"n2": "n2:2", "n3": "n3:2"}}, three)
+		n.addresses.addHints(identity.Hello{Moved: map[string]string{"n2": "n2:2", "n3": "n3:2"}}, three)
 		n.start()
 		n.expectAfter(long)
 		// n3 still answers at its configured address, so the other one may be a clone's.
@@ -373,7 +373,7 @@ func TestALeaderThatHasHungUpIsCalledUntilItIsMissed(t *testing.T) {
 			if strings.HasPrefix(target, "n2") {
 				last.Store(new(time.Now()))
 			}
-			return n.answerGreeting(target)
+			return n.answerProbe(target)
 		}
 		n.start()
 		time.Sleep(long)
@@ -381,8 +381,8 @@ func TestALeaderThatHasHungUpIsCalledUntilItIsMissed(t *testing.T) {
 		n.ProbeOften()
 		for range 30 {
 			time.Sleep(heartbeat / 10)
-			if time.Since(*last.Load()) > n.quickly() {
-				n.t.Fatalf("no greeting for %s", time.Since(*last.Load()))
+			if time.Since(*last.Load()) > n.fastInterval() {
+				n.t.Fatalf("no probe for %s", time.Since(*last.Load()))
 			}
 		}
 	})

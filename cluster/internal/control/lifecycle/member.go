@@ -11,84 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 )
 
-// addMembers adds the contacts of a member. It is one of them itself: if another process
-// answers at its configured address, it is a clone.
-func (l *Loop) addMembers(f Facts, add func(id, addr string, counts bool) *contact) {
-	missing := false
-	for id, addr := range f.Members {
-		c := add(id, addr, id != l.id)
-		if id != l.id && c.answered() && !c.accepted() {
-			missing = true
-		}
-	}
-
-	for id, addr := range l.File.Lost() {
-		if f.Members[id] != "" { // the id has joined again elsewhere; a lost node at this address will call back
-			id = ""
-		}
-		add(id, addr, false)
-	}
-
-	if missing || len(f.Members) != 1 && !f.HasLeader { // a member that has moved may not know where the others are now
-		for _, addr := range l.Join {
-			add("", addr, false)
-		}
-	}
-}
-
-// askAsMember returns a function that looks for a node at each address where it may be. If this
-// node has moved, it then asks that node to record the new address.
-func (l *Loop) askAsMember(f Facts) func(ctx context.Context, id, addr string) answer {
-	moves := l.moves(f) && f.HasLeader
-	return func(ctx context.Context, id, addr string) answer {
-		a, through := l.greet(id, addr), mux.At(id, addr)
-		switch {
-		case id == l.id && len(f.Members) == 1:
-			through = ""
-		case id == l.id, id == "":
-			return a
-		default:
-			a = l.search(ctx, a, id, addr)
-			if a.err != nil {
-				return a
-			}
-		}
-
-		if moves && (through == "" || f.Members[id] != "") {
-			_, a.failed = l.Node.Join(ctx, through, true)
-		}
-		return a
-	}
-}
-
-// search tries the other addresses of a member that the first greeting has not found at its
-// configured one.
-func (l *Loop) search(ctx context.Context, a answer, id, configured string) answer {
-	tried := []string{"", configured}
-	for _, addr := range []string{l.addresses.claim(id), l.Initial[id], l.File.Addresses()[id]} {
-		if a.err == nil || ctx.Err() != nil || slices.Contains(tried, addr) {
-			continue
-		}
-		tried = append(tried, addr)
-		if next := l.greet(id, addr); next.meeting.ReachedTarget() && next.meeting.Peer.ClusterID == l.File.Name().Cluster {
-			a = next
-		}
-	}
-
-	if a.err == nil && l.addresses.noteFound(id, configured, a.meeting.Dialed) {
-		l.Log.Info("a member has moved", "node", id, "from", configured, "to", a.meeting.Dialed)
-	}
-	return a
-}
-
-// moves reports whether the cluster has yet to record this node's address. If an admin changes
-// that later, it stays.
-func (l *Loop) moves(f Facts) bool {
-	at := f.Members[l.id]
-	return f.CaughtUp && at != "" && at != l.Address && (!l.placed || at == Vacated(l.id))
-}
-
-// stepMember keeps the file in step with the members.
+// stepMember keeps the identity file in step with the members.
 func (l *Loop) stepMember(f Facts) {
 	// The state of a joiner can be ahead of its log, whose members may still be those from
 	// before a recovery.
@@ -97,24 +20,138 @@ func (l *Loop) stepMember(f Facts) {
 	}
 
 	l.File.Retain(f.Members)
-	l.placed = l.placed || f.Members[l.id] == l.Address
-	for _, c := range l.contacts {
-		if c.failed != nil && l.moves(f) {
-			l.report(hclog.Warn, "the cluster has this node at "+f.Members[l.id]+", and does not record its address "+l.Address, c.failed)
-		}
+	l.checkOwnAddress(f)
+	l.renewIncarnation(f)
+}
+
+// checkOwnAddress warns if the cluster fails to record this node's new address.
+func (l *Loop) checkOwnAddress(f Facts) {
+	configured := f.Members[l.id]
+	if configured == l.Address {
+		l.addressRecorded = true
 	}
 
-	// A copy from before a change of the members might be a majority by itself, and then
-	// outgrow any index.
+	for _, c := range l.contacts {
+		if c.requestErr != nil && l.mustReportAddress(f) {
+			l.report(hclog.Warn, "the cluster has this node at "+configured+", and does not record its address "+l.Address, c.requestErr)
+		}
+	}
+}
+
+// mustReportAddress reports whether the cluster has yet to record this node's address. If an admin
+// changes the address after that, the node does not change it back.
+func (l *Loop) mustReportAddress(f Facts) bool {
+	configured := f.Members[l.id]
+	differs := configured != "" && configured != l.Address
+	return f.CaughtUp && differs && (!l.addressRecorded || configured == Vacated(l.id))
+}
+
+// renewIncarnation begins an incarnation after the start, and whenever the members change. A copy
+// from before such a change might be a majority by itself, and then outgrow any log index.
+func (l *Loop) renewIncarnation(f Facts) {
 	members := fmt.Sprint(slices.Sorted(maps.Keys(f.Members)))
-	if len(f.Members) < 2 || members == l.members {
+	if len(f.Members) < 2 || members == l.incarnationMembers {
 		return
 	}
+
 	if err := l.File.BeginIncarnation(); err != nil {
 		l.report(hclog.Warn, "cannot record this start in the data directory", err)
 		return
 	}
+	l.incarnationMembers = members
 
-	l.members = members
-	l.greetNow() // they call back
+	// The others see the new incarnation, and probe this node to record it.
+	l.probeAll()
+}
+
+// memberEndpoints returns whom a member probes. That includes itself: if another process answers
+// at its configured address, it is a clone.
+func (l *Loop) memberEndpoints(f Facts) []endpoint {
+	var endpoints []endpoint
+	for id, addr := range f.Members {
+		endpoints = append(endpoints, endpoint{id: id, addr: addr, hasSay: id != l.id})
+	}
+
+	for id, addr := range l.File.Lost() {
+		// If the id has joined again elsewhere, a lost node at the old address must not pass for
+		// that member. The probe only makes it probe this side.
+		if f.Members[id] != "" {
+			id = ""
+		}
+		endpoints = append(endpoints, endpoint{id: id, addr: addr})
+	}
+
+	// The others may have moved, and the settings may say where to.
+	lacksLeader := len(f.Members) != 1 && !f.HasLeader
+	if lacksLeader || l.missesMember(f) {
+		for _, addr := range l.Join {
+			endpoints = append(endpoints, endpoint{addr: addr})
+		}
+	}
+	return endpoints
+}
+
+// missesMember reports whether the last probe of another member has failed.
+func (l *Loop) missesMember(f Facts) bool {
+	for id, addr := range f.Members {
+		c := l.contacts[mux.At(id, addr)]
+		if id != l.id && c != nil && c.hasResult() && !c.accepted() {
+			return true
+		}
+	}
+	return false
+}
+
+// memberProber returns a prober that looks for a node at each address where it may be. If this
+// node has moved, it then asks a member to record the new address.
+func (l *Loop) memberProber(f Facts) prober {
+	mustReport := l.mustReportAddress(f) && f.HasLeader
+
+	return func(ctx context.Context, id, addr string) result {
+		r := l.probe(id, addr)
+		if id == "" {
+			return r
+		}
+
+		// An only member has nobody to ask but itself.
+		if id == l.id {
+			if mustReport && len(f.Members) == 1 {
+				_, r.requestErr = l.Node.Join(ctx, "", true)
+			}
+			return r
+		}
+
+		r = l.probeElsewhere(ctx, r, id, addr)
+		if mustReport && r.err == nil && f.Members[id] != "" {
+			_, r.requestErr = l.Node.Join(ctx, mux.At(id, addr), true)
+		}
+		return r
+	}
+}
+
+// probeElsewhere tries the other addresses of a member, unless r says that it is at the configured
+// one. It records where it finds the member.
+func (l *Loop) probeElsewhere(ctx context.Context, r result, id, configured string) result {
+	candidates := []string{l.addresses.hint(id), l.Initial[id], l.File.Addresses()[id]}
+	tried := []string{configured}
+
+	for _, addr := range candidates {
+		if r.err == nil || ctx.Err() != nil {
+			break
+		}
+		if addr == "" || slices.Contains(tried, addr) {
+			continue
+		}
+		tried = append(tried, addr)
+
+		next := l.probe(id, addr)
+		if next.handshake.ReachedTarget() && next.handshake.Peer.ClusterID == l.File.Name().Cluster {
+			r = next
+		}
+	}
+
+	if r.err == nil && l.addresses.recordFound(id, configured, r.handshake.Dialed) {
+		l.Log.Info("a member has moved", "node", id, "from", configured, "to", r.handshake.Dialed)
+	}
+	return r
 }

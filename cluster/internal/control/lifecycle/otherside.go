@@ -11,39 +11,44 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 )
 
-// sighting is a meeting with a node from which a recovery has parted this one.
+// This file has what a node does during a split brain for as long as it does not have to yield.
+
+// sighting is a handshake with a node on another side.
 type sighting struct {
-	node string // "ID at HOST:PORT"
+	// node has the form "ID at HOST:PORT".
+	node string
 	at   time.Time
 }
 
-// sightingLasts is much longer than the pause between two greetings of a node that is refused.
-const sightingLasts = 10 * time.Second
+// sightingTTL is much longer than the interval between two probes of a node that is refused.
+const sightingTTL = 10 * time.Second
 
-// noteOtherSide records a meeting with another side that does not stop this node.
-func (l *Loop) noteOtherSide(self identity.Hello, f Facts, m identity.Handshake) {
-	if !self.IsOtherSide(m.Peer) {
+// noteOtherSide records the handshake if the peer is on another side.
+func (l *Loop) noteOtherSide(self identity.Hello, f Facts, h identity.Handshake) {
+	if !self.IsOtherSide(h.Peer) {
 		return
 	}
 
-	l.otherSide.Store(&sighting{fmt.Sprintf("%s at %s", m.Peer.NodeID, m.Peer.Address), time.Now()})
+	node := fmt.Sprintf("%s at %s", h.Peer.NodeID, h.Peer.Address)
+	l.otherSide.Store(&sighting{node: node, at: time.Now()})
 
-	if m.OwnRefusal != nil && m.OwnRefusal.MayYield && !f.CaughtUp {
-		l.defersUntil.CompareAndSwap(nil, new(time.Now().Add(4*l.Heartbeat+slowly)))
+	// A node defers only once, so a side that never elects a leader cannot keep it from serving.
+	if h.OwnRefusal != nil && h.OwnRefusal.MayYield && !f.CaughtUp {
+		until := time.Now().Add(l.electionTime() + slowInterval)
+		l.defersUntil.CompareAndSwap(nil, &until)
 	}
 }
 
-// OtherSide returns a running node from which a recovery has parted this one, as "ID at
-// HOST:PORT", or "".
+// OtherSide returns a running node on another side of a split brain, as "ID at HOST:PORT", or "".
 func (l *Loop) OtherSide() string {
 	last := l.otherSide.Load()
-	if last == nil || time.Since(last.at) > sightingLasts {
+	if last == nil || time.Since(last.at) > sightingTTL {
 		return ""
 	}
 	return last.node
 }
 
-// reportOtherSide tells the admin that the cluster runs twice.
+// reportOtherSide tells the admin about a split brain.
 func (l *Loop) reportOtherSide() {
 	if node := l.OtherSide(); node != "" {
 		const what = "another side of this cluster runs; unless one side stops by itself, stop it and let its nodes rejoin"
@@ -54,11 +59,14 @@ func (l *Loop) reportOtherSide() {
 // deferToOtherSide gives a side that would win the time for an election. When both start
 // together, the faster one would otherwise accept changes that are then lost, or win by them.
 func (l *Loop) deferToOtherSide(ctx context.Context) {
-	if until := l.defersUntil.Load(); until != nil {
-		select {
-		case <-time.After(time.Until(*until)):
-		case <-l.ended:
-		case <-ctx.Done():
-		}
+	until := l.defersUntil.Load()
+	if until == nil {
+		return
+	}
+
+	select {
+	case <-time.After(time.Until(*until)):
+	case <-l.ended:
+	case <-ctx.Done():
 	}
 }

@@ -29,17 +29,17 @@ func openIn(t *testing.T, files vfs.FS) *File {
 
 func powerLoss(files *vfs.MemFS) *vfs.MemFS { return files.CrashClone(vfs.CrashCloneCfg{}) }
 
-// condemned returns a closed directory with data and everything that a history can have.
-func condemned(t *testing.T) (*vfs.MemFS, *File) {
+// fencedDir returns a closed directory with data and everything that a history can have.
+func fencedDir(t *testing.T) (*vfs.MemFS, *File) {
 	files := vfs.NewCrashableMem()
 	f := openIn(t, files)
-	for _, name := range data {
+	for _, name := range dataDirs {
 		must(disk.MakeDir(files, filepath.Join(testDir, name)))
 		must(disk.ReplaceFile(files, filepath.Join(testDir, name, "file"), []byte(name)))
 	}
 	must(errors.Join(f.Adopt("c"), f.Recover(Recovery{From: raftlog.Position{Index: 5, Term: 1}, Lost: map[string]string{"lost": "gone"}}), f.BeginIncarnation()))
 	f.RecordPeer(witnessed, "at b")
-	f.Fence(refuse(OldCopy, true, "old"), member("c"))
+	f.Fence(refuse(OldCopy, "old"), member("c"))
 	must(errors.Join(f.Sync(), f.Close()))
 	return files, f
 }
@@ -56,7 +56,7 @@ func knowledge(f *File) []any {
 }
 
 func TestHistorySurvivesAPowerLoss(t *testing.T) {
-	files, before := condemned(t)
+	files, before := fencedDir(t)
 	f := openIn(t, powerLoss(files))
 	if got, want := knowledge(f), knowledge(before); !reflect.DeepEqual(got, want) {
 		t.Errorf("%v became %v", want, got)
@@ -78,7 +78,7 @@ func TestSyncWaitsForAnotherWrite(t *testing.T) {
 		}
 		return nil
 	})))
-	f.Fence(refuse(OldCopy, true, "old"), member("b"))
+	f.Fence(refuse(OldCopy, "old"), member("b"))
 	after := make(chan *vfs.MemFS, 1)
 	during = func() {
 		go func() {
@@ -89,7 +89,7 @@ func TestSyncWaitsForAnotherWrite(t *testing.T) {
 	}
 	must(f.Sync())
 	if openIn(t, <-after).FenceReason() == nil {
-		t.Error("the verdict is lost")
+		t.Error("the node is no longer fenced")
 	}
 }
 
@@ -101,7 +101,7 @@ func TestNameComesBackFromTheHistory(t *testing.T) {
 	} {
 		for _, replaced := range []bool{false, true} {
 			t.Run(fmt.Sprint(harm, ", replaced ", replaced), func(t *testing.T) {
-				files, before := condemned(t)
+				files, before := fencedDir(t)
 				if replaced {
 					before = openIn(t, files)
 					must(errors.Join(replace(before), before.Close()))
@@ -121,7 +121,7 @@ func TestNameComesBackFromTheHistory(t *testing.T) {
 }
 
 func TestDataWithoutANameGetsNoNewOne(t *testing.T) {
-	files, _ := condemned(t)
+	files, _ := fencedDir(t)
 	must(errors.Join(files.Remove(filepath.Join(testDir, NameFile)), files.Remove(filepath.Join(testDir, historyFile))))
 	if _, err := Open(files, testDir, "a"); !errors.Is(err, ErrNameless) {
 		t.Errorf("got %v, want ErrNameless", err)
@@ -148,13 +148,13 @@ func TestNamesOfReleasedBuildsOpen(t *testing.T) {
 		},
 	} {
 		// A released build may also have replaced the directory, and left the history of the old disk.
-		files, _ := condemned(t)
+		files, _ := fencedDir(t)
 		must(disk.ReplaceFile(files, filepath.Join(testDir, NameFile), []byte(content)))
 		bare := powerLoss(files)
 		must(bare.Remove(filepath.Join(testDir, historyFile)))
 		for _, files := range []*vfs.MemFS{files, bare} {
 			if f := openIn(t, files); f.Name() != want || f.FenceReason() != nil || f.Hello().Incarnation() != 0 {
-				t.Errorf("%s: got %v, want the name %v, no verdict and incarnation 0",
+				t.Errorf("%s: got %v, want the name %v, no fence and incarnation 0",
 					content, knowledge(f), want)
 			}
 		}
@@ -172,7 +172,7 @@ func replace(f *File) error {
 // Each file operation of a replacement fails in turn: alone, or with all later ones because the process has died.
 // The power may fail, too.
 func TestReplaceIsAllOrNothing(t *testing.T) {
-	start, old := condemned(t)
+	start, old := fencedDir(t)
 	random := rand.New(rand.NewPCG(1, 2))
 	for failing, reached := 0, true; reached; failing++ {
 		for _, dies := range []bool{false, true} {
@@ -230,13 +230,13 @@ func checkReplaced(files *vfs.MemFS, old *File, told Name, done bool) error {
 
 // holdsAll checks that dir has the data and the identity of the old directory.
 func holdsAll(files vfs.FS, dir string, old *File) error {
-	for _, name := range data {
+	for _, name := range dataDirs {
 		if content, err := disk.ReadFile(files, filepath.Join(dir, name, "file")); string(content) != name {
 			return fmt.Errorf("%s in %s is lost: %v", name, dir, err)
 		}
 	}
 	h, named, err := read(files, dir)
-	if got := knowledge(&File{now: h}); named != old.Name() || !reflect.DeepEqual(got, knowledge(old)) {
+	if got := knowledge(&File{history: h}); named != old.Name() || !reflect.DeepEqual(got, knowledge(old)) {
 		return fmt.Errorf("%s has the identity %v, %v: %v", dir, named, got, err)
 	}
 	return nil

@@ -3,7 +3,6 @@ package identity
 import (
 	"crypto/rand"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -11,60 +10,30 @@ import (
 	"maps"
 	"path/filepath"
 	"sync"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 )
 
-// The files of the identity in a data directory. Older builds rewrite NameFile without the
-// fields that they do not know, so everything else is in historyFile. That file repeats the
-// name, and so replaces a lost NameFile.
-const (
-	NameFile    = "node.json"
-	historyFile = "history.json"
-)
-
-// Name says to whom a data directory belongs. It is written before anything else.
-type Name struct {
-	Node    string `json:"node"`
-	Disk    string `json:"disk"`
-	Cluster string `json:"cluster,omitempty"` // set once the node knows it, and only after raft's log was created
-
-	// Until a directory that replaces a damaged one knows its cluster: see replace.go.
-	Replaces string `json:"replaces,omitempty"`
-	Aside    string `json:"aside,omitempty"`
-}
-
-// history is the content of historyFile.
-type history struct {
-	Name
-	Lineage      Lineage           `json:"lineage,omitzero"`
-	Ancestors    []Lineage         `json:"ancestors,omitempty"`
-	Followed     bool              `json:"followed,omitempty"`
-	Incarnations []uint64          `json:"incarnations,omitempty"`
-	Peers        map[string]peer   `json:"peers,omitempty"`
-	Lost         map[string]string `json:"lost,omitempty"` // addresses of the members that a recovery has left behind
-	LostAt       time.Time         `json:"lost_at,omitzero"`
-	Verdict      *Refusal          `json:"verdict,omitempty"`
-}
-
 // File is the identity of a data directory, which it keeps locked. It is safe for concurrent use.
 type File struct {
-	// Damage is why Open has ignored the history; nil if it has not. The node can run without one.
+	// Damage is why Open has ignored the history, or nil. The node can run without one.
 	Damage error
 
 	fs   vfs.FS
 	dir  string
 	lock io.Closer
 
-	saving sync.Mutex // held during a write; guards named
-	named  Name       // the content of NameFile
+	// writing is held during a write. It guards storedName, the content of NameFile.
+	writing    sync.Mutex
+	storedName Name
 
-	mu    sync.Mutex // never held during a write
-	now   history
-	dirty bool // now differs from the files
+	// mu is never held during a write, so a slow disk delays no handshake. dirty is set if history
+	// differs from the files.
+	mu      sync.Mutex
+	history history
+	dirty   bool
 }
 
 // Open locks a data directory and reads its identity. It creates both if there are none.
@@ -76,6 +45,7 @@ func Open(files vfs.FS, dir, node string) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	f := &File{fs: files, dir: dir, lock: lock}
 	if err := f.load(node); err != nil {
 		return nil, errors.Join(err, lock.Close())
@@ -95,143 +65,103 @@ func Lock(files vfs.FS, dir string) (io.Closer, error) {
 	return lock, nil
 }
 
-// ErrNameless: a data directory has data, but no readable name.
-var ErrNameless = errors.New("the only member of a cluster is repaired by kgs cluster recover --yes; for any other node, run kgs cluster replace ID, and start it with an empty data directory")
-
-var errDamaged = errors.New("damaged")
-
-// Read returns the name of a data directory without locking it. The error is fs.ErrNotExist if
-// no node has used the directory.
-func Read(files vfs.FS, dir string) (Name, error) {
-	h, _, err := read(files, dir)
-	return h.Name, err
-}
-
-// read returns the identity, and the content of NameFile.
-func read(files vfs.FS, dir string) (h history, named Name, err error) {
-	if planned, ok := replacement(files, dir); ok {
-		return history{Name: planned}, named, nil // the name of the directory is about to be this one
-	}
-
-	named, err = readJSON[Name](files, dir, NameFile)
-	h, unread := readJSON[history](files, dir, historyFile)
-	for _, err := range []error{err, unread} {
-		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, errDamaged) {
-			return h, named, fmt.Errorf("data directory: %w", err)
-		}
-	}
-
-	switch {
-	case err == nil && h.Disk != named.Disk: // of a replaced directory, only the addresses are still of use
-		h = history{Name: named, Peers: h.addresses()}
-	case err == nil:
-		h.Name = named
-	case unread == nil:
-	case errors.Is(err, errDamaged):
-		return h, named, fmt.Errorf("%v: %w", err, ErrNameless)
-	case hasData(files, dir):
-		return h, named, fmt.Errorf("%s is missing: %w", filepath.Join(dir, NameFile), ErrNameless)
-	default:
-		return h, named, err
-	}
-
-	return h, named, nil
-}
-
-func (n Name) name() Name { return n }
-
-// readJSON reads a file that contains a name. After an error it returns the zero value.
-func readJSON[T interface{ name() Name }](files vfs.FS, dir, file string) (none T, err error) {
-	path := filepath.Join(dir, file)
-	data, err := disk.ReadFile(files, path)
-	if err != nil {
-		return none, err
-	}
-	var content T
-	if json.Unmarshal(data, &content) != nil || content.name().Node == "" || content.name().Disk == "" {
-		return none, fmt.Errorf("%s is %w", path, errDamaged)
-	}
-	return content, nil
-}
-
-func (f *File) write(file string, content any) error {
-	data, err := json.MarshalIndent(content, "", "  ")
-	if err != nil {
-		return err
-	}
-	return disk.ReplaceFile(f.fs, filepath.Join(f.dir, file), append(data, '\n'))
-}
-
-// WriteName gives a directory a name that it has lost.
-func WriteName(files vfs.FS, dir string, name Name) error {
-	return (&File{fs: files, dir: dir}).write(NameFile, name)
-}
-
+// load reads the identity, or gives a new directory its name. It completes a replacement that a
+// crash has interrupted.
 func (f *File) load(node string) (err error) {
-	f.now, f.named, err = read(f.fs, f.dir)
-	f.dirty = true // one of the files may be missing
-	if _, unread := readJSON[history](f.fs, f.dir, historyFile); errors.Is(unread, errDamaged) {
-		f.Damage = unread
+	f.history, f.storedName, err = read(f.fs, f.dir)
+
+	// One of the files may be missing, so the next Sync writes them.
+	f.dirty = true
+	if _, historyErr := readJSON[history](f.fs, f.dir, historyFile); errors.Is(historyErr, errDamaged) {
+		f.Damage = historyErr
 	}
 
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		f.now.Name = Name{Node: node, Disk: RandomID()}
-		f.named = f.now.Name
-		return f.write(NameFile, f.named)
+		f.history.Name = Name{Node: node, Disk: RandomID()}
+		f.storedName = f.history.Name
+		return f.write(NameFile, f.storedName)
 	case err != nil:
 		return err
-	case f.now.Node != node:
-		return fmt.Errorf("data directory %s belongs to node %q, but this node is %q: correct the node id or the directory", f.dir, f.now.Node, node)
+	case f.history.Node != node:
+		return fmt.Errorf("data directory %s belongs to node %q, but this node is %q: correct the node id or the directory", f.dir, f.history.Node, node)
 	}
 
-	if planned, ok := replacement(f.fs, f.dir); ok {
-		return f.moveAside(planned)
+	if next, ok := replacement(f.fs, f.dir); ok {
+		return f.moveAside(next)
 	}
 	return nil
 }
 
-// update makes a change once it is on the disk, together with all earlier ones. change is
-// called twice.
+// update makes a change visible once it is on the disk, together with all earlier ones. It calls
+// change twice: on the copy that it writes, and then on the history in memory, which others may
+// have changed meanwhile.
 func (f *File) update(change func(*history) error) error {
-	f.saving.Lock()
-	defer f.saving.Unlock()
+	f.writing.Lock()
+	defer f.writing.Unlock()
 
 	f.mu.Lock()
-	next, dirty := f.now, f.dirty
-	next.Peers, f.dirty = maps.Clone(next.Peers), false
+	next := f.history
+	next.Peers = maps.Clone(next.Peers)
+	dirtyOnError := f.dirty
+	f.dirty = false
 	f.mu.Unlock()
+
 	err := change(&next)
 	if err == nil {
-		dirty, err = true, f.write(historyFile, next)
-	}
-	if err == nil && next.Name != f.named {
-		err = f.write(NameFile, next.Name)
+		// A write that fails may still have changed a file.
+		dirtyOnError = true
+		err = f.writeHistory(next)
 	}
 
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
 	if err != nil {
-		f.dirty = f.dirty || dirty
+		f.dirty = f.dirty || dirtyOnError
 		return err
 	}
+	f.storedName = next.Name
+	return change(&f.history)
+}
 
-	f.named = next.Name
-	return change(&f.now)
+// writeHistory writes historyFile, and then NameFile if the name has changed.
+func (f *File) writeHistory(h history) error {
+	if err := f.write(historyFile, h); err != nil {
+		return err
+	}
+	if h.Name == f.storedName {
+		return nil
+	}
+	return f.write(NameFile, h.Name)
+}
+
+// updateInMemory makes a change that the next Sync writes. change reports whether it has changed
+// anything, and so does updateInMemory.
+func (f *File) updateInMemory(change func(*history) bool) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	changed := change(&f.history)
+	f.dirty = f.dirty || changed
+	return changed
 }
 
 // Sync writes the changes that are only in memory.
 func (f *File) Sync() error {
-	f.saving.Lock() // a write in progress has cleared dirty, but is not durable yet
-	f.mu.Lock()
-	dirty := f.dirty
-	f.mu.Unlock()
-	f.saving.Unlock()
-	if !dirty {
+	if !f.isDirty() {
 		return nil
 	}
 	return f.update(func(*history) error { return nil })
+}
+
+// isDirty waits for a write in progress, which has cleared dirty but may still fail.
+func (f *File) isDirty() bool {
+	f.writing.Lock()
+	defer f.writing.Unlock()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.dirty
 }
 
 // Close unlocks the directory. It does not call Sync.

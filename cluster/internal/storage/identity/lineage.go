@@ -2,31 +2,35 @@ package identity
 
 import (
 	"cmp"
-	"math"
 	"slices"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// Lineage names a recovery and the nodes that descend from it. The zero value means no recovery.
+// Lineage names a recovery, and so the nodes that descend from it. The zero value means that the
+// cluster has never been recovered.
 type Lineage struct {
-	Count uint64           `json:"count"` // of the recoveries so far
-	ID    uint64           `json:"id"`    // random
-	From  raftlog.Position `json:"from"`  // the survivor's last entry
+	// Count is the number of recoveries so far.
+	Count uint64 `json:"count"`
+	// ID is random. It distinguishes two recoveries with the same count.
+	ID uint64 `json:"id"`
+	// From is the last entry that the survivor had.
+	From raftlog.Position `json:"from"`
 
-	// Chosen rises when an admin recovers with a floor, or recovers a node that has yielded.
+	// Chosen rises when an admin recovers with a floor, or recovers a node that has yielded. In a
+	// split brain, the higher value wins.
 	Chosen uint64 `json:"chosen,omitempty"`
-	// Untried: the survivor has not led yet. Builds before command set 12 rank lineages by it.
+	// Untried is set until the survivor has led. Builds before command set 12 rank lineages by it.
 	Untried bool `json:"untried,omitempty"`
-	// Drill is only inherited. Builds before command set 13 set it in a recovered copy instead
-	// of giving that a new cluster id, so it counts as part of the id.
+	// Drill counts as part of the cluster id. Builds before command set 13 set it in a recovered
+	// copy instead of giving that a new id. Later ones only pass it on.
 	Drill uint64 `json:"branch,omitempty"`
 }
 
 // Same reports whether both name the same recovery.
 func (l Lineage) Same(other Lineage) bool { return l.Count == other.Count && l.ID == other.ID }
 
-// after reports whether this is the later of two lineages. The answer never changes.
+// after reports whether l is the later of two lineages. The order is total, and never changes.
 func (l Lineage) after(other Lineage) bool {
 	return cmp.Or(
 		cmp.Compare(l.Chosen, other.Chosen),
@@ -37,16 +41,16 @@ func (l Lineage) after(other Lineage) bool {
 	) > 0
 }
 
-// maxAncestors is how many earlier recoveries a card lists.
+// maxAncestors is how many earlier recoveries a hello lists.
 const maxAncestors = 16
 
-// UnknownChange is Hello.Changed of a node that cannot tell. It counts as a change after every fork.
-var UnknownChange = raftlog.Position{Index: math.MaxUint64}
+// recoveries returns the recoveries that the hello lists, oldest first.
+func (h Hello) recoveries() []Lineage { return append(slices.Clip(h.Ancestors), h.Lineage) }
 
-// recovery returns the node's recovery with this count, or the zero value if the card does not
+// recovery returns the node's recovery with this count, or the zero value if the hello does not
 // list it.
-func (c Hello) recovery(count uint64) Lineage {
-	for _, l := range append(slices.Clip(c.Ancestors), c.Lineage) {
+func (h Hello) recovery(count uint64) Lineage {
+	for _, l := range h.recoveries() {
 		if l.Count == count {
 			return l
 		}
@@ -54,18 +58,24 @@ func (c Hello) recovery(count uint64) Lineage {
 	return Lineage{}
 }
 
-// fork returns the last entry that two lineages can share, or zero if their cards do not reach
-// back that far.
-func fork(a, b Hello) raftlog.Position {
-	var shared uint64 // recoveries
-	for _, l := range append(slices.Clip(a.Ancestors), a.Lineage) {
+// forkPoint returns the last entry that the logs of two sides can share, or zero if their hellos
+// do not reach back that far.
+func forkPoint(a, b Hello) raftlog.Position {
+	var shared uint64
+	for _, l := range a.recoveries() {
 		if b.recovery(l.Count).Same(l) {
 			shared = l.Count
 		}
 	}
-	ours, theirs := a.recovery(shared+1).From, b.recovery(shared+1).From
-	if a.Lineage.Count == shared || b.Lineage.Count > shared && theirs.Before(ours) {
-		return theirs
+
+	// The logs fork at the first recovery that is not shared. If both have one, the earlier counts.
+	forkOfA := a.recovery(shared + 1).From
+	forkOfB := b.recovery(shared + 1).From
+	switch {
+	case a.Lineage.Count == shared:
+		return forkOfB
+	case b.Lineage.Count > shared && forkOfB.Before(forkOfA):
+		return forkOfB
 	}
-	return ours
+	return forkOfA
 }

@@ -102,33 +102,33 @@ func checkCall(a, b *node) (fault string) {
 		if r.member() && r.addr == b.addr && id != b.id {
 			if out, in := handshake(a, b, ids[id], true); out.OwnRefusal == nil ||
 				in.OwnRefusal == nil ||
-				a.concede(out) != nil ||
-				b.concede(in) != nil {
+				a.checkSelf(out) != nil ||
+				b.checkSelf(in) != nil {
 				return "a call for another node is accepted, or ends one"
 			}
 		}
 	}
 	out, in := handshake(a, b, ids[b.id], true)
-	verdict := a.concede(out)
+	fence := a.checkSelf(out)
 	switch {
-	case a.card().isOtherCluster(b.card()):
-		if out.OwnRefusal == nil || in.OwnRefusal == nil || verdict != nil || b.concede(in) != nil {
+	case a.hello().isOtherCluster(b.hello()):
+		if out.OwnRefusal == nil || in.OwnRefusal == nil || fence != nil || b.checkSelf(in) != nil {
 			return "another cluster is accepted, or ends a node"
 		}
 		return ""
 	case a.id == b.id:
-		twins := a != b && a.disk == b.disk && len(a.members()) != 1
-		if out.OwnRefusal == nil || in.OwnRefusal == nil || b.concede(in) != nil || (verdict != nil) != twins {
-			return "of two nodes with one id, only a dialer that finds its twin ends, and neither accepts the other"
+		clones := a != b && a.disk == b.disk && len(a.members()) != 1
+		if out.OwnRefusal == nil || in.OwnRefusal == nil || b.checkSelf(in) != nil || (fence != nil) != clones {
+			return "of two nodes with one id, only a dialer that finds its clone ends, and neither accepts the other"
 		}
 		return ""
-	case a.log != "" && b.log != "" && !a.card().Lineage.Same(b.card().Lineage):
+	case a.log != "" && b.log != "" && !a.hello().Lineage.Same(b.hello().Lineage):
 		back, _ := handshake(b, a, ids[a.id], true)
-		ours, theirs := a.card().Lineage, b.card().Lineage
-		switch ends, endsToo := verdict != nil, b.concede(back) != nil; {
+		ours, theirs := a.hello().Lineage, b.hello().Lineage
+		switch ends, endsToo := fence != nil, b.checkSelf(back) != nil; {
 		case out.OwnRefusal == nil || in.OwnRefusal == nil:
 			return "another lineage is accepted"
-		case b.concede(in) != nil:
+		case b.checkSelf(in) != nil:
 			return "a caller of another lineage is believed"
 		case ends &&
 			b.addr != a.rows[b.id].addr &&
@@ -163,16 +163,16 @@ func checkCall(a, b *node) (fault string) {
 			a.original &&
 			b.original &&
 			a.hasMoreThan(b) &&
-			!verdict.Changed &&
+			!fence.Changed &&
 			a.changed > int(max(ours.From.Index, theirs.From.Index)):
 			return "a node does not say that it has changes"
 		}
 		return ""
 	}
-	if fault := checkJudge(a, b, out); fault != "" {
+	if fault := checkOneSide(a, b, out); fault != "" {
 		return "the dialer " + fault
 	}
-	if fault := checkJudge(b, a, in); fault != "" {
+	if fault := checkOneSide(b, a, in); fault != "" {
 		return "the acceptor " + fault
 	}
 	return ""
@@ -181,8 +181,8 @@ func checkCall(a, b *node) (fault string) {
 // hasMoreThan reports whether the node has a write that the other one lacks.
 func (n *node) hasMoreThan(other *node) bool { return !strings.HasPrefix(other.log, n.log[:n.changed]) }
 
-// checkJudge checks one side of a handshake between different ids of one lineage.
-func checkJudge(n, peer *node, m Handshake) (fault string) {
+// checkOneSide checks one side of a handshake between different ids of one lineage.
+func checkOneSide(n, peer *node, m Handshake) (fault string) {
 	r, seen := n.rows[peer.id], n.seen[peer.id]
 	forked := !strings.HasPrefix(n.log, peer.log) && !strings.HasPrefix(peer.log, n.log)
 	listed := r.member() && r.disk == peer.disk
@@ -191,21 +191,21 @@ func checkJudge(n, peer *node, m Handshake) (fault string) {
 		memberUntil--
 	}
 	joinedLater := peer.rows[peer.id].disk == peer.disk && memberUntil > len(n.log) && r.disk != peer.disk
-	// A mark cannot tell a log that has grown anew from the one that it has seen, so only the length counts.
+	// Progress cannot tell a log that has grown anew from the one that it has seen, so only the length counts.
 	lacks := seen.disk == peer.disk && (len(peer.log) < seen.entries ||
 		seen.incarnation != 0 && !slices.Contains(m.Peer.Incarnations, seen.incarnation))
 	atHome := m.ReachedTarget() || r.addr == peer.addr
-	verdict := n.concede(m)
+	fence := n.checkSelf(m)
 	switch {
 	case m.OwnRefusal == nil && n.log != "" && !listed && !joinedLater:
 		return "accepts a disk that is not the member's"
 	case m.OwnRefusal == nil && lacks:
 		return "accepts a directory that lacks what it has seen"
 	case m.OwnRefusal != nil && n.original && peer.original && !forked && (listed || joinedLater):
-		return "refuses a sound member: " + m.OwnRefusal.Text
-	case verdict != nil && n.original && !excused(n, peer, m):
-		return "is sound, but ends: " + verdict.Text
-	case verdict == nil &&
+		return "refuses a healthy member: " + m.OwnRefusal.Text
+	case fence != nil && n.original && !excused(n, peer, m):
+		return "is healthy, but ends: " + fence.Text
+	case fence == nil &&
 		m.OwnRefusal == nil &&
 		m.PeerRefusal != nil &&
 		n.log != "" &&
@@ -216,8 +216,8 @@ func checkJudge(n, peer *node, m Handshake) (fault string) {
 	return ""
 }
 
-// excused reports whether a sound node has no way to doubt a peer that tells it to end.
+// excused reports whether a healthy node has no way to doubt a peer that tells it to end.
 func excused(n, peer *node, m Handshake) bool {
-	leftBehind := n.log == "" && peer.card().Lineage.Count > 0 // by a recovery, before its first entry
+	leftBehind := n.log == "" && peer.hello().Lineage.Count > 0 // by a recovery, before its first entry
 	return leftBehind || m.OwnRefusal == nil && peer.clone && (m.ReachedTarget() || n.rows[peer.id].addr == peer.addr)
 }

@@ -3,7 +3,6 @@ package identity
 import (
 	"maps"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
@@ -11,49 +10,72 @@ import (
 
 // Recovery describes how a node becomes the only member.
 type Recovery struct {
-	From    raftlog.Position  // its last entry
-	Floor   bool              // clients have keys that its log lacks
-	Lost    map[string]string // the addresses of the other members
-	Cluster string            // if set, the node is a copy, and this is the id of its own cluster
+	// From is the node's last log entry.
+	From raftlog.Position
+	// Floor is set if the admin has given a floor, because clients have keys that the log lacks.
+	Floor bool
+	// Lost has the addresses of the other members, by id.
+	Lost map[string]string
+	// Cluster is set if the node is a copy. It is the id of the copy's own cluster.
+	Cluster string
 }
 
-// Recover begins a lineage whose only member is this node. It lifts a verdict.
+// Recover begins a lineage whose only member is this node. The node is no longer fenced afterwards.
 func (f *File) Recover(r Recovery) error {
-	id, now, rounds := rand.Uint64(), time.Now(), f.RecoveryRounds()
-	return f.update(func(h *history) error {
-		if len(r.Lost) > 0 { // those of an earlier recovery may still run, and not know this node
-			lost := map[string]string{}
-			maps.Copy(lost, h.Lost)
-			maps.Copy(lost, r.Lost)
-			h.Lost, h.LostAt = lost, now
-		}
+	id := rand.Uint64()
+	now := time.Now()
+	rounds := f.RecoveryRounds()
 
+	return f.update(func(h *history) error {
+		h.addLost(r.Lost, now)
 		for range rounds {
-			if h.Lineage.Count > 0 {
-				h.Ancestors = append(slices.Clone(h.Ancestors[max(len(h.Ancestors)+1-maxAncestors, 0):]), h.Lineage)
-			}
-			h.Lineage = Lineage{
-				Count:   h.Lineage.Count + 1,
-				ID:      id,
-				From:    r.From,
-				Untried: true,
-				Chosen:  h.Lineage.Chosen,
-				Drill:   h.Lineage.Drill,
-			}
+			h.beginLineage(id, r.From)
 		}
 
 		switch {
 		case r.Cluster != "":
-			h.Cluster, h.Lost = r.Cluster, nil
-		case h.Verdict != nil && h.Verdict.Winner != nil:
-			h.Lineage.Chosen = max(h.Lineage.Chosen, h.Verdict.Winner.Chosen) + 1
+			h.Cluster = r.Cluster
+			h.Lost = nil
+		case h.Fenced != nil && h.Fenced.Winner != nil:
+			// The admin overrules the outcome of a split brain.
+			h.Lineage.Chosen = max(h.Lineage.Chosen, h.Fenced.Winner.Chosen) + 1
 		case r.Floor:
 			h.Lineage.Chosen++
 		}
 
-		h.Peers, h.Verdict = nil, nil
+		h.Peers = nil
+		h.Fenced = nil
 		return nil
 	})
+}
+
+// addLost adds to the lost nodes. Those of an earlier recovery stay, because they may still run
+// and not know this node.
+func (h *history) addLost(lost map[string]string, now time.Time) {
+	if len(lost) == 0 {
+		return
+	}
+
+	all := map[string]string{}
+	maps.Copy(all, h.Lost)
+	maps.Copy(all, lost)
+	h.Lost = all
+	h.LostAt = now
+}
+
+func (h *history) beginLineage(id uint64, from raftlog.Position) {
+	if h.Lineage.Count > 0 {
+		h.Ancestors = appendBounded(h.Ancestors, h.Lineage, maxAncestors)
+	}
+
+	h.Lineage = Lineage{
+		Count:   h.Lineage.Count + 1,
+		ID:      id,
+		From:    from,
+		Untried: true,
+		Chosen:  h.Lineage.Chosen,
+		Drill:   h.Lineage.Drill,
+	}
 }
 
 // RecoveryRounds returns for how many recoveries the next one counts. Each burns keys. A node
@@ -61,31 +83,30 @@ func (f *File) Recover(r Recovery) error {
 // very keys that the other side has issued.
 func (f *File) RecoveryRounds() int {
 	own := f.Hello().Lineage.Count
-	switch verdict := f.FenceReason(); {
-	case verdict == nil || verdict.Reason != OtherLineage:
-	case verdict.Winner == nil: // older builds did not record it
+	fenced := f.FenceReason()
+
+	switch {
+	case !fenced.Has(OtherLineage):
+		return 1
+	case fenced.Winner == nil:
+		// Older builds did not record the winner. It has probably been recovered once.
 		return 2
-	case verdict.Winner.Count > own:
-		return 1 + int(min(verdict.Winner.Count-own, maxAncestors))
+	case fenced.Winner.Count > own:
+		return 1 + int(min(fenced.Winner.Count-own, maxAncestors))
 	}
 	return 1
 }
 
-// RecordLeading records that the node is about to lead. It counts even if it cannot be saved yet.
+// RecordLeading clears Lineage.Untried, because the node is about to lead. That counts even if it
+// cannot be written yet.
 func (f *File) RecordLeading() error {
-	if f.note(func(h *history) (was bool) {
-		was, h.Lineage.Untried = h.Lineage.Untried, false
-		return was
-	}) {
-		return f.Sync()
+	changed := f.updateInMemory(func(h *history) bool {
+		wasUntried := h.Lineage.Untried
+		h.Lineage.Untried = false
+		return wasUntried
+	})
+	if !changed {
+		return nil
 	}
-	return nil
-}
-
-// Lost returns the addresses of the members that a recovery has left behind, by id. A copy has
-// none. The caller must not change the map.
-func (f *File) Lost() map[string]string {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.now.Lost
+	return f.Sync()
 }

@@ -11,68 +11,81 @@ import (
 // ErrOtherCluster is the error of a refusal for OtherCluster.
 var ErrOtherCluster = errors.New("another cluster")
 
-// Reason is why a node refuses another one. The values are sent in handshakes and stored in files.
+// Reason is why a node refuses a peer. The values are sent in handshakes and stored in files, so
+// they never change.
 type Reason string
 
-// The reasons of CheckPeer, in the order in which it checks them.
 const (
+	// OtherCluster means that the peer belongs to another cluster.
 	OtherCluster Reason = "other-cluster"
-	WrongNode    Reason = "wrong-node"    // the dialer meant another one
-	SelfDial     Reason = "itself"        // the node has dialed itself
-	DuplicateID  Reason = "namesake"      // it has the judge's id and another disk
-	Clone        Reason = "twin"          // it has the judge's id and disk
-	OtherLineage Reason = "other-lineage" // a recovery has parted the two
-	MustYield    Reason = "left-behind"   // a recovery has parted the two, and the judge must stop
-	Removed      Reason = "removed"       // its disk was a member, and never will be again
-	Barred       Reason = "barred"        // an admin must readmit its id
-	IDInUse      Reason = "occupied"      // another disk is the member with its id
-	NotJoined    Reason = "not-joined"    // it is no member, and the connection is raft's
-	OldCopy      Reason = "old-copy"
+	// WrongNode means that the dialer meant to reach another node.
+	WrongNode Reason = "wrong-node"
+	// SelfDial means that the node has dialed itself.
+	SelfDial Reason = "itself"
+	// DuplicateID means that the peer has this node's id, and another disk.
+	DuplicateID Reason = "namesake"
+	// Clone means that the peer has this node's id and disk.
+	Clone Reason = "twin"
 
-	// Unspecified is the reason of refusals that say nothing about the other node, such as those
-	// of a node that ends.
+	// OtherLineage means that the peer is on another side of a split brain.
+	OtherLineage Reason = "other-lineage"
+	// MustYield means that too, and that this node must stop for it.
+	MustYield Reason = "left-behind"
+
+	// Removed means that the peer's disk was a member, and never will be again.
+	Removed Reason = "removed"
+	// Barred means that an admin must readmit the peer's id.
+	Barred Reason = "barred"
+	// IDInUse means that another disk is the member with the peer's id.
+	IDInUse Reason = "occupied"
+	// NotJoined means that the peer is no member, and the connection is for raft.
+	NotJoined Reason = "not-joined"
+	// OldCopy means that the peer's disk was rolled back.
+	OldCopy Reason = "old-copy"
+
+	// Unspecified is the reason of refusals that prove nothing about the peer, such as those of a
+	// node that is stopping.
 	Unspecified Reason = "unjudged"
 )
 
-// Refusal is one node's reason not to talk to another one. Its text tells an admin what to do.
+// Refusal is why a node does not talk to a peer, or why it is fenced. The File stores the latter.
 type Refusal struct {
-	Reason   Reason   `json:"reason"`
-	Text     string   `json:"text"`
-	By       string   `json:"by,omitempty"`      // of a verdict: the address of the node that has proved it
-	Winner   *Lineage `json:"winner,omitempty"`  // of a verdict with OtherLineage: the one that goes on
-	Changed  bool     `json:"changed,omitempty"` // and whether this node has changes that it lacks
-	Burned   bool     `json:"burned,omitempty"`  // and whether it has burned the keys of this node
-	Fork     uint64   `json:"fork,omitempty"`    // and the index of the last entry that both have
-	Cluster  string   `json:"cluster,omitempty"` // of a verdict with OtherCluster: the one that expects this node
-	MayYield bool     `json:"-"`                 // with OtherLineage: the judge will yield if the peer's side elects a leader
-	Final    bool     `json:"-"`                 // the judge would say the same if it had caught up
-	Progress Progress `json:"-"`                 // with OldCopy: what the node lacks
+	Reason Reason `json:"reason"`
+	// Text tells an admin what to do.
+	Text string `json:"text"`
+	// By is the address of the peer whose handshake has fenced this node.
+	By string `json:"by,omitempty"`
+
+	// Winner is set if this node has lost a split brain. It is the lineage that goes on.
+	Winner *Lineage `json:"winner,omitempty"`
+	// Changed is set if this node has changes that the winner lacks.
+	Changed bool `json:"changed,omitempty"`
+	// Burned is set once the winner has burned the keys that this node has issued.
+	Burned bool `json:"burned,omitempty"`
+	// Fork is the index of the last entry that this node shares with the winner.
+	Fork uint64 `json:"fork,omitempty"`
+
+	// Cluster is set if this node is fenced for OtherCluster. It is the cluster that expects it.
+	Cluster string `json:"cluster,omitempty"`
+
+	// MayYield is set for OtherLineage if this node will yield once the peer's side has a leader.
+	MayYield bool `json:"-"`
+	// Final is set if the refusing node would say the same after it has caught up.
+	Final bool `json:"-"`
+	// Progress is set for OldCopy. It is what the refused node should have.
+	Progress Progress `json:"-"`
 }
+
+// Has reports whether there is a refusal, and it has this reason.
+func (r *Refusal) Has(reason Reason) bool { return r != nil && r.Reason == reason }
 
 func (r *Refusal) Error() string { return r.Text }
 
-// Plain returns the text for an admin. A removal is an ordinary event, so it is not called a
-// conflict. Text must still do that, because the first builds tell refusals apart by their
-// beginning.
-func (r *Refusal) Plain() string {
-	if r.Reason != Removed {
-		return r.Text
-	}
-	return strings.TrimPrefix(r.Text, fsm.ErrNodeConflict.Error()+": ")
-}
-
-// WithCaution returns a copy of a verdict that warns against wiping a node that may have served
-// apart.
-func (r Refusal) WithCaution() *Refusal {
-	if !strings.Contains(r.Text, "only copy") { // a verdict may have been stored by an older build
-		r.Text += onlyCopy
-	}
-	return &r
-}
-
 // Unwrap returns the error by which callers outside of this package know the reason, or nil.
-func (r *Refusal) Unwrap() error {
-	switch r.Reason {
+func (r *Refusal) Unwrap() error { return r.Reason.err() }
+
+func (r Reason) err() error {
+	switch r {
 	case OtherCluster:
 		return ErrOtherCluster
 	case Barred:
@@ -83,47 +96,91 @@ func (r *Refusal) Unwrap() error {
 	return nil
 }
 
-// refuse returns a refusal whose text begins with that of its error.
-func refuse(reason Reason, sure bool, format string, args ...any) *Refusal {
-	r := &Refusal{Reason: reason, Final: sure, Text: fmt.Sprintf(format, args...)}
-	if err := r.Unwrap(); err != nil {
-		r.Text = err.Error() + ": " + r.Text
+// Plain returns the text for an admin. A removal is an ordinary event, so Plain does not call it a
+// conflict. Text must, because legacy builds tell refusals apart by their beginning.
+func (r *Refusal) Plain() string {
+	if r.Reason != Removed {
+		return r.Text
 	}
+	return strings.TrimPrefix(r.Text, fsm.ErrNodeConflict.Error()+": ")
+}
+
+const (
+	// adviseRejoin is the repair of a data directory that cannot be a member again.
+	adviseRejoin = "run kgs cluster rejoin --data-dir DIR, and start it again"
+	// warnOnlyCopy follows that advice if the node may have served apart from its cluster.
+	warnOnlyCopy = "; if it has accepted changes apart from the cluster, it may have their only copy, so keep its old data"
+)
+
+// WithCaution returns a copy of the refusal that warns against deleting the node's data, unless
+// the text does that already.
+func (r Refusal) WithCaution() *Refusal {
+	if !strings.Contains(r.Text, "only copy") {
+		r.Text += warnOnlyCopy
+	}
+	return &r
+}
+
+// refuse returns a refusal whose text begins with that of its error.
+func refuse(reason Reason, format string, args ...any) *Refusal {
+	text := fmt.Sprintf(format, args...)
+	if err := reason.err(); err != nil {
+		text = err.Error() + ": " + text
+	}
+	return &Refusal{Reason: reason, Text: text}
+}
+
+// final sets Final, and returns r.
+func (r *Refusal) final() *Refusal {
+	r.Final = true
 	return r
 }
 
 // Bar returns the refusal of a barred node.
-func Bar(id string) *Refusal { return refuse(Barred, false, "kgs cluster replace %s", id) }
+func Bar(id string) *Refusal { return refuse(Barred, "kgs cluster replace %s", id) }
 
 // Superseded returns the refusal of a removed directory whose id has joined again. Such a
 // directory has no more right than an empty one to displace that member, so an admin must
 // decide.
-func Superseded(id, cluster string, sure bool) *Refusal {
-	return refuse(Removed, sure, "%s was removed from cluster %s, and has joined again with another data directory; use that one, or if it is lost, run kgs cluster replace %[1]s; then %[3]s",
-		id, cluster, rejoin)
+func Superseded(id, cluster string, isFinal bool) *Refusal {
+	refusal := refuse(Removed, "%s was removed from cluster %s, and has joined again with another data directory; "+
+		"use that one, or if it is lost, run kgs cluster replace %[1]s; then %[3]s",
+		id, cluster, adviseRejoin)
+	refusal.Final = isFinal
+	return refusal
 }
 
-// SecondBootstrap returns the verdict against a first node that has founded a cluster although the
-// caller's expects it. A recovery lifts it, because the caller may be a forgotten node of a
-// former cluster.
-func SecondBootstrap(self, caller Hello) *Refusal {
-	verdict := refuse(OtherCluster, true, "%s at %s expects %s in cluster %s, but %[3]s has founded cluster %[5]s, "+
+// oldCopy returns the refusal of a node that lacks progress that it has made. One peer is enough
+// to prove that, even against a majority that was rolled back together and has served since.
+func oldCopy(id string, lacked Progress) *Refusal {
+	refusal := refuse(OldCopy, "%s has an old copy of its data directory, which lacks its later votes and log entries. "+
+		"If a majority was rolled back, it may have the only copy of changes since then, which kgs cluster recover --floor auto keeps. "+
+		"Otherwise %s", id, adviseRejoin).final()
+	refusal.Progress = lacked
+	return refusal
+}
+
+// SecondBootstrap returns why a node is fenced that has bootstrapped a cluster although the peer's
+// cluster expects it. A recovery lifts that, because the peer may be a forgotten node of a former
+// cluster.
+func SecondBootstrap(self, peer Hello) *Refusal {
+	refusal := refuse(OtherCluster, "%s at %s expects %s in cluster %s, but %[3]s has founded cluster %[5]s, "+
 		"and has the only copy of the changes that it has accepted. Start it with its right data directory. "+
 		"If that is lost, run kgs cluster replace %[3]s; then %[6]s. "+
 		"If %[1]s is a leftover, stop it, and run kgs cluster recover --data-dir DIR --yes here",
-		caller.NodeID, caller.Address, self.NodeID, caller.ClusterID, self.ClusterID, rejoin)
-	verdict.Cluster = caller.ClusterID
-	return verdict
+		peer.NodeID, peer.Address, self.NodeID, peer.ClusterID, self.ClusterID, adviseRejoin).final()
+	refusal.Cluster = peer.ClusterID
+	return refusal
 }
 
-// Parse returns the refusal that an older build has sent as a mere text. It is never a verdict,
-// because older builds take a clone's word.
-func Parse(text string, sure bool) *Refusal {
-	r := &Refusal{Reason: Unspecified, Text: text, Final: sure}
+// Parse returns the refusal that a legacy build has sent as a mere text. It never has a reason
+// that fences a node, because legacy builds believe what a clone says.
+func Parse(text string, isFinal bool) *Refusal {
+	refusal := &Refusal{Reason: Unspecified, Text: text, Final: isFinal}
 	for _, reason := range []Reason{OtherCluster, Barred, IDInUse} {
-		if strings.HasPrefix(text, (&Refusal{Reason: reason}).Unwrap().Error()) {
-			r.Reason = reason
+		if strings.HasPrefix(text, reason.err().Error()) {
+			refusal.Reason = reason
 		}
 	}
-	return r
+	return refusal
 }

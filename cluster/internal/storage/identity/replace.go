@@ -71,11 +71,11 @@ func (f *File) WithdrawRejoin() error {
 	return disk.SyncDir(f.fs, f.dir)
 }
 
-// data are the directories in which a node keeps its data.
-var data = []string{"raft", "snapshots", "state"}
+// dataDirs are the directories in which a node keeps its data.
+var dataDirs = []string{"raft", "snapshots", "state"}
 
 func hasData(files vfs.FS, dir string) bool {
-	return slices.ContainsFunc(data, func(name string) bool {
+	return slices.ContainsFunc(dataDirs, func(name string) bool {
 		content, _ := files.List(filepath.Join(dir, name))
 		return len(content) > 0
 	})
@@ -84,9 +84,11 @@ func hasData(files vfs.FS, dir string) bool {
 // Successor returns the name that the directory will have after Replace.
 func (f *File) Successor() (Name, error) {
 	old := f.Name()
-	if planned, err := readJSON[Name](f.fs, f.dir, planFile); err == nil && planned.Replaces == old.Disk {
+	planned, err := readJSON[Name](f.fs, f.dir, planFile)
+	if err == nil && planned.Replaces == old.Disk {
 		return planned, nil
 	}
+
 	next := Name{Node: old.Node, Disk: RandomID(), Replaces: old.Disk}
 	return next, f.write(planFile, next)
 }
@@ -107,46 +109,61 @@ func replacement(files vfs.FS, dir string) (next Name, ok bool) {
 	return next, err == nil && next.Aside != ""
 }
 
+// moveAside does step 3 once planFile names the subdirectory. It can be repeated after a crash at
+// any point.
 func (f *File) moveAside(next Name) error {
-	aside := filepath.Join(f.dir, next.Aside)
-	if err := disk.MakeDir(f.fs, aside); err != nil {
+	if err := disk.MakeDir(f.fs, filepath.Join(f.dir, next.Aside)); err != nil {
 		return err
 	}
 
-	// The history stays for its addresses. The copy keeps the old data from ever passing for a
+	// The history stays here for its addresses. Its copy keeps the old data from ever passing for a
 	// member.
 	old, err := readJSON[history](f.fs, f.dir, historyFile)
 	if err == nil {
 		err = f.write(filepath.Join(next.Aside, historyFile), old)
 	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, errDamaged) {
+	if err != nil && !isMissingOrDamaged(err) {
 		return err
 	}
 
-	names := data
-	if named, _ := readJSON[Name](f.fs, f.dir, NameFile); named != next { // a power loss may leave both ends of the last rename
-		names = append([]string{NameFile}, data...)
+	if err := f.moveData(next); err != nil {
+		return err
 	}
-
-	for _, name := range names {
-		if err := f.fs.Rename(filepath.Join(f.dir, name), filepath.Join(aside, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
-
-	for _, dir := range []string{aside, f.dir} { // the data must be there before it is gone from here
-		if err := disk.SyncDir(f.fs, dir); err != nil {
-			return err
-		}
-	}
-
 	if err := f.fs.Rename(filepath.Join(f.dir, planFile), filepath.Join(f.dir, NameFile)); err != nil {
 		return err
 	}
 
-	f.named, f.now, f.dirty = next, history{Name: next, Peers: old.addresses()}, true
+	f.storedName = next
+	f.history = history{Name: next, Peers: old.peersWithoutProgress()}
+	f.dirty = true
 	if err := disk.SyncDir(f.fs, f.dir); err != nil {
 		return err
 	}
-	return f.Sync() // or a lost NameFile would bring back the old name
+
+	// historyFile still has the old name, which would return if NameFile were lost.
+	return f.Sync()
+}
+
+// moveData moves the old name and data to the subdirectory, durably.
+func (f *File) moveData(next Name) error {
+	aside := filepath.Join(f.dir, next.Aside)
+
+	// A power loss during the rename of planFile may leave both files. NameFile is then the new one.
+	names := dataDirs
+	if stored, _ := readJSON[Name](f.fs, f.dir, NameFile); stored != next {
+		names = append([]string{NameFile}, dataDirs...)
+	}
+
+	for _, name := range names {
+		err := f.fs.Rename(filepath.Join(f.dir, name), filepath.Join(aside, name))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+
+	// The data must be there before it is gone from here.
+	if err := disk.SyncDir(f.fs, aside); err != nil {
+		return err
+	}
+	return disk.SyncDir(f.fs, f.dir)
 }

@@ -22,16 +22,34 @@ type Roster struct {
 	machine *fsm.Machine
 	log     raft.LogStore
 
-	mu      sync.Mutex
-	read    raftlog.Position // last log entry that was read
-	changes []membership     // after the state, in log order
-	changed raftlog.Position // last log entry that was read and has a change for a client
+	mu sync.Mutex
+	// lastRead is the last log entry that the roster has read, and lastChange the last of those with a
+	// change for a client.
+	lastRead   raftlog.Position
+	lastChange raftlog.Position
+	// pending has the commands that the state has yet to apply, in log order.
+	pending []nodeCommand
 
-	applied sync.Map // of appliedRow, by id
+	// rowCache has a cachedRow for each id that Recheck has seen.
+	rowCache sync.Map
 }
 
-// membership is a command that may change the table of nodes, and its position.
-type membership struct {
+// Record is what a node's log says about an id.
+type Record struct {
+	// Listed is set if the table of nodes has a row for the id.
+	Listed  bool
+	Disk    string
+	Address string
+	Removed bool
+	Barred  bool
+
+	// At is the position at which the record is valid. Applied is set if that is committed.
+	At      raftlog.Position
+	Applied bool
+}
+
+// nodeCommand is a command that may change the table of nodes, and its position.
+type nodeCommand struct {
 	at  raftlog.Position
 	cmd *pb.Command
 }
@@ -50,11 +68,13 @@ func (r *Roster) stateRow(id string) (row *pb.Node, at raftlog.Position, err err
 		return nil, at, err
 	}
 	defer view.Close()
+
 	at = raftlog.Position{Index: view.Applied().Index, Term: view.Applied().Term}
 	value, ok, err := view.Get(store.Nodes, []byte(id))
 	if err != nil || !ok {
 		return nil, at, err
 	}
+
 	row = &pb.Node{}
 	return row, at, proto.Unmarshal(value, row)
 }
@@ -63,45 +83,51 @@ func (r *Roster) stateRow(id string) (row *pb.Node, at raftlog.Position, err err
 // directory that is listed as removed counts too: with zero, its peers would take it for a new
 // one, and advise to remove its successor.
 func (r *Roster) MemberAt(name Name) raftlog.Position {
-	if row, at, err := r.stateRow(name.Node); err == nil && row.GetDiskId() == name.Disk {
-		return at
+	row, at, err := r.stateRow(name.Node)
+	if err != nil || row.GetDiskId() != name.Disk {
+		return raftlog.Position{}
 	}
-	return raftlog.Position{}
+	return at
 }
 
-// Record returns the row of an id according to the whole log.
+// Record returns the record of an id according to the whole log.
 func (r *Roster) Record(id string) (Record, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
 	row, applied, err := r.stateRow(id)
 	if err == nil {
-		err = r.follow(r.log, applied.Index)
+		err = r.readLog(applied.Index)
 	}
 	if err != nil {
 		return Record{}, err
 	}
 
 	at := applied
-	for _, c := range r.changes {
+	for _, c := range r.pending {
 		if next := fsm.NodeAfter(id, row, c.cmd); next != row {
 			row, at = next, c.at
 		}
 	}
-	return r.rowOf(row, at, at == applied), nil
+	return r.recordOf(row, at, at == applied), nil
 }
 
 // Supports reports whether the node with this file may vote for a candidate whose log ends at
-// lastIndex. A member list from before its admission gives it no vote. Its state may be ahead
-// of its log, and know of the admission first. But then a candidate with such a list lacks
-// entries of that state, which no leader may. joins says that the settings make it a joiner, in
-// case the file has forgotten that.
+// lastIndex. joins says that the settings make the node a joiner, in case the file has forgotten
+// that.
 func (r *Roster) Supports(f *File, joins bool, lastIndex uint64) bool {
+	// A joiner that catches up passes configurations in which its id was that of an earlier disk. It
+	// must not use that member's vote.
 	if joins || f.Followed() {
-		if row, err := r.Record(f.Name().Node); err != nil || row.Disk != "" && row.Disk != f.Name().Disk {
+		name := f.Name()
+		record, err := r.Record(name.Node)
+		if err != nil || record.Disk != "" && record.Disk != name.Disk {
 			return false
 		}
 	}
+
+	// The state may be ahead of the log, and know of the admission first. A candidate with such an
+	// earlier configuration then lacks entries of that state, which no leader may.
 	return lastIndex >= r.db.Applied().Index
 }
 
@@ -112,24 +138,25 @@ func (r *Roster) Changed() (stored, applied raftlog.Position) {
 	defer r.mu.Unlock()
 
 	end := r.db.Applied()
-	unread := r.follow(r.log, end.Index)
+	logErr := r.readLog(end.Index)
 	state, err := r.machine.State()
-	if err != nil || unread != nil {
+	if err != nil || logErr != nil {
 		return UnknownChange, raftlog.Position{}
 	}
 
 	applied = raftlog.Position{Index: state.ChangeIndex, Term: state.ChangeTerm}
-	if cmdset.Of(state) < cmdset.LastChange { // such a state does not record it, so every entry counts
+	if cmdset.Of(state) < cmdset.LastChange {
+		// Such a state does not record its last change, so every entry counts as one.
 		applied = raftlog.Position{Index: end.Index, Term: end.Term}
 	}
 
-	if r.changed.Index > max(end.Index, applied.Index) {
-		return r.changed, applied
+	if r.lastChange.Index > max(end.Index, applied.Index) {
+		return r.lastChange, applied
 	}
 	return applied, applied
 }
 
-func (r *Roster) rowOf(row *pb.Node, at raftlog.Position, applied bool) Record {
+func (r *Roster) recordOf(row *pb.Node, at raftlog.Position, applied bool) Record {
 	return Record{
 		Listed:  row != nil,
 		Disk:    row.GetDiskId(),
@@ -141,83 +168,110 @@ func (r *Roster) rowOf(row *pb.Node, at raftlog.Position, applied bool) Record {
 	}
 }
 
-// appliedRow is a row of the state, which is valid until the state's revision changes.
-type appliedRow struct {
+// cachedRow is a row of the state, which is valid until the state's revision changes.
+type cachedRow struct {
 	row      *pb.Node
 	at       raftlog.Position
 	revision uint64
 }
 
-// Recheck judges the disk of a peer again, by the state alone. The leader calls it for each
+// Recheck applies diskRules to a peer again, by the state alone. The leader calls it for each
 // request, because a removed node may keep using the connections that it has.
 func (r *Roster) Recheck(peer Hello) error {
-	revision := r.machine.Revision()
-	cached, _ := r.applied.Load(peer.NodeID)
-	last, ok := cached.(appliedRow)
-	if !ok || last.revision != revision || last.row.Removed { // a node can join without a new revision
-		row, at, err := r.stateRow(peer.NodeID)
-		if err != nil || row == nil {
-			return err
-		}
-		last = appliedRow{row, at, revision}
-		r.applied.Store(peer.NodeID, last)
+	cached, err := r.cachedRowOf(peer.NodeID)
+	if err != nil || cached.row == nil {
+		return err
 	}
 
-	if last.row.DiskId == peer.DiskID && !last.row.Removed {
+	// Nearly all requests are from members, and need not pay for the rules.
+	if cached.row.DiskId == peer.DiskID && !cached.row.Removed {
 		return nil
 	}
 
-	k := View{Record: r.rowOf(last.row, last.at, true), Leads: true}
-	if refusal := judgeDisk(Hello{ClusterID: r.machine.ClusterID()}, k, Handshake{Peer: peer}); refusal != nil {
+	refusal := diskRules.decide(admission{
+		self:      Hello{ClusterID: r.machine.ClusterID()},
+		view:      View{Record: r.recordOf(cached.row, cached.at, true), Leads: true},
+		Handshake: Handshake{Peer: peer},
+	})
+	if refusal != nil {
 		return refusal
 	}
 	return nil
 }
 
-// follow reads the new log entries after the applied index.
-func (r *Roster) follow(log raft.LogStore, applied uint64) error {
-	last, err := log.LastIndex()
+// cachedRowOf is stateRow with a cache.
+func (r *Roster) cachedRowOf(id string) (cachedRow, error) {
+	revision := r.machine.Revision()
+	value, _ := r.rowCache.Load(id)
+
+	// A removed id can join again without a new revision.
+	if cached, ok := value.(cachedRow); ok && cached.revision == revision && !cached.row.Removed {
+		return cached, nil
+	}
+
+	row, at, err := r.stateRow(id)
+	if err != nil || row == nil {
+		return cachedRow{}, err
+	}
+	cached := cachedRow{row: row, at: at, revision: revision}
+	r.rowCache.Store(id, cached)
+	return cached, nil
+}
+
+// readLog reads the entries after the applied index that it has not read yet.
+func (r *Roster) readLog(applied uint64) error {
+	last, err := r.log.LastIndex()
 	if err != nil {
 		return err
 	}
-
-	var entry raft.Log
-	if r.read.Index > applied { // a new leader may have replaced the entries that were read
-		err := log.GetLog(r.read.Index, &entry)
-		if err != nil && !errors.Is(err, raft.ErrLogNotFound) {
-			return err
-		}
-		if err != nil || entry.Term != r.read.Term {
-			r.read = raftlog.Position{}
-			r.changed = raftlog.Position{}
-			r.changes = nil
-		}
+	if err := r.forgetIfOverwritten(applied); err != nil {
+		return err
+	}
+	for len(r.pending) > 0 && r.pending[0].at.Index <= applied {
+		r.pending = r.pending[1:]
 	}
 
-	for len(r.changes) > 0 && r.changes[0].at.Index <= applied {
-		r.changes = r.changes[1:]
-	}
-
-	for index := max(r.read.Index, applied) + 1; index <= last; index++ {
-		entry = raft.Log{}
-		if err := log.GetLog(index, &entry); errors.Is(err, raft.ErrLogNotFound) {
-			return nil // being compacted or replaced; the next call continues here
-		} else if err != nil {
+	for index := max(r.lastRead.Index, applied) + 1; index <= last; index++ {
+		var entry raft.Log
+		err := r.log.GetLog(index, &entry)
+		if errors.Is(err, raft.ErrLogNotFound) {
+			// The log is being compacted or truncated. The next call continues here.
+			return nil
+		}
+		if err != nil {
 			return err
 		}
 
-		r.read = raftlog.Position{Index: index, Term: entry.Term}
+		r.lastRead = raftlog.Position{Index: index, Term: entry.Term}
 		if entry.Type != raft.LogCommand {
 			continue
 		}
 		if hasChange(entry.Data) {
-			r.changed = r.read
+			r.lastChange = r.lastRead
 		}
-
 		for _, cmd := range nodeCommands(entry.Data) {
-			r.changes = append(r.changes, membership{r.read, cmd})
+			r.pending = append(r.pending, nodeCommand{at: r.lastRead, cmd: cmd})
 		}
 	}
+	return nil
+}
 
+// forgetIfOverwritten forgets what the roster has read if a new leader has replaced those entries.
+func (r *Roster) forgetIfOverwritten(applied uint64) error {
+	if r.lastRead.Index <= applied {
+		return nil
+	}
+
+	var entry raft.Log
+	err := r.log.GetLog(r.lastRead.Index, &entry)
+	if err != nil && !errors.Is(err, raft.ErrLogNotFound) {
+		return err
+	}
+
+	if err != nil || entry.Term != r.lastRead.Term {
+		r.lastRead = raftlog.Position{}
+		r.lastChange = raftlog.Position{}
+		r.pending = nil
+	}
 	return nil
 }

@@ -17,8 +17,10 @@ var (
 
 	commandsField = entryFields.ByName("commands").Number()
 	nodeFields    = []protowire.Number{
-		commandFields.ByName("put_node").Number(), commandFields.ByName("remove_node").Number(),
-		commandFields.ByName("readmit_node").Number(), commandFields.ByName("recover_cluster").Number(),
+		commandFields.ByName("put_node").Number(),
+		commandFields.ByName("remove_node").Number(),
+		commandFields.ByName("readmit_node").Number(),
+		commandFields.ByName("recover_cluster").Number(),
 	}
 )
 
@@ -27,29 +29,37 @@ var (
 // load are thousands of links.
 func nodeCommands(entry []byte) (commands []*pb.Command) {
 	for number, encoded := range messages(entry) {
-		if number != commandsField {
+		if number != commandsField || !isNodeCommand(encoded) {
 			continue
 		}
-		for number := range messages(encoded) {
-			if !slices.Contains(nodeFields, number) {
-				continue
-			}
-			if cmd := new(pb.Command); proto.Unmarshal(encoded, cmd) == nil {
-				commands = append(commands, cmd)
-			}
-			break
+
+		cmd := &pb.Command{}
+		if proto.Unmarshal(encoded, cmd) == nil {
+			commands = append(commands, cmd)
 		}
 	}
 	return commands
+}
+
+func isNodeCommand(encoded []byte) bool {
+	for number := range messages(encoded) {
+		if slices.Contains(nodeFields, number) {
+			return true
+		}
+	}
+	return false
 }
 
 // hasChange reports whether an encoded log entry has a change for a client. Under load, the
 // first command is one.
 func hasChange(entry []byte) bool {
 	for number, encoded := range messages(entry) {
-		if cmd := new(pb.Command); number == commandsField &&
-			proto.Unmarshal(encoded, cmd) == nil &&
-			fsm.IsChange(cmd) {
+		if number != commandsField {
+			continue
+		}
+
+		cmd := &pb.Command{}
+		if proto.Unmarshal(encoded, cmd) == nil && fsm.IsChange(cmd) {
 			return true
 		}
 	}
@@ -65,9 +75,11 @@ func messages(data []byte) iter.Seq2[protowire.Number, []byte] {
 			if size < 0 {
 				return
 			}
+
 			if kind == protowire.BytesType {
-				_, _, tag := protowire.ConsumeTag(rest)
-				if value, _ := protowire.ConsumeBytes(rest[tag:]); !yield(number, value) {
+				_, _, tagSize := protowire.ConsumeTag(rest)
+				value, _ := protowire.ConsumeBytes(rest[tagSize:])
+				if !yield(number, value) {
 					return
 				}
 			}

@@ -134,13 +134,13 @@ func TestRosterMissesNothingThatIsReplaced(t *testing.T) {
 		write(2, 2, "new")
 		write(3, 2, "newer")
 	}
-	r := &Roster{}
+	r := &Roster{log: log}
 	for range 2 {
-		if err := r.follow(log, 0); err != nil {
+		if err := r.readLog(0); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if len(r.changes) != 3 || r.changes[1].cmd.GetPutNode().Node.Id != "new" {
-		t.Errorf(`got %v, want 3 changes and r.changes[1].cmd.PutNode.Node.Id = "new"`, r.changes)
+	if len(r.pending) != 3 || r.pending[1].cmd.GetPutNode().Node.Id != "new" {
+		t.Errorf(`got %v, want 3 changes and r.pending[1].cmd.PutNode.Node.Id = "new"`, r.pending)
 	}
 }

@@ -47,7 +47,7 @@ type directory struct {
 	disk    uint8
 	history unique.Handle[string] // the content of historyFile
 	state
-	seen [maxMembers]sighting // what its marks stand for
+	seen [maxMembers]sighting // what its records of progress stand for
 }
 
 // state is a committed log with one byte for each entry, and the members according to it.
@@ -81,7 +81,7 @@ func (n *node) file() *File {
 	f := parsed[n.history]
 	if f == nil {
 		f = new(File)
-		must(json.Unmarshal([]byte(n.history.Value()), &f.now))
+		must(json.Unmarshal([]byte(n.history.Value()), &f.history))
 		parsed[n.history] = f
 	}
 	return f
@@ -89,11 +89,11 @@ func (n *node) file() *File {
 
 // edit changes the history. Only what the file keeps remains, as if the node restarted after each change.
 func (n *node) edit(change func(*File)) {
-	f := &File{now: n.file().now}
-	f.now.Peers = maps.Clone(f.now.Peers)
+	f := &File{history: n.file().history}
+	f.history.Peers = maps.Clone(f.history.Peers)
 	change(f)
 	if f.dirty || f.fs != nil {
-		n.store(f.now)
+		n.store(f.history)
 	}
 }
 
@@ -127,7 +127,7 @@ func (s *state) end() raftlog.Position {
 	return raftlog.Position{Index: uint64(len(s.log)), Term: uint64(s.term)}
 }
 
-func (n *node) card() Hello {
+func (n *node) hello() Hello {
 	c := n.file().Hello()
 	c.Process, c.Address, c.Serves = uint64(n.addr), label(n.addr), n.hasLeader
 	c.Changed = raftlog.Position{Index: uint64(n.changed), Term: uint64(n.changedIn)}
@@ -139,9 +139,9 @@ func (n *node) card() Hello {
 	return c
 }
 
-func (n *node) judge(peer *node, m Handshake) *Refusal {
+func (n *node) checkPeer(peer *node, m Handshake) *Refusal {
 	r := n.rows[peer.id]
-	return CheckPeer(n.card(), View{
+	return CheckPeer(n.hello(), View{
 		Record:   Record{Listed: r.disk != 0, Disk: label(r.disk), Removed: r.removed, At: n.end(), Applied: true},
 		Progress: n.file().Progress(m.Peer),
 		Address:  n.members()[m.Peer.NodeID],
@@ -150,22 +150,22 @@ func (n *node) judge(peer *node, m Handshake) *Refusal {
 	}, m)
 }
 
-// handshake returns the meeting as the dialer a and the acceptor b see it.
+// handshake returns the handshake as the dialer a and the acceptor b see it.
 func handshake(a, b *node, wanted string, raft bool) (out, in Handshake) {
-	out = Handshake{Peer: b.card(), Raft: raft, Wanted: wanted, Dialed: label(b.addr)}
-	in = Handshake{Peer: a.card(), Raft: raft, Wanted: wanted}
-	out.OwnRefusal, in.OwnRefusal = a.judge(b, out), b.judge(a, in)
+	out = Handshake{Peer: b.hello(), Raft: raft, Wanted: wanted, Dialed: label(b.addr)}
+	in = Handshake{Peer: a.hello(), Raft: raft, Wanted: wanted}
+	out.OwnRefusal, in.OwnRefusal = a.checkPeer(b, out), b.checkPeer(a, in)
 	if out.PeerRefusal = in.OwnRefusal; in.OwnRefusal == nil { // an acceptor that refuses hangs up
 		in.PeerRefusal = out.OwnRefusal
 	}
 	return out, in
 }
 
-func (n *node) concede(m Handshake) *Refusal { return CheckSelf(n.card(), n.members(), m) }
+func (n *node) checkSelf(m Handshake) *Refusal { return CheckSelf(n.hello(), n.members(), m) }
 
 func (n *node) conclude(m Handshake) {
-	if verdict := n.concede(m); verdict != nil {
-		n.edit(func(f *File) { f.Fence(verdict, m.Peer) })
+	if fence := n.checkSelf(m); fence != nil {
+		n.edit(func(f *File) { f.Fence(fence, m.Peer) })
 	}
 }
 
@@ -210,7 +210,7 @@ func (w *world) find(a *node, id int, raft bool) *node {
 	return nil
 }
 
-func (w *world) greet(a *node) {
+func (w *world) probe(a *node) {
 	for id, r := range a.rows {
 		if r.member() {
 			w.find(a, id, false)
@@ -242,7 +242,7 @@ func (w *world) commit(a *node, change func(*state)) bool {
 		next.rows[n.id].addr = n.addr
 	}
 	for _, n := range quorum {
-		n.follow(a.card(), next)
+		n.follow(a.hello(), next)
 	}
 	for _, n := range quorum {
 		for _, other := range quorum {
@@ -261,14 +261,14 @@ func (n *node) follow(leader Hello, next state) {
 			f.fs = vfs.NewMem()
 			must(f.Follow(leader))
 		}
-		if f.now.Lineage.Untried {
+		if f.history.Lineage.Untried {
 			f.fs = vfs.NewMem()
 			must(f.RecordLeading())
 		}
 		members := next.members()
 		f.Retain(members)
 		if len(members) > 1 && (!n.began || len(members) != len(n.members())) {
-			f.now.Incarnations, f.dirty = nextIncarnations(f.now.Incarnations, uint32(n.serial)), true
+			f.history.Incarnations, f.dirty = nextIncarnations(f.history.Incarnations, uint32(n.serial)), true
 		}
 	})
 	for id, r := range next.rows {
@@ -323,11 +323,11 @@ func (w *world) recover(n *node, floor bool) {
 	n.edit(func(f *File) {
 		f.fs = vfs.NewMem()
 		r := Recovery{From: n.end(), Floor: floor}
-		if verdict := f.FenceReason(); verdict != nil && verdict.Reason == Clone {
+		if fence := f.FenceReason(); fence != nil && fence.Reason == Clone {
 			r.Cluster = "copy " + label(w.draw())
 		}
 		must(f.Recover(r))
-		f.now.Lineage.ID = uint64(w.draw())
+		f.history.Lineage.ID = uint64(w.draw())
 	})
 	for id := range n.rows {
 		n.rows[id].removed = id != n.id
@@ -380,7 +380,7 @@ func steps(members int) []step {
 				w.commit(n, func(*state) {})
 			}
 		})
-		add("%s greets", (*world).greet)
+		add("%s probes", (*world).probe)
 		add("stop %s", func(_ *world, n *node) {
 			n.restart()
 			n.stopped = true

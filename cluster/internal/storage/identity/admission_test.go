@@ -35,19 +35,19 @@ func TestCheckPeer(t *testing.T) {
 	)
 	for _, c := range []struct {
 		name   string
-		change func(k *K, m *M) // of a call by the sound member b
+		change func(k *K, m *M) // of a call by the healthy member b
 		want   Reason
 		sure   bool
 		says   string
 	}{
-		{"sound", func(k *K, m *M) {}, "", false, ""},
+		{"healthy", func(k *K, m *M) {}, "", false, ""},
 		{"another cluster", func(k *K, m *M) { m.Peer.ClusterID = "d" }, OtherCluster, true, "cluster d"},
 		{"itself", func(k *K, m *M) { m.Peer = member("a") }, SelfDial, false, ""},
 		{"a call for another node", func(k *K, m *M) { m.Wanted = "c" }, WrongNode, false, "a answers"},
 		{"a call for any node", func(k *K, m *M) { m.Wanted = "" }, "", false, ""},
 		{"replaced", func(k *K, m *M) { k.Record.Disk = "new" }, Removed, true, "replace b"},
 		{"an unlisted id", func(k *K, m *M) { k.Record, m.Peer = Record{}, newcomer }, "", false, ""},
-		{"removed", func(k *K, m *M) { k.Record.Removed = true }, Removed, true, rejoin},
+		{"removed", func(k *K, m *M) { k.Record.Removed = true }, Removed, true, adviseRejoin},
 		{"removed, uncommitted", func(k *K, m *M) { k.Record.Removed, k.Record.Applied = true, false }, Removed, false, ""},
 		{"removed and barred", func(k *K, m *M) {
 			k.Record.Removed, k.Record.Barred = true, true
@@ -92,7 +92,7 @@ func TestCheckPeer(t *testing.T) {
 			m.Peer.MemberAt = 11
 			k.Current = true
 		}, IDInUse, false, ""},
-		{"an old copy", func(k *K, m *M) { k.Progress.Index = 11 }, OldCopy, true, rejoin},
+		{"an old copy", func(k *K, m *M) { k.Progress.Index = 11 }, OldCopy, true, adviseRejoin},
 		{"a damaged node asks to be replaced", func(k *K, m *M) {
 			k.Progress.Index, m.Peer.Damaged = 11, true
 		}, "", false, ""},
@@ -156,9 +156,9 @@ func TestCheckSelf(t *testing.T) {
 			PeerRefusal: removed,
 		}, false},
 		{"an old copy", Handshake{Peer: member("b"), PeerRefusal: &Refusal{Reason: OldCopy, Progress: Progress{Index: 11}}}, true},
-		{"its card was out of date", Handshake{Peer: member("b"), PeerRefusal: &Refusal{Reason: OldCopy, Progress: Progress{Index: 10}}}, false},
-		{"a twin where any node may answer", Handshake{Peer: self, Dialed: "seed", OwnRefusal: &Refusal{Reason: Clone}}, false},
-		{"a twin that is ending", Handshake{
+		{"its hello was out of date", Handshake{Peer: member("b"), PeerRefusal: &Refusal{Reason: OldCopy, Progress: Progress{Index: 10}}}, false},
+		{"a clone where any node may answer", Handshake{Peer: self, Dialed: "seed", OwnRefusal: &Refusal{Reason: Clone}}, false},
+		{"a clone that is ending", Handshake{
 			Peer:       Hello{NodeID: "a", Damaged: true},
 			Dialed:     "at a",
 			Wanted:     "a",
@@ -171,7 +171,7 @@ func TestCheckSelf(t *testing.T) {
 		}, false},
 	} {
 		if got := CheckSelf(self, map[string]string{"a": "at a", "b": "at b"}, c.m); (got != nil) != c.ends {
-			t.Errorf("%s: got %v, want a verdict: %t", c.name, got, c.ends)
+			t.Errorf("%s: got %v, want it fenced: %t", c.name, got, c.ends)
 		}
 	}
 }
@@ -187,7 +187,7 @@ func TestAnOnlyMemberLearnsThatItWasReplaced(t *testing.T) {
 	}
 }
 
-func TestOlderBuildsGiveNoVerdict(t *testing.T) {
+func TestLegacyBuildsFenceNobody(t *testing.T) {
 	for text, want := range map[string]Reason{
 		ErrOtherCluster.Error() + ": b belongs to d":    OtherCluster,
 		fsm.ErrNodeBarred.Error() + ": readmit a":       Barred,
@@ -199,16 +199,16 @@ func TestOlderBuildsGiveNoVerdict(t *testing.T) {
 			t.Errorf("%q: got %#v; want Reason = %q, Final = true, the result = %q and Parse(text, false).Final = false",
 				text, got, want, text)
 		}
-		if verdict := CheckSelf(member("a"), nil, Handshake{
+		if fence := CheckSelf(member("a"), nil, Handshake{
 			Peer:        member("b"),
 			Dialed:      "at b",
 			Wanted:      "b",
 			PeerRefusal: got,
-		}); verdict != nil {
+		}); fence != nil {
 			t.Errorf("%q ends the node", text)
 		}
 	}
-	if r := refuse(OldCopy, true, "old"); !errors.Is(r, fsm.ErrNodeConflict) || Parse(r.Text, true).Reason != IDInUse {
+	if r := refuse(OldCopy, "old"); !errors.Is(r, fsm.ErrNodeConflict) || Parse(r.Text, true).Reason != IDInUse {
 		t.Errorf("an older build would not understand %q", r.Text)
 	}
 }
@@ -236,9 +236,9 @@ func TestIncarnationsBeyondTheCard(t *testing.T) {
 	}
 }
 
-// A card may be older than the mark that its process has raised since. But a virtual machine that is set back
+// A hello may be older than the progress that its process has made since. But a virtual machine that is rolled back
 // also has the same process.
-func TestAMarkSparesOnlyARecentCard(t *testing.T) {
+func TestProgressSparesOnlyARecentCard(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		f, b := new(File), member("b")
 		b.Committed, b.Incarnations = 8, []uint64{3}
@@ -252,7 +252,7 @@ func TestAMarkSparesOnlyARecentCard(t *testing.T) {
 			t.Errorf("at once: %v for the process, %v for another one; want f.Progress(b).Index = 0 and f.Progress(restarted).Index = 12",
 				f.Progress(b), f.Progress(restarted))
 		}
-		time.Sleep(cardAge)
+		time.Sleep(maxHelloAge)
 		if f.Progress(b) != (Progress{3, 12}) || f.Progress(replaced).Index != 0 {
 			t.Errorf("later: %v for the process, %v for another disk; want f.Progress(b) = %v and f.Progress(replaced).Index = 0",
 				f.Progress(b), f.Progress(replaced), Progress{3, 12})

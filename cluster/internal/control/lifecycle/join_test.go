@@ -44,7 +44,7 @@ func TestAFailedHandshakeNamesThePortToJoin(t *testing.T) {
 	} {
 		withNode(t, "n1", func(n *fakeNode) {
 			n.Probe = func(string) (identity.Handshake, error) { return identity.Handshake{}, failure }
-			if err := n.askToJoin(n.t.Context(), "", "n2:8080").err; strings.Contains(err.Error(), "cluster port") != want {
+			if err := n.probeAndJoin(n.t.Context(), "", "n2:8080").err; strings.Contains(err.Error(), "cluster port") != want {
 				n.t.Errorf("got %v, want it to mention the cluster port: %t", err, want)
 			}
 		})

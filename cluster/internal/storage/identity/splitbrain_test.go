@@ -13,7 +13,7 @@ import (
 
 func at(term, index uint64) raftlog.Position { return raftlog.Position{Term: term, Index: index} }
 
-// side returns the card of a node that serves, and has applied its last change.
+// side returns the hello of a node that serves, and has applied its last change.
 func side(id string, lineage Lineage, change raftlog.Position, ancestors ...Lineage) Hello {
 	c := member(id)
 	c.Lineage = lineage
@@ -24,7 +24,7 @@ func side(id string, lineage Lineage, change raftlog.Position, ancestors ...Line
 	return c
 }
 
-// dial returns the verdict of a node that finds the peer at the address of its member.
+// dial returns why a node is fenced that finds the peer at the address of its member.
 func dial(self, peer Hello) *Refusal {
 	m := Handshake{Peer: peer, Dialed: peer.Address, Wanted: peer.NodeID}
 	m.OwnRefusal = CheckPeer(self, View{Address: peer.Address}, m)
@@ -107,7 +107,7 @@ type moment struct {
 	serves          bool
 }
 
-func (m moment) card(id string, lineage Lineage) Hello {
+func (m moment) hello(id string, lineage Lineage) Hello {
 	c := side(id, lineage, at(2, m.stored))
 	c.Applied = at(2, m.applied)
 	c.Serves = m.serves
@@ -123,7 +123,7 @@ func losesMajority(own, other Lineage, committed, otherCommitted uint64) bool {
 		for applied := uint64(first); applied <= otherCommitted; applied++ {
 			for stored := applied; stored <= last; stored++ {
 				for _, serves := range []bool{false, true} {
-					if dial(self.card("a", own), moment{stored, applied, serves}.card("b", other)) != nil {
+					if dial(self.hello("a", own), moment{stored, applied, serves}.hello("b", other)) != nil {
 						return true
 					}
 				}
@@ -133,7 +133,7 @@ func losesMajority(own, other Lineage, committed, otherCommitted uint64) bool {
 	return false
 }
 
-// Every card that one side can have shown meets every card of the other side, for all ends of their histories.
+// Every hello that one side can have shown meets every hello of the other side, for all ends of their histories.
 func TestExactlyOneSideKeepsItsMajority(t *testing.T) {
 	lineages := []Lineage{
 		unrecovered, recovered, chosen,
@@ -166,7 +166,7 @@ func TestANodeThatHasPulledAheadDuringTheHandshakeGoesOn(t *testing.T) {
 
 	self.Changed = at(100, 22)
 	if got := CheckSelf(self, nil, m); m.OwnRefusal.Reason != MustYield || got != nil {
-		t.Errorf("judged as %s, verdict %v; want %s and none", m.OwnRefusal.Reason, got, MustYield)
+		t.Errorf("refused as %s, fence %v; want %s and none", m.OwnRefusal.Reason, got, MustYield)
 	}
 }
 
@@ -199,7 +199,7 @@ func TestANodeStopsOnlyForItsMember(t *testing.T) {
 		m := Handshake{Peer: peer, Dialed: c.dialed, Wanted: c.wanted}
 		m.OwnRefusal = CheckPeer(self, c.k, m)
 		if got := CheckSelf(self, nil, m); (got != nil) != c.stops {
-			t.Errorf("%s: verdict %v, want one: %t", name, got, c.stops)
+			t.Errorf("%s: fence %v, want one: %t", name, got, c.stops)
 		}
 	}
 }
@@ -207,7 +207,7 @@ func TestANodeStopsOnlyForItsMember(t *testing.T) {
 func TestAStoppedSideSaysWhatBothHold(t *testing.T) {
 	text := dial(side("a", recovered, at(100, 22)), side("b", unrecovered, at(3, 140))).Text
 
-	for _, want := range []string{"b goes on, and has changes in 130 log", "a has changes in 12 log", "only copy", rejoin} {
+	for _, want := range []string{"b goes on, and has changes in 130 log", "a has changes in 12 log", "only copy", adviseRejoin} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q lacks %q", text, want)
 		}
@@ -221,8 +221,8 @@ func TestAStoppedSideSaysWhatBothHold(t *testing.T) {
 func TestANodeThatAFloorStopsMayHaveEarlierChanges(t *testing.T) {
 	text := dial(side("a", unrecovered, at(2, 8)), side("b", chosen, at(2, 10))).Text
 
-	if before, _, _ := strings.Cut(text, rejoin); !strings.Contains(before, "only copy") {
-		t.Errorf("%q advises to rejoin, want a warning about the only copy first", text)
+	if before, _, _ := strings.Cut(text, adviseRejoin); !strings.Contains(before, "only copy") {
+		t.Errorf("%q advises to adviseRejoin, want a warning about the only copy first", text)
 	}
 }
 
@@ -244,7 +244,7 @@ func TestAnOldDrillStaysASeparateCluster(t *testing.T) {
 	drill := side("b", f.Hello().Lineage, at(200, 900))
 	production := side("a", unrecovered, at(2, 10))
 	if got := dial(production, drill); got != nil || production.IsOtherSide(drill) {
-		t.Errorf("production takes the drill for its other side; verdict: %v", got)
+		t.Errorf("production takes the drill for its other side; fence: %v", got)
 	}
 	if got := CheckPeer(drill, View{}, Handshake{Peer: production}); got == nil || got.Reason != OtherCluster {
 		t.Errorf("the drill's refusal is %#v, want %s", got, OtherCluster)

@@ -1,0 +1,159 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+)
+
+// A node that has lost its disk looks like a new one, and starts with the settings that it has
+// always had. It must not bootstrap a second cluster. So only the first initial node, by id,
+// bootstraps, and only if all others are new and have the same list, and no existing cluster has
+// dialed it for one heartbeat timeout. The others wait for the first leader.
+//
+// If the cluster exists, an initial node joins it, even with another list, because the members keep
+// theirs until they restart. If the node was a member, they refuse it until an admin has removed
+// its old disk.
+
+// stepNew bootstraps the cluster, or finds that it exists. It returns an error if the settings rule
+// out both.
+func (l *Loop) stepNew() error {
+	s := l.surveyInitial()
+	if s.cluster != "" {
+		l.enter(Joining)
+		return l.File.Adopt(s.cluster)
+	}
+
+	first := slices.Min(slices.Collect(maps.Keys(l.Initial)))
+	isRefused := s.unready != nil && l.JoinRefusal() != ""
+
+	switch {
+	case s.misconfigured != nil && first == l.id:
+		return s.misconfigured
+	case s.misconfigured != nil || isRefused:
+		// An admin may still add this node.
+		l.report(hclog.Warn, "waiting to be added to a cluster", errors.Join(s.misconfigured, s.unready))
+	case s.unready == errNoAnswer:
+		// A probe is in flight, so there is nothing to report yet.
+	case first != l.id:
+		l.report(hclog.Info, "waiting for the first node to form the cluster", fmt.Errorf("that is %s", first))
+	case s.unready != nil:
+		l.report(hclog.Info, "waiting for all nodes of the initial cluster", s.unready)
+	case !l.isStartingUp():
+		return l.bootstrap()
+	}
+	return nil
+}
+
+// survey sums up the answers of the other initial nodes.
+type survey struct {
+	// cluster is the id of the cluster if that exists already.
+	cluster string
+	// unready says which node is not ready for a bootstrap.
+	unready error
+	// misconfigured says what is wrong with the settings.
+	misconfigured error
+}
+
+var errNoAnswer = errors.New("no answer yet")
+
+func (l *Loop) surveyInitial() survey {
+	var s survey
+	for _, id := range slices.Sorted(maps.Keys(l.Initial)) {
+		if id == l.id {
+			continue
+		}
+
+		addr := l.Initial[id]
+		c := l.contacts[mux.At(id, addr)]
+		switch {
+		case c == nil || !c.hasResult():
+			s.unready = errNoAnswer
+		case c.handshake.OwnRefusal.Has(identity.WrongNode):
+			s.misconfigured = fmt.Errorf("%s is the address of node %q, but of %q in the initial cluster: correct one of them",
+				addr, c.handshake.Peer.NodeID, id)
+		case c.err != nil || c.requestErr != nil:
+			s.unready = fmt.Errorf("%s at %s: %w", id, addr, errors.Join(c.err, c.requestErr))
+			l.recordJoinRefusal(c)
+		case c.status.Applied > 0 && c.status.ClusterId != "":
+			return survey{cluster: c.status.ClusterId}
+		case c.status.HasState || c.status.ClusterId != "" && c.status.ClusterId != l.File.Name().Cluster:
+			s.unready = fmt.Errorf("%s at %s belongs to cluster %s, which has no leader yet",
+				id, addr, c.status.ClusterId)
+		case c.status.InitialCluster != l.InitialList:
+			s.misconfigured = fmt.Errorf("%s and this node have different initial clusters (%s and %s): start all initial nodes with the same list",
+				id, c.status.InitialCluster, l.InitialList)
+		}
+	}
+	return s
+}
+
+func (l *Loop) bootstrap() error {
+	defer l.Nudge()
+
+	err := l.File.Bootstrap()
+	if errors.Is(err, identity.ErrExpected) {
+		// A member has dialed this node just now, and the next step joins its cluster.
+		return nil
+	}
+	if err == nil {
+		err = l.Node.Bootstrap()
+	}
+	if err != nil {
+		return fmt.Errorf("bootstrap: %w", err)
+	}
+	return nil
+}
+
+// initialEndpoints returns the other initial nodes.
+func (l *Loop) initialEndpoints() []endpoint {
+	var endpoints []endpoint
+	for id, addr := range l.Initial {
+		if id != l.id {
+			endpoints = append(endpoints, endpoint{id: id, addr: addr, hasSay: true})
+		}
+	}
+	return endpoints
+}
+
+// probeInitial probes an initial node, and asks it for its status.
+func (l *Loop) probeInitial(ctx context.Context, id, addr string) result {
+	r := l.probe(id, addr)
+	if r.err == nil {
+		r.status, r.requestErr = l.Node.Status(ctx, mux.At(id, addr))
+	}
+	return r
+}
+
+// isExpected reports whether a cluster has dialed this empty initial node as a member with another
+// disk.
+func (l *Loop) isExpected(self identity.Hello, h identity.Handshake) bool {
+	isEmptyInitial := !self.HasLog() && len(l.Initial) > 0
+	isDialedAsMember := h.IsInbound() && h.Wanted == l.id && h.PeerRefusal.Has(identity.IDInUse)
+
+	// A peer that the list has at another address belongs to a cluster that this host has left.
+	listedAddr, isListed := l.Initial[h.Peer.NodeID]
+	fitsList := h.Peer.Address != "" && (!isListed || listedAddr == h.Peer.Address)
+
+	return isEmptyInitial && isDialedAsMember && fitsList
+}
+
+// hasBootstrappedAgain reports whether another cluster has dialed this node as a member after it
+// has bootstrapped one by itself. It has then started without its data, and before anybody could
+// reach it.
+func (l *Loop) hasBootstrappedAgain(self identity.Hello, f Facts, h identity.Handshake) bool {
+	hasBootstrappedAlone := len(l.Initial) == 1 && f.Alone && self.Lineage.Count == 0
+
+	// A peer with this node's id is a copy that probes its former address.
+	isDialedAsMember := h.IsInbound() && h.Wanted == l.id && h.Peer.NodeID != l.id && h.Peer.HasLog()
+	isOtherCluster := h.OwnRefusal.Has(identity.OtherCluster) && h.Peer.ClusterID != self.ClusterID
+
+	return hasBootstrappedAlone && isDialedAsMember && isOtherCluster
+}

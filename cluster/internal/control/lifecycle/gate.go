@@ -1,0 +1,77 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+)
+
+// An old copy must not vote, and the loser of a split brain must not serve. A node only finds out
+// that it is one from its peers. So it keeps out of raft until it has probed them.
+
+// allowRaftIfProbed lets the node take part in raft once everybody who could object has been
+// probed. It waits no longer for silent nodes than raft would, unless the node is about to lead
+// alone after a recovery.
+func (l *Loop) allowRaftIfProbed() {
+	if isClosed(l.raftAllowed) {
+		return
+	}
+
+	mustWait := l.state == Member && (l.isStartingUp() || l.File.Hello().Lineage.Untried)
+	if mustWait && !l.hasProbedAll() {
+		return
+	}
+	close(l.raftAllowed)
+}
+
+func (l *Loop) hasProbedAll() bool {
+	for _, c := range l.contacts {
+		if !c.hasResult() {
+			return false
+		}
+	}
+	return true
+}
+
+var errEnded = errors.New("this node is ending")
+
+// awaitRaft returns nil once the node may take part in raft. It returns an error if the node never
+// may, or if done is closed first.
+func (l *Loop) awaitRaft(done <-chan struct{}) error {
+	select {
+	case <-l.raftAllowed:
+		if !isClosed(l.ended) && l.File.FenceReason() == nil {
+			return nil
+		}
+	case <-l.ended:
+	case <-done:
+	}
+	return errEnded
+}
+
+// MayLead waits until a node that raft has elected may serve. It returns false if it never may,
+// or ctx is done.
+func (l *Loop) MayLead(ctx context.Context) bool {
+	if l.awaitRaft(ctx.Done()) != nil {
+		return false
+	}
+
+	// The node may be fenced during this wait.
+	l.deferToOtherSide(ctx)
+	if ctx.Err() != nil || l.awaitRaft(nil) != nil {
+		return false
+	}
+
+	if err := l.File.RecordLeading(); err != nil {
+		l.Log.Warn("cannot record that the recovered node leads", "reason", err)
+	}
+	return true
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}

@@ -1,0 +1,152 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+)
+
+// Seeds returns the addresses at which a node can ask to join: those of the other nodes that the
+// settings name or the file remembers.
+func Seeds(file *identity.File, initial map[string]string, join []string) []string {
+	addrs := slices.AppendSeq(slices.Clone(join), maps.Values(file.Addresses()))
+	for id, addr := range initial {
+		if id != file.Name().Node {
+			addrs = append(addrs, addr)
+		}
+	}
+
+	slices.Sort(addrs)
+	return slices.Compact(addrs)
+}
+
+func (l *Loop) seedEndpoints() []endpoint {
+	var endpoints []endpoint
+	for _, addr := range Seeds(l.File, l.Initial, l.Join) {
+		endpoints = append(endpoints, endpoint{addr: addr, hasSay: true})
+	}
+	return endpoints
+}
+
+// probeAndJoin probes a seed, and asks it to add this node if it is a member.
+func (l *Loop) probeAndJoin(ctx context.Context, _, addr string) result {
+	r := l.probe("", addr)
+	peer := r.handshake.Peer
+
+	switch {
+	case isFailedHandshake(r.err):
+		r.err = fmt.Errorf("%w; check that this is a member's cluster port (--cluster-addr), not its HTTP port", r.err)
+	case r.err != nil:
+		// The error says enough.
+	case !isInCluster(peer):
+		r.err = fmt.Errorf("%s at %s is in no cluster either", peer.NodeID, addr)
+	default:
+		r.requestErr = l.joinThrough(ctx, peer.NodeID, addr)
+	}
+	return r
+}
+
+// joinThrough asks a member to add this node, unless another one has. It asks one member at a time,
+// because two seeds may belong to different clusters.
+func (l *Loop) joinThrough(ctx context.Context, id, addr string) error {
+	select {
+	case l.joinSlot <- struct{}{}:
+		defer func() { <-l.joinSlot }()
+	case <-ctx.Done():
+		return nil
+	}
+	if l.joined.Load() || l.Node.Facts().Stored > 0 {
+		return nil
+	}
+
+	cluster, err := l.Node.Join(ctx, mux.At(id, addr), false)
+	if err != nil {
+		return err
+	}
+	if err := l.File.Adopt(cluster); err != nil {
+		return err
+	}
+
+	l.joined.Store(true)
+	l.Log.Info("joined", "cluster", cluster, "through", addr)
+	return nil
+}
+
+// isInCluster reports whether a peer has been part of a cluster. The first release shows only
+// its cluster's id.
+func isInCluster(peer identity.Hello) bool {
+	return peer.HasLog() || peer.IsLegacy() && peer.ClusterID != ""
+}
+
+// isFailedHandshake reports whether something has accepted the connection of a probe, but has not
+// answered like a node.
+func isFailedHandshake(err error) bool {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
+		return false
+	}
+	return err != nil && !errors.As(err, new(*mux.RefusedError))
+}
+
+// stepJoining logs why the node has not joined yet. It returns an error if the cluster will never
+// add it.
+func (l *Loop) stepJoining() error {
+	var refused, unreachable error
+	mayJoin := false
+
+	for _, seed := range l.seedEndpoints() {
+		c := l.contacts[seed.target()]
+		switch {
+		case c == nil || !c.hasResult() || c.accepted() && c.requestErr == nil:
+			mayJoin = true
+		case errors.Is(c.requestErr, ErrJoinRefused):
+			return fmt.Errorf("%s: %w", seed.addr, c.requestErr)
+		case l.recordJoinRefusal(c):
+			refused = c.err
+		case c.requestErr != nil:
+			refused = c.requestErr
+			l.joinRefusal.Store(new(refused.Error()))
+		case unreachable == nil:
+			unreachable = c.err
+		}
+	}
+
+	const what = "not joined yet"
+	cluster := l.File.Name().Cluster
+	switch {
+	case refused != nil:
+		l.report(hclog.Warn, what, refused)
+	case unreachable != nil && !mayJoin && cluster != "":
+		l.report(hclog.Warn, what, fmt.Errorf("%w; this node waits for cluster %s; "+
+			"to form a new cluster instead, stop all nodes, and only then empty their data directories", unreachable, cluster))
+	case unreachable != nil:
+		l.report(hclog.Info, what, unreachable)
+	}
+	return nil
+}
+
+// recordJoinRefusal records a contact's refusal for JoinRefusal, and reports whether there is one.
+func (l *Loop) recordJoinRefusal(c *contact) bool {
+	refusal := c.handshake.PeerRefusal
+	if refusal == nil || refusal.Reason == identity.SelfDial {
+		return false
+	}
+	l.joinRefusal.Store(&refusal.Text)
+	return true
+}
+
+// JoinRefusal returns why the cluster does not let this node join, or "" if it does or has not
+// answered.
+func (l *Loop) JoinRefusal() string {
+	if reason := l.joinRefusal.Load(); reason != nil {
+		return *reason
+	}
+	return ""
+}

@@ -1,0 +1,78 @@
+package lifecycle
+
+import (
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+)
+
+// Some refusals prove nothing for good, and so fence nobody: an admin can remove the old member, or
+// correct the settings. But a node that they keep out should exit and say why, instead of waiting
+// forever.
+
+// keptOutLimit is how long the peers must keep a node out before it exits. By then, a member that
+// refused because it lagged has caught up.
+const keptOutLimit = 2 * time.Second
+
+// checkKeptOut returns an error once the peers have kept this node out for keptOutLimit.
+func (l *Loop) checkKeptOut(f Facts) error {
+	why := l.whyKeptOut(f)
+	switch {
+	case why == nil:
+		l.keptOutSince = time.Time{}
+	case l.keptOutSince.IsZero():
+		l.keptOutSince = time.Now()
+	case time.Since(l.keptOutSince) >= keptOutLimit:
+		return why
+	}
+	return nil
+}
+
+// whyKeptOut returns why the peers keep this node out at present, or nil if they do not. One member
+// that accepts the node outweighs all refusals.
+func (l *Loop) whyKeptOut(f Facts) error {
+	var decisive, otherCluster error
+	allInOtherCluster := true
+
+	for _, c := range l.contacts {
+		if !c.hasSay {
+			continue
+		}
+		if c.accepted() && isInCluster(c.handshake.Peer) {
+			return nil
+		}
+
+		refusal := c.handshake.PeerRefusal
+		if refusal.Has(identity.OtherCluster) {
+			otherCluster = c.err
+			continue
+		}
+
+		allInOtherCluster = false
+		if refusal != nil && l.isDecisive(refusal, f) {
+			decisive = c.err
+		}
+	}
+
+	// A single node of another cluster may just have the address of a lost member.
+	if decisive == nil && allInOtherCluster && !f.Alone {
+		return otherCluster
+	}
+	return decisive
+}
+
+// isDecisive reports whether the refusal of one peer is enough to keep this node out.
+func (l *Loop) isDecisive(refusal *identity.Refusal, f Facts) bool {
+	isEmpty := f.Stored == 0
+
+	switch refusal.Reason {
+	case identity.Removed:
+		// The removal is not known to be committed, or it would have fenced this node.
+		return true
+	case identity.IDInUse:
+		return refusal.Final || isEmpty && len(l.Join) == 0
+	case identity.Unspecified:
+		return refusal.Final && isEmpty
+	}
+	return false
+}

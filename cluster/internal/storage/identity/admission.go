@@ -1,0 +1,160 @@
+package identity
+
+import (
+	"slices"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
+)
+
+// CheckPeer returns why a node refuses the peer of a handshake, or nil if it accepts it.
+func CheckPeer(self Hello, view View, h Handshake) *Refusal {
+	return admissionRules.decide(admission{self: self, view: view, Handshake: h})
+}
+
+// admissionRules decide whether a node accepts a peer. They ask three questions in turn.
+var admissionRules = slices.Concat(nodeRules, lineageRules, diskRules)
+
+// Is the peer another node of this cluster, and the one that the dialer meant?
+var nodeRules = table[admission, *Refusal]{
+	{"a drill of an old build", admission.isDrill, admission.refuseDrill},
+	{"another cluster", admission.isOtherCluster, admission.refuseOtherCluster},
+	{"the wrong node has answered", admission.isWrongNode, admission.refuseWrongNode},
+	{"this very process", admission.isSelf, admission.refuseSelf},
+	{"this id with another disk", admission.isDuplicateID, admission.refuseDuplicateID},
+	{"this id with this disk", admission.hasOwnID, admission.refuseClone},
+}
+
+// Has a recovery separated the two? splitbrain.go says which side loses.
+var lineageRules = table[admission, *Refusal]{
+	{"a loser that does not share this past", admission.isForeignLoser, admission.refuseForeignLoser},
+	{"a loser that is barred", admission.isBarredLoser, admission.refuseBarred},
+	{"a loser that sends its floors", admission.isLoser, admission.accept},
+	{"a member on the winning side", admission.isWinningMember, admission.refuseAndYield},
+	{"a legacy node on another side", admission.isLegacyOtherSide, admission.refuseLegacyOtherSide},
+	{"any other node on another side", admission.isOtherSide, admission.refuseOtherSide},
+}
+
+// Does the log say that the peer's disk is the member with its id?
+var diskRules = table[admission, *Refusal]{
+	{"an unknown id", admission.isUnlisted, admission.acceptUnlessOld},
+	{"the member's disk", admission.isMemberDisk, admission.acceptUnlessOld},
+	{"a former disk of a member", admission.isSuperseded, admission.refuseSuperseded},
+	{"a removed disk", admission.isRemoved, admission.refuseRemoved},
+	{"a barred id", admission.isBarred, admission.refuseBarred},
+	{"a disk that may have joined while this node lagged", admission.mayHaveJoined, admission.acceptUnlessOld},
+	{"a new disk with the id of a member", admission.isIDInUse, admission.refuseIDInUse},
+	{"a new disk that speaks raft before it has joined", admission.isForRaft, admission.refuseNotJoined},
+	{"a new disk that may ask to join", always[admission], admission.acceptUnlessOld},
+}
+
+// View is what a node knows about a peer's id, and how far it can trust that.
+type View struct {
+	// Record is what the log says about the id.
+	Record Record
+	// Progress is what the peer's disk has been seen to have.
+	Progress Progress
+	// Address is that of the id in raft's configuration, or in the one before a recovery.
+	Address string
+
+	// Current is set if this node has caught up, and leads or has just heard from the leader.
+	Current bool
+	Leads   bool
+	// Upgraded is set if no member runs a legacy build any more.
+	Upgraded bool
+}
+
+// admission is the input of admissionRules.
+type admission struct {
+	self Hello
+	view View
+	Handshake
+}
+
+// The conditions of nodeRules.
+
+func (a admission) isOtherCluster() bool { return a.self.isOtherCluster(a.Peer) }
+func (a admission) isDrill() bool        { return a.isOtherCluster() && a.self.ClusterID == a.Peer.ClusterID }
+func (a admission) isWrongNode() bool    { return a.Wanted != "" && a.Wanted != a.acceptor() }
+func (a admission) hasOwnID() bool       { return a.Peer.NodeID == a.self.NodeID }
+func (a admission) isSelf() bool         { return a.hasOwnID() && a.Peer.Process == a.self.Process }
+func (a admission) isDuplicateID() bool  { return a.hasOwnID() && a.Peer.DiskID != a.self.DiskID }
+
+// acceptor returns the id of the node that was dialed.
+func (a admission) acceptor() string {
+	if a.IsInbound() {
+		return a.self.NodeID
+	}
+	return a.Peer.NodeID
+}
+
+// The conditions of lineageRules.
+
+func (a admission) isLoser() bool           { return a.Peer.Yielded }
+func (a admission) isBarredLoser() bool     { return a.isLoser() && a.view.Record.Barred }
+func (a admission) isOtherSide() bool       { return a.self.IsOtherSide(a.Peer) }
+func (a admission) isLegacyOtherSide() bool { return a.isOtherSide() && a.Peer.IsLegacy() }
+
+// isForeignLoser reports whether the peer says that it has yielded, but cannot have yielded to this
+// side. Its disk does not matter: this side may have replaced it, or never have known it.
+func (a admission) isForeignLoser() bool {
+	own, theirs := a.self.Lineage, a.Peer.Lineage
+	sharesPast := a.self.HasLog() && a.Peer.ClusterID == a.self.ClusterID && theirs.Drill == own.Drill
+	return a.isLoser() && (a.Raft || !sharesPast || theirs.Same(own))
+}
+
+func (a admission) isWinningMember() bool {
+	return a.isOtherSide() && a.hasReachedMember() && mustYield(a.self, a.Peer)
+}
+
+// hasReachedMember reports whether this node has dialed a present or lost member, and has found it.
+// A node yields to no other, or a recovered copy on a laptop could stop the cluster.
+func (a admission) hasReachedMember() bool {
+	if !a.ReachedTarget() || a.view.Address == "" {
+		return false
+	}
+	if a.view.Address == a.Dialed {
+		return true
+	}
+
+	// At another address, the peer must have had everything of the member when it was recovered.
+	atRecovery := a.Peer
+	atRecovery.Stored = atRecovery.Lineage.From.Index
+	return a.view.Record.Disk == a.Peer.DiskID && !atRecovery.lacks(a.view.Progress)
+}
+
+// The conditions of diskRules.
+
+func (a admission) isUnlisted() bool    { return !a.view.Record.Listed }
+func (a admission) hasListedDisk() bool { return a.view.Record.Disk == a.Peer.DiskID }
+func (a admission) isIDInUse() bool     { return !a.view.Record.Removed }
+func (a admission) isMemberDisk() bool  { return a.isIDInUse() && a.hasListedDisk() }
+func (a admission) isSuperseded() bool  { return a.isIDInUse() && a.wasMemberEarlier() }
+func (a admission) isRemoved() bool     { return a.hasListedDisk() || a.wasMemberEarlier() }
+func (a admission) isForRaft() bool     { return a.Raft }
+
+// wasMemberEarlier reports whether the peer's disk was a member before the entry that this node has
+// about its id.
+func (a admission) wasMemberEarlier() bool { return a.Peer.MemberAt > 0 && !a.peerIsAhead() }
+
+// isBarred reports whether the peer's id is barred. A follower allows for a readmission that it has
+// not seen yet. The leader would know of one, and a stolen node may claim anything.
+func (a admission) isBarred() bool {
+	return a.view.Record.Barred && (a.view.Leads || !a.peerIsAhead())
+}
+
+// mayHaveJoined reports whether this node lags too far to contradict a peer that says it is a
+// member. A current node refuses instead, because it soon hears from the leader if the peer is right.
+func (a admission) mayHaveJoined() bool { return a.peerIsAhead() && !a.view.Current }
+
+// peerIsAhead reports whether the peer's state lists it at a later position than that of this
+// node's record.
+func (a admission) peerIsAhead() bool {
+	record := a.view.Record
+	if !record.At.Before(raftlog.Position{Index: a.Peer.MemberAt, Term: a.Peer.MemberTerm}) {
+		return false
+	}
+
+	// A later term at an earlier index may replace entries that are not committed. If they are, the
+	// peer's log is a fork of this one.
+	return a.Peer.MemberAt > record.At.Index || !record.Applied
+}

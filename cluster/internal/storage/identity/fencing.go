@@ -1,0 +1,86 @@
+package identity
+
+// CheckSelf returns why a handshake proves that this node must stop for good, or nil if it does
+// not. members has the addresses in the node's log, by id.
+//
+// self must be newer than the hello that the node has sent. The node may have written more during
+// the handshake, and must not stop for a reason that no longer holds.
+func CheckSelf(self Hello, members map[string]string, h Handshake) *Refusal {
+	return fencingRules.decide(fencing{self: self, members: members, Handshake: h})
+}
+
+// fencingRules decide whether a node stops for good.
+var fencingRules = table[fencing, *Refusal]{
+	// What this node has found out itself.
+	{"its original runs at its address", fencing.hasReachedOriginal, fencing.stopAsClone},
+	{"its side has lost a split brain", fencing.hasLost, fencing.stopAsLoser},
+
+	// Peers whose refusal proves nothing.
+	{"the peer is damaged", fencing.peerIsDamaged, fencing.keepRunning},
+	{"the peer is out of the cluster", fencing.peerIsOut, fencing.keepRunning},
+	{"the peer may be a clone", fencing.peerMayBeClone, fencing.keepRunning},
+
+	// What any other peer says.
+	{"its removal is committed", fencing.isRemoved, fencing.stopAsRemoved},
+	{"it leads alone, and was replaced", fencing.isReplacedOnlyMember, fencing.stopAsSuperseded},
+	{"it is an old copy", fencing.isOldCopy, fencing.stopAsOldCopy},
+	{"nothing is proved", always[fencing], fencing.keepRunning},
+}
+
+// fencing is the input of fencingRules.
+type fencing struct {
+	self    Hello
+	members map[string]string
+	Handshake
+}
+
+// hasReachedOriginal reports whether this node has dialed its own address in the configuration,
+// and has found another process with its disk there. An only member has no cluster to harm.
+func (f fencing) hasReachedOriginal() bool {
+	return f.OwnRefusal.Has(Clone) && f.ReachedTarget() && !f.Peer.Damaged && len(f.members) != 1
+}
+
+func (f fencing) hasLost() bool { return f.OwnRefusal.Has(MustYield) && mustYield(f.self, f.Peer) }
+
+// peerIsDamaged reports whether the peer may remember a history that the cluster has abandoned.
+func (f fencing) peerIsDamaged() bool { return f.Peer.Damaged }
+
+func (f fencing) peerIsOut() bool {
+	return f.OwnRefusal.Has(Removed) || f.OwnRefusal.Has(Barred) || f.OwnRefusal.Has(OldCopy)
+}
+
+// peerMayBeClone reports whether a member has connected from another address than its configured
+// one. If it has only moved, this node will dial it there and hear the same.
+func (f fencing) peerMayBeClone() bool {
+	configured := f.members[f.Peer.NodeID]
+	return f.IsInbound() && configured != "" && configured != f.Peer.Address
+}
+
+func (f fencing) isRemoved() bool { return f.PeerRefusal.Has(Removed) && f.PeerRefusal.Final }
+
+// isReplacedOnlyMember recognizes a disk from the time when its node was the only member. It can
+// lead by itself, so it seems to be ahead of any peer that says that another disk has its id. But
+// if it really were ahead, it would know that peer, and refuse it as removed.
+func (f fencing) isReplacedOnlyMember() bool {
+	isOnlyMember := len(f.members) == 1 && f.members[f.self.NodeID] != "" && f.self.MemberAt > 0
+	acceptsPeer := f.OwnRefusal == nil && f.IsInbound() && !f.Peer.IsLegacy()
+	return f.PeerRefusal.Has(IDInUse) && isOnlyMember && acceptsPeer
+}
+
+func (f fencing) isOldCopy() bool {
+	return f.PeerRefusal.Has(OldCopy) && f.self.lacks(f.PeerRefusal.Progress)
+}
+
+func (f fencing) keepRunning() *Refusal { return nil }
+
+func (f fencing) stopAsClone() *Refusal {
+	return refuse(Clone, "this data directory is a clone: %s runs at its address %s; delete the clone, or make a cluster of its own from it with kgs cluster recover --yes --copy",
+		f.self.NodeID, f.Dialed).final()
+}
+
+func (f fencing) stopAsLoser() *Refusal   { return yield(f.self, f.Peer) }
+func (f fencing) stopAsRemoved() *Refusal { return f.PeerRefusal }
+func (f fencing) stopAsSuperseded() *Refusal {
+	return Superseded(f.self.NodeID, f.self.ClusterID, true)
+}
+func (f fencing) stopAsOldCopy() *Refusal { return oldCopy(f.self.NodeID, f.PeerRefusal.Progress) }

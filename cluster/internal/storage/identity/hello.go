@@ -1,0 +1,108 @@
+package identity
+
+import (
+	"math"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
+)
+
+// Hello is what a node says about itself in a handshake.
+type Hello struct {
+	// ClusterID is empty until the node knows its cluster.
+	ClusterID string
+	NodeID    string
+	DiskID    string
+
+	// MemberAt and MemberTerm are the applied index and term of the node's state, if that state
+	// lists this disk, even as removed. Otherwise they are 0.
+	MemberAt   uint64
+	MemberTerm uint64
+
+	// Process is random for each process of a node, and never 0. Builds before command set 7 send
+	// neither it nor any of the following fields.
+	Process uint64
+	// Incarnations are the latest ones of this disk, in ascending order.
+	Incarnations []uint64
+
+	Lineage Lineage
+	// Ancestors are the latest recoveries before Lineage, oldest first.
+	Ancestors []Lineage
+
+	// Stored is the last index of the node's log, and Committed the last one that it knows to be
+	// committed.
+	Stored    uint64
+	Committed uint64
+
+	// Changed is the last entry in the log with a change for a client (fsm.IsChange). Applied is the
+	// last such entry that the node has applied, which a majority therefore has.
+	Changed raftlog.Position
+	Applied raftlog.Position
+
+	// Serves is set if the node has caught up, and leads or has just heard from its leader.
+	Serves bool
+	// Damaged is set if nobody may rely on the node's log, because the node is fenced or asks to be
+	// replaced.
+	Damaged bool
+	// Yielded is set if the node has lost a split brain, and connects only to send its floors.
+	Yielded bool
+	// OldRule is set for a build before command set 13, which resolves a split brain differently.
+	OldRule bool
+
+	// Address is the one that the node advertises.
+	Address string
+	// Moved says, by id, where the node has found members that are not at their configured address.
+	Moved map[string]string
+	// Lost is the node's [File.Lost]. It passes them on so that later members probe these nodes too.
+	Lost map[string]string
+}
+
+// UnknownChange is Hello.Changed of a node that cannot tell. It counts as a change after every fork.
+var UnknownChange = raftlog.Position{Index: math.MaxUint64}
+
+// HasLog reports whether the node has been part of its cluster.
+func (h Hello) HasLog() bool { return h.Stored > 0 || h.MemberAt > 0 }
+
+// IsLegacy reports whether the hello lacks the fields that came with command set 7.
+func (h Hello) IsLegacy() bool { return h.Process == 0 }
+
+// IsOtherSide reports whether two nodes are on different sides of a split brain: they belong to one
+// cluster, and a recovery has separated them.
+func (h Hello) IsOtherSide(peer Hello) bool {
+	return h.HasLog() && peer.HasLog() && !h.isOtherCluster(peer) && !h.Lineage.Same(peer.Lineage)
+}
+
+// isOtherCluster reports whether two nodes belong to different clusters. A node that does not know
+// its cluster yet may belong to any.
+func (h Hello) isOtherCluster(peer Hello) bool {
+	if h.ClusterID != "" && peer.ClusterID != "" && h.ClusterID != peer.ClusterID {
+		return true
+	}
+	return h.HasLog() && peer.HasLog() && h.Lineage.Drill != peer.Lineage.Drill
+}
+
+// Handshake is the exchange of two hellos, as one of the two nodes sees it.
+type Handshake struct {
+	Peer Hello
+
+	// Raft is set if raft will use the connection.
+	Raft bool
+	// Dialed is the address that this node has dialed. It is empty if the peer has dialed.
+	Dialed string
+	// Wanted is the id of the node that the dialer meant to reach. It is empty if any node will do.
+	Wanted string
+
+	// OwnRefusal is why this node refuses the peer, and PeerRefusal why the peer refuses this node.
+	// Each is nil if there is none.
+	OwnRefusal  *Refusal
+	PeerRefusal *Refusal
+}
+
+// Accepted reports whether neither node has refused the other.
+func (h Handshake) Accepted() bool { return h.OwnRefusal == nil && h.PeerRefusal == nil }
+
+// IsInbound reports whether the peer has dialed this node.
+func (h Handshake) IsInbound() bool { return h.Dialed == "" }
+
+// ReachedTarget reports whether this node has dialed a certain node, and that node has answered.
+// Only then is the peer known not to be a clone.
+func (h Handshake) ReachedTarget() bool { return !h.IsInbound() && h.Wanted == h.Peer.NodeID }

@@ -1,0 +1,119 @@
+package identity
+
+import (
+	"fmt"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
+)
+
+// A recovery forks the log. If the nodes that it has left behind run again, that is a split brain:
+// the cluster has two sides, and one must yield to the other.
+//
+// Each node decides alone, from two hellos, while both sides go on writing. One side still keeps
+// its majority, because a node compares all that it has stored with only what the peer has
+// applied. Suppose that both sides had lost their majorities. Each side's last committed change
+// is stored on a majority, and so on a node that has yielded to a committed change of the other
+// side. Then each side would have written more than the other.
+
+// splitBrainRules decide whether this node's side loses.
+var splitBrainRules = table[sides, bool]{
+	{"an admin has chosen one side", sides.hasChoice, sides.peerIsChosen},
+	{"an old build yields to any recovery in use", sides.peerYieldsToAnyUse, sides.hasWrittenNothing},
+	{"one side has written more", sides.differInWrites, sides.hasWrittenLess},
+	{"in a tie, the earlier lineage wins", always[sides], sides.isLater},
+}
+
+// sides is the input of splitBrainRules.
+type sides struct {
+	own  Lineage
+	peer Lineage
+
+	// The number of entries from the fork to each side's last change.
+	ownWrites  uint64
+	peerWrites uint64
+
+	peerHasOldRule bool
+}
+
+func (s sides) hasChoice() bool          { return s.own.Chosen != s.peer.Chosen }
+func (s sides) peerIsChosen() bool       { return s.own.Chosen < s.peer.Chosen }
+func (s sides) peerYieldsToAnyUse() bool { return s.peerHasOldRule && s.isLater() }
+func (s sides) hasWrittenNothing() bool  { return s.ownWrites == 0 }
+func (s sides) differInWrites() bool     { return s.ownWrites != s.peerWrites }
+func (s sides) hasWrittenLess() bool     { return s.ownWrites < s.peerWrites }
+func (s sides) isLater() bool            { return s.own.after(s.peer) }
+
+// loses reports whether the side of self loses, if peerChange is the last change of the peer's side.
+func loses(self, peer Hello, peerChange raftlog.Position) bool {
+	fork := forkPoint(self, peer)
+	return splitBrainRules.decide(sides{
+		own:            self.Lineage,
+		peer:           peer.Lineage,
+		ownWrites:      written(fork, self.Changed),
+		peerWrites:     written(fork, peerChange),
+		peerHasOldRule: peer.OldRule,
+	})
+}
+
+// mustYield reports whether a node must stop now for a member that is on another side.
+//
+// An earlier side wins only while it has a leader, because every recovery expects single lost
+// nodes with newer entries than the survivor's. So does an old build, which would otherwise stop
+// for this node at the same time.
+func mustYield(self, peer Hello) bool {
+	winsWithoutLeader := peer.Lineage.after(self.Lineage) && !peer.OldRule
+	return loses(self, peer, peer.Applied) && (peer.Serves || winsWithoutLeader)
+}
+
+// written returns how many log entries lie between a fork and a side's last change, or 0 if the
+// side has no change of its own.
+func written(fork, change raftlog.Position) uint64 {
+	switch {
+	case change.Index > fork.Index:
+		return change.Index - fork.Index
+	case change.Term > fork.Term:
+		// The side has replaced entries that the survivor has kept.
+		return 1
+	}
+	return 0
+}
+
+// yield returns the reason for which a node is fenced in favor of another side.
+func yield(self, winner Hello) *Refusal {
+	fork := forkPoint(self, winner)
+	isChosen := winner.Lineage.Chosen > self.Lineage.Chosen
+
+	outcome := fmt.Sprintf("The side of %s goes on", winner.NodeID)
+	if isChosen {
+		outcome += " by an admin's floor or choice"
+	}
+
+	refusal := refuse(OtherLineage, "a recovery has split the cluster, and %s stops. %s, and has %s. %[1]s has %[4]s",
+		self.NodeID, outcome, describeChanges(fork, winner.Changed), describeChanges(fork, self.Changed)).final()
+	refusal.Winner = &winner.Lineage
+	refusal.Fork = fork.Index
+	refusal.Changed = written(fork, self.Changed) > 0
+
+	switch {
+	case refusal.Changed:
+		refusal.Text += ", of which its side has the only copy. To set them aside, " + adviseRejoin
+	case isChosen:
+		// If the winner has served after a rollback, the logs fork earlier than the hellos show.
+		refusal.Text += ", but may have the only copy of earlier ones if that side was rolled back. To set its data aside, " + adviseRejoin
+	default:
+		refusal.Text += ", so " + adviseRejoin
+	}
+	return refusal
+}
+
+// describeChanges says what a side holds that the other one lacks.
+func describeChanges(fork, change raftlog.Position) string {
+	entries := written(fork, change)
+	switch {
+	case entries == 0:
+		return "no change since the split"
+	case change == UnknownChange, entries == 1:
+		return "changes since the split"
+	}
+	return fmt.Sprintf("changes in %d log entries since the split", entries)
+}
