@@ -32,8 +32,7 @@ startNode() { (kgs serve --data-dir data --config etc/kgs/kgs.yaml >>log 2>&1 ||
 kgs() {
 	case $1 in
 	keys | keyspace | token) command kgs "$@" --timeout 1m ;;
-	cluster)
-		[ "$2" = status ] || { command kgs "$@"; return; }
+	status)
 		until out=$(command kgs "$@" 2>&1) && [[ $out = *'can lose 1 more node' ]]; do sleep 0.2; done
 		echo "$out"
 		;;

@@ -52,6 +52,7 @@ func TestGuideMovingIn(t *testing.T) {
 // patientAdmin retries what a busy machine can make fail, like insist.
 var patientAdmin = fmt.Sprintf(`
 kgs() {
+	[ "$1" != status ] || { until command kgs "$@"; do sleep 0.2; done; return; }
 	[ "$1" = cluster ] || { command kgs "$@"; return; }
 	until out=$(command kgs "$@" --timeout 1m 2>&1) || [[ $out = *'%s'* && $out = *'%s'* ]]; do
 		grep -E '%s' <<<"$out" || { echo "$out"; return 1; }
