@@ -20,6 +20,7 @@ const (
 
 func (l *List) checkKeyspaces(f Facts) {
 	for _, space := range f.Keyspaces {
+		// This holds for a retired key space too, because customers still have its codes.
 		if space.Codes.GetRedemptionsLost() {
 			l.add(inKeyspaces, client.Warning{
 				Name: redemptionsLost,
@@ -57,10 +58,10 @@ func (l *List) checkKeysLeft(space cluster.KeyspaceStats, now time.Time) {
 	}
 
 	if space.GrowthBlocked == "" {
-		w.Message += ": allow longer keys, or move its users to another key space"
+		w.Message += ": allow longer keys, or move its users to another key space and retire it"
 		w.Command = command("kgs", "keyspace", "update", space.Name, "--grow=true")
 	} else {
-		w.Message += ", and cannot grow: move its users to another key space"
+		w.Message += ", and cannot grow: move its users to another key space and retire it"
 		w.Command = command("kgs", "keyspace", "stats", space.Name)
 	}
 	if back := space.Comeback.Describe(now); back != "" {

@@ -164,6 +164,10 @@ func TestKeyspaces(t *testing.T) {
 		{"less", func(w *world) { w.pins.Left = 99 }, "KgsKeysNearlyExhausted pins"},
 		{"none", func(w *world) { w.pins.Left = 0 }, "KgsKeysNearlyExhausted pins"},
 		{"it grows", func(w *world) { w.pins.Left, w.pins.Grows = 0, true }, ""},
+		{"it is retired", func(w *world) { w.pins.Left, w.pins.Retired = 0, true }, ""},
+		{"it is retired, and refuses its valid codes", func(w *world) {
+			w.pins.Retired, w.pins.Codes = true, &pb.CodeSpace{RedemptionsLost: true}
+		}, "KgsRedemptionsLost pins"},
 		{"it cannot grow", func(w *world) { w.pins.Left, w.pins.GrowthBlocked = 200, "too long" }, "KgsKeysLow pins"},
 		{"suspended redemptions", func(w *world) { w.pins.Codes = &pb.CodeSpace{RedemptionsLost: true} }, "KgsRedemptionsLost pins"},
 	})
