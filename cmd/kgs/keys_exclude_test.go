@@ -63,6 +63,15 @@ func TestExclude(t *testing.T) {
 	wantRun(t, cli.ExitOK, "keys exclude --keyspace pins "+clitest.WriteFile(t, taken), "maybe issued 1", "restart the programs that use pools")
 }
 
+func TestExcludeAcceptsNumbersBelowAllKeys(t *testing.T) {
+	t.Setenv("KGS_ADDR", oneNode(t))
+	wantRun(t, cli.ExitOK, "keyspace create orders --alphabet digits --length 6 --standalone --no-leading-zero")
+	exclude := "keys exclude --keyspace orders "
+
+	wantRun(t, cli.ExitOK, exclude+clitest.WriteFile(t, "order_no\n1\n99999\n"), "new 0 known 0 too short 2 invalid 0")
+	wantRun(t, cli.ExitOK, exclude+clitest.WriteFile(t, "order_no\n99999\n100000\n"), "new 1 known 0 too short 1 invalid 0")
+}
+
 func TestExcludeFailsForRoundedNumbers(t *testing.T) {
 	t.Setenv("KGS_ADDR", oneNode(t))
 	wantRun(t, cli.ExitOK, "keyspace create cards --alphabet digits --length 16 --standalone")

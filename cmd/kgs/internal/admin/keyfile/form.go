@@ -29,9 +29,10 @@ func FormOf(k client.Keyspace) Form {
 			Check:           k.Check,
 			CaseInsensitive: k.AnyCase,
 		},
-		longest:    k.Length,
-		redeemable: k.Redeemable,
-		hasGrown:   len(k.Lengths) > 1,
+		longest:       k.Length,
+		redeemable:    k.Redeemable,
+		noLeadingZero: k.NoLeadingZero,
+		hasGrown:      len(k.Lengths) > 1,
 	}
 	if len(k.Lengths) > 0 {
 		f.space.Length = k.Lengths[0].Length

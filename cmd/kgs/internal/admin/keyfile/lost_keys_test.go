@@ -120,6 +120,30 @@ func TestPadZeros(t *testing.T) {
 	}
 }
 
+func TestShorterNumbersCannotEqualAKeyWithoutALeadingZero(t *testing.T) {
+	numbers := client.Keyspace{Alphabet: "0123456789", Length: 6, NoLeadingZero: true}
+	prefixed := client.Keyspace{Alphabet: "0123456789", Length: 6, Prefix: "O-", NoLeadingZero: true}
+	for _, tt := range []struct {
+		space      client.Keyspace
+		text       string
+		isTooShort bool
+	}{
+		{numbers, "0", true},
+		{numbers, "99999", true},
+		{numbers, "099999", true},
+		{numbers, "100000", false},
+		{numbers, "0100000", false}, // as an integer, it is a key
+		{numbers, "1E+05", false},
+		{prefixed, "O-17", true},
+		{prefixed, "17", false},
+		{pins, "17", false},
+	} {
+		if got := mustRead(t, tt.text+"\n", tt.space, "").entries[0]; got.IsTooShort != tt.isTooShort {
+			t.Errorf("%q: got %+v, want IsTooShort = %t", tt.text, got, tt.isTooShort)
+		}
+	}
+}
+
 // endless repeats a line, and counts the bytes that were read.
 type endless struct {
 	line string
