@@ -282,5 +282,6 @@ func (n *Node) adminTokens() tokens.Admin {
 		Leadership: n.leadership,
 		Proposer:   n.proposer,
 		Writes:     n.writes,
+		Reads:      n.reads,
 	}
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -95,6 +96,9 @@ token in DIR/admin.token. Earlier tokens stay valid.`,
 			ctx, cancel := context.WithTimeout(cmd.Context(), f.Timeout)
 			defer cancel()
 			token, err := nodedir.RequestAdminToken(ctx, dataDir)
+			if errors.Is(err, nodedir.ErrTokenUnknown) {
+				return cli.Unknown(err)
+			}
 			if err != nil {
 				return err
 			}

@@ -91,6 +91,14 @@ func TestTokenRecover(t *testing.T) {
 	if _, err := os.Stat(dir + "/admin.token.request"); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the request is left for the next start: got %v, want ErrNotExist", err)
 	}
+
+	// The node has stopped after it proposed a token.
+	if err := os.WriteFile(dir+"/admin.token.new", nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got := kgs.Run(t, "", append(args, "10ms")...); got.Code != cli.ExitUnknown || !strings.Contains(got.Stderr, "may still create it") {
+		t.Errorf("got %+v, want an unknown outcome", got)
+	}
 }
 
 func TestTTLInDays(t *testing.T) {

@@ -41,6 +41,10 @@ import (
 //	after the rename                   the token is in the file; it may not have been shown
 //
 // The token in admin.token is never proposed again: it may have been revoked.
+//
+// The operator withdraws a request by removing its file, and then looks for admin.token.new. The
+// node writes that file first, and looks for the request before it proposes the token. So if the
+// operator finds neither that file nor a new admin.token, the request creates no token.
 const (
 	adminTokenFile   = "admin.token"
 	pendingTokenFile = adminTokenFile + ".new"
@@ -59,6 +63,13 @@ type Admin struct {
 	Leadership leadership.State
 	Proposer   propose.Submitter
 	Writes     writes.Committer
+	Reads      Reader
+}
+
+// Reader is the part of reads.Reader that an Admin needs.
+type Reader interface {
+	// CatchUp succeeds only if a leader has confirmed with a majority that it leads.
+	CatchUp(context.Context) error
 }
 
 // Run creates an admin token whenever one is missing or requested.
@@ -122,6 +133,11 @@ func (a Admin) ensure(ctx context.Context, requested bool) error {
 		return err // try again: this node may yet lead, or apply the token
 	case !requested && hasAdmin:
 		return removeToken(path)
+	case text == "" && requested:
+		text, err = a.acceptRequest(ctx, path)
+		if err != nil || text == "" {
+			return err
+		}
 	case text == "":
 		text = fsm.NewToken()
 		if err := writeToken(path, text); err != nil {
@@ -139,6 +155,26 @@ func (a Admin) ensure(ctx context.Context, requested bool) error {
 		return err
 	}
 	return a.show(path, text)
+}
+
+// acceptRequest writes a pending token for a request, and returns it. It returns "" if the request
+// was withdrawn. It waits for a leader first, because the outcome of the request is unknown from
+// then on: a write without a leader would wait for the next one.
+func (a Admin) acceptRequest(ctx context.Context, pending string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, await.MaxRequestTime)
+	defer cancel()
+	if err := a.Reads.CatchUp(ctx); err != nil {
+		return "", err
+	}
+
+	text := fsm.NewToken()
+	if err := writeToken(pending, text); err != nil {
+		return "", err
+	}
+	if !a.isRequested() {
+		return "", removeToken(pending)
+	}
+	return text, nil
 }
 
 func createAdminToken(text string) *pb.Command {

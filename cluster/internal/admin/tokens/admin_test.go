@@ -165,6 +165,26 @@ func TestARequestedAdminToken(t *testing.T) {
 	})
 }
 
+// The operator gives up while there is no majority, and is told that there is no token.
+func TestAWithdrawnRequestCreatesNoAdminToken(t *testing.T) {
+	withLeader(t, func(t *testing.T, g *leader) {
+		g.majority = make(chan struct{})
+		g.open()
+		g.next()
+
+		check.NoError(t, os.WriteFile(g.path(tokenRequestFile), nil, 0o600))
+		g.wantNone()
+		check.NoError(t, os.Remove(g.path(tokenRequestFile)))
+		_, err := os.Stat(g.path(pendingTokenFile))
+		check.ErrorIs(t, err, fs.ErrNotExist)
+
+		close(g.majority)
+		g.wantNone()
+		_, err = os.Stat(g.path(pendingTokenFile))
+		check.ErrorIs(t, err, fs.ErrNotExist)
+	})
+}
+
 // The node was killed after the requested token was in the log.
 func TestARequestedAdminTokenIsCreatedOnce(t *testing.T) {
 	withLeader(t, func(t *testing.T, g *leader) {
@@ -217,6 +237,22 @@ type leader struct {
 	shown chan string
 	stop  func()
 	log   *parttest.Log
+
+	majority chan struct{} // if not nil, reads wait until it is closed
+}
+
+// CatchUp implements Reader.
+func (g *leader) CatchUp(ctx context.Context) error {
+	if g.majority == nil {
+		return nil
+	}
+
+	select {
+	case <-g.majority:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 func withLeader(t *testing.T, test func(*testing.T, *leader)) {
@@ -266,6 +302,7 @@ func (g *leader) open() {
 			Now:        time.Now,
 			Proposer:   g.log,
 			Writes:     g.log,
+			Reads:      g,
 			Leadership: parttest.LeaderIn(1),
 			Checker:    &Checker{Setting: true},
 			Show: func(text, file string) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 )
@@ -14,11 +15,17 @@ const (
 	// tokenRequestFile asks a running node for a new AdminTokenFile. The node removes it, and
 	// then replaces that file.
 	tokenRequestFile = AdminTokenFile + ".request"
+	// pendingTokenFile exists from before the node proposes a token until it knows the outcome.
+	pendingTokenFile = AdminTokenFile + ".new"
 	tokenPoll        = 100 * time.Millisecond
 )
 
+// ErrTokenUnknown means that the node has taken up a request, and may still create its token.
+var ErrTokenUnknown = errors.New("the node has not confirmed the token, but may still create it")
+
 // RequestAdminToken asks the node that runs in a data directory for a new admin token, and
-// returns it. When ctx ends, it withdraws the request.
+// returns it. When ctx ends, it withdraws the request. Unless the error is then
+// ErrTokenUnknown, the request creates no token.
 func RequestAdminToken(ctx context.Context, dataDir string) (string, error) {
 	dir, err := os.OpenRoot(dataDir) // symbolic links must not lead root outside
 	if err != nil {
@@ -48,10 +55,34 @@ func RequestAdminToken(ctx context.Context, dataDir string) (string, error) {
 		select {
 		case <-time.After(tokenPoll):
 		case <-ctx.Done():
-			dir.Remove(tokenRequestFile) // the node may just have done so
-			return "", errors.New("the node has created no token: it must run, with --auth on and a leader; its log may say more")
+			return withdrawRequest(dir, old)
 		}
 	}
+}
+
+// withdrawRequest removes the request, and finds out how far the node has got with it. It returns
+// the token if that has just replaced the old one. It looks at the files in the order in which
+// the node changes them, so it cannot miss a token.
+func withdrawRequest(dir *os.Root, old string) (string, error) {
+	err := dir.Remove(tokenRequestFile)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", fmt.Errorf("%w: %w", ErrTokenUnknown, err)
+	}
+
+	_, err = dir.Stat(pendingTokenFile)
+	isPending := !errors.Is(err, fs.ErrNotExist)
+
+	token, err := readAdminToken(dir)
+	switch {
+	case err != nil:
+		return "", fmt.Errorf("%w: %w", ErrTokenUnknown, err)
+	case token != old:
+		return token, nil
+	case isPending:
+		return "", fmt.Errorf("%w, and then stores it in %s; see its log, and run this again once the cluster has a leader",
+			ErrTokenUnknown, filepath.Join(dir.Name(), AdminTokenFile))
+	}
+	return "", errors.New("the node has created no token: it must run, with --auth on and a leader; its log may say more")
 }
 
 // readAdminToken returns "" if there is no such file.
