@@ -104,7 +104,7 @@ func TestCodes(t *testing.T) {
 	for _, line := range []string{"codes verify " + fresh, "keyspace stats gifts", "keyspace list"} {
 		wantRun(t, ok, line, accept)
 	}
-	wantRun(t, ok, accept, "redeemable yes")
+	wantRun(t, ok, accept, "redeemable yes", "spent codes may work again")
 	wantRun(t, ok, "codes redeem --reference 6 "+fresh)
 }
 

@@ -100,6 +100,10 @@ success it never saw. Afterwards redo those of your latest successful orders.`,
 		if err == nil && *restricted {
 			warnIfNoTokens(ctx, s)
 		}
+		if err == nil && changes.AcceptLostRedemptions {
+			fmt.Fprintln(s.Stderr, "warning: spent codes may work again, if their redemptions were lost; "+
+				"repeat the redemptions of your latest orders before your shop starts")
+		}
 		return changed, err
 	}))
 
