@@ -190,6 +190,7 @@ func (n *Node) assembleAdmin() {
 		Client:  n.client,
 		Peers:   n.peers,
 		Machine: n.machine,
+		Stable:  n.dir.Stable,
 		Log:     n.log,
 	})
 

@@ -109,6 +109,10 @@ type Stopped = recovery.Stopped
 //	HasWebhooks  bool              there are webhooks, which a recovery pauses
 //	Lost         []string          the nodes that a recovery has left behind, and that have
 //	                               not become members again
+//	Outvoted     bool              it went on when most voters stopped because their states
+//	                               differed from the leader's, so its own is probably wrong
+//	Upgrades     bool              a recovery switches to a newer command set, so older builds
+//	                               cannot run the node afterwards
 type Survivor = recovery.Survivor
 
 // SurvivorMember is a member of the cluster according to the directory. Its fields are:
@@ -121,12 +125,14 @@ type SurvivorMember = recovery.SurvivorMember
 
 // Damage describes what Stopped.Recover repairs in a data directory. Its fields are:
 //
-//	Problem   string  what is damaged
-//	Lossy     bool    acknowledged writes may be lost, so Recover burns keys even on the
-//	                  only member
-//	Nameless  bool    the directory does not say whose it is; it is taken for that of the
-//	                  only member that it knows, but could belong to a removed node
-//	Aside     string  the folder with the replaced files, once Recover has replaced any
+//	Problem       string  what is damaged
+//	Lossy         bool    acknowledged writes may be lost, so Recover burns keys even on the
+//	                      only member
+//	Nameless      bool    the directory does not say whose it is; it is taken for that of the
+//	                      only member that it knows, but could belong to a removed node
+//	Aside         string  the folder with the replaced files, once Recover has replaced any
+//	DivergedFrom  string  the id of a leader whose state differed from this node's, or "";
+//	                      Recover keeps this node's state, and burns keys
 type Damage = recovery.Damage
 
 // OpenStopped opens and locks the data directory in cfg. It only uses the fields DataDir, Disk,

@@ -29,7 +29,8 @@ func (f Floors) EstimateRestore(now, backup *pb.BackupHeader) (RestoreEstimate, 
 
 // KeyspacesAfter returns the key spaces as they will be once the entries are applied. It
 // changes nothing. The entries must follow the applied ones, and it ignores those from a
-// restore on. The caller must not call Apply meanwhile.
+// restore on. Like Apply, it fails with a DivergedError at an entry whose hash differs. The
+// caller must not call Apply meanwhile.
 func (m *Machine) KeyspacesAfter(entries iter.Seq[LogEntry]) (rows []*pb.Keyspace, err error) {
 	trial, err := New(m.db)
 	if err != nil {
@@ -39,9 +40,17 @@ func (m *Machine) KeyspacesAfter(entries iter.Seq[LogEntry]) (rows []*pb.Keyspac
 	defer trial.tx.Batch.Close()
 
 	for e := range entries {
-		if mayRestore(e) { // a restore would replace the state on disk
+		var entry pb.Entry
+		if proto.Unmarshal(e.Data, &entry) != nil {
 			break
 		}
+		if err := trial.compareChains(&entry); err != nil {
+			return nil, fmt.Errorf("log entry %d: %w", e.Index, err)
+		}
+		if completesRestore(&entry) { // that would replace the state on disk
+			break
+		}
+
 		if _, err := trial.applyEntry(e); err != nil {
 			return nil, fmt.Errorf("log entry %d: %w", e.Index, err)
 		}
@@ -59,11 +68,6 @@ func (m *Machine) KeyspacesAfter(entries iter.Seq[LogEntry]) (rows []*pb.Keyspac
 	return rows, trial.tx.Batch.Err()
 }
 
-// mayRestore reports whether an entry completes a restore, or cannot be decoded.
-func mayRestore(e LogEntry) bool {
-	var entry pb.Entry
-	if err := proto.Unmarshal(e.Data, &entry); err != nil {
-		return true
-	}
+func completesRestore(entry *pb.Entry) bool {
 	return slices.ContainsFunc(entry.Commands, func(c *pb.Command) bool { return c.GetRestoreBackup() != nil })
 }

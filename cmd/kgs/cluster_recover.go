@@ -63,6 +63,9 @@ So does any directory whose original still runs.
 If all disks were rolled back to a snapshot, even that of a single node, run this with
 --floor auto --yes before any node starts.
 
+If the followers have stopped because their states differ from the leader's, run this on
+them, and not on the leader. The recovered node keeps its own state and all its entries.
+
 This also repairs the only member of a cluster whose raft log, snapshots or node.json are
 damaged or missing, if its state is intact. It rebuilds a damaged state if the log still
 begins at index 1. The damaged files are kept. If acknowledged changes may be lost, it
@@ -77,7 +80,7 @@ says so, and burns keys as above. A damaged survivor is repaired too.`,
 
 	cmd.Flags().StringVar(&r.dataDir, "data-dir", "", "data `DIR` of the survivor")
 	cmd.Flags().BoolVar(&r.yes, "yes", false, "recover; without it, nothing is changed")
-	cmd.Flags().BoolVar(&r.force, "force", false, "recover even if another member answers")
+	cmd.Flags().BoolVar(&r.force, "force", false, "recover even if another member answers, or this node's state is probably wrong")
 	cmd.Flags().StringVar(&r.knownHost, "known-host", "", "`NAME` that resolves only where the members' names do; if it resolves, members without an address count as stopped, as in Kubernetes and Compose")
 	cmd.Flags().BoolVar(&r.copy, "copy", false, "the directory is a copy: give it a new cluster id, so that it cannot disturb its original")
 	r.floors.Register(cmd)
@@ -102,16 +105,19 @@ type survivorView struct {
 	Recovered bool               `json:"recovered"`
 	Costs     []backup.FloorCost `json:"costs"`
 	Damage    *damageView        `json:"damage,omitempty"`
+	Outvoted  bool               `json:"outvoted,omitempty"`
 	Steps     []string           `json:"next_steps,omitempty"`
 	copy      string             // the new cluster id
 	isCounted bool               // Costs has the figures of the counters, and not estimates
+	upgrades  bool               // see cluster.Survivor
 }
 
 type damageView struct {
-	Problem  string `json:"problem"`
-	Lossy    bool   `json:"changes_may_be_lost"`
-	Nameless bool   `json:"-"`
-	Aside    string `json:"set_aside,omitempty"`
+	Problem      string `json:"problem"`
+	Lossy        bool   `json:"changes_may_be_lost"`
+	Nameless     bool   `json:"-"`
+	Aside        string `json:"set_aside,omitempty"`
+	DivergedFrom string `json:"diverged_from,omitempty"`
 }
 
 type memberView struct {
@@ -148,12 +154,12 @@ func (r *recovery) run(ctx context.Context, s *remote.Session, cfg cluster.Confi
 		view.copy = stopped.DeclareCopy()
 	}
 
-	r.warn(s, view)
 	view.Costs = append([]backup.FloorCost{}, backup.FloorCosts(stopped.FloorCosts(r.floors.Floors))...)
+	r.warn(s, view)
 	if !r.yes {
 		return s.Out.Print(view, view.table)
 	}
-	if err := view.checkMajorityLost(); err != nil && !r.force && !isCopy {
+	if err := cmp.Or(view.checkMajorityLost(), view.checkNotOutvoted()); err != nil && !r.force && !isCopy {
 		return err
 	}
 
@@ -240,6 +246,9 @@ func (v survivorView) checkMajorityLost() (err error) {
 func newSurvivorView(ctx context.Context, web *http.Client, found cluster.Survivor, within time.Duration) survivorView {
 	view := survivorView{Node: found.Node, Cluster: found.Cluster, LastTerm: found.LastTerm, LastIndex: found.LastIndex}
 	view.Damage = (*damageView)(found.Damage)
+	view.Outvoted = found.Outvoted
+	view.upgrades = found.Upgrades
+
 	view.Members = make([]memberView, len(found.Members))
 	var asked sync.WaitGroup
 	for i, m := range found.Members {
@@ -284,7 +293,7 @@ func (m *memberView) probe(ctx context.Context, web *http.Client, within time.Du
 
 	switch err := connect(ctx, m.Cluster, within); {
 	case err == nil:
-		m.State = "answers at its cluster address " + m.Cluster + ": stop it, and compare its last entry"
+		m.State = "answers at its cluster address " + m.Cluster + ": stop it, and compare its last entry if it has data"
 	case !isAbsent(err) || unresolved != nil:
 		m.unnamed = isAbsent(err) || isUnresolved(err)
 		m.State = "cannot be asked: " + display.OneLine(cmp.Or(unresolved, err))
@@ -296,6 +305,9 @@ func (m *memberView) probe(ctx context.Context, web *http.Client, within time.Du
 	}
 }
 
+// notJoinedCheck begins the line of /readyz?verbose that a node without a cluster fails.
+const notJoinedCheck = "[-]cluster "
+
 // describeAnswer describes a member that responds but is not ready.
 func describeAnswer(notReady error) string {
 	switch {
@@ -305,6 +317,8 @@ func describeAnswer(notReady error) string {
 		return "but not in time: with TLS, set the cluster's CA with --ca; otherwise raise --timeout"
 	case errors.As(notReady, new(*url.Error)):
 		return "but not like a kgs node: " + remote.Reason(notReady)
+	case strings.Contains(notReady.Error(), notJoinedCheck):
+		return "but has not joined a cluster: if it is an empty replacement, stop it, and start it after the recovery"
 	}
 	return "and is not ready: stop it, and compare its last entry"
 }
@@ -372,6 +386,10 @@ func (v survivorView) table(t *display.Table) {
 
 	t.Line("")
 	backup.RecoveryWarnings(t, v.Costs)
+	if !v.Recovered && (v.Outvoted || v.hasDiverged()) {
+		v.divergenceText(t)
+		return
+	}
 	if v.Damage != nil {
 		v.repairText(t)
 	}

@@ -11,6 +11,10 @@ import (
 
 // warn tells the admin of consequences that the flags do not name.
 func (r *recovery) warn(s *remote.Session, v survivorView) {
+	if v.upgrades && len(v.Costs) > 0 {
+		fmt.Fprintln(s.Stderr, "warning: a recovery with this build of kgs also upgrades the cluster, so older builds can no longer run it")
+	}
+
 	switch {
 	case v.copy != "" && !r.copy:
 		fmt.Fprintf(s.Stderr, "warning: %s runs with another data directory, so this one is a copy, as with --copy\n", v.Node)
@@ -31,6 +35,9 @@ func (v survivorView) remainingSteps(found cluster.Survivor) []string {
 		steps[0] = fmt.Sprintf("Start %s with addresses of its own. Do not use its keys: its original issues the same ones.", v.Node)
 	} else {
 		steps = append(steps, v.stepsForOthers(found.Lost)...)
+	}
+	if v.upgrades {
+		steps[0] += " Use this build of kgs on every node from now on, because the recovery has upgraded the cluster."
 	}
 
 	for _, name := range found.Redeemable {

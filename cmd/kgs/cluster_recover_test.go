@@ -27,6 +27,9 @@ import (
 func TestRecoveryIsRefusedWhileAMemberAnswers(t *testing.T) {
 	ready := clitest.API(t, map[string]http.HandlerFunc{"GET /readyz": clitest.Answer(200, "ok")})
 	unready := clitest.API(t, map[string]http.HandlerFunc{"GET /readyz": clitest.Answer(503, "not ready")})
+	empty := clitest.API(t, map[string]http.HandlerFunc{
+		"GET /readyz": clitest.Answer(503, "[+]node ok\n[-]cluster not formed, or not joined yet\nnot ready"),
+	})
 	secure := httptest.NewTLSServer(clitest.Answer(200, "ok"))
 	secure.Config.ErrorLog = log.New(io.Discard, "", 0) // hides the errors of handshakes
 	t.Cleanup(secure.Close)
@@ -44,6 +47,7 @@ func TestRecoveryIsRefusedWhileAMemberAnswers(t *testing.T) {
 		"lost before it was known":   {"", nobody, ""},
 		"ready":                      {ready, nobody, "majority without this node"},
 		"not ready":                  {unready, nobody, "stop it"},
+		"an empty replacement":       {empty, nobody, "start it after the recovery"},
 		"a certificate of nobody":    {secure.URL, nobody, "--ca"},
 		"not the protocol":           {strings.Replace(ready, "http:", "https:", 1), nobody, "--force"},
 		"says nothing":               {"http://" + silent.Addr().String(), nobody, "--timeout"},

@@ -13,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/repair"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/snapshots"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/store"
 )
 
@@ -27,6 +28,9 @@ type Damage struct {
 	Nameless bool
 	// Aside is the folder with the replaced files, once Recover has replaced any.
 	Aside string
+	// DivergedFrom is the id of a leader whose hashes in the log differ from those of this node's
+	// state, or "". Recover then keeps this node's state, and burns keys, even on the only member.
+	DivergedFrom string
 }
 
 // damaged is the repair that a Stopped has prepared. It has changed no file yet.
@@ -38,11 +42,20 @@ type damaged struct {
 }
 
 // openOrExamine opens the state and the log. If they, the snapshots or the identity are
-// damaged, it prepares their repair. nameErr is why the identity cannot be read, or nil.
+// damaged, or the state and the log disagree, it prepares their repair. nameErr is why the
+// identity cannot be read, or nil.
 func (s *Stopped) openOrExamine(nameErr error) error {
 	d := s.dir
 	problem := s.openIntact(nameErr)
+
+	var diverged *fsm.DivergedError
+	if problem == nil && d.Pinned != nil {
+		diverged = s.findDivergence()
+	}
+
 	switch {
+	case diverged != nil:
+		problem = diverged
 	case problem == nil && nameErr == nil:
 		if nameErr = s.checkDisk(); nameErr == nil {
 			return nil
@@ -67,6 +80,12 @@ func (s *Stopped) openOrExamine(nameErr error) error {
 		plan:   plan,
 		files:  problem != nil,
 		Damage: Damage{Problem: strings.NewReplacer(raftlog.Advice, "", ": "+identity.ErrNameless.Error(), "", "\n", "; ").Replace(text)},
+	}
+
+	if diverged != nil {
+		if err := s.damage.planWithoutHashes(diverged); err != nil {
+			return err
+		}
 	}
 
 	s.damage.Lossy = problem != nil && plan.Lossy

@@ -118,7 +118,8 @@ func readFloors(ctx context.Context, m Member, id *identity.File) ([]*pb.Floor, 
 	defer closeDir()
 
 	for _, step := range []func() error{d.GuardDisk, d.Open, d.Replay} {
-		if err := step(); err != nil {
+		// A node has issued no keys after the entry at which it diverges, because it stops there.
+		if err := step(); err != nil && !errors.Is(err, fsm.ErrDiverged) {
 			return nil, err
 		}
 	}

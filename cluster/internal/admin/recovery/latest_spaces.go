@@ -1,6 +1,8 @@
 package recovery
 
 import (
+	"iter"
+
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/fsm"
@@ -11,8 +13,17 @@ import (
 // disk may lack many leases that the log has. If a damaged log cannot be applied, the state's
 // key spaces are the best estimate.
 func (s *Stopped) latestSpaces() []*pb.Keyspace {
+	rows, err := s.dir.Machine.KeyspacesAfter(s.unapplied())
+	if err != nil || len(rows) == 0 {
+		return s.spaces
+	}
+	return rows
+}
+
+// unapplied returns the commands that the state lacks, up to the first unreadable entry.
+func (s *Stopped) unapplied() iter.Seq[fsm.LogEntry] {
 	d := s.dir
-	entries := func(yield func(fsm.LogEntry) bool) {
+	return func(yield func(fsm.LogEntry) bool) {
 		for index := d.DB.Applied().Index + 1; index <= s.logEnd; index++ {
 			var entry raft.Log
 			if err := d.Logs.GetLog(index, &entry); err != nil {
@@ -23,12 +34,6 @@ func (s *Stopped) latestSpaces() []*pb.Keyspace {
 			}
 		}
 	}
-
-	rows, err := d.Machine.KeyspacesAfter(entries)
-	if err != nil || len(rows) == 0 {
-		return s.spaces
-	}
-	return rows
 }
 
 // KeyCounts returns the counters that each key space will have once the node has applied its log.

@@ -113,7 +113,10 @@ func (s *Stopped) prepareIdentity() error {
 }
 
 // recoveryEntry returns the encoded entry with the command RecoverCluster. It replays the log
-// first, because the entry names the position and the version of the state.
+// first, because the entry names the index and the hash of the state.
+//
+// The command also switches the cluster to this build's command set. The entry has that version,
+// so that an older build stops at it, instead of switching without the steps of the upgrade.
 func (s *Stopped) recoveryEntry(self raft.Server, floors fsm.Floors) ([]byte, error) {
 	d := s.dir
 	row := &pb.Node{
@@ -141,7 +144,7 @@ func (s *Stopped) recoveryEntry(self raft.Server, floors fsm.Floors) ([]byte, er
 	return proto.Marshal(&pb.Entry{
 		CheckIndex: committed,
 		CheckChain: chain,
-		Version:    max(d.Machine.Version(), fsm.Needs(recovery)),
+		Version:    fsm.Version,
 		Time:       s.settings.Now().UnixMilli(),
 		Node:       s.node,
 		Commands:   []*pb.Command{recovery},
@@ -189,8 +192,12 @@ func (s *Stopped) burns(floors fsm.Floors) bool {
 	case s.damage == nil:
 		return false
 	}
+	if s.damage.Lossy || s.damage.DivergedFrom != "" { // nobody knows which keys were issued
+		return true
+	}
+
 	// A repair that was interrupted may have lifted a fence, and not installed the recovery.
-	return s.damage.Lossy || id != nil && id.Hello().Lineage.Untried
+	return id != nil && id.Hello().Lineage.Untried
 }
 
 // wasJoining reports whether the only member in the log is an earlier node with this id.

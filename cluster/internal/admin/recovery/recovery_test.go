@@ -96,6 +96,7 @@ func TestRecoverLeavesOneMemberInATermThatNoOtherReaches(t *testing.T) {
 		LastTerm:  lastTerm,
 		LastIndex: lastIndex,
 		Members:   []SurvivorMember{{"n1", "n1:1", "http://n1", true}, {"n2", "n2:1", "http://n2", true}},
+		Upgrades:  true,
 	}
 	if got := s.Survivor(); !reflect.DeepEqual(got, want) {
 		t.Errorf("before: got %+v, want %+v", got, want)
@@ -107,6 +108,7 @@ func TestRecoverLeavesOneMemberInATermThatNoOtherReaches(t *testing.T) {
 	want.LastTerm = lastTerm + termLeap
 	want.LastIndex = lastIndex + 2
 	want.Members = want.Members[:1]
+	want.Upgrades = false
 	want.Lost = []string{"n2"}
 	if got := s.Survivor(); !reflect.DeepEqual(got, want) {
 		t.Errorf("after: got %+v, want %+v", got, want)

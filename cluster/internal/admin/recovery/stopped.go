@@ -20,6 +20,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/datadir"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -37,6 +38,7 @@ type Stopped struct {
 	http     map[string]string // HTTP addresses by node
 	spaces   []*pb.Keyspace    // in the state, or created in later log entries
 	webhooks bool              // the state or a later log entry has a webhook
+	commands uint32            // the newest command set in the state or a later log entry
 	term     uint64            // the latest term in which the node has entries or has voted
 	last     raftlog.Position
 	logEnd   uint64 // last index of the snapshot and the log; the state may be ahead of it
@@ -62,6 +64,13 @@ type Survivor struct {
 	Redeemable  []string // the key spaces in which a recovery suspends redeeming
 	HasWebhooks bool     // a recovery pauses them
 	Lost        []string // the nodes that a recovery has left behind, and that are no members again
+
+	// Outvoted means that this node went on when most voters stopped because their states differed
+	// from the leader's. So its own state is probably wrong.
+	Outvoted bool
+	// Upgrades means that the cluster uses an older command set than this build. A recovery
+	// switches to the new one, so older builds cannot run the node afterwards.
+	Upgrades bool
 }
 
 // SurvivorMember is a member of the cluster according to the directory.
@@ -140,6 +149,7 @@ func (s *Stopped) readEntries() error {
 	}
 
 	s.addSpaces(spaces...)
+	s.commands = d.Machine.Version()
 	hooks, _ := d.Machine.Webhooks()
 	s.webhooks = len(hooks) > 0
 	for index := s.last.Index + 1; index <= end; index++ {
@@ -182,6 +192,7 @@ func (s *Stopped) readCommands(data []byte) error {
 		return err
 	}
 
+	s.commands = max(s.commands, entry.Version)
 	for _, c := range entry.Commands {
 		if node := c.GetPutNode().GetNode(); node != nil {
 			s.http[node.Id] = node.Http
@@ -208,7 +219,15 @@ func (s *Stopped) addSpaces(spaces ...*pb.Keyspace) {
 
 // Survivor describes the directory.
 func (s *Stopped) Survivor() Survivor {
-	found := Survivor{Node: s.node, LastTerm: s.last.Term, LastIndex: s.last.Index, HasWebhooks: s.webhooks}
+	found := Survivor{
+		Node:        s.node,
+		LastTerm:    s.last.Term,
+		LastIndex:   s.last.Index,
+		HasWebhooks: s.webhooks,
+		Outvoted:    s.isOutvoted(),
+		Upgrades:    s.commands < fsm.Version,
+	}
+
 	for _, space := range s.spaces {
 		if space.Redeemable && !slices.Contains(found.Redeemable, space.Name) {
 			found.Redeemable = append(found.Redeemable, space.Name)

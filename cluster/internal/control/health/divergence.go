@@ -13,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/rpc"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 	"github.com/kgs-cluster/kgs/fsm"
 )
 
@@ -25,11 +26,13 @@ type DivergenceConfig struct {
 	Client  *rpc.Client
 	Peers   *peers.Poller
 	Machine *fsm.Machine
+	Stable  raft.StableStore
 	Log     hclog.Logger
 }
 
 // Divergence lets the other members report a node whose state differs from the leader's. That
-// node exits long before the next scrape of its own metrics, so it tells them first.
+// node exits long before the next scrape of its own metrics, so it tells them first. If most
+// voters do so, the node that is left is the damaged one. It records that for package recovery.
 //
 // It is a prometheus.Collector, and safe for concurrent use.
 type Divergence struct {
@@ -68,15 +71,45 @@ func (d *Divergence) Announce() {
 
 // Receive handles the call of Announce.
 func (d *Divergence) Receive(_ context.Context, from mux.Identity, _ *emptypb.Empty) (*emptypb.Empty, error) {
+	voters, _ := d.cfg.Peers.Servers(peers.IsVoter) // fails only while the node closes
+	if !d.record(from, voters) {
+		return &emptypb.Empty{}, nil
+	}
+
+	term, err := d.cfg.Stable.GetUint64(raftlog.CurrentTermKey)
+	if err != nil {
+		return nil, err
+	}
+	return &emptypb.Empty{}, d.cfg.Stable.SetUint64(raftlog.OutvotedKey, term)
+}
+
+// record notes the report of a member. It returns whether most voters have now reported.
+func (d *Divergence) record(from mux.Identity, voters []raft.Server) (outvoted bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if from.DiskID == d.diskID(from.NodeID) {
-		if !d.counts(from.NodeID) {
-			d.cfg.Log.Error("a node has stopped because its state differs from the leader's; its log has the details", "node", from.NodeID)
-		}
-		d.reports[from.NodeID] = divergenceReport{from.DiskID, time.Now()}
+	if from.DiskID != d.diskID(from.NodeID) {
+		return false
 	}
-	return &emptypb.Empty{}, nil
+
+	isNew := !d.counts(from.NodeID)
+	d.reports[from.NodeID] = divergenceReport{from.DiskID, time.Now()}
+
+	stopped := 0
+	for _, voter := range voters {
+		if d.counts(string(voter.ID)) {
+			stopped++
+		}
+	}
+	outvoted = stopped > len(voters)/2
+
+	if isNew {
+		d.cfg.Log.Error("a node has stopped because its state differs from the leader's; its log has the details", "node", from.NodeID)
+	}
+	if isNew && outvoted {
+		d.cfg.Log.Error("most voters have stopped because their states differ from this node's, so this one is probably damaged; " +
+			"stop it, and run kgs cluster recover --data-dir DIR on the others")
+	}
+	return outvoted
 }
 
 // HasDiverged reports whether a member has recently stopped because its state differs.

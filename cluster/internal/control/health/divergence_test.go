@@ -24,13 +24,13 @@ func TestHowLongAReportCounts(t *testing.T) {
 				t.Errorf("%s: want %v", when, counts)
 			}
 		}
-		d.Receive(t.Context(), mux.Identity{NodeID: "n2", DiskID: "other"}, nil)
+		d.record(mux.Identity{NodeID: "n2", DiskID: "other"}, nil)
 		want("from another disk", false)
-		d.Receive(t.Context(), mux.Identity{NodeID: "n2", DiskID: parttest.DiskID("n2")}, nil)
+		d.record(mux.Identity{NodeID: "n2", DiskID: parttest.DiskID("n2")}, nil)
 		want("at once", true)
 		time.Sleep(divergenceTTL)
 		want("later", false)
-		d.Receive(t.Context(), mux.Identity{NodeID: "n2", DiskID: parttest.DiskID("n2")}, nil)
+		d.record(mux.Identity{NodeID: "n2", DiskID: parttest.DiskID("n2")}, nil)
 		c.Must(&pb.Command{Op: &pb.Command_RemoveNode{RemoveNode: &pb.RemoveNode{Id: "n2"}}})
 		c.Must(&pb.Command{Op: &pb.Command_PutNode{PutNode: &pb.PutNode{Node: &pb.Node{
 			Id:      "n2",

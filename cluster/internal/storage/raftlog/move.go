@@ -68,7 +68,7 @@ func Move(dir string, room func(bytes int64) error) error {
 }
 
 func copyLog(from Log, to *wal.Log, room func(int64) error) error {
-	for _, key := range [][]byte{CurrentTermKey, VoteTermKey, CommittedKey} {
+	for _, key := range [][]byte{CurrentTermKey, VoteTermKey, CommittedKey, OutvotedKey} {
 		value, err := from.GetUint64(key)
 		if err == nil {
 			err = to.SetUint64(key, value)

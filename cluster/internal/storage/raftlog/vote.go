@@ -18,6 +18,10 @@ var (
 // CommittedKey is the key of the commit index that a node records while there are no writes.
 var CommittedKey = []byte("Committed")
 
+// OutvotedKey is the key of the latest term in which most voters have told this node that they
+// stop, because their states differ from the leader's.
+var OutvotedKey = []byte("Outvoted")
+
 // IsUnset reports whether a stable store has no value for a key. Like raft, it compares the text.
 func IsUnset(err error) bool { return err != nil && err.Error() == "not found" }
 

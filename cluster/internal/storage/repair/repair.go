@@ -112,14 +112,14 @@ func Examine(d Dir) (*Plan, error) {
 	p.Shared = max(rows, len(p.Rows)) > 1
 	p.Lossy = !remains.Ends || complete != remains.Last
 	if p.Lossy || len(p.Members.Servers) > 1 { // with other members, a lost batch may have replaced entries
-		return p, p.dropChecks()
+		return p, p.DropChecks()
 	}
 	return p, nil
 }
 
-// dropChecks removes from the entries the hash of the state before them, which cannot match
-// behind a gap.
-func (p *Plan) dropChecks() error {
+// DropChecks removes from the entries the hash of the state before them. It cannot match behind
+// a gap, or if the leader's state was wrong.
+func (p *Plan) DropChecks() error {
 	last, err := p.Log.LastIndex()
 	for index := p.Base.Index + 1; index <= last && err == nil; index++ {
 		var e raft.Log
