@@ -119,7 +119,7 @@ func (n *Node) StartRestore(ctx context.Context, r io.Reader, request RestoreReq
 
 // Restores returns the latest restore jobs, newest first. Only the first one can be running.
 func (n *Node) Restores(ctx context.Context, level Level) ([]RestoreJob, error) {
-	if err := n.catchUp(ctx, level); err != nil {
+	if err := n.CatchUp(ctx, level); err != nil {
 		return nil, err
 	}
 	return n.restores.Jobs(ctx), nil

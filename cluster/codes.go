@@ -21,7 +21,7 @@ type CodeTerms struct {
 // Codes returns the reader of a redeemable key space, once this node is as up to date as level
 // requires. Get a new reader for each request: it does not know key lengths that are added later.
 func (n *Node) Codes(ctx context.Context, level Level, space string) (fsm.CodeReader, error) {
-	if err := n.catchUp(ctx, level); err != nil {
+	if err := n.CatchUp(ctx, level); err != nil {
 		return nil, err
 	}
 	return n.machine.Codes(space)
@@ -84,7 +84,7 @@ func (n *Node) ChangeCode(ctx context.Context, op *pb.ChangeCode, idem *Idempote
 	// key space may be new, or have grown.
 	code, ok := n.machine.RespellCode(op.Keyspace, op.Code)
 	if !ok || code != op.Code {
-		if err := n.catchUp(ctx, Linearizable); err != nil {
+		if err := n.CatchUp(ctx, Linearizable); err != nil {
 			return nil, Outcome{Err: err}
 		}
 

@@ -21,7 +21,7 @@ func (n *Node) DeleteDomain(ctx context.Context, name string, idem *Idempotency)
 
 // Domains returns the default domain and then the others by name.
 func (n *Node) Domains(ctx context.Context, level Level) ([]*pb.Domain, error) {
-	if err := n.catchUp(ctx, level); err != nil {
+	if err := n.CatchUp(ctx, level); err != nil {
 		return nil, err
 	}
 	return n.machine.Domains()
@@ -40,6 +40,6 @@ func (n *Node) ChangeCertificates(ctx context.Context, op *pb.ChangeCertificates
 // Certificates returns the certificates from an ACME CA, with their private keys. With an
 // error, it returns those that this node has.
 func (n *Node) Certificates(ctx context.Context, level Level) (*fsm.CertificateSet, error) {
-	err := n.catchUp(ctx, level)
+	err := n.CatchUp(ctx, level)
 	return n.machine.Certificates(), err
 }

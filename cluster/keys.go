@@ -145,7 +145,7 @@ func (n *Node) ExcludeKeysWith(ctx context.Context, space string, keys []string,
 
 // Key returns the state of a key. It refuses a redeemable key space with fsm.ErrRedeemable.
 func (n *Node) Key(ctx context.Context, level Level, space, key string) (fsm.KeyState, error) {
-	if err := n.catchUp(ctx, level); err != nil {
+	if err := n.CatchUp(ctx, level); err != nil {
 		return fsm.KeyState{}, err
 	}
 
@@ -160,7 +160,7 @@ func (n *Node) Key(ctx context.Context, level Level, space, key string) (fsm.Key
 // run of positions. The rows are ordered by key length and then by position. They begin with the
 // first row that starts at or after from.
 func (n *Node) KeyRows(ctx context.Context, level Level, used bool, space string, from KeyPlace, limit int) ([]KeyRow, error) {
-	if err := n.catchUp(ctx, level); err != nil {
+	if err := n.CatchUp(ctx, level); err != nil {
 		return nil, err
 	}
 

@@ -23,7 +23,7 @@ func (n *Node) CreateKeyspace(ctx context.Context, r KeyspaceRequest, idem *Idem
 // PreviewKeyspace returns what CreateKeyspace would return, or its error, and changes nothing. New
 // tells whether it would create the key space.
 func (n *Node) PreviewKeyspace(ctx context.Context, r KeyspaceRequest) (CreatedKeyspace, error) {
-	if err := n.catchUp(ctx, Linearizable); err != nil {
+	if err := n.CatchUp(ctx, Linearizable); err != nil {
 		return CreatedKeyspace{}, err
 	}
 
@@ -137,7 +137,7 @@ func (n *Node) Keyspaces(ctx context.Context, level Level) ([]KeyspaceStats, err
 	// Ask the leader about its buffers before reading the key space's rows. In the other order, a
 	// buffer could hold keys of a lease that the rows do not count yet.
 	buffers := keyrequests.LeaderBuffers(ctx, n.router.Current(), n.peers)
-	if err := n.catchUp(ctx, level); err != nil {
+	if err := n.CatchUp(ctx, level); err != nil {
 		return nil, err
 	}
 
@@ -152,7 +152,7 @@ func (n *Node) Keyspaces(ctx context.Context, level Level) ([]KeyspaceStats, err
 func (n *Node) Keyspace(ctx context.Context, level Level, name string) (KeyspaceStats, error) {
 	// Ask about the buffers first, for the same reason as in Keyspaces.
 	buffers := keyrequests.LeaderBuffers(ctx, n.router.Current(), n.peers)
-	if err := n.catchUp(ctx, level); err != nil {
+	if err := n.CatchUp(ctx, level); err != nil {
 		return KeyspaceStats{}, err
 	}
 

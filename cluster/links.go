@@ -139,7 +139,7 @@ func (n *Node) FindLinks(ctx context.Context, keys []string, found func(i int, a
 
 // Links returns a page of links.
 func (n *Node) Links(ctx context.Context, level Level, q fsm.LinkQuery) (LinkPage, error) {
-	if err := n.catchUp(ctx, level); err != nil {
+	if err := n.CatchUp(ctx, level); err != nil {
 		return LinkPage{}, err
 	}
 
@@ -169,7 +169,7 @@ func (n *Node) WatchLinks(ctx context.Context, after fsm.ChangeID) (*fsm.LinkWat
 
 // Tags returns the tags of links in order, starting after the given one.
 func (n *Node) Tags(ctx context.Context, level Level, after string, limit int) ([]string, error) {
-	if err := n.catchUp(ctx, level); err != nil {
+	if err := n.CatchUp(ctx, level); err != nil {
 		return nil, err
 	}
 	return n.machine.Tags(after, limit)
@@ -177,7 +177,7 @@ func (n *Node) Tags(ctx context.Context, level Level, after string, limit int) (
 
 // Counts returns the number of links, and of visits to links that do not exist.
 func (n *Node) Counts(ctx context.Context, level Level) (Counts, error) {
-	if err := n.catchUp(ctx, level); err != nil {
+	if err := n.CatchUp(ctx, level); err != nil {
 		return Counts{}, err
 	}
 	state, err := n.machine.State()
@@ -210,7 +210,7 @@ func (n *Node) TagCounts(ctx context.Context, level Level, q fsm.TagQuery) (page
 // readIndexed calls read, which may need a search index that the cluster builds on demand. If the
 // index is missing, readIndexed starts the build, and repeats the read for up to indexWait.
 func readIndexed[T any](ctx context.Context, n *Node, level Level, read func() (T, error)) (result T, err error) {
-	if err := n.catchUp(ctx, level); err != nil {
+	if err := n.CatchUp(ctx, level); err != nil {
 		return result, err
 	}
 
@@ -254,7 +254,7 @@ func (n *Node) startIndexBuild(ctx context.Context, missing *fsm.IndexError) err
 
 // Retention returns how long the cluster keeps expired links.
 func (n *Node) Retention(ctx context.Context, level Level) (fsm.Retention, error) {
-	err := n.catchUp(ctx, level)
+	err := n.CatchUp(ctx, level)
 	return n.machine.Retention(), err
 }
 

@@ -8,8 +8,10 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 )
 
-// catchUp waits until this node's state is as fresh as the level requires.
-func (n *Node) catchUp(ctx context.Context, level Level) error {
+// CatchUp waits until this node's state is as fresh as the level requires. After Linearizable,
+// [Node.Machine] has every change that was acknowledged before the call. The methods that take a
+// level call it themselves.
+func (n *Node) CatchUp(ctx context.Context, level Level) error {
 	if level == Local {
 		return n.awaitLocal(ctx)
 	}

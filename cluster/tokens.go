@@ -67,7 +67,7 @@ func (n *Node) RevokeToken(ctx context.Context, id string, idem *Idempotency) Ou
 
 // Tokens returns all tokens, the oldest first.
 func (n *Node) Tokens(ctx context.Context, level Level) ([]fsm.IdentifiedToken, error) {
-	if err := n.catchUp(ctx, level); err != nil {
+	if err := n.CatchUp(ctx, level); err != nil {
 		return nil, err
 	}
 	return n.machine.Tokens(), nil

@@ -84,7 +84,7 @@ func (n *Node) TagTotals(ctx context.Context, level Level, domain string, tags [
 
 // UnknownVisits returns the visits to keys without a link in a domain, or in all domains for "".
 func (n *Node) UnknownVisits(ctx context.Context, level Level, domain string) (*pb.Visits, error) {
-	if err := n.catchUp(ctx, level); err != nil {
+	if err := n.CatchUp(ctx, level); err != nil {
 		return nil, err
 	}
 	return n.machine.Misses(domain)
@@ -102,7 +102,7 @@ func (n *Node) CountsHours() error {
 // Visits returns the visits of a link. at is the link's key, which in a case-insensitive key space
 // may be written differently from key.
 func (n *Node) Visits(ctx context.Context, level Level, key string) (at string, visits *pb.Visits, err error) {
-	if err := n.catchUp(ctx, level); err != nil {
+	if err := n.CatchUp(ctx, level); err != nil {
 		return key, nil, err
 	}
 	return n.machine.Visits(key)

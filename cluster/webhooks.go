@@ -28,7 +28,7 @@ func (n *Node) DeleteWebhook(ctx context.Context, id string, idem *Idempotency) 
 // Webhooks returns all webhooks with their secrets, the oldest first. The caller must not
 // modify them.
 func (n *Node) Webhooks(ctx context.Context, level Level) ([]*pb.Webhook, error) {
-	if err := n.catchUp(ctx, level); err != nil {
+	if err := n.CatchUp(ctx, level); err != nil {
 		return nil, err
 	}
 

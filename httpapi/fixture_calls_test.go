@@ -200,6 +200,13 @@ func (n *testNode) UpdateTake(ctx context.Context, op *pb.UpdateTake, idem *clus
 	return n.Node.UpdateTake(ctx, op, idem)
 }
 
+func (n *testNode) CatchUp(ctx context.Context, l cluster.Level) error {
+	if err := n.enter(ctx, "CatchUp", l); err != nil {
+		return err
+	}
+	return n.Node.CatchUp(ctx, l)
+}
+
 func (n *testNode) Codes(ctx context.Context, l cluster.Level, space string) (fsm.CodeReader, error) {
 	if err := n.enter(ctx, "Codes", l, space); err != nil {
 		return nil, err

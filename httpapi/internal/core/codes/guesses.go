@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/core/keys"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/optional"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 )
 
@@ -118,17 +119,13 @@ func (h *Handler) isKnownRedemption(ctx context.Context, r codeRequest) (bool, e
 	}
 
 	// The redemption may have just been made through another node.
-	if err := h.catchUp(ctx, r.keyspace); err != nil {
+	if err := optional.CatchUp(ctx, h.node, cluster.Linearizable); err != nil {
+		return false, err
+	}
+	if _, err := machine.Codes(r.keyspace); err != nil { // a key space without codes is no wrong guess
 		return false, err
 	}
 	return machine.HasRedeemed(r.keyspace, *r.code, r.reference)
-}
-
-// catchUp waits until this node has applied all committed changes, as a linearizable read does.
-// It fails if the key space is not redeemable.
-func (h *Handler) catchUp(ctx context.Context, space string) error {
-	_, err := h.node.Codes(ctx, cluster.Linearizable, space)
-	return err
 }
 
 // wasWrongGuess reports whether a change that ended with err was about a code that was not issued.

@@ -10,6 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/optional"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 )
 
@@ -34,7 +35,7 @@ func (h *Handler) createLinks(ctx context.Context, requests []cluster.CreateRequ
 			outcomes[i].Err = explainKeyspace(m, requests[i].Create, o.Err)
 			continue
 		}
-		if m.Applied() < o.Index && h.catchUpWithLeader(ctx) != nil {
+		if m.Applied() < o.Index && h.catchUpBriefly(ctx) != nil {
 			break // the refusals are still right
 		}
 		outcomes[i].Err = explainAlias(m, fsm.LinkID(requests[i].Create.Domain, requests[i].Create.Alias), o.Err)
@@ -43,14 +44,11 @@ func (h *Handler) createLinks(ctx context.Context, requests []cluster.CreateRequ
 	return outcomes
 }
 
-// catchUpWithLeader waits until this node has applied every write that was acknowledged so far.
-func (h *Handler) catchUpWithLeader(ctx context.Context) error {
+// catchUpBriefly catches up with the leader, unless that takes longer than a response may wait.
+func (h *Handler) catchUpBriefly(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, findTimeout)
 	defer cancel()
-
-	// Every search begins with that wait, and a search for no keys does nothing else.
-	var noKeys []string
-	return h.Node.FindLinks(ctx, noKeys, nil)
+	return optional.CatchUp(ctx, h.Node, cluster.Linearizable)
 }
 
 // explainAlias returns the refusal of an alias, with the reason if no link has it.

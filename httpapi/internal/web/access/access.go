@@ -36,7 +36,6 @@ type Node interface {
 	AuthenticateChange(ctx context.Context, token string) (fsm.Bearer, error)
 	Machine() *fsm.Machine // may be nil
 	Keyspace(ctx context.Context, l cluster.Level, name string) (cluster.KeyspaceStats, error)
-	Codes(ctx context.Context, l cluster.Level, space string) (fsm.CodeReader, error)
 	Remembers(idempotencyKey string) bool
 	DomainSet() *fsm.DomainSet // nil without domains
 	Domains(ctx context.Context, l cluster.Level) ([]*pb.Domain, error)

@@ -11,6 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/optional"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 )
@@ -102,8 +103,7 @@ func (a *Checker) isRestricted(ctx context.Context, c echo.Context, name string)
 		return restricted, err
 	}
 
-	_, err = a.node.Codes(ctx, level, name)
-	if err != nil && !errors.Is(err, fsm.ErrNotRedeemable) && !errors.Is(err, fsm.ErrKeyspaceNotFound) {
+	if err := optional.CatchUp(ctx, a.node, level); err != nil {
 		return false, err
 	}
 
