@@ -37,25 +37,16 @@
 // its context a deadline. Any node accepts any request. Call [Node.Close] before the program exits,
 // so that a leader gives back the keys in its memory and hands over to another node.
 //
-// The example in example_test.go runs three nodes in one process. Package httpapi adds the HTTP
-// API.
-//
-// # Terms
-//
-//   - A key space is a set of keys with one alphabet and format. "" names the default one.
-//   - To take keys is to have them issued. Their receipt lets the caller return unused ones.
-//   - Codes are the keys of a redeemable key space, such as vouchers.
-//   - A link is a short link: a key, and the URL to which it redirects.
-//   - A lease is a log entry that marks many keys as used and gives them to the leader. The leader
-//     keeps them in memory, in its buffer.
-//   - A front end is the code that calls a [Node], such as package httpapi.
+// The example in example_test.go runs three nodes in one process. The code that calls a [Node] is
+// its front end. Package httpapi is one, and adds the HTTP API.
 //
 // # A request for keys
 //
-// [Node.TakeKeys] takes keys from the leader's buffer, and adds a receipt. The request writes
-// nothing to the log: the leader has leased its keys in advance, with one entry that moved many
-// keys to used_keys. Codes, very large requests, and keys that a retry must get again need an
-// entry of their own.
+// A key space is a set of keys with one alphabet and format; "" names the default one.
+// [Node.TakeKeys] issues some of them, with a receipt that lets the caller return unused ones.
+// The request writes nothing to the log: the leader has leased its keys in advance, with one entry
+// that moved many keys to used_keys, and keeps them in a buffer in memory. Codes such as vouchers,
+// very large requests, and keys that a retry must get again need an entry of their own.
 //
 // # A write
 //

@@ -9,8 +9,8 @@
 // # Keys are positions
 //
 // The space of 6-character base62 keys has 56.8 billion keys. As strings they would take about
-// 400 GB on every replica, so kgs never stores them. It stores positions 0, 1, 2, ... and
-// computes the key at a position:
+// 400 GB on every replica, so kgs never stores them. It numbers them 0, 1, 2, ..., and calls the
+// number of a key its position. It stores positions, and computes the key at each:
 //
 //	key(i) = FF1_K(i)
 //

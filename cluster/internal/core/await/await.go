@@ -3,7 +3,7 @@
 // Under load, many requests wait for the same thing, so they share the cost:
 //
 //   - A [Batcher] combines them into one batch, which becomes one log entry or one RPC. A batch
-//     is in flight from when it is sent until it is answered.
+//     is in flight, and occupies a slot, from when it is sent until it is answered.
 //   - [Rounds] answers all waiting readers with one request for a read index, called a round.
 //   - A [SharedTimer] gives them one timer.
 //
@@ -11,15 +11,8 @@
 // apart, that would add up to a round trip to each request. So a few may overlap: they start
 // after a fixed pause, the gap, without waiting for an answer.
 //
-// [Futures] makes sure that nobody waits for a raft that has shut down.
-//
-// Terms:
-//
-//   - A slot is the room for one batch in flight. The overflow is an item that did not fit into a
-//     batch, and begins the next one.
-//   - A future is raft's handle for the answer to a request.
-//   - A verification is raft's VerifyLeader, which a leader calls for a read index: the log index
-//     that a linearizable read must see.
+// A [Claim] tells a caller that gives up whether its request may have had an effect. [Futures]
+// makes sure that nobody waits for a raft that has shut down.
 package await
 
 import (

@@ -6,23 +6,14 @@
 // through elections. An attempt is one try of a request at one leader. The router distinguishes
 // requests that certainly failed from those that may have succeeded.
 //
-// There are two main kinds of request: commands for the log, and takes. A take asks for keys
-// from the leader's buffer, and gets them as grants: runs of consecutive positions in a key
-// space, together with their keys. A call is one request while it is queued or in flight.
+// There are two main kinds of request: commands for the log, and takes, which ask for keys from
+// the leader's buffer. Each goes to a [Ref]: the leader of one term. A caller that gives up before
+// its request is sent knows that it had no effect ([await.Claim]).
 //
-// Calls to another node share RPCs, which the [Server] there answers. A call that must wait for
-// keys would delay all others in its RPC. So in a shared RPC the leader refuses it with
-// failure.ErrWouldWait, and the router sends it again in an RPC for its key space alone.
-//
-// Terms:
-//
-//   - A [Ref] refers to the leader of one term, and its context ends when the leader changes.
-//   - A merged take asks for the keys of several calls at once.
-//   - The claim of a call goes to the sender, or to a caller that gives up first. Such a caller has
-//     withdrawn the call, and knows that it had no effect.
-//   - On the wire, AtOnce marks a shared RPC, and Later stands for failure.ErrWouldWait.
-//   - An origin holds the id and the trace of a request, for the leader's logs and spans.
-//   - A read index is the log index that a linearizable read must see (package reads).
+// Calls to another node share RPCs, which the [Server] there answers, and several takes may be
+// merged into one. A call that must wait for keys would delay all others in its RPC. So in a
+// shared RPC (AtOnce) the leader refuses it with [failure.ErrWouldWait] (Later), and the router
+// sends it again in an RPC for its key space alone.
 package forward
 
 import (

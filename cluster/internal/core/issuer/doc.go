@@ -2,30 +2,14 @@
 // machine, and changes it only through the log.
 //
 // A log entry for each key would be slow. So the leader leases many keys with one entry, keeps
-// them in a buffer for each key space (package keybuf), and hands them out from memory.
+// them in a [keybuf.Buffer] for each key space, and hands them out from memory. When a buffer
+// runs low, the issuer refills it. If unused_keys is short, it first has the log generate more
+// positions, or grow the key space. A key space that can do neither is exhausted.
 //
-// # Terms
+// What these commands do to the tables, and what a sealed lease promises, is in
+// [github.com/kgs-cluster/kgs/fsm/internal/core/keytable].
 //
-// Package keybuf defines position, lease, release, grant, loan, refill and oversize lease. Here, a
-// string named space is the name of a key space, and "" is the default one.
-//
-//   - To generate keys is to add positions to unused_keys, where leases find them.
-//   - A key space is exhausted if it has too few keys left and cannot grow to longer ones.
-//   - A peer is another node, which asks the leader for keys on behalf of its clients.
-//   - A borrower is a caller that may have keys on loan (Enter).
-//   - The leader is paused while it hands over leadership, restores a backup, raises a floor or
-//     retires a key space. It leases no keys and accepts no writes then.
-//   - A sealed lease promises the log that none of its keys is handed out before the leader has
-//     broken the seal with another entry. So the log can prove that a new cluster has never
-//     issued a key, which it must to adopt another cluster's backup (seal.go).
-//   - A jump is the random number of positions that a new leader skips (jump.go).
-//   - A key space that grows has several lengths, each with its own positions and its own row in
-//     the state machine. Its permutation maps the positions of a length to keys.
-//   - A shortage is the error of an exhausted key space, with the number of keys that are left.
-//   - A redeemable key space has codes, such as vouchers. The log issues them, without a buffer.
-//   - An exclusion is a command that keeps certain keys from ever being issued.
-//   - The version is that of the command set, which says what all nodes can apply.
-//   - A barrier is a wait until this node has applied all entries of earlier leaders.
+// In this package, a string named space is the name of a key space, and "" is the default one.
 //
 // # Why no key is issued twice
 //
@@ -59,7 +43,8 @@
 //
 // DrawJump and Open begin a term, and Close ends it. Before a planned end, the caller pauses
 // the leader and calls Release, so that no key is lost. If the node then still leads, Resume
-// continues the term.
+// continues the term. For terms, barriers and pauses, see
+// [github.com/kgs-cluster/kgs/cluster/internal/core/leadership].
 //
 // # Locks
 //

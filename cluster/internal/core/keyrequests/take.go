@@ -2,24 +2,15 @@
 // reached: it takes keys, signs their receipts, and returns and excludes keys. It holds no keys
 // itself. They come from the leader's issuer, or from the log.
 //
-// Usage computes how much of a key space is used, and when it runs out.
+// Most takes are served from the leader's buffer. Those with an idempotency key go through the
+// log, which stores the answer under that key, so that a retry gets the same keys. So do codes,
+// because the log records each batch. Either way the caller, whom its token names as the owner,
+// gets a receipt, which it needs to return keys; see
+// [github.com/kgs-cluster/kgs/fsm/internal/core/receipts].
 //
-// # Terms
+// One command does a limited amount of work, so a large request is split into parts.
 //
-// Package keybuf defines position, lease and grant.
-//
-//   - To take keys is to have them issued. The owner is the caller's name, from its token.
-//   - A receipt is the signed proof that an owner has taken certain positions. The owner needs it
-//     to return keys that it has not used.
-//   - An idempotency key is chosen by the client. The log stores the answer under it, so a retry
-//     gets the same answer and has no second effect.
-//   - Codes are the keys of a redeemable key space, such as vouchers. The log records each batch.
-//   - To exclude a key is to make sure that it is never issued from now on.
-//   - A part is one of the commands of a request that needs several.
-//   - To catch up is to wait until this node has applied what the cluster has committed.
-//   - A key space that grows has several key lengths, each with its own row in the state machine.
-//   - A key is lost if it was in the buffer of a leader that did not return it. It is burned if it
-//     is blocked because a history that the cluster has lost may have issued it.
+// [Usage] says how much of a key space is used, and when it runs out.
 package keyrequests
 
 import (

@@ -8,19 +8,11 @@
 // after a barrier in its own term: an empty log entry that is applied after all earlier ones.
 // At the end of the term, it stops serving and closes its key buffers before anything else.
 //
-// A serving leader can be paused: it issues no keys and accepts no writes, for example while it
-// transfers leadership. It resigns if it is too unhealthy to serve, and it is deposed when raft
-// no longer leads, for whatever reason.
-//
-// Terms:
-//
-//   - The work is what the node does only as the leader, such as filling key buffers ([Work]).
-//   - A term is retired once the deposed leader has finished cleaning up after it, which includes
-//     returning its buffered keys through the new leader.
-//   - A transfer hands leadership to another node on purpose. Raft is stuck if it still refuses
-//     entries long after a transfer has ended.
-//   - A loss is any end of leadership. Raft reports it without a reason, so the code that expects one
-//     stores the reason in advance, for the log and the metric.
+// A serving leader can be paused: it issues no keys and accepts no writes while it transfers
+// leadership to another node, restores a backup, raises a floor or retires a key space. It resigns
+// if it is too unhealthy to serve, and it is deposed when raft no longer leads, for whatever
+// reason. The term is retired once the leader's [Work] has cleaned up, which includes returning
+// the buffered keys through the new leader.
 package leadership
 
 import (

@@ -9,17 +9,6 @@
 // A caller learns one of three things about each command: its result, that it certainly was not
 // proposed, or that its outcome is unknown. In the last case the caller may retry it:
 // [RequestIDs] gives each command an id, by which the state machine executes it only once.
-//
-// Terms:
-//
-//   - The claim of a call goes to the sender, or to a caller that gives up first. Such a caller has
-//     withdrawn the call, and knows that it had no effect.
-//   - A request id is a session, which is a random number, and a sequence number. A command is
-//     finished once it will never be sent again. The state machine keeps a result for retries until
-//     that command and all earlier ones of its session are finished, so a slow command holds back
-//     the results of later ones.
-//   - The version is that of the command set which all members of the cluster understand.
-//   - The gap is the pause after which an entry may follow one that is not committed yet.
 package propose
 
 import (

@@ -124,7 +124,7 @@ func (r *Reader) hasApplied(index uint64) bool {
 }
 
 // StepDown sets the age when this node stops serving as the leader of a term. Its state was
-// current for as long as a majority followed it. That may have ended more than a lease ago: a
+// current for as long as a majority followed it. That may have ended more than raft's lease ago: a
 // leader notices the end of its term late if its disk hangs, its process is paused, or old
 // answers arrive.
 func (r *Reader) StepDown(term uint64) {

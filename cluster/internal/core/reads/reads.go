@@ -8,16 +8,8 @@
 // (ReadIndex). All waiting reads share one round. No clock is involved.
 //
 // A local read does not wait for the leader. The age of the state bounds how old its answer may
-// be (Age). Progress tracks whether a node has caught up since its start.
-//
-// Terms:
-//
-//   - The age is the time since the state was last known to be current, that is, to contain every
-//     committed entry.
-//   - An append is raft's AppendEntries request, which carries the leader's commit index. The
-//     leader marks it as partial if that index may not cover all committed entries.
-//   - A leader serves once it has applied the entries of earlier terms (package leadership).
-//   - The leader's lease is how long it keeps leading without an answer from a majority.
+// be: it is the time since the state was last known to contain every committed entry
+// ([Reader.Age]). [Progress] tracks whether a node has caught up since its start.
 package reads
 
 import (

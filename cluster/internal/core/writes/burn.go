@@ -41,7 +41,7 @@ func (l *Leader) burnsKeys(cmd *pb.Command) bool {
 //
 // The leader pauses, so it issues no keys and accepts no other commands. It returns all buffered
 // keys through the log, and only then proposes the command. Afterwards it starts over as after an
-// election: it waits until it has applied all earlier entries (a barrier), and fills new buffers.
+// election: it passes a barrier (package leadership), and fills new buffers.
 func (l *Leader) ProposePaused(ctx context.Context, cmd *pb.Command) propose.Answer {
 	if !l.Leadership.Pause() {
 		// Another caller has paused the leader, to hand over leadership or to burn keys.

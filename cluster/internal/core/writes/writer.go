@@ -23,21 +23,12 @@
 // idempotency key. The state machine stores its answer under that key, and gives the same
 // answer to a client that retries.
 //
-// Terms:
+// Every command ends in a result, a refusal or an unknown outcome. A client takes a refusal to mean
+// that the command had no effect. So before a front end passes one on, it looks for the stored
+// answer to an earlier attempt (recall.go).
 //
-//   - A key space is a numbered set of keys, and a position is the number of a key in it. A lease
-//     reserves positions through the log, for the leader's buffer or for one client. A grant is a
-//     run of consecutive positions with their keys.
-//   - A jump makes a lease or a batch of codes skip ahead in its key space.
-//   - To burn a key is to block it for good, because somebody may already have it. A restore of a
-//     backup does that, and so does a floor: a position below which no key is issued.
-//   - A refusal is an answer that says no, from the leader or from the state machine. An unknown
-//     outcome means that the command may be in the log.
-//   - To recall an answer is to look up the one that is stored for an earlier attempt.
-//   - A search looks through the existing links for a URL or an alias. One command does only a part
-//     of a long search, and its retries continue it.
-//   - A term is raft's period of one leader. A barrier is an empty log entry that the leader waits
-//     for, so that it knows the outcome of all earlier ones.
+// Commands that burn or exclude keys must not race with the buffers (burn.go, exclude.go). For
+// what they do to the keys, see [github.com/kgs-cluster/kgs/fsm/internal/core/keytable].
 package writes
 
 import (

@@ -12,18 +12,13 @@
 // their old keys were issued. The addition never exhausts a length that has more free keys than
 // the margin. Leases also pass over excluded keys, so the mark rises by their share.
 //
-// A length is the part of a key space whose keys have the same number of characters. A row, a
-// pb.Keyspace, describes one length, and the rows of a key space share its name. The high-water
-// mark of a length is its first position that has not been generated. An alias is a name that a
-// user chose for a link; it occupies a position if it is also a key. A jump is the random distance
-// by which a new leader moves its leases (package jump). Package keytable defines the other terms.
+// A floor is named if it is for one key space, and automatic if the admin asks for a wide margin
+// instead of giving a number. A key space is adopted if another cluster, or entries that this log
+// has lost, may have issued its keys.
 //
-// Package restore applies the marks to the restored state, and package keytable to the current one.
-//
-// A recovery continues a cluster from one surviving node, whose log may lack the last entries. A
-// key space is adopted if another cluster, or such lost entries, may have issued its keys. A floor
-// is named if it is for one key space, and automatic if the admin asks for a wide margin instead
-// of giving a number. An excluded key is one that an admin has forbidden to issue.
+// Package restore applies the marks to the restored state. The current one gets them from
+// [github.com/kgs-cluster/kgs/fsm/internal/core/keytable], which also explains lengths,
+// high-water marks and aliases.
 package burn
 
 import (

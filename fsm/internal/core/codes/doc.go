@@ -6,10 +6,9 @@
 // order id. The function validity decides whether a code can be redeemed, for both
 // [Table.Change] and [Reader.Verify].
 //
-// A key space has one or more lengths: the parts whose codes have the same number of characters.
-// New codes come from the last, longest one. The id of the first one identifies the whole key
-// space, and is called space here. A position is the number of a code within its length, and a
-// run is a range of positions (package keyspace).
+// New codes come from the last length of a key space, which is the longest. The id of the first
+// one identifies the whole key space, and is called space here. For lengths, see
+// [github.com/kgs-cluster/kgs/fsm/internal/core/keytable].
 //
 // A code is issued if its position lies in a run of a take, and it has no blocked word. Only
 // Take writes runs, so nothing that happens to used_keys, such as a floor or a restore, can

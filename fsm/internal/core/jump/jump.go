@@ -14,11 +14,9 @@
 // keys in use stays within n + Range positions of its start, however often it jumps, leases and
 // releases.
 //
-// A position is the number of a key, and a run is a range of positions. A lease takes free
-// positions, so that a leader can issue their keys. A step is a thousandth of the positions, up to
-// a limit, and a full ring has fifty steps. An alias is a name that a user chose for a link, and
-// may occupy a position. A restore blocks all positions below an admin's floor, and a margin of
-// further ones (package burn).
+// A step is a thousandth of the positions, up to a limit, and a full ring has fifty steps. For
+// positions, see [github.com/kgs-cluster/kgs/fsm/keyspace]. For the margins, see
+// [github.com/kgs-cluster/kgs/fsm/internal/core/burn].
 package jump
 
 import "math"

@@ -7,9 +7,8 @@
 //
 // # States of a key
 //
-// A key is identified by its position in the key space's permutation (package keyspace). The
-// tables store runs of positions. A position is in unused_keys, in used_keys, or not generated
-// yet:
+// The tables store runs of positions, which package [keyspace] maps to keys. A position is in
+// unused_keys, in used_keys, or not generated yet:
 //
 //	ungenerated --Generate--> unused --Lease--> used(lease)
 //
@@ -17,53 +16,34 @@
 //	used(lease) --ReturnKeys--> used(returned) --25 hours--> unused  its holder gave it back
 //	ungenerated or unused --alias--> used(alias)
 //
-// # Terms
+// The keys of a key space that have the same number of characters are one of its lengths. Each
+// length has its own permutation and its own positions from 0. They are generated in order, and
+// the first one that has not been is the length's high-water mark.
 //
-//   - A position is the number of a key. A run is a range of consecutive positions.
-//   - A length is the part of a key space whose keys have the same number of characters. Each
-//     has its own permutation, and its own positions from 0.
-//   - To generate a position is to put it into unused_keys for the first time. The high-water
-//     mark of a length is its first position that has not been generated.
-//   - A lease moves a batch of positions to used_keys, and never expires. It fills the leader's
-//     buffer. A direct lease issues its keys to a single request instead: one for codes, or one
-//     whose retry must get the same keys.
-//   - A grant is a run of a lease whose keys may be issued. A lease passes over the others: the
-//     keys that an admin has excluded, and those that contain a blocked word.
-//   - The cursor is the position from which leases search for unused keys. A jump moves it by a
-//     random distance (package jump). The positions that it leaves behind are skipped.
-//   - LeasedTo, in the row of a length, is the first position that no lease or jump has ever
-//     passed. Unlike the cursor, it does not move back when a jump or a lease wraps around.
-//   - The front is the unused run from which the direct leases of one log entry take their keys.
-//     It is kept in memory, and closing it brings unused_keys up to date.
-//   - A sealed lease is one whose keys the leader promises not to hand out until it has broken
-//     the seal with a Release. So a length that has had only sealed leases has issued no key,
-//     although the buffer is full, and a restore may still replace its permutation.
-//   - A receipt is a signed list of the grants that a caller has received (package receipts).
-//   - The quarantine is the time for which a returned key waits until it is unused again.
-//   - To bind a key is to create its link. If the link is outside the default domain, a bound
-//     mark, which is an extra row in the table links, says so and names the domain.
-//   - An alias is a name that a user chose for a link. If it is also a key, to claim it is to
-//     mark its position as used.
-//   - To burn a position is to block it forever, because its key may have been issued without
-//     this log knowing. A floor is a position below which an admin has all keys burned. A
-//     restore or recovery burns up to the floor, or up to the high-water mark plus a margin if
-//     that is higher (package burn). Burned positions have the purpose BLOCKED in used_keys,
-//     which has nothing to do with blocked words.
-//   - The tally is the statistics of a key space (package tally). It counts an excluded position
-//     as ahead while it is not in used_keys, because leases have yet to pass over it.
-//   - The buffer is the leased keys that the leader keeps in memory to hand out. To release keys
-//     is to give them back from there; a late release comes from a deposed leader. Keys that stay
-//     in the buffer of an earlier leader count as lost.
-//   - To exclude a key is to forbid that it is ever issued, for example because another system has
-//     issued it.
-//   - A recovery continues a cluster from one surviving node, whose log may lack the last entries
-//     (package lostlog). A lost twin is an identical key space that such entries may have created.
-//   - A watched run is a leased run with a bitmap in memory of the keys that have had a link.
-//   - A proof is a verified receipt, from which short receipts for some of its keys are made.
-//   - Folding converts a key of a case-insensitive key space to its canonical spelling.
-//   - An entry is one record of the replicated log, with one or more commands. A refusal is the
-//     result of a command that is rejected. A budget limits the work of an entry or a command,
-//     because other writes wait for it.
+// # Leases
+//
+// A lease moves a batch of positions to used_keys, and never expires. It searches from a cursor,
+// which a new leader moves with a [jump]. It passes over the keys that an admin has excluded and
+// those with a blocked word. The remaining runs are its grants, whose keys may be issued.
+//
+// Most leases fill the leader's buffer in memory. A release gives back what the leader has not
+// handed out; it is late if it comes from a deposed leader. Keys that stay in the buffer of an
+// earlier leader count as lost. A direct lease issues its keys to a single request instead: one
+// for codes, or one whose retry must get the same keys.
+//
+// A leader may seal a lease: it promises to hand out none of the keys until it has broken the seal
+// with a release. So a length that has had only sealed leases has issued no key, although the
+// buffer is full, and a restore may still replace its permutation.
+//
+// # After a key is issued
+//
+// Its holder can bind it, which creates its link, or return it with a receipt ([receipts]). A
+// returned key waits in quarantine until it is unused again. An alias is a name that a user chose
+// for a link. If it is also a key, the entry that creates the link claims its position.
+//
+// If the log may have lost entries ([lostlog]), package [burn] decides which positions must never
+// be issued. In used_keys they have the purpose BLOCKED, which has nothing to do with blocked
+// words. Package [tally] counts the keys in all these states.
 //
 // # Types
 //

@@ -2,9 +2,9 @@
 // a receipt is to encode it and authenticate it with a MAC under the cluster's secret. To open it
 // is to verify and decode it.
 //
-// A receipt lists positions, which are the numbers of keys (package keyspace), together with the
-// leases that took them from the unused keys. A caller presents it to return keys, or to create
-// links under them.
+// A receipt lists positions ([github.com/kgs-cluster/kgs/fsm/keyspace]), together with the leases
+// that took them from the unused keys. A caller presents it to return keys, or to create links
+// under them.
 //
 // The methods that sign are called Seal, SealOwned and SealFor, because package fsm has published
 // these names. They have nothing to do with the seal of a lease (package keytable).

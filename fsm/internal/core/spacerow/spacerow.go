@@ -2,13 +2,11 @@
 //
 // A key space has one row for each length of its keys. The rows share its name, and their ids
 // grow with the length. The first row has the counts for the whole key space, and the last one
-// its settings. Package keytable defines the terms, such as high-water mark, claim and seal.
+// its settings. For lengths, high-water marks, claims and seals, see
+// [github.com/kgs-cluster/kgs/fsm/internal/core/keytable].
 //
-// A position is the number of a key within its length, and the secret permutation maps positions
-// to keys. A key space grows by adding a length. A redeemable one holds vouchers. A standalone one
-// has no links, and so may share keys with others. A retired one issues no keys. To fold a key is
-// to give it its canonical case, and to respell it is to correct look-alike characters that a
-// person has typed.
+// The row also says how a typed key is read. To fold a key is to give it its canonical case, and
+// to respell it is to correct look-alike characters.
 package spacerow
 
 import (

@@ -7,12 +7,8 @@
 // positions are issued. So the counts add up to the size by construction, and data from before
 // the tally only makes the issued keys an upper bound.
 //
-// A length is the part of a key space whose keys have the same number of characters, and a
-// position is the number of a key in it. Buffered keys wait in the leader's memory, and are lost
-// if it does not give them back. Burned keys are given up because they may have been issued
-// unrecorded. Leases pass over excluded keys, which an admin has forbidden, and blocked ones,
-// which contain a blocked word. A sample is the number of keys consumed until the start of a
-// period of six hours.
+// The rate comes from samples: the number of keys consumed until the start of each period of six
+// hours. For the states of a key, see [github.com/kgs-cluster/kgs/fsm/internal/core/keytable].
 package tally
 
 import (
