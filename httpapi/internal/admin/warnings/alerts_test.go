@@ -93,6 +93,7 @@ func TestWarningsHaveTheThresholdsOfAlerts(t *testing.T) {
 		{keysNearlyExhausted, `kgs_keys_free_ratio{job="kgs"} < %v`, nearlyExhaustedShare},
 		{keysNearlyExhausted, `kgs_keys_exhaustion_seconds{job="kgs"} < %v * 86400`, int(minForecast / day)},
 		{keysNearlyExhausted, `(kgs_keys_left / kgs_keys_exhaustion_seconds) < %v`, minUse.Seconds()},
+		{keysNearlyExhausted, `> %v * kgs_keys_exhaustion_seconds offset 1d`, maxForecastGrowth},
 		{backupOld, `> %v * 86400`, int(maxBackupAge / day)},
 		{certificateEnds, `- time() < %v * 86400`, int(renewBefore / day)},
 		{webhookBehind, `== 1) > %v`, maxBacklogAge.Seconds()},

@@ -16,6 +16,8 @@ const (
 	// minUse is how long a key space must be in use before its forecast counts. A large first take
 	// makes it far too short.
 	minUse = day
+	// maxForecastGrowth is the factor by which a forecast that counts may have grown in a day.
+	maxForecastGrowth = 1.1
 )
 
 func (l *List) checkKeyspaces(f Facts) {
@@ -48,7 +50,7 @@ func (l *List) checkKeysLeft(space cluster.KeyspaceStats, now time.Time) {
 	switch share := float64(space.Left) / float64(space.Size); {
 	case share < nearlyExhaustedShare:
 		w.Name = keysNearlyExhausted
-	case runsOutSoon(space):
+	case runsOutSoon(space, now):
 		w.Name = keysNearlyExhausted
 		w.Message += fmt.Sprintf(", enough for less than %d days", max(space.Exhausted/day+1, 2))
 	case share <= lowShare:
@@ -71,11 +73,40 @@ func (l *List) checkKeysLeft(space cluster.KeyspaceStats, now time.Time) {
 }
 
 // runsOutSoon reports whether a forecast that deserves trust is too short.
-func runsOutSoon(space cluster.KeyspaceStats) bool {
+func runsOutSoon(space cluster.KeyspaceStats, now time.Time) bool {
 	if space.Exhausted == 0 || space.Exhausted >= minForecast {
 		return false
 	}
 
 	consumed := space.Size - space.Left - space.Burned - space.Excluded
-	return float64(consumed) >= space.Rate*minUse.Seconds()
+	return float64(consumed) >= space.Rate*minUse.Seconds() && !isForecastGrowing(space, now)
+}
+
+// isForecastGrowing reports whether a new key space still recovers from a large first take. The
+// history shows yesterday's forecast only if it has all the use of the key space.
+func isForecastGrowing(space cluster.KeyspaceStats, now time.Time) bool {
+	// "Yesterday" is the start of the first period of the last 24 hours.
+	yesterday := now
+	var before, since float64
+	for _, period := range space.History {
+		start := time.UnixMilli(period.Start)
+		if now.Sub(start) > day {
+			before += float64(period.Keys)
+			continue
+		}
+
+		since += float64(period.Keys)
+		if start.Before(yesterday) {
+			yesterday = start
+		}
+	}
+
+	consumed := space.Issued + space.Lost + space.BlockedKeys + space.Aliases
+	if before == 0 || before+since < float64(consumed) {
+		return false
+	}
+
+	secondsOfUse := (before+since)/space.Rate - now.Sub(yesterday).Seconds()
+	formerForecast := (float64(space.Left) + since) / before * secondsOfUse
+	return space.Exhausted.Seconds() > maxForecastGrowth*formerForecast
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/domains"
@@ -170,6 +171,41 @@ func TestKeyspaces(t *testing.T) {
 		}, "KgsRedemptionsLost pins"},
 		{"it cannot grow", func(w *world) { w.pins.Left, w.pins.GrowthBlocked = 200, "too long" }, "KgsKeysLow pins"},
 		{"suspended redemptions", func(w *world) { w.pins.Codes = &pb.CodeSpace{RedemptionsLost: true} }, "KgsRedemptionsLost pins"},
+	})
+}
+
+// use gives a key space of a million keys a history that ends now, in periods of six hours. earlier
+// keys were issued before it.
+func use(earlier uint64, periods ...uint64) func(*world) {
+	const length = 6 * time.Hour
+	return func(w *world) {
+		space := w.pins
+		for i, keys := range periods {
+			start := now.Add(-time.Duration(len(periods)-i) * length)
+			space.History = append(space.History, fsm.KeyPeriod{Start: start.UnixMilli(), Keys: keys})
+			space.Issued += keys
+		}
+		space.Rate = float64(space.Issued) / (float64(len(periods)) * length.Seconds())
+
+		space.Size = 1e6
+		space.Issued += earlier
+		space.Left = space.Size - space.Issued
+		space.Exhausted = time.Duration(float64(space.Left)/space.Rate) * time.Second
+	}
+}
+
+func TestForecast(t *testing.T) {
+	steady := func(keys uint64, periods int) []uint64 { return slices.Repeat([]uint64{keys}, periods) }
+	launch := func(periods int) []uint64 { return append([]uint64{500_000}, steady(0, periods-1)...) }
+	weekdays := append(steady(15_000, 20), steady(0, 8)...)
+
+	checkCases(t, []findCase{
+		{"the first day", use(0, steady(20_000, 3)...), ""},
+		{"the second day", use(0, steady(20_000, 5)...), "KgsKeysNearlyExhausted pins"},
+		{"enough for 31 days", use(0, steady(7500, 8)...), ""},
+		{"a day after a large first take", use(0, launch(5)...), ""},
+		{"a week after it", use(0, launch(28)...), ""},
+		{"a weekend is no relief", use(300_000, weekdays...), "KgsKeysNearlyExhausted pins"},
 	})
 }
 
