@@ -153,9 +153,12 @@ class Client:
         Texts that are no keys are only counted, so look at `invalid`. Each request has up to 10,000 keys and its own
         timeout. After an error, repeat the call.
         """
+        # An older node refuses these fields even if they are false.
+        choices = {"revoke_issued": revoke_issued or None, "dry_run": dry_run or None}
+
         total = Exclusion(keyspace or "")
         for part in split_keys(keys):
-            body = _given(keyspace=keyspace or None, keys=part, revoke_issued=revoke_issued or None, dry_run=dry_run or None)
+            body = _given(keyspace=keyspace or None, keys=part, **choices)
             try:
                 add_exclusion(total, self._change("POST", "/v1/keys/exclude", body, None, ["known"], decode_exclusion))
             except KgsError as error:

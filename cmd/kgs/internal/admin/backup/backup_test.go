@@ -133,12 +133,12 @@ func TestSnapshotRestore(t *testing.T) {
 		sent, query, key = string(body), r.URL.RawQuery, r.Header.Get("Idempotency-Key")
 		clitest.Answer(status, answer)(w, r)
 	},
-		"GET /v1/cluster/snapshot":  headerAnswer(t, func(*cluster.BackupHeader) {}),
-		"GET /v1/keyspaces/default": clitest.Answer(200, `{"name":"default","burned":100,"left":7}`),
+		"GET /v1/cluster/snapshot": headerAnswer(t, func(*cluster.BackupHeader) {}),
+		"GET /v1/keyspaces":        clitest.Answer(200, `{"keyspaces":[{"name":"default","burned":60,"left":5}]}`),
 	})
 	kgs.CheckOutput(t, url, []string{"snapshot", "restore", goldenBackup},
 		"restored    at log index 15\nbackup      cluster c, log index 5, "+display.Time(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC))+
-			"\nlinks       3\nlinks lost  1\nkey space   default: 100 keys burned, new ones from position 120 on, 7 left\n", answer+"\n")
+			"\nlinks       3\nlinks lost  1\nkey space   default: 60 keys burned, new ones from position 120 on, 5 left\n", answer+"\n")
 	if sent != string(golden(t)) || query != "" || len(key) < 20 {
 		t.Errorf("%d bytes sent, query %q, key %q", len(sent), query, key)
 	}

@@ -14,32 +14,32 @@ import (
 
 // useCounters replaces the figures of a restore with the counters of its key spaces. The result of
 // a restore counts positions, so it calls the keys that were issued since the backup burned, and
-// excluded keys left. The counters cover all lengths of a key space, so the last one gets them.
+// excluded keys left. The counters cover all lengths, so only the last one of a key space is printed.
 //
-// The restore has succeeded even if the counters cannot be read, so that is only a warning.
+// It leaves JSON alone, which is always the answer of the API. The restore has succeeded even if
+// the counters cannot be read, so that is only a warning.
 func useCounters(ctx context.Context, s *remote.Session, done *client.Restored) {
+	if s.Out.JSON || len(done.Keyspaces) == 0 {
+		return
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-
-	counted := slices.Clone(done.Keyspaces)
-	for i := range counted {
-		k := &counted[i]
-		k.Burned = 0
-		k.Left = 0
-		if !isLastLength(counted, i) {
-			continue
-		}
-
-		space, err := s.Keyspace(ctx, k.Name)
-		if err != nil {
-			fmt.Fprintf(s.Stderr, "warning: cannot read the counters, so the burned keys include issued ones, and those left excluded ones: %s\n",
-				display.OneLine(err))
-			return
-		}
-		k.Burned = space.Burned
-		k.Left = space.Left
+	spaces, err := s.AllKeyspaces(ctx)
+	if err != nil {
+		fmt.Fprintf(s.Stderr, "warning: cannot read the counters, so the figures below count issued keys as burned, and excluded ones as left: %s\n",
+			display.OneLine(err))
+		return
 	}
-	done.Keyspaces = counted
+
+	for _, space := range spaces {
+		for i := range done.Keyspaces {
+			if k := &done.Keyspaces[i]; k.Name == space.Name {
+				k.Burned = space.Burned
+				k.Left = space.Left
+			}
+		}
+	}
 }
 
 // isLastLength reports whether all[i] is the last length of its key space.
