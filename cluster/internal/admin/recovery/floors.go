@@ -33,7 +33,7 @@ const sendTimeout = 10 * time.Second
 // nothing unless the node has yielded, or if an earlier call has succeeded.
 func SendFloors(ctx context.Context, m Member) error {
 	if err := sendFloors(ctx, m); err != nil {
-		return fmt.Errorf("the other side can issue keys of %s again, because it has not burned them: %w", m.Dir.Node, err)
+		return fmt.Errorf("the other side can issue keys of %s again, because not all are burned: %w", m.Dir.Node, err)
 	}
 	return nil
 }
