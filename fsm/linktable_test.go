@@ -119,7 +119,7 @@ func TestCreateLinkWithGeneratedKey(t *testing.T) {
 			Lease:    id,
 		}}))
 	}
-	d.refused(pb.Code_INVALID, cmd(&pb.CreateLink{Link: &pb.Link{}}))
+	d.refused(pb.Code_GENERATED_KEY_BOUND, cmd(&pb.CreateLink{Link: &pb.Link{}})) // the leader retries with a key
 }
 
 // Commands see the changes that earlier commands of the same entry have made to a lease.

@@ -41,6 +41,8 @@ var nodeErrors = []struct {
 	{"fsm.ErrNotRedeemable", fsm.ErrNotRedeemable, 409, "not_redeemable"},
 	{"fsm.ErrRedeemable", fsm.ErrRedeemable, 409, "keyspace_redeemable"},
 	{"fsm.ErrStandalone", fsm.ErrStandalone, 409, "keyspace_standalone"},
+	{"fsm.ErrKeyspaceRetired", fsm.ErrKeyspaceRetired, 409, "keyspace_retired"},
+	{"fsm.ErrKeyspaceInUse", fsm.ErrKeyspaceInUse, 409, "keyspace_in_use"},
 	{"cluster.ErrNoLeader", cluster.ErrNoLeader, 503, "no_leader"},
 	{"cluster.ErrNotLeader", cluster.ErrNotLeader, 503, "no_leader"},
 	{"cluster.ErrBusy", cluster.ErrBusy, 503, "busy"},

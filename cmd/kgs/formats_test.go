@@ -68,7 +68,7 @@ var printing = map[string]struct{ args, route string }{
 	"kgs codes undo":              {"c --reference r --keyspace v", "POST /v1/codes/undo"},
 	"kgs codes revoke":            {"c --keyspace v", "POST /v1/codes/revoke"},
 	"kgs codes update":            {"--take 1 --ttl 1h --keyspace v", "PATCH /v1/keyspaces/{name}/takes/{id}"},
-	"kgs keyspace list":           {"", "GET /v1/keyspaces"},
+	"kgs keyspace list":           {"--all", "GET /v1/keyspaces"},
 	"kgs keyspace create":         {"v --alphabet digits --length 8", "POST /v1/keyspaces"},
 	"kgs keyspace update":         {"d --grow", "PATCH /v1/keyspaces/{name}"},
 	"kgs keyspace stats":          {"", "GET /v1/keyspaces/{name}"},

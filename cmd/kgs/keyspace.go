@@ -83,7 +83,8 @@ redeemed. So first redo the lost revocations, stop your shop, and undo the redem
 success it never saw. Afterwards redo those of your latest successful orders.`,
 		Example: `  kgs keyspace update default --grow=false
   kgs keyspace update default --require-receipt
-  kgs keyspace update spring-sale --retired`,
+  kgs keyspace update pins --retired
+  kgs keyspace update pins --retired=false`,
 		Args:              cli.Args("NAME"),
 		ValidArgsFunction: f.CompleteFirst(completeAllKeyspaces),
 	}
