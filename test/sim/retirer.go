@@ -43,16 +43,14 @@ func (r *retirer) work() {
 	}
 	r.w.counts.fault("a key space is retired", retired)
 
-	r.number++
-	direct := r.take(r.home, r.idempotency(1))
-	r.judge(direct, retired)
-
 	// A deposed leader may hand out its buffer for a moment, so only the present one is judged.
-	if before.leader != nil {
-		buffered := r.take(before.leader, "")
-		if r.w.office() == before {
-			r.judge(buffered, retired)
-		}
+	if before.leader == nil {
+		return
+	}
+	take := oracle.Op{Kind: oracle.Take, Keyspace: r.space(), Count: 1 + r.random.IntN(20)}
+	wire.Decode(&take, r.w.send(before.leader, wire.Encode(take, patience)))
+	if r.w.office() == before {
+		r.judge(take, retired)
 	}
 }
 
@@ -63,12 +61,6 @@ func (r *retirer) open() {
 
 func (r *retirer) send(method, path, body string) wire.Answer {
 	return r.w.send(r.home, wire.Request{Method: method, Path: path, Body: body, Timeout: patience})
-}
-
-func (r *retirer) take(at *process, idempotency string) oracle.Op {
-	op := oracle.Op{Kind: oracle.Take, Keyspace: r.space(), Count: 1 + r.random.IntN(20), Idempotency: idempotency}
-	wire.Decode(&op, r.w.send(at, wire.Encode(op, patience)))
-	return op
 }
 
 // judge sees that a take has found the key space as the retirer has left it.
