@@ -41,6 +41,9 @@ func TestMistakesAtARealNode(t *testing.T) {
 	got := kgs.Run(t, "", "health", "--addr", "https://"+clusterPort)
 	clitest.CheckOneLine(t, got.Stderr, "cluster port", "--http-addr")
 	wantRun(t, cli.ExitOK, "keys take --addr "+clusterPort+","+node.URL)
+
+	httpPort := strings.TrimPrefix(node.URL, "http://")
+	wantRun(t, cli.ExitServer, "cluster join n2 "+httpPort+" --addr "+node.URL, httpPort+" is not a cluster port; use")
 }
 
 func TestErrorWithoutMajority(t *testing.T) {
@@ -63,4 +66,9 @@ func TestHealthNamesAllFailures(t *testing.T) {
 	got := kgs.Run(t, "", "health", "--timeout", "1m", "--addr", strings.Join([]string{one, ready, full, two}, ","))
 	check.Equal(t, got.Stderr, "kgs health: "+one+" and "+two+" are not ready: connection refused; "+
 		full+" is not ready: [-]disk 3 MiB left\n")
+}
+
+func TestHealthBlamesOnlyTheMissingLeader(t *testing.T) {
+	check.Equal(t, failedChecks("[+]node ok, [-]leader none, [-]caught-up old, because of this, not ready"), "[-]leader none")
+	check.Equal(t, failedChecks("[+]leader ok, [-]caught-up old, because of this, not ready"), "[-]caught-up old, because of this")
 }

@@ -98,10 +98,17 @@ func (e notReadyError) Unwrap() []error {
 	return slices.DeleteFunc(slices.Clone(e.faults), func(err error) bool { return err == nil })
 }
 
-var passedCheck = regexp.MustCompile(`\[\+\]\S+ ok, `)
+// checkInReport matches the start of a check in a report of /readyz?verbose.
+var checkInReport = regexp.MustCompile(`, (\[[+-]\])`)
 
-// failedChecks returns a report of /readyz?verbose without the checks that have passed, and
-// without its verdict.
+// failedChecks returns the checks of a report that say why a node is not ready. Without a leader,
+// the node cannot catch up, so that check would only mislead.
 func failedChecks(report string) string {
-	return strings.TrimSuffix(passedCheck.ReplaceAllString(report, ""), ", not ready")
+	lines := checkInReport.ReplaceAllString(strings.TrimSuffix(report, ", not ready"), "\n$1")
+	hasLeader := !strings.Contains(report, "[-]leader ")
+
+	failed := slices.DeleteFunc(strings.Split(lines, "\n"), func(check string) bool {
+		return strings.HasPrefix(check, "[+]") || !hasLeader && strings.HasPrefix(check, "[-]caught-up ")
+	})
+	return strings.Join(failed, ", ")
 }

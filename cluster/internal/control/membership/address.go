@@ -11,6 +11,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/control/lifecycle"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
@@ -36,6 +37,8 @@ func (m *Manager) probeJoiner(ctx context.Context, r *clusterpb.JoinRequest) err
 	switch {
 	case ctx.Err() != nil:
 		return fmt.Errorf("%w: %s has not answered yet", failure.ErrBusy, r.Cluster)
+	case mux.IsOtherProtocol(err):
+		return fmt.Errorf("%w: %s is not a cluster port; use the port of %s's --cluster-addr, not its HTTP port", failure.ErrRefused, r.Cluster, r.Id)
 	case err != nil:
 		return fmt.Errorf("%w: %s at %s does not answer (%s); %s", failure.ErrRefused, r.Id, r.Cluster, peers.Cause(err), fix)
 	case r.Listens && (status.Node != r.Id || status.Disk != r.Disk):

@@ -57,6 +57,10 @@ func (e *RefusedError) Unwrap() error { return e.Err }
 
 var errNotKGS = errors.New("the other side does not speak the protocol of kgs nodes")
 
+// IsOtherProtocol reports whether a dial has reached something other than a cluster port, such as
+// the HTTP port of a node.
+func IsOtherProtocol(err error) bool { return errors.Is(err, errNotKGS) }
+
 // offerHandshake is the dialer's side of the handshake. conn has a deadline, which is removed
 // on success.
 func (m *Mux) offerHandshake(conn net.Conn, kind Kind, wanted, addr string) (identity.Handshake, error) {

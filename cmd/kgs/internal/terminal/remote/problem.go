@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync/atomic"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
@@ -43,9 +44,11 @@ func problemOf(err error) problem {
 	case cli.IsUnknown(err):
 		p.Code = client.CodeOutcomeUnknown
 		p.Title = "The outcome of the request is unknown"
+		p.Detail = strings.Replace(p.Detail, client.ErrOutcomeUnknown.Error()+": ", "", 1)
 	case !fromNode && (isRefusal || errors.Is(err, client.ErrUnreachable)):
 		p.Code = codeUnreachable
 		p.Title = "No node could be reached"
+		p.Detail = strings.Replace(p.Detail, client.ErrUnreachable.Error()+": ", "", 1)
 	default:
 		p.Code = codeFailed
 		p.Title = "The command failed"
