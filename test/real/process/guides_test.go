@@ -41,8 +41,24 @@ func TestGuideKeys(t *testing.T) {
 
 func TestGuideVouchers(t *testing.T) {
 	t.Parallel()
-	guide{page: "docs/guides/vouchers.md", varies: []string{`G-[0-9A-Z]{13}\b`}}.run(t)
+	guide{
+		page:    "docs/guides/vouchers.md",
+		varies:  []string{`G-[0-9A-Z]{13}\b`},
+		prelude: losesFirstAnswer,
+		replace: []string{"bin/kgs codes redeem", "loses_first_answer bin/kgs codes redeem"},
+	}.run(t)
 }
+
+// losesFirstAnswer runs a command, but reports an unknown outcome the first time for each command
+// line. So the winner of a race only learns that it has won if it retries with the same reference.
+const losesFirstAnswer = `
+loses_first_answer() {
+	mkdir "$TMPDIR/$(echo "$*" | tr -c 'A-Za-z0-9' _)" 2>/dev/null || { "$@"; return; }
+	"$@" >/dev/null
+	echo '{"code":"outcome_unknown"}'
+	return 3
+}
+`
 
 func TestGuideMovingIn(t *testing.T) {
 	t.Parallel()
