@@ -257,10 +257,12 @@ func (r *excludeRun) send(ctx context.Context, keys []string) (client.Exclusion,
 	ctx, cancel := context.WithTimeout(ctx, r.options.timeout)
 	defer cancel()
 
+	var outcome error // of all attempts so far
 	for {
 		result, err := r.sendOnce(ctx, keys)
+		outcome = remote.KeepUnknown(outcome, err)
 		if !isTransient(err) || !interrupt.Sleep(ctx, excludeRetryPause) {
-			return result, err
+			return result, outcome
 		}
 	}
 }

@@ -69,6 +69,12 @@ func TestLostAnswerHasItsOwnExitCode(t *testing.T) {
 	}
 }
 
+// The command repeats the request itself, and the node refuses that attempt.
+func TestExclusionStaysUnknown(t *testing.T) {
+	line := "keys exclude " + clitest.WriteFile(t, "9KrSOU\n") + " --addr " + losesOnce(t)
+	wantRun(t, cli.ExitUnknown, line, "is unknown")
+}
+
 func TestRefusalIsAProblem(t *testing.T) {
 	url := clitest.API(t, map[string]http.HandlerFunc{"/": clitest.Answer(403, `{"status":403,"code":"forbidden"}`)})
 	for _, line := range append(changingCommands, "links get a", "status") {
