@@ -50,14 +50,14 @@ func TestRareAnswers(t *testing.T) {
 
 	// Nothing offers a pause until the last node knows it.
 	p.intercept(`if (url.includes("cluster/watch")) {
-		const status = JSON.stringify({ ...await (await node("../v1/cluster")).json(), commands: 10 });
+		const status = JSON.stringify({ ...await (await node("../v1/cluster")).json(), commands: 10, warnings: [{ name: "KgsMixedVersions", message: "the nodes run two releases" }] });
 		return new Response(new ReadableStream({ start(body) {
 			body.enqueue(new TextEncoder().encode("event: cluster\ndata: " + status + "\n\n"));
 			options.signal.onabort = () => body.close();
 		} }));
 	}`)
 	p.reread()
-	p.shows("#health", "Upgrading")
+	p.shows("#health", "1 warning")
 	p.click(`[aria-label="Actions for first"]`)
 	p.lists("#menu button", "Visits and QR code|Copy short link|Edit|Redirect rules|Delete")
 	p.choose("#menu", "Delete")

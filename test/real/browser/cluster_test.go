@@ -23,6 +23,8 @@ func TestCluster(t *testing.T) {
 	p.shows("#health[data-state=good]", "Healthy")
 	p.click("#health")
 	p.shows("#verdict", "can lose 1 more node")
+	p.shows("#warning-count", "no warnings")
+	p.until(`$$(".upkeep").filter((el) => /free disk\s+[\d.,]+\s\wiB of /.test(el.innerText)).length === 3`)
 	p.choose("[data-node="+leader.ID+"]", "Make leader")
 	p.click("dialog .primary")
 	// The cluster refuses a transfer if a node stalls for a second, and the next ones for a while.
@@ -37,6 +39,7 @@ func TestCluster(t *testing.T) {
 	next, _, _ := strings.Cut(p.text("#leads"), " ")
 	p.shows("#history", next+" was elected leader")
 	p.shows("#verdict", leader.ID+" is unhealthy, so one more failure stops all writes")
+	p.shows("#warnings", "incomplete")
 	p.focused(".node a")
 	proc.Until(t, 30*time.Second, func() (bool, string) {
 		out, verdict := command(t, own, "", "cluster", "status"), p.text("#verdict")
@@ -79,7 +82,44 @@ func TestClusterWithTwoSides(t *testing.T) {
 	survivor.WaitReady(30 * time.Second)
 
 	p := open(t, 360, survivor.URL+"/")
-	p.shows("#health[data-state=bad]", "Cluster is split")
+	p.shows("#health", "warning")
 	p.click("#health")
+	p.shows("#warnings", "KgsOtherSide")
 	p.shows(".node .problem", "Another side of this cluster runs on n2 at ")
+}
+
+// The Cluster view begins with the warnings of the API, as text, and marks the facts of a node that they are about.
+func TestWarnings(t *testing.T) {
+	t.Parallel()
+	node := single(t)
+	for _, width := range widths {
+		p := open(t, width, node.URL+"/ui/#cluster")
+		p.inventCluster(newestCommands)
+		p.run(`Object.assign(cluster.nodes[0], {
+				disk_free_bytes: 1.5 * 2 ** 30, disk_total_bytes: 100 * 2 ** 30,
+				last_backup_at: new Date(Date.now() - 3.5 * 3600e3), certificate_expires_at: "2999-01-31T12:00:00Z",
+			});
+			const disk = { name: "KgsDiskLow", node: "n1", message: "n1 has <b>little</b> room", command: "df -h /" + "long".repeat(40) };
+			send([space({ name: "s0" })], [disk, ...Array.from({ length: 6 }, (_, i) => warning("KgsKeysLow", "s" + i))])`)
+
+		p.lists("#health-text, #warning-count", "7 warnings|7 warnings")
+		p.lists("#warnings li:nth-child(-n+2) .message", "n1 has <b>little</b> room|The key space s0 has few keys left")
+		p.shows(".upkeep", "free disk 1.5 GiB of 100 GiB last backup 3 h ago certificate ends 31 Jan 2999")
+		p.until(`$$(".upkeep .warn").length === 1 && $(".upkeep .warn").textContent.includes("GiB")`)
+		p.accessible("warnings")
+
+		p.until(`$$("#warnings li").length === 5`)
+		p.choose("#warnings", "Show all 7")
+		p.until(`$$("#warnings li").length === 7`)
+
+		p.run(`navigator.clipboard.writeText = async (text) => { window.copied = text; }`)
+		p.click("#warnings li:nth-child(2) button")
+		p.until(`copied === "kgs keyspace update s0 --grow=true"`)
+		p.click("#warnings a")
+		p.shows("#keyspace-warnings", "s0 has few keys left")
+
+		p.run(`send(spaces, [])`)
+		p.lists("#health-text, #keyspace-warnings li", "Healthy")
+		p.quiet()
+	}
 }

@@ -16,26 +16,27 @@ func TestCodes(t *testing.T) {
 	t.Parallel()
 	node := single(t)
 	p := open(t, 1280, node.URL+"/ui/#vouchers")
-	p.shows("#code-space-facts", "Create one")
-	p.lists("#vouchers h2", "Key space")
-	p.shows("#new-codes .about-restricted", "has no effect")
+	p.shows("#no-vouchers", "Create one")
 	p.accessible("no-vouchers")
-	p.enter("#new-codes [name=name]", "gifts")
-	p.shows("#code-space-facts", "with a check character, redeemable, restricted (no effect without tokens)")
-	p.lists("#vouchers h2", "Key space|Issue codes|Check a code|Counts")
-	p.focused("#issue [name=count]")
+	p.choose("#no-vouchers", "New key space")
+	p.shows("dialog", "no effect until the cluster requires tokens")
+	p.enter("dialog [name=name]", "gifts")
+	p.shows("#code-list", "No codes have been issued")
+	p.focused("#issue-codes")
 
 	const label = "<b>=spring"
-	p.fill("#issue [name=label]", label)
-	p.fill("#issue [name=uses]", "2")
-	p.fill("#issue [name=expires_at]", "2001-01-31T12:00")
-	p.click("#issue button")
-	p.shows("#issue .fault", "Expires: choose a time in the future")
-	p.fill("#issue [name=expires_at]", "2999-01-31T12:00")
-	p.click("#issue button")
+	p.click("#issue-codes")
+	p.fill("dialog [name=label]", label)
+	p.fill("dialog [name=uses]", "2")
+	p.enter("dialog [name=expires_at]", "2001-01-31T12:00")
+	p.shows("dialog .fault", "Expires: choose a time in the future")
+	p.accessible("issue-codes")
+	p.fill("dialog [name=expires_at]", "2999-01-31T12:00")
+	p.confirm()
 	codes := strings.Fields(p.text("#issued pre"))
 	p.shows("#issued .expiry", "Valid until 31 Jan 2999, 12:00")
-	p.shows("[data-key=labels] tbody", label+" 5 0 0 0")
+	p.shows("#code-list tbody", label+" 5 codes, 2 uses each")
+	p.shows("#code-list tbody", "0 of 10 uses 0 %")
 
 	p.enter("#check-code [name=code]", codes[0][1:])
 	p.shows("#code-state", "Mistyped")
@@ -48,33 +49,50 @@ func TestCodes(t *testing.T) {
 		p.shows("#code-state", reference)
 	}
 	p.shows("#code-state", "It has no use left")
-	p.shows("[data-key=labels] tbody", "5 1 2 0")
+	p.shows("#code-list tbody", "2 of 10 uses 20 %")
+	p.shows("#code-totals", "5 issued, 1 redeemed")
 	p.click(`[aria-label="Undo 2"]`)
 	p.confirm()
 	p.shows("#code-state", "1 of 2")
-	p.shows("[data-key=labels] tbody", "5 0 1 0")
-	p.run(`$("#checking").scrollIntoView()`)
+	p.shows("#code-list tbody", "1 of 10 uses 10 %")
 	p.accessible("codes")
+
+	extend := func(item, time string) {
+		p.click("#code-list .col-menu button")
+		p.choose("#menu", item)
+		p.fill("dialog [name=expires_at]", time)
+		p.confirm()
+	}
+	extend("Extend", "")
+	p.shows("#code-state", "Expires Never")
+	extend("Set an expiry", "3000-02-01T08:00")
+	p.shows("#code-state", "1 Feb 3000, 08:00")
+	p.shows("#code-list tbody", "1 Feb 3000")
+
 	p.choose("#code-state", "Revoke")
 	p.confirm()
 	p.shows("#code-state .badge", "Revoked")
-	if file := p.download(func() { p.choose("[data-key=labels]", "CSV") }); strings.Count(file, codes[0]) != 2 {
+	p.choose("#code-kinds", "Labels")
+	p.shows("#code-list tbody", "5 codes, 1 redemption, 1 revoked")
+	if file := p.download(func() { p.act(label, "Redemptions of this label") }); strings.Count(file, codes[0]) != 2 {
 		t.Errorf("the file has:\n%s", file)
 	}
 
-	// The takes of a label come after more than a page of others.
-	p.run(`Promise.all(Array.from({ length: 20 }, () => fetch("../v1/keys", { method: "POST", body: new Blob(['{"keyspace":"gifts"}']) }))).then(() => { window.issued = true; })`)
-	p.until(`window.issued`)
+	// The newest batches come first, so the one with the label moves to the second page.
+	p.run(`Promise.all(Array.from({ length: 25 }, () => fetch("../v1/keys", { method: "POST", body: new Blob(['{"keyspace":"gifts"}']) }))).then(() => { window.issued = true; })`)
+	p.until(`window.issued === true`)
 	late := strings.TrimSpace(command(t, node, "", "keys", "take", "--keyspace", "gifts", "--label", "late"))
-	p.shows("[data-key=labels] tbody", "late 1")
-	p.click(`[aria-label="Next batches"]`)
-	p.until(`$$("[data-key=takes] tbody tr").length === 2`)
-	p.click(`[aria-label="Batches of ` + label + `"]`)
-	p.until(`$$("[data-key=takes] tbody tr").length === 1`)
-	p.choose("[data-key=takes]", "Revoke")
+	p.choose("#code-kinds", "Batches")
+	p.lists("#code-list tr:first-child .name", "late")
+	p.choose("#code-list", "Next")
+	p.lists("#code-list .name", "No label|"+label)
+	p.click("#code-list a.name")
+	p.lists("#code-filter button, #code-list .name", label+"|"+label)
+	p.click("#code-list .col-menu button")
+	p.choose("#menu", "Revoke")
 	p.shows("dialog", "Revoke the 5 codes")
 	p.confirm()
-	p.shows("[data-key=takes] tbody", "1 5 Revoked")
+	p.lists("#code-list .badge", "Revoked")
 	p.until(`!$("#issued li")`)
 	p.quiet("status of 400")
 
@@ -85,16 +103,15 @@ func TestCodes(t *testing.T) {
 	command(t, other, admin, "snapshot", "restore", backup, "--floor", "auto")
 	p = open(t, 360, other.URL+"/ui/#vouchers")
 	p.signIn(admin, "admin")
-	p.lists("#health-text", "Codes blocked")
-	p.shows("#code-space-facts", "redeemable, restricted.")
+	p.shows("#health[data-state=tight]", "warning")
 	p.enter("#check-code [name=code]", late)
 	p.shows("#code-state .badge", "Valid")
-	p.shows("[data-key=takes]", "Next")
+	p.shows("#code-list", "Next")
 	p.run(`scrollTo(0, 0)`)
 	p.accessible("lost-redemptions")
 	p.choose("#lost", "Accept lost redemptions")
 	p.confirm()
-	p.lists("#health-text", "Healthy")
+	p.lists("#health-text, #lost p", "Healthy")
 
 	p.part("tokens")
 	p.fill("#new-token [name=keyspace]", "gifts")
@@ -103,6 +120,38 @@ func TestCodes(t *testing.T) {
 	p.enter("#new-token [name=name]", "shop")
 	p.shows("#token-list", "only the key space gifts · only verifies")
 	p.quiet("status of 401")
+}
+
+// One field finds the codes of all key spaces.
+func TestLookingUpACodeOfAnotherKeyspace(t *testing.T) {
+	t.Parallel()
+	node := single(t)
+	kgs := func(line string) string { return command(t, node, "", strings.Fields(line)...) }
+	kgs("keyspace create gifts --alphabet crockford32 --length 12 --prefix G- --check --redeemable")
+	kgs("keyspace create invites --alphabet crockford32 --length 12 --prefix N- --check --redeemable")
+	code := strings.TrimSpace(kgs("keys take --keyspace invites --label friends"))
+
+	p := open(t, 1280, node.URL+"/ui/#vouchers")
+	p.shows("#code-list", "No codes")
+	p.enter("#check-code [name=code]", strings.ToLower(code[:6]+" "+code[6:]))
+	p.shows("#code-state", "Key space invites")
+	p.click("#code-state .close")
+	p.until(`!$("#code-state .badge")`)
+
+	p.fill("#code-space", "invites")
+	p.lists("#code-list .name", "friends")
+	p.part("keys")
+	p.part("vouchers")
+	p.until(`$("#code-space").value === "invites"`)
+	p.quiet()
+}
+
+// issue issues codes of the chosen key space.
+func (p *page) issue(count string) {
+	p.t.Helper()
+	p.click("#issue-codes")
+	p.fill("dialog [name=count]", count)
+	p.confirm()
 }
 
 // refuseReload expects the browser to ask before a reload, and stays on the page.
@@ -129,9 +178,11 @@ func TestUnsavedCodesSurviveAReload(t *testing.T) {
 	node := single(t)
 	command(t, node, "", "keyspace", "create", "pins", "--alphabet", "digits", "--length", "6", "--prefix", "P-", "--redeemable")
 	p := open(t, 360, node.URL+"/ui/#vouchers")
-	p.shows("#code-space-facts", "Not restricted")
-	p.enter("#issue [name=count]", "2000")
+	p.click("#issue-codes")
+	p.shows("dialog", "Not restricted")
+	p.enter("dialog [name=count]", "2000")
 	p.shows("#issued .notice", "guess")
+	p.until(`!$("#issued .close")`)
 	p.fits()
 
 	p.run(`navigator.clipboard.writeText = () => Promise.reject(); document.execCommand = () => false`)
@@ -139,7 +190,7 @@ func TestUnsavedCodesSurviveAReload(t *testing.T) {
 	p.shows("#toast", "Not copied")
 	p.refuseReload()
 
-	p.enter("#issue [name=count]", "3")
+	p.issue("3")
 	p.shows("#issued li", "3 codes")
 	p.lists("#issued .expiry", "")
 	p.run(`navigator.clipboard.writeText = async () => {}; $("#issued li").scrollIntoView()`)
@@ -150,7 +201,7 @@ func TestUnsavedCodesSurviveAReload(t *testing.T) {
 	p.part("vouchers")
 	p.download(func() { p.choose("#issued li:last-child", "Download") })
 	p.run(`setTimeout(() => location.reload())`)
-	p.until(`$("#issue") && !$("#issued li")`)
+	p.until(`$("#issue-codes") && !$("#issued li")`)
 	p.quiet()
 }
 
@@ -161,7 +212,7 @@ func TestUnsavedCodesAndSigningOut(t *testing.T) {
 	p := open(t, 1280, node.URL+"/ui/#vouchers")
 	p.click("[name=remember]")
 	p.signIn(admin, "admin")
-	p.enter("#issue [name=count]", "3")
+	p.issue("3")
 	p.shows("#issued li", "3 codes")
 	forget := func() {
 		p.click("#account")

@@ -8,54 +8,70 @@ import (
 func TestKeys(t *testing.T) {
 	t.Parallel()
 	p := open(t, 360, single(t).URL+"/ui/#keys")
-	p.click("#take button")
+	p.click("#take-keys")
+	p.enter("dialog [name=count]", "0")
+	p.shows("dialog .fault", "Count: enter a whole number from 1 to 100,000")
+	p.fill("dialog [name=count]", "5")
+	p.confirm()
 	first := p.text("#taken pre")
 	p.until(`$("#taken pre").getBoundingClientRect().bottom < innerHeight`)
-	p.shows(".answers", "Issued 5 ")
+	p.until(`document.querySelector("#spaces .col-issued").textContent === "5"`)
 
-	p.fill("#new-space [name=length]", "2")
-	p.shows("#space-size.warn", "choose another length")
-	p.fill("#new-space [name=length]", "10")
-	p.fill("#new-space [name=prefix]", "V-")
-	p.until(`$(".space")`)
-	p.click("#new-space [name=check]", "#new-space [name=ignore-case]")
-	p.shows("#space-size", "1.1 quadrillion keys of 13 characters")
-	p.enter("#new-space [name=name]", "vouchers")
-	p.shows("[data-key=vouchers].space", "10 characters from an alphabet of 32, prefix V-, with a check character, ignoring case")
+	p.click("#new-space")
+	p.fill("dialog [name=length]", "2")
+	p.shows("dialog .preview", "choose another length")
+	p.fill("dialog [name=length]", "10")
+	p.fill("dialog [name=prefix]", "V-")
+	p.click("dialog [name=check]", "dialog [name=case_insensitive]")
+	p.shows("dialog .preview", "1.1 quadrillion keys")
+	p.until(`/^V-[0-9A-Z]{11}$/.test($("dialog .example").textContent)`)
+	p.enter("dialog [name=name]", "orders")
+	p.lists("main h1", "orders")
+	p.shows("#keyspace-facts", "10 characters after V-, and a check character")
+	p.shows("#keyspace-facts", "ignoring case")
 
-	p.focused("#take [name=count]")
-	p.enter("#take [name=count]", "1001")
-	p.shows("#taken li", "1,001 keys from vouchers")
+	p.choose("#keyspace-actions", "Take keys")
+	p.enter("dialog [name=count]", "1001")
+	p.shows("#taken li", "1,001 keys from orders")
 	if file := p.download(func() { p.choose("#taken", "Download") }); strings.Count(file, "V-") != 1001 {
-		t.Errorf("the file has %d keys", strings.Count(file, "V-"))
+		t.Errorf("the file has %d keys, want 1001", strings.Count(file, "V-"))
 	}
+	p.until(`$("#keyspace-chart [role=img]").ariaLabel.includes("at most 1,001")`)
 	p.fits()
+
 	p.choose("#taken", "Return keys")
 	p.confirm()
-	p.lists("#taken pre", first)
+	p.shows("#keyspace-ledger", "The returned keys come back on")
+	p.click("#to-keys")
+	p.lists("#keys #taken pre", first)
+	p.click("#taken .close")
+	p.lists("#taken pre", "")
 	p.quiet()
 }
 
-// There may be a thousand key spaces, and their figures change each second.
-func TestKeyspacesAreOnlyDrawnWhenTheyAreSeenAndChanged(t *testing.T) {
+// With many key spaces, those that need attention come first, and a search finds the others.
+func TestManyKeyspaces(t *testing.T) {
 	t.Parallel()
-	node := single(t)
-	command(t, node, "", "keyspace", "create", "quiet", "--alphabet", "hex", "--length", "12")
-	p := open(t, 1000, node.URL+"/ui/#links")
-	p.run(`import("./keyspaces.js").then((m) => { window.loaded = m; })`)
-	p.until(`window.loaded`)
-	p.run(`window.cards = [];
-		const create = document.createElement;
-		document.createElement = function(tag) { const el = create.call(this, tag); if (tag === "article") cards.push(el); return el; };
-		window.drawn = () => cards.splice(0).filter((el) => el.matches(".space")).map((el) => el.dataset.key)`)
-	p.run(`fetch("../v1/keyspaces").then((r) => r.json()).then((all) => { loaded.updateKeyspaces(all.keyspaces); window.unseen = drawn(); })`)
-	p.until(`window.unseen?.length === 0`)
+	p := open(t, 1280, single(t).URL+"/ui/#keys")
+	p.inventCluster(newestCommands)
+	p.run(`send([space({ name: "default" }), ...Array.from({ length: 199 }, (_, i) => space({ name: "s" + i, prefix: "P" + i + "-" }))],
+		[warning("KgsKeysLow", "s20"), warning("KgsKeysNearlyExhausted", "s150")])`)
 
-	p.click(`.top nav a[href="#keys"]`)
-	p.shows("[data-key=quiet].space", "12 characters")
-	p.until(`$("#take [name=keyspace]").options.length === 2`)
-	p.run(`drawn(); window.later = new Set()`)
-	command(t, node, "", "keys", "take")
-	p.until(`(drawn().forEach((name) => later.add(name)), later.has("default") && !later.has("quiet"))`)
-	p.quiet(indexBuilding(node, "/v1/links?"))
+	const firstRows = "#spaces tr:nth-child(-n+6) .name"
+	p.lists(firstRows, "s150|s20|default|s0|s1|s2")
+	p.lists("#spaces .badge", "Runs out|Runs low")
+	p.lists("#space-count, #space-pager span", "200 key spaces|1–50 of 200")
+
+	p.choose("#space-pager", "Next")
+	p.lists(firstRows, "s48|s49|s50|s51|s52|s53")
+	p.click("[data-key=s50] .col-issued")
+	p.lists("main h1", "s50")
+	p.click("#to-keys")
+	p.lists("#space-pager span", "51–100 of 200")
+
+	p.fill("#space-search", "p19-")
+	p.lists("#spaces .name, #space-pager span", "s19")
+	p.fill("#space-search", "none")
+	p.shows("#no-spaces", "No key space matches")
+	p.quiet()
 }

@@ -5,150 +5,204 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/chromedp/kb"
+
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // newestCommands is the command set of a cluster whose upgrade is complete.
 const newestCommands = int(cmdset.Newest)
 
-// The card of a key space follows it from the first key to the last.
+// A key space runs low and becomes empty, and an admin lets it grow.
 func TestKeysRunOut(t *testing.T) {
 	t.Parallel()
 	node := single(t)
 	kgs := func(line string) { command(t, node, "", strings.Fields(line)...) }
 	kgs("keyspace create orders --alphabet digits --length 6 --prefix O-")
 
-	const card = ".space[data-key=orders] "
+	const figures = "[data-key=orders] :is(.col-issued, .col-left, .col-lasts)"
 	p := open(t, 1280, node.URL+"/ui/#keys")
-	p.lists(card+".figure", "0|1,000,000|no end in sight")
-	p.lists("#health-text", "Healthy")
+	p.lists(figures, "0|1,000,000|no recent use")
 
 	kgs("keys take --keyspace orders")
-	p.shows(card+"summary", "1 issued + 999,999 left = 1,000,000 keys")
-	p.shows(card+"[data-key=lasts]", "a guess from only")
-	p.lists("#health-text", "Healthy")
-	p.click(card + "summary")
-	p.until(`/^\([1-9]/.test($("` + card + `[data-key=buffered] td").textContent)`)
+	p.lists(figures, "1|999,999|too early to say")
+	p.lists("#spaces :is(.name, .badge)", "default|orders")
 
 	kgs("keyspace update orders --floor 998000")
-	p.until(`$("` + card + `[data-key=burned] td").textContent !== "0"`) // the details are still open
-	p.shows(card+".shortage", "No more than a quarter")
-	p.lists("#health-text", "Keys run low")
+	p.until(`$$("#spaces :is(.name, .badge)").map((el) => el.textContent).join().match(/^orders,Runs \w+,default$/)`)
+	p.shows("#health[data-state=tight]", "warning")
 
-	left := strings.ReplaceAll(p.text(card+".answers [data-key=left] .figure"), ",", "")
-	kgs("keys take --keyspace orders -n " + left)
-	p.lists(card+".shortage.bad", "This key space is empty: it issues no more keys.")
-	p.shows(card+"[data-key=lasts]", "none")
-	p.lists("#health-text", "Keys run out")
+	kgs("keys take --keyspace orders -n " + strings.ReplaceAll(p.text("[data-key=orders] .col-left"), ",", ""))
+	p.lists("#spaces .badge", "Empty")
+	p.click("[data-key=orders] .name")
+	p.shows("#keyspace-warnings code", "kgs keyspace")
+	p.shows("#keyspace-ledger", "Burned")
+
+	p.choose("#keyspace-actions", "Let it grow")
+	p.accessible("grow")
+	p.confirm()
+	p.shows("#keyspace-facts", "Keys get one character longer")
+	p.choose("#keyspace-actions", "Take keys")
+	p.confirm()
+	p.until(`/^O-\d{7}\n/.test($("#taken pre").textContent)`)
+	p.until(`!$("#keyspace-warnings")`)
+
+	p.choose("#keyspace-actions", "Stop growth")
+	p.confirm()
+	p.shows("#keyspace-facts", "Requests fail")
 	p.quiet()
 }
 
-// streamKeyspaces replaces the stream of events. The cluster has the given command set, and send(keyspaces) in the page
-// sends an event.
-func (p *page) streamKeyspaces(commands int) {
+func TestRetiredKeyspaces(t *testing.T) {
+	t.Parallel()
+	node := single(t)
+	kgs := func(line string) string { return command(t, node, "", strings.Fields(line)...) }
+	kgs("keyspace create typo --alphabet hex --length 12")
+	kgs("keyspace create winter --alphabet hex --length 14 --prefix W- --redeemable")
+	code := strings.TrimSpace(kgs("keys take --keyspace winter --label mail"))
+
+	p := open(t, 1280, node.URL+"/ui/#keys")
+	p.click(`[aria-label="Actions for default"]`)
+	p.lists("#menu button", "Details|Take keys|Stop growth")
+	p.press(kb.Escape)
+	p.act("typo", "Retire")
+	p.confirm()
+	p.lists("#spaces .name", "default|winter")
+
+	kgs("keyspace update winter --retired")
+	p.lists("#spaces .name", "default")
+	p.choose("#space-kinds", "Retired (2)")
+	p.lists("#spaces :is(.name, .badge)", "typo|Retired|winter|Retired")
+	p.accessible("retired")
+
+	// The codes of a retired key space still work.
+	p.part("vouchers")
+	p.shows("#no-vouchers", "retired")
+	p.enter("#check-code [name=code]", code)
+	p.shows("#code-state .badge", "Valid")
+
+	p.load("about:blank")
+	p.load(node.URL + "/ui/#keys?show=retired")
+	p.act("winter", "Vouchers")
+	p.lists("#code-list .name, #issue-codes", "mail")
+
+	p.run(`history.back()`)
+	p.act("typo", "Bring back")
+	p.confirm()
+	p.choose("#space-kinds", "In use")
+	p.lists("#spaces .name", "default|typo")
+	p.quiet()
+}
+
+// inventCluster replaces the node's answers about key spaces and its stream of events, for states that take weeks or an
+// upgrade to reach. The cluster has the given command set. The page gets these:
+//
+//	space(fields)                a key space of a million keys
+//	warning(name, keyspace)      a warning about one
+//	send(keyspaces, warnings)    sends both in events
+//	cluster                      the cluster's status, which a script can change before it calls send
+func (p *page) inventCluster(commands int) {
 	p.t.Helper()
-	p.run(`window.send = null`)
-	p.intercept(fmt.Sprintf(`if (!url.includes("cluster/watch")) return;
-		const status = { ...await (await node("../v1/cluster")).json(), commands: %d };
+	p.run(`window.send = null;
+		window.spaces = [];
+		window.space = (fields) => ({
+			name: "orders", alphabet: "0123456789", length: 6, size: 1e6, issued: 0, left: 1e6, returned: 0, lost: 0, burned: 0,
+			excluded: 0, blocked: 0, aliases: 0, buffered: 0, rate: 0, exhausted_in_seconds: null, ...fields,
+		});
+		window.warning = (name, keyspace) => ({
+			name, keyspace, message: "the key space " + keyspace + " has few keys left", command: "kgs keyspace update " + keyspace + " --grow=true",
+		})`)
+
+	p.intercept(fmt.Sprintf(`
+		const [, name, history] = /v1\/keyspaces\/?([^/?]*)(\/history)?/.exec(url) ?? [];
+		if (name !== undefined && options.method === "GET") {
+			if (!history) return Response.json(name ? spaces.find((k) => k.name === name) : { keyspaces: spaces });
+
+			const { periods } = await (await node("../v1/keyspaces/default/history")).json();
+			periods.forEach((period, i) => { period.keys = Math.round([70, 340, 500, 250][i %% 4] * (1 + (i * 7919 %% 13) / 30)); });
+			return Response.json({ periods });
+		}
+
+		if (!url.includes("cluster/watch")) return;
+		window.cluster = { ...await (await node("../v1/cluster")).json(), commands: %d, warnings: [] };
 		return new Response(new ReadableStream({ start(body) {
 			const event = (name, data) => body.enqueue(new TextEncoder().encode("event: " + name + "\ndata: " + JSON.stringify(data) + "\n\n"));
-			const beat = setInterval(() => event("cluster", status), 1000);
-			event("cluster", status);
-			window.send = (keyspaces) => event("keyspaces", { keyspaces });
+			const beat = setInterval(() => event("cluster", cluster), 1000);
+			event("cluster", cluster);
+			window.send = (keyspaces, warnings = []) => {
+				event("cluster", Object.assign(cluster, { warnings }));
+				event("keyspaces", { keyspaces: spaces = keyspaces });
+			};
 			options.signal.onabort = () => { clearInterval(beat); body.close(); };
 		} }))`, commands))
 	p.reread()
 	p.until("send")
 }
 
-// inventedKeyspace defines space(fields), which returns a key space of a million keys as the API does.
-const inventedKeyspace = `window.space = (fields) => ({
-	name: "orders", alphabet: "0123456789", length: 6, size: 1e6, issued: 0, left: 1e6, returned: 0, lost: 0, burned: 0,
-	excluded: 0, blocked: 0, aliases: 0, buffered: 0, rate: 0, exhausted_in_seconds: null, ...fields,
-})`
-
-// These states take weeks or an upgrade to reach.
-func TestKeyspaceCards(t *testing.T) {
+func TestFiguresOfAKeyspace(t *testing.T) {
 	t.Parallel()
 	p := open(t, 1280, single(t).URL+"/ui/#keys")
-	p.run(inventedKeyspace)
-	p.streamKeyspaces(newestCommands)
+	p.inventCluster(newestCommands)
+	p.run(`send([space()])`)
+	p.click("[data-key=orders] .name")
 
-	for _, c := range []struct{ fields, figures, text, health string }{
-		{
-			fields:  `issued: 749999, left: 250001, rate: 0.01, exhausted_in_seconds: 25e6`,
-			figures: "749,999|250,001|289 days",
-			text:    "at 860 keys a day",
-			health:  "Healthy",
-		},
+	for _, c := range []struct{ fields, figures, text string }{
 		{
 			fields:  `issued: 750000, left: 250000, rate: 0.01, exhausted_in_seconds: 25e6`,
 			figures: "750,000|250,000|289 days",
-			text:    "No more than a quarter of the keys is left.",
-			health:  "Keys run low",
+			text:    "at 860 keys a day",
 		},
 		{
 			fields:  `issued: 120, left: 999880, rate: 1, exhausted_in_seconds: 999880`,
-			figures: "120|999,880|12 days",
-			text:    "a guess from only 2 minutes of use",
-			health:  "Healthy",
-		},
-		{
-			fields:  `issued: 100000, left: 900000, rate: 1, exhausted_in_seconds: 900000`,
-			figures: "100,000|900,000|10 days",
-			text:    "At this rate the keys run out within 30 days.",
-			health:  "Keys run low",
-		},
-		{
-			fields:  `issued: 900000, left: 100000, rate: 1, exhausted_in_seconds: 100000`,
-			figures: "900,000|100,000|1.2 days",
-			text:    "and at this rate they run out",
-			health:  "Keys run out",
+			figures: "120|999,880|too early to say",
+			text:    "a forecast needs a day of use",
 		},
 		{
 			fields:  `issued: 900000, left: 100000, rate: 1, exhausted_in_seconds: 100000, grows: true`,
 			figures: "900,000|100,000|1.2 days",
 			text:    "then keys get longer",
-			health:  "Healthy",
 		},
 		{
 			fields:  `issued: 5, left: 999995, rate: 0.00001, blocked_words: 3`,
 			figures: "5|at most 999,995|over 100 years",
 			text:    "Left is an upper bound",
-			health:  "Healthy",
 		},
 		{
 			fields:  `issued: 999000, returned: 1000, left: 0, blocked_words: 3, exhausted_in_seconds: 0`,
-			figures: "999,000|0|none",
-			text:    "empty until its returned keys",
-			health:  "Keys run out",
+			figures: "999,000|0|no keys left",
+			text:    "waiting to be issued again",
 		},
 		{
 			fields:  `issued: 999000, returned: 1000, left: 0, first_back_at: "2999-01-01T10:00:00Z", last_back_at: "2999-01-02T09:00:00Z"`,
-			figures: "999,000|0|none",
-			text:    "1,000 returned keys can be issued again: the first from",
-			health:  "Keys run out",
+			figures: "999,000|0|no keys left",
+			text:    "come back between 1 Jan 2999, 15:30 and 2 Jan 2999, 14:30",
 		},
 		{
 			fields:  `issued: 500, issued_uncertain: 400, left: 999500`,
-			figures: "at most 500|999,500|no end in sight",
+			figures: "at most 500|999,500|no recent use",
 			text:    "400 keys had been used before",
-			health:  "Healthy",
 		},
 		{
 			fields:  `issued: undefined, left: undefined, used: 10000, buffered: 9000, lost: 300`, // from an older node
-			figures: "at most 700|999,000|no end in sight",
-			text:    "700 issued + 999,000 left + 300 lost = 1,000,000 keys",
-			health:  "Healthy",
+			figures: "at most 700|999,000|no recent use",
+			text:    "leader that crashed 300",
+		},
+		{
+			fields:  `length: 18, size: 1e18, left: 1e18`,
+			figures: "0|1.0 quintillion|no recent use",
+			text:    "about 1.0 quintillion",
 		},
 	} {
 		p.run(`send([space({ ` + c.fields + ` })])`)
-		p.lists(".space .figure", c.figures)
-		p.shows(".space", c.text)
-		p.lists("#health-text", c.health)
+		p.reread()
+		p.lists("#keyspace .figure", c.figures)
+		p.shows("#keyspace", c.text)
+
+		// Only the cluster decides what needs attention.
+		p.lists("#health-text, #keyspace .badge", "Healthy")
 	}
 
-	// The pace comes from issued, not from rate, and ends without a further event.
+	// The pace comes from issued, not from rate.
 	p.run(`let issued = 1000; window.issuing = setInterval(() => send([space({ issued: issued += 10, left: 1e6 - issued })]), 200)`)
 	p.shows(".answers", "per second")
 	p.run(`clearInterval(issuing)`)
@@ -156,62 +210,70 @@ func TestKeyspaceCards(t *testing.T) {
 	p.quiet()
 }
 
-func TestDetailsOfKeyspaces(t *testing.T) {
+func TestAccessOfKeyspaces(t *testing.T) {
 	t.Parallel()
 	node := single(t)
 	for _, width := range widths {
 		p := open(t, width, node.URL+"/ui/#keys")
-		p.run(inventedKeyspace)
-		p.streamKeyspaces(newestCommands)
-		p.run(`send([
-			space({ issued: 600000, issued_uncertain: 20000, left: 200000, buffered: 9000, returned: 100, lost: 4000, burned: 150000,
+		p.inventCluster(newestCommands)
+		p.run(`const long = "W".repeat(64);
+		send([
+			space({ name: long, prefix: "W".repeat(32), issued: 600000, issued_uncertain: 20000, left: 200000, returned: 100, lost: 4000, burned: 150000,
 				excluded: 45000, blocked: 899, aliases: 1, blocked_words: 2, rate: 0.02, exhausted_in_seconds: 1e7 }),
-			space({ name: "huge", length: 18, size: 1e18, left: 1e18 }),
-			space({ name: "long", length: 15, size: 1e15, issued: 123456789, left: 1e15 - 123456789, rate: 200 }),
-			space({ name: "pins", issued: 1e6, left: 0, standalone: true, redeemable: true, codes: { redeemed: 7, revoked: 2, redemptions: 9 } }),
-		])`)
-
-		const card = ".space[data-key=orders] "
-		p.shows(card+"summary", "600,000 issued + 200,000 left + 100 returned + 4,000 lost + 150,000 burned + 45,000 excluded + "+
-			"899 blocked + 1 alias = 1,000,000 keys")
-		p.click(card+"summary", "[data-key=long] summary")
-		p.lists(card+"td", "600,000|200,000|(9,000)|100|4,000|150,000|45,000|899|1|1,000,000")
-		p.shows("[data-key=huge] summary", "= about 1.0 quintillion keys")
-		p.shows("[data-key=pins]", "7 without a use left, 2 revoked, 9 redemptions")
+			space({ name: "huge", length: 15, size: 1e15, issued: 123456789, left: 1e15 - 123456789, rate: 200 }),
+			space({ name: "pins", issued: 1e6, left: 0, restricted: true, redeemable: true, codes: { redeemed: 7, revoked: 2, redemptions: 9 } }),
+		], [warning("KgsKeysLow", long), warning("KgsKeysLow", "pins")])`)
+		p.lists("#spaces .badge", "Empty|Runs low")
 		p.accessible("keyspaces")
+
+		p.click("#new-space")
+		p.accessible("new-keyspace")
+		p.choose("dialog", "Cancel")
+
+		p.click("[data-state=tight] .name")
+		p.lists(".ledger td", "600,000|200,000|100|4,000|150,000|45,000|899|1|1,000,000")
+		p.accessible("keyspace")
 		p.quiet()
 	}
 }
 
-func TestStandaloneKeyspaces(t *testing.T) {
+func TestFormsOfKeys(t *testing.T) {
 	t.Parallel()
 	p := open(t, 360, single(t).URL+"/ui/#keys")
-	create := func(name, length string) {
-		p.fill("#new-space [name=alphabet]", "digits")
-		p.fill("#new-space [name=length]", length)
-		p.enter("#new-space [name=name]", name)
+	describe := func(name, length string) {
+		p.click("#new-space")
+		p.fill("dialog [name=alphabet]", "digits")
+		p.fill("dialog [name=length]", length)
+		p.fill("dialog [name=name]", name)
 	}
 
-	create("pins", "6")
-	p.shows("#new-space .fault", "could also be a key of default. Choose another length or prefix, or check “Standalone”")
-	p.focused("#new-space [name=standalone]")
-	p.click("#new-space [name=standalone]")
-	p.shows("#new-space .about-standalone", "never become links")
-	p.accessible("standalone")
-	p.click("#new-space .primary")
-	p.shows(".space[data-key=pins] header", "standalone")
-	p.lists("#new-space-note", "")
+	describe("pins", "6")
+	p.click("dialog .primary")
+	p.shows("dialog .fault", "could also be a key of default. Choose another length or prefix, or check “Standalone”")
+	p.focused("dialog [name=standalone]")
+	p.click("dialog [name=standalone]")
+	p.confirm()
+	p.shows("#keyspace-facts", "Standalone")
 
-	create("orders", "7")
-	p.shows("#new-space-note", "default")
-	p.shows(".space[data-key=default]", "set to grow, but cannot: a longer key could also be a key of orders.")
-	p.until(`((box) => box.top > -1 && box.bottom < innerHeight)($("#new-space-note").getBoundingClientRect())`)
+	p.click("#to-keys")
+	describe("orders", "7")
+	p.click("dialog [name=no_leading_zero]")
+	p.shows("dialog .preview", "9.0 million keys")
+	p.click("dialog .primary")
+	p.shows("dialog .report", `Note: "default" cannot grow`)
+	p.choose("dialog", "Close")
+	p.shows("#keyspace-facts", "no leading zero")
+	p.shows(".ledger tfoot", "9,000,000")
 
-	// Nothing offers standalone until the last node knows it.
-	p.streamKeyspaces(12)
-	p.until(`!$("[name=standalone]")`)
-	create("more", "6")
-	p.shows("#new-space .fault", "Choose another length or prefix.")
-	p.lists("#new-space-note", "")
+	p.run(`location.hash = "#keys/default"`)
+	p.shows("#keyspace-facts", "set to grow, but cannot: a longer key could also be a key of orders")
+
+	// Nothing offers a setting until the last node knows it.
+	p.click("#to-keys")
+	p.inventCluster(12)
+	describe("more", "6")
+	p.until(`!$("[name=standalone], [name=no_leading_zero]")`)
+	p.click("dialog .primary")
+	p.shows("dialog .fault", "Choose another length or prefix.")
 	p.quiet("status of 409")
 }

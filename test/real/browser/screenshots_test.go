@@ -3,7 +3,6 @@ package browser
 import (
 	"bytes"
 	"cmp"
-	"fmt"
 	"image"
 	"image/color"
 	"image/draw"
@@ -44,6 +43,33 @@ const inventedVisits = `
 		browsers: shares("Chrome,Safari,Firefox,Edge"), systems: shares("Android,iOS,Windows,macOS") });
 	return Response.json(report)`
 
+// inventedKeyspaces are those of a shop after some years.
+const inventedKeyspaces = `
+	const lasting = (fields) => space({ ...fields, exhausted_in_seconds: fields.left / fields.rate < 3e9 ? fields.left / fields.rate : null });
+	const [digits, upper] = ["0123456789", "ABCDEFGHJKMNPQRSTVWXYZ"];
+	cluster.nodes.forEach((n, i) => Object.assign(n, {
+		disk_free_bytes: (71 - i) * 2 ** 30, disk_total_bytes: 100 * 2 ** 30,
+		last_backup_at: new Date(Date.now() - 40 * 60e3), certificate_expires_at: new Date(Date.now() + 200 * 86400e3),
+	}));
+	send([
+		lasting({ prefix: "O-", issued: 612480, left: 204105, excluded: 181915, lost: 1500, rate: 0.0162 }),
+		lasting({ name: "default", alphabet: digits + upper + upper.toLowerCase(), size: 62 ** 6, issued: 4821903, left: 62 ** 6 - 4821903, rate: 0.2, grows: true }),
+		lasting({ name: "invoices", prefix: "INV-", length: 7, size: 1e7, issued: 3250817, left: 6749183, rate: 0.03 }),
+		lasting({ name: "tracking", alphabet: digits + upper, length: 7, size: 32 ** 7, issued: 9.1e9, left: 32 ** 7 - 9.1e9, rate: 85 }),
+		lasting({ name: "gifts", alphabet: digits + upper, prefix: "G-", length: 12, check: true, size: 32 ** 12, issued: 3701, left: 32 ** 12, rate: 0.001,
+			redeemable: true, restricted: true, codes: { issued: 3701, redeemed: 1268 } }),
+	], [{ ...warning("KgsKeysLow", "orders"), message: "the key space orders has 204105 of 1000000 keys left" }])`
+
+// inventedRedemptions gives the batches a past.
+const inventedRedemptions = `
+	if (!url.includes("/takes")) return;
+	const page = await (await node(url, options)).json();
+	page.takes.forEach((take, i) => {
+		take.codes.redemptions = [84, 1012, 318, 172][i];
+		take.created_at = new Date(Date.now() - (2 + 11 * i) * 86400e3);
+	});
+	return Response.json(page)`
+
 // TestScreenshots takes the pictures of the manual: make screenshots.
 func TestScreenshots(t *testing.T) {
 	dir := os.Getenv("KGS_SCREENSHOTS")
@@ -69,29 +95,34 @@ func TestScreenshots(t *testing.T) {
 	p.picture(filepath.Join(dir, "visits.png"), 588)
 
 	kgs("keyspace create gifts --redeemable --restricted --prefix G- --alphabet crockford32 --length 12 --check")
-	kgs("keys take -n 250 --keyspace gifts --label newsletter")
+	kgs("keys take -n 200 --keyspace gifts --label apology")
+	kgs("keys take -n 1 --keyspace gifts --label podcast --uses 500 --ttl 30d")
+	kgs("keys take -n 2500 --keyspace gifts --label newsletter --ttl 60d")
 	taken := kgs("keys take -n 1000 --keyspace gifts --label spring --ttl 90d") // with a note about the expiry
-	codes := regexp.MustCompile(`G-\w+`).FindAllString(taken, -1)
-	for i, code := range codes[:3] {
-		kgs(fmt.Sprintf("codes redeem %s --keyspace gifts --reference order-%d", code, 1001+i))
-	}
-	p.run(`location.hash = "#vouchers"`)
-	p.shows("[data-key=labels] tbody", "spring")
-	p.enter("#check-code [name=code]", codes[0])
-	p.shows("#code-state", "order-1001")
-	p.run(`$("#checking").scrollIntoView()`)
-	p.picture(filepath.Join(dir, "vouchers.png"), 615)
+	code := regexp.MustCompile(`G-\w+`).FindString(taken)
+	kgs("codes redeem " + code + " --keyspace gifts --reference order-1001")
+
+	p.inventCluster(newestCommands)
+	p.run(inventedKeyspaces)
+	p.run(`location.hash = "#keys"`)
+	p.shows("#spaces", "204,105")
+	p.picture(filepath.Join(dir, "keys.png"), 460)
+
+	p.run(`location.hash = "#keys/orders"`)
+	p.shows("#keyspace", "204,105")
+	p.picture(filepath.Join(dir, "keyspace.png"), 600)
 
 	p.run(`location.hash = "#cluster"`)
 	p.shows("#cluster", "n3")
-	p.picture(filepath.Join(dir, "cluster.png"), 526)
+	p.picture(filepath.Join(dir, "cluster.png"), 700)
 
-	p.run(inventedKeyspace)
-	p.streamKeyspaces(newestCommands)
-	p.run(`location.hash = "#keys";
-		send([space({ prefix: "O-", issued: 612480, left: 204105, excluded: 181915, lost: 1500, rate: 0.0162, exhausted_in_seconds: 126e5 })])`)
-	p.shows("#spaces", "204,105")
-	p.picture(filepath.Join(dir, "keys.png"), 550)
+	p.run(`send(spaces, [])`)
+	p.intercept(inventedRedemptions)
+	p.run(`location.hash = "#vouchers"`)
+	p.shows("#code-list", "spring")
+	p.enter("#check-code [name=code]", code)
+	p.shows("#code-state", "order-1001")
+	p.picture(filepath.Join(dir, "vouchers.png"), 650)
 }
 
 // picture saves a screenshot with few colors, which makes the file small.

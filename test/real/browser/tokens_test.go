@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 )
 
 // The page shows exactly what the token's role allows, and nothing once the token is forgotten or revoked.
@@ -21,17 +22,20 @@ func TestRoles(t *testing.T) {
 	p := open(t, 1280, node.URL+"/ui/")
 	const look, change = "Visits and QR code|Copy short link", "Visits and QR code|Copy short link|Edit|Redirect rules|Pause|Delete"
 	for _, tt := range []struct{ role, nav, forms, own, others string }{
-		{"admin", "Keys|Vouchers|Cluster|Domains|Webhooks|Tokens|", "create take new-space new-codes", change, change},
-		{"write", "Keys|Vouchers|Cluster|", "create take", change, look},
-		{"keys", "Keys|Vouchers|Cluster|", "take", look, look},
+		{"admin", "Keys|Vouchers|Cluster|Domains|Webhooks|Tokens|", "new-space take-keys create", change, change},
+		{"write", "Keys|Vouchers|Cluster|", "take-keys create", change, look},
+		{"keys", "Keys|Vouchers|Cluster|", "take-keys", look, look},
 		{"read", "Keys|Vouchers|Cluster|", "", look, look},
 	} {
 		p.signIn(tokens[tt.role], tt.role)
 		p.offers("Links|Visits|Tags|" + tt.nav + "API")
 		p.part("keys")
-		p.until(`$(".space")`)
+		p.until(`$("#spaces tr")`)
+		const forms = `$$("#create, #new-space, #take-keys").map((el) => el.id)`
+		got := evaluate[[]string](p, forms)
 		p.part("links")
-		if got := evaluate[string](p, `[...document.forms].filter((f) => f.closest(":is([data-needs], #taking):not([hidden])")).map((f) => f.id).join(" ")`); got != tt.forms {
+		got = append(got, evaluate[[]string](p, forms)...)
+		if strings.Join(got, " ") != tt.forms {
 			t.Errorf("%s has the forms %q, want %q", tt.role, got, tt.forms)
 		}
 		for key, items := range map[string]string{"writers": tt.own, "by-admin": tt.others} {
@@ -59,13 +63,19 @@ func TestLimitedTokens(t *testing.T) {
 	p := open(t, 360, node.URL+"/ui/#links/sale")
 	p.signIn(limited("--keyspace", "gifts"), "keys")
 	p.offers("Keys|Vouchers|Cluster|API")
-	p.lists("#health-text, .space h2", "Healthy|gifts")
+	p.lists("#health-text, #spaces .name", "Healthy|gifts")
+	p.click("#spaces .name")
+	p.lists("#keyspace-actions button", "Vouchers")
+	p.until(`$("#keyspace-chart .chart")`)
 	p.part("vouchers")
-	p.enter("#issue [name=label]", "spring")
+	p.click("#issue-codes")
+	p.enter("dialog [name=label]", "spring")
 	code := strings.Fields(p.download(func() { p.choose("#issued", "Download") }))[0]
 	p.enter("#check-code [name=code]", code)
 	p.shows("#code-state .badge", "Valid")
-	p.lists("#code-lists button", "All redemptions as CSV|Batches|CSV|Revoke")
+	p.click("#code-list .col-menu button")
+	p.lists("#menu button", "Batches with this label|Redemptions of this label|Revoke")
+	p.press(kb.Escape)
 	p.shoot("keyspace-token")
 	p.part("cluster")
 	p.shows("#leads", "n1 leads")
@@ -74,20 +84,21 @@ func TestLimitedTokens(t *testing.T) {
 	p.signIn(limited("--keyspace", "gifts", "--checkout"), "keys")
 	p.offers("Vouchers|Cluster|API")
 	p.part("vouchers")
-	p.lists("#health-text, #vouchers h2", "Healthy|Key space|Check a code")
+	p.lists("#health-text, #vouchers button", "Healthy|Look up")
 	p.enter("#check-code [name=code]", code)
-	p.lists("#code-state button", "Redeem")
+	p.lists("#code-state .acts button", "Redeem")
 	p.signOut()
 
 	p.signIn(limited(), "keys")
-	p.shows("#code-space-facts", "restricted to admins")
-	p.lists("#vouchers h2", "Key space")
+	p.shows("#no-vouchers", "restricted to admins")
+	p.lists("#vouchers button", "")
 	p.signOut()
 
 	p.signIn(limited("--domain", "default"), "keys")
 	p.part("keys")
 	p.offers("Links|Visits|Tags|Keys|Cluster|API")
-	p.until(`$("#take [name=keyspace]").textContent === "default"`)
+	p.click("#take-keys")
+	p.lists("dialog h2", "Take keys of default")
 	p.shoot("domain-token")
 	p.quiet("status of 401", "403 (Forbidden) "+node.URL+"/v1/cluster/watch", "403 (Forbidden) "+node.URL+"/v1/keyspaces?", "status of 503")
 }

@@ -6,8 +6,9 @@ import { updateCluster } from "./cluster.js";
 import { $ } from "./dom.js";
 import { showDomains } from "./domains.js";
 import { updateHealth } from "./health.js";
-import { forgetPace } from "./key-pace.js";
-import { showKeyspaces, updateKeyspaces, withCounts } from "./keyspaces.js";
+import { showKeyspace } from "./keyspace-details.js";
+import { showKeyspaceList } from "./keyspace-list.js";
+import { updateKeyspaces } from "./keyspaces.js";
 import { showLink } from "./link-details.js";
 import { showLinks } from "./links.js";
 import { start } from "./router.js";
@@ -17,29 +18,39 @@ import { watch } from "./stream.js";
 import { showTags } from "./tags.js";
 import { showTokens } from "./tokens.js";
 import { showVisits } from "./visits-overview.js";
-import { showVouchers, updateVouchers } from "./vouchers.js";
+import { showVouchers } from "./vouchers.js";
+import { updateWarnings } from "./warnings.js";
 import { showWebhooks } from "./webhooks.js";
 import "./link-create.js";
 import "./theme-button.js";
 
 await resumeSignIn();
-start({ links: showLinks, link: showLink, visits: showVisits, tags: showTags, keys: showKeyspaces, vouchers: showVouchers, domains: showDomains, tokens: showTokens, webhooks: showWebhooks, "sign-in": showSignIn });
+start({
+  links: showLinks,
+  link: showLink,
+  visits: showVisits,
+  tags: showTags,
+  keys: showKeyspaceList,
+  keyspace: showKeyspace,
+  vouchers: showVouchers,
+  domains: showDomains,
+  tokens: showTokens,
+  webhooks: showWebhooks,
+  "sign-in": showSignIn,
+});
 learnSelf();
 
 watch({
   event(name, data, node) {
     if (name === "cluster") {
       updateCluster(data, node);
+      updateWarnings(data);
       updateHealth({ cluster: data, node });
     } else if (name === "keyspaces") {
-      const keyspaces = data.keyspaces.map(withCounts);
-      updateKeyspaces(keyspaces);
-      updateVouchers(keyspaces);
-      updateHealth({ keyspaces });
+      updateKeyspaces(data.keyspaces);
     }
   },
   state(connection, error) {
-    forgetPace();
     if (connection !== "lost") learnSelf();
     updateHealth({ connection, error });
   },

@@ -1,8 +1,8 @@
-// The nodes: leader, health and log positions.
+// The nodes: leader, health, upkeep and log positions.
 import { call } from "./api.js";
 import { ask } from "./dialog.js";
-import { $, arrange, button, h, put } from "./dom.js";
-import { clock, count, span } from "./format.js";
+import { $, arrange, button, fact, h, put, render } from "./dom.js";
+import { age, bytes, clock, count, day, span } from "./format.js";
 import { announce, toast } from "./notify.js";
 import { may } from "./session.js";
 
@@ -29,6 +29,7 @@ export function updateCluster(status, node) {
     c.lag.classList.toggle("warn", n.healthy && newest - n.applied_index > lagging);
     c.contact.classList.toggle("warn", n.healthy && n.id !== status.leader && n.last_contact_ms > silent);
     c.version.classList.toggle("warn", mixed);
+    render(c.upkeep, upkeep(n, status.warnings ?? []));
   }
   for (const [id, c] of cards) {
     if (nodes.some((n) => n.id === id)) continue;
@@ -121,18 +122,36 @@ function card(n, leader, newest, now) {
   return c;
 }
 
+// upkeep returns what an operator must watch on a node, and marks what a warning is about. A node that does not answer
+// reports none of it, and neither does any node to a limited token.
+function upkeep(n, warnings) {
+  if (!n.disk_total_bytes && !n.last_backup_at && !n.certificate_expires_at) return [];
+
+  const row = (name, alerts, value) => {
+    const isWarned = warnings.some((w) => w.node === n.id && w.name.startsWith(alerts));
+    return fact(name, h("span", { className: isWarned ? "warn" : !value && "dim" }, value || "none"));
+  };
+  return [
+    n.disk_total_bytes && row("free disk", "KgsDisk", `${bytes(n.disk_free_bytes ?? 0)} of ${bytes(n.disk_total_bytes)}`),
+    row("last backup", "KgsBackup", n.last_backup_at && age(n.last_backup_at)),
+    row("certificate ends", "KgsCertificate", n.certificate_expires_at && day(n.certificate_expires_at)),
+  ];
+}
+
 const ago = (ms) => (ms < 1000 ? `${count(ms)} ms` : span(ms / 1000));
 
 function newCard(n) {
   const c = {
     role: h("span", { className: "role" }), state: h("strong", { className: "state" }), problem: h("p", { className: "problem" }),
     index: h("dd"), lag: h("dd"), contactName: h("dt"), contact: h("dd"), version: h("dd", { className: "mono" }), http: h("a", { className: "mono" }),
+    upkeep: h("dl", { className: "facts upkeep" }),
     lead: button({ className: "small", ariaLabel: `Make leader: ${n.id}`, onclick: () => makeLeader(n.id) }, "Make leader"),
   };
   const row = (name, dd) => h("div", {}, typeof name === "string" ? h("dt", {}, name) : name, dd);
   c.el = h("li", { className: "node" },
     h("header", {}, h("h2", {}, n.id), c.role, c.state),
     c.problem,
+    c.upkeep,
     h("dl", { className: "facts" },
       row("applied index", c.index), row("entries behind", c.lag), row(c.contactName, c.contact),
       row("version", c.version), row("web UI", h("dd", {}, c.http))),

@@ -1,44 +1,60 @@
 // Issuing codes. They are shown only once, so the browser asks before it discards any that were not saved.
 import { call } from "./api.js";
-import { revokeTake } from "./code-lists.js";
+import { expiryField, expiryOf, inFuture, revokeBatch } from "./code-batch.js";
+import { ask } from "./dialog.js";
 import { $, h } from "./dom.js";
 import { plural } from "./format.js";
-import { onSubmit } from "./forms.js";
-import { action, batch } from "./key-batch.js";
+import { field, wholeNumber } from "./forms.js";
+import { action, batch, countField, reveal } from "./key-batch.js";
 import { announce } from "./notify.js";
-import { mistake } from "./problem.js";
+import { refresh } from "./router.js";
 import { hasUnsaved } from "./save.js";
+import { usesTokens } from "./session.js";
 
 window.onbeforeunload = (event) => {
   if (hasUnsaved()) event.preventDefault();
 };
 
-onSubmit($("issue"), async (form) => {
-  const wanted = { count: Number(form.get("count")), keyspace: $("code-space").value, uses: Number(form.get("uses")) };
-  if (form.get("label").trim()) wanted.label = form.get("label").trim();
-  if (form.get("expires_at")) wanted.expires_at = new Date(form.get("expires_at"));
-  $("issue").classList.add("unsaved");
-  try {
-    const taken = await call("POST", "v1/keys", wanted);
-    show({ expires_at: wanted.expires_at?.toISOString(), ...taken }); // older nodes do not report the expiry
-  } catch (error) {
-    throw error.code === "invalid_times" ? mistake("expires_at", "choose a time in the future") : error;
-  } finally {
-    $("issue").classList.remove("unsaved");
-  }
-});
+export function issueCodes(space) {
+  const amount = countField();
+  const uses = field("Uses per code", { name: "uses", type: "number", min: 1, max: 1e9, value: 1, inputMode: "numeric" });
+  const label = field("Label", { name: "label", autocomplete: "off", placeholder: "none" });
+  const expiry = expiryField();
+  label.append(h("small", {}, "Tells your shop what the codes are worth, such as 10-percent."));
+
+  const who = usesTokens() ? "every user and token with more than read access" : "everybody who reaches the cluster";
+  ask({
+    title: `Issue codes of ${space.name}`,
+    body: [h("div", { className: "row" }, amount, uses), label, expiry,
+      !space.restricted && h("p", { className: "dim" }, `Not restricted: ${who} can issue these codes.`)],
+    action: "Issue codes",
+    work: async () => issue({
+      keyspace: space.name,
+      count: wholeNumber(amount.control),
+      uses: wholeNumber(uses.control),
+      label: label.control.value.trim() || undefined,
+      expires_at: expiryOf(expiry) || undefined,
+    }),
+  });
+  amount.control.select();
+}
+
+async function issue(wanted) {
+  // Codes that are on their way count as unsaved.
+  const placeholder = h("li", { className: "unsaved", hidden: true });
+  $("issued").append(placeholder);
+
+  const taken = await call("POST", "v1/keys", wanted).catch(inFuture).finally(() => placeholder.remove());
+  announce(`${plural(taken.keys.length, "code")} issued`);
+  refresh();
+  return show({ expires_at: wanted.expires_at, ...taken }); // older nodes do not report the expiry
+}
 
 function show(taken) {
   const { keyspace, take, keys } = taken;
   const reminder = h("p", { className: "warn unsaved" }, "Copy or download the codes before you leave the page. They are not shown again.");
-  const el = batch(taken, action("trash", "Revoke", () => revokeTake(keyspace, take, keys.length, $("issue").elements.count)), () => reminder.remove());
+  const el = batch(taken, action("trash", "Revoke", () => revokeBatch(keyspace, take, keys.length)), () => reminder.remove());
   el.dataset.key = `${keyspace} ${take}`;
   el.append(reminder);
-  $("issued").prepend(el);
-  announce(`${plural(keys.length, "code")} issued`);
-}
-
-// dropTake removes the codes of a revoked take from the page.
-export function dropTake(keyspace, take) {
-  [...$("issued").children].find((el) => el.dataset.key === `${keyspace} ${take}`)?.remove();
+  return reveal($("issued"), el);
 }

@@ -1,133 +1,165 @@
-// The labels and takes of a redeemable key space, and its redemptions as CSV.
-import { call, get } from "./api.js";
-import { ask } from "./dialog.js";
+// The batches and labels of a redeemable key space, updated while they are shown, and its redemptions as CSV.
+import { get, pause } from "./api.js";
+import { extendBatch, revokeBatch } from "./code-batch.js";
 import { $, button, h, icon, render } from "./dom.js";
 import { withParams } from "./domain-names.js";
-import { count, plural, when } from "./format.js";
+import { age, count, day, plural, tint } from "./format.js";
 import { fault } from "./forms.js";
 import { readLevel } from "./health.js";
+import { emblem } from "./keyspace-parts.js";
 import { toast } from "./notify.js";
+import { hashOf, refresh, replace } from "./router.js";
 import { download } from "./save.js";
 import { may } from "./session.js";
+import { cell, menuCell, pager } from "./table.js";
 
-const pageSize = 20;
+const period = 3000; // ms
+const pageSize = 25;
 const csvFile = { read: (response) => response.blob(), patience: 600_000 };
 
-// What the panel shows: the takes of one label or of all, and the cursors that lead to the page of each list.
-let view = {};
-let reading = false;
-let stale = false;
+let view = {}; // the key space, the list ("takes" or "labels"), and the label that its takes must have
+let cursors = []; // those that lead to the shown page
 
-// showCodeLists reads the lists. It calls revoked(keyspace, take) after the user has revoked a take.
-export function showCodeLists(keyspace, revoked) {
-  if (view.keyspace !== keyspace) {
-    view = { keyspace, revoked, label: "", cursors: { labels: [], takes: [] } };
-    render($("code-lists"));
+const go = (params) => replace(hashOf("vouchers", { keyspace: view.keyspace, ...params }));
+
+$("redemptions-csv").addEventListener("click", () => save(view.label));
+
+export async function showCodeLists(keyspace, params, signal) {
+  const list = params.get("by") === "label" ? "labels" : "takes";
+  const wanted = { keyspace, list, label: (list === "takes" && params.get("label")) || "" };
+  if (JSON.stringify(wanted) !== JSON.stringify(view)) {
+    view = wanted;
+    cursors = [];
+    render($("code-list"));
   }
-  read();
-}
+  drawTools();
 
-// The counts can change every second, so one read runs at a time.
-async function read() {
-  stale = true;
-  if (reading) return;
-  reading = true;
-  while (stale) {
-    stale = false;
-    const asked = JSON.stringify(view);
+  for (let background = false; !signal.aborted; background = true) {
     try {
-      const [labels, takes] = await Promise.all([readPage("labels"), readPage("takes", view.label)]);
-      if (asked !== JSON.stringify(view)) continue;
-      fault($("codes-fault"), null);
-      render($("code-lists"), labelTable(labels), takeTable(takes));
+      if (!background || !document.hidden) draw(await readPage({ signal, background }));
     } catch (error) {
+      if (signal.aborted) return;
       fault($("codes-fault"), error);
     }
+    await pause(period);
   }
-  reading = false;
 }
 
 // readPage reads on while the page is short, which it can be with a label.
-async function readPage(list, label) {
-  const { keyspace } = view;
-  const page = { items: [], next: view.cursors[list].at(-1) };
+async function readPage(options) {
+  const { keyspace, list, label } = view;
+  const query = { ...(list === "takes" && { order: "newest" }), ...(label && { label }), ...readLevel() };
+  const page = { items: [], next: cursors.at(-1) };
   do {
-    const params = { limit: pageSize - page.items.length, ...(label && { label }), ...(page.next && { cursor: page.next }), ...readLevel() };
-    const answer = await get(withParams(`v1/keyspaces/${keyspace}/${list}`, params), { background: true });
+    const params = { ...query, limit: pageSize - page.items.length, ...(page.next && { cursor: page.next }) };
+    const answer = await get(withParams(`v1/keyspaces/${keyspace}/${list}`, params), options);
     page.items.push(...answer[list]);
     page.next = answer.next_cursor;
   } while (page.next && page.items.length < pageSize);
   return page;
 }
 
-const counted = ["Issued", "Redeemed", "Redemptions", "Revoked"];
-const counts = (codes) => counted.map((name) => h("td", { className: "number" }, count(codes[name.toLowerCase()])));
+function drawTools() {
+  const { list, label } = view;
+  render($("code-kinds"),
+    button({ ariaPressed: String(list === "takes"), onclick: () => go({}) }, "Batches"),
+    button({ ariaPressed: String(list === "labels"), onclick: () => go({ by: "label" }) }, "Labels"));
 
-function table(list, title, extra, head, rows, { next }) {
-  const cursors = view.cursors[list];
-  const noun = list === "takes" ? "batches" : list;
-  const turn = (text, possible, change) => button({ className: "small", disabled: !possible, ariaLabel: `${text} ${noun}`, onclick: () => { change(); read(); } }, text);
-  for (const row of rows) [...head, ...counted].forEach((name, i) => { row.cells[i].dataset.column = name; }); // a phone has no room for columns
-  return h("div", { className: "code-list", "data-key": list },
-    h("div", { className: "bar-line" }, h("h3", {}, title), h("span", { className: "acts" }, extra)),
-    rows.length === 0 ? h("p", { className: "dim" }, "No codes have been issued yet.") : h("div", { className: "scrolls", tabIndex: 0, role: "group", ariaLabel: `Table of ${noun}` },
-      h("table", {},
-        h("thead", {}, h("tr", {}, head.map((name) => h("th", { scope: "col" }, name)), counted.map((name) => h("th", { scope: "col", className: "number" }, name)),
-          h("th", { scope: "col" }, h("span", { className: "unseen" }, "Actions")))),
-        h("tbody", {}, rows))),
-    (next || cursors.length > 0) && h("p", { className: "acts" },
-      turn("Previous", cursors.length > 0, () => cursors.pop()), turn("Next", next, () => cursors.at(-1) === next || cursors.push(next))));
+  const clear = () => {
+    $("code-kinds").firstChild.focus();
+    go({});
+  };
+  render($("code-filter"), label && button({ className: "tag", style: tint(label), ariaLabel: `Remove the filter ${label}`, onclick: clear },
+    h("bdi", {}, label), icon("close")));
 }
 
-function labelTable(page) {
-  const rows = page.items.map(({ label, codes }) => h("tr", { "data-key": label },
-    h("td", { className: "text" }, label ? h("bdi", {}, label) : h("span", { className: "dim" }, "no label")), counts(codes),
-    h("td", { className: "number" }, label && [
-      button({ className: "small", ariaLabel: `Batches of ${label}`, onclick: () => narrow(label) }, "Batches"), " ",
-      may("keys") && button({ className: "small", ariaLabel: `CSV of ${label}`, onclick: () => save(label) }, "CSV")])));
-  return table("labels", "Labels", may("keys") && button({ className: "small", onclick: () => save("") }, icon("download"), "All redemptions as CSV"), ["Label"], rows, page);
+const columns = {
+  takes: { name: "Batch", redeemed: "Redeemed", expiry: "Expires", time: "Issued" },
+  labels: { name: "Label", redeemed: "Redeemed" },
+};
+
+function draw({ items, next }) {
+  const { list, label } = view;
+  const first = cursors.length * pageSize;
+  const turn = (to) => () => {
+    cursors = to;
+    $("code-table").focus({ preventScroll: true });
+    scrollTo(0, 0);
+    refresh();
+  };
+
+  const table = h("table", { className: "table code-table", id: "code-table", tabIndex: -1, ariaLabel: list === "takes" ? "Batches" : "Labels" },
+    h("thead", {}, h("tr", {},
+      Object.entries(columns[list]).map(([name, title]) => h("th", { className: `col-${name}` }, title)),
+      h("th", { className: "col-menu" }, h("span", { className: "unseen" }, "Actions")))),
+    h("tbody", {}, items.map(list === "takes" ? batchRow : labelRow)));
+  const empty = h("div", { className: "empty" }, icon("ticket"), h("p", {}, label ? "No batch has this label." : "No codes have been issued yet."));
+
+  fault($("codes-fault"), null);
+  render($("code-list"), items.length > 0 ? table : empty, pager(items.length > 0 && `${count(first + 1)}–${count(first + items.length)}`,
+    cursors.length > 0 && turn(cursors.slice(0, -1)), next && turn([...cursors, next])));
 }
 
-function takeTable(page) {
-  const rows = page.items.map((take) => h("tr", { "data-key": take.id },
-    h("td", {}, take.id), h("td", { className: "text" }, h("bdi", {}, take.label)), h("td", {}, when(take.created_at)),
-    h("td", {}, take.expires_at ? when(take.expires_at) : "Never"), h("td", {}, count(take.uses)), counts(take.codes),
-    h("td", { className: "number" }, take.revoked_at ? h("span", { className: "badge" }, "Revoked")
-      : may("keys") && button({ className: "small danger", ariaLabel: `Revoke batch ${take.id}`, onclick: () => revokeTake(view.keyspace, take.id, take.codes.issued) }, "Revoke"))));
-  const title = view.label ? ["Batches of ", h("bdi", {}, view.label)] : "Batches";
-  return table("takes", title, view.label && button({ className: "small", onclick: () => narrow("") }, "Show all batches"), ["Batch", "Label", "Created", "Expires", "Uses"], rows, page);
+function batchRow(take) {
+  const { keyspace } = view;
+  const { id, label = "", uses, codes } = take;
+  const isExpired = Date.parse(take.expires_at) <= Date.now();
+  const badge = take.revoked_at ? h("span", { className: "badge neutral" }, "Revoked") : isExpired && h("span", { className: "badge" }, "Expired");
+  const terms = [plural(codes.issued, "code"), uses > 1 && `${count(uses)} uses each`, !take.revoked_at && revoked(codes)];
+
+  const actions = [
+    ...labelActions(label),
+    may("admin") && !take.revoked_at && { text: take.expires_at ? "Extend" : "Set an expiry", symbol: "clock", run: () => extendBatch(keyspace, take) },
+    may("keys") && !take.revoked_at && { text: "Revoke", symbol: "trash", danger: true, run: () => revokeBatch(keyspace, id, codes.issued) },
+  ];
+
+  // A code with many uses is rarely used up, so its batch counts the uses.
+  return h("tr", { "data-key": id },
+    cell("name", summary(label, badge, [terms.filter(Boolean).join(", "), h("span", { className: "id" }, ` · ${id}`)])),
+    cell("redeemed", share(codes.redemptions, codes.issued * uses, uses > 1 && " uses")),
+    cell("expiry", take.expires_at ? day(take.expires_at) : "Never"),
+    cell("time", age(take.created_at)),
+    menu(`batch ${id}`, actions));
 }
 
-function narrow(label) {
-  view.label = label;
-  view.cursors.takes = [];
-  read();
+function labelRow({ label, codes }) {
+  const terms = [plural(codes.issued, "code"), plural(codes.redemptions, "redemption"), revoked(codes)];
+  return h("tr", { "data-key": label },
+    cell("name", summary(label, null, terms.filter(Boolean).join(", "))),
+    cell("redeemed", share(codes.redeemed, codes.issued)),
+    menu(label, labelActions(label)));
+}
+
+const revoked = (codes) => codes.revoked > 0 && `${count(codes.revoked)} revoked`;
+
+const menu = (name, actions) => (actions.some(Boolean) ? menuCell(name, () => actions) : cell("menu"));
+
+const labelActions = (label) => [
+  label && label !== view.label && { text: "Batches with this label", symbol: "filter", run: () => go({ label }) },
+  label && may("keys") && { text: "Redemptions of this label", symbol: "download", run: () => save(label) },
+];
+
+const summary = (label, badge, terms) => h("div", { className: "summary" }, emblem(label),
+  h("p", {}, label
+    ? h("a", { className: "name", href: hashOf("vouchers", { keyspace: view.keyspace, label }), title: label }, h("bdi", {}, label))
+    : h("span", { className: "name none" }, "No label"), badge),
+  h("p", { className: "terms" }, terms));
+
+// share shows 0 % and 100 % only if they are exact.
+function share(part, all, unit) {
+  const exact = (100 * part) / all || 0;
+  const shown = part === 0 || part === all ? exact : Math.min(99, Math.max(1, Math.round(exact)));
+  return h("div", { className: "share" },
+    h("span", { className: "counts" }, h("b", {}, count(part)), ` of ${count(all)}`, unit),
+    h("span", { className: part ? "amount" : "amount none", style: `--share: ${exact / 100}` }, part > 0 && exact < 0.5 ? "<1 %" : `${shown} %`));
 }
 
 async function save(label) {
   const { keyspace } = view;
   try {
     const file = await get(withParams(`v1/keyspaces/${keyspace}/redemptions`, { format: "csv", ...(label && { label }) }), { format: csvFile });
-    fault($("codes-fault"), null);
     download(`${["redemptions", keyspace, label].filter(Boolean).join("-")}.csv`, [file]);
   } catch (error) {
-    fault($("codes-fault"), error);
-    $("codes-fault").scrollIntoView({ block: "nearest" });
+    toast(`Not downloaded: ${error.message}`);
   }
-}
-
-// revokeTake asks first. Afterwards, next gets the focus.
-export function revokeTake(keyspace, take, issued, next = $("code-space")) {
-  ask({
-    title: `Revoke the ${plural(issued, "code")} of batch ${take}?`,
-    body: h("p", {}, "They can never be redeemed again. Their redemptions stay."),
-    action: "Revoke",
-    danger: true,
-    async work() {
-      const { revoked } = await call("POST", "v1/codes/revoke", { keyspace, take });
-      toast(`Revoked ${plural(revoked, "code")}`);
-      await Promise.all([read(), view.revoked(keyspace, take)]);
-      return next;
-    },
-  });
 }

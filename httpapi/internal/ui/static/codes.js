@@ -1,11 +1,12 @@
-// Checking, redeeming and revoking one code of a redeemable key space.
+// Looking up, redeeming and revoking one code.
 import { call } from "./api.js";
 import { ask } from "./dialog.js";
-import { $, button, fact, h, render } from "./dom.js";
+import { $, button, fact, h, icon, render } from "./dom.js";
 import { count, plural, when } from "./format.js";
 import { fault, onSubmit } from "./forms.js";
 import { toast } from "./notify.js";
 import { mistake } from "./problem.js";
+import { refresh } from "./router.js";
 import { mayTake } from "./session.js";
 
 const states = {
@@ -17,63 +18,98 @@ const states = {
   mistyped: ["Mistyped", "A character is wrong or missing."],
 };
 
-const input = $("check-code").elements.code;
-let space; // the chosen one
-let checked = null; // {keyspace, code} of the shown state
+const mostAsked = 5; // key spaces in one lookup
 
-export function checkCodesOf(keyspace) {
-  space = keyspace;
-  if (checked?.keyspace !== space?.name) forget();
+const input = $("check-code").elements.code;
+let spaces = []; // the chosen one first
+let checked = null; // {keyspace, code} of the shown state
+let lookups = 0; // the answer to an earlier one is out of date
+
+export function lookUpIn(keyspaces) {
+  spaces = keyspaces;
+  if (!spaces.some((k) => k.name === checked?.keyspace)) hide();
 }
 
-function forget() {
+function hide() {
   checked = null;
   render($("code-state"));
 }
 
+function close() {
+  lookups++;
+  hide();
+  input.value = "";
+  input.focus();
+}
+
 onSubmit($("check-code"), () => {
-  forget(); // after an error, the state of another code must not stay
-  return check({ keyspace: space.name, code: input.value.trim() });
+  hide(); // after an error, the state of another code must not stay
+  const code = input.value.trim();
+  if (!code) throw mistake("code", "enter one");
+
+  const [chosen, ...others] = spaces;
+  const candidates = [chosen, ...others.filter((k) => hasFormOf(k, code))];
+  return check(code, candidates.slice(0, mostAsked).map((k) => k.name));
 });
 
-async function check(wanted) {
-  const answer = await call("POST", "v1/codes/verify", wanted, { harmless: true });
-  if (wanted.keyspace !== space?.name) return;
-  checked = { keyspace: wanted.keyspace, code: answer.code };
-  render($("code-state"), describe(answer, checked));
+// hasFormOf compares only the prefix and the length. The node decides the rest.
+function hasFormOf({ prefix = "", length, lengths = [{ length }], check: hasCheck }, code) {
+  const bare = (text) => text.replace(/[^a-z\d]/gi, "").toLowerCase();
+  const rest = bare(code).length - bare(prefix).length - Boolean(hasCheck);
+  return bare(code).startsWith(bare(prefix)) && lengths.some((l) => l.length === rest);
+}
+
+// check shows the state of a code in the first of these key spaces that it could belong to.
+async function check(code, names) {
+  const lookup = ++lookups;
+  for (const keyspace of names) {
+    const answer = await call("POST", "v1/codes/verify", { keyspace, code }, { harmless: true });
+    if (lookup !== lookups) return;
+    if (answer.state === "mistyped" && keyspace !== names.at(-1)) continue;
+
+    checked = { keyspace, code: answer.code };
+    return render($("code-state"), describe(answer, checked));
+  }
 }
 
 // recheck follows a change that has succeeded, so its error does not belong into the dialog.
 export async function recheck() {
   if (!checked) return;
-  await check(checked).catch((error) => {
-    forget();
+  await check(checked.code, [checked.keyspace]).catch((error) => {
+    hide();
     fault($("check-code"), error);
   });
 }
 
 function describe({ code, state, take, label, expires_at, uses, uses_left, redemptions }, which) {
   const [name, meaning] = states[state];
+  const space = spaces.find((k) => k.name === which.keyspace);
   const unlisted = uses - uses_left - redemptions.length;
   return [
     h("p", { className: "bar-line" },
-      h("strong", { className: "mono" }, code), h("span", { className: state === "valid" ? "badge good" : "badge" }, name), h("span", { className: "dim" }, meaning),
+      h("strong", { className: "mono" }, code), h("span", { className: state === "valid" ? "badge good" : "badge" }, name), h("span", { className: "dim" }, meaning, state === "not_issued" && ` It has the form of ${which.keyspace}.`),
       h("span", { className: "acts" },
         state === "valid" && button({ className: "small", "data-key": "redeem", onclick: () => redeem(which) }, "Redeem"),
-        take && state !== "revoked" && mayTake(space) && button({ className: "small danger", "data-key": "revoke", onclick: () => revoke(which) }, "Revoke"))),
-    take && h("dl", { className: "link-facts" },
-      fact("Batch", take, label && [" · ", h("bdi", {}, label)]),
-      fact("Expires", expires_at ? when(expires_at) : "Never"),
+        take && state !== "revoked" && mayTake(space) && button({ className: "small danger", "data-key": "revoke", onclick: () => revoke(which) }, "Revoke")),
+      button({ className: "plain close", ariaLabel: "Close the code", title: "Close", onclick: close }, icon("close"))),
+    take && h("dl", { className: "code-facts" },
+      fact("Label", label ? h("bdi", {}, label) : "None"),
       fact("Uses left", `${count(uses_left)} of ${count(uses)}`),
-      redemptions.map(({ reference, time }) => fact("Redeemed", h("span", { className: "bar-line" }, h("bdi", {}, reference), when(time),
-        button({ className: "small", ariaLabel: `Undo ${reference}`, onclick: () => undo(which, reference) }, "Undo")))),
-      unlisted > 0 && fact("Redeemed", `${plural(unlisted, "more time")}; the CSV file has all`)),
+      fact("Expires", expires_at ? when(expires_at) : "Never"),
+      fact("Key space", which.keyspace),
+      fact("Batch", take)),
+    (redemptions.length > 0 || unlisted > 0) && h("ul", { className: "redemptions", role: "list", ariaLabel: "Redemptions" },
+      redemptions.map(({ reference, time }) => h("li", { "data-key": reference },
+        h("p", {}, h("span", { className: "dim" }, "Redeemed by "), h("bdi", {}, reference)), when(time),
+        button({ className: "small", ariaLabel: `Undo ${reference}`, onclick: () => undo(which, reference) }, "Undo"))),
+      unlisted > 0 && h("li", { className: "dim" }, `Redeemed ${plural(unlisted, "more time")}; the CSV file has all`)),
   ];
 }
 
 async function change(action, body, done) {
   await call("POST", `v1/codes/${action}`, body);
   toast(done);
+  refresh();
   await recheck();
   return input;
 }

@@ -13,6 +13,17 @@ export function about(n) {
   return count(n);
 }
 
+// brief has all digits below a billion.
+export const brief = (n) => (n < 1e9 ? count(n) : about(n));
+
+// bytes formats a size in binary units, as the command line does.
+export function bytes(n) {
+  const units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
+  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, n)) / 10));
+  const size = n / 1024 ** power;
+  return `${count(size < 10 ? Number(size.toFixed(1)) : Math.round(size))}\u00a0${units[power]}`;
+}
+
 // span formats a duration with about two significant digits.
 export function span(seconds) {
   for (const [size, name] of [[365.25 * 86400, "year"], [86400, "day"], [3600, "hour"], [60, "minute"]]) {
@@ -25,8 +36,10 @@ export function span(seconds) {
   return `${Math.max(0, Math.round(seconds))}\u00a0s`;
 }
 
+// percent does not round to 0 % or 100 %, which would deny a few keys.
 export function percent(part, all) {
   if (!all || !part) return "0 %";
+  if (part < all && part > 0.999 * all) return "over 99.9 %";
   const p = (100 * part) / all;
   if (p < 0.0001) return "under 0.0001 %";
   return `${p >= 10 ? p.toFixed(1) : p.toPrecision(2)} %`;
@@ -38,6 +51,9 @@ export const clock = (date = new Date()) => clockFormat.format(date);
 export const when = (text) => h("time", { dateTime: text, title: text }, timeFormat.format(new Date(text)));
 
 const dateFormat = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium" });
+
+// day shows a date, and the time to whoever points at it.
+export const day = (text) => h("time", { dateTime: text, title: timeFormat.format(new Date(text)) }, dateFormat.format(new Date(text)));
 
 // age shows a recent time as a distance, and an older one as a date.
 export function age(text) {

@@ -1,5 +1,7 @@
 // Submitting forms, and showing their errors.
 import { h, put } from "./dom.js";
+import { count } from "./format.js";
+import { mistake } from "./problem.js";
 
 // fault shows an error next to what caused it; null removes it.
 export function fault(within, error) {
@@ -64,4 +66,15 @@ export function disclosure(button) {
   };
   button.addEventListener("click", () => reveal(panel.hidden));
   return reveal;
+}
+
+// field returns a labelled input, which is its control.
+export const field = (label, props, width = "") => h("label", { className: `field ${width}` }, label, h("input", props));
+
+export const checkbox = (label, props, help) => h("label", { className: "check" }, h("input", { type: "checkbox", ...props }), h("span", {}, label, h("small", {}, help)));
+
+// wholeNumber returns the value of an input, or throws if that is not within its limits.
+export function wholeNumber(input) {
+  if (input.value && input.validity.valid) return input.valueAsNumber;
+  throw mistake(input.name, `enter a whole number from ${count(input.min)} to ${count(input.max)}`);
 }

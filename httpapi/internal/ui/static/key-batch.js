@@ -1,26 +1,48 @@
 // The keys or codes of one take, with buttons to copy and download them.
 import { button, h, icon } from "./dom.js";
 import { clock, count, plural, when } from "./format.js";
+import { field } from "./forms.js";
 import { copy, download, notCopied } from "./save.js";
 
 const mostShown = 1000;
 
 export const action = (symbol, label, onclick) => button({ className: "small", onclick }, icon(symbol), label);
 
+export const countField = () => field("Count", { name: "count", type: "number", min: 1, max: 100000, value: 5, inputMode: "numeric" });
+
 // batch returns an item for a list. It calls saved when the user has copied or downloaded the keys.
 export function batch({ keyspace, keys, take, warning, expires_at: expiresAt }, actions, saved = () => {}) {
   const text = `${keys.join("\n")}\n`;
   const noun = take ? "code" : "key";
   const amount = plural(keys.length, noun);
-  return h("li", {},
-    h("p", { className: "bar-line" }, h("strong", {}, amount), h("span", { className: "dim" }, `from ${keyspace} at ${clock()}`, take && `, take ${take}`),
-      h("span", { className: "acts" },
-        action("copy", `Copy ${noun}s`, async () => { if (await copy(text, amount) !== notCopied) saved(); }),
-        action("download", "Download", () => { download(`keys-${keyspace}.txt`, [text]); saved(); }),
-        actions)),
+
+  async function copyAll() {
+    if (await copy(text, amount) !== notCopied) saved();
+  }
+  function downloadAll() {
+    download(`keys-${keyspace}.txt`, [text]);
+    saved();
+  }
+  function close() {
+    el.closest("section").querySelector("h1").focus({ preventScroll: true });
+    el.remove();
+  }
+
+  const el = h("li", { className: "panel" },
+    h("p", { className: "bar-line" }, h("strong", {}, amount), h("span", { className: "dim" }, `from ${keyspace} at ${clock()}`, take && `, batch ${take}`),
+      h("span", { className: "acts" }, action("copy", `Copy ${noun}s`, copyAll), action("download", "Download", downloadAll), actions),
+      button({ className: "plain close", ariaLabel: `Close the ${amount}`, title: "Close", onclick: close }, icon("close"))),
     expiresAt && h("p", { className: "expiry" }, "Valid until ", h("strong", {}, when(expiresAt)), " in your time zone."),
     warning && h("p", { className: "notice", role: "alert" }, `Warning: ${warning}`),
     h("div", { className: "keys", tabIndex: 0, role: "group", ariaLabel: amount },
       h("pre", { style: `column-width: ${keys[0].length + 4}ch` }, keys.slice(0, mostShown).join("\n"))),
     keys.length > mostShown && h("p", { className: "dim" }, `These are the first ${count(mostShown)}. Copy or download the ${noun}s to get all of them.`));
+  return el;
+}
+
+// reveal puts a batch at the top of a list, and returns the button to focus.
+export function reveal(list, el) {
+  list.prepend(el);
+  el.scrollIntoView({ block: "nearest" });
+  return el.querySelector("button");
 }

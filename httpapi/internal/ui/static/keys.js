@@ -1,39 +1,51 @@
-// Taking and returning ordinary keys. Each batch stays on the page until it is returned.
+// Taking and returning ordinary keys. Each batch stays on the page until it is returned or closed.
 import { call } from "./api.js";
 import { ask } from "./dialog.js";
-import { $, h, offer } from "./dom.js";
+import { $, h } from "./dom.js";
 import { plural } from "./format.js";
-import { onSubmit } from "./forms.js";
-import { action, batch } from "./key-batch.js";
-import { createsKeyspaces } from "./keyspace-create.js";
+import { wholeNumber } from "./forms.js";
+import { action, batch, countField, reveal } from "./key-batch.js";
+import { allKeyspaces } from "./keyspaces.js";
 import { announce, toast } from "./notify.js";
 import { copy } from "./save.js";
 import { mayTake } from "./session.js";
 
-const controls = $("take").elements;
-let latest = [];
+let lastChosen = "default";
 
-const withNewest = createsKeyspaces($("new-space"), $("new-space-note"), ({ name }) => {
-  offerKeyspaces(latest, name);
-  controls.count.focus();
-});
+export const offersKeys = (k) => !k.redeemable && !k.retired && mayTake(k);
 
-export function offerKeyspaces(keyspaces, chosen = controls.keyspace.value || "default") {
-  latest = keyspaces;
-  const names = withNewest(latest).filter((k) => !k.redeemable && mayTake(k)).map((k) => k.name);
-  offer(controls.keyspace, names, chosen);
-  $("taking").hidden = names.length === 0;
+// showTakenIn moves the batches to the open view.
+export function showTakenIn(parent) {
+  if ($("taken").parentNode !== parent) parent.append($("taken"));
 }
 
-onSubmit($("take"), async (form) => {
-  const taken = await call("POST", "v1/keys", { count: Number(form.get("count")), keyspace: form.get("keyspace") });
+// takeKeys lets the user choose the key space, unless it gets a name.
+export function takeKeys(name) {
+  const names = name ? [name] : allKeyspaces().filter(offersKeys).map((k) => k.name);
+  const select = h("select", { name: "keyspace" }, names.map((n) => h("option", { selected: n === lastChosen }, n)));
+  const amount = countField();
+
+  ask({
+    title: names.length === 1 ? `Take keys of ${names[0]}` : "Take keys",
+    body: h("div", { className: "row" }, amount, names.length > 1 && h("label", { className: "field" }, "Key space", select)),
+    action: "Take keys",
+    async work() {
+      const taken = await call("POST", "v1/keys", { count: wholeNumber(amount.control), keyspace: select.value });
+      lastChosen = select.value;
+      announce(`${plural(taken.keys.length, "key")} taken`);
+      return show(taken);
+    },
+  });
+  amount.control.select();
+}
+
+function show(taken) {
   const { keys, receipt } = taken;
   const el = batch(taken, [
     action("copy", "Copy receipt", () => copy(receipt, "the receipt")),
     action("back", "Return keys", () => giveBack({ keys, receipt }, el))]);
-  $("taken").prepend(el);
-  announce(`${plural(keys.length, "key")} taken`);
-});
+  return reveal($("taken"), el);
+}
 
 function giveBack(taken, el) {
   ask({
@@ -44,8 +56,10 @@ function giveBack(taken, el) {
     async work() {
       const { returned } = await call("POST", "v1/keys/return", taken);
       toast(`Returned ${plural(returned, "key")}`);
+
+      const heading = el.closest("section").querySelector("h1");
       el.remove();
-      return controls.count;
+      return heading;
     },
   });
 }

@@ -1,95 +1,132 @@
-// The forms for a new key space. The node validates its name and alphabet.
+// The dialog for a new key space. The node validates its name and alphabet.
 import { call } from "./api.js";
-import { h, put } from "./dom.js";
+import { ask } from "./dialog.js";
+import { h, render } from "./dom.js";
 import { about } from "./format.js";
-import { onSubmit } from "./forms.js";
+import { checkbox, field } from "./forms.js";
+import { knowsCommands } from "./health.js";
+import { example } from "./keyspace-parts.js";
+import { remember } from "./keyspaces.js";
 import { toast } from "./notify.js";
+import { mistake } from "./problem.js";
 import { usesTokens } from "./session.js";
 
-const alphabets = [
-  ["crockford32", 32, "no I L O U"], ["base58", 58, "no 0 O I l"], ["base62", 62, "0-9 A-Z a-z"], ["base36", 36, "0-9 a-z"],
-  ["hex", 16, "0-9 a-f"], ["digits", 10, "0-9"], ["lowercase", 26, "a-z"], ["uppercase", 26, "A-Z"],
-];
+// Each name has its characters, and a description.
+const alphabets = new Map([
+  ["crockford32", ["0-9A-HJKMNP-TV-Z", "no I L O U"]],
+  ["base58", ["1-9A-HJ-NP-Za-km-z", "no 0 O I l"]],
+  ["base62", ["0-9A-Za-z", "0-9 A-Z a-z"]],
+  ["base36", ["0-9a-z", "0-9 a-z"]],
+  ["hex", ["0-9a-f", "0-9 a-f"]],
+  ["digits", ["0-9", "0-9"]],
+  ["lowercase", ["a-z", "a-z"]],
+  ["uppercase", ["A-Z", "A-Z"]],
+]);
 
-// countCharacters returns the size of an alphabet that may have ranges such as a-z.
-function countCharacters(text) {
-  if (text.startsWith("chars:")) return text.length - "chars:".length;
-  return text.replace(/\d-\d|[a-z]-[a-z]|[A-Z]-[A-Z]/g, (range) => range[0] < range[2] ? ".".repeat(range.charCodeAt(2) - range.charCodeAt(0) + 1) : range).length;
+const verbatim = { autocomplete: "off", autocapitalize: "off", spellcheck: false };
+
+// createKeyspace calls created with the new key space when the dialog has closed.
+export function createKeyspace({ redeemable }, created) {
+  const body = fields(redeemable);
+  body.oninput = () => draw(body);
+
+  ask({
+    title: redeemable ? "New key space for vouchers" : "New key space",
+    body,
+    action: "Create",
+    async work(dialog) {
+      const wanted = request(body, redeemable);
+      if (!wanted.name) throw mistake("name", `enter one, such as ${control(body, "name").placeholder}`);
+
+      const space = await call("POST", "v1/keyspaces", wanted).catch((error) => {
+        throw error.code === "keyspaces_meet" ? overlap(body, error) : error;
+      });
+      remember(space);
+      dialog.signal.addEventListener("abort", () => created(space));
+
+      // A note needs more time to read than a toast gives.
+      const text = `Created ${space.name}: ${about(space.size)} keys`;
+      body.hidden = Boolean(space.note);
+      return space.note ? dialog.finish(`${text}. Note: ${space.note}.`) : toast(text);
+    },
+  });
+  draw(body);
 }
 
-function draw(form) {
-  const fields = Object.fromEntries(Array.from(form.elements, (el) => [el.name, el])); // elements.length is not the field "length"
-  const own = fields.alphabet.value === "own";
-  fields.characters.closest("label").hidden = !own;
-  fields.characters.required = own;
-  const radix = own ? countCharacters(fields.characters.value) : alphabets.find(([name]) => name === fields.alphabet.value)[1];
-  const size = radix ** fields.length.valueAsNumber;
-  const fits = size >= 1e6 && size <= 2 ** 63;
-  const characters = fields.prefix.value.length + fields.length.valueAsNumber + fields.check.checked;
-  const note = form.querySelector(".size");
-  note.classList.toggle("warn", !fits);
-  put(note, fits ? `${about(size)} keys of ${characters} characters. You cannot change their format later, or delete the key space.`
-    : "A key space must have between a million and 9.2 quintillion keys: choose another length.");
+const fields = (redeemable) => h("div", { className: "space-fields stack" },
+  h("div", { className: "row" },
+    field("Name", { name: "name", placeholder: redeemable ? "vouchers" : "orders", ...verbatim }),
+    field("Prefix", { name: "prefix", placeholder: "none", ...verbatim }, "narrow")),
+  h("div", { className: "row" },
+    h("label", { className: "field" }, "Alphabet", h("select", { name: "alphabet" },
+      Array.from(alphabets, ([name, [, description]]) => h("option", { value: name }, `${name}: ${description}`)),
+      h("option", { value: "own" }, "your own characters"))),
+    field("Length", { name: "length", type: "number", min: 1, max: 64, value: redeemable ? 12 : 10, inputMode: "numeric" }, "narrow")),
+  field("Characters", { name: "characters", placeholder: "A-Z2-7", ...verbatim }),
+  h("div", { className: "options" },
+    checkbox("Add a check character", { name: "check", checked: redeemable }, "Detects typing mistakes."),
+    knowsCommands(14) && checkbox("No leading zero", { name: "no_leading_zero" }, "For keys that are stored as numbers."),
+    !redeemable && checkbox("Ignore case", { name: "case_insensitive" }, "For keys that people type."),
+    redeemable && checkbox("Restricted", { name: "restricted", checked: true }, usesTokens()
+      ? "To admins, and tokens for this key space."
+      : "This has no effect until the cluster requires tokens."),
+    knowsCommands(13) && checkbox("Standalone", { name: "standalone" }, "Any form, but no links. Unique only within this key space.")),
+  h("div", { className: "preview", role: "status" }));
 
-  form.querySelector(".about-standalone").hidden = !fields.standalone.checked;
-  if (fields.restricted) form.querySelector(".about-restricted").hidden = !fields.restricted.checked || usesTokens();
-}
+const control = (body, name) => body.querySelector(`[name="${name}"]`);
 
-function request(data) {
+// option leaves out an option that is off, because older nodes refuse a field that they do not know.
+const option = (body, name) => (control(body, name)?.checked && control(body, name).offsetParent ? true : undefined);
+
+function request(body, redeemable) {
+  const value = (name) => control(body, name).value;
   return {
-    name: data.get("name").trim(),
-    alphabet: data.get("alphabet") === "own" ? data.get("characters") : data.get("alphabet"),
-    length: Number(data.get("length")),
-    prefix: data.get("prefix"),
-    check: data.has("check"),
-    case_insensitive: data.has("ignore-case"),
-    // Older nodes refuse these fields, even if they are false.
-    redeemable: data.has("redeemable") || undefined,
-    restricted: data.has("restricted") || undefined,
-    standalone: data.has("standalone") || undefined,
+    name: value("name").trim(),
+    alphabet: value("alphabet") === "own" ? value("characters") : value("alphabet"),
+    length: Number(value("length")),
+    prefix: value("prefix"),
+    check: option(body, "check"),
+    case_insensitive: option(body, "case_insensitive"),
+    no_leading_zero: option(body, "no_leading_zero"),
+    redeemable: redeemable || undefined,
+    restricted: option(body, "restricted"),
+    standalone: option(body, "standalone"),
   };
+}
+
+// charactersOf resolves the name of an alphabet, and ranges such as a-z.
+function charactersOf(alphabet) {
+  if (alphabet.startsWith("chars:")) return alphabet.slice("chars:".length);
+
+  const text = alphabets.get(alphabet)?.[0] ?? alphabet;
+  return text.replace(/\d-\d|[a-z]-[a-z]|[A-Z]-[A-Z]/g, (range) => {
+    const [from, to] = [range.charCodeAt(0), range.charCodeAt(2)];
+    return from < to ? String.fromCharCode(...Array.from({ length: to - from + 1 }, (_, i) => from + i)) : range;
+  });
+}
+
+// draw shows the fields that apply, and what the keys would be.
+function draw(body) {
+  const alphabet = charactersOf(request(body).alphabet);
+  control(body, "characters").closest("label").hidden = control(body, "alphabet").value !== "own";
+  const noZero = control(body, "no_leading_zero")?.closest("label");
+  if (noZero) noZero.hidden = !alphabet.startsWith("0");
+
+  const wanted = request(body);
+  const firstCharacters = alphabet.length - (wanted.no_leading_zero ? 1 : 0);
+  const size = firstCharacters * alphabet.length ** (wanted.length - 1);
+  const fits = Number.isInteger(wanted.length) && size >= 1e6 && size <= 2 ** 63;
+
+  render(body.querySelector(".preview"), fits
+    ? [example({ ...wanted, name: "", alphabet }), h("p", { className: "dim" }, `${about(size)} keys. You cannot change their form later.`)]
+    : h("p", { className: "warn" }, "A key space must have between a million and 9.2 quintillion keys: choose another length."));
 }
 
 // overlap rewords the refusal keyspaces_meet, and points to the box that avoids it if the cluster offers that.
-function overlap(form, error) {
+function overlap(body, error) {
   const other = /could be one of "([^"]+)"/.exec(error.message)?.[1] ?? "another key space";
   const text = `A key of this form could also be a key of ${other}. Choose another length or prefix`;
-  if (form.elements.standalone.closest("label").hidden) return new Error(`${text}.`);
+  if (!control(body, "standalone")) return new Error(`${text}.`);
 
   return Object.assign(new Error(`${text}, or check “Standalone” if these keys never become links.`), { field: "standalone" });
-}
-
-// report confirms a new key space. A note needs more time to read than a toast gives.
-function report({ name, size, note }, notice) {
-  const text = `Created ${name}: ${about(size)} keys`;
-  if (!note) return toast(text);
-
-  put(notice, `${text}. Note: ${note}.`);
-  notice.scrollIntoView({ block: "nearest" });
-}
-
-// createsKeyspaces makes a form create key spaces, and pass each to created. The node's note about one goes to notice.
-// It returns a function that adds the newest one to a list of key spaces, until the cluster's events have it.
-export function createsKeyspaces(form, notice, created) {
-  form.elements.alphabet.append(...alphabets.map(([name, , what]) => h("option", { value: name }, `${name}: ${what}`)), h("option", { value: "own" }, "your own characters"));
-  form.addEventListener("input", () => draw(form));
-  document.addEventListener("kgs-self", () => draw(form));
-  draw(form);
-  let awaited = null;
-  onSubmit(form, async (data) => {
-    put(notice, "");
-    const space = await call("POST", "v1/keyspaces", request(data)).catch((error) => {
-      throw error.code === "keyspaces_meet" ? overlap(form, error) : error;
-    });
-
-    awaited = space;
-    form.reset();
-    draw(form);
-    created(space);
-    report(space, notice);
-  });
-  return (keyspaces) => {
-    if (keyspaces.some((k) => k.name === awaited?.name)) awaited = null;
-    return awaited ? [...keyspaces, awaited] : keyspaces;
-  };
 }

@@ -1,12 +1,54 @@
-// The list of key spaces.
-import { $, arrange, render } from "./dom.js";
-import { notePace, paceOf } from "./key-pace.js";
-import { offerKeyspaces } from "./keys.js";
-import { card } from "./keyspace-card.js";
-import { usesTokens } from "./session.js";
+// What the page knows about the key spaces. The cluster's events have those in use, and a request gets the retired ones.
+import { get } from "./api.js";
 
-let latest = [];
-let drawn = new Map(); // by name: {text, el}
+const byName = new Intl.Collator("en", { numeric: true });
+
+let known = null; // a map by name
+let reading = false;
+
+// allKeyspaces returns them in the order of their names, or null before the first event.
+export const allKeyspaces = () => known && [...known.values()].sort((a, b) => byName.compare(a.name, b.name));
+
+// onKeyspaces calls draw whenever a key space or a warning may have changed, until the signal aborts.
+export function onKeyspaces(draw, signal) {
+  for (const name of ["kgs-keyspaces", "kgs-warnings"]) document.addEventListener(name, draw, { signal });
+}
+
+// updateKeyspaces takes the cluster's latest event. A key space that it lacks has probably been retired.
+export function updateKeyspaces(keyspaces) {
+  const names = new Set(keyspaces.map((k) => k.name));
+  const isUnsure = !known || [...known.values()].some((k) => !k.retired && !names.has(k.name));
+
+  remember(...keyspaces);
+  if (isUnsure) readAll();
+}
+
+// remember takes key spaces from a response, which can be a second ahead of the events.
+export function remember(...keyspaces) {
+  known ??= new Map();
+  for (const k of keyspaces) known.set(k.name, withCounts(k));
+  document.dispatchEvent(new Event("kgs-keyspaces"));
+}
+
+// No event says that a retired key space has lost redemptions, or that an admin has accepted that. A warning does.
+document.addEventListener("kgs-warnings", () => {
+  if (allKeyspaces()?.some((k) => k.retired)) readAll();
+});
+
+async function readAll() {
+  if (reading) return;
+
+  reading = true;
+  try {
+    const { keyspaces } = await get("v1/keyspaces?all=true&consistency=local", { background: true });
+    known = null;
+    remember(...keyspaces);
+  } catch {
+    // An older node has no retired key spaces, and the banner reports a node that does not answer.
+  } finally {
+    reading = false;
+  }
+}
 
 // withCounts adds the counts that a node of an earlier release does not send. A proxy may choose one during an upgrade.
 export function withCounts(k) {
@@ -15,39 +57,4 @@ export function withCounts(k) {
   const issued = Math.max(0, k.used - k.buffered - k.returned - k.lost);
   const left = k.size - k.used + k.buffered;
   return { ...k, issued, issued_uncertain: issued, left, burned: 0, excluded: 0, blocked: 0, aliases: 0 };
-}
-
-// updateKeyspaces takes the cluster's latest event.
-export function updateKeyspaces(keyspaces) {
-  latest = keyspaces;
-  notePace(keyspaces, redraw);
-  redraw();
-}
-
-// There may be a thousand cards, so redraw draws none while they are hidden.
-function redraw() {
-  if (!$("keys").hidden) showKeyspaces();
-}
-
-// showKeyspaces draws the cards that have changed.
-export function showKeyspaces() {
-  offerKeyspaces(latest);
-  const names = latest.map((k) => k.name);
-  const before = drawn;
-  drawn = new Map(latest.map((k) => [k.name, draw(k, before.get(k.name))]));
-  for (const [name, { el }] of before) if (!drawn.has(name)) el.remove();
-  if (names.join() === [...before.keys()].join()) return;
-  arrange($("spaces"), names.map((name) => drawn.get(name).el));
-}
-
-// The forecast of an idle key space changes with each event, but rarely in a digit that the card shows.
-const steady = (name, value) => (["rate", "exhausted_in_seconds"].includes(name) ? value?.toPrecision(3) : value);
-
-function draw(k, old) {
-  const pace = paceOf(k.name);
-  const text = JSON.stringify([k, pace, usesTokens()], steady);
-  if (!old) return { text, el: card(k, pace, false) };
-
-  if (old.text !== text) render(old.el, [...card(k, pace, old.el.querySelector("details").open).childNodes]);
-  return { text, el: old.el };
 }

@@ -6,9 +6,9 @@ import { canPause } from "./health.js";
 import { deleteLink, editLink, togglePause } from "./link-edit.js";
 import { hashWithTag } from "./link-filter.js";
 import { copyLink, emblem, nameOf, shortLink, stateBadge, tagLink } from "./link-parts.js";
-import { openMenu } from "./popup.js";
 import { editRules } from "./rule-editor.js";
 import { may, mayChange } from "./session.js";
+import { cell, menuCell, trait } from "./table.js";
 
 const mostTags = 2;
 
@@ -20,7 +20,6 @@ export function row(link, { isNew, selected, busiest, time, on }) {
   const key = idOf(link);
   const { tags = [] } = link;
   const visits = visitsOf(link);
-  const cell = (name, ...content) => h("td", { className: `col-${name}` }, ...content);
   return h("tr", { "data-key": key, className: isNew && "new" },
     may("write") && cell("select", h("label", {}, h("input", {
       type: "checkbox", ariaLabel: `Select ${key}`, checked: selected, disabled: !mayChange(link), onclick: (event) => on.select(link, event),
@@ -30,12 +29,8 @@ export function row(link, { isNew, selected, busiest, time, on }) {
       tags.slice(0, mostTags).map((tag) => tagLink(tag, hashWithTag(tag))), tags.length > mostTags && h("small", {}, `+${tags.length - mostTags}`))),
     cell("visits", h("span", { className: visits ? "amount" : "amount none", style: `--share: ${visits / busiest || 0}` }, visits === undefined ? "–" : count(visits))),
     cell("time", age(link[time] ?? link.created_at)),
-    cell("menu", button({
-      className: "plain", ariaLabel: `Actions for ${key}`, ariaHasPopup: "menu", onclick: (event) => openMenu(event.currentTarget, actions(link, on)),
-    }, icon("more"))));
+    menuCell(key, () => actions(link, on)));
 }
-
-const trait = (symbol, name) => h("span", { className: "trait", role: "img", ariaLabel: name, title: name }, icon(symbol));
 
 const summary = (link) => h("div", { className: "summary" }, emblem(link),
   h("p", {}, h("a", { className: "name", href: `#links/${idOf(link)}`, title: link.url }, h("bdi", {}, nameOf(link))),

@@ -1,4 +1,4 @@
-// The address after # selects a view and holds its state: #links?tag=go, #links/[DOMAIN/]KEY, #cluster.
+// The address after # selects a view and holds its state: #links?tag=go, #links/[DOMAIN/]KEY, #keys/NAME.
 import { closeDialogs } from "./dialog.js";
 import { $ } from "./dom.js";
 import { closeMenu } from "./popup.js";
@@ -59,12 +59,19 @@ function markTab(name) {
   $("administration").ariaCurrent = inAdministration ? "true" : null;
 }
 
+// Below these tabs, each item has a page.
+const pages = {
+  links: { id: "link", key: /^([a-z\d.-]+\/)?[\w-][\w.-]*$/ },
+  keys: { id: "keyspace", key: /^[\w-][\w.-]*$/ },
+};
+
 function route() {
   if (locked()) return { id: "sign-in" };
   const [, name, key, query] = /^#?([^/?]*)\/?([^?]*)(.*)/.exec(location.hash);
   const tab = tabs().some((a) => a.hash === `#${name}`) ? name : tabs()[0].hash.slice(1);
   const params = new URLSearchParams(query);
-  return tab === "links" && name === tab && /^([a-z\d.-]+\/)?[\w-][\w.-]*$/.test(key) ? { id: "link", tab, key, params } : { id: tab, tab, params };
+  const page = pages[name];
+  return name === tab && page?.key.test(key) ? { id: page.id, tab, key, params } : { id: tab, tab, params };
 }
 
 function leave({ id, hash }) {

@@ -1,6 +1,5 @@
 // A bar chart of visits.
-import { h } from "./dom.js";
-import { count, plural } from "./format.js";
+import { barChart } from "./chart.js";
 
 const mostBars = 100; // a range with more days has a bar per week
 const mostTicks = 7; // a narrow chart shows every other one
@@ -20,21 +19,14 @@ export function chart(periods, hourly, zone) {
   const weekly = !hourly && periods.length > mostBars;
   const unit = weekly ? "week" : hourly ? "hour" : "day";
   const bars = weekly ? group(periods, 7) : periods.map((p) => ({ ...p, name: periodName(p, hourly) }));
-  const peak = bars.reduce((a, b) => (b.visits >= a.visits ? b : a));
-  const top = ceiling(peak.visits);
-  const summary = peak.visits ? `Visits per ${unit}, at most ${count(peak.visits)}: ${peak.name}` : "No visits in this range";
-  return h("div", { className: "chart", role: "img", ariaLabel: summary },
-    h("div", { className: "scale" }, [top, top / 2, 0].map((n) => h("span", {}, count(n)))),
-    h("div", { className: "bars" },
-      bars.map(({ name, visits }, i) =>
-        h("i", { style: `--share: ${visits / top}; ${position(i, bars)}`, "data-tip": `${name}: ${plural(visits, "visit")}` })),
-      !peak.visits && h("p", {}, summary)),
-    h("div", { className: "axis" },
-      h("div", { className: "ticks" }, ticks(bars, hourly)),
-      `${dateFormat.formatRange(periods[0].start, periods.at(-1).start)}, per ${unit}, ${zone}`));
+  const tickOf = ticks(bars, hourly);
+  return barChart(bars.map((bar, i) => ({ name: bar.name, value: bar.visits, tick: tickOf[i] })), {
+    noun: "visit",
+    title: `Visits per ${unit}`,
+    empty: "No visits in this range",
+    caption: `${dateFormat.formatRange(periods[0].start, periods.at(-1).start)}, per ${unit}, ${zone}`,
+  });
 }
-
-const position = (i, bars) => `--at: ${(100 * (i + 0.5)) / bars.length}%`;
 
 // ticks labels evenly spaced bars. It chooses round hours, and labels midnight with its date.
 function ticks(bars, hourly) {
@@ -42,7 +34,7 @@ function ticks(bars, hourly) {
   const step = hourly ? [1, 2, 3, 4, 6, 12].find((n) => n >= least) ?? 24 * Math.ceil(least / 24) : least;
   return bars.map(({ start }, i) => {
     const n = hourly ? Math.floor(start / hour) : i;
-    return n % step === 0 && h("span", { style: position(i, bars) }, (hourly && n % 24 ? hourTick : dayTick).format(start));
+    return n % step === 0 && (hourly && n % 24 ? hourTick : dayTick).format(start);
   });
 }
 
@@ -54,11 +46,4 @@ function group(days, size) {
     bars.unshift({ start: part[0].start, name: dateFormat.formatRange(part[0].start, part.at(-1).start), visits: part.reduce((n, d) => n + d.visits, 0) });
   }
   return bars;
-}
-
-// ceiling returns a round, even number of at least n.
-function ceiling(n) {
-  const power = 10 ** Math.floor(Math.log10(n));
-  const step = Math.max(2, n < 3 * power ? power / 5 : power);
-  return Math.max(step, Math.ceil(n / step) * step);
 }

@@ -1,74 +1,78 @@
-// The Vouchers view: the key space that its steps apply to, and the warning about lost redemptions.
+// The Vouchers view: the choice of a key space, and the warning about lost redemptions.
 import { call } from "./api.js";
-import { dropTake } from "./code-issue.js";
+import { issueCodes } from "./code-issue.js";
 import { showCodeLists } from "./code-lists.js";
-import { checkCodesOf, recheck } from "./codes.js";
+import { lookUpIn } from "./codes.js";
 import { ask } from "./dialog.js";
-import { $, button, h, offer, put, render } from "./dom.js";
-import { disclosure } from "./forms.js";
-import { shape } from "./keyspace-card.js";
-import { createsKeyspaces } from "./keyspace-create.js";
+import { $, button, h, icon, offer, put, render } from "./dom.js";
+import { count } from "./format.js";
+import { createKeyspace } from "./keyspace-create.js";
+import { allKeyspaces, onKeyspaces, remember } from "./keyspaces.js";
 import { toast } from "./notify.js";
-import { checkoutSpace, may, mayTake, mayUse, usesTokens } from "./session.js";
+import { hashOf, refresh, replace } from "./router.js";
+import { checkoutSpace, may, mayTake, mayUse } from "./session.js";
 
 const chooser = $("code-space");
-const revealForm = disclosure($("show-new-codes"));
-let latest = null; // all key spaces
-let listed = ""; // the key space and its counts when the lists were read
+let chosen; // the key space; it stays while the user is in other views
 
-const withNewest = createsKeyspaces($("new-codes"), $("new-codes-note"), ({ name }) => {
-  revealForm(false);
-  draw(name);
-  $("issue").elements.count.focus();
+const choose = (name) => replace(hashOf("vouchers", { keyspace: name }));
+
+const create = () => createKeyspace({ redeemable: true }, ({ name }) => {
+  if ($("vouchers").hidden) return;
+  choose(name);
+  $("issue-codes").focus();
 });
 
-// updateVouchers takes the cluster's latest event. It reads the lists only if a count has changed.
-export function updateVouchers(keyspaces) {
-  latest = keyspaces;
-  if (!$("vouchers").hidden) draw();
+chooser.addEventListener("change", () => choose(chooser.value));
+$("issue-codes").addEventListener("click", () => issueCodes(chosen));
+$("new-codes").addEventListener("click", create);
+
+export function showVouchers({ params, signal }) {
+  const wanted = params.get("keyspace");
+  draw(wanted);
+
+  if (!$("code-card").hidden) showCodeLists(chosen.name, params, signal);
+
+  onKeyspaces(() => {
+    const before = chosen?.name;
+    draw(wanted);
+    if (chosen?.name !== before) refresh();
+  }, signal);
 }
 
-export function showVouchers() {
-  listed = "";
-  if (latest || checkoutSpace()) draw();
-}
-
-chooser.addEventListener("change", () => draw());
-
-function draw(chosen = chooser.value) {
+function draw(wanted) {
   const checkout = checkoutSpace();
-  const all = checkout ? [checkout] : withNewest(latest ?? []).filter((k) => k.redeemable);
+  const known = checkout ? [checkout] : allKeyspaces();
+  const all = checkout ? known : (known ?? []).filter((k) => k.redeemable);
   const usable = all.filter(mayUse);
+
+  // The codes of a retired key space still work, but the view lists them only if the address asks for them.
+  const offered = usable.filter((k) => !k.retired || k.name === wanted);
+  const named = (name) => offered.find((k) => k.name === name);
+  chosen = named(wanted) ?? named(chosen?.name) ?? offered[0];
+  offer(chooser, offered.map((k) => k.name), chosen?.name);
+  lookUpIn(chosen ? [chosen, ...usable.filter((k) => k !== chosen)] : usable);
+
+  chooser.hidden = !chosen;
+  $("issue-codes").hidden = !chosen || chosen.retired || !mayTake(chosen);
+  $("new-codes").hidden = !chosen || !may("admin");
+  $("check-code").hidden = usable.length === 0 || !may("keys");
+  $("code-card").hidden = !chosen || Boolean(checkout);
+  put($("code-totals"), checkout ? "This token can only verify, redeem and undo." : totals(chosen));
   render($("lost"), all.filter((k) => k.redemptions_lost).map(warning));
-  offer(chooser, usable.map((k) => k.name), chosen);
-  const space = usable.find((k) => k.name === chooser.value);
-  put($("code-space-facts"), checkout ? "This token can only verify, redeem and undo." : space ? describe(space) : explainNone(all));
-  if (!space) revealForm(may("admin"));
-  $("choosing").hidden = !space;
-  $("issuing").hidden = !(space && mayTake(space)) && !$("issued").hasChildNodes();
-  $("checking").hidden = !(space && may("keys"));
-  $("counting").hidden = !space || Boolean(checkout);
-  checkCodesOf(space);
-  const text = JSON.stringify([space?.name, space?.codes]);
-  if (!$("counting").hidden && text !== listed) showCodeLists(space.name, revoked);
-  listed = text;
+  render($("no-vouchers"), known && !chosen && h("div", { className: "empty" }, icon("ticket"), h("p", {}, explainNone(all, usable)),
+    may("admin") && button({ className: "primary", onclick: create }, "New key space")));
 }
 
-function describe(k) {
-  if (k.restricted) return `${shape(k)}.`;
-
-  const who = usesTokens() ? "every user and token with more than read access" : "everybody who reaches the cluster";
-  return `${shape(k)}. Not restricted: ${who} can issue these codes.`;
+function totals(k) {
+  if (!k?.codes) return "";
+  return k.retired ? "retired" : `${count(k.codes.issued)} issued, ${count(k.codes.redeemed)} redeemed`;
 }
 
-function explainNone(all) {
+function explainNone(all, usable) {
+  if (usable.length > 0) return "All key spaces for vouchers are retired. Their codes still work, and Keys has their batches.";
   if (all.length > 0) return "Vouchers are restricted to admins, and to tokens that are limited to their key space.";
-  return `Vouchers need a key space of their own. ${may("admin") ? "Create one, then issue codes and check them." : "An admin can create one."}`;
-}
-
-function revoked(keyspace, take) {
-  dropTake(keyspace, take);
-  return recheck();
+  return `Vouchers need a key space of their own. ${may("admin") ? "Create one, then issue codes." : "An admin can create one."}`;
 }
 
 const warning = ({ name }) => h("p", { className: "banner bar-line", "data-key": name },
@@ -82,7 +86,7 @@ function acceptLoss(name) {
     action: "Accept",
     danger: true,
     async work() {
-      await call("PATCH", `v1/keyspaces/${name}`, { accept_lost_redemptions: true });
+      remember(await call("PATCH", `v1/keyspaces/${name}`, { accept_lost_redemptions: true }));
       toast(`The codes of ${name} can be redeemed again`);
       return $("vouchers-title");
     },

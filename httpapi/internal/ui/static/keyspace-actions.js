@@ -1,0 +1,99 @@
+// What a user can do with a key space. The menu of its row and its details offer the same.
+import { call } from "./api.js";
+import { ask } from "./dialog.js";
+import { $, h } from "./dom.js";
+import { knowsCommands } from "./health.js";
+import { offersKeys, takeKeys } from "./keys.js";
+import { example } from "./keyspace-parts.js";
+import { remember } from "./keyspaces.js";
+import { toast } from "./notify.js";
+import { hashOf, refresh } from "./router.js";
+import { limitedTo, may, mayUse } from "./session.js";
+
+// actionsOf returns items as openMenu takes them.
+export function actionsOf(k) {
+  const isSetToGrow = k.grows || k.growth_blocked;
+  const hasVouchers = k.redeemable && mayUse(k) && !limitedTo("domain");
+  const mayChange = may("admin") && !k.retired;
+
+  return [
+    offersKeys(k) && { text: "Take keys", symbol: "key", run: () => takeKeys(k.name) },
+    hasVouchers && { text: "Vouchers", symbol: "ticket", run: () => location.assign(hashOf("vouchers", { keyspace: k.name })) },
+    mayChange && !isSetToGrow && { text: "Let it grow", symbol: "grow", run: () => grow(k) },
+    mayChange && isSetToGrow && { text: "Stop growth", symbol: "pause", run: () => stopGrowth(k) },
+    mayChange && knowsCommands(14) && k.name !== "default" && { text: "Retire", symbol: "archive", run: () => retire(k) },
+    may("admin") && k.retired && { text: "Bring back", symbol: "rotate", run: () => bringBack(k) },
+  ].filter(Boolean);
+}
+
+// obstacle rewords growth_blocked.
+export const obstacle = (reason) => reason.replace(/.*could be one of "([^"]+)".*/, "a longer key could also be a key of $1");
+
+async function update({ name }, changes) {
+  const changed = await call("PATCH", `v1/keyspaces/${name}`, changes);
+  remember(changed);
+  refresh();
+  return changed;
+}
+
+// The row or the button that has opened a dialog may be gone afterwards.
+const heading = () => ($("keyspace").hidden ? $("keys-title") : $("keyspace-title"));
+
+function grow(k) {
+  ask({
+    title: `Let ${k.name} grow?`,
+    body: [
+      h("p", {}, "When all its keys are used, new ones get one character longer. Existing keys stay as they are."),
+      h("p", { className: "preview" }, example(k), h("span", { className: "dim" }, " then "), example({ ...k, length: k.length + 1 })),
+      h("p", {}, "Make sure that your forms and columns have room for that."),
+    ],
+    action: "Let it grow",
+    async work(dialog) {
+      const { growth_blocked: reason } = await update(k, { grow: true });
+      if (reason) return dialog.finish(`${k.name} is now set to grow, but cannot: ${obstacle(reason)}.`);
+
+      toast(`${k.name} grows when its keys are used`);
+      return heading();
+    },
+  });
+}
+
+function stopGrowth(k) {
+  ask({
+    title: `Stop the growth of ${k.name}?`,
+    body: h("p", {}, "Its keys keep their present length. When all are used, requests for more fail."),
+    action: "Stop growth",
+    async work() {
+      await update(k, { grow: false });
+      toast(`${k.name} no longer grows`);
+      return heading();
+    },
+  });
+}
+
+function retire(k) {
+  const noun = k.redeemable ? "codes" : "keys";
+  ask({
+    title: `Retire ${k.name}?`,
+    body: h("p", {}, `Requests for new ${noun} then fail, and it leaves the lists. Its ${k.redeemable ? "codes" : "links"} keep working. You can bring it back.`),
+    action: "Retire",
+    async work() {
+      await update(k, { retired: true });
+      toast(`Retired ${k.name}`);
+      return heading();
+    },
+  });
+}
+
+function bringBack(k) {
+  ask({
+    title: `Bring back ${k.name}?`,
+    body: h("p", {}, "It continues where it has stopped, so no key is issued twice."),
+    action: "Bring back",
+    async work() {
+      await update(k, { retired: false });
+      toast(`${k.name} is in use again`);
+      return heading();
+    },
+  });
+}

@@ -1,0 +1,122 @@
+// The page of one key space, updated while it is open.
+import { get, pause } from "./api.js";
+import { barChart } from "./chart.js";
+import { $, button, fact, h, icon, put, render } from "./dom.js";
+import { withParams } from "./domain-names.js";
+import { about, count, percent, plural } from "./format.js";
+import { fault } from "./forms.js";
+import { readLevel } from "./health.js";
+import { showTakenIn } from "./keys.js";
+import { actionsOf, obstacle } from "./keyspace-actions.js";
+import { ledger } from "./keyspace-ledger.js";
+import { emblem, example, forecast, issued, left, rounded, stateBadge } from "./keyspace-parts.js";
+import { withCounts } from "./keyspaces.js";
+import { lastHash } from "./router.js";
+import { usesTokens } from "./session.js";
+import { warningList, warningsOf } from "./warnings.js";
+
+const period = 3000; // ms
+let shown = ""; // the name
+
+export async function showKeyspace({ key: name, signal }) {
+  $("to-keys").href = lastHash("keys");
+  showTakenIn($("keyspace-taken"));
+  if (name !== shown) clear(name);
+
+  let before = null; // the previous answer
+  for (let background = false; !signal.aborted; background = true) {
+    try {
+      before = background && document.hidden ? null : await load(name, before, { signal, background });
+    } catch (error) {
+      if (signal.aborted) return;
+      fault($("keyspace-fault"), error);
+      if (error.status === 403 || error.status === 404) return;
+    }
+    await pause(period);
+  }
+}
+
+function clear(name) {
+  shown = name;
+  put($("keyspace-title"), name);
+  for (const id of ["keyspace-emblem", "keyspace-form", "keyspace-actions", "keyspace-warnings"]) render($(id));
+  $("keyspace-body").hidden = true;
+  fault($("keyspace-fault"), null);
+}
+
+async function load(name, before, options) {
+  const read = (below) => get(withParams(`v1/keyspaces/${name}${below}`, readLevel()), options);
+  const [k, history] = await Promise.all([read("").then(withCounts), read("/history").catch(() => null)]); // an older node has none
+  options.signal.throwIfAborted();
+
+  const now = { issued: k.issued, at: performance.now() };
+  const pace = before ? (1000 * (now.issued - before.issued)) / (now.at - before.at) : 0;
+  const warnings = warningsOf(k);
+
+  fault($("keyspace-fault"), null);
+  render($("keyspace-emblem"), emblem(name));
+  render($("keyspace-form"), h("span", { className: "like" }, h("span", { className: "dim" }, "Keys like "), example(k)), stateBadge(k));
+  render($("keyspace-actions"), actionsOf(k).map(({ text, symbol, run }, i) =>
+    button({ className: i === 0 && "primary", "data-key": text, onclick: run }, icon(symbol), text)));
+  render($("keyspace-warnings"), warnings.length > 0 && warningList(warnings));
+  render($("keyspace-figures"), figures(k, pace));
+  render($("keyspace-chart"), history && chart(history.periods));
+  render($("keyspace-ledger"), ledger(k));
+  render($("keyspace-facts"), facts(k));
+  $("keyspace-body").hidden = false;
+  return now;
+}
+
+function figures(k, pace) {
+  const lasts = forecast(k);
+  const figure = (title, value, help, className) => h("div", { "data-key": title.toLowerCase() },
+    h("dt", {}, title), h("dd", { className }, value), h("dd", { className: "dim" }, help));
+
+  return [
+    figure("Issued", issued(k), [percent(k.issued, k.size), pace > 0 && `, now ${rounded(pace)} per second`], "figure"),
+    figure("Left", left(k), `${percent(k.left, k.size)} of ${about(k.size)}`, "figure"),
+    figure("Lasts", lasts.text, lasts.reason, lasts.isFigure ? "figure" : "figure none"),
+  ];
+}
+
+const sixHours = 6 * 3_600_000;
+const dayFormat = new Intl.DateTimeFormat("en-GB", { day: "numeric", month: "short" });
+const hourFormat = new Intl.DateTimeFormat("en-GB", { timeStyle: "short" });
+
+// chart labels the period in which a day of the user's time zone has its noon.
+function chart(periods) {
+  const bars = periods.map(({ start, keys }) => {
+    const from = new Date(start);
+    const name = `${dayFormat.format(from)}, ${hourFormat.format(from)}–${hourFormat.format(from.getTime() + sixHours)}`;
+    const hasNoon = from.getHours() > 6 && from.getHours() <= 12;
+    return { name, value: keys, tick: hasNoon && dayFormat.format(from) };
+  });
+
+  return barChart(bars, {
+    noun: "key",
+    title: "Keys used per six hours",
+    empty: "No keys used in the last week",
+    caption: "Keys used in the last week, per six hours",
+  });
+}
+
+const facts = (k) => [
+  fact("Length", plural(k.length, "character"), k.prefix && [" after ", h("code", {}, k.prefix)], k.check && ", and a check character"),
+  fact("Alphabet", h("code", {}, k.alphabet), k.case_insensitive && ", ignoring case", k.no_leading_zero && ", no leading zero"),
+  k.blocked_words > 0 && fact("Blocked words", count(k.blocked_words)),
+  fact("When all are used", growth(k)),
+  fact("Use", use(k)),
+  k.codes && fact("Codes", `${count(k.codes.redeemed)} without a use left, ${count(k.codes.revoked)} revoked, ${plural(k.codes.redemptions, "redemption")}`),
+  k.restricted && fact("Restricted", usesTokens() ? "To admins, and tokens for this key space" : "Without effect, because the cluster requires no tokens"),
+  k.require_receipt && fact("Receipts", "Required to link a key"),
+];
+
+function growth(k) {
+  if (k.growth_blocked) return h("span", { className: "warn" }, `It is set to grow, but cannot: ${obstacle(k.growth_blocked)}`);
+  return k.grows ? "Keys get one character longer" : "Requests fail";
+}
+
+function use(k) {
+  if (k.redeemable) return k.standalone ? "Vouchers, standalone" : "Vouchers";
+  return k.standalone ? "Standalone: keys never become links" : "Keys can become links";
+}
