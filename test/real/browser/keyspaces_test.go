@@ -256,8 +256,12 @@ func TestFormsOfKeys(t *testing.T) {
 	p.shows("#keyspace-facts", "Standalone")
 
 	p.click("#to-keys")
-	describe("orders", "7")
+	describe("orders", "6")
 	p.click("dialog [name=no_leading_zero]")
+	p.shows("dialog .preview", "900,000 keys")
+	p.fill("dialog [name=length]", "19") // 9 quintillion, but the limits include the keys with a leading zero
+	p.shows("dialog .preview", "choose another length")
+	p.fill("dialog [name=length]", "7")
 	p.shows("dialog .preview", "9.0 million keys")
 	p.click("dialog .primary")
 	p.shows("dialog .report", `Note: "default" cannot grow`)

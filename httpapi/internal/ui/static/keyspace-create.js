@@ -112,10 +112,11 @@ function draw(body) {
   const noZero = control(body, "no_leading_zero")?.closest("label");
   if (noZero) noZero.hidden = !alphabet.startsWith("0");
 
+  // The limits apply to all strings of the length, including those with a leading zero.
   const wanted = request(body);
-  const firstCharacters = alphabet.length - (wanted.no_leading_zero ? 1 : 0);
-  const size = firstCharacters * alphabet.length ** (wanted.length - 1);
-  const fits = Number.isInteger(wanted.length) && size >= 1e6 && size <= 2 ** 63;
+  const all = alphabet.length ** wanted.length;
+  const fits = Number.isInteger(wanted.length) && all >= 1e6 && all < 2 ** 63;
+  const size = wanted.no_leading_zero ? all - all / alphabet.length : all;
 
   render(body.querySelector(".preview"), fits
     ? [example({ ...wanted, name: "", alphabet }), h("p", { className: "dim" }, `${about(size)} keys. You cannot change their form later.`)]
