@@ -29,6 +29,7 @@ func TestKeys(t *testing.T) {
 	p.lists("main h1", "orders")
 	p.shows("#keyspace-facts", "10 characters after V-, and a check character")
 	p.shows("#keyspace-facts", "ignoring case")
+	p.lists("#taken pre", "")
 
 	p.choose("#keyspace-actions", "Take keys")
 	p.enter("dialog [name=count]", "1001")

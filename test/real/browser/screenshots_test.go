@@ -48,7 +48,7 @@ const inventedKeyspaces = `
 	const lasting = (fields) => space({ ...fields, exhausted_in_seconds: fields.left / fields.rate < 3e9 ? fields.left / fields.rate : null });
 	const [digits, upper] = ["0123456789", "ABCDEFGHJKMNPQRSTVWXYZ"];
 	cluster.nodes.forEach((n, i) => Object.assign(n, {
-		disk_free_bytes: (71 - i) * 2 ** 30, disk_total_bytes: 100 * 2 ** 30,
+		version: "dev", disk_free_bytes: (71 - i) * 2 ** 30, disk_total_bytes: 100 * 2 ** 30,
 		last_backup_at: new Date(Date.now() - 40 * 60e3), certificate_expires_at: new Date(Date.now() + 200 * 86400e3),
 	}));
 	send([
@@ -58,7 +58,10 @@ const inventedKeyspaces = `
 		lasting({ name: "tracking", alphabet: digits + upper, length: 7, size: 32 ** 7, issued: 9.1e9, left: 32 ** 7 - 9.1e9, rate: 85 }),
 		lasting({ name: "gifts", alphabet: digits + upper, prefix: "G-", length: 12, check: true, size: 32 ** 12, issued: 3701, left: 32 ** 12, rate: 0.001,
 			redeemable: true, restricted: true, codes: { issued: 3701, redeemed: 1268 } }),
-	], [{ ...warning("KgsKeysLow", "orders"), message: "the key space orders has 204105 of 1000000 keys left" }])`
+	], [{
+		...warning("KgsKeysLow", "orders"),
+		message: "the key space orders has 204105 of 1000000 keys left: allow longer keys, or move its users to another key space and retire it",
+	}])`
 
 // inventedRedemptions gives the batches a past.
 const inventedRedemptions = `
@@ -110,11 +113,11 @@ func TestScreenshots(t *testing.T) {
 
 	p.run(`location.hash = "#keys/orders"`)
 	p.shows("#keyspace", "204,105")
-	p.picture(filepath.Join(dir, "keyspace.png"), 600)
+	p.picture(filepath.Join(dir, "keyspace.png"), 648)
 
 	p.run(`location.hash = "#cluster"`)
 	p.shows("#cluster", "n3")
-	p.picture(filepath.Join(dir, "cluster.png"), 700)
+	p.picture(filepath.Join(dir, "cluster.png"), 716)
 
 	p.run(`send(spaces, [])`)
 	p.intercept(inventedRedemptions)
@@ -153,7 +156,7 @@ func (p *page) picture(path string, height int64) {
 	}
 }
 
-// commonColors returns the 256 most frequent colors of an image.
+// commonColors returns 256 frequent colors of an image. Every kind of color gets one, or a single red word would turn gray.
 func commonColors(m image.Image) color.Palette {
 	count := map[color.Color]int{}
 	for y := range m.Bounds().Dy() {
@@ -162,5 +165,18 @@ func commonColors(m image.Image) color.Palette {
 		}
 	}
 	colors := slices.SortedFunc(maps.Keys(count), func(a, b color.Color) int { return cmp.Compare(count[b], count[a]) })
-	return colors[:min(len(colors), 256)]
+
+	var firsts, others color.Palette
+	seen := map[[3]uint32]bool{}
+	for _, c := range colors {
+		r, g, b, _ := c.RGBA()
+		kind := [3]uint32{r >> 13, g >> 13, b >> 13}
+		if seen[kind] {
+			others = append(others, c)
+		} else {
+			firsts = append(firsts, c)
+		}
+		seen[kind] = true
+	}
+	return append(firsts, others...)[:min(len(colors), 256)]
 }

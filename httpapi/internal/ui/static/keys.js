@@ -14,9 +14,10 @@ let lastChosen = "default";
 
 export const offersKeys = (k) => !k.redeemable && !k.retired && mayTake(k);
 
-// showTakenIn moves the batches to the open view.
-export function showTakenIn(parent) {
+// showTakenIn moves the batches to the open view. With a name, it shows only those of that key space.
+export function showTakenIn(parent, name) {
   if ($("taken").parentNode !== parent) parent.append($("taken"));
+  for (const el of $("taken").children) el.hidden = Boolean(name) && el.dataset.keyspace !== name;
 }
 
 // takeKeys lets the user choose the key space, unless it gets a name.
@@ -44,6 +45,7 @@ function show(taken) {
   const el = batch(taken, [
     action("copy", "Copy receipt", () => copy(receipt, "the receipt")),
     action("back", "Return keys", () => giveBack({ keys, receipt }, el))]);
+  el.dataset.keyspace = taken.keyspace;
   return reveal($("taken"), el);
 }
 

@@ -20,7 +20,7 @@ let shown = ""; // the name
 
 export async function showKeyspace({ key: name, signal }) {
   $("to-keys").href = lastHash("keys");
-  showTakenIn($("keyspace-taken"));
+  showTakenIn($("keyspace-taken"), name);
   if (name !== shown) clear(name);
 
   let before = null; // the previous answer

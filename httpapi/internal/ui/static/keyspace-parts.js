@@ -56,7 +56,7 @@ const observed = (k) => (k.issued - (k.issued_uncertain ?? 0) + k.lost + k.block
 // forecast says how long the keys last, and why. isFigure is false if the text only says why there is no figure.
 export function forecast(k) {
   const none = (text, reason) => ({ text, reason, isFigure: false });
-  if (k.retired) return none("retired", "it issues no keys");
+  if (k.retired) return none("–", "it is retired, and issues no keys");
   if (k.left === 0) return none("no keys left", k.grows ? "the next keys are longer" : "it cannot issue a key now");
   if (!(k.rate > 0)) return none("no recent use", "no key was used for a week");
 
