@@ -143,7 +143,7 @@ func TestDocumentedSharesOfBurnedKeys(t *testing.T) {
 		return j.do(c)
 	}
 
-	const page, help = "../docs/backup.md", "../docs/reference/commands.md"
+	const page, help = "../docs/recovery-details.md", "../docs/reference/commands.md"
 	wantIn(page, fmt.Sprintf("own backup | up to %.2f %% | up to %.0f %% |", burnedPercent(t, large, true, restore), burnedPercent(t, small, true, restore)))
 	for _, space := range []keyspace.Space{small, largestSmall} {
 		wantIn(page, fmt.Sprintf("| Recovery | %s | %s |", span(large, 1, recovery), span(space, 0, recovery)))
