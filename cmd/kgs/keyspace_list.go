@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/numtext"
 )
 
 func newKeyspaceList(f *remote.Flags) *cobra.Command {
@@ -89,7 +89,8 @@ func wideKeyspaceRows(t *display.Table, spaces []client.Keyspace) {
 	for _, k := range spaces {
 		t.Row(k.Name, describeForm(k),
 			groupedBound(k.Issued, issuedDoubt(k)), groupedBound(k.Left, leftDoubt(k)), lastsBriefly(k),
-			k.Length, grouped(k.Size), grouped(k.Unused), grouped(k.Used), grouped(k.Buffered), grouped(k.Lost),
+			k.Length, numtext.Grouped(k.Size), numtext.Grouped(k.Unused), numtext.Grouped(k.Used),
+			numtext.Grouped(k.Buffered), numtext.Grouped(k.Lost),
 			fmt.Sprintf("%.1f", k.Rate), exhaustion(k))
 	}
 }
@@ -119,21 +120,7 @@ func describeForm(k client.Keyspace) string {
 // groupedBound is bound with separators in the number.
 func groupedBound(count uint64, doubt string) string {
 	if doubt == "" {
-		return grouped(count)
+		return numtext.Grouped(count)
 	}
-	return "<=" + grouped(count)
-}
-
-// grouped returns a number with a comma between each three digits.
-func grouped(n uint64) string {
-	digits := fmt.Sprint(n)
-
-	var text strings.Builder
-	for i, digit := range digits {
-		if i > 0 && (len(digits)-i)%3 == 0 {
-			text.WriteByte(',')
-		}
-		text.WriteRune(digit)
-	}
-	return text.String()
+	return "<=" + numtext.Grouped(count)
 }

@@ -60,7 +60,7 @@ const inventedKeyspaces = `
 			redeemable: true, restricted: true, codes: { issued: 3701, redeemed: 1268 } }),
 	], [{
 		...warning("KgsKeysLow", "orders"),
-		message: "the key space orders has 204105 of 1000000 keys left: allow longer keys, or move its users to another key space and retire it",
+		message: "the key space orders has 204,105 of 1,000,000 keys left: allow longer keys, or move its users to another key space and retire it",
 	}])`
 
 // inventedRedemptions gives the batches a past.

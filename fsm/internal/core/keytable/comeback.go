@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/numtext"
 	"github.com/kgs-cluster/kgs/store"
 )
 
@@ -89,7 +90,7 @@ func (c Comeback) Describe(now time.Time) string {
 	case 1:
 		return "1 returned key comes back " + c.when(now)
 	}
-	return fmt.Sprintf("%d returned keys come back %s", c.Keys, c.when(now))
+	return fmt.Sprintf("%s returned keys come back %s", numtext.Grouped(c.Keys), c.when(now))
 }
 
 func (c Comeback) when(now time.Time) string {

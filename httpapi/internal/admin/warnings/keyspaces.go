@@ -6,6 +6,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/numtext"
 )
 
 const (
@@ -43,7 +44,7 @@ func (l *List) checkKeysLeft(space cluster.KeyspaceStats, now time.Time) {
 	}
 
 	w := client.Warning{
-		Message:  fmt.Sprintf("the key space %s has %d of %d keys left", space.Name, space.Left, space.Size),
+		Message:  fmt.Sprintf("the key space %s has %s of %s keys left", space.Name, numtext.Grouped(space.Left), numtext.Grouped(space.Size)),
 		Keyspace: space.Name,
 	}
 

@@ -214,7 +214,7 @@ func TestAdviceAboutKeys(t *testing.T) {
 	w.pins.Left = 0
 
 	got := Find(w.Facts).For(admin)[0]
-	check.Contains(t, got.Message, "0 of 1000 keys left")
+	check.Contains(t, got.Message, "0 of 1,000 keys left")
 	check.Equal(t, got.Command, "kgs keyspace update pins --grow=true")
 
 	w.pins.GrowthBlocked = "too long"

@@ -146,7 +146,7 @@ func printChanges(s *remote.Session) func(view) error {
 }
 
 // numbers in a problem, such as ports and byte counts, change all the time.
-var numbers = regexp.MustCompile(`[0-9]+`)
+var numbers = regexp.MustCompile(`[0-9]+(,[0-9]+)*`)
 
 // fingerprint is equal for views that look the same to users: it ignores the progress of the
 // log and of the clocks, the time since the last contact, how slow a slow disk is, the free
