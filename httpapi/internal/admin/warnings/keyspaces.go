@@ -2,6 +2,8 @@ package warnings
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -29,7 +31,7 @@ func (l *List) checkKeyspaces(f Facts) {
 				Name: redemptionsLost,
 				Message: fmt.Sprintf("no code of %s can be redeemed, because a recovery or a restore may have lost redemptions: "+
 					"compare them with your orders first", space.Name),
-				Command:  command("kgs", "keyspace", "update", space.Name, "--accept-lost-redemptions"),
+				Command:  keyspaceCommand("update", space.Name, "--accept-lost-redemptions"),
 				Keyspace: space.Name,
 			})
 		}
@@ -62,15 +64,25 @@ func (l *List) checkKeysLeft(space cluster.KeyspaceStats, now time.Time) {
 
 	if space.GrowthBlocked == "" {
 		w.Message += ": allow longer keys, or move its users to another key space and retire it"
-		w.Command = command("kgs", "keyspace", "update", space.Name, "--grow=true")
+		w.Command = keyspaceCommand("update", space.Name, "--grow=true")
 	} else {
 		w.Message += ", and cannot grow: move its users to another key space and retire it"
-		w.Command = command("kgs", "keyspace", "stats", space.Name)
+		w.Command = keyspaceCommand("stats", space.Name)
 	}
 	if back := space.Comeback.Describe(now); back != "" {
 		w.Message += "; " + back
 	}
 	l.add(inKeyspaces, w)
+}
+
+// keyspaceCommand returns a command about a key space. A name may start with a dash, and must then
+// follow "--", or it would be read as a flag.
+func keyspaceCommand(verb, name string, flags ...string) string {
+	start := []string{"kgs", "keyspace", verb}
+	if strings.HasPrefix(name, "-") {
+		return command(slices.Concat(start, flags, []string{"--", name})...)
+	}
+	return command(slices.Concat(start, []string{name}, flags)...)
 }
 
 // runsOutSoon reports whether a forecast that deserves trust is too short.

@@ -223,6 +223,15 @@ func TestAdviceAboutKeys(t *testing.T) {
 	check.Equal(t, got.Command, "kgs keyspace stats pins")
 }
 
+func TestANameIsNotReadAsAFlag(t *testing.T) {
+	w := newWorld()
+	w.pins.Name, w.pins.Left, w.pins.Codes = "-h", 0, &pb.CodeSpace{RedemptionsLost: true}
+
+	got := Find(w.Facts).For(admin)
+	check.Equal(t, got[0].Command, "kgs keyspace update --accept-lost-redemptions -- -h")
+	check.Equal(t, got[1].Command, "kgs keyspace update --grow=true -- -h")
+}
+
 func TestBackups(t *testing.T) {
 	checkCases(t, []findCase{
 		{"two days old", func(w *world) { schedule(w.n2, day, 2*day) }, ""},
