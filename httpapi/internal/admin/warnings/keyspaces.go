@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/numtext"
 )
@@ -62,11 +63,16 @@ func (l *List) checkKeysLeft(space cluster.KeyspaceStats, now time.Time) {
 		return
 	}
 
+	move := "move its users to another key space"
+	if space.Name != fsm.DefaultKeyspace { // which cannot be retired
+		move += " and retire it"
+	}
+
 	if space.GrowthBlocked == "" {
-		w.Message += ": allow longer keys, or move its users to another key space and retire it"
+		w.Message += ": allow longer keys, or " + move
 		w.Command = keyspaceCommand("update", space.Name, "--grow=true")
 	} else {
-		w.Message += ", and cannot grow: move its users to another key space and retire it"
+		w.Message += ", and cannot grow: " + move
 		w.Command = keyspaceCommand("stats", space.Name)
 	}
 	if back := space.Comeback.Describe(now); back != "" {

@@ -221,6 +221,12 @@ func TestAdviceAboutKeys(t *testing.T) {
 	got = Find(w.Facts).For(admin)[0]
 	check.Contains(t, got.Message, "cannot grow")
 	check.Equal(t, got.Command, "kgs keyspace stats pins")
+	check.Contains(t, got.Message, "retire it")
+
+	w.pins.Name = fsm.DefaultKeyspace
+	if got = Find(w.Facts).For(admin)[0]; strings.Contains(got.Message, "retire") {
+		t.Errorf("got %q, but the default key space cannot be retired", got.Message)
+	}
 }
 
 func TestANameIsNotReadAsAFlag(t *testing.T) {
