@@ -280,6 +280,18 @@ func TestWebhooks(t *testing.T) {
 	})
 }
 
+func TestAdviceNeverShrinksABatch(t *testing.T) {
+	for size, want := range map[uint32]string{
+		1:   "kgs webhooks update wh_1 --batch-size 100",
+		100: "kgs webhooks get wh_1",
+		500: "kgs webhooks get wh_1",
+	} {
+		w := newWorld()
+		w.hook.BatchSize, w.hook.Tail, w.hook.Oldest = size, 5, now.Add(-day).UnixMilli()
+		check.Equal(t, Find(w.Facts).For(admin)[0].Command, want)
+	}
+}
+
 func TestTokensSeeOnlyWhatTheyMayRead(t *testing.T) {
 	w := newWorld()
 	w.n2.Healthy = false

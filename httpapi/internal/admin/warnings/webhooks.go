@@ -10,6 +10,9 @@ import (
 // maxBacklogAge is how long an event may wait for its delivery.
 const maxBacklogAge = time.Hour
 
+// largeBatch is the batch size that a webhook should have if it is behind.
+const largeBatch = 100
+
 var pausedBy = map[pb.Webhook_Pause]string{
 	pb.Webhook_BY_ADMIN:    "an admin has paused it",
 	pb.Webhook_BY_RECEIVER: "its receiver has answered 410 Gone",
@@ -17,7 +20,7 @@ var pausedBy = map[pb.Webhook_Pause]string{
 }
 
 // checkWebhooks adds at most one warning about each webhook. Only admins may read a webhook, so a
-// message says no more than the metrics do.
+// message has neither its URL nor its error.
 func (l *List) checkWebhooks(f Facts) {
 	for _, hook := range f.Webhooks {
 		w := warning{source: inMetrics}
@@ -35,11 +38,21 @@ func (l *List) checkWebhooks(f Facts) {
 			w.cause = hook.Error
 		case hook.Head < hook.Tail && f.now().Sub(oldest) > maxBacklogAge:
 			w.Name = webhookBehind
-			w.Message = fmt.Sprintf("the webhook %s has undelivered events from %s: if its receiver understands batches, send larger ones", hook.Id, timeText(oldest))
-			w.Command = command("kgs", "webhooks", "update", hook.Id, "--batch-size", "100")
+			advice, helps := speedUp(hook)
+			w.Message = fmt.Sprintf("the webhook %s has undelivered events from %s: %s", hook.Id, timeText(oldest), advice)
+			w.Command = helps
 		default:
 			continue
 		}
 		l.warnings = append(l.warnings, w)
 	}
+}
+
+// speedUp returns the advice and the command for a webhook that is behind.
+func speedUp(hook *pb.Webhook) (advice, helps string) {
+	if hook.BatchSize >= largeBatch {
+		return "make its receiver faster", command("kgs", "webhooks", "get", hook.Id)
+	}
+	return "if its receiver understands batches, send larger ones",
+		command("kgs", "webhooks", "update", hook.Id, "--batch-size", fmt.Sprint(largeBatch))
 }
