@@ -25,8 +25,9 @@ func (l *List) checkBackups(f Facts) {
 		}
 		l.warnings = append(l.warnings, warning{
 			Warning: client.Warning{
-				Name:    backupsFail,
-				Message: n.ID + " cannot write its scheduled backups, or delete old ones: repair its --backup-dir, and save one by hand meanwhile",
+				Name: backupsFail,
+				Message: n.ID + " has failed to write a scheduled backup, or to delete old ones, and retries within ten minutes: " +
+					"check its --backup-dir, and save one by hand meanwhile",
 				Command: saveCommand,
 				Node:    n.ID,
 			},
