@@ -97,7 +97,9 @@ func (w warnedCluster) keysRunOut() {
 
 	low := w.sees("KgsKeysLow", "pins")
 	exhausted := w.sees("KgsKeysNearlyExhausted", "tans")
-	check.Contains(w.t, exhausted.Message, "7 returned keys come back at")
+	w.awaitStatus("the returned keys", func(status client.ClusterStatus) bool {
+		return strings.Contains(fmt.Sprint(status.Warnings), "7 returned keys come back at")
+	})
 
 	w.pastes(low)
 	w.pastes(exhausted)
@@ -235,11 +237,17 @@ func (w warnedCluster) leaderHangs() {
 	admin := newOnCall(w.t, w.Cluster, other, w.Token)
 	low := admin.sees("KgsKeysLow", "pins")
 
+	// On a busy machine, the process can still answer a poll after the signal was sent.
 	leader.Signal(syscall.SIGSTOP)
-	status, err := admin.api.ClusterStatus(w.t.Context())
-	check.NoError(w.t, err)
+	var status client.ClusterStatus
+	proc.Until(w.t, patience, func() (bool, string) {
+		var err error
+		status, err = admin.api.ClusterStatus(w.t.Context())
+		check.NoError(w.t, err)
+		return strings.Contains(fmt.Sprint(status.Warnings), "KgsNodeDown"), fmt.Sprint(status)
+	})
 	check.True(w.t, status.WarningsIncomplete, "the list is incomplete")
-	check.Contains(w.t, fmt.Sprint(status.Warnings), "KgsNodeDown", "KgsKeysLow")
+	check.Contains(w.t, fmt.Sprint(status.Warnings), "KgsKeysLow")
 	down := admin.sees("KgsNodeDown", leader.ID)
 
 	leader.Signal(syscall.SIGCONT)
