@@ -12,10 +12,10 @@ import (
 	"testing"
 )
 
-// docs/architecture.md lists the functions that a request passes through. Each must be in its file, and
+// docs/reading-path.md lists the functions that a request passes through. Each must be in its file, and
 // the file of the one above it must call it.
-func TestArchitectureShowsThePathOfARequest(t *testing.T) {
-	page, err := os.ReadFile("../../docs/architecture.md")
+func TestManualShowsThePathOfARequest(t *testing.T) {
+	page, err := os.ReadFile("../../docs/reading-path.md")
 	if err != nil {
 		t.Fatal(err)
 	}
