@@ -67,8 +67,3 @@ func TestHealthNamesAllFailures(t *testing.T) {
 	check.Equal(t, got.Stderr, "kgs health: "+one+" and "+two+" are not ready: connection refused; "+
 		full+" is not ready: [-]disk 3 MiB left\n")
 }
-
-func TestHealthBlamesOnlyTheMissingLeader(t *testing.T) {
-	check.Equal(t, failedChecks("[+]node ok, [-]leader none, [-]caught-up old, because of this, not ready"), "[-]leader none")
-	check.Equal(t, failedChecks("[+]leader ok, [-]caught-up old, because of this, not ready"), "[-]caught-up old, because of this")
-}

@@ -2,11 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"regexp"
-	"slices"
-	"strings"
 	"sync"
 
 	"github.com/spf13/cobra"
@@ -45,8 +40,8 @@ restarts the node or takes it out of a load balancer.`,
 			}
 
 			probes.Wait()
-			if errors.Join(faults...) != nil {
-				return remote.ExplainNotReady(notReadyError{shown, faults})
+			if err := remote.NotReady(shown, faults); err != nil {
+				return remote.ExplainNotReady(err)
 			}
 
 			return s.Out.Print(map[string]any{"ready": shown}, func(t *display.Table) {
@@ -60,55 +55,4 @@ restarts the node or takes it out of a load balancer.`,
 	cmd.Flags().BoolVar(&redirects, "redirects", false, "only check that the node can redirect, like GET /readyz/redirects: it fails while the node starts or stops")
 	f.SetDefaultTimeout(cmd, remote.ProbeTimeout, "for each node")
 	return cmd
-}
-
-// notReadyError names all nodes that are not ready, and each cause once.
-type notReadyError struct {
-	addrs  []string
-	faults []error // by address; nil for a ready node
-}
-
-func (e notReadyError) Error() string {
-	var causes []string
-	addrs := map[string][]string{} // by cause
-	for i, fault := range e.faults {
-		if fault == nil {
-			continue
-		}
-
-		cause := failedChecks(remote.Reason(fault))
-		if addrs[cause] == nil {
-			causes = append(causes, cause)
-		}
-		addrs[cause] = append(addrs[cause], e.addrs[i])
-	}
-
-	var parts []string
-	for _, cause := range causes {
-		verb := "is"
-		if len(addrs[cause]) > 1 {
-			verb = "are"
-		}
-		parts = append(parts, fmt.Sprintf("%s %s not ready: %s", display.Enumerate(addrs[cause]), verb, cause))
-	}
-	return strings.Join(parts, "; ")
-}
-
-func (e notReadyError) Unwrap() []error {
-	return slices.DeleteFunc(slices.Clone(e.faults), func(err error) bool { return err == nil })
-}
-
-// checkInReport matches the start of a check in a report of /readyz?verbose.
-var checkInReport = regexp.MustCompile(`, (\[[+-]\])`)
-
-// failedChecks returns the checks of a report that say why a node is not ready. Without a leader,
-// the node cannot catch up, so that check would only mislead.
-func failedChecks(report string) string {
-	lines := checkInReport.ReplaceAllString(strings.TrimSuffix(report, ", not ready"), "\n$1")
-	hasLeader := !strings.Contains(report, "[-]leader ")
-
-	failed := slices.DeleteFunc(strings.Split(lines, "\n"), func(check string) bool {
-		return strings.HasPrefix(check, "[+]") || !hasLeader && strings.HasPrefix(check, "[-]caught-up ")
-	})
-	return strings.Join(failed, ", ")
 }

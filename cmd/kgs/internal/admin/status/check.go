@@ -98,7 +98,7 @@ func askAll(ctx context.Context, web *http.Client, addrs []string) []readiness {
 	var asked sync.WaitGroup
 	for i, addr := range addrs {
 		asked.Go(func() {
-			header, err := remote.ProbeHeader(ctx, web, addr, "/readyz", checkProbeTimeout)
+			header, err := remote.ProbeHeader(ctx, web, addr, "/readyz?verbose", checkProbeTimeout)
 			if err == nil && header.Get("X-Kgs-Node") == "" {
 				err = errors.New("it does not answer like a kgs node")
 			}
@@ -152,12 +152,19 @@ func (r rollout) judge(answers []readiness) (ready []string, err error) {
 	return nil, fmt.Errorf("no node can be lost while these voters are not ready: %s", strings.Join(down, ", "))
 }
 
-// noneReady names the first failure, because all nodes may fail for one reason, such as a wrong CA.
+// noneReady says why the nodes that exist are not ready.
 func noneReady(answers []readiness) error {
+	var addrs []string
+	var faults []error
 	for _, a := range answers {
-		if a.err != nil && a.exists() {
-			return fmt.Errorf("no voter is ready: %s: %s", a.addr, remote.Reason(a.err))
+		if a.exists() {
+			addrs = append(addrs, a.addr)
+			faults = append(faults, a.err)
 		}
+	}
+
+	if err := remote.NotReady(addrs, faults); err != nil {
+		return fmt.Errorf("no voter is ready: %w", err)
 	}
 	return errors.New("no voter is ready at these addresses")
 }

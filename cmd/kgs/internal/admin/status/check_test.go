@@ -67,6 +67,7 @@ func TestCheck(t *testing.T) {
 		{"shrinking after the removals", "rrrws", three, "--keep " + three, ""},
 		{"before the first deployment", "-----", "", "--keep " + three, ""},
 		{"all are stopped", "-ss--", "", "--keep " + three, "no voter is ready: http://127."},
+		{"one is stopped and one waits", "sw---", "", "", "is not ready: HTTP status 503"},
 		{"an earlier release", "rrr--", "", "--keep " + three, ""},
 		{"an earlier release, one stopped", "rsr--", "", "--keep " + three, "not ready: n2"},
 		{"an earlier release, one of five stopped", "rrrrs", "", "", ""},

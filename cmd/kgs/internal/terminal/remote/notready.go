@@ -1,0 +1,70 @@
+package remote
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+)
+
+// NotReady combines the results of Probe for several addresses. Its error names all nodes that
+// are not ready, and each cause once. It returns nil if all are ready.
+func NotReady(addrs []string, faults []error) error {
+	if errors.Join(faults...) == nil {
+		return nil
+	}
+	return notReadyError{addrs, faults}
+}
+
+type notReadyError struct {
+	addrs  []string
+	faults []error // by address; nil for a ready node
+}
+
+func (e notReadyError) Error() string {
+	var causes []string
+	addrs := map[string][]string{} // by cause
+	for i, fault := range e.faults {
+		if fault == nil {
+			continue
+		}
+
+		cause := failedChecks(Reason(fault))
+		if addrs[cause] == nil {
+			causes = append(causes, cause)
+		}
+		addrs[cause] = append(addrs[cause], e.addrs[i])
+	}
+
+	var parts []string
+	for _, cause := range causes {
+		verb := "is"
+		if len(addrs[cause]) > 1 {
+			verb = "are"
+		}
+		parts = append(parts, fmt.Sprintf("%s %s not ready: %s", display.Enumerate(addrs[cause]), verb, cause))
+	}
+	return strings.Join(parts, "; ")
+}
+
+func (e notReadyError) Unwrap() []error {
+	return slices.DeleteFunc(slices.Clone(e.faults), func(err error) bool { return err == nil })
+}
+
+// checkInReport matches the start of a check in a report of /readyz?verbose.
+var checkInReport = regexp.MustCompile(`, (\[[+-]\])`)
+
+// failedChecks returns the checks of a report that say why a node is not ready. Without a leader,
+// the node cannot catch up, so that check would only mislead.
+func failedChecks(report string) string {
+	lines := checkInReport.ReplaceAllString(strings.TrimSuffix(report, ", not ready"), "\n$1")
+	hasLeader := !strings.Contains(report, "[-]leader ")
+
+	failed := slices.DeleteFunc(strings.Split(lines, "\n"), func(check string) bool {
+		return strings.HasPrefix(check, "[+]") || !hasLeader && strings.HasPrefix(check, "[-]caught-up ")
+	})
+	return strings.Join(failed, ", ")
+}
