@@ -97,7 +97,7 @@ token in DIR/admin.token. Earlier tokens stay valid.`,
 			defer cancel()
 			token, err := nodedir.RequestAdminToken(ctx, dataDir)
 			if errors.Is(err, nodedir.ErrTokenUnknown) {
-				return cli.Unknown(err)
+				return f.ReportUnknown(cmd, err)
 			}
 			if err != nil {
 				return err

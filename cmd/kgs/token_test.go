@@ -99,6 +99,7 @@ func TestTokenRecover(t *testing.T) {
 	if got := kgs.Run(t, "", append(args, "10ms")...); got.Code != cli.ExitUnknown || !strings.Contains(got.Stderr, "may still create it") {
 		t.Errorf("got %+v, want an unknown outcome", got)
 	}
+	clitest.CheckOneLine(t, kgs.Run(t, "", append(args, "10ms", "--json")...).Stdout, `"code":"outcome_unknown"`)
 }
 
 func TestTTLInDays(t *testing.T) {

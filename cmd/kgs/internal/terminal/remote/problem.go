@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/spf13/cobra"
+
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/httpapi/client"
@@ -68,6 +70,16 @@ func (s *Session) printProblem(err error) {
 		p.IdempotencyKey = client.IdempotencyKey(err)
 	}
 	_ = cli.WriteJSON(s.Out.W, p) // stderr and the exit code still tell
+}
+
+// ReportUnknown marks err as an unknown outcome, and prints its problem if the format is JSON. It
+// is for a command that does not use Run.
+func (f *Flags) ReportUnknown(cmd *cobra.Command, err error) error {
+	err = cli.Unknown(err)
+	if out := f.Format.Output(cmd); out.JSON {
+		_ = cli.WriteJSON(out.W, problemOf(err)) // stderr and the exit code still tell
+	}
+	return err
 }
 
 // resultWriter notes whether a command has printed anything.
