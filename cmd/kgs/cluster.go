@@ -125,7 +125,7 @@ func (r *replacement) run(ctx context.Context, s *remote.Session, id string) err
 	case err != nil && r.removed: // the removed node may be the one that was asked
 		return fmt.Errorf("%s is removed, but may still be locked out, so repeat this at another node before you start it: %w", id, err)
 	}
-	return err
+	return remote.KeepUnknown(removal, err)
 }
 
 func newClusterReadmit(f *remote.Flags) *cobra.Command {

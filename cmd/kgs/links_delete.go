@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -64,12 +65,13 @@ func eachKey(one keyCall, verb string) remote.Action {
 	return func(ctx context.Context, s *remote.Session, keys []string) error {
 		for _, key := range keys[done:] {
 			err := one(ctx, s, key)
-			switch skip := client.HasCode(err, client.CodeLinkNotFound) || client.HasCode(err, client.CodeNotOwner); {
+			isRefused := client.HasCode(err, client.CodeLinkNotFound) || client.HasCode(err, client.CodeNotOwner)
+			switch {
 			case err == nil:
 				fmt.Fprintf(s.Stderr, "%s %s\n", verb, key)
 			case len(keys) == 1:
 				return err
-			case skip:
+			case isRefused && !errors.Is(err, client.ErrOutcomeUnknown):
 				fmt.Fprintf(s.Stderr, "%s was not %s: %s\n", key, verb, display.OneLine(err))
 				failed++
 			default:

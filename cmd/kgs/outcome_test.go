@@ -112,3 +112,25 @@ func TestProblemDoesNotFollowAResult(t *testing.T) {
 	check.Equal(t, got.Code, cli.ExitServer)
 	clitest.CheckOneLine(t, got.Stdout, `"state":"expired"`)
 }
+
+// losesDeletion hangs up after the first DELETE, and answers the later ones with 404 and the code
+// notFound. It refuses all other changes.
+func losesDeletion(t *testing.T, notFound string) string {
+	var lost atomic.Bool
+	return clitest.API(t, map[string]http.HandlerFunc{"/": func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.Method != http.MethodDelete:
+			clitest.Answer(401, `{"status":401,"code":"unauthorized"}`)(w, r)
+		case !lost.Swap(true):
+			panic(http.ErrAbortHandler)
+		default:
+			clitest.Answer(404, `{"status":404,"code":"`+notFound+`"}`)(w, r)
+		}
+	}})
+}
+
+// These commands go on if they find nothing to delete, which their own lost attempt can cause.
+func TestLostDeletionStaysUnknown(t *testing.T) {
+	wantProblem(t, "cluster replace n3", losesDeletion(t, "node_not_found"), cli.ExitUnknown, "outcome_unknown")
+	wantProblem(t, "links delete a b", losesDeletion(t, "link_not_found"), cli.ExitUnknown, "outcome_unknown")
+}
