@@ -73,5 +73,10 @@ func (l *List) checkOrder(c domains.Served) {
 	if c.Detail != "" {
 		w.Message += ": " + c.Detail
 	}
+
+	// The cluster renews the certificate of a former host even after its DNS record is gone.
+	if isFormerHost := c.RetryAs != c.Domain; isFormerHost {
+		w.Message += "; if you have given up this former host, run " + command("kgs", "domains", "delete", c.RetryAs)
+	}
 	l.warnings = append(l.warnings, w)
 }

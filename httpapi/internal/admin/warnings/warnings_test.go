@@ -269,6 +269,15 @@ func TestCertificates(t *testing.T) {
 	})
 }
 
+func TestAFormerHostCanBeGivenUp(t *testing.T) {
+	w := newWorld()
+	w.site.Cause = "dns"
+	check.Equal(t, Find(w.Facts).For(admin)[0].Message, "the cluster cannot get a certificate for go.example")
+
+	w.site.Domain = fsm.DefaultDomain
+	check.Contains(t, Find(w.Facts).For(admin)[0].Message, "kgs domains delete go.example")
+}
+
 func TestWebhooks(t *testing.T) {
 	old := now.Add(-61 * time.Minute).UnixMilli()
 	checkCases(t, []findCase{
