@@ -31,8 +31,10 @@ type balance struct {
 
 // check takes a key in a healthy cluster, and compares the balance with the last one.
 func (b *books) check(w *world) {
+	w.buffersTurn <- struct{}{}
+	defer func() { <-w.buffersTurn }()
+
 	before, in := b.last, w.office()
-	retirementOverlaps := w.watchRetirements()
 	if b.last = (balance{}); in.leader == nil || !b.take(w, in.leader) {
 		return
 	}
@@ -41,9 +43,6 @@ func (b *books) check(w *world) {
 	a := w.send(in.leader, wire.Request{Method: http.MethodGet, Path: "/v1/keyspaces/" + booked, Timeout: patience})
 	if a.Status != http.StatusOK || a.Decode(&now) != nil || !b.take(w, in.leader) || w.office() != in {
 		return // the leader was handing over
-	}
-	if retirementOverlaps() {
-		return
 	}
 	now.missing = now.Used - now.Buffered - (b.given - 1)
 	if why := now.fault(before, b.doubtful, w.plan.profile.graceful); why != "" {
@@ -57,11 +56,10 @@ func (b *books) check(w *world) {
 // checkCounters compares what each node says with the keys that the user has (P14). The leader has not yet reported the
 // newest of them to the log.
 func (b *books) checkCounters(w *world, in office) {
-	retirementOverlaps := w.watchRetirements()
 	for _, p := range w.alive() {
 		c := oracle.Counters{Node: p.member.id}
 		a := w.send(p, wire.Request{Method: http.MethodGet, Path: "/v1/keyspaces/" + booked, Timeout: patience})
-		if a.Status != http.StatusOK || a.Decode(&c) != nil || w.office() != in || retirementOverlaps() {
+		if a.Status != http.StatusOK || a.Decode(&c) != nil || w.office() != in {
 			return
 		}
 

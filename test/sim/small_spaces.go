@@ -120,10 +120,16 @@ func (r *retirer) work() {
 		return
 	}
 
+	// Waiting for the turn could delay the request into a lull.
+	select {
+	case r.w.buffersTurn <- struct{}{}:
+	default:
+		return
+	}
+
 	retired, before := r.random.IntN(2) == 0, r.w.office()
-	r.w.retiring.Add(1)
 	a := r.send(http.MethodPatch, "/v1/keyspaces/"+r.space(), wire.Object("retired", retired))
-	r.w.retiring.Add(1)
+	<-r.w.buffersTurn
 	if a.Status != http.StatusOK {
 		// The change may still take effect at any time, so nothing is known about this key space.
 		r.season++
@@ -172,11 +178,4 @@ func (r *retirer) judge(take oracle.Op, retired bool) {
 		r.w.violate("key spaces", "%s is in use again, and refuses: %v", r.space(), take)
 	}
 	r.w.counts.checked("key spaces", 1)
-}
-
-// watchRetirements returns a function that reports whether a retirement has been under way since.
-// For a retirement, the leader empties and refills all its buffers.
-func (w *world) watchRetirements() (overlaps func() bool) {
-	before := w.retiring.Load()
-	return func() bool { return before%2 == 1 || w.retiring.Load() != before }
 }

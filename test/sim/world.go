@@ -38,7 +38,11 @@ type world struct {
 	log     func(id string) hclog.Logger
 
 	recoveries atomic.Int32 // that have begun
-	retiring   atomic.Int32 // odd while the retirer changes a key space
+
+	// buffersTurn keeps a retirement, which empties and refills all buffers of the leader, from
+	// falling between the readings of one balance. It is a channel with one slot, because virtual
+	// time stands still while a goroutine waits for a mutex.
+	buffersTurn chan struct{}
 
 	mu         sync.Mutex
 	members    []*member // in the order of their first start; never shrinks
@@ -141,6 +145,8 @@ func newWorld(p plan, log func(id string) hclog.Logger) *world {
 		history: &oracle.History{},
 		counts:  newCounts(),
 		log:     log,
+
+		buffersTurn: make(chan struct{}, 1),
 	}
 	w.intruder = &intruder{w: w, random: rand.New(rand.NewPCG(p.seed, 4))}
 	w.receiver = domains.NewReceiver(forDomains{w}, p.seed)

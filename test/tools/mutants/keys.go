@@ -27,6 +27,13 @@ var keys = []bug{
 		profile: "graceful",
 	},
 	{
+		name:  "retirement-loses-buffers",
+		words: "the leader drops the keys in its buffers when it retires a key space",
+		edits: []edit{{"cluster/internal/core/writes/burn.go", "	if err := l.Issuer.Release(",
+			"	if propose.Retires(cmd) {\n	} else if err := l.Issuer.Release("}},
+		profile: "graceful",
+	},
+	{
 		name:    "burn-not-counted",
 		words:   "keys that a floor or a recovery burns count as issued",
 		edits:   []edit{{"fsm/internal/core/keytable/counts.go", "	l.tally().Burned += run.Len()\n", ""}},
