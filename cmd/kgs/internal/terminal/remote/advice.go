@@ -44,7 +44,7 @@ var advice = map[string]string{
 	"forbidden":          "set a token with this role with --token or KGS_TOKEN",
 	"not_owner":          "set a token of its owner, an editor or an admin with --token or KGS_TOKEN",
 	"not_found":          "check --addr, or upgrade the node if it is older than this command",
-	"keyspace_not_found": "'kgs keyspace list' shows all key spaces",
+	"keyspace_not_found": "'kgs keyspace list --all' shows all key spaces",
 	"keyspace_retired":   "use another key space, or undo that with 'kgs keyspace update NAME --retired=false'",
 	"link_not_found":     "'kgs links list --query TEXT' finds links",
 	"link_changed":       "'kgs links get KEY' shows the link as it is now",
