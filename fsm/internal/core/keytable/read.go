@@ -22,7 +22,7 @@ type Spaces struct {
 
 	byID       map[uint32]spacerow.Length
 	blocklists map[*keyspace.Permutation]*keyspace.Blocklist
-	formats    []*pb.Keyspace // the rows, reduced to id, name and key format
+	formats    []*pb.Keyspace // the rows, reduced by formatOf
 	obstacles  sync.Map       // caches the results of Obstacles, by keyspace.Space
 }
 
