@@ -138,6 +138,21 @@ func TestLookingUpACodeOfAnotherKeyspace(t *testing.T) {
 	p.click("#code-state .close")
 	p.until(`!$("#code-state .badge")`)
 
+	// Standalone key spaces can have the same form, and an alphabet can have the characters that elsewhere only separate.
+	for _, form := range []string{
+		"pins-a --alphabet digits --length 18 --standalone",
+		"pins-b --alphabet digits --length 18 --standalone",
+		"dashes --alphabet chars:_- --length 60 --prefix D",
+	} {
+		name, _, _ := strings.Cut(form, " ")
+		kgs("keyspace create --redeemable " + form)
+		p.until(`$("#code-space").textContent.includes("` + name + `")`)
+		p.enter("#check-code [name=code]", strings.TrimSpace(kgs("keys take --keyspace "+name)))
+		p.shows("#code-state", "Key space "+name)
+	}
+	p.enter("#check-code [name=code]", strings.Repeat("1", 18))
+	p.shows("#code-state", "Nobody has received this code. It has the form of pins-a.")
+
 	p.fill("#code-space", "invites")
 	p.lists("#code-list .name", "friends")
 	p.part("keys")

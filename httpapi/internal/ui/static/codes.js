@@ -53,23 +53,28 @@ onSubmit($("check-code"), () => {
 });
 
 // hasFormOf compares only the prefix and the length. The node decides the rest.
-function hasFormOf({ prefix = "", length, lengths = [{ length }], check: hasCheck }, code) {
+function hasFormOf({ prefix = "", alphabet, length, lengths = [{ length }], check: hasCheck }, code) {
   const bare = (text) => text.replace(/[^a-z\d]/gi, "").toLowerCase();
   const rest = bare(code).length - bare(prefix).length - Boolean(hasCheck);
-  return bare(code).startsWith(bare(prefix)) && lengths.some((l) => l.length === rest);
+  const mayBeShorter = /[_-]/.test(alphabet); // bare removes these
+  return bare(code).startsWith(bare(prefix)) && lengths.some((l) => rest === l.length || (mayBeShorter && rest < l.length));
 }
 
-// check shows the state of a code in the first of these key spaces that it could belong to.
+// check shows the state of a code in the first of these key spaces that has issued it, or else in one whose form it has.
 async function check(code, names) {
   const lookup = ++lookups;
+  const answers = [];
   for (const keyspace of names) {
     const answer = await call("POST", "v1/codes/verify", { keyspace, code }, { harmless: true });
     if (lookup !== lookups) return;
-    if (answer.state === "mistyped" && keyspace !== names.at(-1)) continue;
 
-    checked = { keyspace, code: answer.code };
-    return render($("code-state"), describe(answer, checked));
+    answers.push({ ...answer, keyspace });
+    if (answer.take) break;
   }
+
+  const best = answers.find((a) => a.take) ?? answers.find((a) => a.state === "not_issued") ?? answers[0];
+  checked = { keyspace: best.keyspace, code: best.code };
+  render($("code-state"), describe(best, checked));
 }
 
 // recheck follows a change that has succeeded, so its error does not belong into the dialog.
