@@ -53,6 +53,19 @@ func TestKeysRunOut(t *testing.T) {
 	p.quiet()
 }
 
+// The form that the page suggests for vouchers is the longest that its alphabet allows.
+func TestAKeyspaceThatIsTooLargeToGrow(t *testing.T) {
+	t.Parallel()
+	node := single(t)
+	command(t, node, "", "keyspace", "create", "gifts", "--alphabet", "crockford32", "--length", "12")
+
+	p := open(t, 1280, node.URL+"/ui/#keys/gifts")
+	p.choose("#keyspace-actions", "Let it grow")
+	p.click("dialog .primary")
+	p.shows("dialog .report", "but cannot: it has the most characters that its form allows.")
+	p.quiet()
+}
+
 func TestRetiredKeyspaces(t *testing.T) {
 	t.Parallel()
 	node := single(t)

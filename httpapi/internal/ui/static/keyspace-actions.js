@@ -27,7 +27,9 @@ export function actionsOf(k) {
 }
 
 // obstacle rewords growth_blocked.
-export const obstacle = (reason) => reason.replace(/.*could be one of "([^"]+)".*/, "a longer key could also be a key of $1");
+export const obstacle = (reason) => reason
+  .replace(/.*could be one of "([^"]+)".*/, "a longer key could also be a key of $1")
+  .replace(/.*cannot grow: invalid key space.*/, "it has the most characters that its form allows");
 
 async function update({ name }, changes) {
   const changed = await call("PATCH", `v1/keyspaces/${name}`, changes);
