@@ -92,6 +92,8 @@ func TestLimitedTokens(t *testing.T) {
 	p.signIn(limited(), "keys")
 	p.shows("#no-vouchers", "restricted to admins")
 	p.lists("#vouchers button", "")
+	p.run(`location.hash = "#keys/gifts"`)
+	p.until(`$("#keyspace-figures") && !$("#keyspace-chart .chart")`)
 	p.signOut()
 
 	p.signIn(limited("--domain", "default"), "keys")
@@ -100,6 +102,8 @@ func TestLimitedTokens(t *testing.T) {
 	p.click("#take-keys")
 	p.lists("dialog h2", "Take keys of default")
 	p.shoot("domain-token")
+	p.run(`location.hash = "#keys/default"`)
+	p.until(`$("#keyspace-figures") && !$("#keyspace-chart .chart")`)
 	p.quiet("status of 401", "403 (Forbidden) "+node.URL+"/v1/cluster/watch", "403 (Forbidden) "+node.URL+"/v1/keyspaces?", "status of 503")
 }
 

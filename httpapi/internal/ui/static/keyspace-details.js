@@ -12,7 +12,7 @@ import { ledger } from "./keyspace-ledger.js";
 import { emblem, example, forecast, issued, left, rounded, stateBadge } from "./keyspace-parts.js";
 import { withCounts } from "./keyspaces.js";
 import { lastHash } from "./router.js";
-import { usesTokens } from "./session.js";
+import { limitedTo, mayUse, usesTokens } from "./session.js";
 import { warningList, warningsOf } from "./warnings.js";
 
 const period = 3000; // ms
@@ -46,7 +46,9 @@ function clear(name) {
 
 async function load(name, before, options) {
   const read = (below) => get(withParams(`v1/keyspaces/${name}${below}`, readLevel()), options);
-  const [k, history] = await Promise.all([read("").then(withCounts), read("/history").catch(() => null)]); // an older node has none
+  const k = withCounts(await read(""));
+  const mayReadHistory = mayUse(k) && !limitedTo("domain");
+  const history = mayReadHistory && await read("/history").catch(() => null); // an older node has none
   options.signal.throwIfAborted();
 
   const now = { issued: k.issued, at: performance.now() };
