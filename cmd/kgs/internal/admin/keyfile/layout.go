@@ -53,6 +53,10 @@ const maxColumns = 5000
 // user has named, or "".
 func findLayout(sample []line, form Form, choice string) (layout, error) {
 	t, isTable := findTable(sample)
+	if choice == "" && areGroupedNumbers(sample) {
+		return layout{}, nil
+	}
+
 	switch {
 	case isTable && t.width() > maxColumns:
 		return layout{}, fmt.Errorf("the lines have %d cells each, as in a dump of a database: write one key per line", t.width())
@@ -65,6 +69,18 @@ func findLayout(sample []line, form Form, choice string) (layout, error) {
 	}
 
 	return t.detect(form)
+}
+
+// areGroupedNumbers reports whether most lines are numbers such as 100,001. Their commas do not
+// separate columns.
+func areGroupedNumbers(sample []line) bool {
+	count := 0
+	for _, l := range sample {
+		if groupedNumber.MatchString(soleValue(l.text)) {
+			count++
+		}
+	}
+	return 2*count > len(sample)
 }
 
 func hasHeader(sample []line, name string) bool {

@@ -144,6 +144,14 @@ func TestShorterNumbersCannotEqualAKeyWithoutALeadingZero(t *testing.T) {
 	}
 }
 
+func TestThousandsAreNoColumns(t *testing.T) {
+	file := tableOf("order_no", 90, func(i int) string { return fmt.Sprintf("100,%03d", i) })
+	got, err := readWith(strings.NewReader(file), FormOf(pins), Options{PadZeros: true})
+	check.NoError(t, err)
+	check.Equal(t, got.texts()[7], "100,007")
+	check.Contains(t, got.hints, "a formatted number")
+}
+
 // endless repeats a line, and counts the bytes that were read.
 type endless struct {
 	line string
