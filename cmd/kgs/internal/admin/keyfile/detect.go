@@ -9,20 +9,21 @@ import (
 const maxCategories = 20
 
 // detect returns the layout for the column that alone holds distinct keys. A column of damaged
-// keys counts too. Otherwise one of postal codes could win against it.
+// keys counts too, and so does one with keys among aliases. Otherwise one of postal codes could win
+// against it.
 func (t table) detect(form Form) (layout, error) {
 	var candidates []int
 	var last columnCounts
 	for _, column := range t.columns() {
 		counts := t.count(column, form)
-		if counts.isMostlyKeys() && !counts.isCategory() {
+		if (counts.isMostlyKeys() || counts.hasSomeKeys()) && !counts.isCategory() {
 			candidates = append(candidates, column)
 			last = counts
 		}
 	}
 
 	switch {
-	case len(candidates) == 0:
+	case len(candidates) == 0, len(candidates) == 1 && !last.isMostlyKeys():
 		return layout{}, fmt.Errorf("the file has the columns %s, and none starts with distinct keys of this key space: "+
 			"check --keyspace, or name the column with --column", t.names(t.columns()))
 	case len(candidates) > 1:
@@ -32,7 +33,7 @@ func (t table) detect(form Form) (layout, error) {
 		return layout{}, fmt.Errorf("the values of column %s have the form of keys, but many repeat: "+
 			"if they are the keys, name it with --column", t.names(candidates))
 	case last.isMostlyWords():
-		return layout{}, fmt.Errorf("the values of column %s have the form of keys, but are words: "+
+		return layout{}, fmt.Errorf("the values of column %s have the form of keys, but are words or numbers: "+
 			"if they are the keys, name it with --column", t.names(candidates))
 	}
 	return t.layoutOf(candidates[0]), nil
@@ -43,11 +44,15 @@ type columnCounts struct {
 	filled   int
 	keys     int // those that are keys, even damaged ones
 	distinct int // the different values among the keys
-	words    int // the keys that are written like words
+	words    int // the keys that are written like words or numbers, although few keys are
+	intact   int // the other keys that are not damaged
 }
 
 // isMostlyKeys is false for a column of names or titles, of which a few have the form of a key.
 func (c columnCounts) isMostlyKeys() bool { return 2*c.keys > c.filled }
+
+// hasSomeKeys reports whether the column has more keys than names or titles have by chance.
+func (c columnCounts) hasSomeKeys() bool { return c.intact > 2 && 10*c.intact > c.filled }
 
 func (c columnCounts) isMostlyWords() bool { return 2*c.words > c.keys }
 
@@ -79,8 +84,11 @@ func (t table) count(column int, form Form) (counts columnCounts) {
 
 		counts.keys++
 		seen[cell] = true
-		if form.isRatherAWord(cell) {
+		switch {
+		case form.isRatherAWord(cell), form.isRatherANumber(cell):
 			counts.words++
+		case form.fits(cell):
+			counts.intact++
 		}
 	}
 

@@ -58,7 +58,7 @@ func (f Form) mayGrow() bool { return f.longest > f.space.Length }
 
 // resembles reports whether a text is a key, or what has become of one.
 func (f Form) resembles(text string) bool {
-	if f.fits(text) || f.mayForgive(text) || f.isTooShort(text) {
+	if f.fits(text) || f.mayForgive(text) || f.isTooShort(text) || f.hasOtherPrefix(text) {
 		return true
 	}
 
@@ -120,6 +120,11 @@ func (f Form) keyInURL(text string) string {
 func (f Form) isRatherAWord(text string) bool {
 	hasUpperCase := f.space.Alphabet != strings.ToLower(f.space.Alphabet)
 	return hasUpperCase && f.fits(text) && isWord(text)
+}
+
+// isRatherANumber reports whether a text has only digits, although the alphabet has letters.
+func (f Form) isRatherANumber(text string) bool {
+	return !f.isNumeric() && digitsOnly.MatchString(text)
 }
 
 // words splits a text at the characters that no key contains.

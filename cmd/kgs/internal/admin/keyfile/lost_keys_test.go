@@ -152,6 +152,25 @@ func TestThousandsAreNoColumns(t *testing.T) {
 	check.Contains(t, got.hints, "a formatted number")
 }
 
+// The column with the keys is hard to recognize, and the other one has the form of keys by chance.
+func TestAnotherColumnDoesNotWin(t *testing.T) {
+	numbers := client.Keyspace{Alphabet: "0123456789", Length: 6, NoLeadingZero: true}
+	keyOrAlias := func(i int) string { return []string{linkKey(i), "my-link", "our-link"}[i%3] }
+	for _, tt := range []struct {
+		space  client.Keyspace
+		header string
+		row    func(i int) string
+	}{
+		{links, "slug,user", func(i int) string { return fmt.Sprintf("%s,user%03d", keyOrAlias(i), i) }},
+		{links, "code,time", func(i int) string { return fmt.Sprintf("%s,%d", linkKey(i/30), 1_700_000_000+i) }},
+		{links, "id,url", func(i int) string { return fmt.Sprintf("%d,s.example/abcd%c%c", 1_000_000+i, 'a'+i/10, 'a'+i%10) }},
+		{numbers, "id,name", func(i int) string { return fmt.Sprintf("%d,#%d", i+1, 100_001+i) }},
+	} {
+		_, err := read(strings.NewReader(tableOf(tt.header, 90, tt.row)), tt.space, "")
+		check.Contains(t, fmt.Sprint(tt.header, ": ", err), "--column")
+	}
+}
+
 // endless repeats a line, and counts the bytes that were read.
 type endless struct {
 	line string

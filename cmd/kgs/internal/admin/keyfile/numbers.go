@@ -22,6 +22,12 @@ func (f Form) hasNumbers() bool {
 	return strings.Contains(f.space.Alphabet, "0") && strings.Trim(f.space.Prefix, "0123456789") == ""
 }
 
+// hasOtherPrefix reports whether a text has the digits of a key after another prefix, as #100001 does.
+func (f Form) hasOtherPrefix(text string) bool {
+	digits := strings.TrimLeftFunc(text, func(c rune) bool { return c < '0' || c > '9' })
+	return f.isNumeric() && f.fits(f.space.Prefix+digits)
+}
+
 // checkPadding returns an error unless each integer stands for at most one key.
 func (f Form) checkPadding() error {
 	switch {
