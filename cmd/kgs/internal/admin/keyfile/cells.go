@@ -10,14 +10,17 @@ import (
 // with box characters.
 const separators = "\t|;,│"
 
+// footerEnd matches what follows the number of rows. It is strict, because a row can start like a footer.
+const footerEnd = `(, \d+ warnings?)?( in [\d.,]+ ?m?s)?( \([\d., a-z]+\))?\.?`
+
 // frame matches the lines that programs print around rows.
 var frame = regexp.MustCompile(`^(` + strings.Join([]string{
-	`[-+=|:,;\s\x{2500}-\x{257f}]+`,          // rules
-	`\(\d+ \pL[\pL ]*\)`,                     // psql and sqlcmd, in any language: (3 rows)
-	`\d+ rows? (in set|selected|returned).*`, // mysql and sqlplus
-	`Empty set.*`,                            // mysql
-	`sep=.?`,                                 // tells Excel the separator
-	"```\\w*",                                // Markdown
+	`[-+=|:,;\s\x{2500}-\x{257f}]+`,             // rules
+	`\(\d+ \pL[\pL ]*\)`,                        // psql and sqlcmd, in any language: (3 rows)
+	`\d+ rows? (selected|returned)` + footerEnd, // sqlplus
+	`(\d+ rows? in|Empty) set` + footerEnd,      // mysql
+	`sep=.?`,                                    // tells Excel the separator
+	"```\\w*",                                   // Markdown
 }, "|") + `)$`)
 
 func isSeparator(c rune) bool { return strings.ContainsRune(separators, c) }

@@ -171,6 +171,12 @@ func TestAnotherColumnDoesNotWin(t *testing.T) {
 	}
 }
 
+func TestARowThatStartsLikeAFooterIsARow(t *testing.T) {
+	file := "title,code\nEmpty set theory,9KrSOU\n5 rows returned by a join,ZDDlP5\n" +
+		"2 rows in set, 1 warning (0,00 sec)\nEmpty set (1 min 2.50 sec)\n2 rows selected.\n"
+	check.DeepEqual(t, mustRead(t, file, links, "").texts(), []string{"9KrSOU", "ZDDlP5"})
+}
+
 // endless repeats a line, and counts the bytes that were read.
 type endless struct {
 	line string
