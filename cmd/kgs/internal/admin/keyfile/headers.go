@@ -35,13 +35,15 @@ func looksLikeName(text string) bool {
 
 var (
 	alphanumeric = regexp.MustCompile(`^[A-Za-z0-9]+$`)
+	// urlPath matches https://s.example and s.example/abcdef.
+	urlPath = regexp.MustCompile(`://|\.\pL+/`)
 	// identifier matches pin, PIN, shortUrl, OrderID and col1.
 	identifier = regexp.MustCompile(`^([A-Z]+|[A-Z]*[a-z]+([A-Z][a-z]+)*([A-Z]{2,})?)\d?$`)
 )
 
 // looksLikeData reports whether a text is a URL, or random characters such as a part of a key.
 func looksLikeData(text string) bool {
-	isURL := strings.Contains(text, "://") && !strings.Contains(text, " ")
+	isURL := urlPath.MatchString(text) && !strings.Contains(text, " ")
 	return isURL || alphanumeric.MatchString(text) && !identifier.MatchString(text)
 }
 
@@ -109,7 +111,7 @@ func (r *Reader) isOnlyKeyAName(lines []line) bool {
 
 	// A file may well have a single key, and that may consist of letters.
 	text, _ := r.keyOf(lines[0])
-	isAlone := len(lines) == 1 && !r.hasFrame
+	isAlone := len(lines) == 1 && !r.hasFrame && !r.layout.isTable()
 	return usualName.MatchString(text) || !isAlone && lettersOnly.MatchString(text)
 }
 
@@ -151,8 +153,10 @@ func (r *Reader) isHeader(l line) bool {
 	}
 
 	cause := r.form.diagnose(text)
-	if cause == amongOthers { // a word of a title can pass for a key, but then it has no digits
-		return !slices.ContainsFunc(words(text), func(word string) bool { return r.form.fits(word) && !isWord(word) })
+	if cause == amongOthers { // a word of a title can pass for a key
+		return !slices.ContainsFunc(words(text), func(word string) bool {
+			return r.form.fits(word) && !r.form.isRatherAWord(word) && !usualName.MatchString(word)
+		})
 	}
 	return usualName.MatchString(text) || looksLikeName(text) && cause == unknown
 }

@@ -57,6 +57,8 @@ func TestAHeaderIsNeverTheOnlyKey(t *testing.T) {
 		}
 	}
 
+	check.Equal(t, len(mustRead(t, "backhalf,title\n", links, "1").entries), 0)
+
 	got := mustRead(t, "backhalf,n\n9KrSOU,1\n", links, "backhalf").texts()
 	check.DeepEqual(t, got, []string{"9KrSOU"})
 	got = mustRead(t, " code\n------\n abcdef\n(1 row)\n", links, "").texts()
@@ -175,6 +177,14 @@ func TestARowThatStartsLikeAFooterIsARow(t *testing.T) {
 	file := "title,code\nEmpty set theory,9KrSOU\n5 rows returned by a join,ZDDlP5\n" +
 		"2 rows in set, 1 warning (0,00 sec)\nEmpty set (1 min 2.50 sec)\n2 rows selected.\n"
 	check.DeepEqual(t, mustRead(t, file, links, "").texts(), []string{"9KrSOU", "ZDDlP5"})
+}
+
+func TestAFirstKeyThatLooksLikeAWordIsNoHeader(t *testing.T) {
+	lower := client.Keyspace{Alphabet: "abcdefghijklmnopqrstuvwxyz", Length: 6}
+	for first, space := range map[string]client.Keyspace{"dwtgml (used)": lower, "ï»¿dwtgml": lower, "s.example/dwtgml": links} {
+		check.DeepEqual(t, mustRead(t, first+"\nqucavl\nzzrtpa\n", space, "").texts(), []string{first, "qucavl", "zzrtpa"})
+	}
+	check.DeepEqual(t, mustRead(t, "coupon code\nqucavl\nzzrtpa\n", lower, "").texts(), []string{"qucavl", "zzrtpa"})
 }
 
 // endless repeats a line, and counts the bytes that were read.
