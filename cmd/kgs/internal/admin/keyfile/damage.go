@@ -33,8 +33,9 @@ type damage struct {
 	counts [causes]int
 	first  [causes]Entry
 
-	// Keys that are numbers of at least minRoundedDigits, and those of them that end in 0.
-	long, rounded int
+	// Keys that are numbers of at least minRoundedDigits, and those of them that end in one zero
+	// and in six.
+	long, oneZero, sixZeros int
 }
 
 func (d *damage) add(c cause, entry Entry) {
@@ -51,20 +52,31 @@ func (d *damage) addKey(key string) {
 
 	d.long++
 	if strings.HasSuffix(key, "0") {
-		d.rounded++
+		d.oneZero++
+	}
+	if strings.HasSuffix(key, "000000") {
+		d.sixZeros++
 	}
 }
 
-// checkRounding returns an error if too many long numbers end in 0. A tenth of them do by chance,
-// and the limit is five standard deviations above that: 3 of 3 exceed it, and so do 148 of 1,000.
+// checkRounding returns an error if too many long numbers end in zeros.
 func (d *damage) checkRounding() error {
-	const chance = 0.1
+	const message = "%d of %d long numbers end in %s, so a spreadsheet has probably rounded them; " + exportAgain
+	switch {
+	case d.exceedsChance(d.oneZero, 0.1):
+		return fmt.Errorf(message, d.oneZero, d.long, "0")
+	case d.sixZeros > 1 && d.exceedsChance(d.sixZeros, 1e-6): // a sequence may start with a round number
+		return fmt.Errorf(message, d.sixZeros, d.long, "000000")
+	}
+	return nil
+}
+
+// exceedsChance reports whether a count of long numbers is five standard deviations above its
+// expected value. With a chance of a tenth, 3 of 3 are, and so are 148 of 1,000.
+func (d *damage) exceedsChance(count int, chance float64) bool {
 	expected := chance * float64(d.long)
 	deviation := math.Sqrt(expected * (1 - chance))
-	if float64(d.rounded) <= expected+5*deviation {
-		return nil
-	}
-	return fmt.Errorf("%d of %d long numbers end in 0, so a spreadsheet has probably rounded them; %s", d.rounded, d.long, exportAgain)
+	return float64(count) > expected+5*deviation
 }
 
 const exportAgain = "export the keys again as text, and do not save the file in a spreadsheet"

@@ -100,6 +100,8 @@ func TestRoundedNumbers(t *testing.T) {
 		{"to 15 digits", 16, func(i int) int { return 4e15 + i*10 }, true},
 		{"to 6 digits", 12, func(i int) int { return 4e11 + i*1e6 }, true},
 		{"every third one", 16, func(i int) int { return 4e15 + i*10 + i%3 }, true},
+		{"only two", 12, func(i int) int { return 4e11 + max(i-1, 0)*7919 }, true},
+		{"a round start", 12, func(i int) int { return 4e11 + i }, false},
 		{"too short to be rounded", 8, func(i int) int { return 4e7 + i*10 }, false},
 	} {
 		space := client.Keyspace{Alphabet: "0123456789", Length: tt.length}
