@@ -36,7 +36,33 @@ func (t table) detect(form Form) (layout, error) {
 		return layout{}, fmt.Errorf("the values of column %s have the form of keys, but are words or numbers: "+
 			"if they are the keys, name it with --column", t.names(candidates))
 	}
-	return t.layoutOf(candidates[0]), nil
+
+	found := t.layoutOf(candidates[0])
+	for column := range t.width() {
+		if t.count(column, form).filled == 0 {
+			found.unseen = append(found.unseen, column)
+		}
+	}
+	return found, nil
+}
+
+// checkUnseen returns an error if a row has a key in a column that was empty in the sample. The
+// detected column may then be the wrong one.
+func (l layout) checkUnseen(row line, form Form) error {
+	if len(l.unseen) == 0 {
+		return nil
+	}
+
+	cells := splitCells(row.text, l.separator)
+	if len(cells) != l.width {
+		return nil
+	}
+	for _, column := range l.unseen {
+		if cell := cells[column]; form.isClearlyAKey(cell) {
+			return fmt.Errorf("line %d has the key %q outside of column %s: name the column with --column", row.number, cell, l.name)
+		}
+	}
+	return nil
 }
 
 // columnCounts describes the cells of a column in the sample.
@@ -84,10 +110,10 @@ func (t table) count(column int, form Form) (counts columnCounts) {
 
 		counts.keys++
 		seen[cell] = true
-		switch {
-		case form.isRatherAWord(cell), form.isRatherANumber(cell):
+		if form.isRatherAWord(cell) || form.isRatherANumber(cell) {
 			counts.words++
-		case form.fits(cell):
+		}
+		if form.isClearlyAKey(cell) {
 			counts.intact++
 		}
 	}

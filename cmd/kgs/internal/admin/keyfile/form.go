@@ -127,6 +127,11 @@ func (f Form) isRatherANumber(text string) bool {
 	return !f.isNumeric() && digitsOnly.MatchString(text)
 }
 
+// isClearlyAKey reports whether a text fits, and is neither a word nor a number that does so by chance.
+func (f Form) isClearlyAKey(text string) bool {
+	return f.fits(text) && !f.isRatherAWord(text) && !f.isRatherANumber(text)
+}
+
 // words splits a text at the characters that no key contains.
 func words(text string) []string {
 	return strings.FieldsFunc(text, func(c rune) bool { return !strings.ContainsRune(keyspace.Base62+"_-", c) })

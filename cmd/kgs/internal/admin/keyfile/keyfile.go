@@ -149,6 +149,9 @@ func (r *Reader) Next() (Entry, error) {
 		if err != nil {
 			return Entry{}, err
 		}
+		if err := r.layout.checkUnseen(next, r.form); err != nil && !r.headers[next.text] {
+			return Entry{}, err
+		}
 
 		text, fault := r.keyOf(next)
 		entry := Entry{Line: next.number, Text: shorten(text), Fault: fault}

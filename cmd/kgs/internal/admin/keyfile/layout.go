@@ -15,6 +15,9 @@ type layout struct {
 	width     int    // the number of cells in a row
 	column    int    // index into the cells
 	name      string // of the column, for people
+
+	// unseen are the columns that detect could not judge, because they are empty in the sample.
+	unseen []int
 }
 
 func (l layout) isTable() bool { return l.separator != 0 }

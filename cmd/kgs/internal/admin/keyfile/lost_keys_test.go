@@ -189,6 +189,14 @@ func TestAFirstKeyThatLooksLikeAWordIsNoHeader(t *testing.T) {
 	check.DeepEqual(t, mustRead(t, "coupon code\nqucavl\nzzrtpa\n", lower, "").texts(), []string{"qucavl", "zzrtpa"})
 }
 
+func TestKeysThatStartBelowTheSample(t *testing.T) {
+	file := tableOf("id,pin", sampleLines, func(i int) string { return fmt.Sprint(200_000+i, ",") })
+	check.Equal(t, len(mustRead(t, file+"300000,none\n", pins, "").entries), sampleLines+1)
+
+	_, err := read(strings.NewReader(file+"300000,001234\n"), pins, "")
+	check.Contains(t, fmt.Sprint(err), `the key "001234" outside of column 1`)
+}
+
 // endless repeats a line, and counts the bytes that were read.
 type endless struct {
 	line string
