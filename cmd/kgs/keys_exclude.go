@@ -259,21 +259,12 @@ func (r *excludeRun) send(ctx context.Context, keys []string) (client.Exclusion,
 
 	var outcome error // of all attempts so far
 	for {
-		result, err := r.sendOnce(ctx, keys)
+		result, err := r.session.ExcludeWith(ctx, r.space.Name, keys, r.options.request)
 		outcome = remote.KeepUnknown(outcome, err)
 		if !isTransient(err) || !interrupt.Sleep(ctx, excludeRetryPause) {
 			return result, outcome
 		}
 	}
-}
-
-// sendOnce leaves the options out if they do not matter, because older nodes refuse them. In a
-// redeemable key space that refusal is wanted: such a node would revoke the issued codes.
-func (r *excludeRun) sendOnce(ctx context.Context, keys []string) (client.Exclusion, error) {
-	if r.space.Redeemable || r.options.request.DryRun {
-		return r.session.ExcludeWith(ctx, r.space.Name, keys, r.options.request)
-	}
-	return r.session.Exclude(ctx, r.space.Name, keys)
 }
 
 // isTransient reports whether a request that is safe to repeat may succeed later.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -55,32 +56,14 @@ type InvalidKey struct {
 // Exclude sends MaxExclude keys at a time. After an error, the result covers the requests that
 // have succeeded, and it is safe to repeat the whole call.
 func (c *Client) Exclude(ctx context.Context, keyspace string, keys []string) (Exclusion, error) {
-	return c.exclude(ctx, keyspace, keys, nil)
+	return c.ExcludeWith(ctx, keyspace, keys, ExcludeOptions{})
 }
 
-// ExcludeWith is Exclude with options. It sends them even if they are zero, so a node of a release
-// that revokes issued codes unasked refuses the call with CodeUpgradePending.
+// ExcludeWith is Exclude with options.
 func (c *Client) ExcludeWith(ctx context.Context, keyspace string, keys []string, o ExcludeOptions) (Exclusion, error) {
-	return c.exclude(ctx, keyspace, keys, &o)
-}
-
-func (c *Client) exclude(ctx context.Context, keyspace string, keys []string, o *ExcludeOptions) (Exclusion, error) {
 	total := Exclusion{Keyspace: keyspace}
 	for from := 0; from < len(keys); from += MaxExclude {
-		request := struct {
-			Keyspace string   `json:"keyspace,omitempty"`
-			Keys     []string `json:"keys"`
-			*ExcludeOptions
-		}{keyspace, keys[from:min(from+MaxExclude, len(keys))], o}
-
-		part, err := write[Exclusion](ctx, c, http.MethodPost, "/v1/keys/exclude", request, nil)
-		if refusal, ok := errors.AsType[*Error](err); ok {
-			refusal.explainOldNode()
-			if refusal.Code == CodeMethodNotAllowed {
-				// An old node takes the path for that of the key "exclude".
-				refusal.needUpgrade("This node cannot exclude keys")
-			}
-		}
+		part, err := c.excludePart(ctx, keyspace, keys[from:min(from+MaxExclude, len(keys))], o)
 		if err != nil && from > 0 {
 			err = fmt.Errorf("after the first %d keys: %w", from, err)
 		}
@@ -92,6 +75,39 @@ func (c *Client) exclude(ctx context.Context, keyspace string, keys []string, o 
 	}
 
 	return total, nil
+}
+
+// excludePart sends the options even if they are zero, so that an older node refuses the request
+// instead of revoking issued codes. In a key space without codes, it then leaves them out.
+func (c *Client) excludePart(ctx context.Context, keyspace string, keys []string, o ExcludeOptions) (Exclusion, error) {
+	part, err := c.postExclusion(ctx, keyspace, keys, &o)
+	if !HasCode(err, CodeUpgradePending) || o != (ExcludeOptions{}) {
+		return part, err
+	}
+
+	space, lookupErr := c.Keyspace(ctx, cmp.Or(keyspace, "default"))
+	if lookupErr != nil || space.Redeemable {
+		return part, err
+	}
+	return c.postExclusion(ctx, keyspace, keys, nil)
+}
+
+func (c *Client) postExclusion(ctx context.Context, keyspace string, keys []string, o *ExcludeOptions) (Exclusion, error) {
+	request := struct {
+		Keyspace string   `json:"keyspace,omitempty"`
+		Keys     []string `json:"keys"`
+		*ExcludeOptions
+	}{keyspace, keys, o}
+
+	part, err := write[Exclusion](ctx, c, http.MethodPost, "/v1/keys/exclude", request, nil)
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		refusal.explainOldNode()
+		if refusal.Code == CodeMethodNotAllowed {
+			// An old node takes the path for that of the key "exclude".
+			refusal.needUpgrade("This node cannot exclude keys")
+		}
+	}
+	return part, err
 }
 
 // add adds the result of a request whose first key has this index.

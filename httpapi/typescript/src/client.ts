@@ -108,20 +108,38 @@ export class Client {
   async exclude(keys: Iterable<Id> | AsyncIterable<Id>, options: ReadOptions & KeyspaceOption & ExcludeOptions = {}): Promise<Exclusion> {
     const given = options as ChangeOptions & KeyspaceOption & ExcludeOptions;
     const { keyspace, revokeIssued, dryRun, signal } = readOptions(given, "keyspace", "revokeIssued", "dryRun", ...common);
-    // An older node refuses these fields even if they are false.
-    const choices = { revoke_issued: revokeIssued || undefined, dry_run: dryRun || undefined };
-
     const total = emptyExclusion(keyspace ?? "");
     try {
       for await (const part of splitKeys(keys)) {
-        addExclusion(total, await this.#change("POST", "/v1/keys/exclude", { keyspace, keys: part, ...choices }, ["known"], { signal }));
+        addExclusion(total, await this.#excludePart({ keyspace, keys: part }, { revokeIssued, dryRun }, { signal }));
       }
-    } catch (caught) {
-      const error = explainOldNode(caught);
+    } catch (error) {
       if (error instanceof KgsError) error.excluded = total;
       throw error;
     }
     return total;
+  }
+
+  /** Sends `revoke_issued` even if it is false, so that an older node refuses instead of revoking issued codes. */
+  async #excludePart(body: KeyspaceOption & { keys: string[] }, { revokeIssued, dryRun }: ExcludeOptions, options: ReadOptions): Promise<Exclusion> {
+    try {
+      return await this.#postExclusion({ ...body, revoke_issued: revokeIssued ?? false, dry_run: dryRun || undefined }, options);
+    } catch (error) {
+      const lacksUpgrade = error instanceof FailedError && error.code === "upgrade_pending" && !revokeIssued && !dryRun;
+      if (!lacksUpgrade) throw error;
+
+      const space = await this.keyspace(body.keyspace || "default", options).catch(() => undefined);
+      if (!space || space.redeemable) throw error;
+    }
+    return this.#postExclusion(body, options);
+  }
+
+  async #postExclusion(body: object, options: ReadOptions): Promise<Exclusion> {
+    try {
+      return await this.#change("POST", "/v1/keys/exclude", body, ["known"], options);
+    } catch (error) {
+      throw explainOldNode(error);
+    }
   }
 
   /** Resolves to the state of a key. `"used"` is no proof that anybody has received it: it may wait in a buffer. */

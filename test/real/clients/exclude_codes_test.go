@@ -1,6 +1,10 @@
 package clients
 
 import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
@@ -30,4 +34,27 @@ func (s subject) excludeIssuedCodes(t *testing.T) {
 			t.Errorf("got %+v, want %+v", got, step)
 		}
 	}
+}
+
+// refuseRevokeIssued answers like a node of a release that revokes issued codes unasked.
+func refuseRevokeIssued(w http.ResponseWriter, r *http.Request, forward func() response) {
+	body, _ := io.ReadAll(r.Body)
+	if !bytes.Contains(body, []byte("revoke_issued")) {
+		pass(w, r, forward)
+		return
+	}
+
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(http.StatusBadRequest)
+	fmt.Fprint(w, `{"status":400,"code":"invalid_request","title":"Invalid request","detail":"unknown field \"revoke_issued\""}`)
+}
+
+func (s subject) excludeAtAnOlderNode(t *testing.T, addrs []string) {
+	codes := client.NewKeyspace{Name: "older-codes-" + s.name, Alphabet: "digits", Length: 16, Standalone: true, Redeemable: true}
+	_, err := s.admin.CreateKeyspace(t.Context(), codes)
+	check.NoError(t, err)
+	s.want(t, order{Op: "exclude", Keyspace: codes.Name, Keys: []string{"1234567890123456"}, Addrs: addrs}, failed, "upgrade_pending")
+
+	exclude := order{Op: "exclude", Keyspace: s.standalone(t, "older-keys"), Keys: []string{"123456"}, Addrs: addrs}
+	check.Equal(t, s.want(t, exclude, ok, "").Exclusion.New, 1)
 }

@@ -79,18 +79,17 @@ func (s subject) keyspaces(cases *group, front *proxy) {
 		s.excludeIssuedCodes(t)
 	})
 
+	cases.run("an older node excludes keys, but no codes", func(t *testing.T) {
+		s.excludeAtAnOlderNode(t, front.script(refuseRevokeIssued).addrs)
+	})
+
 	cases.run("an older node cannot preview an exclusion", func(t *testing.T) {
-		older := func(w http.ResponseWriter, _ *http.Request, _ func() response) {
-			w.Header().Set("Content-Type", "application/problem+json")
-			w.WriteHeader(http.StatusBadRequest)
-			fmt.Fprint(w, `{"status":400,"code":"invalid_request","title":"Invalid request","detail":"unknown field \"revoke_issued\""}`)
-		}
 		exclude := order{
 			Op:       "exclude",
 			Keyspace: "old",
 			Keys:     []string{"123456"},
 			DryRun:   true,
-			Addrs:    front.script(older).addrs,
+			Addrs:    front.script(refuseRevokeIssued).addrs,
 		}
 		s.want(t, exclude, failed, "upgrade_pending")
 	})

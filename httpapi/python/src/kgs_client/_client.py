@@ -153,19 +153,38 @@ class Client:
         Texts that are no keys are only counted, so look at `invalid`. Each request has up to 10,000 keys and its own
         timeout. After an error, repeat the call.
         """
-        # An older node refuses these fields even if they are false.
-        choices = {"revoke_issued": revoke_issued or None, "dry_run": dry_run or None}
-
         total = Exclusion(keyspace or "")
         for part in split_keys(keys):
-            body = _given(keyspace=keyspace or None, keys=part, **choices)
+            body = _given(keyspace=keyspace or None, keys=part)
             try:
-                add_exclusion(total, self._change("POST", "/v1/keys/exclude", body, None, ["known"], decode_exclusion))
+                add_exclusion(total, self._exclude_part(body, revoke_issued, dry_run))
             except KgsError as error:
                 error.excluded = total
-                explain_old_node(error)
                 raise
         return total
+
+    def _exclude_part(self, body: dict[str, Any], revoke_issued: bool, dry_run: bool) -> Exclusion:
+        """Send revoke_issued even if it is false, so that an older node refuses instead of revoking issued codes."""
+        try:
+            return self._post_exclusion(_given(**body, revoke_issued=revoke_issued, dry_run=dry_run or None))
+        except FailedError as error:
+            lacks_upgrade = error.code == "upgrade_pending" and not revoke_issued and not dry_run
+            if not lacks_upgrade or self._may_have_codes(body.get("keyspace", "default")):
+                raise
+        return self._post_exclusion(body)
+
+    def _post_exclusion(self, body: dict[str, Any]) -> Exclusion:
+        try:
+            return self._change("POST", "/v1/keys/exclude", body, None, ["known"], decode_exclusion)
+        except KgsError as error:
+            explain_old_node(error)
+            raise
+
+    def _may_have_codes(self, keyspace: str) -> bool:
+        try:
+            return self.keyspace(keyspace).redeemable
+        except KgsError:
+            return True
 
     def inspect(self, key: str | int, *, keyspace: str | None = None) -> KeyState:
         """Return the state of a key. "used" is no proof that anybody has received it: it may wait in a buffer."""
