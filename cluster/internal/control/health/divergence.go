@@ -105,9 +105,9 @@ func (d *Divergence) record(from mux.Identity, voters []raft.Server) (outvoted b
 	if isNew {
 		d.cfg.Log.Error("a node has stopped because its state differs from the leader's; its log has the details", "node", from.NodeID)
 	}
-	if isNew && outvoted {
-		d.cfg.Log.Error("most voters have stopped because their states differ from this node's, so this one is probably damaged; " +
-			"stop it, and run kgs cluster recover --data-dir DIR on the others")
+	if isNew && outvoted { // with five voters, an intact follower may hear of three others before it stops
+		d.cfg.Log.Error("most voters have stopped because their states differ from the leader's, so the leader is probably damaged; " +
+			"stop all nodes, and run kgs cluster recover --data-dir DIR on the followers")
 	}
 	return outvoted
 }

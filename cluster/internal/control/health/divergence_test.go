@@ -1,10 +1,12 @@
 package health
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
@@ -39,4 +41,25 @@ func TestHowLongAReportCounts(t *testing.T) {
 		}}}})
 		want("after a replacement", false)
 	})
+}
+
+// The node that hears of a majority may be an intact follower, which is about to stop too.
+func TestReportsOfMostVotersBlameTheLeader(t *testing.T) {
+	ids := []string{"n1", "n2", "n3", "n4", "n5"}
+	var voters []raft.Server
+	for _, id := range ids {
+		voters = append(voters, raft.Server{ID: raft.ServerID(id)})
+	}
+
+	var log strings.Builder
+	d := NewDivergence(DivergenceConfig{
+		Self:    "n5",
+		Machine: parttest.FormedCluster(t, fsm.Version, ids...).Machine,
+		Log:     hclog.New(&hclog.LoggerOptions{Output: &log}),
+	})
+	for _, id := range []string{"n2", "n3", "n3", "n4"} {
+		outvoted := d.record(mux.Identity{NodeID: id, DiskID: parttest.DiskID(id)}, voters)
+		check.Equal(t, outvoted, id == "n4")
+		check.Equal(t, strings.Contains(log.String(), "the leader is probably damaged"), outvoted)
+	}
 }
