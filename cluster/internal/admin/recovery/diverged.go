@@ -33,8 +33,12 @@ func (d *damaged) planWithoutHashes(diverged *fsm.DivergedError) error {
 
 // isOutvoted reports whether most voters have stopped because their states differ from the
 // leader's, while this node went on. The entry of a later term shows that the cluster has got
-// over that.
+// over that. A node that has diverged itself did not go on, even if it has heard of the others first.
 func (s *Stopped) isOutvoted() bool {
+	if s.damage != nil && s.damage.DivergedFrom != "" {
+		return false
+	}
+
 	term, err := s.dir.Stable.GetUint64(raftlog.OutvotedKey)
 	return err == nil && term > 0 && term >= s.last.Term
 }

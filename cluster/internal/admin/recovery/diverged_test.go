@@ -42,9 +42,11 @@ func TestARecoveryGetsPastAWrongHash(t *testing.T) {
 			})
 			check.NoError(t, err)
 			check.NoError(t, s.dir.Logs.StoreLog(&raft.Log{Index: lastIndex + 1, Term: lastTerm, Type: raft.LogCommand, Data: data}))
+			check.NoError(t, s.dir.Stable.SetUint64(raftlog.OutvotedKey, lastTerm)) // most voters have stopped before it
 			check.NoError(t, s.Close())
 
 			s = open(t, cfg)
+			check.Equal(t, s.Survivor().Outvoted, false)
 			if damage := s.Survivor().Damage; damage == nil || damage.DivergedFrom != "leader" || damage.Lossy {
 				t.Fatalf("damage: got %+v, want a divergence from leader, and no loss", damage)
 			}
