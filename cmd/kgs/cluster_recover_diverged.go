@@ -42,7 +42,7 @@ func (v survivorView) divergenceText(t *display.Table) {
 
 	default:
 		t.Line("Nothing was changed. Stop all nodes, and run this on each. If several show the same hash, %s was", v.Damage.DivergedFrom)
-		t.Line("damaged. Of the other nodes, take the one whose last entry is the newest, and run this there with --yes.")
+		t.Line("damaged. Of the nodes with that hash, take the one with the newest last entry, and run this there with --yes.")
 		t.Line("If only this node shows that hash, start the others, and run 'kgs cluster rejoin' on this directory.")
 	}
 }

@@ -39,6 +39,18 @@ func TestThePreviewAfterADivergence(t *testing.T) {
 	}
 }
 
+// An admin who skips the preview may have picked the only damaged node.
+func TestRecoveringADivergedNodeWarns(t *testing.T) {
+	members := []memberView{{ID: "n1"}, {ID: "n2"}, {ID: "n3"}}
+	for _, damage := range []*damageView{nil, {}, {DivergedFrom: "n1"}} {
+		var stderr bytes.Buffer
+		view := survivorView{Node: "n2", Members: members, Damage: damage}
+		(&recovery{yes: true}).warn(&remote.Session{Stderr: &stderr}, view)
+
+		check.Equal(t, strings.Contains(stderr.String(), "n2 may be the damaged one"), view.hasDiverged())
+	}
+}
+
 func TestARecoveryThatUpgradesNamesTheBuildToStart(t *testing.T) {
 	for _, upgrades := range []bool{false, true} {
 		view := survivorView{Node: "n1", Costs: []backup.FloorCost{{}}, upgrades: upgrades}

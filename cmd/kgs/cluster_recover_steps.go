@@ -14,6 +14,11 @@ func (r *recovery) warn(s *remote.Session, v survivorView) {
 	if v.upgrades && len(v.Costs) > 0 {
 		fmt.Fprintln(s.Stderr, "warning: a recovery with this build of kgs also upgrades the cluster, so older builds can no longer run it")
 	}
+	if r.yes && v.hasDiverged() && len(v.Members) > 1 { // the preview explains it at its end
+		fmt.Fprintf(s.Stderr, "warning: a recovery keeps the state of %s, which differs from that of the leader %s; "+
+			"unless another node has stopped with the same hash, %[1]s may be the damaged one, so let no node with data rejoin it\n",
+			v.Node, v.Damage.DivergedFrom)
+	}
 
 	switch {
 	case v.copy != "" && !r.copy:
