@@ -108,6 +108,15 @@ func TestTheLoserNamesTheKeySpacesThatAreNotBurned(t *testing.T) {
 		err := cluster.SendFloors(t.Context(), c.Config("n2"))
 		check.Error(t, err)
 		check.Contains(t, err.Error(), `of key space "apart"`)
+
+		// A supervisor starts the loser again and again. That must not disturb the winner.
+		time.Sleep(time.Second)
+		applied := c.Node("n3").Machine().Applied()
+		err = cluster.SendFloors(t.Context(), c.Config("n2"))
+		check.Error(t, err)
+		check.Contains(t, err.Error(), `of key space "apart"`)
+		check.Equal(t, c.Node("n3").Machine().Applied(), applied)
+
 		issued.Add("the winner", harness.List(harness.MustTake(t, c.Node("n3"), 2000))...)
 	})
 }

@@ -26,9 +26,24 @@ func (c *Client) Burn(ctx context.Context, from mux.Identity, r *clusterpb.BurnR
 // raiseFloors burns the keys that a node has issued apart from this cluster. It describes each
 // floor that the cluster refuses, and goes on with the others.
 func (c *Client) raiseFloors(ctx context.Context, id string, floors []*pb.Floor) (refused []string, err error) {
+	if len(floors) == 0 {
+		return nil, nil
+	}
+	if err := c.Reads.CatchUp(ctx); err != nil {
+		return nil, err
+	}
+
 	for _, floor := range floors {
-		op := &pb.UpdateKeyspace{Keyspace: floor.Keyspace, Floor: floor.Position}
-		_, err := c.Writes.WriteOne(ctx, &pb.Command{Op: &pb.Command_UpdateKeyspace{UpdateKeyspace: op}})
+		// Each floor pauses the leader. So a request may time out before the last one, and its retry
+		// must continue there. A loser that a supervisor restarts may also send them again and again.
+		reached, err := c.floorOf(floor.Keyspace)
+		if err == nil && reached >= floor.Position {
+			continue
+		}
+		if err == nil {
+			op := &pb.UpdateKeyspace{Keyspace: floor.Keyspace, Floor: floor.Position}
+			_, err = c.Writes.WriteOne(ctx, &pb.Command{Op: &pb.Command_UpdateKeyspace{UpdateKeyspace: op}})
+		}
 
 		what := []any{"node", id, "keyspace", floor.Keyspace, "floor", floor.Position}
 		switch {
@@ -42,4 +57,13 @@ func (c *Client) raiseFloors(ctx context.Context, id string, floors []*pb.Floor)
 		}
 	}
 	return refused, nil
+}
+
+// floorOf returns the floor of a key space, which counts the positions of all its lengths.
+func (c *Client) floorOf(space string) (floor uint64, err error) {
+	lengths, err := c.Local.cfg.Machine.Lengths(space)
+	for _, length := range lengths {
+		floor += length.Floor
+	}
+	return floor, err
 }
