@@ -82,6 +82,7 @@ func TestTheWinnerBurnsTheLosersKeys(t *testing.T) {
 					err := cluster.SendFloors(t.Context(), loser)
 					check.Error(t, err)
 					check.Contains(t, err.Error(), "can issue keys of n2 again")
+					check.Contains(t, err.Error(), "let the node rejoin")
 					c.Run("n3")
 				}
 				check.NoError(t, cluster.SendFloors(t.Context(), loser))

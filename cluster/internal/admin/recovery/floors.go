@@ -63,7 +63,8 @@ func sendFloors(ctx context.Context, m Member) error {
 	m.Join = append([]string{fenced.By}, others...)
 	refused, err := askToBurn(ctx, m, id.Hello(), floors)
 	if err != nil {
-		return fmt.Errorf("%w; keep this data directory, and start the node again or let it rejoin once that side has a leader", err)
+		return fmt.Errorf("%w; that side may have no leader, or run an older release; "+
+			"keep this data directory, and let the node rejoin, which burns them too", err)
 	}
 	if len(refused) > 0 {
 		return fmt.Errorf("it has refused %s; it has burned the keys of all other key spaces", strings.Join(refused, " and "))
