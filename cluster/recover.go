@@ -34,8 +34,8 @@ func Rejoin(ctx context.Context, cfg Config) (Config, error) {
 // side, so that it does not issue them again. Call it after Close if Config.Fatal has reported a
 // RefusedError. It tries for up to 10 seconds, and its error says what the operator must do.
 //
-// It does nothing if the node has stopped for another reason, has leased no keys on its side,
-// or has sent its floors before.
+// It does nothing if the node has stopped for another reason, has neither changes nor leases that
+// the winner lacks, or if an earlier call has succeeded.
 func SendFloors(ctx context.Context, cfg Config) error {
 	cfg = cfg.withDefaults()
 	if err := cfg.Validate(); err != nil {

@@ -74,7 +74,7 @@ func (l *Loop) memberEndpoints(f Facts) []endpoint {
 
 	for id, addr := range l.File.Lost() {
 		// If the id has joined again elsewhere, a lost node at the old address must not pass for
-		// that member. The probe only makes it probe this side.
+		// that member. So the probe names no id, and only prompts the lost node to probe back.
 		if f.Members[id] != "" {
 			id = ""
 		}

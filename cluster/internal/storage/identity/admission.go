@@ -107,7 +107,7 @@ func (a admission) isWinningMember() bool {
 }
 
 // hasReachedMember reports whether this node has dialed a present or lost member, and has found it.
-// A node yields to no other, or a recovered copy on a laptop could stop the cluster.
+// A node yields only to such a peer. Otherwise a recovered copy on a laptop could stop the cluster.
 func (a admission) hasReachedMember() bool {
 	if !a.ReachedTarget() || a.view.Address == "" {
 		return false

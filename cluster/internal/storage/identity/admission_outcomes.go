@@ -56,8 +56,8 @@ func (a admission) refuseOtherSide() *Refusal {
 
 // acceptUnlessOld accepts the peer, unless it lacks progress that this node has seen it make.
 func (a admission) acceptUnlessOld() *Refusal {
-	// A damaged peer shows no progress, and neither does a legacy build. That may be a member until
-	// all are upgraded.
+	// A damaged peer shows no progress. Neither does a legacy build, which is allowed until all
+	// members are upgraded.
 	isExempt := a.Peer.Damaged || a.Peer.IsLegacy() && !a.view.Upgraded
 	if isExempt || !a.Peer.lacks(a.view.Progress) {
 		return nil

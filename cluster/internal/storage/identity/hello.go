@@ -62,7 +62,7 @@ var UnknownChange = raftlog.Position{Index: math.MaxUint64}
 // HasLog reports whether the node has been part of its cluster.
 func (h Hello) HasLog() bool { return h.Stored > 0 || h.MemberAt > 0 }
 
-// IsLegacy reports whether the hello lacks the fields that came with command set 7.
+// IsLegacy reports whether the hello is from a legacy build: one before command set 7.
 func (h Hello) IsLegacy() bool { return h.Process == 0 }
 
 // IsOtherSide reports whether two nodes are on different sides of a split brain: they belong to one

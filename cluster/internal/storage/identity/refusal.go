@@ -29,7 +29,7 @@ const (
 
 	// OtherLineage means that the peer is on another side of a split brain.
 	OtherLineage Reason = "other-lineage"
-	// MustYield means that too, and that this node must stop for it.
+	// MustYield means that the peer is on the winning side, so this node must stop.
 	MustYield Reason = "left-behind"
 
 	// Removed means that the peer's disk was a member, and never will be again.
@@ -97,7 +97,7 @@ func (r Reason) err() error {
 }
 
 // Plain returns the text for an admin. A removal is an ordinary event, so Plain does not call it a
-// conflict. Text must, because legacy builds tell refusals apart by their beginning.
+// conflict. Text keeps that prefix, because legacy builds tell refusals apart by it.
 func (r *Refusal) Plain() string {
 	if r.Reason != Removed {
 		return r.Text
