@@ -216,6 +216,9 @@ var methods = map[string]func(context.Context, *client.Client) error{
 	"Exclude": func(ctx context.Context, c *client.Client) error {
 		return second(c.Exclude(ctx, "v", []string{"k"}))
 	},
+	"ExcludeWith": func(ctx context.Context, c *client.Client) error {
+		return second(c.ExcludeWith(ctx, "v", []string{"k"}, client.ExcludeOptions{}))
+	},
 	"UpdateTake": func(ctx context.Context, c *client.Client) error {
 		return second(c.UpdateTake(ctx, "v", "1", client.TakeChanges{NoExpiry: true}))
 	},
