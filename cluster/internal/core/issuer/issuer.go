@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -194,13 +195,22 @@ func (is *Issuer) openBuffer(space string) (*keybuf.Buffer, error) {
 }
 
 // Buffer sizes of all key spaces but the default one. A buffer starts at spaceBufferInitial
-// keys, and grows up to an equal share of Config.BufferMax. That share is kept between
-// spaceBufferMinShare and spaceBufferMax.
+// keys, and grows up to an equal share of Config.BufferMax. That share is at least
+// spaceBufferMinShare.
 const (
 	spaceBufferInitial  = 100
-	spaceBufferMax      = 10_000
 	spaceBufferMinShare = 1000
 )
+
+// affordableBuffer returns the most keys that a crash may cost a key space of this size. A large
+// key space needs a large buffer to be fast, because each refill waits for the log.
+func affordableBuffer(size uint64) int {
+	const (
+		always    = 10_000
+		lossOneIn = 100_000
+	)
+	return int(min(max(always, size/lossOneIn), math.MaxInt32))
+}
 
 // newBuffer returns a closed buffer of the size that the key space gets. Only the default key
 // space has a minimum. The others start small and get a share of Config.BufferMax, because there
@@ -211,7 +221,7 @@ func (is *Issuer) newBuffer(space string, encoder keybuf.Encoder) *keybuf.Buffer
 	}
 
 	share := max(is.cfg.BufferMax/is.cfg.Machine.CountKeyspaces(), spaceBufferMinShare)
-	maxKeys := min(share, spaceBufferMax, is.cfg.BufferMax)
+	maxKeys := min(share, affordableBuffer(encoder.Perm.Size()), is.cfg.BufferMax)
 	return keybuf.New(encoder, spaceBufferInitial, 0, maxKeys)
 }
 
