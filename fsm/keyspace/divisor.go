@@ -32,3 +32,11 @@ func (d divisor) divideSmall(x uint64) uint64 {
 	quotient, _ := bits.Mul64(x, d.inverse+1)
 	return quotient
 }
+
+// add returns (x+y)%d.n for two numbers below d.n.
+func (d divisor) add(x, y uint64) uint64 {
+	// If the sum is below d.n, the subtraction wraps around to a huge number, so min picks the sum
+	// without a branch.
+	sum := x + y
+	return min(sum, sum-d.n)
+}

@@ -79,7 +79,7 @@ func encryptedHeader(block cipher.Block, radix uint64, u, length int) (high, low
 // on each other, but the rounds of different keys do not, so the processor overlaps their AES
 // blocks: 8 million base62^6 keys/s instead of 3 million, on one core of an EPYC. More lanes
 // are hardly faster.
-const lanes = 16
+const lanes = 32
 
 // scratch is the working memory of one call. It is pooled because arguments of cipher.Block, an
 // interface, escape to the heap.
@@ -104,13 +104,27 @@ func (f *feistel) encrypt(work *scratch, count int) {
 		for lane := range block {
 			f.aes.Encrypt(block[lane][:], block[lane][:]) // step 6ii
 		}
-		for lane := range block {
-			// Steps 6vi, 6viii and 6ix. If sum is below the modulus, the subtraction wraps
-			// around to a huge number, so min returns sum mod radix^m without a branch.
-			sum := a[lane] + f.output(&block[lane], modulus)
-			a[lane] = b[lane]
-			b[lane] = min(sum, sum-modulus.n)
+		f.addOutputs(a, block, modulus)
+
+		// Steps 6viii and 6ix. After an even number of rounds, the halves are back in their arrays.
+		a, b = b, a
+	}
+}
+
+// addOutputs adds to each half the output of its block (step 6vi).
+func (f *feistel) addOutputs(halves []uint64, blocks [][aes.BlockSize]byte, modulus divisor) {
+	blocks = blocks[:len(halves)]
+	if f.wide {
+		for lane := range halves {
+			halves[lane] = modulus.add(halves[lane], f.output(&blocks[lane], modulus))
 		}
+		return
+	}
+
+	// This is the usual case, and the compiler does not inline output.
+	for lane := range halves {
+		_, y := modulus.divide(binary.BigEndian.Uint64(blocks[lane][:8]))
+		halves[lane] = modulus.add(halves[lane], y)
 	}
 }
 
