@@ -52,7 +52,7 @@ export const when = (text) => h("time", { dateTime: text, title: text }, timeFor
 
 const dateFormat = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium" });
 
-// day shows a date, and the time to whoever points at it.
+// day shows a date, with the time in its tooltip.
 export const day = (text) => h("time", { dateTime: text, title: timeFormat.format(new Date(text)) }, dateFormat.format(new Date(text)));
 
 // age shows a recent time as a distance, and an older one as a date.
