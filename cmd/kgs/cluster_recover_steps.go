@@ -31,9 +31,11 @@ func (r *recovery) warn(s *remote.Session, v survivorView) {
 // remainingSteps returns what an admin has to do after the recovery or the repair of this
 // directory.
 func (v survivorView) remainingSteps(found cluster.Survivor) []string {
+	const check = "Run 'kgs status --check', and do what its warnings say."
+
 	steps := []string{fmt.Sprintf("Start %s as before.", v.Node)}
 	if len(v.Costs) == 0 { // only files were repaired
-		return steps
+		return append(steps, check)
 	}
 
 	if v.copy != "" {
@@ -55,7 +57,7 @@ func (v survivorView) remainingSteps(found cluster.Survivor) []string {
 	if found.HasWebhooks {
 		steps = append(steps, "Webhooks are paused. Run 'kgs webhooks resume ID' for each one in 'kgs webhooks list'.")
 	}
-	return append(steps, "Take a backup: 'kgs snapshot save FILE'.")
+	return append(steps, "Take a backup: 'kgs snapshot save FILE'.", check)
 }
 
 // stepsForOthers returns how the other nodes come back. lost also has those of earlier
