@@ -79,6 +79,12 @@ priorityClassName: ""
 podAnnotations: {}
 podLabels: {}
 
+# The pods of the checks and of offline commands must end, which the sidecar of a service mesh can prevent.
+# Give them labels or annotations here, which they get instead of podLabels or podAnnotations. For example:
+#   labels: {sidecar.istio.io/inject: "false"}
+#   annotations: {}
+commandPods: {}
+
 # kgs does not call the Kubernetes API, so its pods get no token.
 serviceAccount:
   create: false

@@ -57,6 +57,19 @@
 {{- with .Values.serviceAccount }}{{ .name | default (ternary (include "kgs.name" $) "" .create) }}{{ end -}}
 {{- end -}}
 
+{{- define "kgs.statefulSetHash" -}}
+{{- include (print .Template.BasePath "/statefulset.yaml") . | sha256sum -}}
+{{- end -}}
+
+{{/* The pods of the checks and of offline commands have the labels and annotations of the nodes, unless they have their own. */}}
+{{- define "kgs.commandPodLabels" -}}
+{{- dig "labels" .Values.podLabels (.Values.commandPods | default dict) | default dict | toYaml -}}
+{{- end -}}
+
+{{- define "kgs.commandPodAnnotations" -}}
+{{- dig "annotations" .Values.podAnnotations (.Values.commandPods | default dict) | default dict | toYaml -}}
+{{- end -}}
+
 {{/* The fields that the specs of all pods share: those of the nodes, of the checks, and of offline commands. */}}
 {{- define "kgs.podSpec" -}}
 enableServiceLinks: false # else the Service puts KGS_... into the environment

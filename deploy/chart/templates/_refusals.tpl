@@ -16,6 +16,9 @@
 {{- if hasKey (.Values.podLabels | default dict) "app" -}}
 {{- fail "remove podLabels.app: the chart finds its pods by that label" -}}
 {{- end -}}
+{{- if hasKey (include "kgs.commandPodLabels" . | fromYaml) "app" -}}
+{{- fail "remove commandPods.labels.app: the chart finds its pods by that label" -}}
+{{- end -}}
 {{- if and .Values.ingress.enabled (not .Values.ingress.hosts) -}}
 {{- fail "set ingress.hosts to the hosts of your short links" -}}
 {{- end -}}

@@ -1,6 +1,9 @@
 {{- /*
 Kubernetes restarts the pods from the last to the first, even if an earlier one is down. And a rollback renders no
 template, so only a hook can refuse it. Helm runs the hook of the revision to which it returns.
+
+A check passes if the StatefulSet stays as it is. Otherwise --atomic would roll a refused upgrade back, be refused
+again, and leave the release pending.
 */ -}}
 {{- if and .Values.checks (not .Values.stopped) -}}
 {{- $name := include "kgs.name" . -}}
@@ -12,12 +15,12 @@ metadata:
   name: {{ $name }}-{{ $action }}-check
   labels:
     app: {{ $name }}-check
-    {{- with $.Values.podLabels }}{{ toYaml . | nindent 4 }}{{ end }}
+    {{- with include "kgs.commandPodLabels" $ | fromYaml }}{{ toYaml . | nindent 4 }}{{ end }}
   annotations:
     helm.sh/hook: pre-{{ $action }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
-    {{- with $.Values.podAnnotations }}{{ toYaml . | nindent 4 }}{{ end }}
+    {{- with include "kgs.commandPodAnnotations" $ | fromYaml }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
   restartPolicy: Never
   {{- include "kgs.podSpec" $ | nindent 2 }}
@@ -43,7 +46,12 @@ spec:
         {{- if eq $action "rollback" }}
         - --first={{ include "kgs.nodes" $ | splitList "," | last }} # where a failed upgrade stops
         {{- end }}
+        - --from=$(DEPLOYED)
+        - --to={{ include "kgs.statefulSetHash" $ }}
         - --advice=Nothing was changed. See {{ include "kgs.guide" $ }}#refusals
+      env:
+        - name: DEPLOYED
+          valueFrom: {configMapKeyRef: {name: {{ $name }}-nodes, key: statefulset-hash, optional: true}}
       resources:
         requests: {cpu: 10m, memory: 64Mi}
         limits: {cpu: "1", memory: 64Mi}

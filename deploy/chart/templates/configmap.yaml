@@ -1,8 +1,8 @@
 {{- /* A pod for 'kubectl run --overrides', which takes only JSON. The admin replaces THE_NODE. */ -}}
 {{- define "kgs.offlinePod" -}}
 metadata:
-  labels: {{- toYaml (.Values.podLabels | default dict) | nindent 4 }}
-  annotations: {{- toYaml (.Values.podAnnotations | default dict) | nindent 4 }}
+  labels: {{- include "kgs.commandPodLabels" . | nindent 4 }}
+  annotations: {{- include "kgs.commandPodAnnotations" . | nindent 4 }}
 spec:
   {{- include "kgs.podSpec" . | nindent 2 }}
   {{- with include "kgs.serviceAccount" . }}
@@ -29,6 +29,10 @@ metadata:
   labels: {app: {{ $name }}}
 data:
   initial-cluster: {{ include "kgs.initialCluster" . }}
+  {{- if .Values.checks }}
+  # Tells the checks what is deployed.
+  statefulset-hash: {{ include "kgs.statefulSetHash" . | quote }}
+  {{- end }}
   # The pod that runs a command on the volume of a stopped node.
   offline: |
     {{ include "kgs.offlinePod" . | fromYaml | toJson }}

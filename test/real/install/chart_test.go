@@ -47,12 +47,12 @@ func render(t *testing.T, chart string, args ...string) string {
 	return noise.ReplaceAllString(out+"\n", "")
 }
 
-// kubernetes.yaml is a comment, followed by the objects of the chart with its default values.
+// kubernetes.yaml is a comment, followed by the objects of the chart without its checks.
 func TestKubernetesYAMLIsCurrent(t *testing.T) {
 	need(t, "helm")
 	have := read(t, plainObjects)
 	comment, _, _ := strings.Cut(have, "---\n")
-	want := comment + render(t, chart, "--no-hooks")
+	want := comment + render(t, chart, "--set", "checks=false")
 	if os.Getenv("KGS_UPDATE") != "" {
 		write(t, plainObjects, want)
 	} else if have != want {
@@ -70,6 +70,7 @@ func TestChartRefusesMistakes(t *testing.T) {
 		"kgs --set settings.wipe-and-rejoin=true":   "kgs cluster remove kgs-1 && kubectl delete",
 		"kgs --set env[0].name=KGS_WIPE_AND_REJOIN": "remove KGS_WIPE_AND_REJOIN from env",
 		"kgs --set podLabels.app=links":             "remove podLabels.app",
+		"kgs --set commandPods.labels.app=kgs":      "remove commandPods.labels.app",
 		"kgs --set ingress.enabled=true":            "set ingress.hosts",
 		"kgs --set checks=null":                     "--reset-then-reuse-values",
 		"kgs --set ingress.enabled=true,ingress.hosts={s.example},settings.acme-email=a@s.example": "remove settings.acme-email",
@@ -102,6 +103,7 @@ tolerations: [{key: kgs, operator: Exists}]
 priorityClassName: high
 podAnnotations: {example.org/a: b}
 podLabels: {team: links}
+commandPods: {labels: {mesh: "off"}, annotations: {}}
 nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [{key: disk, operator: Exists}]}]}}
 topologySpreadConstraints: [{maxSkew: 1, topologyKey: rack, whenUnsatisfiable: DoNotSchedule, labelSelector: {matchLabels: {app: kgs}}}]
 serviceAccount: {create: true, name: links, annotations: {example.org/a: b}}
@@ -117,6 +119,56 @@ func TestChartCanLeaveTheUserOpen(t *testing.T) {
 	objects := render(t, chart, "--values", write(t, t.TempDir()+"/all.yaml", allValues))
 	if strings.Contains(objects, "65532") || !strings.Contains(objects, "RuntimeDefault") {
 		t.Errorf("want no user, but the other defaults:\n%s", objects)
+	}
+}
+
+// A pod that runs a command must be able to do without what makes a mesh add its sidecar.
+func TestCommandPodsCanHaveTheirOwnMetadata(t *testing.T) {
+	t.Parallel()
+	need(t, "helm")
+	const ofNodes = "podLabels: {a: node-label}\npodAnnotations: {a: node-annotation}\n"
+	const commandPods = 3 // two checks and the offline pod
+
+	for values, want := range map[string][]string{
+		"":                                      {"node-label", "node-annotation"},
+		"commandPods: {labels: {b: own-label}}": {"own-label", "node-annotation"},
+		"commandPods: {annotations: {a: own-annotation}}": {"node-label", "own-annotation"},
+		"commandPods: {labels: {}, annotations: {}}":      {},
+	} {
+		file := write(t, t.TempDir()+"/values.yaml", ofNodes+values)
+		objects := render(t, chart, "--values", file, "--show-only", "templates/checks.yaml", "--show-only", "templates/configmap.yaml")
+
+		for _, value := range []string{"node-label", "node-annotation", "own-label", "own-annotation"} {
+			times := 0
+			if slices.Contains(want, value) {
+				times = commandPods
+			}
+			if got := strings.Count(objects, value); got != times {
+				t.Errorf("%q: %d pods have %s, want %d", values, got, value, times)
+			}
+		}
+	}
+}
+
+// A check that takes a change for none would let an upgrade stop the majority.
+func TestChecksKnowWhetherPodsRestart(t *testing.T) {
+	t.Parallel()
+	need(t, "helm")
+	deployed := regexp.MustCompile(`statefulset-hash: "(\w+)"`).FindStringSubmatch(render(t, chart))[1]
+
+	for change, restarts := range map[string]bool{
+		"checks=true":                 false,
+		"service.type=LoadBalancer":   false,
+		"commandPods.labels.mesh=off": false,
+		"image.tag=b2":                true,
+		"settings.log-level=debug":    true,
+		"podLabels.team=links":        true,
+		"replicas=5":                  true, // not now, but the way back deletes pods
+	} {
+		hooks := render(t, chart, "--set", change, "--show-only", "templates/checks.yaml")
+		if passing := strings.Count(hooks, "--to="+deployed); restarts != (passing == 0) || passing == 1 {
+			t.Errorf("%s: %d of 2 checks expect no change", change, passing)
+		}
 	}
 }
 

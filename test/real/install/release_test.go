@@ -114,7 +114,7 @@ func TestReleasedObjects(t *testing.T) {
 	packages := release(t)
 	chart := packages + "/kgs-1.2.3+4.gabcdef0.tgz"
 	run(t, helmEnv(t), "helm", "lint", "--strict", "--kube-version", oldestKubernetes, chart)
-	objects := render(t, chart, "--no-hooks")
+	objects := render(t, chart, "--set", "checks=false")
 	if !strings.Contains(objects, `image: "`+imageName+`"`) ||
 		!strings.HasSuffix(read(t, packages+"/kubernetes.yaml"), objects) {
 		t.Errorf("the chart yields\n%s\nand kubernetes.yaml is\n%s", objects, read(t, packages+"/kubernetes.yaml"))

@@ -36,7 +36,8 @@ for _ in 1 2 3; do
 	start kube-apiserver --etcd-servers http://127.0.0.1:2379 --advertise-address $address \
 		--cert-dir api --tls-cert-file api/api.crt --tls-private-key-file api/api.key --token-auth-file api/tokens \
 		--service-account-issuer https://$address --service-account-key-file api/api.crt --service-account-signing-key-file api/api.key \
-		--service-cluster-ip-range 10.96.0.0/24 --kubelet-preferred-address-types InternalIP --enable-priority-and-fairness=false
+		--service-cluster-ip-range 10.96.0.0/24 --kubelet-preferred-address-types InternalIP --enable-priority-and-fairness=false \
+		--feature-gates MutatingAdmissionPolicy=true --runtime-config admissionregistration.k8s.io/v1beta1=true
 	until kubectl get --raw /readyz || ! kill -0 $!; do sleep 3; done
 	if kill -0 $!; then break; fi
 done

@@ -55,6 +55,7 @@ func TestKube(t *testing.T) {
 	}{
 		{"token", testLostToken},
 		{"backup", testBackup},
+		{"mesh", testServiceMesh},
 		{"replace", testDamagedPod},
 		{"evict", testEviction},
 		{"upgrade", testRollingUpgrade},
@@ -187,11 +188,57 @@ func testDamagedPod(k *kube) {
 		k.withoutRestarts("kgs-0 kgs-2", func() {
 			k.refused("upgrade --set settings.wipe-and-rejoin=true", "kgs cluster remove kgs-1")
 			k.refused("upgrade --set podLabels.team=links", "not ready: kgs-1")
+			k.refuseAtomicUpgrade()
 			k.follow("One pod is damaged", 1)
 			k.awaitVoters(3)
 		})
 	})
 	k.check(3)
+}
+
+// refuseAtomicUpgrade checks that Helm's rollback of a refused upgrade does not block the next one.
+func (k *kube) refuseAtomicUpgrade() {
+	k.t.Helper()
+	// The rollback waits for the dead pod until the timeout, in which each check must also fit.
+	k.refused("upgrade --atomic --timeout 3m --set podLabels.team=links", "not ready: kgs-1")
+	if history := k.admin("helm history kgs"); strings.Contains(history, "pending") {
+		k.t.Fatal("the release is pending")
+	}
+}
+
+// serviceMesh adds a container that never ends to each new pod, unless a label opts out.
+const serviceMesh = `
+apiVersion: admissionregistration.k8s.io/v1beta1
+kind: MutatingAdmissionPolicy
+metadata: {name: mesh}
+spec:
+  matchConstraints:
+    objectSelector: {matchExpressions: [{key: mesh, operator: NotIn, values: ["off"]}]}
+    resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]
+  reinvocationPolicy: Never
+  mutations:
+    - patchType: ApplyConfiguration
+      applyConfiguration:
+        expression: 'Object{spec: Object.spec{containers: [Object.spec.containers{name: "sidecar", image: "registry.example.com/pause:1"}]}}'
+---
+apiVersion: admissionregistration.k8s.io/v1beta1
+kind: MutatingAdmissionPolicyBinding
+metadata: {name: mesh}
+spec: {policyName: mesh}
+`
+
+func testServiceMesh(k *kube) {
+	k.admin("echo " + quote(serviceMesh) + " >mesh.yaml; kubectl create -f mesh.yaml")
+	k.awaitOutput("kubectl run probe --image kgs --dry-run=server -o yaml", "sidecar")
+
+	k.withoutRestarts("kgs-0 kgs-1 kgs-2", func() {
+		k.refused("upgrade --timeout 1m", "pre-upgrade hooks failed")
+		k.awaitOutput("kubectl get pod kgs-upgrade-check --no-headers", ` 1/2 +NotReady `)
+
+		k.admin("kubectl delete pod kgs-upgrade-check --now") // the sidecar ignores SIGTERM
+		k.admin("upgrade --set commandPods.labels.mesh=off")
+	})
+	k.admin("kubectl delete -f mesh.yaml")
 }
 
 func testLostVolumes(k *kube) {

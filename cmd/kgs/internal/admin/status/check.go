@@ -31,7 +31,7 @@ var errDeletesVoters = errors.New("the update would delete voters")
 // NewCheckCommand returns 'kgs cluster check'.
 func NewCheckCommand(f *remote.Flags) *cobra.Command {
 	var plan rollout
-	var advice string
+	var advice, from, to string
 	cmd := &cobra.Command{
 		Use:   "check --addr URL,...",
 		Short: "Check that the nodes can restart one at a time; if not, print why and exit with code 2",
@@ -39,10 +39,15 @@ func NewCheckCommand(f *remote.Flags) *cobra.Command {
 a rolling update, as the Helm chart does. It needs no token, but the addresses of all voters.
 It waits until --timeout for nodes that are not ready.
 
-It also succeeds if none of the host names exists, as before the first deployment.`,
+It also succeeds if none of the host names exists, as before the first deployment, and if
+--from and --to say that the update changes nothing.`,
 		Example: `  kgs cluster check --addr 10.0.0.1:8080,10.0.0.2:8080,10.0.0.3:8080`,
 		Args:    cli.Args(),
 		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
+			if from != "" && from == to {
+				return s.Out.Print(map[string]any{"unchanged": true}, func(t *display.Table) { t.Line("no node restarts") })
+			}
+
 			ready, err := plan.await(ctx, f)
 			if err != nil && advice != "" {
 				return fmt.Errorf("%w. %s", err, advice)
@@ -61,6 +66,8 @@ It also succeeds if none of the host names exists, as before the first deploymen
 
 	cmd.Flags().StringSliceVar(&plan.keep, "keep", nil, "`ID,...` of the nodes that run after the update; fail if there are other voters")
 	cmd.Flags().StringVar(&plan.first, "first", "", "`ID` of a node that need not be ready, because the update restarts it first and waits for it")
+	cmd.Flags().StringVar(&from, "from", "", "`HASH` or other name of the deployment before the update")
+	cmd.Flags().StringVar(&to, "to", "", "`HASH` of the deployment after the update; if it equals --from, no node is asked")
 	cmd.Flags().StringVar(&advice, "advice", "", "`TEXT` to print after the reason for a failure")
 	return cmd
 }
