@@ -2,8 +2,9 @@
 Kubernetes restarts the pods from the last to the first, even if an earlier one is down. And a rollback renders no
 template, so only a hook can refuse it. Helm runs the hook of the revision to which it returns.
 
-A check passes if the StatefulSet stays as it is. Otherwise --atomic would roll a refused upgrade back, be refused
-again, and leave the release pending.
+The check of a rollback passes if the StatefulSet stays as it is. Otherwise --atomic would roll a refused upgrade back,
+be refused again, and leave the release pending. An upgrade is always checked, because the hash only says what Helm
+has rendered last. It gets --to all the same, so that an image without that flag fails now, and not at a rollback.
 */ -}}
 {{- if and .Values.checks (not .Values.stopped) -}}
 {{- $name := include "kgs.name" . -}}
@@ -45,13 +46,15 @@ spec:
         - --keep={{ include "kgs.nodes" $ }}
         {{- if eq $action "rollback" }}
         - --first={{ include "kgs.nodes" $ | splitList "," | last }} # where a failed upgrade stops
-        {{- end }}
         - --from=$(DEPLOYED)
+        {{- end }}
         - --to={{ include "kgs.statefulSetHash" $ }}
         - --advice=Nothing was changed. See {{ include "kgs.guide" $ }}#refusals
+      {{- if eq $action "rollback" }}
       env:
         - name: DEPLOYED
           valueFrom: {configMapKeyRef: {name: {{ $name }}-nodes, key: statefulset-hash, optional: true}}
+      {{- end }}
       resources:
         requests: {cpu: 10m, memory: 64Mi}
         limits: {cpu: "1", memory: 64Mi}

@@ -30,7 +30,7 @@ metadata:
 data:
   initial-cluster: {{ include "kgs.initialCluster" . }}
   {{- if .Values.checks }}
-  # Tells the checks what is deployed.
+  # Tells the check of a rollback what is deployed.
   statefulset-hash: {{ include "kgs.statefulSetHash" . | quote }}
   {{- end }}
   # The pod that runs a command on the volume of a stopped node.

@@ -150,24 +150,28 @@ func TestCommandPodsCanHaveTheirOwnMetadata(t *testing.T) {
 	}
 }
 
-// A check that takes a change for none would let an upgrade stop the majority.
-func TestChecksKnowWhetherPodsRestart(t *testing.T) {
+// A check that takes a change for none would let a rollback stop the majority.
+func TestOnlyARollbackThatChangesNoPodIsUnchecked(t *testing.T) {
 	t.Parallel()
 	need(t, "helm")
 	deployed := regexp.MustCompile(`statefulset-hash: "(\w+)"`).FindStringSubmatch(render(t, chart))[1]
 
-	for change, restarts := range map[string]bool{
-		"checks=true":                 false,
-		"service.type=LoadBalancer":   false,
-		"commandPods.labels.mesh=off": false,
-		"image.tag=b2":                true,
-		"settings.log-level=debug":    true,
-		"podLabels.team=links":        true,
-		"replicas=5":                  true, // not now, but the way back deletes pods
+	for change, samePods := range map[string]bool{
+		"checks=true":                 true,
+		"service.type=LoadBalancer":   true,
+		"commandPods.labels.mesh=off": true,
+		"image.tag=b2":                false,
+		"settings.log-level=debug":    false,
+		"podLabels.team=links":        false,
+		"replicas=5":                  false,
 	} {
 		hooks := render(t, chart, "--set", change, "--show-only", "templates/checks.yaml")
-		if passing := strings.Count(hooks, "--to="+deployed); restarts != (passing == 0) || passing == 1 {
-			t.Errorf("%s: %d of 2 checks expect no change", change, passing)
+		for hook := range strings.SplitSeq(hooks, "---\n") {
+			isRollback := strings.Contains(hook, "pre-rollback")
+			unchecked := strings.Contains(hook, "--from=$(DEPLOYED)") && strings.Contains(hook, "--to="+deployed)
+			if want := isRollback && samePods; unchecked != want {
+				t.Errorf("%s: unchecked is %v, want %v:\n%s", change, unchecked, want, hook)
+			}
 		}
 	}
 }

@@ -158,13 +158,14 @@ func testBackup(k *kube) {
 // A wrong setting stops kgs-2. A rollback repairs that, and so does an upgrade, but only if the admin insists.
 func testFailedUpgrades(k *kube) {
 	breakLastPod := func() {
-		k.admin("upgrade --wait=hookOnly --set settings.base-url=ftp://s.example.com")
+		k.refused("upgrade --timeout 90s --set settings.base-url=ftp://s.example.com", "UPGRADE FAILED")
 		k.awaitOutput("kubectl logs kgs-2", "--base-url")
 	}
 
 	k.planned(func() {
 		k.withoutRestarts("kgs-0 kgs-1", func() {
 			breakLastPod()
+			k.refused("upgrade --set settings.base-url=ftp://s.example.com", "no node can be lost") // the rollback must skip this revision too
 			k.follow("Upgrade", 2)
 			k.check(3)
 
