@@ -67,7 +67,7 @@ test-vm: ## the package, the image, Compose and power cuts in QEMU; some: ONLY=c
 	KGS_VM=1 go test -vet=off -count=1 -v -timeout 0 ./test/real/vm -run 'TestVM/$(subst |,|TestVM/,$(value ONLY))'
 
 test-kube: ## docs/guides/kubernetes.md under a real kubelet in QEMU; some steps: ONLY='replace|recover'
-	KGS_KUBE=1 go test -vet=off -count=1 -v -timeout 0 ./test/real/vm -run 'TestKube/$(value ONLY)'
+	KGS_KUBE=1 go test -vet=off -count=1 -v -timeout 0 ./test/real/vm -run 'TestKube/$(subst |,|TestKube/,$(value ONLY))'
 
 lint: ## gofmt, the imports of packages, go vet and staticcheck; of test/bench too if its modules are on this machine
 	@unformatted=$$(gofmt -l .); test -z "$$unformatted" || { echo "gofmt -w these: $$unformatted"; exit 1; }
