@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/bucket"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
@@ -22,9 +23,11 @@ type listedBackup struct {
 
 func newList(f *commandFlags) *cobra.Command {
 	return &cobra.Command{
-		Use:               "list DIR",
-		Short:             "List the *.backup files in a directory or bucket, oldest first; needs no cluster",
-		Long:              `List the *.backup files in DIR, oldest first. DIR can also be s3://BUCKET/PATH.`,
+		Use:   "list DIR",
+		Short: "List the *.backup files in a directory or bucket, oldest first; needs no cluster",
+		Long: `List the *.backup files in DIR, oldest first. DIR can also be s3://BUCKET/PATH.
+A scheduled backup has its time in its name. For any other, this shows when the file was
+written or copied; 'kgs snapshot inspect' shows the time of the backup itself.`,
 		Example:           `  kgs snapshot list .`,
 		Args:              cli.Args("DIR"),
 		ValidArgsFunction: cli.CompleteFile,
@@ -42,7 +45,7 @@ func newList(f *commandFlags) *cobra.Command {
 			list := []listedBackup{}
 			for _, file := range files {
 				if strings.HasSuffix(file.Name, fileSuffix) {
-					list = append(list, listedBackup{strings.TrimRight(args[0], "/") + "/" + file.Name, file.Size, file.Modified.UTC()})
+					list = append(list, listedBackup{strings.TrimRight(args[0], "/") + "/" + file.Name, file.Size, writtenAt(file)})
 				}
 			}
 
@@ -55,4 +58,15 @@ func newList(f *commandFlags) *cobra.Command {
 			})
 		}),
 	}
+}
+
+// writtenAt prefers the time in the name of a scheduled backup, because a copy has a new
+// modification time.
+func writtenAt(file bucket.File) time.Time {
+	name := strings.TrimSuffix(file.Name, fileSuffix)
+	stamp := name[strings.LastIndex(name, "-")+1:]
+	if made, err := time.Parse(nameTime, stamp); err == nil {
+		return made
+	}
+	return file.Modified.UTC()
 }
