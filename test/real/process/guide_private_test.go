@@ -86,7 +86,8 @@ func TestGuidePrivateCluster(t *testing.T) {
 		varies: []string{
 			`\d{4}-\d\d-\d\d \d\d:\d\d:\d\d`,
 			`(?m)^[0-9A-Z]{10}$`, // a key
-			`kgs-[0-9a-f]{16}-\d{8}T\d{6}Z\.backup, \d+ bytes`,
+			`kgs-[0-9a-f]{16}-\d{8}T\d{6}Z\.backup +\d+`,
+			`\d+ bytes`,
 			`\d+ keys burned, new ones from position \d+ on, \d+ left`,
 			`\b[0-9a-f]{16}\b`, // the cluster's id
 			`leader n\d +term \d+`,

@@ -41,7 +41,7 @@ func Reason(err error) string {
 // advice is what users can do about an error, by its code.
 var advice = map[string]string{
 	"unauthorized":       "set a valid token with --token or KGS_TOKEN",
-	"forbidden":          "set a token with this role with --token or KGS_TOKEN",
+	"forbidden":          "set a token that may do this with --token or KGS_TOKEN",
 	"not_owner":          "set a token of its owner, an editor or an admin with --token or KGS_TOKEN",
 	"not_found":          "check --addr, or upgrade the node if it is older than this command",
 	"keyspace_not_found": "'kgs keyspace list --all' shows all key spaces",
