@@ -84,6 +84,8 @@ func TestS3SaveAndRestore(t *testing.T) {
 	if verified := env.kgs(t, "snapshot", "verify", object); verified != saved {
 		t.Errorf("saved\n%sverified\n%s", saved, verified)
 	}
+	ownTime := regexp.MustCompile(`"time":("[^"]+")`).FindStringSubmatch(env.kgs(t, "snapshot", "inspect", object, "--json"))[1]
+	check.Contains(t, env.kgs(t, "snapshot", "list", "s3://backups/für uns", "--json"), `"written":`+ownTime)
 
 	env.kgs(t, "links", "create", "https://example.org/newer")
 	check.Contains(t, env.kgs(t, "snapshot", "restore", object, "--json"),

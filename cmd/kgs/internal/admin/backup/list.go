@@ -2,13 +2,14 @@ package backup
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/bucket"
+	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
@@ -26,8 +27,7 @@ func newList(f *commandFlags) *cobra.Command {
 		Use:   "list DIR",
 		Short: "List the *.backup files in a directory or bucket, oldest first; needs no cluster",
 		Long: `List the *.backup files in DIR, oldest first. DIR can also be s3://BUCKET/PATH.
-A scheduled backup has its time in its name. For any other, this shows when the file was
-written or copied; 'kgs snapshot inspect' shows the time of the backup itself.`,
+The time is that of the backup, even if the file was copied later.`,
 		Example:           `  kgs snapshot list .`,
 		Args:              cli.Args("DIR"),
 		ValidArgsFunction: cli.CompleteFile,
@@ -44,9 +44,17 @@ written or copied; 'kgs snapshot inspect' shows the time of the backup itself.`,
 
 			list := []listedBackup{}
 			for _, file := range files {
-				if strings.HasSuffix(file.Name, fileSuffix) {
-					list = append(list, listedBackup{strings.TrimRight(args[0], "/") + "/" + file.Name, file.Size, writtenAt(file)})
+				if !strings.HasSuffix(file.Name, fileSuffix) {
+					continue
 				}
+
+				location := strings.TrimRight(args[0], "/") + "/" + file.Name
+				written, err := f.s3.writtenAt(ctx, s, location)
+				if err != nil {
+					fmt.Fprintf(s.Stderr, "warning: %s is listed with its modification time: %s\n", location, display.OneLine(err))
+					written = file.Modified.UTC()
+				}
+				list = append(list, listedBackup{location, file.Size, written})
 			}
 
 			slices.SortStableFunc(list, func(a, b listedBackup) int { return a.Written.Compare(b.Written) })
@@ -60,13 +68,24 @@ written or copied; 'kgs snapshot inspect' shows the time of the backup itself.`,
 	}
 }
 
-// writtenAt prefers the time in the name of a scheduled backup, because a copy has a new
-// modification time.
-func writtenAt(file bucket.File) time.Time {
-	name := strings.TrimSuffix(file.Name, fileSuffix)
-	stamp := name[strings.LastIndex(name, "-")+1:]
+// writtenAt returns the time of a backup. Its modification time would not do, because a copy has
+// a new one.
+func (f *s3Flags) writtenAt(ctx context.Context, s *remote.Session, location string) (time.Time, error) {
+	// The name of a scheduled backup saves a request to the bucket.
+	stamp := strings.TrimSuffix(location[strings.LastIndex(location, "-")+1:], fileSuffix)
 	if made, err := time.Parse(nameTime, stamp); err == nil {
-		return made
+		return made, nil
 	}
-	return file.Modified.UTC()
+
+	from, err := f.openSource(ctx, s, location)
+	if err != nil {
+		return time.Time{}, err
+	}
+	defer from.Close()
+
+	header, err := cluster.InspectBackup(from)
+	if err != nil {
+		return time.Time{}, err
+	}
+	return newFileInfo(header).Time, nil
 }

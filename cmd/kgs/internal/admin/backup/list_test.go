@@ -1,38 +1,51 @@
 package backup
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // An admin restores the last one, so copying the files must not change their order.
-func TestListOrdersCopiesByTheTimeInTheirNames(t *testing.T) {
+func TestListOrdersCopiesByTheTimeOfTheBackup(t *testing.T) {
+	day := func(n int) time.Time { return time.Date(2026, time.November, n, 12, 0, 0, 0, time.UTC) }
 	dir := t.TempDir()
-	day := func(n int) time.Time { return time.Date(2026, time.March, n, 12, 0, 0, 0, time.UTC) }
-	for name, modified := range map[string]time.Time{
-		series("kgs-ffff-").name(day(1)):      day(9),
-		"by-hand.backup":                      day(2),
-		series("kgs-ffff.0a0b-").name(day(3)): day(8),
-		series("kgs-0000-").name(day(4)):      day(7),
+	var want []string
+	for _, file := range []struct {
+		name     string
+		content  []byte
+		modified time.Time
+	}{
+		{series("kgs-ffff-").name(day(23)), nil, day(30)},
+		{"by-hand.backup", golden(t), day(29)}, // from the 24th
+		{series("kgs-ffff.0a0b-").name(day(25)), nil, day(28)},
+		{"damaged.backup", []byte("no backup"), day(26)},
+		{series("kgs-0000-").name(day(27)), nil, day(27)},
 	} {
-		path := filepath.Join(dir, name)
-		if err := os.WriteFile(path, nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Chtimes(path, modified, modified); err != nil {
-			t.Fatal(err)
-		}
+		path := filepath.Join(dir, file.name)
+		check.NoError(t, os.WriteFile(path, file.content, 0o600))
+		check.NoError(t, os.Chtimes(path, file.modified, file.modified))
+		want = append(want, file.name)
 	}
 
 	got := kgs.Run(t, "", "snapshot", "list", dir, "--json")
-	rest := got.Stdout
-	for n := 1; n <= 4; n++ {
-		var found bool
-		if _, rest, found = strings.Cut(rest, day(n).Format(time.RFC3339)); !found {
-			t.Fatalf("got %+v, want the days 1 to 4 in order", got)
-		}
+	var list struct{ Backups []listedBackup }
+	check.NoError(t, json.Unmarshal([]byte(got.Stdout), &list))
+
+	var names []string
+	for _, b := range list.Backups {
+		names = append(names, filepath.Base(b.File))
+	}
+	if !slices.Equal(names, want) {
+		t.Errorf("got %q, want %q", names, want)
+	}
+	if strings.Count(got.Stderr, "warning") != 1 || !strings.Contains(got.Stderr, "damaged.backup") {
+		t.Errorf("got %q, want one warning, about the damaged file", got.Stderr)
 	}
 }
