@@ -48,7 +48,8 @@ func (v survivorView) remainingSteps(found cluster.Survivor) []string {
 	}
 
 	for _, name := range found.Redeemable {
-		steps = append(steps, fmt.Sprintf("No code of %s is redeemed until you run 'kgs keyspace update %[1]s --accept-lost-redemptions'.", name))
+		const accept = "No code of %s is redeemed until you run 'kgs keyspace update %[1]s --accept-lost-redemptions'. First stop your shop, and read that command's help."
+		steps = append(steps, fmt.Sprintf(accept, name))
 	}
 	if v.copy != "" {
 		return steps

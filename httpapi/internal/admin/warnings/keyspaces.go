@@ -31,7 +31,7 @@ func (l *List) checkKeyspaces(f Facts) {
 			l.add(inKeyspaces, client.Warning{
 				Name: redemptionsLost,
 				Message: fmt.Sprintf("no code of %s can be redeemed, because a recovery or a restore may have lost redemptions: "+
-					"compare them with your orders first", space.Name),
+					"stop your shop, and compare them with your orders first", space.Name),
 				Command:  keyspaceCommand("update", space.Name, "--accept-lost-redemptions"),
 				Keyspace: space.Name,
 			})
