@@ -72,9 +72,8 @@ The time is that of the backup, even if the file was copied later.`,
 // a new one.
 func (f *s3Flags) writtenAt(ctx context.Context, s *remote.Session, location string) (time.Time, error) {
 	// The name of a scheduled backup saves a request to the bucket.
-	stamp := strings.TrimSuffix(location[strings.LastIndex(location, "-")+1:], fileSuffix)
-	if made, err := time.Parse(nameTime, stamp); err == nil {
-		return made, nil
+	if match := scheduledName.FindStringSubmatch(location); match != nil {
+		return time.Parse(nameTime, match[1])
 	}
 
 	from, err := f.openSource(ctx, s, location)

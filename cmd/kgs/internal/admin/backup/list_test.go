@@ -23,7 +23,7 @@ func TestListOrdersCopiesByTheTimeOfTheBackup(t *testing.T) {
 		modified time.Time
 	}{
 		{series("kgs-ffff-").name(day(23)), nil, day(30)},
-		{"by-hand.backup", golden(t), day(29)}, // from the 24th
+		{"copy-20261129T120000Z.backup", golden(t), day(29)}, // from the 24th
 		{series("kgs-ffff.0a0b-").name(day(25)), nil, day(28)},
 		{"damaged.backup", []byte("no backup"), day(26)},
 		{series("kgs-0000-").name(day(27)), nil, day(27)},
