@@ -232,7 +232,7 @@ groups:
           runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsredemptionslost
           summary: No code of {{ $labels.keyspace }} can be redeemed
           description: >-
-            A recovery or a restore may have lost redemptions. Compare them with your shop's orders, and then run
+            A recovery or a restore may have lost redemptions. Stop your shop, compare them with its orders, and then run
             kgs keyspace update NAME --accept-lost-redemptions.
 
       - alert: KgsBufferEmpty

@@ -79,8 +79,9 @@ was too low. This cannot be undone.
 
 After a recovery, or a restore into another cluster, a redeemable key space refuses to redeem.
 --accept-lost-redemptions lifts that. Codes whose redemption or revocation was lost can then be
-redeemed. So first redo the lost revocations, stop your shop, and undo the redemptions whose
-success it never saw. Afterwards redo those of your latest successful orders.`,
+redeemed. So first stop your shop, redo the lost refunds, revocations and changes of expiry,
+and undo the redemptions whose success it never saw. Afterwards redeem again for its successful
+orders that were not refunded, and then start it. See "Resume redeeming" in docs/recovery.md.`,
 		Example: `  kgs keyspace update default --grow=false
   kgs keyspace update default --require-receipt
   kgs keyspace update pins --retired
