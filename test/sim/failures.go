@@ -14,6 +14,7 @@ const (
 	resumesWithin = 2 * time.Second        // writes, after the leader's host has vanished
 	readyWithin   = 2 * time.Second        // a node that is back, however long it was away
 	succeededIn   = 100 * time.Millisecond // median from the death of the leader's process to a client's next write
+	reopensWithin = 100 * time.Millisecond // a leader that empties its buffers, as for a retirement, does not count as leading
 	enoughSamples = 4                      // to judge what is promised only as a rule
 )
 
@@ -33,8 +34,10 @@ var (
 				n.cut(name, away, p, true, true)
 			}
 			n.w.judgeReturn(p.member)
-			if now := n.w.office(); now != before {
-				n.w.violate("availability", "only the follower %s was away, and term %d has followed term %d", p.member.id, now.term, before.term)
+			// Waiting hides no election, because a deposed leader never gets its term back.
+			if !await(reopensWithin, func() bool { return n.w.office() == before }) {
+				n.w.violate("availability", "only the follower %s was away, and the leader of term %d no longer leads; the term is %d",
+					p.member.id, before.term, n.w.office().term)
 			}
 		},
 	}
@@ -138,6 +141,8 @@ func (n *nemesis) healthy(choose func() *process) (*process, office) {
 	if !n.whole() {
 		return nil, office{}
 	}
+
+	await(reopensWithin, func() bool { return n.w.office().leader != nil })
 	return choose(), n.w.office()
 }
 
