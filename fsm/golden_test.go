@@ -125,8 +125,12 @@ var golden = map[string]struct {
 		check.Equal(t, d.m.Version(), uint32(12))
 	}},
 	// Random commands of version 13.
-	"testdata/v13.drawn.entries": {writeDrawn, func(t *testing.T, d *driver) {
+	"testdata/v13.drawn.entries": {nil, func(t *testing.T, d *driver) {
 		check.Equal(t, d.m.Version(), uint32(13))
+	}},
+	// Random commands of version 14.
+	"testdata/v14.drawn.entries": {writeDrawn, func(t *testing.T, d *driver) {
+		check.Equal(t, d.m.Version(), uint32(14))
 	}},
 }
 
