@@ -1017,6 +1017,8 @@ type Report struct {
 	BackupFailure          string                 `protobuf:"bytes,6,opt,name=backup_failure,json=backupFailure,proto3" json:"backup_failure,omitempty"`
 	ClusterCertificateEnds *int64                 `protobuf:"varint,7,opt,name=cluster_certificate_ends,json=clusterCertificateEnds,proto3,oneof" json:"cluster_certificate_ends,omitempty"`
 	HttpCertificateEnds    *int64                 `protobuf:"varint,8,opt,name=http_certificate_ends,json=httpCertificateEnds,proto3,oneof" json:"http_certificate_ends,omitempty"`
+	Exposed                bool                   `protobuf:"varint,20,opt,name=exposed,proto3" json:"exposed,omitempty"`
+	SettingFaults          string                 `protobuf:"bytes,21,opt,name=setting_faults,json=settingFaults,proto3" json:"setting_faults,omitempty"`
 	unknownFields          protoimpl.UnknownFields
 	sizeCache              protoimpl.SizeCache
 }
@@ -1105,6 +1107,20 @@ func (x *Report) GetHttpCertificateEnds() int64 {
 		return *x.HttpCertificateEnds
 	}
 	return 0
+}
+
+func (x *Report) GetExposed() bool {
+	if x != nil {
+		return x.Exposed
+	}
+	return false
+}
+
+func (x *Report) GetSettingFaults() string {
+	if x != nil {
+		return x.SettingFaults
+	}
+	return ""
 }
 
 // RestoreStatus is what a node does for a restore job.
@@ -1762,7 +1778,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\tslow_disk\x18\x1a \x01(\bR\bslowDisk\x12.\n" +
 	"\x06report\x18( \x01(\v2\x16.kgs.cluster.v1.ReportR\x06report\x127\n" +
 	"\arestore\x18< \x01(\v2\x1d.kgs.cluster.v1.RestoreStatusR\arestoreB\v\n" +
-	"\t_write_ms\"\xa1\x03\n" +
+	"\t_write_ms\"\xe2\x03\n" +
 	"\x06Report\x12\x1b\n" +
 	"\tdisk_free\x18\x01 \x01(\x03R\bdiskFree\x12\x1d\n" +
 	"\n" +
@@ -1773,7 +1789,9 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"lastBackup\x88\x01\x01\x12%\n" +
 	"\x0ebackup_failure\x18\x06 \x01(\tR\rbackupFailure\x12=\n" +
 	"\x18cluster_certificate_ends\x18\a \x01(\x03H\x01R\x16clusterCertificateEnds\x88\x01\x01\x127\n" +
-	"\x15http_certificate_ends\x18\b \x01(\x03H\x02R\x13httpCertificateEnds\x88\x01\x01B\x0e\n" +
+	"\x15http_certificate_ends\x18\b \x01(\x03H\x02R\x13httpCertificateEnds\x88\x01\x01\x12\x18\n" +
+	"\aexposed\x18\x14 \x01(\bR\aexposed\x12%\n" +
+	"\x0esetting_faults\x18\x15 \x01(\tR\rsettingFaultsB\x0e\n" +
 	"\f_last_backupB\x1b\n" +
 	"\x19_cluster_certificate_endsB\x18\n" +
 	"\x16_http_certificate_ends\"\x87\x01\n" +
