@@ -70,7 +70,8 @@ This also repairs the only member of a cluster whose raft log, snapshots or node
 damaged or missing, if its state is intact. It rebuilds a damaged state if the log still
 begins at index 1. The damaged files are kept. If acknowledged changes may be lost, it
 says so, and burns keys as above. A damaged survivor is repaired too.`,
-		Example: `  kgs cluster recover --data-dir /var/lib/kgs    # with TLS: --ca ca.crt, too
+		Example: `  kgs cluster recover --data-dir /var/lib/kgs
+  kgs cluster recover --data-dir /var/lib/kgs --ca ca.crt
   kgs cluster recover --data-dir /var/lib/kgs --yes`,
 		Args: cli.Args(),
 		RunE: f.RunWithoutToken(func(ctx context.Context, s *remote.Session, _ []string) error {

@@ -236,7 +236,7 @@ func newCodesRevoke(f *remote.Flags) *cobra.Command {
 		Long: `Make a code invalid, or all codes of a batch. This cannot be undone. Their redemptions stay.
 Only its owner or an admin can revoke a batch.`,
 		Example: `  kgs codes revoke 7QK2M9XW4TBDH --keyspace gifts
-  kgs codes takes --keyspace gifts    # shows the ids
+  kgs codes takes --keyspace gifts
   kgs codes revoke --take ID --keyspace gifts`,
 		Args: cli.Args("[CODE]"),
 	}

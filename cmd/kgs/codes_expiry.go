@@ -24,7 +24,7 @@ func newCodesUpdate(f *remote.Flags) *cobra.Command {
 		Short: "Change when a batch of codes expires",
 		Long: `Change when the codes of a batch expire. This needs the role admin. Codes that have expired
 become valid again, unless they are redeemed or revoked.`,
-		Example: `  kgs codes takes --keyspace gifts    # shows the ids
+		Example: `  kgs codes takes --keyspace gifts
   kgs codes update --take ID --ttl 180d --keyspace gifts
   kgs codes update --take ID --expires-at never --keyspace gifts`,
 		Args: cli.Args(),

@@ -65,8 +65,9 @@ func newCompletion() *cobra.Command {
 		Short: "Print a completion script for bash, zsh, fish or powershell",
 		Long: `Print a script that makes the Tab key complete commands and flags. If a cluster answers
 within a second, its nodes, key spaces and tokens are completed too. bash needs the
-package bash-completion; in zsh, compinit must have run.`,
-		Example: `  source <(kgs completion bash)    # in ~/.bashrc, or in ~/.zshrc with zsh
+package bash-completion; in zsh, compinit must have run. Put the first example in
+~/.bashrc, or with "zsh" in ~/.zshrc.`,
+		Example: `  source <(kgs completion bash)
   kgs completion fish >~/.config/fish/completions/kgs.fish`,
 		Args:      cli.Args("SHELL"),
 		ValidArgs: shells,

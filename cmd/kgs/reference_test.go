@@ -34,9 +34,11 @@ This ´kgs.yaml´ makes a cluster of one node. [´deploy/kgs.yaml´](../../deplo
 ` + sampleSettings + `´´´
 
 ´´´sh
-kgs config print --config kgs.yaml    # checks the settings, and shows where each comes from
+kgs config print --config kgs.yaml
 kgs serve --config kgs.yaml
 ´´´
+
+The first command checks the settings, and shows where each comes from.
 
 ´on´, ´off´, ´yes´ and ´no´ mean true and false. ´7d´ and ´2w´ are durations, and ´~/´ is the home directory. Commas or line breaks separate the items
 of a list. kgs refuses a variable that contains quotes or a comment, as Docker's env files can produce.

@@ -153,7 +153,7 @@ func newTokenRevoke(f *remote.Flags) *cobra.Command {
 		Short: "Revoke a token or a session",
 		Long: `Revoke a token permanently, given its id or the whole token. Its links and keys stay with
 the owner, whose other tokens remain valid. The last valid admin token cannot be revoked.`,
-		Example: `  kgs token list         # shows the ids
+		Example: `  kgs token list
   kgs token revoke ID`,
 		Args:              cli.Args("ID"),
 		ValidArgsFunction: f.CompleteFirst(completeTokens),

@@ -46,8 +46,8 @@ addresses, the clients are distributed over them.
 
 If a request fails, the exit code is 2, and the results are still printed.`
 
-	group.Example = `  kgs bench keys                                      # one key per request, 64 clients, 10 s
-  kgs bench create --rate 2000 --duration 1m          # measure latency at 2,000 requests/s
+	group.Example = `  kgs bench keys
+  kgs bench create --rate 2000 --duration 1m
   kgs bench mixed --leader --format json >result.json`
 	f.SetDefaultTimeout(group, defaultTimeout, "timeout of each request")
 	flags := group.PersistentFlags()

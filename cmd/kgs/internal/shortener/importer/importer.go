@@ -101,7 +101,7 @@ that in 24 hours are refused.`,
 		Example: `  kgs links import urls.txt > keys.tsv
   kgs links import --dry-run --map Ziel=url --map Kurz=alias --ignore Status links.csv
   kgs links import --from shlink --keep-codes --rejects rejects.csv short_urls.csv
-  kgs links import rejects.csv --from shlink --keep-codes       # once corrected
+  kgs links import --from shlink --keep-codes corrected-rejects.csv
   mysql --batch -e 'select * from yourls_url' yourls | kgs links import --keep-codes -
   kgs links export --csv > links.csv && kgs links import links.csv --addr http://other:8080`,
 		Args:              cli.Args("FILE"),
