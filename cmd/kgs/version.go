@@ -2,8 +2,10 @@ package main
 
 import (
 	"fmt"
+	"regexp"
 	"runtime"
 	"runtime/debug"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -14,18 +16,44 @@ import (
 // version is set by the Makefile with -ldflags "-X main.version=...".
 var version string
 
+// comingRelease is the number of a build without a tag.
+const comingRelease = "0.7.0"
+
+var (
+	releaseNumber = regexp.MustCompile(`^v?\d+\.\d+\.\d+`)
+
+	// pseudoPrefix is what go puts before the commit in a repository without tags.
+	pseudoPrefix = regexp.MustCompile(`^v0\.0\.0-\d{14}-`)
+)
+
 // buildVersion returns the version of this binary, with or without the Makefile.
 func buildVersion() string {
 	if version != "" {
-		return version
+		return withNumber(version)
 	}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
-		return "dev"
+		return withNumber("dev")
 	}
-	return versionOf(info)
+	return withNumber(versionOf(info))
 }
 
+// withNumber leaves a tag as it is, and turns a commit into a pre-release of the coming release.
+func withNumber(name string) string {
+	const preRelease = "v" + comingRelease + "-dev"
+
+	name = pseudoPrefix.ReplaceAllString(name, "")
+	switch {
+	case releaseNumber.MatchString(name):
+		return name
+	case name == "dev":
+		return preRelease
+	default:
+		return preRelease + "+" + strings.Replace(name, "+dirty", "-dirty", 1)
+	}
+}
+
+// versionOf returns the version or the commit that go has recorded, or else "dev".
 func versionOf(info *debug.BuildInfo) string {
 	if v := info.Main.Version; v != "" && v != "(devel)" {
 		return v // go install module@version

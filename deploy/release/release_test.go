@@ -62,7 +62,7 @@ func TestVersions(t *testing.T) {
 		"v1.2.0-rc1":              {"1.2.0-rc1", "1.2.0rc1", "1.2.0-rc1"},
 		"v1.2.0-pre-dirty":        {"1.2.0-pre+dirty", "1.2.0.dev0+dirty", "1.2.0-pre_dirty"},
 		"v1.2.0-dirty":            {"1.2.0+dirty", "1.2.0+dirty", "1.2.0_dirty"},
-		"1a2b3c":                  {"0.0.0+20231114221320.1a2b3c", "0.0.0+20231114221320.1a2b3c", "0.0.0_20231114221320.1a2b3c"},
+		"1a2b3c":                  {comingRelease + "-dev+20231114221320.1a2b3c", comingRelease + ".dev0+20231114221320.1a2b3c", comingRelease + "-dev_20231114221320.1a2b3c"},
 	} {
 		v, err := parseVersion(described, time.Unix(1700000000, 0))
 		if got := [3]string{v.String(), v.python(), v.imageTag()}; err != nil || got != want {

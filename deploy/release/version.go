@@ -7,9 +7,12 @@ import (
 	"time"
 )
 
+// comingRelease is the number of a build without a tag.
+const comingRelease = "0.7.0"
+
 // version is the output of 'git describe', in parts that package managers can order.
 type version struct {
-	described string // as kgs prints it: v1.2.0-rc.1-3-g1a2b3c4
+	described string // as git prints it: v1.2.0-rc.1-3-g1a2b3c4
 	numbers   string // 1.2.0
 	pre       string // rc.1; "" unless it is a pre-release
 	build     string // 3.g1a2b3c4; "" at a tag
@@ -22,13 +25,19 @@ var (
 )
 
 // parseVersion accepts a tag such as v1.2.0 or v1.2.0-rc.1, also with a suffix. Any other name,
-// such as that of a commit before the first tag, becomes 0.0.0+TIME.NAME.
+// such as that of a commit before the first tag, becomes a pre-release of the coming release:
+// 0.7.0-dev+TIME.NAME.
 func parseVersion(described string, committed time.Time) (version, error) {
 	if !versionText.MatchString(described) {
 		return version{}, fmt.Errorf("the version is %q: want one like v1.2.0 or v1.2.0-rc.1", described)
 	}
 
-	v := version{described: described, numbers: "0.0.0", build: committed.UTC().Format("20060102150405.") + described}
+	v := version{
+		described: described,
+		numbers:   comingRelease,
+		pre:       "dev",
+		build:     committed.UTC().Format("20060102150405.") + described,
+	}
 	if m := tagged.FindStringSubmatch(described); m != nil {
 		v.numbers = m[1]
 		v.pre = m[2]

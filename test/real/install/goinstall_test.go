@@ -43,8 +43,8 @@ func TestGoInstall(t *testing.T) {
 	run(t, nil, "git", "clone", "--quiet", "--shared", "--no-checkout", repo, clone) // gives the files their version
 	must(t, os.CopyFS(clone, os.DirFS(fetched)))
 	run(t, env, "go", "install", "-C", clone, "-ldflags=-s", "./cmd/kgs")
-	if got := run(t, nil, dir+"/kgs", "version"); !strings.HasPrefix(got, "kgs "+pseudoVersion) {
-		t.Errorf("the version of commit %s is %q, want %s", commit, got, pseudoVersion)
+	if got := run(t, nil, dir+"/kgs", "version"); !strings.Contains(got, "-dev+"+commit[:12]) {
+		t.Errorf("the version of commit %s is %q, want the coming release and the commit", commit, got)
 	}
 }
 

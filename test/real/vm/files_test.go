@@ -17,8 +17,8 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// released is the commit whose package the guest upgrades.
-const released = "122c7a1"
+// released is the commit of the newest release, whose package the guest upgrades.
+const released = "ba28eb3c"
 
 //go:embed debian.sh
 var debianScript string
