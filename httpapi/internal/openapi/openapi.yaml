@@ -8,6 +8,7 @@
 # the headers that any of its responses can have. Tests report what is missing here.
 # A field states its default in its description: code generators make a field with a
 # `default` required, or send that value, which overwrites the stored one in a PATCH.
+# Every integer has `format: int64`: without a format, generators for Java and C# use 32 bits.
 openapi: 3.1.0
 info:
   title: kgs
@@ -1949,7 +1950,7 @@ components:
       schema: {type: string, enum: [linearizable, local], default: linearizable}
     Label: {name: label, in: query, description: 'Only those with this label. A page can then be short or empty, and still have a `next_cursor`.', schema: {type: string}}
     TakeOrder: {name: order, in: query, description: Which batch comes first. A cursor belongs to one order., schema: {type: string, enum: [oldest, newest], default: oldest}}
-    Limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+    Limit: {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 1000, default: 100}}
     Cursor: {name: cursor, in: query, description: The unchanged `next_cursor` of the previous page., schema: {type: string}}
     Tag: {name: tag, in: query, description: Only links with this tag. Repeat it for links that have several., schema: {type: array, maxItems: 16, items: {type: string, maxLength: 64}}}
     Order: {name: order, in: query, description: 'By key, or the latest creation, the latest edit or the most visits first; `people` leaves out bots. A cursor belongs to one order.', schema: {type: string, enum: [key, newest, updated, visits, people], default: key}}
@@ -1959,15 +1960,15 @@ components:
     CreatedBefore: {name: created_before, in: query, description: Only links created before this time., schema: Moment}
     State: {name: state, in: query, description: &state 'Only links that redirect, are before their `not_before`, are paused, have expired, or have reached their `max_visits`. A paused link that has expired counts as expired.', schema: {type: string, enum: &states [active, scheduled, paused, expired, used_up]}}
     Include: {name: include, in: query, description: '`total` adds the number of matching links, `visits` the `total_visits` of each link, `people` also its `people_visits`, `password_hashes` its `password_hash`.', schema: {type: string, pattern: '^(total|visits|people|password_hashes)(,(total|visits|people|password_hashes))*$'}}
-    IfVersion: {name: if_version, in: query, description: &ifVersion Refuse with `link_changed` if the link has another `version`., schema: {type: integer, minimum: 0}}
+    IfVersion: {name: if_version, in: query, description: &ifVersion Refuse with `link_changed` if the link has another `version`., schema: {type: integer, format: int64, minimum: 0}}
     VisitTag: {name: tag, in: query, description: Only the links with this tag., schema: {type: string, minLength: 1, maxLength: 64}}
     VisitInterval: {name: interval, in: query, description: The length of a period., schema: {type: string, enum: [day, hour], default: day}}
-    VisitsLast: {name: last, in: query, description: 'The number of periods, up to 400 days or 192 hours. Default: 30 days or 24 hours.', schema: {type: integer, minimum: 1, maximum: 400}}
+    VisitsLast: {name: last, in: query, description: 'The number of periods, up to 400 days or 192 hours. Default: 30 days or 24 hours.', schema: {type: integer, format: int64, minimum: 1, maximum: 400}}
     VisitsSince: {name: since, in: query, description: 'Instead of `last`: the start of the range, as a date in `tz` or a time in RFC 3339. It is rounded down to a quarter of an hour.', schema: {type: string}}
     VisitsBefore: {name: before, in: query, description: 'The range ends before this date or time, rounded up to a quarter of an hour. Default: the end of the current period.', schema: {type: string}}
     VisitZone: {name: tz, in: query, description: 'The time zone of periods and dates: an IANA name such as `Asia/Tokyo`, or an offset such as `-03:30`. Default: `UTC`.', schema: {type: string}}
     VisitBots: {name: bots, in: query, description: 'Whether the visits of bots count. Default: `include` for visits over time, and `exclude` for lists of links.', schema: {type: string, enum: [include, exclude]}}
-    TopLimit: {name: limit, in: query, description: 'Default: 10.', schema: {type: integer, minimum: 1, maximum: 1000}}
+    TopLimit: {name: limit, in: query, description: 'Default: 10.', schema: {type: integer, format: int64, minimum: 1, maximum: 1000}}
     VisitFormat: {name: format, in: query, description: The format of the response., schema: {type: string, enum: [json, csv], default: json}}
     VisitTable: {name: table, in: query, description: 'With `format=csv`: the rows of the file. Default: `periods`. `countries` covers all time, and `details` the range.', schema: {type: string, enum: [periods, countries, details]}}
     TagText: {name: q, in: query, description: 'Only tags that contain this text, ignoring case, accents and escapes.', schema: {type: string, maxLength: 256}}
@@ -1990,9 +1991,9 @@ components:
         that new terms may have skipped.
       schema: {type: array, items: {type: string, pattern: '^(auto|([A-Za-z0-9_-]+=)?[0-9]+)$'}}
       example: ['12000000', 'vouchers=40000']
-    Page: {name: page, in: query, schema: {type: integer, minimum: 1, default: 1}}
-    ItemsPerPage: {name: itemsPerPage, in: query, description: '-1 means 10,000. A larger number is refused if the list has more than 10,000 items.', schema: {type: integer, minimum: -1, default: 10}}
-    ItemsPerTagPage: {name: itemsPerPage, in: query, description: '-1 means 10,000. A larger number is refused if the list has more than 10,000 items.', schema: {type: integer, minimum: -1, default: -1}}
+    Page: {name: page, in: query, schema: {type: integer, format: int64, minimum: 1, default: 1}}
+    ItemsPerPage: {name: itemsPerPage, in: query, description: '-1 means 10,000. A larger number is refused if the list has more than 10,000 items.', schema: {type: integer, format: int64, minimum: -1, default: 10}}
+    ItemsPerTagPage: {name: itemsPerPage, in: query, description: '-1 means 10,000. A larger number is refused if the list has more than 10,000 items.', schema: {type: integer, format: int64, minimum: -1, default: -1}}
     SearchTerm: {name: searchTerm, in: query, description: 'Only items whose short code, domain, long URL, title or tags contain this text, ignoring case, accents and escapes. At most 256 bytes.', schema: {type: string, maxLength: 256}}
     Tags: {name: 'tags[]', in: query, schema: {type: array, items: {type: string}}}
     TagsMode: {name: tagsMode, in: query, schema: {type: string, enum: [any, all], default: any}}
@@ -2016,7 +2017,7 @@ components:
     TagName: {name: tag, in: path, required: true, schema: {type: string}, example: go}
     DomainName: {name: domain, in: path, required: true, schema: {type: string}, example: DEFAULT}
     Format: {name: format, in: query, schema: {type: string, enum: [png, svg], default: png}}
-    Size: {name: size, in: query, description: Width and height in pixels., schema: {type: integer, minimum: 64, maximum: 2048, default: 512}}
+    Size: {name: size, in: query, description: Width and height in pixels., schema: {type: integer, format: int64, minimum: 64, maximum: 2048, default: 512}}
     Verbose: {name: verbose, in: query, allowEmptyValue: true, schema: {type: string}}
     Idempotency-Key:
       name: Idempotency-Key
@@ -2035,8 +2036,8 @@ components:
   headers:
     X-Kgs-Node: {description: The answering node., required: true, schema: NodeName, example: n1}
     X-Kgs-Voters: {description: 'The ids of the voters that the node knows, separated by commas.', schema: {type: string}, example: 'n1,n2,n3'}
-    X-Kgs-Index: {description: 'The log index of the change or of its refusal. For a list, the log index up to which it is complete.', schema: {type: integer}, example: 12}
-    X-Kgs-Age: {description: 'Sent by nodes that are not the leader: how old their state can be, in milliseconds.', schema: {type: integer}, example: 42}
+    X-Kgs-Index: {description: 'The log index of the change or of its refusal. For a list, the log index up to which it is complete.', schema: {type: integer, format: int64}, example: 12}
+    X-Kgs-Age: {description: 'Sent by nodes that are not the leader: how old their state can be, in milliseconds.', schema: {type: integer, format: int64}, example: 42}
     X-Kgs-Target: {description: 'The stored URL, percent-encoded as a whole. Sent only if it has characters that redirects encode.', schema: {type: string}}
     X-Kgs-Warning: {description: 'In a plain text response, the `warning` of a batch of codes, or that the receipt was left out.', schema: {type: string}}
     X-Kgs-Expires-At: {description: When the codes of a plain text response expire., schema: {type: string}}
@@ -2044,7 +2045,7 @@ components:
     X-Kgs-Receipt: {description: 'The receipt of a plain text response, up to 12,000 characters.', schema: {type: string}}
     Idempotent-Replay: {description: 'An earlier request with this Idempotency-Key, or an earlier redemption, undo or revocation, made the change.', schema: {type: string, const: 'true'}}
     Allow: {description: The supported methods., schema: {type: string}, example: 'GET, HEAD'}
-    Retry-After: {description: The number of seconds to wait before a retry., schema: {type: integer}, example: 1}
+    Retry-After: {description: The number of seconds to wait before a retry., schema: {type: integer, format: int64}, example: 1}
     WWW-Authenticate: {required: true, schema: {type: string, const: Bearer}}
     Location: {description: The URL of the new resource or of the redirect's target., required: true, schema: {type: string}, example: "https://go.dev/doc/"}
     Cache-Control: {required: true, schema: {type: string}, example: no-store}
@@ -2076,13 +2077,13 @@ components:
       properties:
         type: {type: string, format: uri, description: '`urn:kgs:problem:` and the code. In the Shlink API, the type that Shlink has for this error, if any.'}
         title: {type: string}
-        status: {type: integer}
+        status: {type: integer, format: int64}
         detail: {type: string, description: An explanation for people. Its wording can change.}
         code: {type: string, description: The error code for programs. Its meaning never changes.}
         request: {type: string, description: 'The request id, if the outcome of a change is unknown.'}
-        line: {type: integer, minimum: 1, description: 'In a batch, the number of the line.'}
-        progress: {type: integer, minimum: 0, maximum: 99, description: 'With `index_building`, how much is done, in percent.'}
-        returned: {type: integer, minimum: 1, description: 'How many keys a return has taken back despite the error. With `outcome_unknown`, at least so many.'}
+        line: {type: integer, format: int64, minimum: 1, description: 'In a batch, the number of the line.'}
+        progress: {type: integer, format: int64, minimum: 0, maximum: 99, description: 'With `index_building`, how much is done, in percent.'}
+        returned: {type: integer, format: int64, minimum: 1, description: 'How many keys a return has taken back despite the error. With `outcome_unknown`, at least so many.'}
         link: {$ref: '#/components/schemas/Link', description: 'In a batch, with `alias_taken`: the link that has the alias, if it is exactly what the line asks for, for example because an earlier request created it.'}
         invalidElements: {type: array, items: {type: string}, description: 'In the Shlink API, the invalid fields.'}
         shortCode: {type: string, description: 'In the Shlink API, the short code that was not found.'}
@@ -2095,10 +2096,10 @@ components:
       type: object
       additionalProperties: false
       properties:
-        count: {type: integer, minimum: 1, maximum: 100000, description: 'By default, 1.'}
+        count: {type: integer, format: int64, minimum: 1, maximum: 100000, description: 'By default, 1.'}
         keyspace: {type: string, description: 'By default, that of the token, or else `default`.'}
         label: {type: string, maxLength: 128, description: 'Groups takes for counts and lists. At most 128 bytes. This field and the following ones need a redeemable key space.'}
-        uses: {type: integer, minimum: 1, maximum: 1000000000, description: 'How often each code can be redeemed. By default, once.'}
+        uses: {type: integer, format: int64, minimum: 1, maximum: 1000000000, description: 'How often each code can be redeemed. By default, once.'}
         expires_at: {$ref: '#/components/schemas/OptionalTime'}
         ttl: {$ref: '#/components/schemas/Duration', description: Instead of `expires_at`.}
     Keys:
@@ -2143,8 +2144,8 @@ components:
         take: {type: string}
         label: {type: string}
         expires_at: {$ref: '#/components/schemas/Time'}
-        uses: {type: integer}
-        uses_left: {type: integer}
+        uses: {type: integer, format: int64}
+        uses_left: {type: integer, format: int64}
         redemptions: {type: array, items: CodeUse, maxItems: 100, description: Up to 100 of those that were not undone.}
         redemptions_lost: &redemptionsLost {type: boolean, description: 'The key space refuses to redeem, because a recovery or a restore may have lost redemptions.'}
     CodeUse:
@@ -2162,7 +2163,7 @@ components:
         time: {$ref: '#/components/schemas/Time'}
         take: {type: string}
         label: {type: string}
-        uses_left: {type: integer, description: Right after this redemption.}
+        uses_left: {type: integer, format: int64, description: Right after this redemption.}
         undone_at: {$ref: '#/components/schemas/Time'}
     Undone:
       type: object
@@ -2171,22 +2172,22 @@ components:
         code: *issuedCode
         reference: {type: string}
         undone: {type: boolean, description: False if the reference never redeemed the code.}
-        uses_left: {type: integer}
+        uses_left: {type: integer, format: int64}
     Revoked:
       type: object
       required: [take, revoked]
       properties:
         code: *issuedCode
         take: {type: string}
-        revoked: {type: integer, description: 'The number of codes, including those that were revoked before.'}
+        revoked: {type: integer, format: int64, description: 'The number of codes, including those that were revoked before.'}
     CodeCounts:
       type: object
       required: [issued, redeemed, redemptions, revoked]
       properties:
-        issued: {type: integer}
-        redeemed: {type: integer, description: Codes without a use left.}
-        redemptions: {type: integer, description: Without those that were undone.}
-        revoked: {type: integer, description: 'Codes, including redeemed ones.'}
+        issued: {type: integer, format: int64}
+        redeemed: {type: integer, format: int64, description: Codes without a use left.}
+        redemptions: {type: integer, format: int64, description: Without those that were undone.}
+        revoked: {type: integer, format: int64, description: 'Codes, including redeemed ones.'}
     Take:
       type: object
       required: [id, uses, created_at, codes]
@@ -2194,7 +2195,7 @@ components:
         id: {type: string}
         label: {type: string}
         owner: {type: string}
-        uses: {type: integer}
+        uses: {type: integer, format: int64}
         created_at: {$ref: '#/components/schemas/Time'}
         expires_at: {$ref: '#/components/schemas/Time'}
         revoked_at: {$ref: '#/components/schemas/Time'}
@@ -2211,7 +2212,7 @@ components:
       required: [take, codes]
       properties:
         take: {type: string}
-        codes: {type: integer, description: 'The number of codes in the batch, including redeemed and revoked ones.'}
+        codes: {type: integer, format: int64, description: 'The number of codes in the batch, including redeemed and revoked ones.'}
         expires_at: {$ref: '#/components/schemas/Time', description: Absent if the codes never expire.}
     Label:
       type: object
@@ -2244,7 +2245,7 @@ components:
       properties:
         receipt: {type: string}
         keys: {type: array, items: {type: string}, minItems: 1, maxItems: 100000}
-    Returned: {type: object, required: [returned], properties: {returned: {type: integer}}}
+    Returned: {type: object, required: [returned], properties: {returned: {type: integer, format: int64}}}
     ExcludeKeys:
       type: object
       additionalProperties: false
@@ -2260,18 +2261,18 @@ components:
       required: [keyspace, new, known, invalid, invalid_examples, maybe_issued, left_alone, revoked]
       properties:
         keyspace: {type: string}
-        new: {type: integer}
-        known: {type: integer, description: 'Keys that were excluded before, are named twice, are in use as aliases, or are left alone.'}
-        invalid: {type: integer, description: Texts that cannot be keys of the key space.}
+        new: {type: integer, format: int64}
+        known: {type: integer, format: int64, description: 'Keys that were excluded before, are named twice, are in use as aliases, or are left alone.'}
+        invalid: {type: integer, format: int64, description: Texts that cannot be keys of the key space.}
         invalid_examples: {type: array, items: InvalidKey, description: The first ten invalid texts.}
         maybe_issued: {type: array, items: {type: string}, description: 'The keys that kgs may have issued before they were excluded. A pool or a cut-off former leader that holds one can still hand it out. A repeated request lists them again.'}
         left_alone: {type: array, items: {type: string}, description: 'The part of `maybe_issued` that are issued codes, and stay as they are because the request lacks `revoke_issued`.'}
-        revoked: {type: integer, description: The number of issued codes that this request has revoked.}
+        revoked: {type: integer, format: int64, description: The number of issued codes that this request has revoked.}
     InvalidKey:
       type: object
       required: [index, key, reason]
       properties:
-        index: {type: integer, description: 'The place in `keys`, from 0.'}
+        index: {type: integer, format: int64, description: 'The place in `keys`, from 0.'}
         key: {type: string, description: The first 80 bytes of the text.}
         reason: {type: string}
     KeyState:
@@ -2292,8 +2293,8 @@ components:
       properties:
         id: {type: string, pattern: '^[0-9]+$', description: 'A number as text, because it can exceed the integers that JavaScript represents exactly.'}
         node: {type: string}
-        term: {type: integer}
-        index: {type: integer}
+        term: {type: integer, format: int64}
+        index: {type: integer, format: int64}
         time: {$ref: '#/components/schemas/Time'}
 
     NewLink:
@@ -2307,13 +2308,13 @@ components:
         key: {type: string, description: 'A key that was taken before. Not with `alias`.'}
         keyspace: {type: string, description: 'The key space of `key`, or of the generated key. By default, a generated key comes from the `keyspace` of the domain, and otherwise this is `default`.'}
         receipt: {type: string, description: 'The receipt that came with `key`. It is required if the key space has `require_receipt`, and a wrong one is always refused.'}
-        redirect: &redirectStatus {type: integer, enum: [301, 302, 307, 308], description: 'The status of the redirect. A new link has 302 by default.'}
+        redirect: &redirectStatus {type: integer, format: int64, enum: [301, 302, 307, 308], description: 'The status of the redirect. A new link has 302 by default.'}
         title: &title {type: string, maxLength: 512}
         tags: &tags {type: array, maxItems: 16, items: {type: string, minLength: 1, maxLength: 64}, description: 'Stored composed (NFC) and trimmed, with one plain space between words.'}
         expires_at: &expires {$ref: '#/components/schemas/OptionalTime', description: 'From this time on, the link returns 410 `link_expired`. 30 days later it is deleted with its statistics, unless `/v1/cluster/retention` says otherwise.'}
         ttl: &ttl {$ref: '#/components/schemas/Duration', description: 'How long the link is valid from now on, up to 100 years. It sets `expires_at`, so the link is deleted some time later. Not with `expires_at`.'}
         not_before: &starts {$ref: '#/components/schemas/OptionalTime', description: 'Until this time, the link returns 404 `link_not_yet`.'}
-        max_visits: &maxVisits {type: integer, minimum: 0, maximum: 1000000000, description: 'After exactly this number of redirects, the link returns 410 `link_used_up`. Redirects while the link had no limit do not count. 0 means no limit.'}
+        max_visits: &maxVisits {type: integer, format: int64, minimum: 0, maximum: 1000000000, description: 'After exactly this number of redirects, the link returns 410 `link_used_up`. Redirects while the link had no limit do not count. 0 means no limit.'}
         paused: &paused {type: boolean, description: 'A paused link returns 404 `link_paused`, but keeps its key and its statistics. false resumes it.'}
         forward_query: &forwardQuery {type: boolean, description: 'Redirects append the query of the request to that of the URL. Parameters present in both appear twice.'}
         rules: &rules {type: array, maxItems: 32, items: Rule, description: 'The first rule that applies to a visitor replaces `url`. Together at most 6,144 bytes, and 256 languages, countries and query parameters. In a change, the list replaces all rules.'}
@@ -2331,8 +2332,8 @@ components:
         owner: {type: string, maxLength: 64, description: 'The name of a token, which need not exist. An empty one means nobody. By default, the owner of the token of the request.'}
         created_by: {type: string, maxLength: 64, description: 'Only for an admin. By default, the editor who sends the link, or for an admin its owner.'}
         updated_by: {type: string, maxLength: 64, description: 'Only for an admin. It needs `updated_at`.'}
-        visits: {type: integer, minimum: 0, maximum: 1000000000, description: 'The used part of `max_visits`, which it needs. The link can be used up.'}
-        total_visits: {type: integer, minimum: 0, maximum: 1000000000000, description: 'All visits so far. They count in totals, but for no day or country.'}
+        visits: {type: integer, format: int64, minimum: 0, maximum: 1000000000, description: 'The used part of `max_visits`, which it needs. The link can be used up.'}
+        total_visits: {type: integer, format: int64, minimum: 0, maximum: 1000000000000, description: 'All visits so far. They count in totals, but for no day or country.'}
         generated: {type: boolean, description: 'The `alias` was a generated key, so responses have `"alias": false`.'}
     Rule:
       type: object
@@ -2352,7 +2353,7 @@ components:
       description: Additional fields for a line of a batch.
       properties:
         idempotency_key: {type: string, maxLength: 128, description: 'An `Idempotency-Key` for this link alone. Printable ASCII. Keys that start with `kgs-row:` are reserved for imports.'}
-        receipt_line: {type: integer, minimum: 1, description: 'Instead of `receipt`: the number of an earlier line whose receipt also came with this `key`. The first line is 1.'}
+        receipt_line: {type: integer, format: int64, minimum: 1, description: 'Instead of `receipt`: the number of an earlier line whose receipt also came with this `key`. The first line is 1.'}
     ImportForm:
       type: object
       additionalProperties: false
@@ -2407,7 +2408,7 @@ components:
       description: A row has either `link` or `reason`.
       required: [line]
       properties:
-        line: {type: integer, description: 'The line of the file on which it begins. Rows of JSON can share a line.'}
+        line: {type: integer, format: int64, description: 'The line of the file on which it begins. Rows of JSON can share a line.'}
         link: {type: object, additionalProperties: true, description: 'A line for a batch: a NewLink, with an `idempotency_key` unless it has an alias.'}
         problem: {$ref: '#/components/schemas/Problem', description: 'With which a batch is expected to refuse `link`. Only the batch finds aliases that are in use.'}
         reason: {type: string, description: Why the row cannot become a link.}
@@ -2419,6 +2420,7 @@ components:
         replay: {type: string, enum: [unchanged, changed, deleted, unknown], description: What has happened to the link since.}
         replacements:
           type: integer
+          format: int64
           description: |
             Only for a deleted link. To create it again and still be safe to retry, send the line with the idempotency key `K@KEY`, where `K` is its
             former one and `KEY` the link's key. If that link is deleted too, use `K@KEY@2`, and so on. This is the number of those keys
@@ -2429,7 +2431,7 @@ components:
       minProperties: 1
       properties: {url: *url, title: *title, redirect: *redirectStatus, tags: *tags, expires_at: *expires, ttl: *ttl, not_before: *starts, max_visits: *maxVisits, paused: *paused, forward_query: *forwardQuery, rules: *rules, password: *password, password_hash: *passwordHash,
         owner: &new_owner {type: string, maxLength: 64, description: 'The new owner: the name of a token, or the e-mail address of a person. An empty one means nobody. It needs the role `editor`.'},
-        if_version: {type: integer, minimum: 0, description: *ifVersion}}
+        if_version: {type: integer, format: int64, minimum: 0, description: *ifVersion}}
     Link:
       type: object
       required: [key, short_url, url, created_at, redirect, alias]
@@ -2439,25 +2441,25 @@ components:
         short_url: {type: string}
         url: {type: string}
         created_at: {$ref: '#/components/schemas/Time'}
-        redirect: {type: integer, enum: [301, 302, 307, 308]}
+        redirect: {type: integer, format: int64, enum: [301, 302, 307, 308]}
         alias: {type: boolean, description: Whether the key was chosen by the client.}
         title: {type: string}
         tags: {type: array, items: {type: string}}
         updated_at: {$ref: '#/components/schemas/Time'}
         expires_at: {$ref: '#/components/schemas/Time'}
         not_before: {$ref: '#/components/schemas/Time'}
-        max_visits: {type: integer}
+        max_visits: {type: integer, format: int64}
         paused: {type: boolean}
         deletes_at: {$ref: '#/components/schemas/Time', description: 'From this time on, the link can be deleted with its statistics. Only when an expired link is read or listed, and absent if the cluster keeps it for ever.'}
         forward_query: {type: boolean}
         rules: {type: array, items: Rule}
         has_password: {type: boolean}
         password_hash: {type: string, description: 'Only in lists with `include=password_hashes`, for links that the token may change.'}
-        visits: {type: integer, description: 'The visits that count towards `max_visits`: those made while the link had a limit. Only for links with `max_visits`.'}
-        visits_left: {type: integer, description: How often the link can still be followed. Only for links with `max_visits`.}
-        total_visits: {type: integer, description: 'All visits, including those of bots. Only in a list with `include=visits`.'}
-        people_visits: {type: integer, description: 'All visits without those of bots; not a count of unique visitors. Only in a list with `include=people`.'}
-        version: {type: integer, description: Each edit adds 1. Absent if it is 0.}
+        visits: {type: integer, format: int64, description: 'The visits that count towards `max_visits`: those made while the link had a limit. Only for links with `max_visits`.'}
+        visits_left: {type: integer, format: int64, description: How often the link can still be followed. Only for links with `max_visits`.}
+        total_visits: {type: integer, format: int64, description: 'All visits, including those of bots. Only in a list with `include=visits`.'}
+        people_visits: {type: integer, format: int64, description: 'All visits without those of bots; not a count of unique visitors. Only in a list with `include=people`.'}
+        version: {type: integer, format: int64, description: Each edit adds 1. Absent if it is 0.}
         owner: {type: string, description: 'At first the creator. Only tokens of this owner, editors and admins can change the link.'}
         created_by: {type: string, description: 'The name of the token that created the link, or its id if it has no name.'}
         updated_by: {type: string, description: 'The same for the last change, if that is known.'}
@@ -2528,10 +2530,10 @@ components:
       type: object
       required: [count, skipped, next_cursor]
       properties:
-        count: {type: integer, description: 'The links that this step changed, or would.'}
-        skipped: {type: integer, description: The links of other owners that have the old beginning.}
-        already_moved: {type: integer, description: 'The links that stay as they are because they have the new beginning, which starts with the old one.'}
-        failed: {type: integer, description: The links that could not be changed.}
+        count: {type: integer, format: int64, description: 'The links that this step changed, or would.'}
+        skipped: {type: integer, format: int64, description: The links of other owners that have the old beginning.}
+        already_moved: {type: integer, format: int64, description: 'The links that stay as they are because they have the new beginning, which starts with the old one.'}
+        failed: {type: integer, format: int64, description: The links that could not be changed.}
         failure: {type: string, description: Why the first of them could not be changed.}
         failures:
           type: array
@@ -2570,15 +2572,15 @@ components:
       type: object
       required: [tags, next_cursor]
       properties:
-        tags: {type: array, items: {type: object, required: [tag, links], properties: {tag: {type: string}, links: {type: integer}}}}
+        tags: {type: array, items: {type: object, required: [tag, links], properties: {tag: {type: string}, links: {type: integer, format: int64}}}}
         next_cursor: {$ref: '#/components/schemas/Cursor'}
     BulkStep:
       type: object
       required: [count, skipped, next_cursor]
       properties:
-        count: {type: integer, description: 'The links that this step changed or deleted, or would. Links that need no change and unknown outcomes are not counted.'}
-        skipped: {type: integer, description: The matching links of other owners.}
-        failed: {type: integer, description: The matching links that could not be changed.}
+        count: {type: integer, format: int64, description: 'The links that this step changed or deleted, or would. Links that need no change and unknown outcomes are not counted.'}
+        skipped: {type: integer, format: int64, description: The matching links of other owners.}
+        failed: {type: integer, format: int64, description: The matching links that could not be changed.}
         failure: {type: string, description: Why the first of them could not be changed.}
         undercounted: {type: boolean, description: 'True if some changes have an unknown outcome, so `count` may be too low.'}
         newest: {type: string, format: date-time, description: The latest `created_at` among the links that this step counted. Only in a dry run.}
@@ -2588,7 +2590,7 @@ components:
       required: [links, next_cursor]
       properties:
         links: {type: array, items: Link}
-        total: {type: integer, description: The number of matching links on all pages. Only with `include=total`.}
+        total: {type: integer, format: int64, description: The number of matching links on all pages. Only with `include=total`.}
         total_exact: {type: boolean, description: False if `total` is an estimate.}
         next_cursor: {$ref: '#/components/schemas/Cursor'}
     Stats:
@@ -2597,8 +2599,8 @@ components:
       properties:
         key: {$ref: '#/components/schemas/Key'}
         domain: *linkDomain
-        visits: {type: integer, description: 'All visits, including those of bots.'}
-        bots: {type: integer, description: 'The visits of bots.'}
+        visits: {type: integer, format: int64, description: 'All visits, including those of bots.'}
+        bots: {type: integer, format: int64, description: 'The visits of bots.'}
         last_visit: {$ref: '#/components/schemas/Time'}
         days: {type: array, items: Day}
         referrers: {type: array, items: Name, description: 'The hosts of the referring pages. At most 64; frequent ones displace rare ones, whose visits count as other.'}
@@ -2610,15 +2612,15 @@ components:
       required: [interval, visits, periods, all_time, since, before, tz, bots, details]
       properties:
         interval: {type: string, enum: [day, hour]}
-        visits: {type: integer, description: The sum of the periods.}
+        visits: {type: integer, format: int64, description: The sum of the periods.}
         periods: {type: array, items: PeriodVisits, description: 'Oldest first, without gaps. The first and the last are cut to the range.'}
         all_time: {$ref: '#/components/schemas/VisitTotals'}
         since: &visitsSince {type: string, format: date-time, description: The start of the range that was counted.}
         before: &visitsBefore {type: string, format: date-time, description: The end of the range that was counted.}
         tz: {type: string}
-        bots: &visitBots {type: integer, description: 'The bots in the range. `visits` includes them unless `without_bots` is true.'}
+        bots: &visitBots {type: integer, format: int64, description: 'The bots in the range. `visits` includes them unless `without_bots` is true.'}
         without_bots: {type: boolean}
-        approximate: &approximateVisits {type: integer, description: 'Visits that an earlier release has counted, and that may belong to another period or range, or may be bots despite `without_bots`.'}
+        approximate: &approximateVisits {type: integer, format: int64, description: 'Visits that an earlier release has counted, and that may belong to another period or range, or may be bots despite `without_bots`.'}
         details: {$ref: '#/components/schemas/VisitDetails'}
     VisitDetails:
       type: object
@@ -2627,12 +2629,12 @@ components:
       properties:
         since: *visitsSince
         before: *visitsBefore
-        visits: {type: integer}
+        visits: {type: integer, format: int64}
         countries: *visitCountries
         referrers: {type: array, items: Name, description: 'Hosts, and `direct` for visits without a referrer.'}
         browsers: {type: array, items: Name}
         systems: {type: array, items: Name}
-        undescribed: {type: integer, description: 'Further visits on these days. An earlier release has counted them without details, and they include bots.'}
+        undescribed: {type: integer, format: int64, description: 'Further visits on these days. An earlier release has counted them without details, and they include bots.'}
         inexact:
           type: array
           items: {type: string, enum: [referrer, browser, system]}
@@ -2646,7 +2648,7 @@ components:
         before: *visitsBefore
         tz: {type: string}
         without_bots: {type: boolean}
-        unranked: {type: integer, description: The search for top links has run out of time. A link that it has not seen can have up to this many visits.}
+        unranked: {type: integer, format: int64, description: The search for top links has run out of time. A link that it has not seen can have up to this many visits.}
         next_cursor: {type: string, description: Absent on the last page.}
     VisitedLink:
       type: object
@@ -2658,22 +2660,22 @@ components:
         url: {type: string}
         title: {type: string}
         tags: {type: array, items: {type: string}}
-        visits: {type: integer, description: In the range.}
+        visits: {type: integer, format: int64, description: In the range.}
         bots: *visitBots
         approximate: *approximateVisits
-        all_time: {type: integer, description: 'Like `visits`, for all time.'}
-    PeriodVisits: {type: object, required: [start, visits], properties: {start: {type: string, format: date-time}, visits: {type: integer}}}
+        all_time: {type: integer, format: int64, description: 'Like `visits`, for all time.'}
+    PeriodVisits: {type: object, required: [start, visits], properties: {start: {type: string, format: date-time}, visits: {type: integer, format: int64}}}
     VisitTotals:
       type: object
       required: [visits, bots, countries]
       properties:
-        visits: {type: integer, description: 'All visits, including those of bots.'}
-        bots: {type: integer}
+        visits: {type: integer, format: int64, description: 'All visits, including those of bots.'}
+        bots: {type: integer, format: int64}
         countries: *visitCountries
-    DeletedVisits: {type: object, required: [deleted], properties: {deleted: {type: integer}}}
-    VisitsDeletion: {type: object, required: [deletedVisits], properties: {deletedVisits: {type: integer}}}
-    Day: {type: object, required: [date, visits], properties: {date: {type: string, format: date, description: UTC.}, visits: {type: integer}}}
-    Name: {type: object, required: [name, visits], properties: {name: {type: string, description: '`other` sums up the rest if there are too many names.'}, visits: {type: integer}}}
+    DeletedVisits: {type: object, required: [deleted], properties: {deleted: {type: integer, format: int64}}}
+    VisitsDeletion: {type: object, required: [deletedVisits], properties: {deletedVisits: {type: integer, format: int64}}}
+    Day: {type: object, required: [date, visits], properties: {date: {type: string, format: date, description: UTC.}, visits: {type: integer, format: int64}}}
+    Name: {type: object, required: [name, visits], properties: {name: {type: string, description: '`other` sums up the rest if there are too many names.'}, visits: {type: integer, format: int64}}}
 
     NewShortUrl:
       type: object
@@ -2691,7 +2693,7 @@ components:
         pathPrefix: {type: string, description: 'A prefix for `customSlug`. It cannot be used alone.'}
         findIfExists: {type: boolean}
         domain: {type: string, description: 'A domain that an admin has added.'}
-        shortCodeLength: {type: integer, description: Ignored. The key space determines the length.}
+        shortCodeLength: {type: integer, format: int64, description: Ignored. The key space determines the length.}
     ShortUrlChanges:
       type: object
       properties:
@@ -2700,7 +2702,7 @@ components:
         tags: *tags
         validSince: {type: [string, 'null']}
         validUntil: {type: [string, 'null']}
-        maxVisits: {type: [integer, 'null'], minimum: 0, maximum: 1000000000}
+        maxVisits: {type: [integer, 'null'], format: int64, minimum: 0, maximum: 1000000000}
         crawlable: {type: boolean, description: Ignored.}
         forwardQuery: {type: boolean}
     ShortUrl:
@@ -2719,19 +2721,19 @@ components:
         crawlable: {type: boolean, const: true}
         forwardQuery: {type: boolean}
         hasRedirectRules: {type: boolean}
-        visitsCount: &visitsCount {type: integer, description: Only for clients of versions 1 and 2.}
+        visitsCount: &visitsCount {type: integer, format: int64, description: Only for clients of versions 1 and 2.}
     ShortUrlMeta:
       type: object
       required: [validSince, validUntil, maxVisits]
-      properties: {validSince: {type: [string, 'null']}, validUntil: {type: [string, 'null']}, maxVisits: {type: [integer, 'null']}}
+      properties: {validSince: {type: [string, 'null']}, validUntil: {type: [string, 'null']}, maxVisits: {type: [integer, 'null'], format: int64}}
     VisitsSummary:
       type: object
       required: [total, nonBots, bots]
-      properties: {total: {type: integer}, nonBots: {type: integer}, bots: {type: integer}}
+      properties: {total: {type: integer, format: int64}, nonBots: {type: integer, format: int64}, bots: {type: integer, format: int64}}
     Pagination:
       type: object
       required: [currentPage, pagesCount, itemsPerPage, itemsInCurrentPage, totalItems]
-      properties: {currentPage: {type: integer}, pagesCount: {type: integer}, itemsPerPage: {type: integer}, itemsInCurrentPage: {type: integer}, totalItems: {type: integer}}
+      properties: {currentPage: {type: integer, format: int64}, pagesCount: {type: integer, format: int64}, itemsPerPage: {type: integer, format: int64}, itemsInCurrentPage: {type: integer, format: int64}, totalItems: {type: integer, format: int64}}
     ShortUrls:
       type: object
       required: [shortUrls]
@@ -2751,7 +2753,7 @@ components:
     TagStats:
       type: object
       required: [tag, shortUrlsCount, visitsSummary]
-      properties: {tag: {type: string}, shortUrlsCount: {type: integer}, visitsSummary: {$ref: '#/components/schemas/VisitsSummary'}, visitsCount: *visitsCount}
+      properties: {tag: {type: string}, shortUrlsCount: {type: integer, format: int64}, visitsSummary: {$ref: '#/components/schemas/VisitsSummary'}, visitsCount: *visitsCount}
     TagNames: {type: object, required: [oldName, newName], properties: {oldName: {type: string}, newName: {type: string}}}
     TagsStats:
       type: object
@@ -2774,7 +2776,7 @@ components:
       required: [longUrl, conditions]
       properties:
         longUrl: {type: string}
-        priority: {type: integer, description: 'The position in the list, from 1. Ignored in requests.'}
+        priority: {type: integer, format: int64, description: 'The position in the list, from 1. Ignored in requests.'}
         conditions:
           type: array
           items:
@@ -2840,7 +2842,7 @@ components:
       properties:
         name: {type: string, description: 'The host name, or `default`.'}
         base_url: {type: string, description: A short URL without its key.}
-        links: {type: integer}
+        links: {type: integer, format: int64}
         created_at: {$ref: '#/components/schemas/Time'}
         root_url: *rootURL
         unknown_key_url: *unknownKeyURL
@@ -2871,7 +2873,7 @@ components:
       properties:
         name: {type: string}
         alphabet: {type: string, description: 'base62, base58, base36, crockford32, hex, digits, lowercase, uppercase, or characters and ranges such as `A-Z2-7`. Characters that look like a name or a range need the prefix `chars:`.'}
-        length: {type: integer, description: The length without prefix and check character. Complete keys have 3 to 64 characters.}
+        length: {type: integer, format: int64, description: The length without prefix and check character. Complete keys have 3 to 64 characters.}
         prefix: {type: string}
         check: {type: boolean, description: 'Whether keys end with a check character that detects typing errors (Luhn mod N).'}
         case_insensitive: {type: boolean, description: 'Whether keys work in upper and lower case. The letters of alphabet and prefix must then have one case, as in crockford32.'}
@@ -2882,7 +2884,7 @@ components:
         restricted: &restricted {type: boolean, description: 'Whether only admins, and tokens that are limited to the key space, can use it. Others still see its definition and totals.'}
         redeemable: {type: boolean, description: 'Whether the keys are codes, which are verified and redeemed. They get no links, and cannot be returned.'}
         standalone: &standalone {type: boolean, description: 'Whether the keys get no links, and are unique only within this key space. They may then have any form, and keep no other key space from growing.'}
-        floor: {type: integer, minimum: 0, description: 'Keys below this position are never issued. To recreate a key space that was lost in a recovery or a restore, set it above all keys issued so far.'}
+        floor: {type: integer, format: int64, minimum: 0, description: 'Keys below this position are never issued. To recreate a key space that was lost in a recovery or a restore, set it above all keys issued so far.'}
         dry_run: {type: boolean, description: 'True creates nothing. The response is the key space as it would be, with `examples`, or the error that the creation would get.'}
     KeyspaceChanges:
       type: object
@@ -2893,7 +2895,7 @@ components:
         restricted: *restricted
         retired: &retired {type: boolean, description: 'Whether the key space issues no keys, and is only listed with `all=true`. Its links and codes keep working. `default`, and a key space that a domain uses, cannot be retired.'}
         accept_lost_redemptions: {type: boolean, description: 'True lets a key space with `redemptions_lost` redeem again. Codes whose redemptions were lost can then be redeemed a second time.'}
-        floor: {type: integer, minimum: 0, description: 'No key below this position is issued from now on. This cannot be undone.'}
+        floor: {type: integer, format: int64, minimum: 0, description: 'No key below this position is issued from now on. This cannot be undone.'}
     Keyspace:
       type: object
       description: 'A key space. The counts are numbers of keys. `issued`, `left`, `returned`, `lost`, `burned`, `excluded`, `blocked` and `aliases` add up to `size`.'
@@ -2901,11 +2903,11 @@ components:
       properties:
         name: {type: string}
         alphabet: {type: string}
-        length: {type: integer, description: 'The current length of new keys, without prefix and check character.'}
+        length: {type: integer, format: int64, description: 'The current length of new keys, without prefix and check character.'}
         prefix: {type: string}
         check: {type: boolean}
         case_insensitive: {type: boolean}
-        blocked_words: {type: integer}
+        blocked_words: {type: integer, format: int64}
         redeemable: {type: boolean}
         codes: {$ref: '#/components/schemas/CodeCounts'}
         redemptions_lost: *redemptionsLost
@@ -2915,22 +2917,22 @@ components:
         note: {type: string, description: 'Which words of the blocklist were skipped, and which key spaces this one keeps from growing. Only in the response to a creation.'}
         examples: {type: array, items: {type: string}, description: 'A few keys of this form, which are not issued. Only in the response to a dry run.'}
         exists: {type: boolean, description: Whether the key space exists already. Only in the response to a dry run.}
-        size: {type: integer}
-        issued: {type: integer, description: 'Keys that callers and links have received, and have not returned. Those of the last second before a leader crashed count as `lost`.'}
-        issued_uncertain: {type: integer, description: 'The part of `issued` that an earlier release has used. It may include burned and blocked keys, and aliases.'}
-        left: {type: integer, description: 'Keys that can still be issued without growing, including `buffered`. With blocked words, this is an upper bound.'}
-        burned: {type: integer, description: 'Keys that a restore, a recovery or a floor has made unusable.'}
-        excluded: {type: integer, description: 'Excluded keys that are not issued, lost or burned.'}
-        blocked: {type: integer, description: Keys that were passed over because they contain a blocked word.}
-        aliases: {type: integer, description: Keys that links have as their alias.}
-        generated: {type: integer}
-        unused: {type: integer}
-        used: {type: integer}
-        returned: {type: integer, description: 'Returned keys, which become unused again after 25 hours.'}
+        size: {type: integer, format: int64}
+        issued: {type: integer, format: int64, description: 'Keys that callers and links have received, and have not returned. Those of the last second before a leader crashed count as `lost`.'}
+        issued_uncertain: {type: integer, format: int64, description: 'The part of `issued` that an earlier release has used. It may include burned and blocked keys, and aliases.'}
+        left: {type: integer, format: int64, description: 'Keys that can still be issued without growing, including `buffered`. With blocked words, this is an upper bound.'}
+        burned: {type: integer, format: int64, description: 'Keys that a restore, a recovery or a floor has made unusable.'}
+        excluded: {type: integer, format: int64, description: 'Excluded keys that are not issued, lost or burned.'}
+        blocked: {type: integer, format: int64, description: Keys that were passed over because they contain a blocked word.}
+        aliases: {type: integer, format: int64, description: Keys that links have as their alias.}
+        generated: {type: integer, format: int64}
+        unused: {type: integer, format: int64}
+        used: {type: integer, format: int64}
+        returned: {type: integer, format: int64, description: 'Returned keys, which become unused again after 25 hours.'}
         first_back_at: {type: string, format: date-time, description: 'When the first of the returned keys can be issued again. After that, they count as `returned` until kgs needs them.'}
         last_back_at: {type: string, format: date-time, description: When the last of the returned keys can be issued again.}
-        buffered: {type: integer, description: Keys in the leader's memory.}
-        lost: {type: integer, description: Keys that were in the memory of leaders that crashed. They are never issued.}
+        buffered: {type: integer, format: int64, description: Keys in the leader's memory.}
+        lost: {type: integer, format: int64, description: Keys that were in the memory of leaders that crashed. They are never issued.}
         rate: {type: number, description: 'Keys that leave the key space per second, averaged over up to a week. Burned and excluded keys do not count.'}
         exhausted_in_seconds: {type: [number, 'null'], description: 'When no key will be left at that rate. It is 0 if none is left, and null if that takes over 100 years.'}
         grows: {type: boolean, description: Whether the key space continues with longer keys.}
@@ -2944,21 +2946,21 @@ components:
       required: [start, keys]
       properties:
         start: {$ref: '#/components/schemas/Time'}
-        keys: {type: integer, description: 'Keys that were issued, lost, blocked or claimed as aliases, less the returned ones.'}
+        keys: {type: integer, format: int64, description: 'Keys that were issued, lost, blocked or claimed as aliases, less the returned ones.'}
     Length:
       type: object
       required: [length, size, unused, used]
-      properties: {length: {type: integer}, size: {type: integer}, unused: {type: integer}, used: {type: integer}}
+      properties: {length: {type: integer, format: int64}, size: {type: integer, format: int64}, unused: {type: integer, format: int64}, used: {type: integer, format: int64}}
     Keyspaces: {type: object, required: [keyspaces], properties: {keyspaces: {type: array, items: Keyspace}}}
     Row:
       type: object
       description: A run of positions. Only the cluster can compute the keys at these positions.
       required: [from_position, to_position, count]
       properties:
-        length: {type: integer, description: 'The length of the keys. The positions of each length start at 0.'}
-        from_position: {type: integer}
-        to_position: {type: integer, description: The first position after the run.}
-        count: {type: integer}
+        length: {type: integer, format: int64, description: 'The length of the keys. The positions of each length start at 0.'}
+        from_position: {type: integer, format: int64}
+        to_position: {type: integer, format: int64, description: The first position after the run.}
+        count: {type: integer, format: int64}
         purpose: {$ref: '#/components/schemas/Purpose'}
         lease: {$ref: '#/components/schemas/Lease'}
     RowPage:
@@ -2975,8 +2977,8 @@ components:
       properties:
         cluster_id: {type: string}
         leader: {type: string, description: 'The id of the leader, or `""` if there is none.'}
-        term: {type: integer}
-        commands: {type: integer, description: The version of the commands in the cluster's log. It increases when all nodes have been upgraded to a newer one.}
+        term: {type: integer, format: int64}
+        commands: {type: integer, format: int64, description: The version of the commands in the cluster's log. It increases when all nodes have been upgraded to a newer one.}
         nodes: {type: array, items: Node}
         digest: {$ref: '#/components/schemas/Digest'}
         clock: {$ref: '#/components/schemas/Clock'}
@@ -3010,13 +3012,13 @@ components:
       type: object
       required: [changed, next_cursor]
       properties:
-        changed: {type: integer, description: The number of corrected rows.}
+        changed: {type: integer, format: int64, description: The number of corrected rows.}
         next_cursor: {type: [string, 'null']}
     Digest:
       type: object
       description: A hash of the answering node's state. At the same index, all nodes have the same `chain`.
       required: [index, chain]
-      properties: {index: {type: integer}, chain: {type: string, pattern: '^[0-9a-f]{16}$'}}
+      properties: {index: {type: integer, format: int64}, chain: {type: string, pattern: '^[0-9a-f]{16}$'}}
     Node:
       type: object
       required: [id, role, http, cluster, healthy, applied_index, last_contact_ms]
@@ -3027,15 +3029,15 @@ components:
         cluster: {type: string, description: 'The host:port for other nodes.'}
         healthy: {type: boolean}
         problem: {type: string, description: Why the node is not healthy.}
-        applied_index: {type: integer}
-        last_contact_ms: {type: integer}
+        applied_index: {type: integer, format: int64}
+        last_contact_ms: {type: integer, format: int64}
         version: {type: string}
-        commands: {type: integer, description: The newest version of the commands in the log that the node supports.}
-        clock_ahead_ms: {type: integer, description: 'How far the node''s clock is ahead of `clock.nodes`. Negative if it is behind.'}
+        commands: {type: integer, format: int64, description: The newest version of the commands in the log that the node supports.}
+        clock_ahead_ms: {type: integer, format: int64, description: 'How far the node''s clock is ahead of `clock.nodes`. Negative if it is behind.'}
         other_side: {type: string, description: 'A running node from which a recovery has parted this one, as `ID at HOST:PORT`. One of the two sides must be stopped.'}
-        slow_write_ms: {type: integer, description: How long the node's latest write to its log took. Only present while its disk is slow.}
-        disk_free_bytes: {type: integer, description: 'The free space on the disk of its data directory. This field and the next three are absent if they are unknown, and for a token that is limited to a domain or a key space.'}
-        disk_total_bytes: {type: integer, description: The size of that disk.}
+        slow_write_ms: {type: integer, format: int64, description: How long the node's latest write to its log took. Only present while its disk is slow.}
+        disk_free_bytes: {type: integer, format: int64, description: 'The free space on the disk of its data directory. This field and the next three are absent if they are unknown, and for a token that is limited to a domain or a key space.'}
+        disk_total_bytes: {type: integer, format: int64, description: The size of that disk.}
         last_backup_at: {type: string, format: date-time, description: 'The time of the newest scheduled backup in its `--backup-dir`.'}
         certificate_expires_at: {type: string, format: date-time, description: 'When the first of its certificate files, or their CA, expires.'}
     NewNode:
@@ -3061,8 +3063,8 @@ components:
         started_at: {$ref: '#/components/schemas/Time'}
         ended_at: {$ref: '#/components/schemas/Time'}
         backup: {$ref: '#/components/schemas/Backup'}
-        bytes: {type: integer, description: The size of the backup.}
-        copied_bytes: {type: integer, description: How much of it a majority of the nodes has. 0 for a failed job.}
+        bytes: {type: integer, format: int64, description: The size of the backup.}
+        copied_bytes: {type: integer, format: int64, description: How much of it a majority of the nodes has. 0 for a failed job.}
         nodes: {type: array, items: RestoreNode, description: Only while the job is preparing.}
         result: {$ref: '#/components/schemas/Restored'}
         reason: {type: string, enum: [interrupted, canceled, superseded, refused, not_prepared, revoked], description: Why the job has failed.}
@@ -3072,28 +3074,28 @@ components:
       required: [id, percent]
       properties:
         id: {type: string}
-        percent: {type: integer, description: An estimate. It is 100 only if the node is ready.}
+        percent: {type: integer, format: int64, description: An estimate. It is 100 only if the node is ready.}
         problem: {type: string}
     Restored:
       type: object
       required: [index, backup, adopted, links, links_lost, keyspaces]
       properties:
-        index: {type: integer}
+        index: {type: integer, format: int64}
         backup: {$ref: '#/components/schemas/Backup'}
         adopted: {type: boolean, description: Whether the backup is from another cluster.}
-        links: {type: integer}
-        links_lost: {type: integer, description: The number of links that existed before and are not in the backup.}
+        links: {type: integer, format: int64}
+        links_lost: {type: integer, format: int64, description: The number of links that existed before and are not in the backup.}
         keyspaces: {type: array, items: RestoredKeyspace}
         warnings: {type: array, items: {type: string}}
     Backup:
       type: object
       required: [cluster_id, index, term, time]
-      properties: {cluster_id: {type: string}, index: {type: integer}, term: {type: integer}, time: {$ref: '#/components/schemas/Time'}}
+      properties: {cluster_id: {type: string}, index: {type: integer, format: int64}, term: {type: integer, format: int64}, time: {$ref: '#/components/schemas/Time'}}
     RestoredKeyspace:
       type: object
       description: '`burned` counts the positions that are used now but were not in the backup, and `left` those that remain, excluded or not. The key space itself has the counters.'
       required: [name, burned, high_water_mark, left]
-      properties: {name: {type: string}, length: {type: integer}, burned: {type: integer}, high_water_mark: {type: integer, description: New keys are generated from this position on.}, left: {type: integer}}
+      properties: {name: {type: string}, length: {type: integer, format: int64}, burned: {type: integer, format: int64}, high_water_mark: {type: integer, format: int64, description: New keys are generated from this position on.}, left: {type: integer, format: int64}}
 
     NewWebhook:
       type: object
@@ -3106,7 +3108,7 @@ components:
           description: 'A new webhook gets the first three by default. Notices of gaps, restores and recoveries are always sent.'}
         domain: &webhookDomain {type: string, description: 'Only links of this domain cause events. `*` means all, the default for a new webhook.'}
         visits_interval: &webhookInterval {$ref: '#/components/schemas/Duration', description: 'How often visit counts are sent, `10s` to `24h`. The default for a new webhook is `1m`.'}
-        batch_size: &webhookBatch {type: integer, minimum: 1, maximum: 1000,
+        batch_size: &webhookBatch {type: integer, format: int64, minimum: 1, maximum: 1000,
           description: 'The most events in one request. Above 1, the default for a new webhook, every request is a `webhook.batch`.'}
         headers: &webhookHeaders {type: object, maxProperties: 4, additionalProperties: {type: string},
           description: 'Sent with every request, such as `Authorization`. The values are never shown. A change replaces all headers, and must have this field if the webhook has headers and `url` gets another scheme, host or port.'}
@@ -3141,20 +3143,20 @@ components:
         events: {type: array, items: {type: string}}
         domain: {type: string, description: Absent if the webhook is for all domains.}
         visits_interval: {$ref: '#/components/schemas/Duration'}
-        batch_size: {type: integer}
+        batch_size: {type: integer, format: int64}
         header_names: {type: array, items: {type: string}}
         created_at: {$ref: '#/components/schemas/Time'}
         secret: {type: string, description: Only in the response to a request that sets it.}
         old_secret_until: {$ref: '#/components/schemas/Time', description: The end of the overlap of the last rotation.}
         state: {type: string, enum: [active, failing, paused]}
         paused_by: {type: string, enum: [admin, receiver, recovery], description: A receiver pauses its webhook with the status 410.}
-        backlog: {type: integer, description: Events that await delivery.}
+        backlog: {type: integer, format: int64, description: Events that await delivery.}
         backlog_since: {$ref: '#/components/schemas/Time', description: The time of the oldest one.}
         backlog_full: {type: boolean, description: 'The backlog has reached 1,000,000 events or 256 MiB, and new events are dropped.'}
-        delivered: {type: integer, description: Events that the receiver has accepted.}
+        delivered: {type: integer, format: int64, description: Events that the receiver has accepted.}
         last_delivery_at: {$ref: '#/components/schemas/Time'}
-        dropped: {type: integer, description: 'Events that did not fit into the backlog, were too large for the receiver, or were discarded.'}
-        failures: {type: integer, description: Failed requests since the last delivery or change.}
+        dropped: {type: integer, format: int64, description: 'Events that did not fit into the backlog, were too large for the receiver, or were discarded.'}
+        failures: {type: integer, format: int64, description: Failed requests since the last delivery or change.}
         retry_at: {$ref: '#/components/schemas/Time'}
         last_error: {type: string, description: It stays after later deliveries.}
         last_error_at: {$ref: '#/components/schemas/Time'}
@@ -3164,9 +3166,9 @@ components:
       required: [delivered, duration_ms, node]
       properties:
         delivered: {type: boolean}
-        status: {type: integer, description: Absent if the receiver did not answer.}
+        status: {type: integer, format: int64, description: Absent if the receiver did not answer.}
         error: {type: string}
-        duration_ms: {type: integer}
+        duration_ms: {type: integer, format: int64}
         node: {type: string, description: The node that sent the event.}
     WebhookEvent:
       type: object
@@ -3201,7 +3203,7 @@ components:
         keyspace: &tokenKeyspace {type: string, description: 'The only key space that the token can use. It needs the role `read` or `keys`, and cannot use links.'}
         checkout: &tokenCheckout {type: boolean, description: 'Whether the token can only verify, redeem and undo. It needs `keyspace` and the role `keys`.'}
         domain: &tokenDomain {type: string, description: 'The only domain that the token can use, possibly `default`. Not with the role `admin`.'}
-        max_links: {type: integer, minimum: 0, description: 'The token creates no link if its owner already has this many. 0, the default, means no limit.'}
+        max_links: {type: integer, format: int64, minimum: 0, description: 'The token creates no link if its owner already has this many. 0, the default, means no limit.'}
     Token:
       type: object
       required: [id, role, created_at]
@@ -3213,7 +3215,7 @@ components:
         person: &person {type: string, description: 'Only for a session: the display name of the person who has signed in.'}
         created_at: {$ref: '#/components/schemas/Time'}
         expires_at: {$ref: '#/components/schemas/Time'}
-        max_links: {type: integer}
+        max_links: {type: integer, format: int64}
         domain: *tokenDomain
         keyspace: *tokenKeyspace
         checkout: *tokenCheckout
