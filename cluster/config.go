@@ -276,7 +276,7 @@ func (c Config) checkInitialCluster(faults *faultList) {
 
 // checkKeys checks the first key space and the size of its buffer.
 func (c Config) checkKeys(faults *faultList) {
-	if err := c.Keyspace.Validate(); err != nil {
+	if err := c.Keyspace.ValidateShort(); err != nil {
 		*faults = append(*faults, err)
 	}
 	if c.BufferMin < 1 || c.BufferMax < c.BufferMin {

@@ -80,7 +80,7 @@ func (m *Machine) GrantSpace(name string, space uint32) (perm *keyspace.Permutat
 
 // Locate returns the position of a key, and the length to which it belongs. space identifies
 // the length like the Space field of a grant. ok is false if the string is not a key of the key
-// space.
+// space, or is unnumbered.
 func (m *Machine) Locate(name, key string) (perm *keyspace.Permutation, space uint32, pos uint64, ok bool, err error) {
 	lengths, err := m.publishedLengths(name)
 	if err != nil {
@@ -176,6 +176,9 @@ type KeyState struct {
 	Row      *pb.Used
 	Link     bool // there is a link with this key
 	Excluded bool
+
+	// Unnumbered is set for a key of a long form that has no position, and so is never issued.
+	Unnumbered bool
 }
 
 // Key returns the state of a key, or ErrNotInKeyspace if the string is not a key of the key
@@ -187,33 +190,46 @@ func (m *Machine) Key(space, key string) (KeyState, error) {
 	}
 
 	s, meant := spacerow.Locate(lengths, key)
-	pos, ok := s.Perm.Position(meant)
-	canonical, _ := s.Perm.Canonical(meant)
+	canonical, ok := s.Perm.Canonical(meant)
 	if !ok {
 		return KeyState{}, fmt.Errorf("%w: %s: %s", ErrNotInKeyspace, key, s.Perm.Fault(meant))
 	}
 
-	state := KeyState{Keyspace: cmp.Or(space, DefaultKeyspace), Key: canonical, Position: pos}
+	pos, hasPosition := s.Perm.Position(canonical)
+	state := KeyState{
+		Keyspace:   cmp.Or(space, DefaultKeyspace),
+		Key:        canonical,
+		Position:   pos,
+		Unnumbered: !hasPosition,
+	}
+
 	view, err := m.db.View() // a consistent view, because the key may be moving between tables
 	if err != nil {
 		return KeyState{}, err
 	}
 	defer view.Close()
 
-	if state.Row, state.Unused, err = keytable.Lookup(view, s.ID, pos); err != nil {
-		return KeyState{}, err
-	}
-
 	rows := view.Cursor()
 	defer rows.Close()
 
-	nth := s.Perm.Space().Length - lengths[0].Perm.Space().Length
-	state.Excluded = keytable.IsExcluded(rows, lengths[0].ID, nth, pos)
+	if hasPosition {
+		if state.Row, state.Unused, err = keytable.Lookup(view, s.ID, pos); err != nil {
+			return KeyState{}, err
+		}
+
+		nth := s.Perm.Space().Length - lengths[0].Perm.Space().Length
+		state.Excluded = keytable.IsExcluded(rows, lengths[0].ID, nth, pos)
+	}
 	if s.Standalone {
 		return state, rows.Err()
 	}
 
-	state.Link, err = keytable.HasLink(rows, s.ID, canonical, state.Row, m.DomainSet().Names())
+	used := state.Row
+	if state.Unnumbered {
+		// The key may be an alias in any domain, although no row says so.
+		used = &pb.Used{Purpose: pb.Purpose_ALIAS}
+	}
+	state.Link, err = keytable.HasLink(rows, s.ID, canonical, used, m.DomainSet().Names())
 	return state, err
 }
 

@@ -223,6 +223,8 @@ func keyspacesNeed(rows []*pb.Keyspace) uint32 {
 
 func keyspaceNeeds(row *pb.Keyspace) uint32 {
 	switch {
+	case row != nil && SpaceOf(row).IsLong():
+		return cmdset.LongForms
 	case row.GetNoLeadingZero():
 		return cmdset.NoLeadingZero
 	case row.GetRetired():

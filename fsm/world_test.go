@@ -31,6 +31,7 @@ type world struct {
 	grown       bool     // key spaces are used up and grow
 	issuing     bool     // most commands generate keys or lease them, and a recovery has no floor
 	linking     bool     // the newest version is used from the start, and most commands are about few keys
+	long        bool     // half of the commands are about long forms, whose burns are slow in the model
 	thorough    bool     // commands also have the fields that seldom matter, see withRareFields
 	replicated  bool     // replicas apply the log too, and need the state after each entry
 	recovery    int      // number of entries until the cluster is recovered; 0 if it is not
@@ -175,6 +176,9 @@ func (w *world) command() *pb.Command {
 	}
 	if w.model.State.Version >= 14 && w.chance(16, "of retirement") {
 		draw = w.retirementCommand
+	}
+	if w.long && w.chance(2, "of long forms") {
+		draw = w.longFormCommand
 	}
 	if w.thorough && w.chance(6, "rare") {
 		draw = w.rareCommand

@@ -174,6 +174,7 @@ func keyRows(t *display.Table, state client.KeyState) {
 	t.Row("purpose", state.Purpose)
 	t.Row("link", state.Link)
 	t.RowIf(state.Excluded, "excluded", "yes: kgs does not issue it")
+	t.RowIf(state.Unnumbered, "unnumbered", "yes: kgs never issues it, because a long form uses only some of its strings")
 	if l := state.Lease; l != nil {
 		t.Row("lease", fmt.Sprintf("%s of %s, term %d, index %d, %s", l.ID, l.Node, l.Term, l.Index, display.Time(l.Time)))
 	}

@@ -49,6 +49,17 @@
 // The secret and the order of the characters in the alphabet define the permutation. Neither
 // may change once a key has been issued.
 //
+// # Long forms
+//
+// A space with 2^63 strings or more, such as 16 characters of base 32, is a long form. FF1 permutes
+// all its strings, but only the first 9 * 10^15 plaintexts are positions. Their keys are scattered
+// over the whole form, so a guess is as hard as the length suggests ([Space.Combinations]).
+//
+// The other strings are unnumbered ([Permutation.IsUnnumbered]): they are well-formed, but have no
+// position. They are never issued, so an alias or an exclusion needs no row to protect one. Whoever
+// presents one must get the same answer as for any key that was not issued. Calling it malformed
+// would tell a guesser which strings have positions.
+//
 // # Tables are runs
 //
 // Positions are generated, leased and returned in bulk, so each row of the key tables holds a
@@ -84,7 +95,7 @@
 //
 // # Design decisions
 //
-// One implementation of FF1 serves every valid Space. A Space has fewer than 2^63 keys, so each
+// One implementation of FF1 serves every valid Space. A Space has at most 2^112 strings, so each
 // half of the Feistel network fits in a machine word, its round input in one AES block, and its
 // round output in two words. The tests contain the general FF1 (any radix, tweak and length,
 // with math/big). It is checked against NIST's nine published samples, and this implementation

@@ -16,11 +16,10 @@ const rounds = 10
 // floor(length/2) and v = length-u. Step numbers refer to NIST SP 800-38G, algorithms 7
 // (encrypt) and 8 (decrypt).
 //
-// Because radix <= 2^6 and radix^length < 2^63, a half is below 2^((63+6)/2). So it has at most
-// 35 bits, and b, its length in bytes, is at most 5. Therefore Q (step 6i) is one AES block,
-// and PRF(P || Q), a CBC-MAC (algorithm 6), is AES(AES(P) xor Q). AES(P) does not depend on the
-// position and is computed once. S (step 6iii) is the start of that single block, because d is
-// at most 12.
+// A half is below maxHalf, so b, its length in bytes, is at most 7. Together with the number of the
+// round, it fits in one word. Therefore Q (step 6i) is one AES block, and PRF(P || Q), a CBC-MAC
+// (algorithm 6), is AES(AES(P) xor Q). AES(P) does not depend on the position and is computed
+// once. S (step 6iii) is the start of that single block, because d is at most 12.
 type feistel struct {
 	aes cipher.Block
 

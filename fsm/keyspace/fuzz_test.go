@@ -32,7 +32,7 @@ func FuzzPermutation(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, radix, length uint8, order uint64, secret []byte, pos, cipher uint64) {
 		r := minRadix + int(radix-minRadix)%(len(urlSafe)-minRadix+1)
-		shortest, longest := lengthsFor(uint64(r))
+		shortest, longest := shortLengths(uint64(r))
 		n := min(max(int(length), shortest), longest)
 		key := make([]byte, CipherKeySize)
 		copy(key, secret)
@@ -67,7 +67,7 @@ func FuzzPermutation(f *testing.F) {
 }
 
 // A space is valid if and only if the standard and the URL syntax allow it; otherwise there is an error.
-// Any string is either a key of a valid space, with one position, or not a key.
+// Any string is either a key of a valid space, with one position or unnumbered, or not a key.
 func FuzzSpace(f *testing.F) {
 	f.Add(Base62, 6, "aB3xZ9")
 	f.Add("0123456789", 6, "12345\xff")
@@ -86,7 +86,7 @@ func FuzzSpace(f *testing.F) {
 			return
 		}
 		pos, ok := p.Position(key)
-		if ok != contains || ok && (pos >= p.Size() || string(p.AppendKey(nil, pos)) != key) {
+		if (ok != p.IsUnnumbered(key)) != contains || ok && (pos >= p.Size() || string(p.AppendKey(nil, pos)) != key) {
 			t.Fatalf("%q: Position = %d, %t and Contains = %t; want them to agree, and the key at that position", key, pos, ok, contains)
 		}
 	})
@@ -103,7 +103,8 @@ func validSpace(s Space) bool {
 		return false
 	}
 	size := new(big.Int).Exp(big.NewInt(int64(len(s.Alphabet))), big.NewInt(int64(s.Length)), nil)
-	return len(s.Alphabet) >= 2 && size.Cmp(big.NewInt(1_000_000)) >= 0 && size.BitLen() <= 63
+	half := new(big.Int).Exp(big.NewInt(int64(len(s.Alphabet))), big.NewInt(int64(s.Length+1)/2), nil)
+	return len(s.Alphabet) >= 2 && size.Cmp(big.NewInt(1_000_000)) >= 0 && half.Cmp(big.NewInt(1<<56)) <= 0
 }
 
 // After any operations on unused_keys and used_keys, the tables have the same content as two plain maps, in

@@ -41,7 +41,7 @@ func TestKeysWithoutLeadingZeroEqualReference(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		// With few characters, most walks are long.
 		radix := rapid.SampledFrom([]int{2, 3, 10, 32, 52, 62}).Draw(t, "radix")
-		shortest, longest := lengthsFor(uint64(radix))
+		shortest, longest := shortLengths(uint64(radix))
 		s := Space{
 			Alphabet:      Base62[:radix],
 			Length:        rapid.IntRange(shortest, longest).Draw(t, "length"),

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/bits"
 	"slices"
 	"strings"
 )
@@ -79,7 +80,7 @@ func NewPermutation(s Space, key []byte) (*Permutation, error) {
 	return p, nil
 }
 
-// Size returns the number of positions, which is also the number of keys.
+// Size returns the number of positions, which is also the number of keys that can be issued.
 func (p *Permutation) Size() uint64 { return p.size }
 
 // Space returns the space of the permutation.
@@ -157,14 +158,31 @@ func (p *Permutation) walkPastZeros(a, b uint64) (uint64, uint64) {
 }
 
 // Position returns the position of key; it is the inverse of AppendKey. In a case-insensitive
-// space it accepts letters of either case. ok is false if key is not in the space. It does not
-// allocate.
+// space it accepts letters of either case. ok is false if key is not in the space, or is
+// unnumbered. Either way, AppendKey never returns it. Position does not allocate.
 func (p *Permutation) Position(key string) (pos uint64, ok bool) {
 	a, b, ok := p.halves(key)
 	if !ok {
 		return 0, false
 	}
+	return p.positionOf(a, b)
+}
 
+// IsUnnumbered reports whether key is well-formed, but has no position and so is never issued. That
+// is true of most strings of a long form, and of none of another form. Canonical and Fault accept
+// such a key like any other.
+func (p *Permutation) IsUnnumbered(key string) bool {
+	a, b, ok := p.halves(key)
+	if !ok {
+		return false
+	}
+
+	_, hasPosition := p.positionOf(a, b)
+	return !hasPosition
+}
+
+// positionOf decrypts the halves of a key. ok is false if the key is unnumbered.
+func (p *Permutation) positionOf(a, b uint64) (pos uint64, ok bool) {
 	work := scratchPool.Get().(*scratch)
 	a, b = p.feistel.decrypt(work, a, b)
 	for a < p.lowestA {
@@ -173,7 +191,13 @@ func (p *Permutation) Position(key string) (pos uint64, ok bool) {
 	}
 	scratchPool.Put(work)
 
-	return (a-p.lowestA)*p.feistel.sizeB + b, true
+	// The plaintext of a long form has up to 112 bits.
+	high, low := bits.Mul64(a-p.lowestA, p.feistel.sizeB)
+	pos, carry := bits.Add64(low, b, 0)
+	if high != 0 || carry != 0 || pos >= p.size {
+		return 0, false
+	}
+	return pos, true
 }
 
 // Canonical returns key as AppendKey spells it. The two differ only in a case-insensitive

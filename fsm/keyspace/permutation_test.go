@@ -30,7 +30,7 @@ func anySpace() *rapid.Generator[Space] {
 	random := rapid.Custom(func(t *rapid.T) Space {
 		shuffled := rapid.Permutation([]byte(urlSafe)).Draw(t, "alphabet")
 		radix := rapid.IntRange(minRadix, len(urlSafe)).Draw(t, "radix")
-		shortest, longest := lengthsFor(uint64(radix))
+		shortest, longest := shortLengths(uint64(radix))
 		return Space{Alphabet: string(shuffled[:radix]), Length: rapid.IntRange(shortest, longest).Draw(t, "length")}
 	})
 	return rapid.OneOf(random, rapid.SampledFrom(wideSpaces), rapid.SampledFrom(edgeSpaces))

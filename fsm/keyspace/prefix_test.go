@@ -261,7 +261,7 @@ func TestSpellingsMeet(t *testing.T) {
 
 func TestNamedAlphabets(t *testing.T) {
 	for name, alphabet := range Alphabets {
-		shortest, _ := lengthsFor(uint64(len(alphabet)))
+		shortest, _ := shortLengths(uint64(len(alphabet)))
 		if err := (Space{Alphabet: alphabet, Length: shortest, Check: true}).Validate(); err != nil {
 			t.Errorf("%s with a check character: Validate = %v, want nil", name, err)
 		}

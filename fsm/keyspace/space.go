@@ -13,8 +13,6 @@ const (
 	minRadix  = 2
 	maxRadix  = 64
 	maxLength = 64
-	minSize   = 1_000_000 // SP 800-38G Revision 1: radix^minlen >= 1,000,000
-	sizeLimit = 1 << 63   // keeps positions, and sums of two halves, below 2^64
 )
 
 // ErrInvalidSpace is wrapped by every error of [Space.Validate].
@@ -34,7 +32,7 @@ type Space struct {
 	CaseInsensitive bool
 
 	// NoLeadingZero leaves out the keys whose first variable character is 0, so that keys of digits
-	// survive in an integer column. Alphabet must begin with 0.
+	// keep their length as numbers. Alphabet must begin with 0.
 	NoLeadingZero bool
 }
 
@@ -112,7 +110,12 @@ func (s Space) Meets(other Space) bool {
 // Validate reports all faults of s in one error, which wraps [ErrInvalidSpace]. The methods of
 // an invalid Space do not panic, but their results have no meaning. Do not change the texts of the
 // errors: they become part of replicated results, which must be equal on all nodes.
-func (s Space) Validate() error {
+func (s Space) Validate() error { return s.validate(true) }
+
+// ValidateShort is Validate for a space that must not be a long form.
+func (s Space) ValidateShort() error { return s.validate(false) }
+
+func (s Space) validate(allowLong bool) error {
 	radix, faults := s.alphabetFaults()
 
 	lengthOK := s.Length >= 1 && s.Length <= maxLength
@@ -120,7 +123,7 @@ func (s Space) Validate() error {
 		faults = append(faults, fmt.Sprintf("length is %d: choose 1 to %d", s.Length, maxLength))
 	}
 	if radix >= minRadix && lengthOK {
-		faults = append(faults, sizeFaults(radix, s.Length)...)
+		faults = append(faults, sizeFaults(radix, s.Length, allowLong)...)
 	}
 
 	// Trim leaves something only if the prefix has a character that is not URL-safe.
@@ -186,49 +189,6 @@ func (s Space) alphabetFaults() (radix int, faults []string) {
 	return radix, faults
 }
 
-// sizeFaults returns a fault if radix^length is too few keys for FF1, or too many for a position.
-func sizeFaults(radix, length int) []string {
-	shortest, longest := lengthsFor(uint64(radix))
-	switch {
-	case length < shortest:
-		return []string{fmt.Sprintf("%d characters of an alphabet of %d give fewer than the %d keys that FF1 needs: "+
-			"raise the length to %d or enlarge the alphabet", length, radix, minSize, shortest)}
-	case length > longest:
-		return []string{fmt.Sprintf("%d characters of an alphabet of %d give 2^63 keys or more: "+
-			"lower the length to %d or less", length, radix, longest)}
-	}
-	return nil
-}
-
-// lengthsFor returns the minimum and maximum valid length for a radix.
-func lengthsFor(radix uint64) (shortest, longest int) {
-	for n := 1; ; n++ {
-		size := power(radix, n)
-		if size == 0 {
-			// There are too many keys of length n.
-			return shortest, n - 1
-		}
-		if size >= minSize && shortest == 0 {
-			shortest = n
-		}
-	}
-}
-
-// Size returns the number of keys: radix^length, less those that NoLeadingZero leaves out. It
-// returns 0 if there are no keys, or if radix^length is 2^63 or more; Validate rejects both.
-func (s Space) Size() uint64 {
-	if s.Alphabet == "" || s.Length < 1 {
-		return 0
-	}
-
-	radix := uint64(len(s.Alphabet))
-	all := power(radix, s.Length)
-	if s.NoLeadingZero {
-		return all - all/radix
-	}
-	return all
-}
-
 // Contains reports whether key has the length, the prefix and only characters of this space. It
 // does not check the check character.
 func (s Space) Contains(key string) bool {
@@ -241,16 +201,4 @@ func (s Space) Contains(key string) bool {
 		}
 	}
 	return true
-}
-
-// power returns radix^n, or 0 if that is 2^63 or more.
-func power(radix uint64, n int) uint64 {
-	result := uint64(1)
-	for range n {
-		if result > (sizeLimit-1)/radix {
-			return 0
-		}
-		result *= radix
-	}
-	return result
 }

@@ -19,10 +19,13 @@ func TestValidate(t *testing.T) {
 		{"2^20, just above a million", Space{Alphabet: "01", Length: 20}, nil},
 		{"2^19", Space{Alphabet: "01", Length: 19}, []string{"raise the length to 20"}},
 		{"2^62", Space{Alphabet: "01", Length: 62}, nil},
-		{"2^63", Space{Alphabet: "01", Length: 63}, []string{"lower the length to 62"}},
-		{"whole alphabet, 2^60", Space{Alphabet: urlSafe, Length: 10}, nil},
-		{"whole alphabet, 2^66", Space{Alphabet: urlSafe, Length: 11}, []string{"lower the length to 10"}},
-		{"longest length", Space{Alphabet: Base62, Length: 64}, []string{"lower the length to 10"}},
+		{"2^63", Space{Alphabet: "01", Length: 63}, nil},
+		{"32 digits", Space{Alphabet: digits, Length: 32}, nil},
+		{"33 digits", Space{Alphabet: digits, Length: 33}, []string{"lower the length to 32"}},
+		{"halves of exactly 2^56", Space{Alphabet: Alphabets["hex"], Length: 28}, nil},
+		{"crockford32", Space{Alphabet: Alphabets["crockford32"], Length: 23}, []string{"lower the length to 22"}},
+		{"base36", Space{Alphabet: Alphabets["base36"], Length: 21}, []string{"lower the length to 20"}},
+		{"longest length", Space{Alphabet: Base62, Length: 64}, []string{"lower the length to 18"}},
 		{"length 0", Space{Alphabet: Base62, Length: 0}, []string{"length is 0: choose 1 to 64"}},
 		{"length -1", Space{Alphabet: Base62, Length: -1}, []string{"length is -1"}},
 		{"length 65", Space{Alphabet: Base62, Length: 65}, []string{"length is 65"}},
@@ -66,7 +69,7 @@ func TestSize(t *testing.T) {
 		for length := 1; length <= maxLength; length++ {
 			want := new(big.Int).Exp(big.NewInt(int64(radix)), big.NewInt(int64(length)), nil)
 			if want.Cmp(limit) >= 0 {
-				want.SetUint64(0)
+				want.SetUint64(9e15)
 			}
 			if got := (Space{Alphabet: urlSafe[:radix], Length: length}).Size(); got != want.Uint64() {
 				t.Fatalf("%d^%d: %d, want %v", radix, length, got, want)

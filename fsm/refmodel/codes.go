@@ -146,7 +146,8 @@ func (s *Space) meant(text string) string {
 	if pos, ok := s.Perm.Position(text); ok {
 		return string(s.Perm.AppendKey(nil, pos))
 	}
-	return ""
+	unnumbered, _ := s.Perm.Canonical(text)
+	return unnumbered
 }
 
 // Standing returns how many redemptions of a code were not undone.

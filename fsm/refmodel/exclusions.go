@@ -79,7 +79,7 @@ func (m *Model) excludeKeys(op *pb.ExcludeKeys) *pb.Result {
 			if len(report.FirstInvalid) < maxInvalid {
 				report.FirstInvalid = append(report.FirstInvalid, uint32(i))
 			}
-		case seen[key]:
+		case seen[key], s.Perm.IsUnnumbered(key):
 			report.Known++
 		case m.since(14) && m.isUnrevokedCode(s, key):
 			m.excludeCode(op, s, key, uint32(i), report)

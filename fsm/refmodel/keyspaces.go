@@ -138,6 +138,9 @@ func (m *Model) newKeyspaceRow(given *pb.Keyspace) *pb.Keyspace {
 	if described(row).Validate() != nil || err != nil {
 		return nil
 	}
+	if described(row).IsLong() && !m.since(15) {
+		return nil
+	}
 	row.Blocklist = words
 	return row
 }
@@ -243,7 +246,7 @@ func nextOf(s *Space, all []*Space) (*Space, pb.Code) {
 	copySettings(row, s.Row)
 
 	perm, err := keyspace.NewPermutation(described(row), row.PermutationKey)
-	if err != nil {
+	if err != nil || described(row).IsLong() {
 		return nil, pb.Code_INVALID_KEYSPACE
 	}
 
@@ -290,11 +293,14 @@ func (m *Model) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 	return &pb.Result{Keyspace: m.told(s.Row)}
 }
 
+// isWellFormed reports whether a text has the form of a key. In a long form, it may have no position.
+func (s *Space) isWellFormed(text string) bool { return s.Perm.Fault(text) == "" }
+
 // folded returns the canonical form of a key or a link's ID, under which links are stored.
 func (m *Model) folded(id string) string {
 	domain, key := splitID(id)
 	for _, s := range m.Spaces {
-		if _, ok := s.Perm.Position(key); ok && s.Row.CaseInsensitive && s.hasLinks() {
+		if s.isWellFormed(key) && s.Row.CaseInsensitive && s.hasLinks() {
 			if strings.ToLower(s.Row.Prefix+s.Row.Alphabet) == s.Row.Prefix+s.Row.Alphabet {
 				return linkID(domain, strings.ToLower(key))
 			}

@@ -105,8 +105,7 @@ func (m *Model) useAlias(key string) {
 // isCaseInsensitive reports whether a key belongs to a key space for links that ignores case.
 func (m *Model) isCaseInsensitive(key string) bool {
 	return slices.ContainsFunc(m.Spaces, func(s *Space) bool {
-		_, ok := s.Perm.Position(key)
-		return ok && s.hasLinks() && s.Row.CaseInsensitive
+		return s.isWellFormed(key) && s.hasLinks() && s.Row.CaseInsensitive
 	})
 }
 
@@ -319,9 +318,9 @@ func (m *Model) checkTaken(op *pb.CreateLink) pb.Code {
 
 	pos, ok := s.Perm.Position(key)
 	switch {
-	case !ok:
+	case !s.isWellFormed(key):
 		return pb.Code_NOT_IN_KEYSPACE
-	case s.taken(pos) == nil || s.taken(pos).Purpose != pb.Purpose_LEASE || m.isWithheld(s, pos):
+	case !ok || s.taken(pos) == nil || s.taken(pos).Purpose != pb.Purpose_LEASE || m.isWithheld(s, pos):
 		return pb.Code_KEY_NOT_TAKEN
 	}
 

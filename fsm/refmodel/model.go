@@ -253,7 +253,7 @@ func (m *Model) initCluster(op *pb.InitCluster) *pb.Result {
 	names := map[string]bool{}
 	for i, row := range op.Keyspaces {
 		perm, err := keyspace.NewPermutation(described(row), row.PermutationKey)
-		if err != nil || names[row.Name] {
+		if err != nil || described(row).IsLong() || names[row.Name] {
 			return code(pb.Code_INVALID)
 		}
 

@@ -89,7 +89,10 @@ func (s *Space) burnNext(mark uint64, g margin) {
 	if size := s.Perm.Size(); mark >= size {
 		longer := described(s.Row)
 		longer.Length++
-		s.Row.NextBurned = max(s.Row.NextBurned+g.of(longer.Size()), mark-size)
+		if !longer.IsLong() {
+			s.Row.NextBurned += g.of(longer.Size())
+		}
+		s.Row.NextBurned = max(s.Row.NextBurned, mark-size)
 	}
 }
 

@@ -18,7 +18,7 @@ const maxInvalidExamples = 10
 type Exclusion struct {
 	Keyspace string `json:"keyspace"`
 	New      int    `json:"new"`
-	Known    int    `json:"known"`   // excluded before, named twice, in use as an alias, or left alone
+	Known    int    `json:"known"`   // excluded before, named twice, in use as an alias, unnumbered, or left alone
 	Invalid  int    `json:"invalid"` // texts that cannot be keys of the key space
 
 	// InvalidExamples describes the first ten invalid texts.

@@ -49,13 +49,17 @@ var laterFields = map[string]string{
 	"revoke_issued":   "This node can neither preview an exclusion nor leave issued codes alone",
 }
 
-// explainOldNode turns the refusal of a node that is too old to know a field into the one that
-// the upgraded nodes of its cluster give.
+// explainOldNode turns the refusal of a node that is too old to know a field or a form into the
+// one that the upgraded nodes of its cluster give.
 func (e *Error) explainOldNode() {
 	for field, title := range laterFields {
 		if e.Status == http.StatusBadRequest && strings.Contains(e.Detail, `unknown field "`+field+`"`) {
 			e.needUpgrade(title)
 		}
+	}
+
+	if e.Code == CodeInvalidKeyspace && strings.Contains(e.Detail, "give 2^63 keys or more") {
+		e.needUpgrade("This node cannot create key spaces with such long keys")
 	}
 }
 

@@ -76,6 +76,10 @@ type KeyState struct {
 	Lease    *Lease `json:"lease"`              // for used keys
 	Link     bool   `json:"link"`               // whether the key has a link now
 	Excluded bool   `json:"excluded,omitempty"` // see Client.Exclude
+
+	// Unnumbered is set for a key that stays ungenerated for ever. A long form has far more
+	// well-formed strings than the Size that it issues, and this is one of the others.
+	Unnumbered bool `json:"unnumbered,omitempty"`
 }
 
 // Lease is the lease that moved keys to used_keys.

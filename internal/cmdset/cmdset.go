@@ -168,5 +168,10 @@ const (
 	Retirement    = 14 // retired key spaces; a new link that lacks its generated key is retried with one
 )
 
+// The changes of version 15 to key spaces.
+const (
+	LongForms = 15 // key spaces with 2^63 strings or more
+)
+
 // Of returns the version that a cluster uses.
 func Of(state *pb.ClusterState) uint32 { return max(state.Version, First) }

@@ -2262,7 +2262,7 @@ components:
       properties:
         keyspace: {type: string}
         new: {type: integer, format: int64}
-        known: {type: integer, format: int64, description: 'Keys that were excluded before, are named twice, are in use as aliases, or are left alone.'}
+        known: {type: integer, format: int64, description: 'Keys that were excluded before, are named twice, are in use as aliases, or are left alone. In a long form, also the `unnumbered` keys, which are never issued anyway.'}
         invalid: {type: integer, format: int64, description: Texts that cannot be keys of the key space.}
         invalid_examples: {type: array, items: InvalidKey, description: The first ten invalid texts.}
         maybe_issued: {type: array, items: {type: string}, description: 'The keys that kgs may have issued before they were excluded. A pool or a cut-off former leader that holds one can still hand it out. A repeated request lists them again.'}
@@ -2286,6 +2286,7 @@ components:
         lease: {$ref: '#/components/schemas/Lease'}
         link: {type: boolean, description: Whether the key has a link.}
         excluded: {type: boolean, description: Whether an admin has excluded the key.}
+        unnumbered: {type: boolean, description: 'Whether the key stays `ungenerated` for ever. That is true of most strings of a long form, which has far more than its `size`. Excluding such a key stores nothing.'}
     Purpose: {type: string, enum: [lease, alias, blocked, returned], description: Why a key is used.}
     Lease:
       type: object
@@ -2873,12 +2874,12 @@ components:
       properties:
         name: {type: string}
         alphabet: {type: string, description: 'base62, base58, base36, crockford32, hex, digits, lowercase, uppercase, or characters and ranges such as `A-Z2-7`. Characters that look like a name or a range need the prefix `chars:`.'}
-        length: {type: integer, format: int64, description: The length without prefix and check character. Complete keys have 3 to 64 characters.}
+        length: {type: integer, format: int64, description: 'The length without prefix and check character: up to 32 for digits, 22 for crockford32, 20 for base36 and 18 for base62. Complete keys have 3 to 64 characters. A form with 2^63 strings or more is a long form: it has a `size` of 9 * 10^15, and does not grow.'}
         prefix: {type: string}
-        check: {type: boolean, description: 'Whether keys end with a check character that detects typing errors (Luhn mod N).'}
+        check: {type: boolean, description: 'Whether keys end with a check character that detects typing errors (Luhn mod N). It does not cover the prefix.'}
         case_insensitive: {type: boolean, description: 'Whether keys work in upper and lower case. The letters of alphabet and prefix must then have one case, as in crockford32.'}
-        no_leading_zero: &noLeadingZero {type: boolean, description: 'Whether keys with 0 as their first character after the prefix are left out, so that keys of digits fit an integer column. The alphabet must start with 0.'}
-        blocklist: {type: array, items: {type: string}, maxItems: 10000, description: 'Words that keys must not contain. Words that no key can contain, and those of fewer than 3 characters, are skipped. At most 1,000 may remain.'}
+        no_leading_zero: &noLeadingZero {type: boolean, description: 'Whether keys with 0 as their first character after the prefix are left out, so that keys of digits keep their length as numbers. With the check digit, a 32-bit integer holds 9 digits, JavaScript 15, and a 64-bit integer 18. The alphabet must start with 0.'}
+        blocklist: {type: array, items: {type: string}, maxItems: 10000, description: 'Words that keys must not contain. If the alphabet lacks O, I or L, 0 and 1 stand for them. Words that no key can contain, and those of fewer than 3 characters, are skipped. At most 1,000 may remain.'}
         grow: {type: boolean, description: 'Whether keys get one character longer when all are used. The default is true for the key space `default` and false for others.'}
         require_receipt: &requireReceipt {type: boolean, description: 'Whether each request that creates a link with a taken `key` needs the `receipt` that came with the key.'}
         restricted: &restricted {type: boolean, description: 'Whether only admins, and tokens that are limited to the key space, can use it. Others still see its definition and totals.'}

@@ -4,7 +4,7 @@ import type { CodeCounts } from "./codes.js";
 /**
  * A key space and its counters. `issued`, `left`, `returned`, `lost`, `burned`, `excluded`, `blocked` and `aliases` add up to `size`.
  * If a node is too old to send `issued` and `left`, the client derives them, and all of `issued` is uncertain.
- * Numbers above 2^53 are rounded.
+ * Numbers above 2^53 are rounded. Those of a long form, which has 2^63 strings or more, stay below that.
  */
 export interface Keyspace {
   name: string;
@@ -93,6 +93,8 @@ export interface KeyState {
   lease?: Lease;
   /** See `exclude`. */
   excluded?: boolean;
+  /** Whether it is one of the many strings of a long form that are never issued. */
+  unnumbered?: boolean;
 }
 
 /** The lease that has made a key used. */

@@ -92,6 +92,9 @@ func (c *checker) keyspace(key, value []byte) error {
 		return err
 	}
 
+	if err := spacerow.Validate(row, c.header.Version); err != nil {
+		return fmt.Errorf("key space %q: %w", row.Name, err)
+	}
 	perm, err := spacerow.Permutation(row)
 	if err != nil {
 		return err
@@ -115,9 +118,9 @@ func (c *checker) keyspace(key, value []byte) error {
 func (c *checker) follows(row *pb.Keyspace) bool {
 	for _, last := range slices.Backward(c.spaces) {
 		if last.row.Name == row.Name {
-			next := spacerow.Space(last.row)
-			next.Length++
-			return last.row.HighWaterMark == last.size &&
+			next, err := spacerow.Space(last.row).Grown()
+			return err == nil &&
+				last.row.HighWaterMark == last.size &&
 				spacerow.Space(row) == next &&
 				row.Redeemable == last.row.Redeemable &&
 				row.Standalone == last.row.Standalone &&

@@ -181,5 +181,9 @@ func SpillOver(row *pb.Keyspace, mark uint64, margin Margin) {
 
 	next := spacerow.Space(row)
 	next.Length++
-	row.NextBurned = max(row.NextBurned+margin.Of(next.Size()), mark-size)
+	// No key space grows into a long form, so no lost entry has issued keys of one.
+	if !next.IsLong() {
+		row.NextBurned += margin.Of(next.Size())
+	}
+	row.NextBurned = max(row.NextBurned, mark-size)
 }

@@ -173,7 +173,7 @@ func (r Reader) ValidShare() (float64, error) {
 
 	// A code can be both redeemed and revoked, so only the larger count is surely invalid.
 	valid := counts.GetIssued() - max(counts.GetRedeemed(), counts.GetRevoked())
-	return min(1, float64(valid)/float64(r.lengths[0].Perm.Size())), err
+	return min(1, float64(valid)/r.lengths[0].Perm.Space().Combinations()), err
 }
 
 // Query selects a page of a list.

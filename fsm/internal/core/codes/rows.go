@@ -126,18 +126,18 @@ func Check(key, value []byte) error {
 var errMalformed = errors.New("a malformed row")
 
 // locate returns the id and the canonical spelling of a code. It refuses a text that is no key of
-// these lengths, and a key with a blocked word, which is never issued. It does not look up whether
-// a take has the code. Its refusals do not quote the text, because codes are secrets and errors
-// end up in logs.
+// these lengths, and a key that is never issued: one that is unnumbered or has a blocked word. It
+// does not look up whether a take has the code. Its refusals do not quote the text, because codes
+// are secrets and errors end up in logs.
 func locate(lengths []spacerow.Length, text string) (_ codeID, code string, refused *pb.Result) {
 	length, meant := spacerow.Locate(lengths, text)
-	pos, ok := length.Perm.Position(meant)
+	code, ok := length.Perm.Canonical(meant)
 	if !ok {
 		return codeID{}, "", &pb.Result{Code: pb.Code_CODE_MISTYPED, Detail: length.Perm.Fault(meant)}
 	}
 
-	code, _ = length.Perm.Canonical(meant)
-	if length.Blocklist.Blocks([]byte(code)) {
+	pos, hasPosition := length.Perm.Position(code)
+	if !hasPosition || length.Blocklist.Blocks([]byte(code)) {
 		return codeID{}, code, &pb.Result{Code: pb.Code_CODE_NOT_ISSUED}
 	}
 	return codeID{space: lengths[0].ID, length: length.ID, pos: pos}, code, nil

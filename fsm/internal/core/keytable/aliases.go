@@ -49,6 +49,7 @@ func (t *Tables) claimAlias(domain, written, alias string) *pb.Result {
 		if !spacerow.HasLinks(length.row) {
 			continue
 		}
+		// An unnumbered key of a long form is a free alias too, because no lease can grant it.
 		pos, ok := length.perm.Position(alias)
 		if !ok {
 			continue

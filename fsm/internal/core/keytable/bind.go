@@ -96,6 +96,9 @@ func (t *Tables) bindTaken(op *pb.CreateLink, key string) *pb.Result {
 		return refused
 	}
 	pos, ok := length.perm.Position(key)
+	if !ok && length.perm.IsUnnumbered(key) {
+		return refusal.New(pb.Code_KEY_NOT_TAKEN, "%s", key)
+	}
 	if !ok {
 		return length.refuseForeignKey(pb.Code_NOT_IN_KEYSPACE, key)
 	}

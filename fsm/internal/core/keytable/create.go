@@ -196,7 +196,7 @@ func (t *Tables) newKeyspaceRow(given *pb.Keyspace) (*pb.Keyspace, *pb.Result) {
 	// Only Update retires a key space, because some must not be retired.
 	row.Retired = false
 
-	if err := spacerow.Space(row).Validate(); err != nil {
+	if err := spacerow.Validate(row, cmdset.Of(t.tx.State)); err != nil {
 		return nil, refusal.New(pb.Code_INVALID_KEYSPACE, "%v", err)
 	}
 
@@ -227,6 +227,10 @@ func (t *Tables) Init(rows []*pb.Keyspace) *pb.Result {
 			CreatedAt:      t.tx.State.Clock,
 		}
 
+		// A cluster starts with the first command set, which has no long forms.
+		if err := spacerow.Space(row).ValidateShort(); err != nil {
+			return refusal.New(pb.Code_INVALID, "key space %q: %v", row.Name, err)
+		}
 		length, err := t.newLengthState(row)
 		if err != nil {
 			return refusal.New(pb.Code_INVALID, "%v", err)

@@ -77,7 +77,7 @@ func (t *Tables) Exclude(op *pb.ExcludeKeys, unrevoked map[uint32]bool) *pb.Resu
 		}
 	}
 
-	// The other keys were excluded before, are named twice, are aliases, or are left alone.
+	// The other keys were excluded before, or are named twice, aliases, unnumbered or left alone.
 	report.Known = uint64(len(op.Keys)) - report.Invalid - report.Added
 	slices.Sort(report.MaybeIssued)
 	slices.Sort(report.LeftAlone)
@@ -106,6 +106,10 @@ func locateAll(lengths []spacerow.Length, keys []string, report *pb.Excluded) []
 		if pos, ok := length.Perm.Position(key); ok {
 			nth := length.Perm.Space().Length - shortest
 			places = append(places, keyPlace{index: uint32(i), nth: nth, pos: pos})
+			continue
+		}
+		if length.Perm.IsUnnumbered(key) {
+			// No lease can grant the key, so it needs no row.
 			continue
 		}
 

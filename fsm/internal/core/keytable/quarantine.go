@@ -108,13 +108,13 @@ func (l *lengthState) runsToReturn(positions []uint64) ([]keyspace.Run, *pb.Resu
 // positionToReturn returns the position of a key, or a refusal if the holder of the receipt
 // cannot return it. The key must still be in the receipt's lease, and must never have had a link.
 func (t *Tables) positionToReturn(length *lengthState, receipt receipts.Receipt, key string) (uint64, *pb.Result) {
-	pos, ok := length.perm.Position(key)
-	if !ok {
+	pos, hasPosition := length.perm.Position(key)
+	if !hasPosition && !length.perm.IsUnnumbered(key) {
 		return 0, length.refuseForeignKey(pb.Code_NOT_RETURNABLE, key)
 	}
 
 	lease, ok := receipts.LeaseOf(receipt, pos)
-	if !ok {
+	if !hasPosition || !ok {
 		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s is not of this receipt", key)
 	}
 

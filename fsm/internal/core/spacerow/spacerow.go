@@ -19,6 +19,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // Default is the key space of requests that do not name one.
@@ -34,6 +35,14 @@ func Space(row *pb.Keyspace) keyspace.Space {
 		CaseInsensitive: row.CaseInsensitive,
 		NoLeadingZero:   row.NoLeadingZero,
 	}
+}
+
+// Validate returns the faults of the row's format under a version of the command set.
+func Validate(row *pb.Keyspace, version uint32) error {
+	if version < cmdset.LongForms {
+		return Space(row).ValidateShort()
+	}
+	return Space(row).Validate()
 }
 
 // Permutation returns the permutation of the row's keys.
@@ -107,9 +116,8 @@ func RefuseGrowth(last *pb.Keyspace, all []*pb.Keyspace) *pb.Result {
 		return refusal.New(pb.Code_KEYSPACE_EXHAUSTED, "%q does not grow", last.Name)
 	}
 
-	next := Space(last)
-	next.Length++
-	if err := next.Validate(); err != nil {
+	next, err := Space(last).Grown()
+	if err != nil {
 		return refusal.New(pb.Code_INVALID_KEYSPACE, "%q cannot grow: %v", last.Name, err)
 	}
 
@@ -144,8 +152,8 @@ func FuturePermutations(last *pb.Keyspace) (perms []*keyspace.Permutation) {
 		form.Length++
 		secret = NextPermutationKey(secret)
 		perm, err := keyspace.NewPermutation(form, secret)
-		if err != nil {
-			// Longer keys would not be a valid key space.
+		if err != nil || form.IsLong() {
+			// The key space cannot grow to this length.
 			break
 		}
 		perms = append(perms, perm)

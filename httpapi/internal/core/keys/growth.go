@@ -36,9 +36,8 @@ func (h *Handler) growthNotes(ctx context.Context, created cluster.KeyspaceStats
 
 		// A third key space may be what blocks the growth, so check that the longer keys overlap
 		// those of the new one.
-		grown := formOf(space)
-		grown.Length++
-		if grown.Meets(formOf(created)) {
+		grown, err := formOf(space).Grown()
+		if err == nil && grown.Meets(formOf(created)) {
 			notes = append(notes, fmt.Sprintf(blockedGrowthNote, space.Name, grown.Length, created.Name))
 		}
 	}

@@ -47,6 +47,8 @@ type keyJSON struct {
 	Lease    *leaseJSON `json:"lease,omitempty"`
 	Link     bool       `json:"link"`
 	Excluded bool       `json:"excluded,omitempty"`
+
+	Unnumbered bool `json:"unnumbered,omitempty"`
 }
 
 // newKeyJSON converts the state of a key. askedSpace is the key space of the request, which applies
@@ -54,10 +56,11 @@ type keyJSON struct {
 // if it has one.
 func newKeyJSON(state fsm.KeyState, askedSpace string) keyJSON {
 	answer := keyJSON{
-		Key:      state.Key,
-		Keyspace: cmp.Or(state.Keyspace, askedSpace, fsm.DefaultKeyspace),
-		Link:     state.Link,
-		Excluded: state.Excluded,
+		Key:        state.Key,
+		Keyspace:   cmp.Or(state.Keyspace, askedSpace, fsm.DefaultKeyspace),
+		Link:       state.Link,
+		Excluded:   state.Excluded,
+		Unnumbered: state.Unnumbered,
 	}
 
 	switch {

@@ -90,6 +90,7 @@ class KeyState:
     purpose: str = ""  # why it is used, such as "lease" or "alias"
     lease: Lease | None = None
     excluded: bool = False  # see Client.exclude
+    unnumbered: bool = False  # whether it is one of the many strings of a long form that are never issued
 
 
 def _derive_counts(data: dict[str, Any]) -> dict[str, int]:

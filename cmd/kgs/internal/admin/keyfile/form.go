@@ -40,7 +40,7 @@ func FormOf(k client.Keyspace) Form {
 
 	if k.Grows || k.GrowthBlocked != "" {
 		longer := f.space
-		for longer.Length = k.Length + 1; longer.Validate() == nil; longer.Length++ {
+		for longer.Length = k.Length + 1; longer.ValidateShort() == nil; longer.Length++ {
 			f.longest = longer.Length
 		}
 	}
