@@ -38,7 +38,7 @@ func TestAlphabet(t *testing.T) {
 
 func TestBlocklistSkipsWords(t *testing.T) {
 	s := keyspace.Space{Alphabet: keyspace.Alphabets["hex"], Length: 8, Prefix: "Go-"}
-	words, note := parseBlocklist(s, false, []string{"two words", " BAD\r", "bad", "", "o-dead", "deadbeefcafe", "ab", "good", "fäde", strings.Repeat("a", 70)})
+	words, note := parseBlocklist(s, false, []string{"two words", " BAD\r", "bad", "", "o-dead", "deadbeefcafe", "ab", "good", "fäde", strings.Repeat("a", 70)}, withLookAlikes)
 	if want := []string{"bad", "deadbeefcafe", "o-dead"}; !slices.Equal(words, want) {
 		t.Errorf("got %q, want %q", words, want)
 	}
@@ -54,13 +54,36 @@ func TestBlocklistShortensLongLists(t *testing.T) {
 		list = append(list, fmt.Sprintf("w%04d", i), fmt.Sprintf("w%04ds", i), fmt.Sprintf("long%04d", i))
 	}
 
-	words, note := parseBlocklist(s, false, list)
+	words, note := parseBlocklist(s, false, list, withLookAlikes)
 	check.Equal(t, len(words), 600)
 	check.Contains(t, note, "600 words that other words", "600 words that keys can only")
 	_, err := keyspace.CleanBlocklist(s, words)
 	check.NoError(t, err)
 
 	// A key space that grows keeps the long words too.
-	words, _ = parseBlocklist(s, true, list)
+	words, _ = parseBlocklist(s, true, list, withLookAlikes)
 	check.Equal(t, len(words), 1200)
+}
+
+func TestBlockedWordsAreSpelledWithLookAlikes(t *testing.T) {
+	for _, c := range []struct{ alphabet, prefix, list, want string }{
+		{"crockford32", "", "Poo PIG hell sex bum", "he11 p00 p1g sex"},
+		{"hex", "", "boob pig", "b00b"},
+		{"base58", "", "poo pig hell", "hell pig poo"}, // it has each letter in one case
+		{"chars:0123456789HLP", "", "hill", "h1ll"},
+		{"A-HJ-NP-Z2-9", "", "poo pig hell", "hell"}, // it lacks the digits too
+		{"crockford32", "EXPO", "poo", "p00 po0"},
+		{"crockford32", "SAVE100-", "loo pig", "p1g"},
+	} {
+		alphabet, err := parseAlphabet(c.alphabet)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		space := keyspace.Space{Alphabet: alphabet, Length: 16, Prefix: c.prefix}
+		words, _ := parseBlocklist(space, false, strings.Fields(c.list), withLookAlikes)
+		if got := strings.Join(words, " "); got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
 }

@@ -15,11 +15,11 @@ const shortestWord = 3
 // whole list for one bad word. Published lists contain phrases, non-Latin words, and more words
 // than a key space can store. So parseBlocklist drops the words that the key space cannot use, and
 // describes them in note. space must be valid.
-func parseBlocklist(space keyspace.Space, grows bool, list []string) (words []string, note string) {
+func parseBlocklist(space keyspace.Space, grows bool, list []string, spell speller) (words []string, note string) {
 	// An admin can let any key space grow later, so start with all words that its longest possible
 	// keys could contain.
 	var skipped skippedWords
-	words, skipped.impossible, skipped.short = usableWords(fullyGrown(space), list)
+	words, skipped.impossible, skipped.short = usableWords(fullyGrown(space), list, spell)
 
 	// If the list is too long, first drop each word that contains another word of the list. The
 	// shorter word blocks those keys anyway.
@@ -43,20 +43,21 @@ func parseBlocklist(space keyspace.Space, grows bool, list []string) (words []st
 
 // usableWords returns the words of a list that can block keys: sorted, distinct and in lower
 // case. It also returns those that no key can contain, and those that are too short.
-func usableWords(space keyspace.Space, list []string) (usable, impossible, short []string) {
+func usableWords(space keyspace.Space, list []string, spell speller) (usable, impossible, short []string) {
 	for _, line := range list {
 		word := strings.TrimSpace(line)
 		if word == "" {
 			continue
 		}
 
+		spellings := spell(space, word)
 		switch {
-		case !canContain(space, word):
+		case len(spellings) == 0:
 			impossible = append(impossible, word)
 		case len(word) < shortestWord:
 			short = append(short, word)
 		default:
-			usable = append(usable, strings.ToLower(word))
+			usable = append(usable, spellings...)
 		}
 	}
 
@@ -64,12 +65,55 @@ func usableWords(space keyspace.Space, list []string) (usable, impossible, short
 	return slices.Compact(usable), impossible, short
 }
 
+// speller returns the spellings in which keys can contain a word, in lower case.
+type speller func(space keyspace.Space, word string) []string
+
+// asWritten is the speller that knows only the word itself.
+func asWritten(space keyspace.Space, word string) []string {
+	if !canContain(space, word) {
+		return nil
+	}
+	return []string{strings.ToLower(word)}
+}
+
+// lookAlikes has the digits that people read as letters. Alphabets leave out these letters for that
+// very reason.
+var lookAlikes = map[rune]rune{'o': '0', 'i': '1', 'l': '1'}
+
+// withLookAlikes is the speller that also writes a digit for a letter that the alphabet lacks.
+func withLookAlikes(space keyspace.Space, word string) []string {
+	if !consistsOf(word, keyChars) {
+		return nil
+	}
+
+	word = strings.ToLower(word)
+	prefix := strings.ToLower(space.Prefix)
+	alphabet := strings.ToLower(space.Alphabet)
+	withDigits := strings.Map(func(c rune) rune {
+		if digit, ok := lookAlikes[c]; ok && !strings.ContainsRune(alphabet, c) {
+			return digit
+		}
+		return c
+	}, word)
+
+	// The word may start in the prefix, which can have any letter.
+	spellings := asWritten(space, word)
+	for inPrefix := range min(len(prefix), len(word)) + 1 {
+		spelling := word[:inPrefix] + withDigits[inPrefix:]
+
+		// A prefix such as SAVE100 means a number, and blocking that would block all keys.
+		if canContain(space, spelling) && !strings.Contains(prefix, spelling) {
+			spellings = append(spellings, spelling)
+		}
+	}
+	return spellings
+}
+
 // fullyGrown returns the key space with the greatest length to which it can grow.
 func fullyGrown(space keyspace.Space) keyspace.Space {
 	for {
-		longer := space
-		longer.Length++
-		if longer.Validate() != nil {
+		longer, err := space.Grown()
+		if err != nil {
 			return space
 		}
 		space = longer

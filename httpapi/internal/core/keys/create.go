@@ -1,11 +1,8 @@
 package keys
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/labstack/echo/v4"
@@ -119,80 +116,4 @@ func decodeKeyspace(c echo.Context) (r cluster.KeyspaceRequest, dryRun bool, bod
 			"name %.80q: at most %d characters", r.Name, fsm.MaxKeyspaceName)
 	}
 	return r, dryRun, body, nil
-}
-
-// resolveKeyspace parses the alphabet and the blocklist of a request. note describes the words
-// that it has skipped.
-//
-// Earlier releases knew no ranges such as a-z, and skipped no words; see interpretLiterally. A
-// setup script that sends the same request after an upgrade must still succeed. So if the key space
-// exists as an earlier release would have created it, resolveKeyspace reads the request that way.
-func (h *Handler) resolveKeyspace(
-	ctx context.Context, raw cluster.KeyspaceRequest,
-) (_ cluster.KeyspaceRequest, note string, _ error) {
-	parsed, note, parseErr := interpret(raw)
-	literal, literalErr := interpretLiterally(raw)
-
-	readingsAgree := parseErr == nil && haveSameKeys(parsed, literal)
-	if literalErr == nil && !readingsAgree {
-		exists, err := h.matchesExisting(ctx, literal)
-		if err != nil {
-			return parsed, "", err
-		}
-		if exists {
-			return literal, "", nil
-		}
-	}
-
-	if parseErr != nil {
-		return parsed, "", problem.InvalidKeyspace.Errorf("%v", parseErr)
-	}
-	return parsed, note, nil
-}
-
-// haveSameKeys reports whether two requests agree on the form of the keys and on the blocklist.
-func haveSameKeys(a, b cluster.KeyspaceRequest) bool {
-	return a.Space == b.Space && slices.Equal(a.Blocklist, b.Blocklist)
-}
-
-// matchesExisting reports whether the key space r.Name exists, with the alphabet and the number of
-// blocked words that r asks for. It cannot compare the words, because the node only reports their
-// number.
-func (h *Handler) matchesExisting(ctx context.Context, r cluster.KeyspaceRequest) (bool, error) {
-	existing, err := h.Node.Keyspace(ctx, cluster.Linearizable, r.Name)
-	if errors.Is(err, fsm.ErrKeyspaceNotFound) {
-		return false, nil
-	}
-	if err != nil {
-		return false, err
-	}
-	return existing.Alphabet == r.Space.Alphabet && existing.Blocked == len(r.Blocklist), nil
-}
-
-// interpret expands the alphabet of a request, and drops the unusable words of its blocklist.
-// note describes those words.
-func interpret(r cluster.KeyspaceRequest) (_ cluster.KeyspaceRequest, note string, err error) {
-	r.Space.Alphabet, err = parseAlphabet(r.Space.Alphabet)
-	if err != nil {
-		return r, "", err
-	}
-	if err := r.Space.Validate(); err != nil {
-		return r, "", err
-	}
-
-	words, note := parseBlocklist(r.Space, strictjson.Value(r.Grow), r.Blocklist)
-	r.Blocklist, err = keyspace.CleanBlocklist(r.Space, words)
-	return r, note, err
-}
-
-// interpretLiterally reads a request as earlier releases did: an alphabet is a name or its exact
-// characters, and every word of the blocklist must be valid.
-func interpretLiterally(r cluster.KeyspaceRequest) (_ cluster.KeyspaceRequest, err error) {
-	r.Space.Alphabet = cmp.Or(keyspace.Alphabets[r.Space.Alphabet], r.Space.Alphabet)
-	if err := r.Space.Validate(); err != nil {
-		return r, err
-	}
-
-	r.Blocklist, err = keyspace.CleanBlocklist(r.Space, r.Blocklist)
-	return r, err
 }

@@ -1,0 +1,119 @@
+package keys
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+)
+
+// keptListNote is for a key space that an earlier release has created from the same words.
+const keptListNote = "the key space keeps the blocklist with which it was created, " +
+	"so its keys may contain words with 0 for O, or with 1 for I or L"
+
+// reading is one way to understand the alphabet and the blocklist of a request.
+type reading struct {
+	request cluster.KeyspaceRequest
+	note    string // describes the words that it has skipped
+	err     error
+}
+
+// resolveKeyspace parses the alphabet and the blocklist of a request. note describes the words
+// that it has skipped.
+//
+// Earlier releases blocked no look-alikes, and the first ones knew no ranges such as a-z. A setup
+// script that sends the same request after an upgrade must still succeed. So if the key space
+// exists as an earlier release would have created it, resolveKeyspace reads the request that way.
+func (h *Handler) resolveKeyspace(
+	ctx context.Context, raw cluster.KeyspaceRequest,
+) (_ cluster.KeyspaceRequest, note string, _ error) {
+	current := interpret(raw, withLookAlikes)
+	exact := interpret(raw, asWritten)
+	literal := interpretLiterally(raw)
+	if !exact.agreesWith(current) {
+		exact.note = keptListNote
+		literal.note = keptListNote
+	}
+
+	chosen, err := h.chooseReading(ctx, current, exact, literal)
+	if err != nil {
+		return raw, "", err
+	}
+	if chosen.err != nil {
+		return raw, "", problem.InvalidKeyspace.Errorf("%v", chosen.err)
+	}
+	return chosen.request, chosen.note, nil
+}
+
+// chooseReading returns the first reading that describes the existing key space, or else current.
+func (h *Handler) chooseReading(ctx context.Context, current reading, earlier ...reading) (reading, error) {
+	differs := func(r reading) bool { return r.err == nil && !r.agreesWith(current) }
+	if !slices.ContainsFunc(earlier, differs) {
+		return current, nil
+	}
+
+	existing, err := h.Node.Keyspace(ctx, cluster.Linearizable, current.request.Name)
+	if errors.Is(err, fsm.ErrKeyspaceNotFound) {
+		return current, nil
+	}
+	if err != nil {
+		return reading{}, err
+	}
+
+	for _, r := range slices.Insert(earlier, 0, current) {
+		if r.err == nil && r.request.Space.Alphabet == existing.Alphabet && h.hasBlocklist(existing, r.request.Blocklist) {
+			return r, nil
+		}
+	}
+	return current, nil
+}
+
+// hasBlocklist reports whether a key space blocks these words. A custom httpapi.Service may have no
+// state machine, and then tells only their number.
+func (h *Handler) hasBlocklist(existing cluster.KeyspaceStats, words []string) bool {
+	if machine := h.Node.Machine(); machine != nil {
+		if row, err := machine.Keyspace(existing.Name); err == nil {
+			return slices.Equal(row.Blocklist, words)
+		}
+	}
+	return existing.Blocked == len(words)
+}
+
+// agreesWith reports whether two readings have the same form of keys, and the same blocklist. Two
+// invalid readings agree, too.
+func (r reading) agreesWith(other reading) bool {
+	if r.err != nil || other.err != nil {
+		return r.err != nil && other.err != nil
+	}
+	return r.request.Space == other.request.Space && slices.Equal(r.request.Blocklist, other.request.Blocklist)
+}
+
+// interpret expands the alphabet of a request, and drops the unusable words of its blocklist.
+func interpret(r cluster.KeyspaceRequest, spell speller) reading {
+	var err error
+	r.Space.Alphabet, err = parseAlphabet(r.Space.Alphabet)
+	if err := cmp.Or(err, r.Space.Validate()); err != nil {
+		return reading{request: r, err: err}
+	}
+
+	words, note := parseBlocklist(r.Space, strictjson.Value(r.Grow), r.Blocklist, spell)
+	r.Blocklist, err = keyspace.CleanBlocklist(r.Space, words)
+	return reading{request: r, note: note, err: err}
+}
+
+// interpretLiterally reads a request as the first releases did: an alphabet is a name or its exact
+// characters, and every word of the blocklist must be valid.
+func interpretLiterally(r cluster.KeyspaceRequest) reading {
+	r.Space.Alphabet = cmp.Or(keyspace.Alphabets[r.Space.Alphabet], r.Space.Alphabet)
+	err := r.Space.Validate()
+	if err == nil {
+		r.Blocklist, err = keyspace.CleanBlocklist(r.Space, r.Blocklist)
+	}
+	return reading{request: r, err: err}
+}
