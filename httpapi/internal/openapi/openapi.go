@@ -97,7 +97,12 @@ func pathOf(path string) string { return pathParameter.ReplaceAllString(path, "{
 
 var pathParameter = regexp.MustCompile(`:(\w+)`)
 
-var domainParameters = map[access.Reach]string{access.OneDomain: "Domain", access.Batch: "Domain", access.AnyDomains: "Domains", access.Spanning: "ShlinkDomains"}
+var domainParameters = map[access.Reach]string{
+	access.OneDomain:  "InDomain",
+	access.Batch:      "InDomain",
+	access.AnyDomains: "InDomains",
+	access.Spanning:   "ShlinkDomains",
+}
 
 // describe adds what the tables define to an operation.
 func describe(op *yaml.Node, r router.Route, refusals *yaml.Node) {

@@ -139,7 +139,7 @@ paths:
       operationId: inspectKey
       summary: Get the state of a key
       description: '`used` is no proof that anybody has received the key: it may wait in a buffer. To tell that, use a redeemable key space.'
-      parameters: [TakenKey, Keyspace, Consistency]
+      parameters: [TakenKey, InKeyspace, Consistency]
       x-codes: [not_in_keyspace, keyspace_not_found, keyspace_redeemable]
       responses:
         '200':
@@ -238,7 +238,7 @@ paths:
       tags: [codes]
       operationId: listTakes
       summary: List the batches of codes of a redeemable key space
-      parameters: [Name, Limit, Cursor, Label, TakeOrder, Consistency]
+      parameters: [KeyspaceName, Limit, PageCursor, WithLabel, TakeOrder, Consistency]
       x-codes: [keyspace_not_found, not_redeemable]
       responses:
         '200':
@@ -255,7 +255,7 @@ paths:
       description: |
         The new time must be in the future. Codes that have expired become valid again, unless they are redeemed or revoked.
         A batch that was revoked as a whole is refused with `code_revoked`.
-      parameters: [Name, TakeID, Idempotency-Key]
+      parameters: [KeyspaceName, TakeID, Idempotency-Key]
       x-codes: [keyspace_not_found, not_redeemable, take_not_found, code_revoked, invalid_times, idempotency_mismatch, too_many_records]
       requestBody:
         required: true
@@ -272,7 +272,7 @@ paths:
       operationId: listLabels
       summary: Count codes by label
       description: Takes without a label count under the empty one.
-      parameters: [Name, Limit, Cursor, Consistency]
+      parameters: [KeyspaceName, Limit, PageCursor, Consistency]
       x-codes: [keyspace_not_found, not_redeemable]
       responses:
         '200':
@@ -285,7 +285,7 @@ paths:
       operationId: listRedemptions
       summary: List redemptions
       description: 'The oldest comes first, and undone ones are included. A CSV file has all pages, and takes no `limit`.'
-      parameters: [Name, Limit, Cursor, Label, VisitFormat, Consistency]
+      parameters: [KeyspaceName, Limit, PageCursor, WithLabel, VisitFormat, Consistency]
       x-codes: [keyspace_not_found, not_redeemable]
       responses:
         '200':
@@ -334,7 +334,7 @@ paths:
         follow all links, keep the index of the first page, read all pages in the order `key`, then watch from that index (`GET /v1/watch?after=`). A page
         can be short or empty although more pages follow. On the last page, `next_cursor` is null.
       x-headers: [X-Kgs-Index]
-      parameters: [Order, Limit, Cursor, Tag, Search, Text, Owner, CreatedSince, CreatedBefore, State, Include, Consistency]
+      parameters: [Order, Limit, PageCursor, Tag, Search, Text, Owner, CreatedSince, CreatedBefore, State, Include, Consistency]
       x-codes: [index_building, upgrade_pending, disk_full, wrong_clock]
       responses:
         '200':
@@ -482,7 +482,7 @@ paths:
       operationId: listTags
       summary: List tags with their numbers of links
       description: Tags are ordered by their bytes. With `q`, a page can be short or empty although more pages follow.
-      parameters: [Limit, Cursor, TagText, Consistency]
+      parameters: [Limit, PageCursor, TagText, Consistency]
       x-codes: [index_building, upgrade_pending, disk_full, wrong_clock]
       responses:
         '200':
@@ -520,7 +520,7 @@ paths:
       tags: [links]
       operationId: getLink
       summary: Get a link
-      parameters: [Key, Consistency]
+      parameters: [LinkKey, Consistency]
       x-codes: [link_not_found, link_expired]
       responses:
         '200':
@@ -533,7 +533,7 @@ paths:
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Change a link
       description: Fields that are left out stay unchanged. `""`, `[]` and 0 clear a field.
-      parameters: [Key, Idempotency-Key]
+      parameters: [LinkKey, Idempotency-Key]
       x-codes: [link_not_found, link_changed, not_owner, invalid_url, invalid_times, idempotency_mismatch, too_many_records]
       requestBody:
         required: true
@@ -551,7 +551,7 @@ paths:
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Delete a link
       description: Its key is never issued again.
-      parameters: [Key, IfVersion, Idempotency-Key]
+      parameters: [LinkKey, IfVersion, Idempotency-Key]
       x-codes: [link_not_found, link_changed, not_owner, idempotency_mismatch, too_many_records]
       responses:
         '204': {description: The link was deleted.}
@@ -561,7 +561,7 @@ paths:
       operationId: linkStats
       summary: Get a link's visits
       description: Each node counts visits in memory and writes the counts to the log once per second.
-      parameters: [Key, Consistency]
+      parameters: [LinkKey, Consistency]
       x-codes: [link_not_found, link_expired]
       responses:
         '200':
@@ -717,7 +717,7 @@ paths:
       operationId: visitedLinks
       summary: List links with their visits in a range
       description: JSON comes in pages, which can be short or empty before the last one. A CSV file has all links.
-      parameters: [VisitTag, VisitInterval, VisitsLast, VisitsSince, VisitsBefore, VisitZone, VisitBots, Limit, Cursor, VisitFormat, Consistency]
+      parameters: [VisitTag, VisitInterval, VisitsLast, VisitsSince, VisitsBefore, VisitZone, VisitBots, Limit, PageCursor, VisitFormat, Consistency]
       x-codes: [upgrade_pending]
       responses:
         '200':
@@ -749,7 +749,7 @@ paths:
       tags: [visits]
       operationId: linkVisits
       summary: Get a link's visits over time
-      parameters: [Key, VisitInterval, VisitsLast, VisitsSince, VisitsBefore, VisitZone, VisitBots, VisitFormat, VisitTable, Consistency]
+      parameters: [LinkKey, VisitInterval, VisitsLast, VisitsSince, VisitsBefore, VisitZone, VisitBots, VisitFormat, VisitTable, Consistency]
       x-codes: [link_not_found, link_expired, upgrade_pending]
       responses: *visitReport
     delete:
@@ -758,7 +758,7 @@ paths:
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Delete a link's visits
       description: They still count towards `max_visits`.
-      parameters: [Key, Idempotency-Key]
+      parameters: [LinkKey, Idempotency-Key]
       x-codes: [link_not_found, not_owner, idempotency_mismatch, too_many_records]
       responses: *deletedVisits
 
@@ -805,7 +805,7 @@ paths:
       tags: [key spaces]
       operationId: getKeyspace
       summary: Get a key space
-      parameters: [Name, Consistency]
+      parameters: [KeyspaceName, Consistency]
       x-codes: [keyspace_not_found]
       responses:
         '200':
@@ -817,7 +817,7 @@ paths:
       operationId: updateKeyspace
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Change the settings of a key space
-      parameters: [Name, Idempotency-Key]
+      parameters: [KeyspaceName, Idempotency-Key]
       x-codes: [keyspace_not_found, invalid_keyspace, keyspace_in_use, idempotency_mismatch, too_many_records]
       requestBody:
         required: true
@@ -834,7 +834,7 @@ paths:
       operationId: keyspaceHistory
       summary: Get the use of a key space in the last week
       description: The `rate` of the key space is the average of this use. Each period has six hours, and the last one is still running.
-      parameters: [Name, Consistency]
+      parameters: [KeyspaceName, Consistency]
       x-codes: [keyspace_not_found]
       responses:
         '200':
@@ -847,7 +847,7 @@ paths:
       operationId: unusedKeys
       summary: Read the table unused_keys
       description: Runs of positions that have been generated but not leased, in ascending order.
-      parameters: [Name, Limit, Cursor, Consistency]
+      parameters: [KeyspaceName, Limit, PageCursor, Consistency]
       x-codes: [keyspace_not_found]
       responses:
         '200':
@@ -860,7 +860,7 @@ paths:
       operationId: usedKeys
       summary: Read the table used_keys
       description: Runs of used positions with their purpose and lease, in ascending order.
-      parameters: [Name, Limit, Cursor, Consistency]
+      parameters: [KeyspaceName, Limit, PageCursor, Consistency]
       x-codes: [keyspace_not_found]
       responses:
         '200':
@@ -965,7 +965,7 @@ paths:
       operationId: removeNode
       summary: Remove a node
       description: Refused if the remaining nodes would have no healthy majority. An `Idempotency-Key` is validated but not used.
-      parameters: [NodeID, Force, Idempotency-Key]
+      parameters: [MemberID, Force, Idempotency-Key]
       x-codes: [node_not_found, refused]
       responses:
         '204': {description: The node is not a member.}
@@ -977,7 +977,7 @@ paths:
       description: |
         Where tokens are required, a node that was removed with `DELETE /v1/cluster/nodes/{id}` cannot join until it is readmitted.
         It may already be running at that time. An `Idempotency-Key` is validated but not used.
-      parameters: [NodeID, Idempotency-Key]
+      parameters: [MemberID, Idempotency-Key]
       x-codes: [node_not_found]
       responses:
         '204': {description: The node may join.}
@@ -1377,7 +1377,7 @@ paths:
         In the orders `shortCode-ASC`, `dateCreated-DESC` and `visits-DESC`, kgs reads all links up to the requested page. Any other order, or a search for one of several tags
         (`tagsMode` `any`), reads all matching links. To count a filtered list, kgs reads at most 20,000 links after the page; if there are
         more, `totalItems` is the number found so far. `apiKeyName` is refused.
-      parameters: [Page, ItemsPerPage, SearchTerm, Tags, TagsMode, ExcludeTags, ExcludeTagsMode, OrderBy, StartDate, EndDate, ExcludeMaxVisitsReached, ExcludePastValidUntil, Consistency]
+      parameters: [Page, ItemsPerPage, SearchTerm, WithTags, TagsMode, ExcludeTags, ExcludeTagsMode, OrderBy, StartDate, EndDate, ExcludeMaxVisitsReached, ExcludePastValidUntil, Consistency]
       x-codes: [not_supported, index_building]
       responses:
         '200':
@@ -1419,7 +1419,7 @@ paths:
       tags: [shlink]
       operationId: shlinkGet
       summary: Get a short URL
-      parameters: [Key, Consistency]
+      parameters: [LinkKey, Consistency]
       x-codes: [link_not_found, link_expired]
       responses:
         '200':
@@ -1432,7 +1432,7 @@ paths:
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Change a short URL
       description: Fields that are left out stay unchanged. `null` removes a title, a date or `maxVisits`.
-      parameters: [Key, Idempotency-Key]
+      parameters: [LinkKey, Idempotency-Key]
       x-codes: [link_not_found, link_expired, not_owner, invalid_url, invalid_times, idempotency_mismatch, too_many_records]
       requestBody:
         required: true
@@ -1449,7 +1449,7 @@ paths:
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Delete a short URL
       description: Its short code is never issued again.
-      parameters: [Key, Idempotency-Key]
+      parameters: [LinkKey, Idempotency-Key]
       x-codes: [link_not_found, not_owner, idempotency_mismatch, too_many_records]
       responses:
         '204': {description: The short URL was deleted.}
@@ -1458,7 +1458,7 @@ paths:
       tags: [shlink]
       operationId: shlinkRules
       summary: List redirect rules
-      parameters: [Key, Consistency]
+      parameters: [LinkKey, Consistency]
       x-codes: [link_not_found, link_expired]
       responses:
         '200': &shlinkRules
@@ -1470,7 +1470,7 @@ paths:
       operationId: shlinkSetRules
       summary: Replace the redirect rules
       description: Conditions for IP addresses, cities and browsers are refused. Only those for query parameters can occur twice in a rule.
-      parameters: [Key, Idempotency-Key]
+      parameters: [LinkKey, Idempotency-Key]
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       x-codes: [invalid_url, link_not_found, not_owner, idempotency_mismatch, too_many_records]
       requestBody:
@@ -1481,14 +1481,14 @@ paths:
             example: {redirectRules: [{longUrl: "https://go.dev/dl/", conditions: [{type: device, matchKey: null, matchValue: desktop}]}]}
       responses: {'200': *shlinkRules}
   /rest/v3/short-urls/{key}/visits:
-    get: {tags: [shlink], operationId: shlinkVisits, summary: Not supported. kgs stores no individual visits, parameters: [Key], x-codes: [not_supported], responses: {}}
+    get: {tags: [shlink], operationId: shlinkVisits, summary: Not supported. kgs stores no individual visits, parameters: [LinkKey], x-codes: [not_supported], responses: {}}
     delete:
       tags: [shlink]
       operationId: shlinkDeleteVisits
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Delete the visits of a short URL
       description: They still count towards `maxVisits`.
-      parameters: [Key, Idempotency-Key]
+      parameters: [LinkKey, Idempotency-Key]
       x-codes: [link_not_found, not_owner, idempotency_mismatch, too_many_records]
       responses: &shlinkDeletedVisits
         '200': {description: The visits were deleted., content: {application/json: {schema: VisitsDeletion, example: {deletedVisits: 9}}}}
@@ -1522,7 +1522,7 @@ paths:
       operationId: shlinkDeleteTags
       summary: Delete tags
       description: Runs the steps of `POST /v1/tags/delete` for up to two minutes.
-      parameters: [Tags]
+      parameters: [WithTags]
       responses:
         '204': {description: The tags were removed from all short URLs that the token may change.}
   /rest/v3/tags/stats:
@@ -1690,7 +1690,7 @@ paths:
         up none: they get the preview. A browser that prefetches gets `prefetch_refused`.
 
         The first of the link's `rules` that applies decides the target. A link with a password returns `password_required`, as a form for browsers.
-      parameters: [Key]
+      parameters: [LinkKey]
       x-headers: [X-Kgs-Age]
       x-codes: [internal, link_not_found, link_not_yet, link_paused, link_expired, link_used_up, prefetch_refused, password_required, too_many_requests, no_leader, busy, disk_full,
         stopped, timeout, canceled, outcome_unknown]
@@ -1713,7 +1713,7 @@ paths:
       description: |
         Works like `GET`, but does not count as a visit. So the target of a link with `max_visits` needs a token that can read links;
         without one, the response has no `Location`. Nodes with `--auth off` ignore tokens and always show the target.
-      parameters: [Key]
+      parameters: [LinkKey]
       x-headers: [X-Kgs-Age, X-Kgs-Target]
       x-codes: [internal, password_required, link_not_found, link_not_yet, link_paused, link_expired, link_used_up, too_many_requests, no_leader, busy, disk_full, stopped,
         timeout, canceled, outcome_unknown]
@@ -1725,22 +1725,22 @@ paths:
       description: &kept |
         Links with redirect 307 or 308 keep the method and the body, and the request counts as a visit. Other links return 405
         `method_not_allowed`.
-      parameters: [Key]
+      parameters: [LinkKey]
       x-headers: [X-Kgs-Age]
       x-codes: &keptCodes [internal, password_required, link_not_found, link_not_yet, link_paused, link_expired, link_used_up, method_not_allowed, too_many_requests, no_leader, busy,
         disk_full, stopped, timeout, canceled, outcome_unknown]
       requestBody: &anyBody {description: A body of any type. The client sends it to the link's target., content: {application/octet-stream: {schema: {type: string, format: binary}}}}
       responses: &keeps {'307': *redirect, '308': *redirect}
-    put: {tags: [redirects], operationId: redirectPut, summary: Follow a link with PUT, description: *kept, parameters: [Key], x-headers: [X-Kgs-Age], x-codes: *keptCodes, requestBody: *anyBody, responses: *keeps}
-    patch: {tags: [redirects], operationId: redirectPatch, summary: Follow a link with PATCH, description: *kept, parameters: [Key], x-headers: [X-Kgs-Age], x-codes: *keptCodes, requestBody: *anyBody, responses: *keeps}
-    delete: {tags: [redirects], operationId: redirectDelete, summary: Follow a link with DELETE, description: *kept, parameters: [Key], x-headers: [X-Kgs-Age], x-codes: *keptCodes, requestBody: *anyBody, responses: *keeps}
+    put: {tags: [redirects], operationId: redirectPut, summary: Follow a link with PUT, description: *kept, parameters: [LinkKey], x-headers: [X-Kgs-Age], x-codes: *keptCodes, requestBody: *anyBody, responses: *keeps}
+    patch: {tags: [redirects], operationId: redirectPatch, summary: Follow a link with PATCH, description: *kept, parameters: [LinkKey], x-headers: [X-Kgs-Age], x-codes: *keptCodes, requestBody: *anyBody, responses: *keeps}
+    delete: {tags: [redirects], operationId: redirectDelete, summary: Follow a link with DELETE, description: *kept, parameters: [LinkKey], x-headers: [X-Kgs-Age], x-codes: *keptCodes, requestBody: *anyBody, responses: *keeps}
   /{key}+:
     get:
       tags: [redirects]
       operationId: preview
       summary: Preview a link
       description: Returns a page that shows the link's target and title, unless the link has `max_visits`. It does not count as a visit.
-      parameters: [Key]
+      parameters: [LinkKey]
       x-headers: [X-Kgs-Age]
       x-codes: [internal, not_acceptable, link_not_found, password_required, link_not_yet, link_paused, link_expired, link_used_up, too_many_requests, no_leader, busy, stopped,
         timeout, canceled]
@@ -1758,7 +1758,7 @@ paths:
       description: |
         Counts as a visit if the password is right. Rules and `forward_query` apply to this request. Each node allows 10 wrong passwords per
         link and address, then one a minute; and 100 per link, then 30 a minute.
-      parameters: [Key]
+      parameters: [LinkKey]
       x-headers: [X-Kgs-Age]
       x-codes: [internal, password_required, wrong_password, link_not_found, link_not_yet, link_paused, link_expired, link_used_up, too_many_requests, no_leader,
         busy, disk_full, stopped, timeout, canceled, outcome_unknown, body_too_slow, body_too_large, unsupported_media_type]
@@ -1779,7 +1779,7 @@ paths:
       tags: [redirects]
       operationId: backToLink
       summary: Return from the password form to the link
-      parameters: [Key]
+      parameters: [LinkKey]
       x-codes: [not_found]
       responses:
         '303': {description: The redirect to the short link., headers: [Location, Cache-Control]}
@@ -1789,7 +1789,7 @@ paths:
       operationId: qr
       summary: Get a short link as a QR code
       description: Available until the link expires or is used up, also before its `not_before` and while it is paused. It does not count as a visit.
-      parameters: [Key, QRDomain, Format, Size, If-None-Match]
+      parameters: [LinkKey, QRDomain, Format, Size, If-None-Match]
       x-headers: [X-Kgs-Age]
       x-codes: &qrCodes [internal, link_not_found, link_expired, link_used_up, too_many_requests, no_leader, busy, stopped, timeout, canceled]
       responses: &qrImage
@@ -1808,7 +1808,7 @@ paths:
       operationId: shlinkQR
       summary: Get a short URL as a QR code
       description: Works like `GET /{key}/qr`, for clients of Shlink 4 and earlier. The default size is 300 pixels. Other options are ignored.
-      parameters: [Key, QRDomain, Format, Size, If-None-Match]
+      parameters: [LinkKey, QRDomain, Format, Size, If-None-Match]
       x-headers: [X-Kgs-Age]
       x-codes: *qrCodes
       responses: *qrImage
@@ -1931,15 +1931,15 @@ components:
     apiKey: {type: apiKey, in: header, name: X-Api-Key}
 
   parameters:
-    Key: {name: key, in: path, required: true, description: A key or an alias., schema: Key, example: go-doc}
+    LinkKey: {name: key, in: path, required: true, description: A key or an alias., schema: Key, example: go-doc}
     TakenKey: {name: key, in: path, required: true, schema: Key, example: 9KrSOU}
-    Name: {name: name, in: path, required: true, description: The name of a key space., schema: {type: string}, example: default}
+    KeyspaceName: {name: name, in: path, required: true, description: The name of a key space., schema: {type: string}, example: default}
     TakeID: {name: id, in: path, required: true, description: The id of a batch of codes., schema: {type: string}, example: '1795554857000000'}
-    NodeID: {name: id, in: path, required: true, schema: NodeName, example: n4}
+    MemberID: {name: id, in: path, required: true, schema: NodeName, example: n4}
     TokenID: {name: id, in: path, required: true, schema: {type: string}, example: Id345678}
     WebhookID: {name: id, in: path, required: true, schema: {type: string}, example: wh_k3tq7mzp2a}
     File: {name: file, in: path, required: true, schema: {type: string}, example: app.js}
-    Keyspace: {name: keyspace, in: query, schema: {type: string, default: default}}
+    InKeyspace: {name: keyspace, in: query, schema: {type: string, default: default}}
     AllKeyspaces: {name: all, in: query, description: Whether retired key spaces are listed too., schema: {type: boolean, default: false}}
     Consistency:
       name: consistency
@@ -1948,10 +1948,10 @@ components:
         `linearizable` reads see every change that was acknowledged before. `local` reads return the state of this node, which can lag,
         and work without a leader.
       schema: {type: string, enum: [linearizable, local], default: linearizable}
-    Label: {name: label, in: query, description: 'Only those with this label. A page can then be short or empty, and still have a `next_cursor`.', schema: {type: string}}
+    WithLabel: {name: label, in: query, description: 'Only those with this label. A page can then be short or empty, and still have a `next_cursor`.', schema: {type: string}}
     TakeOrder: {name: order, in: query, description: Which batch comes first. A cursor belongs to one order., schema: {type: string, enum: [oldest, newest], default: oldest}}
     Limit: {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 1000, default: 100}}
-    Cursor: {name: cursor, in: query, description: The unchanged `next_cursor` of the previous page., schema: {type: string}}
+    PageCursor: {name: cursor, in: query, description: The unchanged `next_cursor` of the previous page., schema: {type: string}}
     Tag: {name: tag, in: query, description: Only links with this tag. Repeat it for links that have several., schema: {type: array, maxItems: 16, items: {type: string, maxLength: 64}}}
     Order: {name: order, in: query, description: 'By key, or the latest creation, the latest edit or the most visits first; `people` leaves out bots. A cursor belongs to one order.', schema: {type: string, enum: [key, newest, updated, visits, people], default: key}}
     Search: {name: search, in: query, description: &search 'Words in any order, each in the key, URL, title or a tag, ignoring case, accents and escapes. A short URL finds its link.', schema: {type: string, maxLength: 256}}
@@ -1995,7 +1995,7 @@ components:
     ItemsPerPage: {name: itemsPerPage, in: query, description: '-1 means 10,000. A larger number is refused if the list has more than 10,000 items.', schema: {type: integer, format: int64, minimum: -1, default: 10}}
     ItemsPerTagPage: {name: itemsPerPage, in: query, description: '-1 means 10,000. A larger number is refused if the list has more than 10,000 items.', schema: {type: integer, format: int64, minimum: -1, default: -1}}
     SearchTerm: {name: searchTerm, in: query, description: 'Only items whose short code, domain, long URL, title or tags contain this text, ignoring case, accents and escapes. At most 256 bytes.', schema: {type: string, maxLength: 256}}
-    Tags: {name: 'tags[]', in: query, schema: {type: array, items: {type: string}}}
+    WithTags: {name: 'tags[]', in: query, schema: {type: array, items: {type: string}}}
     TagsMode: {name: tagsMode, in: query, schema: {type: string, enum: [any, all], default: any}}
     ExcludeTags: {name: 'excludeTags[]', in: query, schema: {type: array, items: {type: string}}}
     ExcludeTagsMode: {name: excludeTagsMode, in: query, schema: {type: string, enum: [any, all], default: any}}
@@ -2008,8 +2008,8 @@ components:
     EndDate: {name: endDate, in: query, description: 'Only short URLs created at this time or earlier. RFC 3339.', schema: {type: string}}
     ExcludeMaxVisitsReached: {name: excludeMaxVisitsReached, in: query, schema: {type: string, enum: ['true', 'false'], default: 'false'}}
     ExcludePastValidUntil: {name: excludePastValidUntil, in: query, schema: {type: string, enum: ['true', 'false'], default: 'false'}}
-    Domain: {name: domain, in: query, description: 'A domain, or `default`. Without it: the domain of the token, or else the default domain.', schema: {type: string}}
-    Domains: {name: domain, in: query, description: 'A domain, `default`, or `*` for all. Without it: the domain of the token, or else the default domain.', schema: {type: string}}
+    InDomain: {name: domain, in: query, description: 'A domain, or `default`. Without it: the domain of the token, or else the default domain.', schema: {type: string}}
+    InDomains: {name: domain, in: query, description: 'A domain, `default`, or `*` for all. Without it: the domain of the token, or else the default domain.', schema: {type: string}}
     ShlinkDomains: {name: domain, in: query, description: 'A domain, or `DEFAULT`. Without it: all domains that the token may use.', schema: {type: string}}
     QRDomain: {name: domain, in: query, description: 'The domain of the link, if it is not that of the request.', schema: {type: string}}
     AskedDomain: {name: domain, in: query, required: true, description: A host name., schema: {type: string}, example: go.example.com}
