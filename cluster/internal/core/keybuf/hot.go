@@ -30,7 +30,8 @@ func (b *Buffer) chooseEncoding(perm *keyspace.Permutation) encoding {
 		return encoding{perm: fast, batchSize: keyspace.PrecomputedBatch, workers: 1}
 	}
 
-	cores := uint64(runtime.GOMAXPROCS(0))
+	// If GOMAXPROCS exceeds the cores, the spare threads are for requests.
+	cores := uint64(min(runtime.GOMAXPROCS(0), runtime.NumCPU()))
 	return encoding{perm: perm, batchSize: cores * keysPerWorker, workers: cores}
 }
 

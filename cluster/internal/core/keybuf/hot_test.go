@@ -23,7 +23,8 @@ func TestOnlyABusyBufferUsesAllCores(t *testing.T) {
 	check.Equal(t, b.chooseEncoding(perm).workers, 1)
 
 	b.burst = hotKeys
-	check.Equal(t, b.chooseEncoding(perm).workers, uint64(runtime.GOMAXPROCS(0)))
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(runtime.NumCPU() + 2))
+	check.Equal(t, b.chooseEncoding(perm).workers, uint64(runtime.NumCPU()))
 }
 
 func TestWorkersEncodeTheSameKeys(t *testing.T) {

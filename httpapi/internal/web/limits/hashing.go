@@ -28,7 +28,8 @@ type Hashing struct {
 
 // NewHashing returns a Hashing for the cores of this process.
 func NewHashing() *Hashing {
-	return &Hashing{slots: NewSlots(min(max(runtime.GOMAXPROCS(0)/2, 1), maxHashing), "passwords"), of: map[Client]int{}}
+	cores := min(runtime.GOMAXPROCS(0), runtime.NumCPU())
+	return &Hashing{slots: NewSlots(min(max(cores/2, 1), maxHashing), "passwords"), of: map[Client]int{}}
 }
 
 var errHashingBusy = problem.Busy.Errorf("this node is checking too many passwords; try again in a moment")
