@@ -20,8 +20,9 @@
 //	display   tables, progress bars, the terminal
 //
 // The others have one task each: bucket accesses S3, geoip finds countries, traces exports
-// spans, memory divides a node's memory, nodedir protects a data directory, shorturl reads
-// pasted short URLs, and interrupt handles signals. Tests run commands with clitest.
+// spans, memory divides a node's memory, procs sets its GOMAXPROCS, logqueue buffers its log,
+// nodedir protects a data directory, shorturl reads pasted short URLs, and interrupt handles
+// signals. Tests run commands with clitest.
 package main
 
 import (

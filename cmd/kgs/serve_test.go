@@ -93,6 +93,7 @@ func TestServeWithTokens(t *testing.T) {
 	if got := kgs.Run(t, "", "keys", "take", "--addr", node.URL, "--token", token); got.Code != cli.ExitOK {
 		t.Errorf("with the token: got %+v, want Code = %v", got, cli.ExitOK)
 	}
+	check.AwaitTrue(t, "the node announces the token", func() bool { return node.Stdout.String() != "" })
 	node.Stop()
 	clitest.CheckOneLine(t, node.Stdout.String(), "admin token", filepath.Join(dir, nodedir.AdminTokenFile))
 	if strings.Contains(node.Stdout.String()+node.Log.String(), token) { // stdout is no terminal

@@ -1,13 +1,16 @@
 package process
 
 import (
+	"context"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strconv"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/ports"
 	"github.com/kgs-cluster/kgs/test/support/proc"
 )
@@ -53,4 +56,50 @@ func TestOutputWithoutReader(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestANodeWithAStalledReaderServesAndStops(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	args := with(serveArgs(t, dir), "--log-level", "debug", "--auth", "on")
+	node := serveIntoFullPipe(t, args)
+
+	(&dev{urls: []string{"http://" + args["--http-addr"]}}).waitReady(t)
+	check.Await(t, "the admin token, which the node announces on stdout", func() error {
+		_, err := os.Stat(filepath.Join(dir, "admin.token"))
+		return err
+	})
+
+	check.NoError(t, node.Process.Signal(syscall.SIGTERM))
+	check.NoError(t, node.Wait())
+}
+
+func TestANodeWithAStalledReaderExitsAfterAnError(t *testing.T) {
+	t.Parallel()
+	node := serveIntoFullPipe(t, with(serveArgs(t, t.TempDir()), "--initial-cluster", "nonsense"))
+	check.Error(t, node.Wait(), "exit status 1")
+}
+
+// serveIntoFullPipe starts a node whose stdout and stderr block. It kills the node after a minute.
+func serveIntoFullPipe(t *testing.T, args map[string]string) *exec.Cmd {
+	reader, writer, err := os.Pipe()
+	check.NoError(t, err)
+	t.Cleanup(func() { reader.Close() })
+	defer writer.Close()
+
+	check.NoError(t, writer.SetWriteDeadline(time.Now().Add(200*time.Millisecond)))
+	_, err = writer.Write(make([]byte, 4<<20))
+	check.ErrorIs(t, err, os.ErrDeadlineExceeded)
+
+	binary := proc.Binary(t)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	t.Cleanup(cancel)
+
+	node := exec.CommandContext(ctx, binary, "serve")
+	for flag, value := range args {
+		node.Args = append(node.Args, flag, value)
+	}
+	node.Stdout, node.Stderr = writer, writer
+	check.NoError(t, node.Start())
+	return node
 }

@@ -30,6 +30,11 @@ func TestLogWithoutLeader(t *testing.T) {
 	})
 }
 
+func TestTheNoticeOfDroppedLinesFollowsTheFormatButNotTheLevel(t *testing.T) {
+	f := nodeFlags{logFormat: "json", logLevel: "error"}
+	clitest.CheckOneLine(t, string(f.droppedNotice(7)), `"@level":"warn"`, `"lines":7`)
+}
+
 func TestLogOfSlowStop(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		var log clitest.Buffer

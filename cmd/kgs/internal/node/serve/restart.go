@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/node/logqueue"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
 	"github.com/kgs-cluster/kgs/httpapi"
 )
@@ -44,7 +45,10 @@ func RestartIfNeeded(ctx context.Context, err error) {
 	if err == nil {
 		err = syscall.Exec(program, restartArgs(os.Args), os.Environ())
 	}
-	fmt.Fprintf(os.Stderr, "kgs: restart: %v\n", err)
+
+	stderr := logqueue.New(os.Stderr, new(nodeFlags).droppedNotice)
+	fmt.Fprintf(stderr, "kgs: restart: %v\n", err)
+	stderr.Flush()
 }
 
 // restartArgs returns the arguments for the restart. --wipe-and-rejoin must happen only once; a

@@ -2,7 +2,7 @@
 // stops both in order.
 //
 // It owns what belongs to the process rather than to the node: signals, the reload of settings,
-// certificates and countries, notifications for systemd, the garbage collector, and the restart
+// certificates and countries, notifications for systemd, the log, the Go runtime, and the restart
 // after a full disk. 'kgs config print' lives here too, because it must check the settings
 // exactly as a start does.
 package serve
@@ -24,6 +24,8 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/nodedir"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/node/logqueue"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/node/procs"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/settings"
 	"github.com/kgs-cluster/kgs/httpapi"
@@ -63,14 +65,19 @@ process immediately. The pid is in DIR/kgs.pid.`,
 			}
 
 			cli.OutliveReaders()
+			stderr := logqueue.New(cmd.ErrOrStderr(), f.droppedNotice)
+			cmd.SetErr(stderr) // cli.Run adds the last line, and flushes the queue
+
 			hangups := catchHangups() // before reading the settings, so that no change is missed
 			from, err := settings.Apply(cmd.Flags())
 			if err != nil {
 				return err
 			}
 
-			log := f.newLogger("", f.logLevel, cmd.ErrOrStderr())
-			audit := f.newLogger("http.audit", "info", cmd.ErrOrStderr()) // whatever --log-level says
+			log := f.newLogger("", f.logLevel, stderr)
+			audit := f.newLogger("http.audit", "info", stderr) // whatever --log-level says
+			captureStandardLog(log)
+
 			manager, reloader := newServiceManager(log), newReloader(cmd.Flags(), from, log)
 			go reloadOn(cmd.Context(), hangups, nil, func(bool) { manager.reloading(reloader.reload) })
 			if source, ok := from.Ignored("initial-cluster"); ok {
@@ -85,6 +92,7 @@ process immediately. The pid is in DIR/kgs.pid.`,
 				flags:   f,
 				version: version,
 				stdout:  cmd.OutOrStdout(),
+				stderr:  stderr,
 				log:     log,
 				audit:   audit,
 				manager: manager,
@@ -102,6 +110,7 @@ type process struct {
 	flags      *nodeFlags
 	version    string
 	stdout     io.Writer
+	stderr     *logqueue.Queue
 	log, audit hclog.Logger
 	manager    *serviceManager
 
@@ -146,6 +155,7 @@ func (p *process) run(ctx context.Context) (err error) {
 		return err
 	}
 
+	procs.AddSpare()
 	plan := p.flags.memory.plan(p.log)
 	p.config.CacheBytes, p.config.LinkCacheBytes = int64(plan.Blocks)<<20, int64(plan.Links)<<20
 	plan.Enforce(p.running)
@@ -183,6 +193,7 @@ func (p *process) run(ctx context.Context) (err error) {
 func (p *process) configure(httpAddr net.Addr) error {
 	p.registry = prometheus.NewRegistry()
 	p.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	p.registry.MustRegister(droppedLinesMetric(p.stderr))
 	p.certificates.registerMetrics(p.registry)
 	c := &p.config
 	c.HTTPAdvertise = cmp.Or(c.HTTPAdvertise, p.flags.scheme()+httpAddr.String())
@@ -341,13 +352,4 @@ func (p *process) serveHTTP(node *cluster.Node, listener net.Listener) error {
 	f.explainTokens(node.Machine().TokensRequired(), node.Machine().Tokens(), p.log)
 	defer reportSlowStop(p.running, p.log, "the leadership transfer and the requests in flight")()
 	return server.ServePorts(p.running, ports...)
-}
-
-func (f *nodeFlags) newLogger(name, level string, w io.Writer) hclog.Logger {
-	return hclog.New(&hclog.LoggerOptions{
-		Name:       name,
-		Level:      hclog.LevelFromString(level),
-		JSONFormat: f.logFormat == "json",
-		Output:     w,
-	})
 }

@@ -17,11 +17,12 @@ import (
 // log, and only gets the name of the file.
 func showAdminToken(stdout io.Writer) func(text, file string) {
 	return func(text, file string) {
+		line := "admin token stored in " + file
 		if display.IsTerminal(stdout) {
-			fmt.Fprintf(stdout, "admin token, shown once and stored in %s: %s\n", file, text)
-		} else {
-			fmt.Fprintf(stdout, "admin token stored in %s\n", file)
+			line = fmt.Sprintf("admin token, shown once and stored in %s: %s", file, text)
 		}
+
+		go fmt.Fprintln(stdout, line) // stdout may block, and a node that stops waits for this call
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
@@ -159,9 +160,10 @@ func TestTraces(t *testing.T) {
 				t.Errorf("through %s, with %s leading:\n%q, want\n%q", node, leader, got, want)
 			}
 			c.checkParents(trace)
-			if got := strings.Count(nodes[0].Log.String()+nodes[1].Log.String()+nodes[2].Log.String(), "request="+id); got != lines {
-				t.Errorf("%d lines of log have %s, want %d", got, id, lines)
-			}
+			check.Until(t, time.Minute, func() (bool, string) {
+				got := strings.Count(nodes[0].Log.String()+nodes[1].Log.String()+nodes[2].Log.String(), "request="+id)
+				return got == lines, fmt.Sprintf("%d lines of log have %s, want %d", got, id, lines)
+			})
 		}
 	}
 	// Without both headers, the request uses the id of the trace.

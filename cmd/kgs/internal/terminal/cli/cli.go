@@ -36,13 +36,18 @@ func Setup(root *cobra.Command) *cobra.Command {
 }
 
 // Run runs the command that args name. It prints an error to stderr, and returns it for ExitCode.
+// If the command has put a queue in front of its stderr, Run uses that queue, and flushes it.
 func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reader, stdout, stderr io.Writer) error {
 	root.SetArgs(append([]string{}, args...)) // not nil, because cobra would use os.Args
 	root.SetIn(stdin)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	root.SetUsageFunc(func(cmd *cobra.Command) error { return printUsage(cmd, display.TerminalOf(stdout)) })
+
 	cmd, err := execute(ctx, root, args)
+	if queue, ok := cmd.ErrOrStderr().(interface{ Flush() }); ok {
+		defer queue.Flush()
+	}
 	if err == nil {
 		return nil
 	}
@@ -52,7 +57,7 @@ func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reade
 		text = string(lines)
 	}
 
-	fmt.Fprintf(stderr, "%s %s\n", display.TerminalOf(stderr).Paint(display.Bad, cmd.CommandPath()+":"), text)
+	fmt.Fprintf(cmd.ErrOrStderr(), "%s %s\n", display.TerminalOf(stderr).Paint(display.Bad, cmd.CommandPath()+":"), text)
 	return err
 }
 
