@@ -106,6 +106,9 @@ func (n *Node) closeNetwork() error {
 		err = n.mux.Close()
 		n.lifecycle.Wait()
 	}
+	if n.seeds != nil {
+		n.seeds.Wait()
+	}
 	if n.server != nil {
 		n.server.Close()
 	}

@@ -38,7 +38,8 @@ type Config struct {
 	HTTPAdvertise string
 
 	// Exactly one of InitialCluster and Join says how a node without state finds its cluster. Once
-	// there is state, they only help to find members that have moved.
+	// there is state, they help to find members that have moved, and the status compares them with
+	// the members.
 
 	// InitialCluster maps the id of each initial node to its host:port, and is the same on all of
 	// them. If their cluster exists already, the node joins it.

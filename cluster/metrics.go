@@ -37,5 +37,6 @@ func (n *Node) metricSources() metrics.Sources {
 		Delays:     n.delays,
 		Divergence: n.divergence,
 		Lifecycle:  n.lifecycle,
+		Seeds:      n.seeds,
 	}
 }

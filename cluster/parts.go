@@ -10,6 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/control/failover"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/health"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/membership"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/seeds"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/transfer"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/upkeep"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
@@ -124,6 +125,16 @@ func (n *Node) assembleControl() {
 		Heartbeat:   n.cfg.Heartbeat,
 		Transport:   n.transport,
 		RoundTrips:  &n.transport.RoundTrips,
+	})
+
+	n.seeds = seeds.New(n.cfg.NodeID, n.cfg.ClusterAdvertise, seeds.Config{
+		Initial:   n.cfg.InitialCluster,
+		Join:      n.cfg.Join,
+		Port:      n.mux,
+		Lifecycle: n.lifecycle,
+		Peers:     n.peers,
+		Machine:   n.machine,
+		Log:       n.log,
 	})
 
 	n.upkeep = &upkeep.Tasks{
@@ -249,6 +260,7 @@ func (n *Node) startTasks() {
 	n.spawn(n.dir.NoteCommitted)
 	n.spawn(n.registrar().Register)
 	n.spawn(n.adminTokens().Run)
+	n.seeds.Start(n.ctx)
 
 	// Record the visits that were saved at the last stop, and carry out restores.
 	n.spawn(func(ctx context.Context) { n.keptVisits.Replay(ctx, n.RecordVisits) })

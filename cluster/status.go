@@ -66,6 +66,8 @@ func (n *Node) nodeStatus(member peers.Member, problem error, leader string) Nod
 	status.Version = member.Status.Version
 	status.Commands = peers.Commands(member.Status)
 	status.OtherSide = member.Status.OtherSide
+	status.OtherClusters = member.Status.OtherClusters
+	status.ExpectsVoters = member.Status.ExpectsVoters
 	status.LastContact = time.Duration(member.Status.LastContactMs) * time.Millisecond
 	status.ClockAhead = n.clockAhead(member)
 	status.Report = reportOf(member.Status)
@@ -143,6 +145,8 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 		Restore:        n.restores.Status(),
 		UptimeMs:       max(time.Since(n.started).Milliseconds(), 1),
 		OtherSide:      n.lifecycle.OtherSide(),
+		OtherClusters:  n.seeds.OtherClusters(),
+		ExpectsVoters:  n.seeds.ExpectsVoters(),
 		Report:         n.ownReport(),
 	}
 

@@ -251,6 +251,11 @@ type NodeStatus struct {
 	// OtherSide is a running node from which a recovery has parted this one, as "ID at
 	// HOST:PORT"; "" if it knows none.
 	OtherSide string
+	// OtherClusters describes, for people, the nodes of other clusters that answer at the addresses
+	// in its Config.InitialCluster or Config.Join; "" if there are none.
+	OtherClusters string
+	// ExpectsVoters is set if those settings name a node besides itself and read replicas.
+	ExpectsVoters bool
 	// SlowWrite is how long its latest write to the log took if its disk is slow, and 0 otherwise.
 	SlowWrite time.Duration
 	// Silent is set if it has not answered. Problem says why.

@@ -76,6 +76,33 @@ groups:
             Each side lacks the other's links, and can redeem the same codes. 'kgs cluster status' names the other side.
             Stop the nodes of one side, and let them rejoin: 'kgs help cluster rejoin'.
 
+      - alert: KgsOtherCluster
+        expr: kgs_other_cluster{job="kgs"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsothercluster
+          summary: "The settings of {{ $labels.instance }} name a node of another cluster"
+          description: >-
+            Separate clusters can issue the same keys. 'kgs status' at that node names the other cluster. Keep only one,
+            as 'kgs help cluster check' describes, or correct initial-cluster or join.
+
+      - alert: KgsTooFewVoters
+        # Only the leader counts, because the settings of a read replica always name a voter.
+        expr: >-
+          max by (job) (
+            (kgs_voters{job="kgs"} == 2 or kgs_voters{job="kgs"} == 1 and kgs_expects_voters{job="kgs"} == 1)
+            and kgs_leading{job="kgs"} == 1
+          )
+        for: 10m # longer than most replacements take
+        labels: {severity: warning}
+        annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgstoofewvoters
+          summary: The cluster has fewer than three voters, so one failure stops all writes
+          description: >-
+            Start the missing nodes; the log of each says why it does not join. If you want a single node, name only
+            that node in its initial-cluster.
+
       - alert: KgsLagging
         # Nodes are scraped at different times. So each is compared with what the others had a whole interval earlier.
         expr: >-

@@ -58,15 +58,17 @@ func newClusterRemove(f *remote.Flags) *cobra.Command {
 majority. --force removes the node anyway; writes and further removals then wait until
 enough of the other nodes are back. The last voter cannot be removed.
 
-If the cluster requires tokens, its id stays locked out. For a node that is to return, use
-'kgs cluster replace' instead.`,
+A removed node returns with 'kgs cluster rejoin' on its machine. If the cluster requires
+tokens, its id stays locked out until you run 'kgs cluster replace'.`,
 		Example:           `  kgs cluster remove n3`,
 		Args:              cli.Args("ID"),
 		ValidArgsFunction: f.CompleteFirst(completeNodes),
 		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
 			err := s.Remove(ctx, args[0], force)
 			return s.Confirm(err, "%s is no longer a member, and its process exits.\n"+
-				"To bring it back, run 'kgs cluster replace %[1]s'. Do not just start it empty: --initial-cluster could form a second cluster.", args[0])
+				"To bring it back, run 'kgs cluster rejoin --data-dir DIR' on its machine, and start it again. "+
+				"If the cluster requires tokens, run 'kgs cluster replace %[1]s' first.\n"+
+				"Do not just start it empty: --initial-cluster could form a second cluster.", args[0])
 		}),
 	}
 
@@ -80,11 +82,12 @@ func newClusterReplace(f *remote.Flags) *cobra.Command {
 		Use:   "replace ID",
 		Short: "Let a node that has lost its data join again",
 		Long: `Remove the member ID, and let a new node with that id join. Use it when a node has lost
-its data directory or its machine, or was removed. Then start the node with an empty data
-directory and --join. Its usual --initial-cluster works too, if that lists other members.
+its data directory or its machine. Then start the node with an empty data directory
+and --join. Its usual --initial-cluster works too, if that lists other members.
 
 This is refused if the remaining healthy nodes would not be a majority; --force overrides
-that. A node that still has its data directory needs only 'kgs cluster rejoin'.`,
+that. A node that still has its data directory needs only 'kgs cluster rejoin', unless
+you have removed it from a cluster that requires tokens: then run this command first.`,
 		Example:           `  kgs cluster replace n3`,
 		Args:              cli.Args("ID"),
 		ValidArgsFunction: f.CompleteFirst(completeNodes),

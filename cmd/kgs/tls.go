@@ -47,7 +47,8 @@ the same command creates certificates for new nodes later.
 A certificate is valid for localhost and the given hosts, at which clients reach the node.
 Between nodes, only the node id in the certificate counts. To renew a certificate, move its
 two files away, run this command again, and copy the new files over the old ones. Running
-nodes load them automatically.
+nodes load them automatically, except under systemd: there, a node gets copies of the files
+when it starts, so restart the nodes one at a time.
 
 Keep ca.key away from the nodes: anyone who has it can add nodes to the cluster.`,
 		Example: `  kgs tls init --dir tls --nodes n1,n2,n3 --hosts kgs.example.org,10.0.0.1,10.0.0.2,10.0.0.3`,

@@ -1633,7 +1633,7 @@ paths:
       tags: [health]
       operationId: readyz
       summary: Check that the node can serve requests
-      x-headers: [X-Kgs-Voters]
+      x-headers: [X-Kgs-Cluster, X-Kgs-Voters]
       parameters: [Verbose]
       responses:
         '200':
@@ -2035,6 +2035,7 @@ components:
 
   headers:
     X-Kgs-Node: {description: The answering node., required: true, schema: NodeName, example: n1}
+    X-Kgs-Cluster: {description: 'The id of the cluster, once the node has one.', schema: {type: string}, example: c65064f829aa5668}
     X-Kgs-Voters: {description: 'The ids of the voters that the node knows, separated by commas.', schema: {type: string}, example: 'n1,n2,n3'}
     X-Kgs-Index: {description: 'The log index of the change or of its refusal. For a list, the log index up to which it is complete.', schema: {type: integer, format: int64}, example: 12}
     X-Kgs-Age: {description: 'Sent by nodes that are not the leader: how old their state can be, in milliseconds.', schema: {type: integer, format: int64}, example: 42}

@@ -207,7 +207,7 @@ func TestAlertsOfTwoSides(t *testing.T) {
 	}
 
 	split := scrapeWhen(t, c, func(s samples) bool {
-		return s.sum("kgs_other_side", "") == 2 && s.sum("kgs_ready", "") == 1
+		return s.sum("kgs_other_side", "") == 2 && s.sum("kgs_ready", "") == 1 && s.sum("kgs_leading", "") == 1
 	})
 	for _, n := range c.Nodes {
 		proc.Until(t, time.Minute, func() (bool, string) {
@@ -220,10 +220,11 @@ func TestAlertsOfTwoSides(t *testing.T) {
 	lost.Kill()
 	kgs(t, "cluster", "rejoin", "--data-dir", lost.Dir)
 	lost.Start()
+	c.Join("n3")
 	admin.seesNothing()
 
 	needPromtool(t)
-	wantAlerts(t, "two sides", split, split, "KgsOtherSide", "KgsNodeNotReady")
+	wantAlerts(t, "two sides", split, split, "KgsOtherSide", "KgsNodeNotReady", "KgsTooFewVoters")
 }
 
 // A node that is cut off reports an old state of the webhooks.

@@ -38,11 +38,21 @@ func awaitText(t *testing.T, out *proc.Output, text string) {
 	})
 }
 
+// awaitDevCheck waits until 'kgs status --check' passes at an HTTP port.
+func awaitDevCheck(t *testing.T, port int) {
+	t.Helper()
+	proc.Until(t, patience, func() (bool, string) {
+		out, err := environment{}.run(t, "status", "--check", "--addr", "127.0.0.1:"+strconv.Itoa(port))
+		return err == nil, out
+	})
+}
+
 func TestDevAnnouncesDeletion(t *testing.T) {
 	t.Parallel()
 	free := ports.Free(t, 2)
 	out, stop := runDev(t, "--nodes", "1", "--http-port", strconv.Itoa(free[0]), "--cluster-port", strconv.Itoa(free[1]))
 	awaitText(t, out, "DELETES its data")
+	awaitDevCheck(t, free[0])
 	stop()
 	awaitText(t, out, "with all keys and links.\nTo keep the data, start with --data-dir")
 }
@@ -55,6 +65,7 @@ func TestDevLeavesRemovedNodeStopped(t *testing.T) {
 	for run := range 2 {
 		out, stop := runDev(t, args...)
 		if run == 0 {
+			awaitDevCheck(t, http)
 			insist(t, func() (string, error) {
 				return environment{}.run(t, "cluster", "remove", "n3", "--timeout", "1m", "--addr", "127.0.0.1:"+strconv.Itoa(http))
 			})

@@ -24,8 +24,18 @@ ExecStart=ip address replace 10.0.0.1/24 dev lo
 WantedBy=network-online.target
 `
 
-// startCluster starts three nodes with the settings in the comments of the installed kgs.yaml.
+// startCluster starts three nodes with TLS and tokens.
 func (g *guest) startCluster() {
+	g.t.Helper()
+	g.configureCluster()
+	g.run("systemctl enable --now kgs-addresses kgs1 kgs kgs3")
+	g.await("cp /var/lib/kgs*/admin.token tls/")
+	g.env = "export KGS_CA=tls/ca.crt KGS_TOKEN_FILE=tls/admin.token KGS_ADDR=10.0.0.1:8080,10.0.0.3:8080"
+	g.connect("10.0.0.1:8080", "10.0.0.2:8080", "10.0.0.3:8080")
+}
+
+// configureCluster gives three nodes the settings in the comments of the installed kgs.yaml.
+func (g *guest) configureCluster() {
 	g.t.Helper()
 	g.run("kgs tls init --dir tls --nodes n1,n2,n3 --hosts 10.0.0.1,10.0.0.2,10.0.0.3")
 	example := g.run(`sed -n '/^#node-id/,$s/^#//p' /etc/kgs/kgs.yaml`)
@@ -43,10 +53,6 @@ func (g *guest) startCluster() {
 		}
 	}
 	g.write("/etc/systemd/system/kgs-addresses.service", addresses)
-	g.run("systemctl enable --now kgs-addresses kgs1 kgs kgs3")
-	g.await("cp /var/lib/kgs*/admin.token tls/")
-	g.env = "export KGS_CA=tls/ca.crt KGS_TOKEN_FILE=tls/admin.token KGS_ADDR=10.0.0.1:8080,10.0.0.3:8080"
-	g.connect("10.0.0.1:8080", "10.0.0.2:8080", "10.0.0.3:8080")
 }
 
 // awaitReady waits for node n1, n2 or n3 itself. The others may not have noticed that it was away.
@@ -72,6 +78,7 @@ func testReplace(g *guest) {
 	g.run(replace)
 	g.awaitReady(2)
 	g.checkCluster()
+	g.awaitCheck()
 }
 
 func testRejoin(g *guest) {
@@ -88,11 +95,13 @@ func testLostMajority(g *guest) {
 	g.run("systemctl kill --kill-whom main --signal KILL kgs1 kgs3; systemctl stop kgs1 kgs3")
 	g.run(procedure(g.t, "kgs.service", "lost for good"))
 	g.awaitVoters(1)
+	g.awaitFailure("kgs status --check --addr 10.0.0.2:8080", "KgsTooFewVoters")
 	for _, unit := range []string{"kgs1", "kgs3"} {
 		g.write("/etc/"+unit+"/kgs.env", "KGS_JOIN=10.0.0.2:9080\n")
 		g.run(fmt.Sprintf("find /var/lib/private/%s -mindepth 1 -delete && systemctl start %[1]s", unit))
 	}
 	g.checkKeys()
+	g.awaitCheck()
 }
 
 // The new package asks no question, keeps the settings and restarts nothing. Clients notice none of the restarts.

@@ -65,6 +65,7 @@ func testCompose(g *guest) {
 	g.env = export
 	g.connect("127.0.0.1:8080", "127.0.0.1:8081", "127.0.0.1:8082")
 	g.await(healthy + "3")
+	g.awaitCheck()
 
 	// kgs trusts the CAs at the path where the image has them, and no others.
 	const probe = "docker run --rm --no-healthcheck --network host "
@@ -86,6 +87,7 @@ func testCompose(g *guest) {
 
 	g.run(compose + "down && " + compose + "up -d") // new containers, old volumes
 	g.checkCluster()
+	g.awaitCheck()
 }
 
 func testComposeLostMajority(g *guest) {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -84,6 +85,22 @@ func (g *guest) await(script string) {
 		_, err := g.try(script)
 		return err == nil, fmt.Sprint(err)
 	})
+}
+
+// awaitFailure repeats a script until it fails with a message that contains a text.
+func (g *guest) awaitFailure(script, text string) {
+	g.t.Helper()
+	g.t.Log("until", script, "fails with", text)
+	g.until(func() (bool, string) {
+		out, err := g.try(script)
+		return err != nil && strings.Contains(err.Error(), text), fmt.Sprint(out, err)
+	})
+}
+
+// awaitCheck waits until 'kgs status --check' passes with the addresses of all nodes.
+func (g *guest) awaitCheck() {
+	g.t.Helper()
+	g.await("kgs status --check --addr " + strings.Join(g.nodes, ","))
 }
 
 // until polls slowly, because each attempt takes time from the nodes.

@@ -110,13 +110,15 @@ func (k *kube) setClock() {
 	k.run(fmt.Sprintf("date --set @%d", time.Now().Unix()))
 }
 
-// check waits until so many pods are ready voters. No link may be lost, and no key may have been issued twice.
+// check waits until so many pods are ready voters, and nothing needs attention.
+// No link may be lost, and no key may have been issued twice.
 func (k *kube) check(pods int) {
 	k.t.Helper()
 	k.awaitOutput("kubectl get pods -l app=kgs --no-headers", fmt.Sprintf(`^(kgs-\d +1/1 +Running .*\n?){%d}$`, pods))
 	k.api, _ = k.newClient()
 	k.nodes = make([]string, pods)
 	k.checkCluster()
+	k.awaitOutput("kgs status --check --timeout 1m && echo passed", "passed$")
 }
 
 // containers identifies the running processes of some pods.

@@ -33,6 +33,7 @@ func TestVM(t *testing.T) {
 		{"image", testImage},
 		{"node", testNode},
 		{"cluster", testCluster},
+		{"separate", testSeparateClusters},
 		{"credentials", testCredentials},
 		{"package", testPackage},
 		{"upgrade", testUpgrade},

@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/control/clocks"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/health"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/membership"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/seeds"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/leadership"
@@ -39,6 +40,7 @@ type Sources struct {
 	Clock      *clocks.Clock
 	Health     *health.Monitor
 	Delays     *health.Delays
+	Seeds      *seeds.Watcher
 	Lifecycle  interface{ OtherSide() string }
 
 	Divergence prometheus.Collector
@@ -92,6 +94,12 @@ func (s Sources) gauges() []prometheus.Collector {
 	})
 	gauge("other_side", "1 while this node meets a running node from which a recovery has parted it.", func() float64 {
 		return oneIf(s.Lifecycle.OtherSide() != "")
+	})
+	gauge("other_cluster", "1 while a node of another cluster answers at an address in this node's initial-cluster or join.", func() float64 {
+		return oneIf(s.Seeds.OtherClusters() != "")
+	})
+	gauge("expects_voters", "1 if this node's initial-cluster or join names a node besides itself and read replicas.", func() float64 {
+		return oneIf(s.Seeds.ExpectsVoters())
 	})
 	gauge("commands_waiting", "Commands that wait for the next log entry.", func() float64 {
 		return float64(s.Proposer.Queued())

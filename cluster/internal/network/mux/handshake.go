@@ -65,13 +65,7 @@ func IsOtherProtocol(err error) bool { return errors.Is(err, errNotKGS) }
 // on success.
 func (m *Mux) offerHandshake(conn net.Conn, kind Kind, wanted, addr string) (identity.Handshake, error) {
 	h := identity.Handshake{Raft: kind == Raft, Dialed: addr, Wanted: wanted}
-	head := append([]byte(magic), byte(kind))
-	var welcome pb.Welcome
-	err := writeMessage(conn, head, helloOf(m.cfg.Self(), wanted))
-	if err == nil {
-		err = readMessage(conn, &welcome)
-	}
-
+	welcome, err := m.sayHello(conn, kind, wanted)
 	switch {
 	case err != nil && m.cfg.TLS != nil:
 		return h, explainTLS(addr, err) // the acceptor only checks the certificate after the dialer has finished its part of TLS
@@ -106,6 +100,17 @@ func (m *Mux) offerHandshake(conn net.Conn, kind Kind, wanted, addr string) (ide
 	}
 
 	return h, m.conclude(conn, addr, h)
+}
+
+// sayHello sends the dialer's Hello, and returns the answer.
+func (m *Mux) sayHello(conn net.Conn, kind Kind, wanted string) (*pb.Welcome, error) {
+	head := append([]byte(magic), byte(kind))
+	if err := writeMessage(conn, head, helloOf(m.cfg.Self(), wanted)); err != nil {
+		return nil, err
+	}
+
+	welcome := &pb.Welcome{}
+	return welcome, readMessage(conn, welcome)
 }
 
 // conclude ends a handshake in which the peer has shown who it is.

@@ -282,25 +282,12 @@ func (m *Mux) Probe(target string, timeout time.Duration) (identity.Handshake, e
 }
 
 func (m *Mux) dial(kind Kind, id, addr string, timeout time.Duration) (_ net.Conn, h identity.Handshake, _ error) {
-	if !m.awaitReady() {
-		return nil, h, net.ErrClosed
-	}
-
-	deadline := time.Now().Add(timeout)
-	raw, err := m.cfg.Network.Dial(addr, timeout)
+	conn, err := m.connect(addr, timeout)
 	if err != nil {
 		return nil, h, err
 	}
 
-	conn, err := m.track(raw)
-	if err != nil {
-		return nil, h, err
-	}
-
-	var stream net.Conn
-	if err = conn.SetDeadline(deadline); err == nil {
-		stream, err = m.secure(conn, addr, true)
-	}
+	stream, err := m.secure(conn, addr, true)
 	if err == nil {
 		h, err = m.offerHandshake(stream, kind, id, addr)
 	}
@@ -313,6 +300,25 @@ func (m *Mux) dial(kind Kind, id, addr string, timeout time.Duration) (_ net.Con
 	}
 
 	return stream, h, nil
+}
+
+// connect opens a connection whose deadline leaves the rest of timeout for a handshake.
+func (m *Mux) connect(addr string, timeout time.Duration) (*trackedConn, error) {
+	if !m.awaitReady() {
+		return nil, net.ErrClosed
+	}
+
+	deadline := time.Now().Add(timeout)
+	raw, err := m.cfg.Network.Dial(addr, timeout)
+	if err != nil {
+		return nil, err
+	}
+
+	if err := raw.SetDeadline(deadline); err != nil {
+		raw.Close()
+		return nil, err
+	}
+	return m.track(raw)
 }
 
 // AcceptRPC waits for the next RPC connection. After Close it returns net.ErrClosed.

@@ -197,9 +197,13 @@ func refuseTLS(conn net.Conn, head []byte) error {
 	return &tlsError{conn.RemoteAddr().String(), errPeerHasTLS, nil}
 }
 
+// onlyOneHasTLS is the refusal of tellPlainly. Identify recognizes a node by this text, so it must not
+// change.
+const onlyOneHasTLS = "one of the two nodes uses TLS and the other does not: start all nodes with TLS files, or all without"
+
 // tellPlainly sends a refusal without TLS. A dialer without TLS reports its text. To a dialer
 // with TLS, any bytes show that this side does not use it. Errors do not matter: the dialer may
 // be gone.
 func tellPlainly(conn net.Conn) {
-	_ = writeMessage(conn, nil, &pb.Welcome{Refusal: "one of the two nodes uses TLS and the other does not: start all nodes with TLS files, or all without"})
+	_ = writeMessage(conn, nil, &pb.Welcome{Refusal: onlyOneHasTLS})
 }

@@ -24,6 +24,7 @@ import (
 const (
 	noLeader           = "KgsNoLeader"
 	otherSide          = "KgsOtherSide"
+	otherCluster       = "KgsOtherCluster"
 	diverged           = "KgsDiverged"
 	diskFull           = "KgsDiskFull"
 	clusterClockAhead  = "KgsClusterClockAhead"
@@ -32,6 +33,7 @@ const (
 
 	nodeDown              = "KgsNodeDown"
 	nodeNotReady          = "KgsNodeNotReady"
+	tooFewVoters          = "KgsTooFewVoters"
 	keysNearlyExhausted   = "KgsKeysNearlyExhausted"
 	diskLow               = "KgsDiskLow"
 	clockWrong            = "KgsClockWrong"
@@ -48,9 +50,9 @@ const (
 
 // byUrgency is the order of the list. The names of critical alerts come first.
 var byUrgency = []string{
-	noLeader, otherSide, diverged, diskFull, clusterClockAhead, redemptionsLost, certificateExpired,
+	noLeader, otherSide, otherCluster, diverged, diskFull, clusterClockAhead, redemptionsLost, certificateExpired,
 
-	nodeDown, nodeNotReady, keysNearlyExhausted, diskLow, clockWrong, backupsFail, backupOld,
+	nodeDown, nodeNotReady, tooFewVoters, keysNearlyExhausted, diskLow, clockWrong, backupsFail, backupOld,
 	certificateEnds, certificateOrderFails, keysLow, webhookPaused, webhookFails, webhookBehind,
 	mixedVersions,
 }
@@ -94,6 +96,8 @@ type warning struct {
 func Find(f Facts) List {
 	var l List
 	l.checkMembers(f)
+	l.checkOtherClusters(f)
+	l.checkVoters(f)
 	l.checkDisks(f)
 	l.checkClocks(f)
 	l.checkKeyspaces(f)

@@ -148,7 +148,7 @@ func TestClocks(t *testing.T) {
 		{"two disagree", func(w *world) {
 			w.Status.Nodes = w.Status.Nodes[:2]
 			w.n2.ClockAhead = time.Hour
-		}, "KgsClockWrong n2"},
+		}, "KgsTooFewVoters, KgsClockWrong n2"},
 		{"a silent node has no say", func(w *world) {
 			w.n1.ClockAhead, w.n2.ClockAhead = time.Hour, time.Hour
 			silence(w.n3)

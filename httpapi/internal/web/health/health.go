@@ -13,6 +13,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/conns"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/optional"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
 )
 
@@ -33,10 +34,13 @@ func Live(_ context.Context, c echo.Context) error {
 	return respond.Bytes(c, http.StatusOK, respond.TypeText, []byte("ok"))
 }
 
-// Ready is GET /readyz: whether this node can serve requests. ?verbose lists the checks. A
-// header names the voters, so that a deployment tool without a token can tell whether it may
-// restart a node.
+// Ready is GET /readyz: whether this node can serve requests. ?verbose lists the checks.
+// Headers name the cluster and its voters, so that a deployment tool without a token can tell
+// whether it may restart a node.
 func (h *Handler) Ready(_ context.Context, c echo.Context) error {
+	if id := h.clusterID(); id != "" {
+		c.Response().Header().Set("X-Kgs-Cluster", id)
+	}
 	if voters := h.Node.Voters(); len(voters) > 0 {
 		c.Response().Header().Set("X-Kgs-Voters", strings.Join(voters, ","))
 	}
@@ -59,6 +63,15 @@ func (h *Handler) Ready(_ context.Context, c echo.Context) error {
 		return respond.Bytes(c, status, respond.TypeText, []byte(summary))
 	}
 	return respond.Bytes(c, status, respond.TypeText, append(verbose, summary...))
+}
+
+// clusterID returns the id of the node's cluster, or "" if the node does not tell.
+func (h *Handler) clusterID() string {
+	node, err := optional.Part[interface{ ClusterID() string }](h.Node, "name its cluster")
+	if err != nil {
+		return ""
+	}
+	return node.ClusterID()
 }
 
 // Checks returns what this node needs in order to serve, and whether it has it.

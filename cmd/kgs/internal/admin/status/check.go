@@ -25,7 +25,7 @@ const (
 	checkPause        = time.Second
 )
 
-// errDeletesVoters is the refusal that waiting does not change.
+// errDeletesVoters is a refusal that waiting does not change.
 var errDeletesVoters = errors.New("the update would delete voters")
 
 // NewCheckCommand returns 'kgs cluster check'.
@@ -40,7 +40,16 @@ a rolling update, as the Helm chart does. It needs no token, but the addresses o
 It waits until --timeout for nodes that are not ready.
 
 It also succeeds if none of the host names exists, as before the first deployment, and if
---from and --to say that the update changes nothing.`,
+--from and --to say that the update changes nothing.
+
+It fails if the addresses lead to separate clusters. Nodes that have each started alone stay
+separate, whatever their settings say later, and can issue the same keys. If an address is
+only wrong, correct it. Otherwise stop your clients, and choose the cluster to keep:
+
+  1. Move the links of the others there: 'kgs links export', then 'kgs links import'.
+  2. Exclude the keys that your programs have taken from the others: 'kgs keys exclude'.
+  3. Stop all nodes of the others. Only then start each one with an empty data directory, a
+     node id of its own, the CA of the kept cluster, and --join.`,
 		Example: `  kgs cluster check --addr 10.0.0.1:8080,10.0.0.2:8080,10.0.0.3:8080`,
 		Args:    cli.Args(),
 		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
@@ -48,7 +57,11 @@ It also succeeds if none of the host names exists, as before the first deploymen
 				return s.Out.Print(map[string]any{"unchanged": true}, func(t *display.Table) { t.Line("no node restarts") })
 			}
 
-			ready, err := plan.await(ctx, f)
+			answers := plan.await(ctx, f)
+			ready, err := plan.judge(answers)
+			for _, remark := range plan.remarks(answers) {
+				fmt.Fprintln(s.Stderr, remark)
+			}
 			if err != nil && advice != "" {
 				return fmt.Errorf("%w. %s", err, advice)
 			}
@@ -80,22 +93,25 @@ type rollout struct {
 
 // readiness is what an address has answered to /readyz.
 type readiness struct {
-	addr   string
-	node   string   // "" if no node has answered
-	voters []string // nodes of earlier releases name none
-	err    error    // nil if the node is ready
+	addr    string
+	node    string   // "" if no node has answered
+	cluster string   // "" if the node has none yet, or runs an earlier release
+	voters  []string // nodes of earlier releases name none
+	err     error    // nil if the node is ready
 }
 
-// await returns the ready voters once the update may begin, or at the timeout why it may not.
-func (r rollout) await(ctx context.Context, f *remote.Flags) (ready []string, err error) {
+// await returns the answers once the update may begin, or once waiting is of no more use.
+func (r rollout) await(ctx context.Context, f *remote.Flags) []readiness {
 	deadline := time.Now().Add(f.Timeout)
 	for {
-		ready, err = r.judge(askAll(ctx, f.HTTPClient(), f.Addrs))
+		answers := askAll(ctx, f.HTTPClient(), f.Addrs)
+		_, err := r.judge(answers)
 		if err == nil ||
 			errors.Is(err, errDeletesVoters) ||
+			errors.Is(err, errNotOneCluster) ||
 			time.Until(deadline) < checkPause ||
 			!interrupt.Sleep(ctx, checkPause) {
-			return ready, err
+			return answers
 		}
 	}
 }
@@ -110,10 +126,11 @@ func askAll(ctx context.Context, web *http.Client, addrs []string) []readiness {
 				err = errors.New("it does not answer like a kgs node")
 			}
 			answers[i] = readiness{
-				addr:   settings.WithoutPassword(addr),
-				node:   header.Get("X-Kgs-Node"),
-				voters: settings.SplitList(header.Get("X-Kgs-Voters")),
-				err:    err,
+				addr:    settings.WithoutPassword(addr),
+				node:    header.Get("X-Kgs-Node"),
+				cluster: header.Get("X-Kgs-Cluster"),
+				voters:  settings.SplitList(header.Get("X-Kgs-Voters")),
+				err:     err,
 			}
 		})
 	}
@@ -127,6 +144,9 @@ func (r rollout) judge(answers []readiness) (ready []string, err error) {
 	ready = []string{}
 	if !slices.ContainsFunc(answers, readiness.exists) {
 		return ready, nil
+	}
+	if err := checkOneCluster(answers); err != nil {
+		return nil, err
 	}
 
 	voters := r.votersIn(answers)
@@ -158,6 +178,51 @@ func (r rollout) judge(answers []readiness) (ready []string, err error) {
 	}
 	return nil, fmt.Errorf("no node can be lost while these voters are not ready: %s", strings.Join(down, ", "))
 }
+
+// remarks names the addresses at which no node answers. A deployment that passes --keep also lists
+// the names of nodes that it may never have had, so those are left out.
+func (r rollout) remarks(answers []readiness) (remarks []string) {
+	for _, a := range answers {
+		if a.node == "" && (a.exists() || len(r.keep) == 0) {
+			remarks = append(remarks, noAnswer(a.addr, a.err))
+		}
+	}
+	return remarks
+}
+
+// checkOneCluster returns an error if two of the nodes are in separate clusters.
+func checkOneCluster(answers []readiness) error {
+	var findings []string
+	for _, a := range answers {
+		if !slices.ContainsFunc(answers, a.isSeparateFrom) {
+			continue
+		}
+
+		cluster := "a cluster"
+		if a.cluster != "" {
+			cluster = "cluster " + a.cluster
+		}
+		findings = append(findings, fmt.Sprintf("%s is in %s with the voters [%s]", a.addr, cluster, strings.Join(a.voters, " ")))
+	}
+
+	if len(findings) > 0 {
+		return notOneCluster(findings)
+	}
+	return nil
+}
+
+// isSeparateFrom reports whether two nodes are known to be in separate clusters. Earlier releases
+// name no cluster, but two ready nodes of one cluster always name a common voter.
+func (a readiness) isSeparateFrom(b readiness) bool {
+	if a.cluster != "" && b.cluster != "" && a.cluster != b.cluster {
+		return true
+	}
+
+	isCommon := func(id string) bool { return slices.Contains(b.voters, id) }
+	return a.knowsVoters() && b.knowsVoters() && !slices.ContainsFunc(a.voters, isCommon)
+}
+
+func (a readiness) knowsVoters() bool { return a.err == nil && len(a.voters) > 0 }
 
 // noneReady says why the nodes that exist are not ready.
 func noneReady(answers []readiness) error {

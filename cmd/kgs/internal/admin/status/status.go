@@ -4,6 +4,7 @@ package status
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -27,7 +28,10 @@ fail before the cluster stops. Warnings follow: everything that needs a person, 
 command that helps.
 
 With --check, the exit code is 2 if a node is unhealthy, if there is a warning, or if the list
-of warnings is incomplete. With --watch, a terminal refreshes the status every 2 s until Ctrl-C.
+of warnings is incomplete. It also asks every address in --addr, and fails unless all that
+answer belong to one cluster.
+
+With --watch, a terminal refreshes the status every 2 s until Ctrl-C.
 A file or a pipe gets one block for each change, or one line with --format json.`,
 		Example: `  kgs cluster status
   kgs cluster status --check >/dev/null
@@ -58,7 +62,7 @@ A file or a pipe gets one block for each change, or one line with --format json.
 			if err != nil || !check {
 				return err
 			}
-			return needsAttention(status)
+			return errors.Join(checkAddresses(ctx, s, f, status.ClusterID), needsAttention(status))
 		}),
 	}
 

@@ -87,7 +87,7 @@ func Explain(err error) error {
 
 	next := connectionAdvice(err)
 	switch {
-	case isProxied && !isTLSMistake(err):
+	case isProxied && !IsTLSMistake(err):
 		next = fmt.Sprintf("check the proxy in %s, or add %s to NO_PROXY to connect directly",
 			proxyVariable(proxied.Node.Scheme), proxied.Node.Hostname())
 	case next == "":
@@ -96,7 +96,9 @@ func Explain(err error) error {
 	return fmt.Errorf("%w; %s", err, next)
 }
 
-func isTLSMistake(err error) bool {
+// IsTLSMistake reports whether a server has answered with a certificate that is not trusted, or
+// without the TLS that its address promises.
+func IsTLSMistake(err error) bool {
 	return errors.As(err, new(*tls.CertificateVerificationError)) || errors.Is(err, http.ErrSchemeMismatch)
 }
 

@@ -1,0 +1,45 @@
+package warnings
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+// checkOtherClusters warns about each node whose settings name a node of another cluster.
+func (l *List) checkOtherClusters(f Facts) {
+	const message = "the settings of %s name another cluster (%s), which can issue the same keys: keep only one, or correct initial-cluster or join"
+
+	for _, n := range f.Status.Nodes {
+		if n.OtherClusters == "" {
+			continue
+		}
+		l.add(inStatus, client.Warning{
+			Name:    otherCluster,
+			Message: fmt.Sprintf(message, n.ID, n.OtherClusters),
+			Command: "kgs help cluster check",
+			Node:    n.ID,
+		})
+	}
+}
+
+// checkVoters warns if the cluster survives no failure, unless it is meant to have one voter.
+func (l *List) checkVoters(f Facts) {
+	voters := slices.DeleteFunc(slices.Clone(f.Status.Nodes), func(n cluster.NodeStatus) bool {
+		return n.Role == cluster.RoleNonvoter
+	})
+
+	w := client.Warning{Name: tooFewVoters, Command: watchCommand}
+	switch {
+	case len(voters) == 2:
+		a, b := voters[0].ID, voters[1].ID
+		w.Message = fmt.Sprintf("%s and %s are the only voters, so one failure stops all writes: let a third node join", min(a, b), max(a, b))
+	case len(voters) == 1 && voters[0].ExpectsVoters:
+		w.Message = voters[0].ID + " is the only voter, but its settings name other nodes: let them join, or take them out of initial-cluster or join"
+	default:
+		return
+	}
+	l.add(inStatus, w)
+}
