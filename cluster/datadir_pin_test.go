@@ -16,6 +16,10 @@ import (
 
 // The other directory has the same folders, like a volume that is mounted late.
 func TestANodeWritesNothingIntoADirectoryThatReplacesItsOwn(t *testing.T) {
+	if _, err := os.Stat("/proc/self/fd"); err != nil {
+		t.Skip("without /proc, a node cannot write to a directory that has moved; package pinned tests that case")
+	}
+
 	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, nil)
 		n, dir, own := c.Node(c.WaitLeader()), c.Dir("n1"), filepath.Join(t.TempDir(), "own")

@@ -71,8 +71,9 @@ const needless = "Translate,BlinkGenPropertyTrees,SpareRendererForSitePerProcess
 	"RenderDocument,ScriptStreaming,BackgroundResourceFetch,PaintHolding"
 
 // launch starts a browser in a time zone. It finds the hosts that end in .example on loopback, and no others.
+// chromedp turns the sandbox off only for root, for whom Chromium would not start with it.
 func launch(path, zone string, more ...chromedp.ExecAllocatorOption) (browser context.Context, stop func(), err error) {
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.DisableGPU,
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.DisableGPU,
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-features", needless),
 		chromedp.Flag("host-resolver-rules", "MAP *.example 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"), chromedp.Flag("no-proxy-server", true),
 		chromedp.Flag("force-prefers-reduced-motion", true), chromedp.Env("TZ="+zone),

@@ -30,11 +30,11 @@ func startOnSmallDisks(t *testing.T) *proc.Cluster {
 		if err := os.Mkdir(mount, 0o755); err != nil {
 			t.Fatal(err)
 		}
-		if err := syscall.Mount("tmpfs", mount, "tmpfs", 0, "size=64m"); err != nil {
-			t.Skipf("a tmpfs of 64 MiB cannot be mounted (%v): run as root", err)
+		if err := mountTmpfs(mount, "64m"); err != nil {
+			t.Skipf("a tmpfs of 64 MiB cannot be mounted (%v): run as root on Linux", err)
 		}
 		t.Cleanup(func() {
-			if err := syscall.Unmount(mount, syscall.MNT_DETACH); err != nil { // a child of another test has our open files until its exec
+			if err := unmountTmpfs(mount); err != nil {
 				t.Errorf("unmount %s: %v", mount, err)
 			}
 		})

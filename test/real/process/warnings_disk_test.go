@@ -1,7 +1,6 @@
 package process
 
 import (
-	"syscall"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -14,7 +13,7 @@ func TestP13_WarningsAboutDisks(t *testing.T) {
 	admin := newOnCall(t, c, c.Nodes[0], "")
 	n3 := c.Nodes[2]
 	enlarge := func(n *proc.Node) {
-		check.NoError(t, syscall.Mount("tmpfs", n.Dir, "tmpfs", syscall.MS_REMOUNT, "size=1g"))
+		check.NoError(t, resizeTmpfs(n.Dir, "1g"))
 	}
 
 	enlarge(c.Nodes[0])

@@ -1,5 +1,7 @@
 // Command platforms fails if kgs does not compile for one of the operating systems in its arguments. It only checks
 // types, which takes seconds, where a first build for another system takes minutes. Run it in the root of the module.
+//
+// With -tests, it checks all packages and their tests, also in the other modules of make test-real.
 package main
 
 import (
@@ -7,6 +9,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -16,16 +19,29 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 )
 
 func main() {
 	log.SetFlags(0)
-	if len(os.Args) < 2 {
-		log.Fatal("usage: platforms GOOS...")
+	tests := flag.Bool("tests", false, "check all packages and their tests")
+	flag.Parse()
+	if flag.NArg() == 0 {
+		log.Fatal("usage: platforms [-tests] GOOS...")
 	}
-	for _, system := range os.Args[1:] {
-		if err := check(system, "./cmd/kgs"); err != nil {
-			log.Fatalf("%s:\n%v", system, err)
+
+	modules := []string{"."}
+	selection := []string{"./cmd/kgs"}
+	if *tests {
+		modules = append(modules, "test/real/browser", "deploy/release")
+		selection = []string{"-test", "./..."}
+	}
+
+	for _, system := range flag.Args() {
+		for _, module := range modules {
+			if err := check(system, module, selection); err != nil {
+				log.Fatalf("%s:\n%v", system, err)
+			}
 		}
 	}
 }
@@ -34,7 +50,7 @@ func main() {
 type listed struct {
 	ImportPath, Dir string
 	GoFiles         []string
-	ImportMap       map[string]string // for the packages that the standard library vendors
+	ImportMap       map[string]string // for the packages that the standard library vendors, and the variants for tests
 	Module          struct{ Main bool }
 }
 
@@ -43,9 +59,12 @@ type importer func(path string) (*types.Package, error)
 
 func (f importer) Import(path string) (*types.Package, error) { return f(path) }
 
-// check returns the type errors in a program. It skips the function bodies of other modules.
-func check(system, program string) error {
-	list := exec.Command("go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap,Module", program)
+// check returns the type errors in the packages that 'go list' selects in the folder module.
+// It skips the function bodies of other modules.
+func check(system, module string, selection []string) error {
+	list := exec.Command("go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap,Module")
+	list.Args = append(list.Args, selection...)
+	list.Dir = module
 	list.Env, list.Stderr = append(os.Environ(), "GOOS="+system, "CGO_ENABLED=0"), os.Stderr
 	out, err := list.Output()
 	if err != nil {
@@ -58,7 +77,8 @@ func check(system, program string) error {
 		if err := packages.Decode(&p); err != nil {
 			return err
 		}
-		if checked[p.ImportPath] != nil {
+		isGeneratedMain := strings.HasSuffix(p.ImportPath, ".test")
+		if isGeneratedMain || checked[p.ImportPath] != nil {
 			continue
 		}
 		files := make([]*ast.File, len(p.GoFiles))
