@@ -25,7 +25,7 @@ export GOFLAGS    += -trimpath
 REAL := github.com/kgs-cluster/kgs/test/real/
 
 .DEFAULT_GOAL := help
-.PHONY: help run build package release test test-real test-vm test-kube lint lint-clients vulncheck api-check race microbench bench bench-growth bench-aged bench-mailing bench-check bench-against sim soak chaos shops mutants fuzz report reference screenshots proto mutants-sim clean
+.PHONY: help run build package release test test-quick test-real test-arm64 test-vm test-kube lint lint-clients vulncheck api-check race microbench bench bench-growth bench-aged bench-mailing bench-check bench-against sim soak chaos shops mutants fuzz report reference screenshots proto mutants-sim clean
 
 help:
 	@awk -F ':.*## ' '/^##@ / { print gap substr($$0, 5); gap = "\n" } /^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -40,15 +40,15 @@ run: build ## a cluster of three nodes on this machine; ARGS="--nodes 5" and the
 TEST := go run $(GOTESTSUM) --format pkgname --format-hide-empty-pkg -- -vet=off
 
 # The compiler and clusters in virtual time allocate much and keep little.
-test sim soak race lint mutants mutants-sim build: export GOGC ?= 300
+test test-quick sim soak race lint mutants mutants-sim build: export GOGC ?= 300
 
-# They also create and sync thousands of small files, which takes a third of the time in memory. go test runs its
+# They also create thousands of small files, which is faster in memory. go test runs its
 # programs there, too. make test-real uses the disk, except for the browser.
 MEMORY := $(shell grep -s ' /dev/shm tmpfs ' /proc/mounts | grep -qv noexec && df -Pk /dev/shm | awk 'NR == 2 && $$4 > 4000000 { print $$6 }')
-test soak race mutants: export TMPDIR ?= $(or $(MEMORY),/tmp)
+test test-quick soak race mutants: export TMPDIR ?= $(or $(MEMORY),/tmp)
 
 # Property tests get the same cases in every run. make soak draws new ones.
-test test-real race: export RAPID_SEED ?= 1
+test test-quick test-real race: export RAPID_SEED ?= 1
 
 test: ## the tests that need nothing but Go
 	@$(TEST) -timeout 30m $(filter-out $(REAL)%,$(shell go list ./...))
@@ -56,12 +56,18 @@ test: ## the tests that need nothing but Go
 
 ##@ Check a change
 
+test-quick: ## the short tests of the main packages, in about a quarter of the time of make test
+	@$(TEST) -timeout 30m -short ./cluster ./fsm ./fsm/keyspace ./store ./httpapi ./cmd/kgs ./test/cluster/keys ./test/docs
+
 # -count=1: these tests run the binary, which the cache of results does not know. -parallel: they mostly wait.
 test-real: export KGS_TEST_BINARY = $(CURDIR)/bin/kgs
 test-real: build ## the tests on real processes: kill -9, full disks, upgrades, a browser; reports what it skips
 	@$(TEST) -timeout 30m -count=1 -parallel 3 $(addprefix $(REAL),process install chaos clients shlink)
 	@cd test/real/browser && TMPDIR="$${TMPDIR:-$(or $(MEMORY),/tmp)}" $(TEST) -timeout 30m -count=1 -parallel 3 .
 	@cd deploy/release && $(TEST) .
+
+test-arm64: ## an arm64 node under qemu-aarch64 in a cluster with amd64 nodes
+	KGS_ARM64=1 go test -vet=off -count=1 -v -timeout 0 ./test/real/arm64
 
 test-vm: ## the package, the image, Compose and power cuts in QEMU; some: ONLY=cluster/replace
 	KGS_VM=1 go test -vet=off -count=1 -v -timeout 0 ./test/real/vm -run 'TestVM/$(subst |,|TestVM/,$(value ONLY))'
@@ -117,9 +123,12 @@ race: ## the tests of the packages with goroutines, under the race detector; nee
 microbench: ## the benchmarks of the packages
 	go test -run '^$$' -bench . ./cluster/... ./fsm/... ./store/... ./httpapi/...
 
+# abspath would split a name at its spaces.
+URLS_PATH = $(if $(filter-out /%,$(firstword $(URLS))),$(CURDIR)/)$(URLS)
+
 # A module of its own: its rivals are no dependencies of the product.
 BENCH := cd test/bench && KGS_BENCH_ROUNDS='$(ROUNDS)' KGS_BENCH_SECONDS='$(SECONDS)' KGS_BENCH_LINKS='$(LINKS)' \
-	KGS_BENCH_PROFILE='$(PROFILE)' KGS_BENCH_ONLY='$(value ONLY)' KGS_BENCH_URLS='$(abspath $(URLS))' go test -count=1 -v -timeout 0
+	KGS_BENCH_PROFILE='$(PROFILE)' KGS_BENCH_ONLY='$(value ONLY)' KGS_BENCH_URLS="$(URLS_PATH)" go test -count=1 -v -timeout 0
 
 bench: ## kgs against etcd, Postgres, Redis and its limits; quick: ROUNDS=1 SECONDS=2; some rows: ONLY=REGEXP; another file: URLS=FILE
 	export KGS_BENCH=1; $(BENCH) -run TestTable
@@ -141,7 +150,7 @@ bench-against: ## this tree against the build of COMMIT (HEAD), in turns; fails 
 ##@ Search for faults
 
 sim: ## the death of leaders in virtual time: SEEDS (18) runs of 90 virtual seconds
-	KGS_REPORT_DIR=$(REPORT) KGS_SIM_SEEDS=$(SEEDS) go test -vet=off ./test/sim -run TestSim -count=1 -v -timeout 0
+	KGS_REPORT_DIR="$(REPORT)" KGS_SIM_SEEDS=$(SEEDS) go test -vet=off ./test/sim -run TestSim -count=1 -v -timeout 0
 
 # The suites of clusters in one process, and the files with property tests.
 SUITES     = $(filter-out ./test/sim/,$(sort $(dir $(shell grep -rlF check.Bubble --include='*_test.go' ./test))))
@@ -151,13 +160,13 @@ soak: ## new seeds and repeated tests for DURATION (60s), at low priority; failu
 	@nice go run ./test/tools/soak -duration $(DURATION) -concurrent '$(CONCURRENT) $(SUITES)' -properties '$(PROPERTIES)' $(ARGS)
 
 mutants: ## bugs planted one at a time, each to be seen by a test; ARGS="NAME..." for some
-	KGS_REPORT_DIR=$(REPORT) go run ./test/tools/mutants $(ARGS)
+	KGS_REPORT_DIR="$(REPORT)" go run ./test/tools/mutants $(ARGS)
 
 mutants-sim: ## the same bugs, and former ones, each to be caught by the simulation; takes hours; ARGS="-seeds 40 NAME..."
-	KGS_REPORT_DIR=$(REPORT) go run ./test/tools/mutants -sim $(ARGS)
+	KGS_REPORT_DIR="$(REPORT)" go run ./test/tools/mutants -sim $(ARGS)
 
 chaos: ## faults at random on real processes, for DURATION (60s)
-	KGS_REPORT_DIR=$(REPORT) KGS_CHAOS_DURATION=$(DURATION) go test -vet=off ./test/real/chaos -run TestChaos -count=1 -v -timeout 0
+	KGS_REPORT_DIR="$(REPORT)" KGS_CHAOS_DURATION=$(DURATION) go test -vet=off ./test/real/chaos -run TestChaos -count=1 -v -timeout 0
 
 shops: ## the example shops of the three clients while leaders are killed, with VOUCHERS (10000) vouchers each
 	KGS_SHOP_VOUCHERS=$(or $(VOUCHERS),10000) go test -vet=off ./test/real/clients -run TestShops -count=1 -v -timeout 0
@@ -174,13 +183,13 @@ fuzz: ## all fuzz targets in turn, for FUZZTIME (30s) each
 
 # A part that fails has saved what it found: the page shows it.
 report: ## bin/report/report.html about all parts of the proof; a part without a result there runs first (leader kills: KILLS, 50)
-	@mkdir -p $(REPORT)
+	@mkdir -p "$(REPORT)"
 	@for part in sim chaos mutants; do \
-		test -e $(REPORT)/$$part.json || $(MAKE) $$part || echo "$$part has failed"; \
+		test -e "$(REPORT)/$$part.json" || $(MAKE) $$part || echo "$$part has failed"; \
 	done
-	@test -e $(REPORT)/kills.json || KGS_REPORT_DIR=$(REPORT) KGS_CHAOS_KILLS=$(KILLS) \
+	@test -e "$(REPORT)/kills.json" || KGS_REPORT_DIR="$(REPORT)" KGS_CHAOS_KILLS=$(KILLS) \
 		go test ./test/real/chaos -run LeaderKills -count=1 -v -timeout 0 || echo "kills has failed"
-	go run ./test/support/report/cmd $(REPORT) > $(REPORT)/report.html
+	go run ./test/support/report/cmd "$(REPORT)" > "$(REPORT)/report.html"
 
 ##@ Generate
 
@@ -188,7 +197,7 @@ reference: ## generates docs/reference from the program; make test fails if it i
 	KGS_UPDATE=1 go test -vet=off -count=1 -run '^TestReferenceOf' ./cmd/kgs ./cmd/kgs/internal/node/serve ./httpapi
 
 screenshots: ## the pictures in docs/images, with invented data; needs Chromium
-	cd test/real/browser && KGS_SCREENSHOTS=$(CURDIR)/docs/images go test -vet=off -count=1 -run '^TestScreenshots$$' .
+	cd test/real/browser && KGS_SCREENSHOTS="$(CURDIR)/docs/images" go test -vet=off -count=1 -run '^TestScreenshots$$' .
 
 proto: ## generates the code of the .proto files
 	go run $(BUF) generate --template .buf.gen.yaml
@@ -204,10 +213,10 @@ RELEASE_TOOL := GOOS= GOARCH= go run -C deploy/release .
 # bin/packages/kgs_*.deb must name one file. A folder that PACKAGES names may be an archive, so it keeps its files.
 package: ## a .deb, an .rpm and a tarball in bin/packages; for other machines: GOARCH=arm64
 	@$(if $(filter file,$(origin PACKAGES)),rm -f bin/packages/kgs[-_][0-9]*)
-	@$(RELEASE_TOOL) packages "$$(mkdir -p '$(PACKAGES)' && cd '$(PACKAGES)' && pwd)" '$(VERSION)' linux/$$(go env GOARCH)
+	@$(RELEASE_TOOL) packages "$$(mkdir -p "$(PACKAGES)" && cd "$(PACKAGES)" && pwd)" '$(VERSION)' linux/$$(go env GOARCH)
 
 release: httpapi/typescript/node_modules ## all files of a release in bin/release; needs npm; fewer: PLATFORMS=linux/amd64
-	@$(RELEASE_TOOL) all "$$(mkdir -p '$(RELEASE)' && cd '$(RELEASE)' && pwd)" '$(VERSION)' $(PLATFORMS)
+	@$(RELEASE_TOOL) all "$$(mkdir -p "$(RELEASE)" && cd "$(RELEASE)" && pwd)" '$(VERSION)' $(PLATFORMS)
 
 clean: ## removes what was built
 	rm -rf bin
