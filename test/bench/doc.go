@@ -13,8 +13,8 @@
 // Every cluster of kgs maintains the lists of the web page. Redirects come from browsers for at least 30 seconds.
 // Their time includes storing the visits, and all of these must be counted.
 //
-// Except in the mixed cell and on trios, clients are closed loops, so a latency is that of a server with this many
-// requests in flight, not that at a given rate. For that, use kgs bench --rate.
+// Except in the latency- rows, the mixed cell and on trios, clients are closed loops, so a latency is that of a server
+// with this many requests in flight, not that at a given rate.
 //
 // A cell is one measurement, and a row compares two of them. Each round measures all cells, in alternating
 // order. The results are the medians of the ratios of all rounds, because noise on the machine affects both

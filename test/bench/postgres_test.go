@@ -131,16 +131,21 @@ func onPostgres(server func(*bench) (string, error), clients int, query pgQuery)
 	return func(b *bench) (measure, error) {
 		at, err := server(b)
 		return func() (sample, error) {
-			s, err := b.load(clients, func(ctx context.Context, _ int) (load.Worker, error) {
-				db, err := dialPostgres(ctx, at)
-				return pgWorker{db, b.urls, query}, err
-			})
+			s, err := b.load(clients, b.connectPostgres(at, query))
 			if err != nil {
 				return nil, err
 			}
 			// Return the keys, and do the background work now instead of while others are measured.
 			return s, pgExec(b.ctx, at, `INSERT INTO unused_keys SELECT key FROM used_keys`, `TRUNCATE used_keys`, `VACUUM`, `CHECKPOINT`)
 		}, err
+	}
+}
+
+// connectPostgres returns workers that repeat a query.
+func (b *bench) connectPostgres(at string, query pgQuery) connect {
+	return func(ctx context.Context, _ int) (load.Worker, error) {
+		db, err := dialPostgres(ctx, at)
+		return pgWorker{db, b.urls, query}, err
 	}
 }
 

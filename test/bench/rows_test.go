@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"slices"
 	"syscall"
 	"time"
 
@@ -32,6 +33,17 @@ var cells = []cell{
 	{"postgres/nextval/64", "one Postgres server, nextval, 64 clients", onPostgres(onePostgres, 64, pgWorker.nextval)},
 	{"postgres/keys/64", "one Postgres server, DELETE ... SKIP LOCKED and INSERT, 64 clients", onPostgres(onePostgres, 64, pgWorker.moveKey)},
 	{"redis/keys/64", "one Redis server, LPOP, appendfsync always, 64 clients", popRedis(64, 1, 300e3)},
+	{"redis/latency", "one Redis server, LPOP, appendfsync always, 500/s", redisLatency},
+	{"kgs/latency", "POST /v1/keys to the leader, 500/s", keyLatency((*bench).leader)},
+	{"kgs/latency/follower", "POST /v1/keys to a follower, 500/s", keyLatency((*bench).follower)},
+	{"postgres/latency", "one Postgres server, nextval, 500/s", sequenceLatency(onePostgres)},
+	{"new/bulk", "POST /v1/keys to the leader during an import, 500/s", duringImport(ownCluster, keyLatency((*bench).leader))},
+	{"postgres-3/bulk", "Postgres with two standbys, nextval during COPY, 500/s", sequenceDuringCopy},
+	{"new/bulk/follower", "POST /v1/keys to a follower during an import, 500/s", duringImport(ownCluster, keyLatency((*bench).follower))},
+	{"new/keys/own", "POST /v1/keys to all nodes during an import, 500/s", duringImport(ownCluster, keysOfAllNodes)},
+	{"new/keys/other", "the same during another cluster's import", duringImport(otherCluster, keysOfAllNodes)},
+	{"new/redirect/own", "GET /KEY at all nodes during an import, 500/s", duringImport(ownCluster, redirectsOfAllNodes)},
+	{"new/redirect/other", "the same during another cluster's import", duringImport(otherCluster, redirectsOfAllNodes)},
 	{"kgs/keys/10000", "POST /v1/keys, 10,000 as text, 4 clients", onKgs(4, (*bench).leader, takeKeys(10_000, true))},
 	{"kgs/keys/1000", "POST /v1/keys, 1,000 as text, 16 clients", onKgs(16, (*bench).leader, takeKeys(1000, true))},
 	{"kgs/keys/long", "POST /v1/keys, 1,000 of 13 characters as text, 16 clients", takeLongKeys},
@@ -93,7 +105,18 @@ var cells = []cell{
 var takeKeysOp = takeKeys(1, false)(nil)
 
 // rows are the rows of the table.
-var rows = []row{
+var rows = slices.Concat(
+	singleRows,
+	medianAndTail("redis", "one key at the leader", "kgs/latency", "redis/latency", 0),
+	medianAndTail("nextval", "one key at the leader", "kgs/latency", "postgres/latency", 0),
+	medianAndTail("follower", "one key through a follower", "kgs/latency/follower", "postgres/latency", 0),
+	medianAndTail("bulk", "one key at the leader during a bulk load", "new/bulk", "postgres-3/bulk", 0),
+	medianAndTail("bulk-follower", "one key through a follower during a bulk load", "new/bulk/follower", "postgres-3/bulk", 0),
+	medianAndTail("import-keys", "one key during an import", "new/keys/own", "new/keys/other", importFactor),
+	medianAndTail("import-redirect", "a redirect during an import", "new/redirect/own", "new/redirect/other", importFactor),
+)
+
+var singleRows = []row{
 	{
 		id:     "keys-leader",
 		what:   "one key per request, at the leader",

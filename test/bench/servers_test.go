@@ -29,6 +29,7 @@ type bench struct {
 
 	kgs, slowKgs, secureKgs func() *proc.Cluster
 	read                    func() (*load.Keys, error)
+	importFile              func() (string, error)
 	echo, redis, nats       func() (string, error)
 	etcd, slowEtcd          func() (string, error)
 	postgres, postgresTrio  func() (string, error)
@@ -53,6 +54,7 @@ func newBench(t *testing.T, ctx context.Context, duration time.Duration, links i
 	b.slowKgs = b.cluster("kgs-2ms", proc.Layout{Nodes: 3, Prefix: slowSyncs})
 	b.secureKgs = b.cluster("kgs-tls", proc.Layout{Nodes: 3, TLS: true, Args: []string{"--auth", "on"}})
 	b.read = sync.OnceValues(b.fill)
+	b.importFile = sync.OnceValues(func() (string, error) { return b.bulkFile(b.urls.Next) })
 	b.echo = rival(b, "echo", startEcho)
 	b.etcd = rival(b, "etcd", func(t *testing.T) (string, error) { return startEtcd(t) })
 	b.slowEtcd = rival(b, "etcd-2ms", func(t *testing.T) (string, error) { return startEtcd(t, slowSyncs...) })
