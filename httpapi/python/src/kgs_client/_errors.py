@@ -1,3 +1,4 @@
+import copy
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -118,6 +119,19 @@ def verdict(unknown: bool, message: str, cause: BaseException | None, idempotenc
         error.retry_after, error.returned = cause.retry_after, cause.returned
     error.__cause__ = cause
     return error
+
+
+def copy_of(error: Exception) -> Exception:
+    """Return the error for one of several callers. A shared exception would collect the tracebacks of them all."""
+    try:
+        own = copy.copy(error)
+    except TypeError:  # the constructor of a foreign class does not accept its own args
+        own = type(error).__new__(type(error))
+        vars(own).update(vars(error))
+
+    own.args = error.args
+    own.__cause__ = error.__cause__
+    return own.with_traceback(error.__traceback__)
 
 
 def explain_old_node(error: KgsError) -> None:

@@ -8,7 +8,7 @@ from time import monotonic
 
 from ._call import in_background
 from ._client import Client
-from ._errors import KgsError, Problem, verdict
+from ._errors import KgsError, Problem, copy_of, verdict
 from ._fork import PerProcess
 from ._types import Keys
 
@@ -86,7 +86,7 @@ class Pool:
                 stock.changed.wait_for(request.done)  # the client's timeout limits the wait
                 error = request.result()
                 if error and request is not earlier:
-                    raise error
+                    raise copy_of(error)
             return taken
 
     async def take_async(self) -> str:
@@ -108,7 +108,7 @@ class Pool:
 
             error = await asyncio.wrap_future(request)
             if error and request is not earlier:
-                raise error
+                raise copy_of(error)
 
     def close(self) -> int:
         """Return the remaining keys of this process, and report their number. Others are lost, never issued again."""

@@ -3,6 +3,7 @@
 import asyncio
 import sys
 import threading
+import traceback
 from typing import Any
 
 from kgs_client import Client, FailedError, Keys, Pool
@@ -69,6 +70,21 @@ async def only_the_first_take_gets_the_error_of_its_request() -> None:
     assert isinstance(key, str), key
 
 
+async def each_waiter_gets_its_own_error() -> None:
+    kgs = Gated(failures=1000)
+    pool = Pool(kgs)
+    tasks = [await waiting_take(pool) for _ in range(20)]
+    threads = [asyncio.to_thread(pool.take) for _ in range(20)]
+
+    kgs.gate.set()
+    errors = await asyncio.gather(*tasks, *threads, return_exceptions=True)
+    assert len(set(map(id, errors))) == 40
+    for error in errors:
+        assert isinstance(error, FailedError) and error.code == "keyspace_not_found" and error.__cause__, error
+        functions = [frame.name for frame in traceback.extract_tb(error.__traceback__)]
+        assert sum(name.startswith("take_with_receipt") for name in functions) == 1, functions
+
+
 async def tasks_and_threads_share_a_pool() -> None:
     kgs = Gated()
     kgs.gate.set()
@@ -81,4 +97,5 @@ async def tasks_and_threads_share_a_pool() -> None:
 asyncio.run(a_key_in_the_pool_comes_at_once())
 asyncio.run(a_cancelled_take_harms_nobody())
 asyncio.run(only_the_first_take_gets_the_error_of_its_request())
+asyncio.run(each_waiter_gets_its_own_error())
 asyncio.run(tasks_and_threads_share_a_pool())
