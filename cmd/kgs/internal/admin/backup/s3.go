@@ -22,7 +22,7 @@ type s3Flags struct{ endpoint, region string }
 
 func (f *s3Flags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.endpoint, "s3-endpoint", "", "`URL` of the storage service for s3://; the keys come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (default: AWS_ENDPOINT_URL)")
-	flags.StringVar(&f.region, "s3-region", "", "`REGION` of the bucket (default: AWS_REGION, or ask the service)")
+	flags.StringVar(&f.region, "s3-region", "", "`REGION` of the bucket (default: that of an Amazon endpoint, AWS_REGION, or ask the service)")
 }
 
 func isS3(location string) bool { return strings.HasPrefix(location, bucket.Scheme) }
@@ -37,10 +37,11 @@ func (f *s3Flags) openDir(location string) (*bucket.Dir, error) {
 	}
 
 	c := bucket.Config{
-		Region:       cmp.Or(f.region, env("KGS_S3_REGION"), env("AWS_REGION"), env("AWS_DEFAULT_REGION")),
-		AccessKey:    env("AWS_ACCESS_KEY_ID"),
-		SecretKey:    env("AWS_SECRET_ACCESS_KEY"),
-		SessionToken: env("AWS_SESSION_TOKEN"),
+		Region:        cmp.Or(f.region, env("KGS_S3_REGION")),
+		DefaultRegion: cmp.Or(env("AWS_REGION"), env("AWS_DEFAULT_REGION")),
+		AccessKey:     env("AWS_ACCESS_KEY_ID"),
+		SecretKey:     env("AWS_SECRET_ACCESS_KEY"),
+		SessionToken:  env("AWS_SESSION_TOKEN"),
 	}
 
 	endpoint, source := f.endpoint, "--s3-endpoint"

@@ -4,6 +4,7 @@
 package bucket
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,9 +31,16 @@ var stallTimeout = 2 * time.Minute
 // Config describes the service.
 type Config struct {
 	Endpoint             *url.URL // http or https, and a host
-	Region               string   // "": ask the service
+	Region               string   // "": that of an Amazon endpoint, or else DefaultRegion
+	DefaultRegion        string   // "": ask the service
 	AccessKey, SecretKey string
 	SessionToken         string // only for temporary keys
+}
+
+// region prefers the endpoint to the default, because at Amazon the client derives the host from
+// the region, and backups often go to another region than that of the machine.
+func (c Config) region() string {
+	return cmp.Or(c.Region, s3utils.GetRegionFromURL(*c.Endpoint), c.DefaultRegion)
 }
 
 // Dir is the set of objects directly below a prefix. Its methods may be called concurrently.
@@ -73,7 +81,7 @@ func Open(location string, c Config) (*Dir, error) {
 	client, err := minio.New(c.Endpoint.Host, &minio.Options{
 		Creds:     credentials.NewStaticV4(c.AccessKey, c.SecretKey, c.SessionToken),
 		Secure:    secure,
-		Region:    c.Region,
+		Region:    c.region(),
 		Transport: transport,
 	})
 	if err != nil {

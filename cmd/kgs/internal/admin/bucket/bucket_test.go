@@ -171,6 +171,21 @@ func TestAmazonHostStays(t *testing.T) {
 	}
 }
 
+func TestRegion(t *testing.T) {
+	for _, tt := range []struct{ host, region, want string }{
+		{"s3.eu-west-1.amazonaws.com", "", "eu-west-1"},
+		{"s3.dualstack.eu-west-1.amazonaws.com", "", "eu-west-1"},
+		{"s3.eu-west-1.amazonaws.com", "eu-north-1", "eu-north-1"},
+		{"s3.amazonaws.com", "", "us-east-2"},
+		{"storage.example", "", "us-east-2"},
+	} {
+		c := Config{Endpoint: &url.URL{Scheme: "https", Host: tt.host}, Region: tt.region, DefaultRegion: "us-east-2"}
+		if got := c.region(); got != tt.want {
+			t.Errorf("%+v: got the region %q", tt, got)
+		}
+	}
+}
+
 func open(t *testing.T, service string) *Dir {
 	t.Helper()
 	endpoint, _ := url.Parse(service)
