@@ -231,10 +231,19 @@ func (h *Handler) decodeCode(c echo.Context) (code, verifier string, err error) 
 
 // refusal tells a person without a role what to ask for.
 func refusal(p person, said claims) error {
-	if p.email == "" && said.text("email") != "" {
-		return problem.SignInRefused.Errorf("%s has no role here, and the identity provider has not verified the e-mail address; ask an admin to verify it there, or to consider --oidc-trust-email", p.name)
+	address := said.text("email")
+	switch {
+	case p.email != "" || address == "":
+		return problem.SignInRefused.Errorf("%s has no role here; ask an admin", cmp.Or(p.email, p.name))
+	case cleanEmail(address) == "":
+		return problem.SignInRefused.Errorf("%s has no role here, and kgs accepts only plain ASCII e-mail addresses; ask an admin for a role through a group", p.name)
 	}
-	return problem.SignInRefused.Errorf("%s has no role here; ask an admin", cmp.Or(p.email, p.name))
+
+	flag := "--oidc-trust-email"
+	if said["email_verified"] != nil {
+		flag += "=always"
+	}
+	return problem.SignInRefused.Errorf("%s has no role here, and the identity provider has not verified the e-mail address; ask an admin to verify it there, or to consider %s", p.name, flag)
 }
 
 // SignOut is DELETE /v1/sessions/self. It refuses other tokens, which programs may share.
