@@ -83,10 +83,29 @@ func Decode(data []byte) []byte {
 	return decoded
 }
 
-// Read returns the decoded content of a file.
+// MaxSize limits a file of settings, certificates or words, so that a wrong path cannot exhaust
+// the memory. A bundle of all public CAs has about 250 kB.
+const MaxSize = 4 << 20
+
+// Read returns the decoded content of a file of at most MaxSize bytes.
 func Read(path string) ([]byte, error) {
-	data, err := os.ReadFile(path)
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+
+	data, err := ReadAtMost(file, path, MaxSize)
 	return Decode(data), err
+}
+
+// ReadAtMost is io.ReadAll with a limit in bytes. The path is only for the error.
+func ReadAtMost(r io.Reader, path string, most int64) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(r, most+1))
+	if int64(len(data)) > most {
+		return nil, fmt.Errorf("%s has more than %d bytes, so it is not the right file", path, most)
+	}
+	return data, err
 }
 
 // KeyPair is tls.LoadX509KeyPair with decoded files.

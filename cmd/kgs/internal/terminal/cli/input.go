@@ -67,12 +67,9 @@ func ReadText(cmd *cobra.Command, path string, most int64) (string, error) {
 	}
 	defer in.Close()
 
-	data, err := io.ReadAll(io.LimitReader(in, most+1))
+	data, err := textfile.ReadAtMost(in, path, most)
 	if err != nil {
 		return "", err
-	}
-	if int64(len(data)) > most {
-		return "", fmt.Errorf("%s has more than %d bytes, so it is not the right file", path, most)
 	}
 
 	text := textfile.Decode(data)
@@ -98,7 +95,7 @@ func ReadSecret(cmd *cobra.Command, path string) (string, error) {
 func ReadYes(ctx context.Context, r io.Reader) bool {
 	answer := make(chan string, 1)
 	go func() {
-		line, _ := bufio.NewReader(r).ReadString('\n')
+		line, _ := bufio.NewReader(io.LimitReader(r, 1<<10)).ReadString('\n')
 		answer <- strings.ToLower(strings.TrimSpace(line))
 	}()
 	select {

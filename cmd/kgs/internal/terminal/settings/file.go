@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 
@@ -141,7 +140,7 @@ func scalarText(value *yaml.Node) (string, error) {
 
 // applyFile sets the flags that have no value from an earlier source.
 func applyFile(flags *pflag.FlagSet, path string, from Sources) error {
-	data, err := os.ReadFile(path)
+	data, err := textfile.Read(path)
 	if err != nil {
 		return fmt.Errorf("configuration file: %w", err)
 	}
