@@ -4,6 +4,7 @@ rule_files: [prometheus-alerts.yaml]
 
 scrape_configs:
   - job_name: kgs
+    scrape_interval: 15s
     scheme: https
     tls_config:
       ca_file: kgs-ca.crt

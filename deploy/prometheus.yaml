@@ -5,6 +5,7 @@ rule_files: [prometheus-alerts.yaml]
 
 scrape_configs:
   - job_name: kgs # the alerts and the dashboard expect this name
+    scrape_interval: 15s # Grafana assumes this; if you change it, change it in the data source too
     scheme: https
     tls_config:
       ca_file: kgs-ca.crt

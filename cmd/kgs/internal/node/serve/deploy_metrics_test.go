@@ -70,6 +70,7 @@ func TestScrapes(t *testing.T) {
 			RuleFiles     []string `yaml:"rule_files"`
 			ScrapeConfigs []struct {
 				JobName   string `yaml:"job_name"`
+				Interval  string `yaml:"scrape_interval"`
 				Scheme    string
 				TLSConfig struct {
 					ServerName string `yaml:"server_name"`
@@ -81,6 +82,9 @@ func TestScrapes(t *testing.T) {
 			scrape.TLSConfig.ServerName != "localhost" {
 			t.Errorf(`%s: got %+v; want JobName = "kgs", Scheme = "https" and TLSConfig.ServerName = "localhost"`,
 				file, scrape)
+		}
+		if got := config.ScrapeConfigs[0].Interval; got != "15s" {
+			t.Errorf("%s: got the interval %q, want the 15s that Grafana assumes", file, got)
 		}
 		deployed(t, config.RuleFiles[0])
 	}
