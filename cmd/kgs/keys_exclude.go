@@ -45,13 +45,14 @@ command is interrupted, run it again.
 
 FILE has one key per line, as databases and spreadsheets export them, and may be compressed
 with gzip. Quotes, blanks, a header, and the frames of psql and mysql do no harm. In a table,
-the command reads the only column with distinct keys, or asks for --column.
+the command reads the only column with distinct, intact keys, or asks for --column.
 
 The result counts the keys:
 
   new           excluded by this run; in a dry run, a key that is in FILE twice may count twice
   known         excluded before, in FILE twice, the alias of a link, or left alone
   too short     numbers below all keys of a key space without leading zeros; they do no harm
+  empty         empty cells, NULL and \N; they are no keys and no errors
   invalid       lines that are no keys of the key space, and rows of the wrong width
   maybe issued  keys that kgs may have issued before they were excluded
   left alone    those of them that are issued codes; they stay valid
@@ -61,7 +62,7 @@ The keys that kgs may have issued are all listed; --csv prints only them. Look f
 of them in your database. A client's pool or a cut-off former leader that holds one can still
 hand it out, so restart the programs that use pools.
 
-Exit code 0 means that every row was a key, and that kgs will not issue it from now on. If
+Exit code 0 means that every value was a key, and that kgs will not issue it from now on. If
 lines are invalid or numbers seem rounded, the command excludes the other keys and fails,
 unless you add --skip-invalid.`,
 		Example: `  kgs keys exclude order-numbers.txt --keyspace orders --dry-run
@@ -156,6 +157,7 @@ type excludeBatch struct {
 	faulty   []keyfile.Entry // not sent, because the cluster could misread them
 	tooShort int             // the number of lines that are not sent, because no key can equal them
 	lastLine int
+	empty    int   // cells without a value in the file so far
 	offset   int64 // bytes of the file that have been read
 	readErr  error // what followed these lines; io.EOF after the last one
 
@@ -247,6 +249,7 @@ func (r *excludeRun) readBatch() *excludeBatch {
 		}
 	}
 
+	b.empty = r.source.Empty()
 	b.offset = r.file.count
 	return b
 }

@@ -42,6 +42,7 @@ type excludeCounts struct {
 	Invalid         int           `json:"invalid"`
 	InvalidExamples []invalidLine `json:"invalid_examples"`
 	TooShort        int           `json:"too_short,omitempty"`
+	Empty           int           `json:"empty,omitempty"`
 	LeftAlone       []string      `json:"left_alone"`
 	Revoked         int           `json:"revoked"`
 
@@ -81,6 +82,7 @@ func (r *excludeReport) add(b *excludeBatch) error {
 	r.New += b.result.New
 	r.Known += b.result.Known
 	r.TooShort += b.tooShort
+	r.Empty = b.empty
 	r.Invalid += b.result.Invalid + len(b.faulty)
 	r.LeftAlone = append(r.LeftAlone, b.result.LeftAlone...)
 	r.Revoked += b.result.Revoked
@@ -214,6 +216,7 @@ func (r *excludeReport) printCounts() error {
 	table.Row("new", r.New)
 	table.Row("known", r.Known)
 	table.RowIf(r.TooShort > 0, "too short", r.TooShort)
+	table.RowIf(r.Empty > 0, "empty", r.Empty)
 	table.Row("invalid", r.Invalid)
 	table.Row("maybe issued", r.maybeIssued)
 	table.RowIf(len(r.LeftAlone) > 0, "left alone", len(r.LeftAlone))

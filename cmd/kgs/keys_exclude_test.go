@@ -70,6 +70,8 @@ func TestExcludeAcceptsNumbersBelowAllKeys(t *testing.T) {
 
 	wantRun(t, cli.ExitOK, exclude+clitest.WriteFile(t, "order_no\n1\n99999\n"), "new 0 known 0 too short 2 invalid 0")
 	wantRun(t, cli.ExitOK, exclude+clitest.WriteFile(t, "order_no\n99999\n100000\n"), "new 1 known 0 too short 1 invalid 0")
+	wantRun(t, cli.ExitOK, exclude+clitest.WriteFile(t, "order_no\nNULL\n100001\n\\N\n"), "new 1 known 0 empty 2 invalid 0")
+	wantRun(t, cli.ExitLocal, exclude+clitest.WriteFile(t, "order_no\nNULL\n"), "the file has no keys")
 }
 
 func TestExcludeFailsForRoundedNumbers(t *testing.T) {

@@ -19,8 +19,10 @@ var frame = regexp.MustCompile(`^(` + strings.Join([]string{
 	`\(\d+ \pL[\pL ]*\)`,                        // psql and sqlcmd, in any language: (3 rows)
 	`\d+ rows? (selected|returned)` + footerEnd, // sqlplus
 	`(\d+ rows? in|Empty) set` + footerEnd,      // mysql
-	`sep=.?`,                                    // tells Excel the separator
-	"```\\w*",                                   // Markdown
+	`\pL+ ?: \d+[.,]\d{3} ms( \([\d:., d]+\))?`, // psql's \timing, in any language
+	`Timing is (on|off)\.`,
+	`sep=.?`,  // tells Excel the separator
+	"```\\w*", // Markdown
 }, "|") + `)$`)
 
 func isSeparator(c rune) bool { return strings.ContainsRune(separators, c) }

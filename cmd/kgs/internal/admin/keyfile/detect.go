@@ -2,122 +2,130 @@ package keyfile
 
 import (
 	"fmt"
+	"hash/maphash"
 	"slices"
+	"strings"
 )
 
-// maxCategories is the number of values that a column such as a status or a country has at most.
-const maxCategories = 20
+const (
+	maxValues     = 1000 // that a column remembers
+	maxCategories = 20   // different values among 1,000 cells of a column such as a status
+)
 
-// detect returns the layout for the column that alone holds distinct keys. A column of damaged
-// keys counts too, and so does one with keys among aliases. Otherwise one of postal codes could win
-// against it.
-func (t table) detect(form Form) (layout, error) {
+// detector finds the column with the keys. It sees every row, because the keys may start after
+// any number of older rows without one.
+type detector struct {
+	table   table
+	form    Form
+	seed    maphash.Seed
+	columns []evidence
+}
+
+// evidence describes the values of a column. A value that repeats counts once, so a placeholder
+// such as "n/a" hides no keys.
+type evidence struct {
+	values int
+	keys   int  // the values that are clearly keys
+	lone   int  // those of them that do not repeat
+	hasKey bool // an intact one, in any spelling that the cluster accepts
+
+	// The rest describes only the first maxValues.
+	seen    map[uint64]value // by hash
+	similar int              // the values that resemble keys
+	words   int              // those of them that are rather words or numbers
+	repeats int              // the cells that repeat a similar value
+}
+
+type value struct{ isSimilar, isLoneKey bool }
+
+func newDetector(t table, form Form) *detector {
+	d := &detector{table: t, form: form, seed: maphash.MakeSeed()}
+	for range t.width() {
+		d.columns = append(d.columns, evidence{seen: map[uint64]value{}})
+	}
+	return d
+}
+
+// add counts the cells of a line. Names of columns, empty cells and zeros say nothing.
+func (d *detector) add(l line) {
+	row := splitCells(l.text, d.table.separator)
+	if len(row) != d.table.width() {
+		return
+	}
+
+	isTop := len(d.table.rows) > 1 && slices.Equal(row, d.table.rows[0])
+	for i, cell := range row {
+		isName := isTop && looksLikeName(cell)
+		if !isName && !d.form.isEmpty(cell) && strings.Trim(cell, "0") != "" {
+			d.addCell(&d.columns[i], cell, row)
+		}
+	}
+}
+
+func (d *detector) addCell(e *evidence, cell string, row []string) {
+	hash := maphash.String(d.seed, cell)
+	hasRoom := len(e.seen) < maxValues
+	if v, ok := e.seen[hash]; ok {
+		e.repeats += oneIf(v.isSimilar && hasRoom)
+		e.lone -= oneIf(v.isLoneKey)
+		e.seen[hash] = value{isSimilar: v.isSimilar}
+		return
+	}
+
+	isKey := d.form.fits(cell) && !d.form.fitsByChance(cell)
+	e.values++
+	e.keys += oneIf(isKey)
+	e.lone += oneIf(isKey)
+	if hasRoom {
+		// A short URL adds nothing if its key has a column of its own.
+		key := d.form.keyInURL(cell)
+		isSimilar := d.form.resembles(cell) && (key == "" || !slices.Contains(row, key))
+		e.seen[hash] = value{isSimilar: isSimilar, isLoneKey: isKey}
+		e.similar += oneIf(isSimilar)
+		e.words += oneIf(d.form.fitsByChance(cell))
+	}
+	e.hasKey = e.hasKey || e.isMostlySimilar() && d.form.isKey(d.form.pad(cell))
+}
+
+func oneIf(condition bool) int {
+	if condition {
+		return 1
+	}
+	return 0
+}
+
+// column returns the only column that may have keys, if it has intact ones. Damaged keys never
+// win, but they keep a column of postal codes from winning.
+func (d *detector) column() (int, error) {
 	var candidates []int
-	var last columnCounts
-	for _, column := range t.columns() {
-		counts := t.count(column, form)
-		if (counts.isMostlyKeys() || counts.hasSomeKeys()) && !counts.isCategory() {
-			candidates = append(candidates, column)
-			last = counts
+	for i, e := range d.columns {
+		// Some names and titles have the form of a key, unless keys are numbers.
+		hasSomeKeys := e.keys > 2 && 10*e.keys > e.values || e.keys > 0 && d.form.isNumeric()
+		if (e.isMostlySimilar() || hasSomeKeys) && !e.isCategory() {
+			candidates = append(candidates, i)
 		}
 	}
 
 	switch {
-	case len(candidates) == 0, len(candidates) == 1 && !last.isMostlyKeys():
-		return layout{}, fmt.Errorf("the file has the columns %s, and none starts with distinct keys of this key space: "+
-			"check --keyspace, or name the column with --column", t.names(t.columns()))
 	case len(candidates) > 1:
-		return layout{}, fmt.Errorf("the columns %s could all have keys: name one with --column, or write one key per line",
-			t.names(candidates))
-	case !last.isDistinct():
-		return layout{}, fmt.Errorf("the values of column %s have the form of keys, but many repeat: "+
-			"if they are the keys, name it with --column", t.names(candidates))
-	case last.isMostlyWords():
-		return layout{}, fmt.Errorf("the values of column %s have the form of keys, but are words or numbers: "+
-			"if they are the keys, name it with --column", t.names(candidates))
+		return 0, fmt.Errorf("the columns %s could all have keys: name one with --column, or write one key per line",
+			d.table.names(candidates))
+	case len(candidates) == 0 || !d.columns[candidates[0]].isConvincing():
+		return 0, fmt.Errorf("none of the columns %s clearly has distinct keys of this key space: "+
+			"check --keyspace, or name the column with --column", d.table.names(d.table.columns()))
 	}
-
-	found := t.layoutOf(candidates[0])
-	for column := range t.width() {
-		if t.count(column, form).filled == 0 {
-			found.unseen = append(found.unseen, column)
-		}
-	}
-	return found, nil
+	return candidates[0], nil
 }
 
-// checkUnseen returns an error if a row has a key in a column that was empty in the sample. The
-// detected column may then be the wrong one.
-func (l layout) checkUnseen(row line, form Form) error {
-	if len(l.unseen) == 0 {
-		return nil
-	}
-
-	cells := splitCells(row.text, l.separator)
-	if len(cells) != l.width {
-		return nil
-	}
-	for _, column := range l.unseen {
-		if cell := cells[column]; form.isClearlyAKey(cell) {
-			return fmt.Errorf("line %d has the key %q outside of column %s: name the column with --column", row.number, cell, l.name)
-		}
-	}
-	return nil
-}
-
-// columnCounts describes the cells of a column in the sample.
-type columnCounts struct {
-	filled   int
-	keys     int // those that are keys, even damaged ones
-	distinct int // the different values among the keys
-	words    int // the keys that are written like words or numbers, although few keys are
-	intact   int // the other keys that are not damaged
-}
-
-// isMostlyKeys is false for a column of names or titles, of which a few have the form of a key.
-func (c columnCounts) isMostlyKeys() bool { return 2*c.keys > c.filled }
-
-// hasSomeKeys reports whether the column has more keys than names or titles have by chance.
-func (c columnCounts) hasSomeKeys() bool { return c.intact > 2 && 10*c.intact > c.filled }
-
-func (c columnCounts) isMostlyWords() bool { return 2*c.words > c.keys }
+func (e evidence) isMostlySimilar() bool { return 2*e.similar > len(e.seen) }
 
 // isCategory reports whether a few values fill the column, such as "active" and "expired".
-func (c columnCounts) isCategory() bool {
-	return c.distinct <= maxCategories && c.distinct < c.keys && 2*c.distinct <= c.keys+1
+func (e evidence) isCategory() bool {
+	areFew := e.similar <= maxCategories*max(1, e.repeats/1000)
+	return areFew && e.lone == 0 && e.repeats >= max(1, e.similar-1)
 }
 
-// isDistinct allows for a tenth of repeats, because an export can have a row twice.
-func (c columnCounts) isDistinct() bool { return 10*(c.keys-c.distinct) <= c.keys+9 }
-
-// count describes a column. A name in the first row does not count.
-func (t table) count(column int, form Form) (counts columnCounts) {
-	seen := map[string]bool{}
-	for i, row := range t.rows {
-		cell := row[column]
-		isName := i == 0 && len(t.rows) > 1 && looksLikeName(cell)
-		if cell == "" || isName {
-			continue
-		}
-		counts.filled++
-
-		// A short URL adds nothing if its key has a column of its own.
-		key := form.keyInURL(cell)
-		isRedundant := key != "" && slices.Contains(row, key)
-		if !form.resembles(cell) || isRedundant {
-			continue
-		}
-
-		counts.keys++
-		seen[cell] = true
-		if form.isRatherAWord(cell) || form.isRatherANumber(cell) {
-			counts.words++
-		}
-		if form.isClearlyAKey(cell) {
-			counts.intact++
-		}
-	}
-
-	counts.distinct = len(seen)
-	return counts
+// isConvincing allows for a tenth of repeats, because an export can have a row twice.
+func (e evidence) isConvincing() bool {
+	return e.hasKey && e.isMostlySimilar() && 2*e.words <= e.similar && e.repeats <= e.similar/9+1
 }

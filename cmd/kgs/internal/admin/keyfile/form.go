@@ -11,11 +11,12 @@ import (
 // Form is what the keys of a key space look like.
 type Form struct {
 	space   keyspace.Space // with the shortest length
-	longest int            // length, as in Space
+	current int            // length, as in Space
+	longest int            // length that it may grow to
 
 	redeemable    bool
-	hasGrown      bool // it has keys of several lengths
 	noLeadingZero bool
+	padsZeros     bool // integers stand for keys
 }
 
 // FormOf returns the form of a key space's keys, including the lengths that it has had or may
@@ -29,10 +30,10 @@ func FormOf(k client.Keyspace) Form {
 			Check:           k.Check,
 			CaseInsensitive: k.AnyCase,
 		},
+		current:       k.Length,
 		longest:       k.Length,
 		redeemable:    k.Redeemable,
 		noLeadingZero: k.NoLeadingZero,
-		hasGrown:      len(k.Lengths) > 1,
 	}
 	if len(k.Lengths) > 0 {
 		f.space.Length = k.Lengths[0].Length
@@ -54,11 +55,21 @@ func (f Form) fits(text string) bool {
 	return space.Length >= f.space.Length && space.Length <= f.longest && space.Contains(text)
 }
 
+// isKey reports whether a text is an intact key, in any spelling that the cluster may accept.
+func (f Form) isKey(text string) bool {
+	return (f.fits(text) || f.mayForgive(text)) && !f.isTooShort(text)
+}
+
+// isEmpty reports whether a cell has no value. NULL can be a key of four characters.
+func (f Form) isEmpty(cell string) bool {
+	return cell == "" || cell == `\N` || strings.EqualFold(cell, "NULL") && !f.isKey(cell)
+}
+
 func (f Form) mayGrow() bool { return f.longest > f.space.Length }
 
 // resembles reports whether a text is a key, or what has become of one.
 func (f Form) resembles(text string) bool {
-	if f.fits(text) || f.mayForgive(text) || f.isTooShort(text) || f.hasOtherPrefix(text) {
+	if f.isKey(text) || f.isTooShort(text) || f.hasOtherPrefix(text) {
 		return true
 	}
 
@@ -119,17 +130,12 @@ func (f Form) keyInURL(text string) string {
 // isRatherAWord reports whether a text is written like a word, although few keys are.
 func (f Form) isRatherAWord(text string) bool {
 	hasUpperCase := f.space.Alphabet != strings.ToLower(f.space.Alphabet)
-	return hasUpperCase && f.fits(text) && isWord(text)
+	return hasUpperCase && plainWord.MatchString(text)
 }
 
-// isRatherANumber reports whether a text has only digits, although the alphabet has letters.
-func (f Form) isRatherANumber(text string) bool {
-	return !f.isNumeric() && digitsOnly.MatchString(text)
-}
-
-// isClearlyAKey reports whether a text fits, and is neither a word nor a number that does so by chance.
-func (f Form) isClearlyAKey(text string) bool {
-	return f.fits(text) && !f.isRatherAWord(text) && !f.isRatherANumber(text)
+// fitsByChance reports whether a text fits, but is a word or a number although few keys are.
+func (f Form) fitsByChance(text string) bool {
+	return f.fits(text) && (f.isRatherAWord(text) || digitsOnly.MatchString(text) && !f.isNumeric())
 }
 
 // words splits a text at the characters that no key contains.

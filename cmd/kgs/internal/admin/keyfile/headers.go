@@ -1,23 +1,31 @@
 package keyfile
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 )
 
 // maxHeaders limits the lines above the keys: a title, details of the export, and the name of
 // the column.
 const maxHeaders = 10
 
-// usualName matches names of columns that can pass for a key, or for a damaged one.
-var usualName = regexp.MustCompile(`(?i)^(order|short|key|code|id|no|nr|number|voucher|coupon|ticket|serial|` +
-	`token|pin|slug|alias|value|column|invoice|reference|url|link|bitlink|hash|keyword|path|gift|promo|invite|ref|num|name|s|_)+$`)
-
-// styledName matches gift_code and "Gift code". People do not write a key so.
-var styledName = regexp.MustCompile(`^(\pL+(_\pL+)+|\p{Lu}\p{Ll}+( ?\pL\p{Ll}*)*)$`)
+var (
+	// usualName matches names of columns that can pass for a key, or for a damaged one.
+	usualName = regexp.MustCompile(`(?i)^(\pL+_?(code|number|link)|\pL+_(id|no|key)|col(umn)?\d|(order|short|key|code|id|no|nr|number|` +
+		`voucher|coupon|ticket|serial|sku|token|pin|slug|alias|value|column|invoice|reference|url|link|hash|keyword|path|` +
+		`gift|promo|invite|ref|num|name|s|_)+)$`)
+	// styledName matches gift_code and "Gift code". People do not write a key so.
+	styledName  = regexp.MustCompile(`^(\pL+(_\pL+)+|\p{Lu}\p{Ll}+( ?\pL\p{Ll}*)*)$`)
+	plainWord   = regexp.MustCompile(`^\pL\p{Ll}+$`)
+	lettersOnly = regexp.MustCompile(`^\pL+$`)
+	// webAddress matches https://s.example and s.example/abcdef.
+	webAddress = regexp.MustCompile(`^\S*(://|\.\pL+/)\S*$`)
+)
 
 // looksLikeName reports whether a text is made of words, such as order_no or "Orders of 2026".
 // O-12345 is not.
@@ -31,20 +39,6 @@ func looksLikeName(text string) bool {
 		}
 	}
 	return letters > 0 && digits <= 1 || letters > 2 && strings.Contains(text, " ")
-}
-
-var (
-	alphanumeric = regexp.MustCompile(`^[A-Za-z0-9]+$`)
-	// urlPath matches https://s.example and s.example/abcdef.
-	urlPath = regexp.MustCompile(`://|\.\pL+/`)
-	// identifier matches pin, PIN, shortUrl, OrderID and col1.
-	identifier = regexp.MustCompile(`^([A-Z]+|[A-Z]*[a-z]+([A-Z][a-z]+)*([A-Z]{2,})?)\d?$`)
-)
-
-// looksLikeData reports whether a text is a URL, or random characters such as a part of a key.
-func looksLikeData(text string) bool {
-	isURL := urlPath.MatchString(text) && !strings.Contains(text, " ")
-	return isURL || alphanumeric.MatchString(text) && !identifier.MatchString(text)
 }
 
 // skipHeaders removes the headers from the sample, and notes each one.
@@ -69,87 +63,80 @@ func (r *Reader) skipHeaders() {
 	}
 }
 
+// countHeaders returns the number of lines above the keys. In doubt a line is no header, so that
+// it is reported.
 func (r *Reader) countHeaders() int {
-	top := r.sample[:min(len(r.sample), maxHeaders+1)]
-	count := slices.IndexFunc(top, func(l line) bool { return !r.isHeader(l) })
-	if count < 0 { // these are the contents of a wrong file
-		return min(len(top), 1)
+	top := r.sample[:min(len(r.sample), maxHeaders)]
+	if end := slices.IndexFunc(top, func(l line) bool { return !r.isText(l) }); end >= 0 {
+		top = top[:end]
 	}
 
-	// What follows the name of the column is data, even if it is a word such as NULL.
-	for i, l := range slices.Backward(top[:count]) {
+	// All text above the name of the column is a title, and all that follows is data.
+	for i, l := range slices.Backward(top) {
 		name, _ := r.keyOf(l)
-		if usualName.MatchString(name) {
+		if r.isChoice(name) || usualName.MatchString(strings.ReplaceAll(name, " ", "_")) || l.isUnderlined && r.hasRowShape(l) {
 			return i + 1
 		}
 	}
-	if i := slices.IndexFunc(top[:count], r.namesColumns); i >= 0 {
-		return i + 1
-	}
-	if r.isOnlyKeyAName(r.sample[count:]) {
-		return count + 1
-	}
 
-	// Without a header of the right width, a row of another width is no title. If it is the header,
-	// all rows have a separator too many, and the column may be wrong.
-	if count > 0 && r.layout.isTable() && r.countCells(top[count-1]) > 1 {
-		return count - 1
+	for i, l := range top {
+		text, fault := r.keyOf(l)
+		switch {
+		case r.form.mayBeDamaged(text):
+			return i
+		case r.hasRowShape(l):
+			return i + 1
+		case fault != "" && i == len(top)-1 && r.layout.hasSeveralValues(l):
+			return i // if this is the header, all rows have a separator too many
+		}
 	}
-	return count
+	return len(top) + oneIf(r.isOnlyKeyAName(r.sample[len(top):]))
 }
 
 // isOnlyKeyAName reports whether the first line is a word that has the form of a key, such as
-// shortUrl, and no other line has a key. Such a file must not count as one with a key.
+// shortUrl, and all other lines are invalid. Such a file must not count as one with a key.
 func (r *Reader) isOnlyKeyAName(lines []line) bool {
-	hasKey := func(l line) bool {
+	isValid := func(l line) bool {
 		text, fault := r.keyOf(l)
-		return fault == "" && (r.form.fits(text) || r.form.mayForgive(text))
+		return fault == "" && (r.form.isKey(text) || r.form.isEmpty(text))
 	}
-	if !hasKey(lines[0]) || slices.ContainsFunc(lines[1:], hasKey) {
+	if len(lines) == 0 || slices.ContainsFunc(lines[1:], isValid) {
 		return false
 	}
 
 	// A file may well have a single key, and that may consist of letters.
 	text, _ := r.keyOf(lines[0])
-	isAlone := len(lines) == 1 && !r.hasFrame && !r.layout.isTable()
-	return usualName.MatchString(text) || !isAlone && lettersOnly.MatchString(text)
+	isAlone := len(lines) == 1 && !lines[0].isUnderlined && !r.layout.isTable()
+	return r.form.isKey(text) && (usualName.MatchString(text) || !isAlone && lettersOnly.MatchString(text))
 }
 
-// namesColumns reports whether a header has the shape of a row, and so is no title.
-func (r *Reader) namesColumns(l line) bool {
+// hasRowShape tells the names of the columns from a title.
+func (r *Reader) hasRowShape(l line) bool {
 	text, fault := r.keyOf(l)
 	if r.layout.isTable() {
-		return fault == "" && r.countCells(l) > 1
+		return fault == "" && text != "" && r.layout.hasSeveralValues(l)
 	}
 	return !strings.Contains(text, " ")
 }
 
-// countCells returns the number of cells with content in a line of a table.
-func (r *Reader) countCells(l line) (n int) {
-	for _, cell := range splitCells(l.text, r.layout.separator) {
-		if cell != "" {
-			n++
-		}
-	}
-	return n
+// isChoice reports whether the user has named the column with this text.
+func (r *Reader) isChoice(text string) bool {
+	return text != "" && strings.EqualFold(text, r.choice) && !digitsOnly.MatchString(text)
 }
 
-// isHeader reports whether a line at the start of the file is a header. In doubt it is not, so
-// that it is reported.
-func (r *Reader) isHeader(l line) bool {
+// isText reports whether a line has words, and no key.
+func (r *Reader) isText(l line) bool {
 	text, _ := r.keyOf(l)
-	if r.options.Column != "" && strings.EqualFold(text, r.options.Column) && !digitsOnly.MatchString(text) {
+	text = cmp.Or(text, soleValue(l.text)) // a spreadsheet pads a title to the width of its table
+	switch {
+	case r.isChoice(text):
 		return true
-	}
-	if r.form.fits(text) {
+	case r.form.fits(text), r.form.isEmpty(text), webAddress.MatchString(text):
 		return false
-	}
-	if r.form.mayForgive(text) {
-		return usualName.MatchString(text) || styledName.MatchString(text)
-	}
-
-	if looksLikeData(text) {
-		return usualName.MatchString(text)
+	case usualName.MatchString(text):
+		return true
+	case r.form.mayForgive(text):
+		return styledName.MatchString(text)
 	}
 
 	cause := r.form.diagnose(text)
@@ -158,12 +145,20 @@ func (r *Reader) isHeader(l line) bool {
 			return r.form.fits(word) && !r.form.isRatherAWord(word) && !usualName.MatchString(word)
 		})
 	}
-	return usualName.MatchString(text) || looksLikeName(text) && cause == unknown
+	return cause == unknown && looksLikeName(text)
 }
 
-var lettersOnly = regexp.MustCompile(`^\pL+$`)
+// mayBeDamaged reports whether a text may be a key that has lost, gained or changed characters.
+func (f Form) mayBeDamaged(text string) bool {
+	characters := f.space.Prefix + f.space.Alphabet
+	text = strings.TrimFunc(text, unicode.IsPunct)
+	if text != "" && strings.Trim(text, characters) == "" && !f.isRatherAWord(text) {
+		return true
+	}
 
-// plainWord matches a word as people write it.
-var plainWord = regexp.MustCompile(`^\pL\p{Ll}+$`)
-
-func isWord(text string) bool { return plainWord.MatchString(text) }
+	// Any other text must be within one character of a key.
+	text = f.simplify(strings.TrimPrefix(text, f.space.Prefix))
+	foreign := strings.Trim(text, f.simplify(characters))
+	length := utf8.RuneCountInString(text) - oneIf(f.space.Check)
+	return utf8.RuneCountInString(foreign) <= 1 && length >= f.space.Length-1 && length <= f.current+1
+}

@@ -2,12 +2,9 @@
 // exclude'.
 //
 // A key that is misread would be issued a second time. So the reader skips only what cannot be
-// a key: blank lines, headers, and the frames and footers of SQL clients. It returns every
+// a key: empty cells, headers, and the frames and footers of SQL clients. It returns every
 // other line, for the cluster to judge. It repairs no key, except that it adds leading zeros if
 // asked to. Hints says what seems to have happened to the others.
-//
-// The first lines decide which lines are headers, and which column of a table has the keys. The
-// rest is streamed.
 package keyfile
 
 import (
@@ -18,15 +15,20 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
 )
 
 const (
-	// The sample, which is inspected to find the headers and the column, ends at either limit.
+	// The sample, which is inspected to find the headers and the separator, ends at either limit.
 	sampleLines = 1000
 	sampleBytes = 1 << 20
+
+	// To detect a column, the sample grows to either of these limits. The rest is streamed.
+	aheadLines = 1_000_000
+	aheadBytes = 64 << 20
 
 	maxLineBytes = 1 << 20
 	maxKeyLength = 64
@@ -54,23 +56,25 @@ type Options struct {
 
 // Reader reads the entries of a file.
 type Reader struct {
-	form     Form
-	options  Options
-	lines    *bufio.Scanner
-	number   int    // of the last line that was scanned
-	sample   []line // scanned, but not returned yet
-	hasFrame bool   // a rule or a footer was scanned
+	form   Form
+	choice string // Options.Column
+	lines  *bufio.Scanner
+	number int    // of the last line that was scanned
+	sample []line // scanned, but not returned yet
+	empty  int    // rows without a value
 
-	layout  layout
-	headers map[string]bool // concatenated exports repeat them
-	notes   []string
-	damage  damage
+	layout   layout
+	detector *detector       // nil unless it has chosen the column
+	headers  map[string]bool // concatenated exports repeat them
+	notes    []string
+	damage   damage
 }
 
 // line is a line of the file that is neither blank nor a part of a frame.
 type line struct {
-	number int
-	text   string
+	number       int
+	text         string
+	isUnderlined bool // by a rule; only known in the sample
 }
 
 // Open reads the start of a file, which may be compressed with gzip.
@@ -79,6 +83,7 @@ func Open(file io.Reader, form Form, o Options) (*Reader, error) {
 		if err := form.checkPadding(); err != nil {
 			return nil, fmt.Errorf("--pad-zeros: %w", err)
 		}
+		form.padsZeros = true
 	}
 
 	text, err := linkfile.Decode(file)
@@ -88,23 +93,23 @@ func Open(file io.Reader, form Form, o Options) (*Reader, error) {
 
 	r := &Reader{
 		form:    form,
-		options: o,
+		choice:  o.Column,
 		lines:   bufio.NewScanner(text),
 		headers: map[string]bool{},
 	}
 	r.lines.Buffer(make([]byte, 64<<10), maxLineBytes)
 	r.lines.Split(splitLines)
-	if err := r.readSample(); err != nil {
+	if err := r.readAhead(sampleLines, sampleBytes); err != nil {
 		return nil, err
 	}
 
-	r.layout, err = findLayout(r.sample, form, o.Column)
+	r.layout, err = r.findLayout()
 	if err != nil {
 		return nil, err
 	}
 	r.skipHeaders()
 
-	if r.layout.isTable() && o.Column == "" {
+	if r.detector != nil {
 		r.notes = append(r.notes, fmt.Sprintf("the keys are in column %s; the other columns are ignored", r.layout.name))
 	}
 	if o.PadZeros && form.mayGrow() && !form.noLeadingZero {
@@ -113,8 +118,8 @@ func Open(file io.Reader, form Form, o Options) (*Reader, error) {
 	return r, nil
 }
 
-func (r *Reader) readSample() error {
-	for size := 0; len(r.sample) < sampleLines && size < sampleBytes; {
+func (r *Reader) readAhead(maxLines, maxBytes int) error {
+	for size := 0; len(r.sample) < maxLines && size < maxBytes; {
 		next, err := r.scan()
 		if err == io.EOF {
 			break
@@ -135,6 +140,9 @@ func (r *Reader) Column() string { return cmp.Or(r.layout.name, "1") }
 // Notes says what Open has decided: which lines it skips, and which column it reads.
 func (r *Reader) Notes() []string { return r.notes }
 
+// Empty returns the number of empty cells, NULL and \N that were skipped so far.
+func (r *Reader) Empty() int { return r.empty }
+
 // Hints says what seems to have damaged the keys that Next has returned, and how to fix that.
 func (r *Reader) Hints() []string { return r.damage.hints(r.form) }
 
@@ -149,9 +157,6 @@ func (r *Reader) Next() (Entry, error) {
 		if err != nil {
 			return Entry{}, err
 		}
-		if err := r.layout.checkUnseen(next, r.form); err != nil && !r.headers[next.text] {
-			return Entry{}, err
-		}
 
 		text, fault := r.keyOf(next)
 		entry := Entry{Line: next.number, Text: shorten(text), Fault: fault}
@@ -164,8 +169,14 @@ func (r *Reader) Next() (Entry, error) {
 			continue
 		case fault != "":
 			r.damage.add(misplaced, entry)
+		case r.form.isEmpty(text):
+			r.empty++
+			continue
 		default:
 			cause := r.form.diagnose(entry.Text)
+			if cause == unknown && next.number == 1 && r.isText(next) {
+				cause = maybeHeader
+			}
 			entry.Fault = faultOf(text, cause)
 			r.damage.add(cause, entry)
 		}
@@ -176,20 +187,22 @@ func (r *Reader) Next() (Entry, error) {
 // keyOf is layout.keyOf with the zeros that the options ask for.
 func (r *Reader) keyOf(l line) (key, fault string) {
 	key, fault = r.layout.keyOf(l.text)
-	if r.options.PadZeros && fault == "" {
-		key = r.form.pad(key)
-	}
-	return key, fault
+	return r.form.pad(key), fault
 }
 
 func (r *Reader) nextLine() (line, error) {
-	if len(r.sample) == 0 {
-		return r.scan()
+	if len(r.sample) > 0 {
+		next := r.sample[0]
+		r.sample = r.sample[1:]
+		return next, nil
 	}
 
-	next := r.sample[0]
-	r.sample = r.sample[1:]
-	return next, nil
+	next, err := r.scan()
+	if err == nil && r.detector != nil {
+		r.detector.add(next)
+		_, err = r.detector.column()
+	}
+	return next, err
 }
 
 // scan reads the next line that has content.
@@ -198,10 +211,14 @@ func (r *Reader) scan() (line, error) {
 	for r.lines.Scan() && r.lines.Err() == nil {
 		r.number++
 		text := r.lines.Text()
-		if r.form.fits(text) || !r.isFiller(text) {
+		switch value := soleValue(text); {
+		case value == "":
+			r.empty += oneIf(text != "")
+		case r.form.fits(value) || !frame.MatchString(value): // an alphabet may have the hyphen, of which rules consist
 			return line{number: r.number, text: strings.TrimPrefix(text, "\ufeff")}, nil
+		case len(r.sample) > 0 && !strings.ContainsFunc(value, unicode.IsLetter):
+			r.sample[len(r.sample)-1].isUnderlined = true
 		}
-		r.hasFrame = r.hasFrame || soleValue(text) != ""
 	}
 
 	switch err := r.lines.Err(); {
@@ -214,15 +231,6 @@ func (r *Reader) scan() (line, error) {
 	default:
 		return line{}, err
 	}
-}
-
-// isFiller reports whether a line is blank, or something that a program prints around its rows.
-func (r *Reader) isFiller(text string) bool {
-	value := soleValue(text)
-	if r.form.fits(value) { // an alphabet may have the hyphen, of which rules consist
-		return false
-	}
-	return value == "" || frame.MatchString(value)
 }
 
 // splitLines is bufio.ScanLines for lines that end with \n, \r\n or \r, even within one file.

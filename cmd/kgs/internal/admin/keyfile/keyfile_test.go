@@ -31,6 +31,7 @@ type content struct {
 	entries      []Entry
 	notes, hints string
 	rounding     error
+	empty        int
 }
 
 func (c content) texts() (texts []string) {
@@ -56,6 +57,7 @@ func readWith(file io.Reader, form Form, o Options) (c content, err error) {
 			c.notes = strings.Join(r.Notes(), "\n")
 			c.hints = strings.Join(r.Hints(), "\n")
 			c.rounding = r.CheckRounding()
+			c.empty = r.Empty()
 			return c, nil
 		}
 		if err != nil {
@@ -108,6 +110,7 @@ func TestExportsGiveTheSameKeys(t *testing.T) {
 		"Markdown":            "```csv\n001234\n567890\n```\n",
 		"psql":                "  pin   \n--------\n 001234\n 567890\n(2 rows)\n\n",
 		"psql in German":      "  pin   \n────────\n 001234\n 567890\n(2 Zeilen)\n",
+		"psql with timing":    "Timing is on.\n pin\n-----\n 001234\n(1 row)\n\nTime: 3.263 ms\n 567890\nZeit: 1203,263 ms (00:01,203)\n",
 		"mysql":               "+--------+\n| pin    |\n+--------+\n| 001234 |\n| 567890 |\n+--------+\n2 rows in set (0.00 sec)\n",
 		"psql table":          " name | pin\n------+--------\n a, b | 001234\n      | 567890\n(2 rows)\n",
 		"mysql table":         "+---+--------+\n| n | pin    |\n+---+--------+\n| a | 001234 |\n| b | 567890 |\n+---+--------+\n",
@@ -226,7 +229,6 @@ func TestFaults(t *testing.T) {
 		{many + "O-000002,O-000003\n", 1001, "O-000002,O-000003", ""},
 		{"n,no\na,O-000001\nb,O-000002\n\"c\n", 4, `"c`, "it has 0 separators, other rows have 1"},
 		{"n|no\na|O-000001\nb|O-000002|O-000003\n", 3, "b|O-000002|O-000003", "it has 2 separators, other rows have 1"},
-		{"n,no\na,O-000001\nb,\n", 3, "b,", `it has nothing in column 2 ("no")`},
 	} {
 		entries := mustRead(t, tt.file, orders, "").entries
 		want := Entry{Line: tt.line, Text: tt.text, Fault: tt.fault}
@@ -252,7 +254,7 @@ func TestHints(t *testing.T) {
 		{tickets, "abcd2345\n", "wrong case"},
 		{client.Keyspace{Alphabet: "0123456789", Length: 6, Redeemable: true}, "12345.0\n", "formatted number"},
 		{orders, "000001\n", "put O- before each"},
-		{orders, "name,no\na,000001\n", "put O- before each"},
+		{letters, "KUNDE\nQWERTZ\n", "pass it to --column"},
 		{orders, "O-000001  paid\n", "among other text"},
 		{orders, "O-000001\nNULL\n", ""},
 	} {
@@ -274,7 +276,7 @@ func TestRefusals(t *testing.T) {
 		{"zip,pin\n560001,001234\n", "", `columns 1 ("zip"), 2 ("pin") could all have keys`},
 		{"zip,pin\n560001,1234\n", "", "could all have keys"},
 		{"001234,567890,111111\n", "", "one key per line"},
-		{"a,b\nx,y\n", "", "none starts with distinct keys"},
+		{"a,b\nx,y\n", "", "none of the columns"},
 		{"zip,pin\n560001,001234\n", "code", "want the name or the number"},
 		{"zip,pin\n560001,001234\n", "3", "want the name or the number"},
 		{"pin\n001234\n", "2", "only one column"},

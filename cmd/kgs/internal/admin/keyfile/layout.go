@@ -15,9 +15,6 @@ type layout struct {
 	width     int    // the number of cells in a row
 	column    int    // index into the cells
 	name      string // of the column, for people
-
-	// unseen are the columns that detect could not judge, because they are empty in the sample.
-	unseen []int
 }
 
 func (l layout) isTable() bool { return l.separator != 0 }
@@ -31,15 +28,15 @@ func (l layout) keyOf(text string) (key, fault string) {
 
 	// psql and sqlite3 do not quote a separator in a cell. It moves the key to another column.
 	cells := splitCells(text, l.separator)
-	switch {
-	case len(cells) != l.width:
+	if len(cells) != l.width {
 		fault = fmt.Sprintf("it has %s, other rows have %d", display.Plural(len(cells)-1, "separator"), l.width-1)
-	case cells[l.column] == "":
-		fault = "it has nothing in column " + l.name
-	default:
-		return cells[l.column], ""
+		return strings.TrimFunc(text, isBlank), fault
 	}
-	return strings.TrimFunc(text, isBlank), fault
+	return cells[l.column], ""
+}
+
+func (l layout) hasSeveralValues(row line) bool {
+	return len(slices.DeleteFunc(splitCells(row.text, l.separator), func(cell string) bool { return cell == "" })) > 1
 }
 
 // table is the start of a file with several columns.
@@ -52,26 +49,40 @@ type table struct {
 // maxColumns is more than a table of any database has.
 const maxColumns = 5000
 
-// findLayout decides from the first lines where the keys are. choice is the column that the
-// user has named, or "".
-func findLayout(sample []line, form Form, choice string) (layout, error) {
-	t, isTable := findTable(sample)
-	if choice == "" && areGroupedNumbers(sample) {
-		return layout{}, nil
-	}
+// findLayout decides where the keys are.
+func (r *Reader) findLayout() (layout, error) {
+	t, isTable := findTable(r.sample)
+	namesList := slices.ContainsFunc(r.sample[:min(len(r.sample), maxHeaders)], func(l line) bool {
+		return r.isChoice(soleValue(l.text))
+	})
 
 	switch {
 	case isTable && t.width() > maxColumns:
 		return layout{}, fmt.Errorf("the lines have %d cells each, as in a dump of a database: write one key per line", t.width())
-	case !isTable && (choice == "" || choice == "1" || hasHeader(sample, choice)):
+	case namesList && (!isTable || len(t.columns()) == 1):
 		return layout{}, nil
-	case !isTable:
-		return layout{}, fmt.Errorf("--column %s: the file has only one column; leave out --column", choice)
-	case choice != "":
-		return t.choose(choice)
+	case isTable && r.choice != "":
+		return t.choose(r.choice)
+	case r.choice != "" && r.choice != "1":
+		return layout{}, fmt.Errorf("--column %s: the file has only one column; leave out --column", r.choice)
+	case !isTable || areGroupedNumbers(r.sample):
+		return layout{}, nil
 	}
 
-	return t.detect(form)
+	// An exclusion cannot be undone, so a doubt should come up before the first key is sent.
+	if err := r.readAhead(aheadLines, aheadBytes); err != nil {
+		return layout{}, err
+	}
+	if !slices.ContainsFunc(r.sample, t.layoutOf(0).hasSeveralValues) {
+		return layout{}, nil
+	}
+
+	r.detector = newDetector(t, r.form)
+	for _, l := range r.sample {
+		r.detector.add(l)
+	}
+	column, err := r.detector.column()
+	return t.layoutOf(column), err
 }
 
 // areGroupedNumbers reports whether most lines are numbers such as 100,001. Their commas do not
@@ -86,16 +97,9 @@ func areGroupedNumbers(sample []line) bool {
 	return 2*count > len(sample)
 }
 
-func hasHeader(sample []line, name string) bool {
-	return slices.ContainsFunc(sample[:min(len(sample), maxHeaders)], func(l line) bool {
-		return strings.EqualFold(soleValue(l.text), name)
-	})
-}
-
-// findTable returns the lines as a table, if a separator splits most of them and several
-// columns have content.
+// findTable returns the lines as a table, if a separator splits most of them.
 func findTable(sample []line) (best table, ok bool) {
-	mostAgreeing := 0
+	bestScore := 0
 	for _, separator := range separators {
 		var rows [][]string
 		rowsByWidth := map[int]int{}
@@ -113,22 +117,30 @@ func findTable(sample []line) (best table, ok bool) {
 		}
 
 		agreeing := rowsByWidth[usualWidth]
-		if 2*agreeing <= len(sample) || agreeing <= mostAgreeing {
+		if 2*agreeing <= len(sample) {
 			continue
 		}
 
 		rows = slices.DeleteFunc(rows, func(row []string) bool { return len(row) != usualWidth })
 		t := table{separator: separator, rows: rows}
-		if (separator == '|' || separator == '│') && !t.hasContent(0) {
+
+		// Without a frame, a row starts with a bar if its first cell is empty.
+		isFramed := slices.ContainsFunc(sample, func(l line) bool {
+			return l.isUnderlined || strings.HasPrefix(l.text, string(separator)+" ")
+		})
+		if (separator == '|' || separator == '│') && isFramed && !t.hasContent(0) && !t.hasContent(usualWidth-1) {
 			t.first = 1
 		}
-		if len(t.columns()) > 1 {
+
+		// A separator between values beats one that only ends the lines.
+		score := agreeing + len(sample)*oneIf(len(t.columns()) > 1)
+		if score > bestScore {
 			best = t
-			mostAgreeing = agreeing
+			bestScore = score
 		}
 	}
 
-	return best, mostAgreeing > 0
+	return best, bestScore > 0
 }
 
 func (t table) width() int { return len(t.rows[0]) }
@@ -159,9 +171,9 @@ func (t table) choose(choice string) (layout, error) {
 	}
 
 	if number, err := strconv.Atoi(choice); err == nil {
-		matches = slices.DeleteFunc(t.columns(), func(column int) bool { return t.number(column) != number })
+		matches = []int{number - 1 + t.first}
 	}
-	if len(matches) != 1 {
+	if len(matches) != 1 || matches[0] < t.first || matches[0] >= t.width()-t.first {
 		return layout{}, fmt.Errorf("--column %s: want the name or the number of one of the columns %s", choice, t.names(t.columns()))
 	}
 	return t.layoutOf(matches[0]), nil
@@ -171,9 +183,6 @@ func (t table) layoutOf(column int) layout {
 	return layout{separator: t.separator, width: t.width(), column: column, name: t.names([]int{column})}
 }
 
-// number returns the number under which people know a column.
-func (t table) number(column int) int { return column + 1 - t.first }
-
 // maxNames limits the columns that a message names.
 const maxNames = 8
 
@@ -181,7 +190,7 @@ const maxNames = 8
 func (t table) names(columns []int) string {
 	var names []string
 	for _, column := range columns[:min(len(columns), maxNames)] {
-		name := strconv.Itoa(t.number(column))
+		name := strconv.Itoa(column + 1 - t.first)
 		if top := t.rows[0]; top[column] != "" {
 			name += fmt.Sprintf(" (%.30q)", top[column])
 		}

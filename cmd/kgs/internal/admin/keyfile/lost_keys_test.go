@@ -32,11 +32,11 @@ func TestOnlyAColumnOfDistinctKeysIsChosen(t *testing.T) {
 	}{
 		{"code,status", func(i int) string { return linkKey(i) + "," + status(i) }, `are in column 1 ("code")`},
 		{"short_url,key", func(i int) string { return "https://s.example/" + linkKey(i) + "," + linkKey(i) }, `are in column 2 ("key")`},
-		{"short_url,status", func(i int) string { return "s.example/" + linkKey(i) + "," + status(i) }, `are in column 1 ("short_url")`},
+		{"short_url,status", func(i int) string { return "s.example/" + linkKey(i) + "," + status(i) }, "none of the columns"},
 		{"short_url,user", func(i int) string { return fmt.Sprintf("https://s.example/%s,user%03d", linkKey(i), i) }, "could all have keys"},
-		{"alias,status", func(i int) string { return fmt.Sprintf("my-%d,%s", i, status(i)) }, "none starts with distinct keys"},
-		{"alias,city", func(i int) string { return fmt.Sprintf("my-%d,Berl%c%c", i, 'a'+i/10, 'a'+i%10) }, "are words"},
-		{"code,n", func(i int) string { return linkKey(i/3) + ",1" }, "many repeat"},
+		{"alias,status", func(i int) string { return fmt.Sprintf("my-%d,%s", i, status(i)) }, "none of the columns"},
+		{"alias,city", func(i int) string { return fmt.Sprintf("my-%d,Berl%c%c", i, 'a'+i/10, 'a'+i%10) }, "none of the columns"},
+		{"code,n", func(i int) string { return linkKey(i/3) + ",1" }, "none of the columns"},
 		{"code,item", func(i int) string { return fmt.Sprintf("%s,item%03d", linkKey(i/3), i) }, "could all have keys"},
 	} {
 		got, err := read(strings.NewReader(tableOf(tt.header, 90, tt.row)), links, "")
@@ -189,12 +189,79 @@ func TestAFirstKeyThatLooksLikeAWordIsNoHeader(t *testing.T) {
 	check.DeepEqual(t, mustRead(t, "coupon code\nqucavl\nzzrtpa\n", lower, "").texts(), []string{"qucavl", "zzrtpa"})
 }
 
-func TestKeysThatStartBelowTheSample(t *testing.T) {
-	file := tableOf("id,pin", sampleLines, func(i int) string { return fmt.Sprint(200_000+i, ",") })
-	check.Equal(t, len(mustRead(t, file+"300000,none\n", pins, "").entries), sampleLines+1)
+func TestIDsDoNotWinAgainstKeysThatStartLate(t *testing.T) {
+	numbers := client.Keyspace{Alphabet: "0123456789", Length: 6, NoLeadingZero: true}
+	for _, older := range []string{"", "NULL", `\N`, "0", "-1", "n/a", "999999", "2019/#"} {
+		for _, firstID := range []int{1, 200_000} {
+			file := tableOf("id|invoice_no", sampleLines+1, func(i int) string {
+				return fmt.Sprint(firstID+i, "|", strings.ReplaceAll(older, "#", fmt.Sprint(i)))
+			}) + "7|400001\n"
+			_, rows, _ := strings.Cut(file, "\n")
 
-	_, err := read(strings.NewReader(file+"300000,001234\n"), pins, "")
-	check.Contains(t, fmt.Sprint(err), `the key "001234" outside of column 1`)
+			_, err := Open(strings.NewReader(file), FormOf(numbers), Options{})
+			check.Contains(t, fmt.Sprint(older, firstID, err), "could all have keys")
+			_, err = Open(strings.NewReader(rows), FormOf(pins), Options{PadZeros: true})
+			check.Contains(t, fmt.Sprint(older, firstID, err), "could all have keys")
+		}
+	}
+}
+
+func TestKeysThatStartBelowTheSample(t *testing.T) {
+	file := "200001,a\n" + strings.Repeat(",a\n", aheadLines) + "200002,001234\n"
+	got, err := read(strings.NewReader(file), pins, "")
+	check.Contains(t, fmt.Sprint(err), "could all have keys")
+	check.DeepEqual(t, got.texts(), []string{"200001"})
+}
+
+func TestOnlyAnIntactKeyIsEvidence(t *testing.T) {
+	numbers := client.Keyspace{Alphabet: "0123456789", Length: 6, NoLeadingZero: true}
+	file := tableOf("no,state,items", 2*sampleLines, func(i int) string { return fmt.Sprint(i, ",paid,", i%5) })
+	_, err := read(strings.NewReader(file), numbers, "")
+	check.Contains(t, fmt.Sprint(err), "none of the columns")
+	check.Contains(t, mustRead(t, file+"100000,new,17\n", numbers, "").notes, `are in column 1 ("no")`)
+}
+
+func TestEmptyCellsAreCounted(t *testing.T) {
+	for _, file := range []string{
+		"NULL\n\\N\n\"\"\nQWERTZ\n\n",
+		"QWERTZ\nNULL\nnull\nNULL\n",
+		"id,code\n1,\n2,NULL\n3,\\N\n4,QWERTZ\n",
+		" code\n------\n QWERTZ\n \n \n \n(4 rows)\n\n",
+	} {
+		got := mustRead(t, file, letters, "")
+		check.DeepEqual(t, got.texts(), []string{"QWERTZ"})
+		check.Equal(t, got.empty, 3)
+	}
+
+	short := client.Keyspace{Alphabet: links.Alphabet, Length: 4}
+	check.DeepEqual(t, mustRead(t, "a1B2\nNULL\n", short, "").texts(), []string{"a1B2", "NULL"})
+}
+
+func TestTheNumberOfAColumnCountsEmptyColumns(t *testing.T) {
+	for _, tt := range []struct{ older, last, column string }{
+		{"2|", "3|001234", "2"},
+		{"|2", "001234|3", "1"},
+		{"||2|", "|001234|3|", "2"},
+		{"2,,a", "3,001234,a", "2"},
+		{"| 2 |  |", "| 3 | 001234 |", "2"},
+	} {
+		file := strings.Repeat(tt.older+"\n", sampleLines) + tt.last
+		check.DeepEqual(t, mustRead(t, file, pins, tt.column).texts(), []string{"001234"})
+	}
+
+	_, err := read(strings.NewReader("1\n2\n3\n"), pins, "2")
+	check.Contains(t, fmt.Sprint(err), "only one column")
+}
+
+func TestADamagedFirstKeyIsNoHeader(t *testing.T) {
+	for _, first := range []string{"DWTGM", "DWT", "DWTG...", "DWTGMLX", "DWTGM7", "DWT GML", "DW-TG-ML", "DWTGMÖ", "dwtgm", "DWTGMLZZRTPA"} {
+		check.DeepEqual(t, mustRead(t, first+"\nQUCAVL\n", letters, "").texts(), []string{first, "QUCAVL"})
+		check.DeepEqual(t, mustRead(t, "1,"+first+"\n2,QUCAVL\n", letters, "2").texts(), []string{first, "QUCAVL"})
+	}
+	for _, header := range []string{"CODE", "BARCODE", "Gutschein", "old_id", "KUNDE\n-----", "My list\ncode"} {
+		check.DeepEqual(t, mustRead(t, header+"\nQUCAVL\n", letters, "").texts(), []string{"QUCAVL"})
+	}
+	check.DeepEqual(t, mustRead(t, "KUNDE\nQUCAVL\n", letters, "kunde").texts(), []string{"QUCAVL"})
 }
 
 // endless repeats a line, and counts the bytes that were read.

@@ -33,17 +33,17 @@ func (f Form) checkPadding() error {
 	switch {
 	case !f.isNumeric() || !f.hasNumbers():
 		return errors.New("the keys of this key space are not numbers")
-	case f.hasGrown && !f.noLeadingZero:
+	case f.current > f.space.Length && !f.noLeadingZero:
 		return errors.New("the key space has grown, so a number can stand for keys of several lengths; export the keys as text")
 	}
 	return nil
 }
 
-// pad returns an integer with the leading zeros that make it as long as a key. It returns any other
-// text unchanged.
+// pad returns an integer with the leading zeros that make it as long as a key, if the user has
+// asked for them. It returns any other text unchanged.
 func (f Form) pad(text string) string {
 	missing := f.space.KeyLength() - len(text)
-	if missing <= 0 || !digitsOnly.MatchString(text) {
+	if !f.padsZeros || missing <= 0 || !digitsOnly.MatchString(text) {
 		return text
 	}
 	return strings.Repeat("0", missing) + text
