@@ -93,7 +93,7 @@ func startDashboard(t *testing.T, s *supervisor) *dashboard {
 		"prometheus.yml":         config + `targets: ["` + targets + `"]`,
 		"prometheus-alerts.yaml": read(deploy + "prometheus-alerts.yaml"),
 		"kgs-ca.crt":             read(s.CA()),
-		"kgs.token":              token.Token,
+		"kgs.token":              token.Text,
 	} {
 		check.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
 	}
