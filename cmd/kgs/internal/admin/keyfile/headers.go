@@ -17,7 +17,7 @@ const maxHeaders = 10
 var (
 	// usualName matches names of columns that can pass for a key, or for a damaged one.
 	usualName = regexp.MustCompile(`(?i)^(\pL+_?(code|number|link)|\pL+_(id|no|key)|col(umn)?\d|(order|short|key|code|id|no|nr|number|` +
-		`voucher|coupon|ticket|serial|sku|token|pin|slug|alias|value|column|invoice|reference|url|link|hash|keyword|path|` +
+		`voucher|coupon|ticket|serial|sku|card|token|pin|slug|alias|value|column|invoice|reference|url|link|hash|keyword|path|` +
 		`gift|promo|invite|ref|num|name|s|_)+)$`)
 	// styledName matches gift_code and "Gift code". People do not write a key so.
 	styledName  = regexp.MustCompile(`^(\pL+(_\pL+)+|\p{Lu}\p{Ll}+( ?\pL\p{Ll}*)*)$`)
@@ -82,7 +82,7 @@ func (r *Reader) countHeaders() int {
 	for i, l := range top {
 		text, fault := r.keyOf(l)
 		switch {
-		case r.form.mayBeDamaged(text):
+		case r.form.mayBeDamaged(text) && !r.namesNumbers(i):
 			return i
 		case r.hasRowShape(l):
 			return i + 1
@@ -119,6 +119,22 @@ func (r *Reader) hasRowShape(l line) bool {
 	return !strings.Contains(text, " ")
 }
 
+// namesNumbers reports whether a line of the sample has a word above the numbers or dates of
+// another column. A row with a damaged key has none.
+func (r *Reader) namesNumbers(index int) bool {
+	below := r.sample[index+1 : min(len(r.sample), sampleLines)]
+	for column, name := range splitCells(r.sample[index].text, r.layout.separator) {
+		lacksNumber := func(l line) bool {
+			cells := splitCells(l.text, r.layout.separator)
+			return column >= len(cells) || !strings.ContainsFunc(cells[column], unicode.IsDigit)
+		}
+		if column != r.layout.column && !r.form.isEmpty(name) && lacksNumber(r.sample[index]) && !slices.ContainsFunc(below, lacksNumber) {
+			return true
+		}
+	}
+	return false
+}
+
 // isChoice reports whether the user has named the column with this text.
 func (r *Reader) isChoice(text string) bool {
 	return text != "" && strings.EqualFold(text, r.choice) && !digitsOnly.MatchString(text)
@@ -151,8 +167,11 @@ func (r *Reader) isText(l line) bool {
 // mayBeDamaged reports whether a text may be a key that has lost, gained or changed characters.
 func (f Form) mayBeDamaged(text string) bool {
 	characters := f.space.Prefix + f.space.Alphabet
-	text = strings.TrimFunc(text, unicode.IsPunct)
-	if text != "" && strings.Trim(text, characters) == "" && !f.isRatherAWord(text) {
+	text = strings.TrimFunc(text, func(c rune) bool { return unicode.IsPunct(c) || c == ' ' })
+	switch hasForeign := strings.Trim(text, characters) != ""; {
+	case text == "", hasForeign && styledName.MatchString(text):
+		return false
+	case !hasForeign && !f.isRatherAWord(text):
 		return true
 	}
 

@@ -207,6 +207,9 @@ func TestIDsDoNotWinAgainstKeysThatStartLate(t *testing.T) {
 }
 
 func TestKeysThatStartBelowTheSample(t *testing.T) {
+	if testing.Short() {
+		t.Skip("reads a million rows")
+	}
 	file := "200001,a\n" + strings.Repeat(",a\n", aheadLines) + "200002,001234\n"
 	got, err := read(strings.NewReader(file), pins, "")
 	check.Contains(t, fmt.Sprint(err), "could all have keys")
@@ -258,9 +261,10 @@ func TestADamagedFirstKeyIsNoHeader(t *testing.T) {
 		check.DeepEqual(t, mustRead(t, first+"\nQUCAVL\n", letters, "").texts(), []string{first, "QUCAVL"})
 		check.DeepEqual(t, mustRead(t, "1,"+first+"\n2,QUCAVL\n", letters, "2").texts(), []string{first, "QUCAVL"})
 	}
-	for _, header := range []string{"CODE", "BARCODE", "Gutschein", "old_id", "KUNDE\n-----", "My list\ncode"} {
+	for _, header := range []string{"CODE", "BARCODE", "Kunde", "Order #", "alt_bon", "old_id", "KUNDE\n-----", "My list\ncode"} {
 		check.DeepEqual(t, mustRead(t, header+"\nQUCAVL\n", letters, "").texts(), []string{"QUCAVL"})
 	}
+	check.DeepEqual(t, mustRead(t, "DATUM,KUNDE\n2026-01-31,QUCAVL\n", letters, "").texts(), []string{"QUCAVL"})
 	check.DeepEqual(t, mustRead(t, "KUNDE\nQUCAVL\n", letters, "kunde").texts(), []string{"QUCAVL"})
 }
 
