@@ -27,8 +27,8 @@ const (
 	sampleBytes = 1 << 20
 
 	// To detect a column, the sample grows to either of these limits. The rest is streamed.
-	aheadLines = 1_000_000
-	aheadBytes = 64 << 20
+	aheadLines = 250_000
+	aheadBytes = 32 << 20
 
 	maxLineBytes = 1 << 20
 	maxKeyLength = 64

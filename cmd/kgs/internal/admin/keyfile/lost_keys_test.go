@@ -207,9 +207,6 @@ func TestIDsDoNotWinAgainstKeysThatStartLate(t *testing.T) {
 }
 
 func TestKeysThatStartBelowTheSample(t *testing.T) {
-	if testing.Short() {
-		t.Skip("reads a million rows")
-	}
 	file := "200001,a\n" + strings.Repeat(",a\n", aheadLines) + "200002,001234\n"
 	got, err := read(strings.NewReader(file), pins, "")
 	check.Contains(t, fmt.Sprint(err), "could all have keys")
