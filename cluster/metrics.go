@@ -32,6 +32,7 @@ func (n *Node) metricSources() metrics.Sources {
 		Proposer:   n.proposer,
 		Reads:      n.reads,
 		Members:    n.members,
+		Tokens:     n.tokens,
 		Clock:      n.clock,
 		Health:     n.health,
 		Delays:     n.delays,

@@ -16,6 +16,9 @@ type Report struct {
 	// DiskFull is also set if writes fail despite free space, as under a quota.
 	DiskFull bool
 
+	// RequiresTokens is its own setting. Status.TokensRequired overrides a false.
+	RequiresTokens bool
+
 	Uptime  time.Duration
 	Process ProcessReport
 }
@@ -30,6 +33,11 @@ type ProcessReport struct {
 	// file of its own, and the Unix epoch if the file cannot be loaded.
 	ClusterCertificateEnds time.Time
 	HTTPCertificateEnds    time.Time
+
+	// Exposed is set if its HTTP port faces a network that the admin has not declared as trusted.
+	Exposed bool
+	// SettingFaults says which settings are wrong or not in effect; "" if none is.
+	SettingFaults string
 }
 
 // ownReport returns this node's Report for its status.
@@ -47,9 +55,11 @@ func (n *Node) ownReport() *clusterpb.Report {
 		LastBackup:             optionalMillis(process.LastBackup),
 		ClusterCertificateEnds: optionalMillis(process.ClusterCertificateEnds),
 		HttpCertificateEnds:    optionalMillis(process.HTTPCertificateEnds),
+		Exposed:                process.Exposed,
 
 		// An error can quote a file's name, and protobuf encodes only UTF-8.
 		BackupFailure: strings.ToValidUTF8(process.BackupFailure, "?"),
+		SettingFaults: strings.ToValidUTF8(process.SettingFaults, "?"),
 	}
 }
 
@@ -66,12 +76,16 @@ func reportOf(status *clusterpb.StatusResponse) *Report {
 		DiskReserve: r.DiskReserve,
 		DiskFull:    status.DiskFull != "",
 		Uptime:      time.Duration(status.UptimeMs) * time.Millisecond,
+
+		RequiresTokens: status.RequiresTokens,
 		Process: ProcessReport{
 			BackupInterval:         time.Duration(r.BackupIntervalMs) * time.Millisecond,
 			LastBackup:             optionalTime(r.LastBackup),
 			BackupFailure:          r.BackupFailure,
 			ClusterCertificateEnds: optionalTime(r.ClusterCertificateEnds),
 			HTTPCertificateEnds:    optionalTime(r.HttpCertificateEnds),
+			Exposed:                r.Exposed,
+			SettingFaults:          r.SettingFaults,
 		},
 	}
 }

@@ -26,6 +26,7 @@ func (n *Node) Status(ctx context.Context) (Status, error) {
 	}
 	status.Applied, status.Chain = n.machine.Position()
 	status.Clock = n.clock.Times(n.machine)
+	status.TokensRequired = n.machine.TokensRequired()
 
 	members, err := n.peers.Poll(ctx, peers.All)
 	if err != nil {

@@ -73,6 +73,11 @@ func (n *Node) Tokens(ctx context.Context, level Level) ([]fsm.IdentifiedToken, 
 	return n.machine.Tokens(), nil
 }
 
+// EndingTokens returns the tokens that an admin should renew or revoke, the first to expire first.
+// They are within a week of their expiry, were valid for two weeks or more, and have no successor
+// with their name. It reads this node's own state, and returns none unless the node requires tokens.
+func (n *Node) EndingTokens() []fsm.IdentifiedToken { return n.tokens.Ending() }
+
 // TokensRequired reports whether requests to this node need a token, because of its own setting
 // or the cluster's. After a start, the node catches up first; unless the request is a change,
 // it waits only briefly.

@@ -288,6 +288,8 @@ type Status struct {
 	// Applied is the index of the last entry that the answering node has applied, and Chain is
 	// the hash of its state's history up to there. At one index, all nodes have the same Chain.
 	Applied, Chain uint64
+	// TokensRequired is set if the cluster makes every node require tokens, whatever its own setting.
+	TokensRequired bool
 }
 
 // JoinRequest asks the cluster to take a node in. It joins as a non-voter and

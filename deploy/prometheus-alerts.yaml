@@ -259,8 +259,8 @@ groups:
           runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsredemptionslost
           summary: No code of {{ $labels.keyspace }} can be redeemed
           description: >-
-            A recovery or a restore may have lost redemptions. Stop your shop, compare them with its orders, and then run
-            kgs keyspace update NAME --accept-lost-redemptions.
+            A recovery or a restore may have lost redemptions. Stop your shop, and follow the steps to resume redeeming, in
+            their order: 'kgs help keyspace update'.
 
       - alert: KgsBufferEmpty
         # An idle key space has a target of 0. A busy one may be empty at a scrape, but issues keys.
@@ -287,15 +287,22 @@ groups:
             Stop nodes with SIGTERM and give them time; if it happens often, lower --buffer-max.
 
       - alert: KgsBackupOld
-        expr: time() - max by (job) (kgs_backup_last_success_seconds{job="kgs"}) > 2 * 86400
+        # Older releases do not export their interval, and get twice the default.
+        expr: >-
+          max by (job) (
+            time() - kgs_backup_last_success_seconds{job="kgs"} > (
+              kgs_backup_interval_seconds + clamp_min(kgs_backup_interval_seconds, 900)
+              or 0 * kgs_backup_last_success_seconds + 2 * 86400
+            )
+          )
         for: 1h # the metric is 0 until the first backup is complete
         labels: {severity: warning}
         annotations:
           runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsbackupold
-          summary: The newest backup is older than two days
+          summary: A scheduled backup is overdue
           description: >-
-            For clusters that run with --backup-dir; adapt it to your --backup-interval. The log line
-            'scheduled backup failed' says why (kgs_backup_failures_total counts them).
+            'kgs status' names the nodes. The log line 'scheduled backup failed' says why. Without that line, the
+            --backup-dir may hang.
 
       - alert: KgsBackupsFail
         expr: increase(kgs_backup_failures_total{job="kgs"}[1h]) > 2.5 # three attempts, ten minutes apart
@@ -334,6 +341,38 @@ groups:
           runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgscertificateexpired
           summary: "The certificate of {{ $labels.name }} has expired"
           description: Browsers refuse its links. `kgs domains list` shows why the renewal fails. Renewals also need a leader.
+
+      - alert: KgsNodeOpen
+        # A new node learns that the cluster requires tokens before it is ready, and lets nobody in until then.
+        expr: >-
+          kgs_tokens_required{job="kgs"} == 0
+          and kgs_ready == 1
+          and (kgs_http_exposed == 1 or kgs_tokens_required and on (job) kgs_tokens_required == 1)
+        for: 15m # longer than a rolling restart takes
+        labels: {severity: critical}
+        annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsnodeopen
+          summary: Everybody who reaches {{ $labels.instance }} is an admin
+          description: Restart it with --auth on. Then look for tokens that you do not know in 'kgs token list'.
+
+      - alert: KgsTokenEnds
+        expr: max by (job) (kgs_tokens_ending{job="kgs"} and kgs_ready == 1) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgstokenends
+          summary: A token expires within a week, or has just expired
+          description: >-
+            'kgs status' names it to an admin. Give its program a new token with the same name, and revoke the old one.
+
+      - alert: KgsSettingWrong
+        expr: kgs_setting_wrong{job="kgs"} == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgssettingwrong
+          summary: A setting of {{ $labels.instance }} is wrong or not in effect
+          description: Its log names the setting, and so does 'kgs status' for an admin. The node may fail at its next start.
 
       - alert: KgsLeaderChanges
         expr: max by (job) (increase(kgs_leader_changes_total{job="kgs"}[1h])) > 5 or sum by (job) (increase(kgs_leadership_lost_total{job="kgs"}[1h])) > 5

@@ -247,7 +247,7 @@ func (c change) try(t *testing.T, method, header string) {
 			call == "Links" ||
 			call == "FindLinks" ||
 			call == "Status" ||
-			call == "Counts" {
+			call == "Keyspace" && c.path == "/v1/cluster/transfer" {
 			return
 		}
 		if call == "Webhooks" && method == http.MethodPatch { // a new URL is compared with the old one

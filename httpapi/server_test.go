@@ -178,6 +178,7 @@ func TestCluster(t *testing.T) {
 			},
 		},
 	}}
+	node.Spaces = []cluster.KeyspaceStats{{Name: "default"}} // a transfer reads it to catch up
 	s := newFakeServer(t, node)
 	send(t, s, "GET", "/v1/cluster", "").wantStatus(200).wantBody(`{"cluster_id":"c","leader":"n2","term":4,"nodes":[{"id":"n1","role":"follower",` +
 		`"http":"http://h:1","cluster":"h:2","healthy":true,"applied_index":9,"last_contact_ms":1}],"digest":{"index":9,"chain":"00000000000000ab"},"no_geoip":true,` +

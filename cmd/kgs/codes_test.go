@@ -98,13 +98,13 @@ func TestCodes(t *testing.T) {
 	fresh := wantRun(t, ok, "keys take"+in) + in
 	wantRun(t, ok, "snapshot save a.backup")
 	t.Setenv("KGS_ADDR", oneNode(t))
-	const accept = "keyspace update gifts --accept-lost-redemptions"
-	wantRun(t, ok, "snapshot restore a.backup --floor auto", accept)
+	const advice = "follows the steps in 'kgs help keyspace update'"
+	wantRun(t, ok, "snapshot restore a.backup --floor auto", advice)
 	wantRun(t, refused, "codes redeem --reference 6 "+fresh, "redemptions_lost", "--accept-lost-redemptions")
 	for _, line := range []string{"codes verify " + fresh, "keyspace stats gifts", "keyspace list"} {
-		wantRun(t, ok, line, accept)
+		wantRun(t, ok, line, advice)
 	}
-	wantRun(t, ok, accept, "redeemable yes", "spent codes may work again")
+	wantRun(t, ok, "keyspace update gifts --accept-lost-redemptions", "redeemable yes", "spent codes may work again")
 	wantRun(t, ok, "codes redeem --reference 6 "+fresh)
 }
 

@@ -79,11 +79,17 @@ Its links and codes keep working. --retired=false undoes that.
 --floor burns all keys below a position, for example if the floor of a restore or a recovery
 was too low. This cannot be undone.
 
-After a recovery, or a restore into another cluster, a redeemable key space refuses to redeem.
---accept-lost-redemptions lifts that. Codes whose redemption or revocation was lost can then be
-redeemed. So first stop your shop, redo the lost refunds, revocations and changes of expiry,
-and undo the redemptions whose success it never saw. Afterwards redeem again for its successful
-orders that were not refunded, and then start it. See "Resume redeeming" in docs/recovery.md.`,
+After a recovery, or a restore into another cluster, a redeemable key space refuses to redeem,
+because spent codes may be valid again. To resume redeeming, stop your shop, and keep this order:
+
+  1. Replace the batches that 'kgs codes takes' no longer lists.
+  2. Repeat the latest refunds, revocations, exclusions and changes of expiry.
+  3. Undo the redemptions whose success your shop never saw.
+  4. Only now, run this command with --accept-lost-redemptions.
+  5. Redeem again for the successful orders that were not refunded.
+  6. Start the shop.
+
+"Resume redeeming" in docs/recovery.md has the commands.`,
 		Example: `  kgs keyspace update default --grow=false
   kgs keyspace update default --require-receipt
   kgs keyspace update pins --retired

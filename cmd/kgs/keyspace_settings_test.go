@@ -101,7 +101,7 @@ func TestKeyspaceRetired(t *testing.T) {
 
 func TestKeyspaceListWarnsOfRetiredCodesThatDoNotWork(t *testing.T) {
 	url := serveKeyspace(t, `{"name":"gifts","redeemable":true,"redemptions_lost":true,"retired":true}`)
-	wantRun(t, cli.ExitOK, "keyspace list --addr "+url, "kgs keyspace update gifts --accept-lost-redemptions")
+	wantRun(t, cli.ExitOK, "keyspace list --addr "+url, "no code of gifts", "kgs help keyspace update")
 }
 
 func TestKeyspaceListAtAnOlderNode(t *testing.T) {

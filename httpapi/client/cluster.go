@@ -25,6 +25,9 @@ type ClusterStatus struct {
 	// WarningsIncomplete is set if Warnings may lack some, because a node does not answer or runs
 	// such a release.
 	WarningsIncomplete bool `json:"warnings_incomplete"`
+	// WarningsLimited is set if the token sees only some warnings, because it is limited to a domain
+	// or a key space.
+	WarningsLimited bool `json:"warnings_limited,omitempty"`
 }
 
 // Warning is something that needs a person.
@@ -34,6 +37,8 @@ type Warning struct {
 	Command  string `json:"command"` // a shell command that repairs it, or helps to
 	Node     string `json:"node,omitempty"`
 	Keyspace string `json:"keyspace,omitempty"`
+	// RequestsFail is set if the cause makes requests fail now.
+	RequestsFail bool `json:"requests_fail,omitempty"`
 }
 
 // Clock is the time according to the log, which decides when links and tokens expire, and

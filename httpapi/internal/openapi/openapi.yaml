@@ -2985,7 +2985,8 @@ components:
         digest: {$ref: '#/components/schemas/Digest'}
         clock: {$ref: '#/components/schemas/Clock'}
         no_geoip: {type: boolean, description: 'This node runs without `--geoip`, so rules with `countries` never apply.'}
-        warnings: {type: array, items: Warning, description: 'What needs a person, the most urgent first. A token that is limited to a domain or a key space gets only the warnings about what it may read.'}
+        warnings: {type: array, items: Warning, description: 'What needs a person, the most urgent first.'}
+        warnings_limited: {type: boolean, description: 'The token is limited to a domain or a key space, and gets only the warnings about what it may read.'}
         warnings_incomplete: {type: boolean, description: 'There may be more warnings, because a node does not answer or runs an older release, or the answering node is not up to date.'}
     Warning:
       type: object
@@ -2996,6 +2997,7 @@ components:
         command: {type: string, description: 'A shell command that repairs it, or helps to.'}
         node: {type: string, description: The id of the node that it is about.}
         keyspace: {type: string, description: The name of the key space that it is about.}
+        requests_fail: {type: boolean, description: Its cause makes requests fail now.}
     Clock:
       type: object
       description: |

@@ -34,7 +34,7 @@ func TestCluster(t *testing.T) {
 	p.run(`$(".node a").focus()`)
 	leader.Kill()
 	p.shows(".node[data-state=down]", leader.ID)
-	p.shows("#health[data-state=bad]", leader.ID+" is down")
+	p.shows("#health[data-state=tight]", leader.ID+" is down")
 	p.until(fmt.Sprintf(`/^(?!%s)n\d leads$/.test($("#leads").innerText)`, leader.ID))
 	next, _, _ := strings.Cut(p.text("#leads"), " ")
 	p.shows("#history", next+" was elected leader")
@@ -50,7 +50,7 @@ func TestCluster(t *testing.T) {
 
 	command(t, own, "", "links", "create", "https://go.dev/", "--alias", "kept")
 	others[1].Kill()
-	p.shows("#health", "No majority")
+	p.shows("#health[data-state=bad]", "No majority")
 	p.part("links")
 	p.shows("#link-list", "/kept")
 

@@ -34,6 +34,7 @@ func TestKeysRunOut(t *testing.T) {
 
 	kgs("keys take --keyspace orders -n " + strings.ReplaceAll(p.text("[data-key=orders] .col-left"), ",", ""))
 	p.lists("#spaces .badge", "Empty")
+	p.shows("#health[data-state=bad]", "warning")
 	p.click("[data-key=orders] .name")
 	p.shows("#keyspace-warnings code", "kgs keyspace")
 	p.shows("#keyspace-ledger", "Burned")
@@ -212,7 +213,7 @@ func TestFiguresOfAKeyspace(t *testing.T) {
 		p.shows("#keyspace", c.text)
 
 		// Only the cluster decides what needs attention.
-		p.lists("#health-text, #keyspace .badge", "Healthy")
+		p.lists("#health-text, #keyspace .badge:not(.neutral)", "Healthy")
 	}
 
 	// The pace comes from issued, not from rate.
@@ -221,6 +222,23 @@ func TestFiguresOfAKeyspace(t *testing.T) {
 	p.run(`clearInterval(issuing)`)
 	p.until(`!$(".answers").textContent.includes("per second")`)
 	p.quiet()
+}
+
+func TestAboutToGrow(t *testing.T) {
+	t.Parallel()
+	node := single(t)
+	for _, width := range widths {
+		p := open(t, width, node.URL+"/ui/#keys")
+		p.inventCluster(newestCommands)
+		p.run(`send([
+			space({ name: "busy", grows: true, issued: 500000, left: 500000, rate: 1, exhausted_in_seconds: 500000 }),
+			space({ name: "full", grows: true, issued: 950000, left: 50000 }),
+			space({ name: "new", grows: true, issued: 1000, left: 999000, rate: 100, exhausted_in_seconds: 9990 }),
+			space({ name: "slow", grows: true, issued: 5, left: 999995, rate: 0.00001, exhausted_in_seconds: null }),
+		])`)
+		p.lists("#health-text, #spaces :is(.name, .badge)", "Healthy|busy|About to grow|full|About to grow|new|slow")
+		p.accessible("about-to-grow")
+	}
 }
 
 func TestAccessOfKeyspaces(t *testing.T) {

@@ -166,6 +166,7 @@ func (w warnedCluster) tokensSeeLess() {
 			if strings.Contains(text, "pins") != tt.keys ||
 				strings.Contains(text, "KgsBackupsFail") != tt.operation ||
 				strings.Contains(text, "disk_free_bytes") != tt.operation ||
+				strings.Contains(text, `"warnings_limited":true`) == tt.operation ||
 				strings.Contains(text, w.backups) {
 				w.t.Errorf("%s for %+v: got %s", path, tt, text)
 			}
@@ -196,6 +197,9 @@ func (w warnedCluster) certificateEnds() {
 	n3 := w.Nodes[2]
 	files := filepath.Join(w.CertDir(), n3.ID)
 	check.NoError(w.t, os.Remove(files+".crt"), os.Remove(files+".key"))
+	n3.Signal(syscall.SIGHUP)
+	check.Contains(w.t, w.sees("KgsSettingWrong", n3.ID).Message, files+".crt")
+
 	kgs(w.t, "tls", "init", "--dir", w.CertDir(), "--nodes", n3.ID, "--days", "13")
 	n3.Signal(syscall.SIGHUP)
 	w.pastes(w.sees("KgsCertificateEnds", n3.ID))
@@ -248,10 +252,9 @@ func (w warnedCluster) leaderHangs() {
 	})
 	check.True(w.t, status.WarningsIncomplete, "the list is incomplete")
 	check.Contains(w.t, fmt.Sprint(status.Warnings), "KgsKeysLow")
-	down := admin.sees("KgsNodeDown", leader.ID)
+	check.Contains(w.t, admin.sees("KgsNodeDown", leader.ID).Message, leader.Addr)
 
 	leader.Signal(syscall.SIGCONT)
-	admin.pastes(down)
 	admin.pastes(low)
 	w.seesNothing()
 }
@@ -278,6 +281,8 @@ func (w warnedCluster) majorityIsLost() {
 	paused := w.sees("KgsWebhookPaused", "")
 
 	w.pastes(suspended)
+	w.sees("KgsRedemptionsLost", "gifts") // the command only explains the steps
+	w.pastes(client.Warning{Command: "kgs keyspace update gifts --accept-lost-redemptions"})
 	w.pastes(paused)
 	w.awaitStatus("three nodes", func(status client.ClusterStatus) bool { return len(status.Nodes) == 3 })
 	w.seesNothing()

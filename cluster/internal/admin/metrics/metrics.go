@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/admin/tokens"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/clocks"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/health"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/membership"
@@ -37,6 +38,7 @@ type Sources struct {
 	Proposer   *propose.Proposer
 	Reads      *reads.Reader
 	Members    *membership.Manager
+	Tokens     *tokens.Checker
 	Clock      *clocks.Clock
 	Health     *health.Monitor
 	Delays     *health.Delays
@@ -126,6 +128,12 @@ func (s Sources) gauges() []prometheus.Collector {
 	})
 	gauge("cluster_clock_ahead_seconds", "How far the replicated clock is ahead of the nodes', if that is more than a minute: links expire by it.", func() float64 {
 		return s.Clock.Times(s.Dir.Machine).Ahead().Seconds()
+	})
+	gauge("tokens_required", "1 if this node requires tokens, because of its own setting or the cluster's.", func() float64 {
+		return oneIf(s.Tokens.KnownRequired())
+	})
+	gauge("tokens_ending", "Long-lived tokens that are within a week of their expiry, and have no successor.", func() float64 {
+		return float64(len(s.Tokens.Ending()))
 	})
 	gauge("link_cache_bytes", "Memory of the link cache.", func() float64 {
 		return float64(s.Dir.Machine.LinkCacheBytes())

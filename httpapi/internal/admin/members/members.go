@@ -14,6 +14,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/domains"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/optional"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
@@ -26,7 +27,6 @@ type Node interface {
 	Observed
 	SetClock(ctx context.Context, now time.Time, from string) (cluster.ClockSet, error)
 	Readmit(ctx context.Context, id string) error
-	Counts(ctx context.Context, l cluster.Level) (cluster.Counts, error)
 	Join(ctx context.Context, r cluster.JoinRequest) error
 	Remove(ctx context.Context, id string, force bool) error
 	Transfer(ctx context.Context, to string) error
@@ -150,9 +150,9 @@ func (h *Handler) Transfer(ctx context.Context, c echo.Context) error {
 		return err
 	}
 
-	// Another node than the chosen one may win the election. Counts waits until this node knows
+	// Another node than the chosen one may win the election. CatchUp waits until this node knows
 	// the winner. The transfer is done, so errors do not matter.
-	if _, err := h.node.Counts(ctx, cluster.Linearizable); err == nil || to == "" {
+	if err := optional.CatchUp(ctx, h.node, cluster.Linearizable); err == nil || to == "" {
 		if status, err := h.node.Status(ctx); err == nil && status.Leader != "" {
 			to = status.Leader
 		}

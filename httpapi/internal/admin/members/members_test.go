@@ -64,13 +64,13 @@ func TestTransferNamesTheNewLeader(t *testing.T) {
 		switch method {
 		case "Transfer":
 			node.Stat.Leader = ""
-		case "Counts":
+		case "Keyspace": // how a node without CatchUp catches up
 			node.Stat.Leader = "n2"
 		}
 	}
 	serve(t, node).Send("POST", "/v1/cluster/transfer", "").WantStatus(200).WantBody(`{"leader":"n2"}` + "\n")
-	if call := node.Asked()[1].(fakenode.Call); call.Method != "Counts" || call.Args[0] != cluster.Linearizable {
-		t.Errorf(`asked for %v, want Method = "Counts" and Args[0] = %v`,
+	if call := node.Asked()[1].(fakenode.Call); call.Method != "Keyspace" || call.Args[0] != cluster.Linearizable {
+		t.Errorf(`asked for %v, want Method = "Keyspace" and Args[0] = %v`,
 			call, cluster.Linearizable)
 	}
 }

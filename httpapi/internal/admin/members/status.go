@@ -16,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/admin/warnings"
 	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/domains"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/optional"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
@@ -90,9 +91,23 @@ func (o *observer) observe(ctx context.Context) *observation {
 		Keyspaces:    seen.keyspaces,
 		Webhooks:     hooks,
 		Certificates: domains.ListCertificates(o.certificates, o.node.DomainSet()),
+		EndingTokens: o.endingTokens(),
 		StateUnread:  seen.keyspacesErr != nil || hooksErr != nil,
 	})
 	return seen
+}
+
+type tokenWatcher interface {
+	EndingTokens() []fsm.IdentifiedToken
+}
+
+// endingTokens returns none for a Service that lacks the method.
+func (o *observer) endingTokens() []fsm.IdentifiedToken {
+	node, err := optional.Part[tokenWatcher](o.node, "find the tokens that expire")
+	if err != nil {
+		return nil
+	}
+	return node.EndingTokens()
 }
 
 type statusJSON struct {
@@ -107,6 +122,7 @@ type statusJSON struct {
 
 	Warnings           []client.Warning `json:"warnings"`
 	WarningsIncomplete bool             `json:"warnings_incomplete"`
+	WarningsLimited    bool             `json:"warnings_limited,omitempty"`
 }
 
 // clockJSON is cluster.Clock.
@@ -129,6 +145,7 @@ func (o *observation) statusFor(viewer warnings.Viewer) statusJSON {
 
 		Warnings:           o.warnings.For(viewer),
 		WarningsIncomplete: o.warnings.Incomplete,
+		WarningsLimited:    !viewer.SeesMetrics(),
 	}
 
 	for _, n := range status.Nodes {

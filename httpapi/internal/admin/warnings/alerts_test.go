@@ -94,7 +94,7 @@ func TestWarningsHaveTheThresholdsOfAlerts(t *testing.T) {
 		{keysNearlyExhausted, `kgs_keys_exhaustion_seconds{job="kgs"} < %v * 86400`, int(minForecast / day)},
 		{keysNearlyExhausted, `(kgs_keys_left / kgs_keys_exhaustion_seconds) < %v`, minUse.Seconds()},
 		{keysNearlyExhausted, `> %v * kgs_keys_exhaustion_seconds offset 1d`, maxForecastGrowth},
-		{backupOld, `> %v * 86400`, int(maxBackupAge / day)},
+		{backupOld, `+ clamp_min(kgs_backup_interval_seconds, %v)`, minBackupDelay.Seconds()},
 		{certificateEnds, `- time() < %v * 86400`, int(renewBefore / day)},
 		{webhookBehind, `== 1) > %v`, maxBacklogAge.Seconds()},
 		{webhookFails, `kgs_webhook_failures{job="kgs"} > %v`, 0},

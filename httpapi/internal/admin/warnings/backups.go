@@ -1,15 +1,17 @@
 package warnings
 
 import (
-	"fmt"
+	"strings"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
 const (
-	// maxBackupAge suits the default interval of a day. With a longer one, it is two intervals.
-	maxBackupAge = 2 * day
+	// minBackupDelay is how late a backup may be if the interval is shorter than this. Otherwise it may
+	// be late by an interval. Writing takes time, and a crash of the writer delays it by ten minutes.
+	minBackupDelay = 15 * time.Minute
 	// firstBackupTime is how long a node may need for the first backup.
 	firstBackupTime = time.Hour
 )
@@ -39,38 +41,38 @@ func (l *List) checkBackups(f Facts) {
 	l.checkBackupAge(f)
 }
 
-// checkBackupAge judges the newest backup of all nodes, because each is a backup of the cluster.
+// checkBackupAge also finds a backup that hangs, and so never fails. It judges each node by its own
+// directory, because a local backup is no substitute for one in another place.
 func (l *List) checkBackupAge(f Facts) {
-	var newest time.Time
-	var shortestInterval, longestUptime time.Duration
+	var findings []string
 	for _, n := range f.Status.Nodes {
-		if n.Report == nil || n.Report.Process.BackupInterval == 0 {
-			continue
+		switch {
+		case n.Report == nil, !isBackupOverdue(n.Report, f.now()):
+		case n.Report.Process.LastBackup.IsZero():
+			findings = append(findings, n.ID+" has none yet")
+		default:
+			findings = append(findings, n.ID+" has none since "+timeText(n.Report.Process.LastBackup))
 		}
-
-		process := n.Report.Process
-		if process.LastBackup.After(newest) {
-			newest = process.LastBackup
-		}
-		if shortestInterval == 0 || process.BackupInterval < shortestInterval {
-			shortestInterval = process.BackupInterval
-		}
-		longestUptime = max(longestUptime, n.Report.Uptime)
 	}
-
-	var finding string
-	switch age := f.now().Sub(newest); {
-	case newest.IsZero() && longestUptime > firstBackupTime:
-		finding = "there is no scheduled backup yet"
-	case !newest.IsZero() && age > max(maxBackupAge, 2*shortestInterval):
-		finding = fmt.Sprintf("the newest scheduled backup is %d days old", age/day)
-	default:
+	if len(findings) == 0 {
 		return
 	}
 
 	l.add(inMetrics, client.Warning{
-		Name:    backupOld,
-		Message: finding + ": look for the cause in the logs, and save one by hand meanwhile",
+		Name: backupOld,
+		Message: "a scheduled backup is overdue (" + strings.Join(findings, ", ") + "): " +
+			"read the log, check whether the --backup-dir hangs, and save one by hand meanwhile",
 		Command: saveCommand,
 	})
+}
+
+func isBackupOverdue(r *cluster.Report, now time.Time) bool {
+	interval := r.Process.BackupInterval
+	switch {
+	case interval == 0:
+		return false
+	case r.Process.LastBackup.IsZero():
+		return r.Uptime > firstBackupTime
+	}
+	return now.Sub(r.Process.LastBackup) > interval+max(interval, minBackupDelay)
 }

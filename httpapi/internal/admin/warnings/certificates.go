@@ -23,6 +23,8 @@ func (l *List) checkCertificates(f Facts) {
 				Message: fmt.Sprintf("the --tls-cert of %s, or its CA, %s: renew it", n.ID, state),
 				Command: "kgs help tls init",
 				Node:    n.ID,
+
+				RequestsFail: n.Report.Process.ClusterCertificateEnds.Before(f.now()),
 			})
 		}
 		if state := describeEnd(n.Report.Process.HTTPCertificateEnds, f.now()); state != "" {
@@ -31,6 +33,9 @@ func (l *List) checkCertificates(f Facts) {
 				Message: fmt.Sprintf("the --http-tls-cert of %s %s: copy a new certificate and key over its files", n.ID, state),
 				Command: "kgs help serve",
 				Node:    n.ID,
+
+				// Certificates from the CA may have replaced the file.
+				RequestsFail: n.Report.Process.HTTPCertificateEnds.Before(f.now()) && len(f.Certificates) == 0,
 			})
 		}
 	}
@@ -47,7 +52,12 @@ func describeEnd(end, now time.Time) string {
 		return ""
 	case end.Unix() == 0:
 		return "cannot be loaded"
-	case end.Before(now):
+	}
+	return describeExpiry(end, now)
+}
+
+func describeExpiry(end, now time.Time) string {
+	if end.Before(now) {
 		return "expired at " + timeText(end)
 	}
 	return "expires at " + timeText(end)
@@ -62,6 +72,7 @@ func (l *List) checkOrder(c domains.Served) {
 	switch {
 	case c.State == client.CertificateExpired:
 		w.Name = certificateExpired
+		w.RequestsFail = true
 		w.Message = fmt.Sprintf("the certificate of %s has expired, so browsers refuse its links", c.Name)
 	case c.Cause != "":
 		w.Name = certificateOrderFails

@@ -3,6 +3,7 @@ package warnings
 import (
 	"fmt"
 
+	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
@@ -22,6 +23,8 @@ func (l *List) checkDisks(f Facts) {
 				Message: fmt.Sprintf("the disk of %s is full: %s", n.ID, advice),
 				Command: "df -h",
 				Node:    n.ID,
+
+				RequestsFail: !majorityHasRoom(f.Status.Nodes),
 			})
 		case r.DiskFree < lowDiskReserves*r.DiskReserve:
 			l.add(inMetrics, client.Warning{
@@ -32,4 +35,20 @@ func (l *List) checkDisks(f Facts) {
 			})
 		}
 	}
+}
+
+// majorityHasRoom reports whether most voters answer, and have no full disk.
+func majorityHasRoom(nodes []cluster.NodeStatus) bool {
+	var voters, withRoom int
+	for _, n := range nodes {
+		if n.Role == cluster.RoleNonvoter {
+			continue
+		}
+
+		voters++
+		if isFull := n.Report != nil && n.Report.DiskFull; !isFull && !n.Silent {
+			withRoom++
+		}
+	}
+	return withRoom > voters/2
 }

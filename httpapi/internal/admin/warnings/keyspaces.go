@@ -31,9 +31,10 @@ func (l *List) checkKeyspaces(f Facts) {
 			l.add(inKeyspaces, client.Warning{
 				Name: redemptionsLost,
 				Message: fmt.Sprintf("no code of %s can be redeemed, because a recovery or a restore may have lost redemptions: "+
-					"stop your shop, and compare them with your orders first", space.Name),
-				Command:  keyspaceCommand("update", space.Name, "--accept-lost-redemptions"),
-				Keyspace: space.Name,
+					"stop your shop, and follow the steps to resume redeeming, in their order", space.Name),
+				Command:      "kgs help keyspace update",
+				Keyspace:     space.Name,
+				RequestsFail: true,
 			})
 		}
 		l.checkKeysLeft(space, f.now())
@@ -47,8 +48,9 @@ func (l *List) checkKeysLeft(space cluster.KeyspaceStats, now time.Time) {
 	}
 
 	w := client.Warning{
-		Message:  fmt.Sprintf("the key space %s has %s of %s keys left", space.Name, numtext.Grouped(space.Left), numtext.Grouped(space.Size)),
-		Keyspace: space.Name,
+		Message:      fmt.Sprintf("the key space %s has %s of %s keys left", space.Name, numtext.Grouped(space.Left), numtext.Grouped(space.Size)),
+		Keyspace:     space.Name,
+		RequestsFail: space.Left == 0,
 	}
 
 	switch share := float64(space.Left) / float64(space.Size); {

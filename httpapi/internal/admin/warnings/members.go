@@ -31,9 +31,10 @@ func (l *List) checkLeader(status cluster.Status) {
 	}
 
 	l.add(inStatus, client.Warning{
-		Name:    noLeader,
-		Message: "no leader is known, so writes wait: a majority of the voters must run and reach one another",
-		Command: watchCommand,
+		Name:         noLeader,
+		Message:      "no leader is known, so writes wait: a majority of the voters must run and reach one another",
+		Command:      watchCommand,
+		RequestsFail: true,
 	})
 }
 
@@ -53,7 +54,9 @@ func (l *List) checkHealth(n cluster.NodeStatus) {
 		w.Command = "kgs help cluster rejoin"
 	case n.Silent:
 		w.Name = nodeDown
-		w.Message = n.ID + " does not answer: start it, or open the way to its cluster port"
+		w.Message = n.ID + " does not answer: read the end of its log on its machine or in its container, and start it; " +
+			"if it runs, open the way to " + n.Cluster + "; if its data is gone, see 'kgs help cluster replace'"
+		w.Command = "journalctl -u kgs -n 20"
 	case n.Report != nil && n.Report.DiskFull:
 		return // checkDisks names the cause
 	default:

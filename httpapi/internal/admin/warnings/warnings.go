@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/domains"
@@ -30,6 +31,7 @@ const (
 	clusterClockAhead  = "KgsClusterClockAhead"
 	redemptionsLost    = "KgsRedemptionsLost"
 	certificateExpired = "KgsCertificateExpired"
+	nodeOpen           = "KgsNodeOpen"
 
 	nodeDown              = "KgsNodeDown"
 	nodeNotReady          = "KgsNodeNotReady"
@@ -41,6 +43,8 @@ const (
 	backupOld             = "KgsBackupOld"
 	certificateEnds       = "KgsCertificateEnds"
 	certificateOrderFails = "KgsCertificateOrderFails"
+	tokenEnds             = "KgsTokenEnds"
+	settingWrong          = "KgsSettingWrong"
 	keysLow               = "KgsKeysLow"
 	webhookPaused         = "KgsWebhookPaused"
 	webhookFails          = "KgsWebhookFails"
@@ -50,11 +54,12 @@ const (
 
 // byUrgency is the order of the list. The names of critical alerts come first.
 var byUrgency = []string{
-	noLeader, otherSide, otherCluster, diverged, diskFull, clusterClockAhead, redemptionsLost, certificateExpired,
+	noLeader, otherSide, otherCluster, diverged, diskFull, clusterClockAhead, redemptionsLost,
+	certificateExpired, nodeOpen,
 
 	nodeDown, nodeNotReady, tooFewVoters, keysNearlyExhausted, diskLow, clockWrong, backupsFail, backupOld,
-	certificateEnds, certificateOrderFails, keysLow, webhookPaused, webhookFails, webhookBehind,
-	mixedVersions,
+	certificateEnds, certificateOrderFails, tokenEnds, settingWrong, keysLow,
+	webhookPaused, webhookFails, webhookBehind, mixedVersions,
 }
 
 const day = 24 * time.Hour
@@ -68,6 +73,7 @@ type Facts struct {
 	Keyspaces    []cluster.KeyspaceStats
 	Webhooks     []*pb.Webhook
 	Certificates []domains.Served
+	EndingTokens []fsm.IdentifiedToken
 	// StateUnread is set if it could not read all of them.
 	StateUnread bool
 }
@@ -104,6 +110,9 @@ func Find(f Facts) List {
 	l.checkBackups(f)
 	l.checkCertificates(f)
 	l.checkWebhooks(f)
+	l.checkOpenNodes(f)
+	l.checkEndingTokens(f)
+	l.checkSettingFaults(f)
 
 	slices.SortStableFunc(l.warnings, func(a, b warning) int {
 		return cmp.Or(

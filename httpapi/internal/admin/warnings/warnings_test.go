@@ -234,7 +234,7 @@ func TestANameIsNotReadAsAFlag(t *testing.T) {
 	w.pins.Name, w.pins.Left, w.pins.Codes = "-h", 0, &pb.CodeSpace{RedemptionsLost: true}
 
 	got := Find(w.Facts).For(admin)
-	check.Equal(t, got[0].Command, "kgs keyspace update --accept-lost-redemptions -- -h")
+	check.Equal(t, got[0].Command, "kgs help keyspace update")
 	check.Equal(t, got[1].Command, "kgs keyspace update --grow=true -- -h")
 }
 
@@ -244,10 +244,17 @@ func TestBackups(t *testing.T) {
 		{"older", func(w *world) { schedule(w.n2, day, 2*day+time.Second) }, "KgsBackupOld"},
 		{"weekly", func(w *world) { schedule(w.n2, 7*day, 8*day) }, ""},
 		{"weekly, and overdue", func(w *world) { schedule(w.n2, 7*day, 15*day) }, "KgsBackupOld"},
-		{"another node has a newer one", func(w *world) {
+		{"hourly, and slow", func(w *world) { schedule(w.n2, time.Hour, 2*time.Hour) }, ""},
+		{"hourly, and hanging", func(w *world) { schedule(w.n2, time.Hour, 121*time.Minute) }, "KgsBackupOld"},
+		{"every minute, after a crash", func(w *world) { schedule(w.n2, time.Minute, 13*time.Minute) }, ""},
+		{"different intervals", func(w *world) {
+			schedule(w.n2, time.Hour, time.Hour)
+			schedule(w.n3, day, day)
+		}, ""},
+		{"only another directory has a new one", func(w *world) {
 			schedule(w.n2, day, time.Hour)
 			schedule(w.n3, day, 9*day)
-		}, ""},
+		}, "KgsBackupOld"},
 		{"none ever", func(w *world) { w.n2.Report.Process.BackupInterval = day }, "KgsBackupOld"},
 		{"the first one runs", func(w *world) { w.n2.Report.Process.BackupInterval, w.n2.Report.Uptime = day, time.Minute }, ""},
 		{"failed", func(w *world) {
@@ -287,6 +294,31 @@ func TestWebhooks(t *testing.T) {
 		{"busy", func(w *world) { w.hook.Tail, w.hook.Oldest = 5, now.Add(-time.Hour).UnixMilli() }, ""},
 		{"behind", func(w *world) { w.hook.Tail, w.hook.Oldest = 5, old }, "KgsWebhookBehind"},
 	})
+}
+
+func TestWhetherRequestsFail(t *testing.T) {
+	for _, tt := range []struct {
+		name   string
+		change func(*world)
+		want   bool
+	}{
+		{"one node is down", func(w *world) { silence(w.n2) }, false},
+		{"no leader", func(w *world) { w.Status = cluster.Status{} }, true},
+		{"one key is left", func(w *world) { w.pins.Left = 1 }, false},
+		{"no key is left", func(w *world) { w.pins.Left = 0 }, true},
+		{"lost redemptions", func(w *world) { w.pins.Codes = &pb.CodeSpace{RedemptionsLost: true} }, true},
+		{"one full disk", func(w *world) { w.n2.Report.DiskFull = true }, false},
+		{"two full disks", func(w *world) { w.n2.Report.DiskFull, w.n3.Report.DiskFull = true, true }, true},
+		{"a certificate expires", func(w *world) { w.n2.Report.Process.ClusterCertificateEnds = now.Add(day) }, false},
+		{"it has expired", func(w *world) { w.n2.Report.Process.ClusterCertificateEnds = now.Add(-day) }, true},
+		{"that of a domain has", func(w *world) { w.site.State = client.CertificateExpired }, true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			w := newWorld()
+			tt.change(w)
+			check.Equal(t, Find(w.Facts).For(admin)[0].RequestsFail, tt.want)
+		})
+	}
 }
 
 func TestAdviceNeverShrinksABatch(t *testing.T) {

@@ -39,18 +39,19 @@ export function updateHealth(news) {
   if (back || before !== noMajority() || couldPause !== canPause()) refresh();
 }
 
-// assess sums up the cluster's status. Nodes that fail come before its list of warnings.
+// assess sums up the cluster's status. It is "bad" only if requests fail now. In the text, nodes come before warnings.
 function assess({ connection, cluster }) {
   if (connection === "lost") return ["bad", "Reconnecting"];
   if (connection === "wait") return ["unknown", "Not signed in"];
   if (!cluster) return ["unknown", "Connecting"];
+  if (noMajority()) return ["bad", "No majority"];
 
   const sick = cluster.nodes.filter((n) => !n.healthy);
-  if (noMajority()) return ["bad", "No majority"];
-  if (sick.length > 1) return ["bad", `${sick.length} nodes unhealthy`];
-  if (sick.length) return ["bad", `${sick[0].id} is ${sick[0].applied_index ? "unhealthy" : "down"}`];
-  if (!cluster.leader) return ["tight", "Election"];
-  if (cluster.warnings?.length) return ["tight", plural(cluster.warnings.length, "warning")];
+  const state = cluster.warnings?.some((w) => w.requests_fail) ? "bad" : "tight";
+  if (sick.length > 1) return [state, `${sick.length} nodes unhealthy`];
+  if (sick.length) return [state, `${sick[0].id} is ${sick[0].applied_index ? "unhealthy" : "down"}`];
+  if (!cluster.leader) return [state, "Election"];
+  if (cluster.warnings?.length) return [state, plural(cluster.warnings.length, "warning")];
   return ["good", "Healthy"];
 }
 

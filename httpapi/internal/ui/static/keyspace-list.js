@@ -52,9 +52,15 @@ function draw() {
   render($("no-spaces"), found.length === 0 && [icon("key"), h("p", {}, words ? "No key space matches." : `No key space is ${wantsRetired ? "retired" : "in use"}.`)]);
 }
 
+function rank(k) {
+  const [kind, text] = trouble(k) ?? [];
+  if (kind === "bad") return 0;
+  if (kind) return text === "Runs out" ? 1 : 2;
+  return k.name === "default" ? 3 : 4;
+}
+
 // byUrgency keeps the order of names within a rank, so that rows do not move while their counts change.
 function byUrgency(keyspaces) {
-  const rank = (k) => ({ bad: 0, tight: 1 })[trouble(k)?.[0]] ?? (k.name === "default" ? 2 : 3);
   const ranks = Object.groupBy(keyspaces, rank);
   return Object.values(ranks).flat();
 }

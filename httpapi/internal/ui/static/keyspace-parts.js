@@ -22,11 +22,11 @@ export function example({ name, alphabet, length, prefix, check }) {
 
 const badgesOfWarnings = {
   KgsRedemptionsLost: ["bad", "Suspended"],
-  KgsKeysNearlyExhausted: ["bad", "Runs out"],
+  KgsKeysNearlyExhausted: ["tight", "Runs out"],
   KgsKeysLow: ["tight", "Runs low"],
 };
 
-// trouble returns ["bad" or "tight", a few words] if a key space needs attention.
+// trouble returns ["bad" or "tight", a few words] if a key space needs attention. With "bad", requests fail now.
 export function trouble(k) {
   const names = warningsOf(k).map((w) => w.name);
   if (k.retired || names.length === 0) return null;
@@ -35,7 +35,17 @@ export function trouble(k) {
   return badgesOfWarnings[Object.keys(badgesOfWarnings).find((name) => names.includes(name))] ?? ["tight", "Warning"];
 }
 
+// isAboutToGrow has the thresholds of the alert KgsKeysGetLonger, which is no warning because kgs needs nobody for it.
+function isAboutToGrow(k) {
+  if (!k.grows || k.retired) return false;
+  return k.left < k.size / 10 || (forecast(k).isFigure && (k.exhausted_in_seconds ?? Infinity) < 30 * day);
+}
+
 export function stateBadge(k) {
+  if (isAboutToGrow(k) && !trouble(k)) {
+    return h("span", { className: "badge neutral", title: "New keys will soon be one character longer" }, "About to grow");
+  }
+
   const [kind, text] = k.retired ? ["neutral", "Retired"] : trouble(k) ?? [];
   return text && h("span", { className: `badge ${kind}` }, text);
 }

@@ -11,24 +11,25 @@ let showsAll = false;
 export const warningsOf = (keyspace) => known.warnings?.filter((w) => w.keyspace === keyspace.name) ?? [];
 
 // updateWarnings takes the cluster's latest status.
-export function updateWarnings({ warnings, warnings_incomplete: isIncomplete }) {
-  if (JSON.stringify(known) === JSON.stringify({ warnings, isIncomplete })) return;
+export function updateWarnings({ warnings, warnings_incomplete: isIncomplete, warnings_limited: isLimited }) {
+  if (JSON.stringify(known) === JSON.stringify({ warnings, isIncomplete, isLimited })) return;
 
-  known = { warnings, isIncomplete };
+  known = { warnings, isIncomplete, isLimited };
   draw();
   document.dispatchEvent(new Event("kgs-warnings"));
 }
 
 function draw() {
-  const { warnings = [], isIncomplete } = known;
+  const { warnings = [], isIncomplete, isLimited } = known;
   const shown = showsAll ? warnings : warnings.slice(0, mostShown);
-  const isClear = known.warnings && !isIncomplete;
+  const isClear = known.warnings && !isIncomplete && !isLimited;
 
   put($("warning-count"), warnings.length > 0 ? plural(warnings.length, "warning") : isClear ? "no warnings" : "");
   render($("warnings"),
     shown.length > 0 && warningList(shown, (w) => w.keyspace && h("a", { href: `#keys/${w.keyspace}` }, `Open ${w.keyspace}`)),
     warnings.length > mostShown && h("p", { className: "item", "data-key": "more" },
       button({ className: "plain small", onclick: toggle }, showsAll ? "Show fewer" : `Show all ${warnings.length}`)),
+    isLimited && h("p", { className: "item dim", "data-key": "limited" }, "You see only some warnings, because your access is limited to a domain or a key space."),
     isIncomplete && h("p", { className: "item warn", "data-key": "incomplete" }, "The list of warnings is incomplete: a node does not answer, is behind, or runs an older release."));
 }
 
@@ -39,7 +40,7 @@ function toggle() {
 
 // warningList shows each warning with the command that helps. link may add a link to a warning.
 export const warningList = (warnings, link = () => null) => h("ul", { className: "warnings", role: "list", ariaLabel: "Warnings" },
-  warnings.map((w) => h("li", { className: "item", "data-key": [w.name, w.node, w.keyspace].join(" ") },
+  warnings.map((w) => h("li", { className: "item", "data-state": w.requests_fail ? "bad" : "tight", "data-key": [w.name, w.node, w.keyspace].join(" ") },
     icon("alert"),
     h("div", { className: "what" },
       h("p", { className: "message" }, sentence(w)),

@@ -32,3 +32,61 @@ tests:
       - expr: group by (instance) (ALERTS{alertname="KgsBackupsFail", alertstate="firing"})
         eval_time: 1h
         exp_samples: [{labels: '{instance="n2"}', value: 1}]
+
+  - name: an hourly backup hangs
+    interval: 1m
+    input_series:
+      - {series: 'kgs_backup_last_success_seconds{job="kgs", instance="n1"}', values: -7000+0x70}
+      - {series: 'kgs_backup_interval_seconds{job="kgs", instance="n1"}', values: 3600x70}
+    promql_expr_test:
+      - expr: group by (job) (ALERTS{alertname="KgsBackupOld", alertstate="firing"})
+        eval_time: 62m
+        exp_samples: []
+      - expr: group by (job) (ALERTS{alertname="KgsBackupOld", alertstate="firing"})
+        eval_time: 65m
+        exp_samples: [{labels: '{job="kgs"}', value: 1}]
+
+  - name: an older release has two days for a backup
+    interval: 1m
+    input_series:
+      - {series: 'kgs_backup_last_success_seconds{job="kgs", instance="n1"}', values: -172600+0x70}
+    promql_expr_test:
+      - expr: group by (job) (ALERTS{alertname="KgsBackupOld", alertstate="firing"})
+        eval_time: 62m
+        exp_samples: []
+      - expr: group by (job) (ALERTS{alertname="KgsBackupOld", alertstate="firing"})
+        eval_time: 65m
+        exp_samples: [{labels: '{job="kgs"}', value: 1}]
+
+  - name: one node requires no tokens, a token ends, and a setting is wrong
+    interval: 1m
+    input_series:
+      - {series: 'kgs_ready{job="kgs", instance="n1"}', values: 1x20}
+      - {series: 'kgs_ready{job="kgs", instance="n2"}', values: 1x20}
+      - {series: 'kgs_tokens_required{job="kgs", instance="n1"}', values: 1x20}
+      - {series: 'kgs_tokens_required{job="kgs", instance="n2"}', values: 0+0x20}
+      - {series: 'kgs_tokens_ending{job="kgs", instance="n1"}', values: 1x20}
+      - {series: 'kgs_setting_wrong{job="kgs", instance="n1"}', values: 1x20}
+    promql_expr_test:
+      - expr: group by (instance) (ALERTS{alertname="KgsNodeOpen", alertstate="firing"})
+        eval_time: 16m
+        exp_samples: [{labels: '{instance="n2"}', value: 1}]
+      - expr: group by (job) (ALERTS{alertname="KgsTokenEnds", alertstate="firing"})
+        eval_time: 16m
+        exp_samples: [{labels: '{job="kgs"}', value: 1}]
+      - expr: group by (instance) (ALERTS{alertname="KgsSettingWrong", alertstate="firing"})
+        eval_time: 16m
+        exp_samples: [{labels: '{instance="n1"}', value: 1}]
+
+  - name: no node requires tokens, and strangers can reach one
+    interval: 1m
+    input_series:
+      - {series: 'kgs_ready{job="kgs", instance="n1"}', values: 1x20}
+      - {series: 'kgs_ready{job="kgs", instance="n2"}', values: 1x20}
+      - {series: 'kgs_tokens_required{job="kgs", instance="n1"}', values: 0+0x20}
+      - {series: 'kgs_tokens_required{job="kgs", instance="n2"}', values: 0+0x20}
+      - {series: 'kgs_http_exposed{job="kgs", instance="n1"}', values: 1x20}
+    promql_expr_test:
+      - expr: group by (instance) (ALERTS{alertname="KgsNodeOpen", alertstate="firing"})
+        eval_time: 16m
+        exp_samples: [{labels: '{instance="n1"}', value: 1}]

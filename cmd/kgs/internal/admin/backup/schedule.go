@@ -65,10 +65,7 @@ func (f *Schedule) Start(ctx context.Context, node *cluster.Node, log hclog.Logg
 
 	b, ended := f.newScheduler(log, registry), make(chan struct{})
 	b.state, b.write = node.Machine().State, node.Backup
-	b.catchUp = func(ctx context.Context) error {
-		_, err := node.Counts(ctx, cluster.Linearizable) // the cheapest read
-		return err
-	}
+	b.catchUp = func(ctx context.Context) error { return node.CatchUp(ctx, cluster.Linearizable) }
 	go func() {
 		defer close(ended)
 		b.run(ctx)
@@ -134,6 +131,7 @@ type scheduler struct {
 const (
 	checkInterval  = time.Minute      // maximum interval between checks of the directory
 	retryInterval  = 10 * time.Minute // interval after a failure
+	behindInterval = 5 * time.Second  // interval while the node cannot catch up
 	catchUpTimeout = time.Minute      // how long to wait until the node is up to date
 	stopTimeout    = 5 * time.Second  // how long a shutdown waits for a running backup, whose disk may hang
 	abandonedAfter = 24 * time.Hour   // age at which an incomplete backup is removed
@@ -155,9 +153,18 @@ func (f *Schedule) newScheduler(log hclog.Logger, registry prometheus.Registerer
 			Name: "kgs_backup_failures_total", Help: "Failures to write a scheduled backup, or to delete old ones, since the process started."}),
 	}
 
-	registry.MustRegister(b.last, b.lastTimestamp, b.failed)
+	interval := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "kgs_backup_interval_seconds",
+		Help: "The --backup-interval of this node.",
+	}, f.interval.Seconds)
+
+	registry.MustRegister(b.last, b.lastTimestamp, b.failed, interval)
 	return b
 }
+
+// errBehind means that the node cannot catch up, usually because there is no leader. That is no
+// failure of the backup: the health checks report it, and name the real cause.
+var errBehind = errors.New("this node is not up to date")
 
 // run writes backups until ctx ends.
 func (b *scheduler) run(ctx context.Context) {
@@ -165,6 +172,11 @@ func (b *scheduler) run(ctx context.Context) {
 	for interrupt.Sleep(ctx, wait) {
 		wait = min(b.every, checkInterval)
 		err := b.runDue(ctx)
+		if errors.Is(err, errBehind) {
+			wait = min(b.every, behindInterval)
+			b.log.Debug("the scheduled backup waits", "reason", err)
+			continue
+		}
 		if err == nil || ctx.Err() != nil {
 			b.outcome.setFailure("")
 			continue
@@ -200,7 +212,7 @@ func (b *scheduler) runDue(ctx context.Context) error {
 	defer cancel()
 
 	if err := b.catchUp(fresh); err != nil {
-		return err
+		return fmt.Errorf("%w: %w", errBehind, err)
 	}
 	if own, err = b.series(); err != nil {
 		return err
@@ -250,7 +262,13 @@ func (b *scheduler) writeBackup(ctx context.Context, name string) error {
 	info, err := b.store.Write(ctx, name, func(w io.Writer) error {
 		fresh, cancel := context.WithTimeout(ctx, catchUpTimeout)
 		defer cancel()
-		return b.write(fresh, contextWriter{ctx, w})
+
+		// The write catches up again, and the leader may be gone by now.
+		err := b.write(fresh, contextWriter{ctx, w})
+		if errors.Is(err, cluster.ErrNoLeader) {
+			return fmt.Errorf("%w: %w", errBehind, err)
+		}
+		return err
 	})
 	if err == nil {
 		b.log.Info("written", "file", info.File, "bytes", info.Bytes, "index", info.Index, "links", info.Links)

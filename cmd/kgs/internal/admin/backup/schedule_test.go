@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -124,7 +125,7 @@ func TestBackupThatFails(t *testing.T) {
 		go b.run(ctx)
 		time.Sleep(2 * time.Second)
 		before := files(t, b.dir())
-		fail(errors.New("no leader"))
+		fail(errors.New("input/output error"))
 		time.Sleep(3 * time.Hour)
 		if now := files(t, b.dir()); !slices.Equal(now, before) {
 			t.Errorf("there were %v, there are %v", before, now)
@@ -137,6 +138,29 @@ func TestBackupThatFails(t *testing.T) {
 		if n := len(files(t, b.dir())); n != 2 {
 			t.Errorf("%d files after it works again, want 2", n)
 		}
+	})
+}
+
+func TestNoLeaderIsNoFailure(t *testing.T) {
+	content := golden(t)
+	check.Bubble(t, func(t *testing.T) {
+		b, fail := newTestBackups(t, content)
+		elected := time.Now().Add(3 * time.Minute)
+		b.catchUp = func(ctx context.Context) error {
+			if time.Now().Before(elected) {
+				<-ctx.Done()
+			}
+			return ctx.Err()
+		}
+		fail(cluster.ErrNoLeader) // then the leader goes just before each write
+		go b.run(t.Context())
+
+		time.Sleep(4 * time.Minute)
+		check.Equal(t, value(t, b.failed), 0)
+
+		fail(nil)
+		time.Sleep(2 * behindInterval)
+		check.Equal(t, len(files(t, b.dir())), 1)
 	})
 }
 
@@ -246,7 +270,7 @@ func TestBackupsThatAnotherNodeRemoves(t *testing.T) {
 // not prevent that attempt.
 func TestBackupFailsAfterRestart(t *testing.T) {
 	b, fail := newTestBackups(t, golden(t))
-	fail(errors.New("no leader"))
+	fail(errors.New("input/output error"))
 	part, future := filepath.Join(b.dir(), ".kgs-c1-x.backup.1.part"), time.Now().AddDate(1, 0, 0)
 	if err := errors.Join(os.Mkdir(b.dir(), 0o700), os.WriteFile(part, nil, 0o600), os.Chtimes(part, future, future),
 		os.WriteFile(filepath.Join(b.dir(), "kgs-c1-20010909T014640Z.backup"), nil, 0o600)); err != nil {

@@ -62,6 +62,8 @@ A file or a pipe gets one block for each change, or one line with --format json.
 			if err != nil || !check {
 				return err
 			}
+
+			noteLimitedCheck(s.Stderr, status)
 			return errors.Join(checkAddresses(ctx, s, f, status.ClusterID), needsAttention(status))
 		}),
 	}

@@ -2,6 +2,8 @@ package status
 
 import (
 	"errors"
+	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -11,7 +13,7 @@ import (
 
 // warningLines writes each warning with its command. It writes nothing if there is nothing to do.
 func warningLines(t *display.Table, status client.ClusterStatus) {
-	if len(status.Warnings) == 0 && !status.WarningsIncomplete {
+	if len(status.Warnings) == 0 && !status.WarningsIncomplete && !status.WarningsLimited {
 		return
 	}
 
@@ -23,6 +25,17 @@ func warningLines(t *display.Table, status client.ClusterStatus) {
 	}
 	if status.WarningsIncomplete {
 		t.StyledLine(display.Warning, "%s", whyIncomplete(status))
+	}
+	if status.WarningsLimited {
+		t.Line("this token sees only some warnings, because it is limited to a domain or a key space")
+	}
+}
+
+// noteLimitedCheck qualifies the result of --check, whose stdout is often discarded. The exit code
+// stays, because a team may watch only its own key space.
+func noteLimitedCheck(stderr io.Writer, status client.ClusterStatus) {
+	if status.WarningsLimited {
+		fmt.Fprintln(stderr, "note: the check covers only some warnings; for backups, disks and the rest, use a token that is not limited")
 	}
 }
 

@@ -48,6 +48,16 @@ func TestWarningsAndCheck(t *testing.T) {
 	}
 }
 
+func TestCheckWithALimitedToken(t *testing.T) {
+	const answer = `{"leader":"n1","nodes":[{"id":"n1","role":"leader","healthy":true}],"warnings":[],"warnings_limited":true}`
+	url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster": clitest.Answer(200, answer)})
+
+	run := kgs.Run(t, "", "cluster", "status", "--check", "--addr", url)
+	check.Equal(t, run.Code, cli.ExitOK)
+	check.Contains(t, run.Stdout, "only some warnings")
+	check.Contains(t, run.Stderr, "only some warnings")
+}
+
 func TestCheckDoesNotWatch(t *testing.T) {
 	url := clitest.API(t, nil)
 	run := kgs.Run(t, "", "cluster", "status", "--check", "--watch", "--addr", url)

@@ -14,6 +14,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"fmt"
 	"net"
 	"sync"
 	"time"
@@ -55,6 +56,9 @@ type Config struct {
 	Listening *net.TCPAddr
 	// Fallback returns the certificate for all other names, and for IP addresses; nil: none.
 	Fallback func(*tls.ClientHelloInfo) (*tls.Certificate, error)
+	// Conflict, unless it is nil, is told again and again why the node must leave the orders to others.
+	// It gets nil if the node may order.
+	Conflict func(error)
 	Log      hclog.Logger
 }
 
@@ -85,17 +89,21 @@ func (m *Manager) Run(ctx context.Context) {
 
 func (m *Manager) run(ctx context.Context, ca issuer) {
 	o := &orderer{Manager: m, ca: ca}
-	var warned string
+	warned := false
 	for ticks := time.Tick(tick); ; {
 		m.forgetReplaced()
 		if m.enroll(ctx) {
 			obstacle := m.obstacle()
-			if obstacle == "" {
+			if m.cfg.Conflict != nil {
+				m.cfg.Conflict(obstacle)
+			}
+
+			if obstacle == nil {
 				o.contend(ctx)
-			} else if obstacle != warned {
+			} else if !warned {
 				m.cfg.Log.Warn("this node orders no certificates", "reason", obstacle)
 			}
-			warned = obstacle
+			warned = obstacle != nil
 		}
 
 		select {
@@ -128,12 +136,12 @@ func (m *Manager) ownSettings() *pb.CertificateClient {
 	return &pb.CertificateClient{Node: m.node.ID(), Directory: m.cfg.Directory, Host: m.cfg.Host}
 }
 
-// obstacle says why this node must leave the orders to others, or returns "".
-func (m *Manager) obstacle() string {
+// obstacle says why this node must leave the orders to others, or returns nil.
+func (m *Manager) obstacle() error {
 	if used := m.view().directory; used != m.cfg.Directory {
-		return "the cluster uses " + used + ": give all nodes the same --acme-directory"
+		return fmt.Errorf("the cluster uses %s: give all nodes the same --acme-directory", used)
 	}
-	return ""
+	return nil
 }
 
 func (m *Manager) change(ctx context.Context, timeout time.Duration, op *pb.ChangeCertificates) error {

@@ -118,6 +118,7 @@ func (f *acmeFlags) roots() (*x509.CertPool, error) {
 func (p *process) startACME(node *cluster.Node, api *httpapi.Config) (ports []httpapi.Port, stop func(), err error) {
 	f := p.flags
 	c := autotls.Config{Email: f.acme.email, Directory: f.acme.directory, Log: p.log.Named("acme")}
+	c.Conflict = func(err error) { p.faults.set("--acme-directory", err) }
 	if c.Email != "" {
 		c.Listening = p.public[0].Addr().(*net.TCPAddr)
 		if c.Host, c.Port, err = f.baseHost(); err != nil {

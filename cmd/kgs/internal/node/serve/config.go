@@ -72,7 +72,7 @@ type setting struct {
 // depend on other settings. refused is the error of 'kgs serve' for them.
 func effectiveSettings(f *nodeFlags, flags *pflag.FlagSet, from settings.Sources) (rows []setting, refused error) {
 	c, refused := f.clusterConfig()
-	plan := f.memory.plan(hclog.NewNullLogger())
+	plan := f.memory.plan(hclog.NewNullLogger(), &settingFaults{})
 	derived := map[string]string{
 		"memory-mib":        strconv.Itoa(plan.Total),
 		"cache-mib":         strconv.Itoa(plan.Blocks),

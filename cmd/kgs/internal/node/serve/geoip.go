@@ -35,15 +35,15 @@ func (f *geoFlag) open() (err error) {
 
 // watch returns the lookup for httpapi.Config. It reloads the file in a goroutine until ctx
 // ends: when it changes, and on SIGHUP.
-func (f *geoFlag) watch(ctx context.Context, log hclog.Logger) func(netip.Addr) string {
+func (f *geoFlag) watch(ctx context.Context, log hclog.Logger, faults *settingFaults) func(netip.Addr) string {
 	if f.file == nil {
 		return nil
 	}
-	go f.keepLoaded(ctx, catchHangups(), log)
+	go f.keepLoaded(ctx, catchHangups(), log, faults)
 	return f.file.Country
 }
 
-func (f *geoFlag) keepLoaded(ctx context.Context, hangups <-chan os.Signal, log hclog.Logger) {
+func (f *geoFlag) keepLoaded(ctx context.Context, hangups <-chan os.Signal, log hclog.Logger, faults *settingFaults) {
 	logLoaded := func() {
 		log.Info("countries loaded", "file", f.path, "built", f.file.Built().UTC().Format(time.DateOnly))
 	}
@@ -51,6 +51,7 @@ func (f *geoFlag) keepLoaded(ctx context.Context, hangups <-chan os.Signal, log 
 	var previous error // of the last check; the same error is logged only once
 	reloadOn(ctx, hangups, time.Tick(filePoll), func(asked bool) {
 		loaded, err := f.file.Reload(asked)
+		faults.set("--geoip", err)
 		if loaded {
 			logLoaded()
 		} else if err != nil && (asked || previous == nil || err.Error() != previous.Error()) {

@@ -22,7 +22,7 @@ func (f memoryFlags) check() error {
 }
 
 // plan divides the node's memory, and logs the result.
-func (f memoryFlags) plan(log hclog.Logger) memory.Plan {
+func (f memoryFlags) plan(log hclog.Logger, faults *settingFaults) memory.Plan {
 	budget := memory.Budget{MiB: f.budget, Source: "--memory-mib"}
 	if f.budget == 0 {
 		var err error
@@ -33,8 +33,9 @@ func (f memoryFlags) plan(log hclog.Logger) memory.Plan {
 
 	plan := memory.Divide(budget.MiB, f.blocks)
 	if plan.Total > budget.MiB {
-		log.Warn("the block cache does not fit into the memory budget: lower --cache-mib, or raise --memory-mib",
-			"needed_mib", plan.Total, "budget_mib", budget.MiB)
+		const tooLarge = "the block cache does not fit into the memory budget: lower --cache-mib, or raise --memory-mib"
+		log.Warn(tooLarge, "needed_mib", plan.Total, "budget_mib", budget.MiB)
+		faults.set("--cache-mib", errors.New(tooLarge))
 	}
 
 	log.Info("memory budget", "mib", budget.MiB, "from", budget.Source, "block_cache_mib", plan.Blocks, "link_cache_mib", plan.Links)

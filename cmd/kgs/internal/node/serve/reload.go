@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/signal"
 	"strings"
@@ -47,11 +48,12 @@ type reloader struct {
 	given   []*pflag.Flag     // from the command line
 	running map[string]string // current values by flag
 	log     hclog.Logger
+	faults  *settingFaults
 }
 
 // newReloader must be called with the flags that started the node.
-func newReloader(flags *pflag.FlagSet, from settings.Sources, log hclog.Logger) *reloader {
-	r := &reloader{running: map[string]string{}, log: log}
+func newReloader(flags *pflag.FlagSet, from settings.Sources, log hclog.Logger, faults *settingFaults) *reloader {
+	r := &reloader{running: map[string]string{}, log: log, faults: faults}
 	flags.VisitAll(func(flag *pflag.Flag) {
 		r.running[flag.Name] = settings.Text(flag)
 		if from.IsFlag(flag.Name) {
@@ -67,6 +69,7 @@ func (r *reloader) reload() {
 	next, flags, err := r.read()
 	if err != nil {
 		r.log.Error("reload failed, settings unchanged", "reason", display.OneLine(err))
+		r.faults.set("--config", fmt.Errorf("repair the file, and reload again: %w", err))
 		return
 	}
 
@@ -87,9 +90,14 @@ func (r *reloader) reload() {
 	if len(applied) > 0 {
 		r.log.Info("settings applied", "settings", strings.Join(applied, ","))
 	}
+
+	var pending error
 	if len(restart) > 0 {
 		r.log.Warn("some changed settings need a restart", "settings", strings.Join(restart, ","))
+		pending = fmt.Errorf("restart the node to apply %s", strings.Join(restart, ", "))
 	}
+	r.faults.set("--config", pending)
+
 	if len(applied)+len(restart) == 0 {
 		r.log.Info("settings reloaded, none has changed")
 	}

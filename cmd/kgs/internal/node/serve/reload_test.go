@@ -20,7 +20,7 @@ func startedWith(t *testing.T, content string, args ...string) (r *reloader, fil
 	args = append(args, "--config", file, "--node-id", "n1", "--data-dir", "d", "--initial-cluster", "n1=127.0.0.1:9080")
 	from := parse(t, flags, args...)
 	log = &clitest.Buffer{}
-	return newReloader(flags, from, f.newLogger("", f.logLevel, log)), file, log
+	return newReloader(flags, from, f.newLogger("", f.logLevel, log), &settingFaults{}), file, log
 }
 
 func TestReload(t *testing.T) {

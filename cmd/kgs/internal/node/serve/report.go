@@ -1,11 +1,17 @@
 package serve
 
-import "github.com/kgs-cluster/kgs/cluster"
+import (
+	"github.com/prometheus/client_golang/prometheus"
 
-// report returns what the cluster's status says about the backups and certificates of this process.
+	"github.com/kgs-cluster/kgs/cluster"
+)
+
+// report returns what the cluster's status says about this process.
 func (p *process) report() cluster.ProcessReport {
 	var r cluster.ProcessReport
 	r.BackupInterval, r.LastBackup, r.BackupFailure = p.flags.backups.Report()
+	r.Exposed = p.flags.facesStrangers()
+	r.SettingFaults = p.faults.String()
 
 	t := p.certificates
 	if t.cluster != nil {
@@ -15,4 +21,21 @@ func (p *process) report() cluster.ProcessReport {
 		r.HTTPCertificateEnds = t.http.Expires()
 	}
 	return r
+}
+
+// registerSettingMetrics gives the alerts what report says about the settings.
+func (p *process) registerSettingMetrics() {
+	gauge := func(name, help string, holds func() bool) {
+		p.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {
+			if holds() {
+				return 1
+			}
+			return 0
+		}))
+	}
+
+	gauge("kgs_http_exposed", "1 if other machines can reach --http-addr, and --insecure is not set.", p.flags.facesStrangers)
+	gauge("kgs_setting_wrong", "1 while a setting of this node, or a file that it names, is wrong or not in effect.", func() bool {
+		return p.faults.String() != ""
+	})
 }

@@ -78,14 +78,18 @@ process immediately. The pid is in DIR/kgs.pid.`,
 			audit := f.newLogger("http.audit", "info", stderr) // whatever --log-level says
 			captureStandardLog(log)
 
-			manager, reloader := newServiceManager(log), newReloader(cmd.Flags(), from, log)
+			faults := &settingFaults{}
+			manager, reloader := newServiceManager(log), newReloader(cmd.Flags(), from, log, faults)
 			go reloadOn(cmd.Context(), hangups, nil, func(bool) { manager.reloading(reloader.reload) })
 			if source, ok := from.Ignored("initial-cluster"); ok {
 				log.Info("this node joins a running cluster, so the initial cluster is ignored", "from", source)
 			}
 
-			for _, warning := range settings.MisspelledVariables(cmd.Flags()) {
-				log.Warn(warning)
+			for _, variable := range settings.MisspelledVariables(cmd.Flags()) {
+				log.Warn(variable.String())
+				if variable.LosesSetting() {
+					faults.set(variable.Name, fmt.Errorf("no such setting; did you mean %s?", settings.EnvName(variable.Like.Name)))
+				}
 			}
 
 			p := &process{
@@ -96,6 +100,7 @@ process immediately. The pid is in DIR/kgs.pid.`,
 				log:     log,
 				audit:   audit,
 				manager: manager,
+				faults:  faults,
 			}
 			return from.Explain(p.run(cmd.Context()))
 		},
@@ -113,6 +118,7 @@ type process struct {
 	stderr     *logqueue.Queue
 	log, audit hclog.Logger
 	manager    *serviceManager
+	faults     *settingFaults
 
 	// Set by run.
 	config       cluster.Config
@@ -156,10 +162,10 @@ func (p *process) run(ctx context.Context) (err error) {
 	}
 
 	procs.AddSpare()
-	plan := p.flags.memory.plan(p.log)
+	plan := p.flags.memory.plan(p.log, p.faults)
 	p.config.CacheBytes, p.config.LinkCacheBytes = int64(plan.Blocks)<<20, int64(plan.Links)<<20
 	plan.Enforce(p.running)
-	p.certificates.watch(p.running, p.log.Named("tls"))
+	p.certificates.watch(p.running, p.log.Named("tls"), p.faults)
 	endDebug, err := p.flags.startDebug()
 	if err != nil {
 		return err
@@ -195,6 +201,7 @@ func (p *process) configure(httpAddr net.Addr) error {
 	p.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	p.registry.MustRegister(droppedLinesMetric(p.stderr))
 	p.certificates.registerMetrics(p.registry)
+	p.registerSettingMetrics()
 	c := &p.config
 	c.HTTPAdvertise = cmp.Or(c.HTTPAdvertise, p.flags.scheme()+httpAddr.String())
 	c.Logger = p.log
@@ -334,7 +341,7 @@ func (p *process) serveHTTP(node *cluster.Node, listener net.Listener) error {
 	}
 
 	api.SignIn = signIn
-	api.Country = f.geo.watch(p.running, p.log.Named("geoip"))
+	api.Country = f.geo.watch(p.running, p.log.Named("geoip"), p.faults)
 	ports, stopACME, err := p.startACME(node, &api)
 	if err != nil {
 		return err

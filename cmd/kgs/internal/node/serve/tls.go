@@ -130,13 +130,13 @@ const (
 
 // watch reloads the certificates in a goroutine until ctx ends: when the files change, and on
 // SIGHUP.
-func (t nodeTLS) watch(ctx context.Context, log hclog.Logger) {
+func (t nodeTLS) watch(ctx context.Context, log hclog.Logger, faults *settingFaults) {
 	if t.http == nil {
 		return
 	}
-	watches := []*certWatch{{source: t.http, log: log}}
+	watches := []*certWatch{{source: t.http, log: log, faults: faults}}
 	if t.cluster != nil && t.cluster != t.http {
-		watches = append(watches, &certWatch{source: t.cluster, log: log})
+		watches = append(watches, &certWatch{source: t.cluster, log: log, faults: faults})
 	}
 	go watchCerts(ctx, filePoll, watches, catchHangups())
 }
@@ -156,6 +156,7 @@ func watchCerts(ctx context.Context, interval time.Duration, watches []*certWatc
 type certWatch struct {
 	source *certs.Source
 	log    hclog.Logger
+	faults *settingFaults
 	fault  string    // last reported error
 	warned time.Time // time of the last warning
 }
@@ -164,6 +165,10 @@ type certWatch struct {
 // changed.
 func (w *certWatch) reload(asked bool) {
 	changed, err := w.source.Reload()
+	if current(w.source) != nil { // a missing certificate has its own warning
+		w.faults.set("reloading "+w.source.CertFile(), err)
+	}
+
 	switch {
 	case err != nil:
 		if asked || err.Error() != w.fault {

@@ -113,7 +113,7 @@ func TestACMENeedsNoSeparateCertificate(t *testing.T) {
 			t.Fatal(err)
 		}
 		var log strings.Builder
-		w := certWatch{source: own.http, log: hclog.New(&hclog.LoggerOptions{Output: &log})}
+		w := certWatch{source: own.http, faults: &settingFaults{}, log: hclog.New(&hclog.LoggerOptions{Output: &log})}
 		w.reload(false)
 		w.warnIfExpiring()
 		if text := log.String(); !strings.Contains(text, "running without") ||
@@ -171,7 +171,7 @@ func TestCertWatch(t *testing.T) {
 		logger := hclog.New(&hclog.LoggerOptions{Output: &said})
 		hangup := make(chan os.Signal)
 		const interval = 10 * time.Minute // the test covers two days
-		go watchCerts(t.Context(), interval, []*certWatch{{source: source, log: logger}}, hangup)
+		go watchCerts(t.Context(), interval, []*certWatch{{source: source, log: logger, faults: &settingFaults{}}}, hangup)
 		expect := func(what string, want map[string]int) {
 			t.Helper()
 			synctest.Wait()

@@ -27,7 +27,10 @@ func showAdminToken(stdout io.Writer) func(text, file string) {
 }
 
 // isOpen reports whether anybody who can reach the HTTP address from another machine is an admin.
-func (f *nodeFlags) isOpen() bool { return f.auth != "on" && !f.insecure && isExposed(f.httpAddr) }
+func (f *nodeFlags) isOpen() bool { return f.auth != "on" && f.facesStrangers() }
+
+// facesStrangers reports whether the HTTP address is in a network that --insecure does not vouch for.
+func (f *nodeFlags) facesStrangers() bool { return !f.insecure && isExposed(f.httpAddr) }
 
 // checkOpen refuses to form a new cluster that is open to everybody by mistake. Nodes of
 // existing clusters may be open, because the first release allowed it.

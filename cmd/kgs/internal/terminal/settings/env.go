@@ -42,10 +42,32 @@ func isQuoted(text string) bool {
 // clientVariables configure client commands, which often run in the shell that started a node.
 var clientVariables = []string{"KGS_ADDR", "KGS_CA", "KGS_TOKEN", "KGS_TOKEN_FILE"}
 
-// MisspelledVariables returns a warning for each variable that resembles a setting, such as
+// Misspelling is a variable that resembles a setting.
+type Misspelling struct {
+	Name string
+	Like *pflag.Flag
+}
+
+// String returns the warning about the variable.
+func (m Misspelling) String() string {
+	return fmt.Sprintf("%s is not a setting: did you mean %s?", m.Name, EnvName(m.Like.Name))
+}
+
+// LosesSetting reports whether the variable can hardly be anything but a typing error, and nothing
+// else has set the flag. A short name or a prefix, such as KGS_BIN or KGS_BACKUP, resembles a setting
+// by chance.
+func (m Misspelling) LosesSetting() bool {
+	const shortName = len("KGS_GEOIP")
+
+	meant := EnvName(m.Like.Name)
+	isTypo := len(meant) > shortName && len(m.Name) >= len(meant)-2
+	return isTypo && m.Like.Value.String() == m.Like.DefValue
+}
+
+// MisspelledVariables returns each variable that resembles a setting, such as
 // KGS_BACKUPDIR. They are not errors, because scripts and Kubernetes set other variables that
 // start with KGS_.
-func MisspelledVariables(flags *pflag.FlagSet) (warnings []string) {
+func MisspelledVariables(flags *pflag.FlagSet) (found []Misspelling) {
 	for _, pair := range os.Environ() {
 		variable, _, _ := strings.Cut(pair, "=")
 		name, ours := strings.CutPrefix(strings.ToLower(strings.ReplaceAll(variable, "_", "-")), "kgs-")
@@ -55,10 +77,10 @@ func MisspelledVariables(flags *pflag.FlagSet) (warnings []string) {
 			continue
 		}
 		if like := SimilarFlags(flags, name); len(like) > 0 {
-			warnings = append(warnings, fmt.Sprintf("%s is not a setting: did you mean %s?", variable, EnvName(like[0])))
+			found = append(found, Misspelling{Name: variable, Like: flags.Lookup(like[0])})
 		}
 	}
-	return warnings
+	return found
 }
 
 // SetFromEnv sets a flag that is not on the command line from its variable, and records the source.

@@ -1,0 +1,24 @@
+package warnings
+
+import "github.com/kgs-cluster/kgs/httpapi/client"
+
+// checkSettingFaults warns about the nodes that keep running despite a wrong setting or file. The
+// faults quote paths and values, so only admins see them.
+func (l *List) checkSettingFaults(f Facts) {
+	for _, n := range f.Status.Nodes {
+		if n.Report == nil || n.Report.Process.SettingFaults == "" {
+			continue
+		}
+
+		l.warnings = append(l.warnings, warning{
+			Warning: client.Warning{
+				Name:    settingWrong,
+				Message: n.ID + " has a setting that is wrong or not in effect: correct what the log on its machine names",
+				Command: "journalctl -u kgs | grep -iE 'warn|error' | tail",
+				Node:    n.ID,
+			},
+			source: inMetrics,
+			cause:  n.Report.Process.SettingFaults,
+		})
+	}
+}
