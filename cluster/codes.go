@@ -15,7 +15,8 @@ type CodeTerms struct {
 	Label     string        // a name for the codes, such as that of a campaign
 	Uses      uint64        // how often each code can be redeemed; 0 means once
 	ExpiresAt int64         // when they expire, in Unix milliseconds; 0 means never
-	TTL       time.Duration // how long they are valid, instead of ExpiresAt
+	TTL       time.Duration // how long from now until they expire, instead of ExpiresAt
+	NotBefore int64         // when they become valid, in Unix milliseconds; 0 means at once
 }
 
 // Codes returns the reader of a redeemable key space, once this node is as up to date as level
@@ -29,9 +30,9 @@ func (n *Node) Codes(ctx context.Context, level Level, space string) (fsm.CodeRe
 
 // VerifyCode returns the state of a code. The read is linearizable.
 //
-// Codes expire by the replicated clock, because a node's own clock can go back. The replicated
-// one stands still while nobody writes. So if a valid code has expired by this node's clock,
-// VerifyCode writes an entry and looks again.
+// Codes start and expire by the replicated clock, because a node's own clock can go back. The
+// replicated one stands still while nobody writes. So if a code has started or expired only by
+// this node's clock, VerifyCode writes an entry and looks again.
 func (n *Node) VerifyCode(ctx context.Context, space, code string) (fsm.CodeState, error) {
 	codes, err := n.Codes(ctx, Linearizable, space)
 	if err != nil {
@@ -49,14 +50,20 @@ func (n *Node) VerifyCode(ctx context.Context, space, code string) (fsm.CodeStat
 	return codes.Verify(code)
 }
 
-// isOverdue reports whether a code is valid by the replicated clock, but has expired by this
-// node's.
+// isOverdue reports whether a code has started or expired by this node's clock, but not by the
+// replicated one.
 func (n *Node) isOverdue(state fsm.CodeState) bool {
+	now := n.cfg.Now().UnixMilli()
 	expiresAt := state.Take.GetExpiresAt()
-	if state.Refusal != pb.Code_OK || expiresAt == 0 {
-		return false
+	hasExpired := expiresAt != 0 && expiresAt <= now
+
+	switch state.Refusal {
+	case pb.Code_OK:
+		return hasExpired
+	case pb.Code_CODE_NOT_YET:
+		return hasExpired || state.Take.NotBefore <= now
 	}
-	return expiresAt <= n.cfg.Now().UnixMilli()
+	return false
 }
 
 // advanceClock brings the replicated clock up to date, with an update of a key space that changes
@@ -106,9 +113,11 @@ func (n *Node) RevokeTake(ctx context.Context, op *pb.RevokeTake, idem *Idempote
 	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_RevokeTake{RevokeTake: op}})
 }
 
-// UpdateTake changes when the codes of a take expire. It returns the new time in Unix
-// milliseconds, or 0 for never. Outcome.Count is the number of the codes.
+// UpdateTake changes when the codes of a take start or expire. It returns their expiry in Unix
+// milliseconds, or 0 for never. Outcome.Count is their number, and Outcome.NotBefore their start.
 func (n *Node) UpdateTake(ctx context.Context, op *pb.UpdateTake, idem *Idempotency) (expiresAt int64, _ Outcome) {
 	answer := n.write(ctx, idem, &pb.Command{Op: &pb.Command_UpdateTake{UpdateTake: op}})
-	return answer.Result.GetExpiresAt(), outcomeOf(answer)
+	outcome := outcomeOf(answer)
+	outcome.NotBefore = answer.Result.GetNotBefore()
+	return answer.Result.GetExpiresAt(), outcome
 }

@@ -46,6 +46,7 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 		Replayed:  logged.GetReplayed(),
 		Take:      logged.GetTake(),
 		ExpiresAt: logged.GetExpiresAt(),
+		NotBefore: logged.GetNotBefore(),
 	}, nil
 }
 
@@ -55,7 +56,7 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 func (n *Node) takeGrants(ctx context.Context, r *TakeRequest) (grants []keybuf.Grant, logged *pb.Result, err error) {
 	switch {
 	case r.hasCodeTerms() || n.machine.IsRedeemable(r.Keyspace):
-		// Codes go through the log, which records them with their label, uses and expiry.
+		// Codes go through the log, which records them with their terms.
 		return n.keyRequests.TakeCodes(ctx, r.takeCodesOp(), r.Idempotency.toProto())
 
 	case r.Idempotency != nil && !r.Buffered:
@@ -84,6 +85,7 @@ func (r *TakeRequest) takeCodesOp() *pb.TakeCodes {
 		Uses:      r.Terms.Uses,
 		ExpiresAt: r.Terms.ExpiresAt,
 		Ttl:       r.Terms.TTL.Milliseconds(),
+		NotBefore: r.Terms.NotBefore,
 	}
 }
 

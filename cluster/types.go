@@ -39,6 +39,8 @@ type Outcome struct {
 	Link     *pb.Link // the link after the mutation; nil after a delete
 	Count    int      // how many keys or codes were affected
 	Found    bool     // the link was there already
+
+	NotBefore int64 // only from UpdateTake; as in CodeTerms
 }
 
 // LinkPage is a page of links in the order of their keys.
@@ -78,6 +80,7 @@ type Keys struct {
 	// ExpiresAt is when the codes expire, in Unix milliseconds. It is 0 if they never do, and
 	// before command set 13.
 	ExpiresAt int64
+	NotBefore int64 // as in CodeTerms
 }
 
 // Count is the number of keys.

@@ -71,6 +71,7 @@ func (w *world) codeCommand() *pb.Command {
 			Label:     pick(w, []string{"", "spring", "fall"}, "label"),
 			ExpiresAt: w.time(),
 			Ttl:       w.ttl(),
+			NotBefore: w.start(),
 		})
 	}
 	code, reference := w.code(s, known), fmt.Sprint("order ", w.draw(4, "reference"))
@@ -110,10 +111,23 @@ func (w *world) codeCommand() *pb.Command {
 	case 10, 11:
 		if w.model.State.Version >= 13 {
 			id := pick(w, slices.Sorted(maps.Keys(known.Takes)), "updated take") + uint64(w.draw(6, "no such take")/5)
-			return cmd(&pb.UpdateTake{Keyspace: space, Take: id, ExpiresAt: w.time(), Ttl: w.ttl()})
+			op := &pb.UpdateTake{Keyspace: space, Take: id, ExpiresAt: w.time(), Ttl: w.ttl()}
+			if w.model.State.Version >= 15 && w.chance(2, "new start") {
+				op.NotBefore = new(w.start())
+				op.KeepExpiry = w.chance(2, "same expiry")
+			}
+			return cmd(op)
 		}
 	}
 	return changeCode(pb.ChangeCode_REDEEM, space, code, reference)
+}
+
+// start returns the start of a take, or 0 if the cluster's command set has none.
+func (w *world) start() int64 {
+	if w.model.State.Version < 15 {
+		return 0
+	}
+	return w.time()
 }
 
 // code returns an issued code or a key near one, as somebody may type it.
@@ -162,7 +176,7 @@ func TestCodesAgainstModel(t *testing.T) {
 			}
 		}
 	}
-	for _, code := range []pb.Code{pb.Code_CODE_NOT_ISSUED, pb.Code_CODE_REDEEMED, pb.Code_REDEMPTION_UNDONE, pb.Code_REDEMPTION_UNCONFIRMED} {
+	for _, code := range []pb.Code{pb.Code_CODE_NOT_ISSUED, pb.Code_CODE_REDEEMED, pb.Code_CODE_NOT_YET, pb.Code_REDEMPTION_UNDONE, pb.Code_REDEMPTION_UNCONFIRMED} {
 		if answers[code] == 0 {
 			t.Errorf("no command was refused with %v", code)
 		}

@@ -51,6 +51,7 @@ var (
 	ErrCodeNotIssued    = newRefusal(pb.Code_CODE_NOT_ISSUED, "the code was not issued")
 	ErrCodeRedeemed     = newRefusal(pb.Code_CODE_REDEEMED, "the code has no use left")
 	ErrCodeExpired      = newRefusal(pb.Code_CODE_EXPIRED, "the code has expired")
+	ErrCodeNotYet       = newRefusal(pb.Code_CODE_NOT_YET, "the code is not valid yet")
 	ErrCodeRevoked      = newRefusal(pb.Code_CODE_REVOKED, "the code was revoked")
 	ErrRedemptionUndone = newRefusal(pb.Code_REDEMPTION_UNDONE, "this reference was undone; redeem the code with another one")
 	ErrTakeNotFound     = newRefusal(pb.Code_TAKE_NOT_FOUND, "no such take")

@@ -236,7 +236,7 @@ func TestOpenAPIRequestsAreWhatIsDecoded(t *testing.T) {
 		"NewWebhook": "webhooks.Create webhooks.decodeWebhook", "WebhookChanges": "webhooks.decodeWebhook", "WebhookRotation": "webhooks.Rotate",
 		"VerifyCode": "codes.decode", "UseCode": "codes.decode codes.decodeWithReference", "RevokeCodes": "codes.decode codes.Revoke",
 		"NewNode": "members.Join", "Transfer": "members.Transfer", "SetClock": "members.SetClock", "NewToken": "tokens.decodeToken",
-		"TakeChanges": "codes.decodeExpiry",
+		"TakeChanges": "codes.decodeTimes",
 		"ExcludeKeys": "keys.decodeExclusion",
 		"NewSession":  "signin.decodeCode",
 		"NewDomain":   "domains.Create domains.serveDomain", "DomainChanges": "domains.serveDomain",

@@ -33,6 +33,7 @@ var nodeErrors = []struct {
 	{"fsm.ErrCodeNotIssued", fsm.ErrCodeNotIssued, 404, "code_not_issued"},
 	{"fsm.ErrCodeRedeemed", fsm.ErrCodeRedeemed, 409, "code_redeemed"},
 	{"fsm.ErrCodeExpired", fsm.ErrCodeExpired, 410, "code_expired"},
+	{"fsm.ErrCodeNotYet", fsm.ErrCodeNotYet, 409, "code_not_yet"},
 	{"fsm.ErrCodeRevoked", fsm.ErrCodeRevoked, 410, "code_revoked"},
 	{"fsm.ErrRedemptionUndone", fsm.ErrRedemptionUndone, 409, "redemption_undone"},
 	{"fsm.ErrRedemptionsLost", fsm.ErrRedemptionsLost, 409, "redemptions_lost"},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -52,27 +53,63 @@ func newCodesIssue(f *remote.Flags) *cobra.Command {
 		Use:   "issue",
 		Short: "Issue codes, printed one per line",
 		Long: `Issue codes, and print one per line. Keep them, because kgs shows them only once. This is
-'kgs keys take', except that it refuses a key space that is not redeemable.`,
-		Example: `  kgs codes issue -n 500 --keyspace gifts --label spring --ttl 90d >spring.txt`,
-		Args:    cli.Args(),
+'kgs keys take', except that it refuses a key space that is not redeemable.
+
+--group 4 prints 7K2M-9QX4-T1B8-ZD3F, also in JSON. A prefix stays whole. If the alphabet has
+a dash, spaces separate the groups. kgs accepts each code with and without the groups.`,
+		Example: `  kgs codes issue -n 500 --keyspace gifts --label spring --ttl 90d >spring.txt
+  kgs codes issue -n 500 --keyspace gifts --group 4 --not-before 2030-11-29 >sale.txt`,
+		Args: cli.Args(),
 	}
 
 	take := &takeCommand{}
 	take.register(cmd)
+	group := cmd.Flags().Int("group", 0, "print each code in groups of `N` characters")
+	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
+		if cmd.Flags().Changed("group") && *group < 1 {
+			return cli.UsageError(cmd, "--group %d: want 1 or more, such as 4", *group)
+		}
+		return take.check(cmd, args)
+	}
+
 	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, _ []string) error {
 		take.terms.Uses = max(take.terms.Uses, 1) // only a redeemable key space accepts terms
+		if *group > 0 {
+			return issueInGroups(ctx, s, take, keyspace, *group)
+		}
 		return take.run(ctx, s, keyspace)
 	})
 	return cmd
+}
+
+// issueInGroups issues codes, and prints each in groups of size characters.
+func issueInGroups(ctx context.Context, s *remote.Session, take *takeCommand, keyspace string, size int) error {
+	// The form comes first, because a failure after the take would lose valid codes.
+	form, err := s.Keyspace(ctx, keyspace)
+	if err != nil {
+		return err
+	}
+	codes, err := take.send(ctx, s, keyspace)
+	if err != nil {
+		return err
+	}
+
+	for i, code := range codes.Keys {
+		codes.Keys[i] = display.Grouped(code, form.Prefix, form.Alphabet, size)
+	}
+	if slices.ContainsFunc(codes.Keys, display.MisleadsSpreadsheets) {
+		fmt.Fprintln(s.Stderr, "warning: a spreadsheet may turn some of these codes into dates or numbers; import them as text")
+	}
+	return printKeys(ctx, s, codes)
 }
 
 func newCodesVerify(f *remote.Flags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify CODE",
 		Short: "Show whether a code is valid, and who has redeemed it",
-		Long: `Show whether a code is valid, redeemed, expired, revoked, not issued or mistyped. The exit
-code is 0 only if it is valid. This reserves nothing: only 'kgs codes redeem' decides who
-gets a valid code.`,
+		Long: `Show whether a code is valid, not valid yet, redeemed, expired, revoked, not issued or
+mistyped. The exit code is 0 only if it is valid. This reserves nothing: only
+'kgs codes redeem' decides who gets a valid code.`,
 		Example: `  kgs codes verify 7QK2M9XW4TBDH --keyspace gifts`,
 		Args:    cli.Args("CODE"),
 	}
@@ -121,6 +158,7 @@ func printCode(s *remote.Session, code client.CodeState) error {
 
 		t.Row("take", code.Take)
 		t.RowIf(code.Label != "", "label", code.Label)
+		t.RowIf(!code.NotBefore.IsZero(), "not before", display.Time(code.NotBefore))
 		t.RowIf(!code.ExpiresAt.IsZero(), "expires", display.Time(code.ExpiresAt))
 		t.Row("uses left", fmt.Sprintf("%d of %d", code.UsesLeft, code.Uses))
 		for _, r := range code.Redemptions {

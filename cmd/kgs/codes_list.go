@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/csv"
 	"iter"
+	"slices"
 	"strconv"
 	"time"
 
@@ -31,12 +32,32 @@ func newCodesTakes(f *remote.Flags) *cobra.Command {
 
 	label := cmd.Flags().String("label", "", "only batches with this `LABEL`")
 	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, _ []string) error {
-		head := []string{"ID", "LABEL", "[OWNER]", "[CREATED]", "EXPIRES", "USES", "ISSUED", "REDEEMED", "REDEMPTIONS", "REVOKED"}
-		return printList(s, "takes", s.Takes(ctx, keyspace, *label), head, func(t client.Take) []any {
-			return append([]any{t.ID, display.Free(t.Label), t.Owner, display.Time(t.CreatedAt), display.Time(t.ExpiresAt), t.Uses}, countCells(t.Codes)...)
-		})
+		takes, err := collectAll(s.Takes(ctx, keyspace, *label))
+		if err != nil {
+			return err
+		}
+		return s.Out.Print(map[string]any{"takes": takes}, func(t *display.Table) { takeRows(t, takes) })
 	})
 	return cmd
+}
+
+// takeRows adds the column STARTS only if a batch has a start, because the table is wide already.
+func takeRows(t *display.Table, takes []client.Take) {
+	head := []string{"ID", "LABEL", "[OWNER]", "[CREATED]", "EXPIRES", "USES", "ISSUED", "REDEEMED", "REDEMPTIONS", "REVOKED"}
+	hasStarts := slices.ContainsFunc(takes, func(take client.Take) bool { return !take.NotBefore.IsZero() })
+	if hasStarts {
+		head = append(head, "STARTS")
+	}
+	t.Head(head...)
+
+	for _, take := range takes {
+		cells := []any{take.ID, display.Free(take.Label), take.Owner, display.Time(take.CreatedAt), display.Time(take.ExpiresAt), take.Uses}
+		cells = append(cells, countCells(take.Codes)...)
+		if hasStarts {
+			cells = append(cells, display.Time(take.NotBefore))
+		}
+		t.Row(cells...)
+	}
 }
 
 func newCodesLabels(f *remote.Flags) *cobra.Command {
@@ -61,14 +82,23 @@ func countCells(c client.CodeCounts) []any {
 	return []any{c.Issued, c.Redeemed, c.Redemptions, c.Revoked}
 }
 
-// printList prints all items as a table, or as the JSON field name.
-func printList[T any](s *remote.Session, name string, items iter.Seq2[T, error], head []string, cells func(T) []any) error {
+// collectAll reads a whole list. An empty one is not nil, so that its JSON is [].
+func collectAll[T any](items iter.Seq2[T, error]) ([]T, error) {
 	all := []T{}
 	for item, err := range items {
 		if err != nil {
-			return err
+			return nil, err
 		}
 		all = append(all, item)
+	}
+	return all, nil
+}
+
+// printList prints all items as a table, or as the JSON field name.
+func printList[T any](s *remote.Session, name string, items iter.Seq2[T, error], head []string, cells func(T) []any) error {
+	all, err := collectAll(items)
+	if err != nil {
+		return err
 	}
 
 	return s.Out.Print(map[string]any{name: all}, func(t *display.Table) {

@@ -34,8 +34,8 @@ a binary collation, such as utf8mb4_bin or Latin1_General_BIN2. Or use a key spa
 case: 'kgs keyspace create orders --alphabet crockford32 --length 8 --standalone'.
 
 In a redeemable key space, this issues codes; see 'kgs help codes'. They can have a label,
-an expiry and a number of uses. They cannot be returned, only revoked. The time at which
-they expire is printed to stderr, and 'kgs codes update' changes it.`,
+a start, an expiry and a number of uses. They cannot be returned, only revoked. The start
+and the expiry are printed to stderr, and 'kgs codes update' changes them.`,
 		Example: `  kgs keys take
   kgs keys take -n 1000 >keys.txt
   kgs keys take -n 10 --format json >taken.json
@@ -66,7 +66,8 @@ func (t *takeCommand) register(cmd *cobra.Command) {
 	flags.IntVarP(&t.count, "count", "n", 1, "number of keys")
 	flags.StringVar(&t.terms.Label, "label", "", "`LABEL` under which the codes are counted")
 	flags.Uint64Var(&t.terms.Uses, "uses", 0, "how often each code can be redeemed (default once)")
-	flags.DurationVar(&t.terms.TTL, "ttl", 0, "how long the codes are valid, such as 30m (minutes), 24h or 90d (default: no expiry)")
+	flags.Var((*timeFlag)(&t.terms.NotBefore), "not-before", "`TIME` at which the codes become valid (default: at once)")
+	flags.DurationVar(&t.terms.TTL, "ttl", 0, "how long from now until the codes expire, such as 30m (minutes), 24h or 90d (default: no expiry)")
 	flags.Var((*timeFlag)(&t.terms.ExpiresAt), "expires-at", "`TIME` at which the codes expire, such as 2027-01-31 (0:00 UTC) or 2027-01-31T12:00:00Z")
 	t.once.register(cmd)
 	cmd.PreRunE = t.check
@@ -87,17 +88,26 @@ func (t *takeCommand) check(cmd *cobra.Command, _ []string) error {
 }
 
 func (t *takeCommand) run(ctx context.Context, s *remote.Session, keyspace string) error {
+	keys, err := t.send(ctx, s, keyspace)
+	if err != nil {
+		return err
+	}
+	return printKeys(ctx, s, keys)
+}
+
+// send takes the keys, and prints the notes and warnings about them.
+func (t *takeCommand) send(ctx context.Context, s *remote.Session, keyspace string) (client.Keys, error) {
 	keys, err := s.Take(ctx, keyspace, t.count, client.WithTerms(t.terms), t.once.option())
 	if err != nil {
-		return t.once.explain(err)
+		return keys, t.once.explain(err)
 	}
 
-	noteExpiry(s, keys, t.terms)
+	noteTimes(s, keys, t.terms)
 	noteMidnight(s)
 	if keys.Warning != "" {
 		fmt.Fprintf(s.Stderr, "warning: %s\n", keys.Warning)
 	}
-	return printKeys(ctx, s, keys)
+	return keys, nil
 }
 
 // printKeys prints keys. It returns those that it could not print to the cluster, because no

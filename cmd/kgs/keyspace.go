@@ -83,7 +83,7 @@ After a recovery, or a restore into another cluster, a redeemable key space refu
 because spent codes may be valid again. To resume redeeming, stop your shop, and keep this order:
 
   1. Replace the batches that 'kgs codes takes' no longer lists.
-  2. Repeat the latest refunds, revocations, exclusions and changes of expiry.
+  2. Repeat the latest refunds, revocations, exclusions and changes of batches.
   3. Undo the redemptions whose success your shop never saw.
   4. Only now, run this command with --accept-lost-redemptions.
   5. Redeem again for the successful orders that were not refunded.

@@ -86,7 +86,9 @@ type TakeCodes struct {
 	// Milliseconds from now, used instead of expires_at; 0 if unset.
 	Ttl int64 `protobuf:"varint,7,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	// As in Lease.
-	Jump          uint64 `protobuf:"fixed64,8,opt,name=jump,proto3" json:"jump,omitempty"`
+	Jump uint64 `protobuf:"fixed64,8,opt,name=jump,proto3" json:"jump,omitempty"`
+	// As in Take.
+	NotBefore     int64 `protobuf:"varint,9,opt,name=not_before,json=notBefore,proto3" json:"not_before,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -173,6 +175,13 @@ func (x *TakeCodes) GetTtl() int64 {
 func (x *TakeCodes) GetJump() uint64 {
 	if x != nil {
 		return x.Jump
+	}
+	return 0
+}
+
+func (x *TakeCodes) GetNotBefore() int64 {
+	if x != nil {
+		return x.NotBefore
 	}
 	return 0
 }
@@ -310,14 +319,18 @@ func (x *RevokeTake) GetAs() string {
 	return ""
 }
 
-// UpdateTake changes when the codes of a take expire. Result.count is their number.
+// UpdateTake changes when the codes of a take start or expire. Result.count is their number.
 type UpdateTake struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Keyspace string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
 	Take     uint64                 `protobuf:"varint,2,opt,name=take,proto3" json:"take,omitempty"`
 	// As in TakeCodes. If both are 0, the codes never expire.
-	ExpiresAt     int64 `protobuf:"varint,3,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
-	Ttl           int64 `protobuf:"varint,4,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	ExpiresAt int64 `protobuf:"varint,3,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
+	Ttl       int64 `protobuf:"varint,4,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	// The expiry stays as it is, and the two fields above are ignored.
+	KeepExpiry bool `protobuf:"varint,5,opt,name=keep_expiry,json=keepExpiry,proto3" json:"keep_expiry,omitempty"`
+	// As in Take. If it is absent, the start stays as it is.
+	NotBefore     *int64 `protobuf:"varint,6,opt,name=not_before,json=notBefore,proto3,oneof" json:"not_before,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -376,6 +389,20 @@ func (x *UpdateTake) GetExpiresAt() int64 {
 func (x *UpdateTake) GetTtl() int64 {
 	if x != nil {
 		return x.Ttl
+	}
+	return 0
+}
+
+func (x *UpdateTake) GetKeepExpiry() bool {
+	if x != nil {
+		return x.KeepExpiry
+	}
+	return false
+}
+
+func (x *UpdateTake) GetNotBefore() int64 {
+	if x != nil && x.NotBefore != nil {
+		return *x.NotBefore
 	}
 	return 0
 }
@@ -643,10 +670,14 @@ type Take struct {
 	ExpiresAt int64       `protobuf:"varint,6,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
 	RevokedAt int64       `protobuf:"varint,7,opt,name=revoked_at,json=revokedAt,proto3" json:"revoked_at,omitempty"`
 	Counts    *CodeCounts `protobuf:"bytes,8,opt,name=counts,proto3" json:"counts,omitempty"`
-	// Time of the last UpdateTake; 0 if there was none.
-	UpdatedAt     int64 `protobuf:"varint,9,opt,name=updated_at,json=updatedAt,proto3" json:"updated_at,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// Time of the last change of expires_at; 0 if there was none.
+	UpdatedAt int64 `protobuf:"varint,9,opt,name=updated_at,json=updatedAt,proto3" json:"updated_at,omitempty"`
+	// The start, by the machine's clock; 0 means that there is none.
+	NotBefore int64 `protobuf:"varint,10,opt,name=not_before,json=notBefore,proto3" json:"not_before,omitempty"`
+	// Time of the last change of not_before; 0 if there was none.
+	StartUpdatedAt int64 `protobuf:"varint,11,opt,name=start_updated_at,json=startUpdatedAt,proto3" json:"start_updated_at,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Take) Reset() {
@@ -738,6 +769,20 @@ func (x *Take) GetCounts() *CodeCounts {
 func (x *Take) GetUpdatedAt() int64 {
 	if x != nil {
 		return x.UpdatedAt
+	}
+	return 0
+}
+
+func (x *Take) GetNotBefore() int64 {
+	if x != nil {
+		return x.NotBefore
+	}
+	return 0
+}
+
+func (x *Take) GetStartUpdatedAt() int64 {
+	if x != nil {
+		return x.StartUpdatedAt
 	}
 	return 0
 }
@@ -927,7 +972,7 @@ var File_fsm_pb_codes_proto protoreflect.FileDescriptor
 const file_fsm_pb_codes_proto_rawDesc = "" +
 	"\n" +
 	"\x12fsm/pb/codes.proto\x12\n" +
-	"kgs.fsm.v1\"\xc2\x01\n" +
+	"kgs.fsm.v1\"\xe1\x01\n" +
 	"\tTakeCodes\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\x12\x14\n" +
@@ -937,7 +982,9 @@ const file_fsm_pb_codes_proto_rawDesc = "" +
 	"\n" +
 	"expires_at\x18\x06 \x01(\x03R\texpiresAt\x12\x10\n" +
 	"\x03ttl\x18\a \x01(\x03R\x03ttl\x12\x12\n" +
-	"\x04jump\x18\b \x01(\x06R\x04jump\"\xbd\x01\n" +
+	"\x04jump\x18\b \x01(\x06R\x04jump\x12\x1d\n" +
+	"\n" +
+	"not_before\x18\t \x01(\x03R\tnotBefore\"\xbd\x01\n" +
 	"\n" +
 	"ChangeCode\x125\n" +
 	"\x06action\x18\x01 \x01(\x0e2\x1d.kgs.fsm.v1.ChangeCode.ActionR\x06action\x12\x1a\n" +
@@ -954,14 +1001,19 @@ const file_fsm_pb_codes_proto_rawDesc = "" +
 	"RevokeTake\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x12\n" +
 	"\x04take\x18\x02 \x01(\x04R\x04take\x12\x0e\n" +
-	"\x02as\x18\x03 \x01(\tR\x02as\"m\n" +
+	"\x02as\x18\x03 \x01(\tR\x02as\"\xc1\x01\n" +
 	"\n" +
 	"UpdateTake\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x12\n" +
 	"\x04take\x18\x02 \x01(\x04R\x04take\x12\x1d\n" +
 	"\n" +
 	"expires_at\x18\x03 \x01(\x03R\texpiresAt\x12\x10\n" +
-	"\x03ttl\x18\x04 \x01(\x03R\x03ttl\"\xb5\x01\n" +
+	"\x03ttl\x18\x04 \x01(\x03R\x03ttl\x12\x1f\n" +
+	"\vkeep_expiry\x18\x05 \x01(\bR\n" +
+	"keepExpiry\x12\"\n" +
+	"\n" +
+	"not_before\x18\x06 \x01(\x03H\x00R\tnotBefore\x88\x01\x01B\r\n" +
+	"\v_not_before\"\xb5\x01\n" +
 	"\n" +
 	"CodeChange\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
@@ -982,7 +1034,7 @@ const file_fsm_pb_codes_proto_rawDesc = "" +
 	"\tlast_take\x18\x02 \x01(\x04R\blastTake\x12)\n" +
 	"\x10redemptions_lost\x18\x03 \x01(\bR\x0fredemptionsLost\x12+\n" +
 	"\x11unconfirmed_after\x18\x04 \x01(\x04R\x10unconfirmedAfter\x12-\n" +
-	"\x12unconfirmed_before\x18\x05 \x01(\x04R\x11unconfirmedBefore\"\x82\x02\n" +
+	"\x12unconfirmed_before\x18\x05 \x01(\x04R\x11unconfirmedBefore\"\xcb\x02\n" +
 	"\x04Take\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05owner\x18\x02 \x01(\tR\x05owner\x12\x14\n" +
@@ -996,7 +1048,11 @@ const file_fsm_pb_codes_proto_rawDesc = "" +
 	"revoked_at\x18\a \x01(\x03R\trevokedAt\x12.\n" +
 	"\x06counts\x18\b \x01(\v2\x16.kgs.fsm.v1.CodeCountsR\x06counts\x12\x1d\n" +
 	"\n" +
-	"updated_at\x18\t \x01(\x03R\tupdatedAt\"-\n" +
+	"updated_at\x18\t \x01(\x03R\tupdatedAt\x12\x1d\n" +
+	"\n" +
+	"not_before\x18\n" +
+	" \x01(\x03R\tnotBefore\x12(\n" +
+	"\x10start_updated_at\x18\v \x01(\x03R\x0estartUpdatedAt\"-\n" +
 	"\aCodeRun\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\x04R\x02to\x12\x12\n" +
 	"\x04take\x18\x02 \x01(\x04R\x04take\"E\n" +
@@ -1054,6 +1110,7 @@ func file_fsm_pb_codes_proto_init() {
 	if File_fsm_pb_codes_proto != nil {
 		return
 	}
+	file_fsm_pb_codes_proto_msgTypes[3].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

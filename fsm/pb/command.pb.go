@@ -97,6 +97,7 @@ const (
 	Code_CODE_NOT_ISSUED   Code = 123
 	Code_CODE_REDEEMED     Code = 124
 	Code_CODE_EXPIRED      Code = 125
+	Code_CODE_NOT_YET      Code = 132
 	Code_CODE_REVOKED      Code = 126
 	Code_REDEMPTION_UNDONE Code = 127
 	Code_REDEMPTIONS_LOST  Code = 128
@@ -169,6 +170,7 @@ var (
 		123: "CODE_NOT_ISSUED",
 		124: "CODE_REDEEMED",
 		125: "CODE_EXPIRED",
+		132: "CODE_NOT_YET",
 		126: "CODE_REVOKED",
 		127: "REDEMPTION_UNDONE",
 		128: "REDEMPTIONS_LOST",
@@ -235,6 +237,7 @@ var (
 		"CODE_NOT_ISSUED":        123,
 		"CODE_REDEEMED":          124,
 		"CODE_EXPIRED":           125,
+		"CODE_NOT_YET":           132,
 		"CODE_REVOKED":           126,
 		"REDEMPTION_UNDONE":      127,
 		"REDEMPTIONS_LOST":       128,
@@ -4356,6 +4359,7 @@ type Result struct {
 	CodeChange *CodeChange `protobuf:"bytes,121,opt,name=code_change,json=codeChange,proto3" json:"code_change,omitempty"`
 	// TakeCodes from version 13 on, and UpdateTake: as in Take.
 	ExpiresAt int64     `protobuf:"varint,122,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
+	NotBefore int64     `protobuf:"varint,123,opt,name=not_before,json=notBefore,proto3" json:"not_before,omitempty"`
 	Excluded  *Excluded `protobuf:"bytes,41,opt,name=excluded,proto3" json:"excluded,omitempty"`
 	// CreateLink: the link already existed.
 	Found bool `protobuf:"varint,30,opt,name=found,proto3" json:"found,omitempty"`
@@ -4512,6 +4516,13 @@ func (x *Result) GetCodeChange() *CodeChange {
 func (x *Result) GetExpiresAt() int64 {
 	if x != nil {
 		return x.ExpiresAt
+	}
+	return 0
+}
+
+func (x *Result) GetNotBefore() int64 {
+	if x != nil {
+		return x.NotBefore
 	}
 	return 0
 }
@@ -5078,7 +5089,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x05lease\x18\x01 \x01(\x04R\x05lease\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\x04R\x04from\x12\x14\n" +
 	"\x05count\x18\x03 \x01(\x04R\x05count\x12\x14\n" +
-	"\x05space\x18\x04 \x01(\rR\x05space\"\xcf\x05\n" +
+	"\x05space\x18\x04 \x01(\rR\x05space\"\xee\x05\n" +
 	"\x06Result\x12$\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x10.kgs.fsm.v1.CodeR\x04code\x12\x16\n" +
 	"\x06detail\x18\x02 \x01(\tR\x06detail\x12\x14\n" +
@@ -5099,7 +5110,9 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\vcode_change\x18y \x01(\v2\x16.kgs.fsm.v1.CodeChangeR\n" +
 	"codeChange\x12\x1d\n" +
 	"\n" +
-	"expires_at\x18z \x01(\x03R\texpiresAt\x120\n" +
+	"expires_at\x18z \x01(\x03R\texpiresAt\x12\x1d\n" +
+	"\n" +
+	"not_before\x18{ \x01(\x03R\tnotBefore\x120\n" +
 	"\bexcluded\x18) \x01(\v2\x14.kgs.fsm.v1.ExcludedR\bexcluded\x12\x14\n" +
 	"\x05found\x18\x1e \x01(\bR\x05found\x12\x12\n" +
 	"\x04next\x182 \x01(\tR\x04next\x12-\n" +
@@ -5116,7 +5129,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x0fhigh_water_mark\x18\x03 \x01(\x04R\rhighWaterMark\x12\x16\n" +
 	"\x06margin\x18\x04 \x01(\x04R\x06margin\x12\x12\n" +
 	"\x04left\x18\x05 \x01(\x04R\x04left\x12\x16\n" +
-	"\x06length\x18\x06 \x01(\rR\x06length*\x86\n" +
+	"\x06length\x18\x06 \x01(\rR\x06length*\x99\n" +
 	"\n" +
 	"\x04Code\x12\x06\n" +
 	"\x02OK\x10\x00\x12\x13\n" +
@@ -5175,7 +5188,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\rCODE_MISTYPED\x10z\x12\x13\n" +
 	"\x0fCODE_NOT_ISSUED\x10{\x12\x11\n" +
 	"\rCODE_REDEEMED\x10|\x12\x10\n" +
-	"\fCODE_EXPIRED\x10}\x12\x10\n" +
+	"\fCODE_EXPIRED\x10}\x12\x11\n" +
+	"\fCODE_NOT_YET\x10\x84\x01\x12\x10\n" +
 	"\fCODE_REVOKED\x10~\x12\x15\n" +
 	"\x11REDEMPTION_UNDONE\x10\x7f\x12\x15\n" +
 	"\x10REDEMPTIONS_LOST\x10\x80\x01\x12\x13\n" +

@@ -92,17 +92,18 @@ func (m *Model) takeCodes(op *pb.TakeCodes) *pb.Result {
 
 	s, now := m.Space(op.Keyspace), max(m.time, 1)
 	take := &pb.Take{Owner: op.Owner, Label: op.Label, Uses: max(op.Uses, 1), CreatedAt: now, ExpiresAt: op.ExpiresAt}
+	take.NotBefore = op.NotBefore
 	if op.Ttl != 0 {
 		take.ExpiresAt = now + op.Ttl
 	}
-	if (op.Ttl != 0 || op.ExpiresAt != 0) && take.ExpiresAt <= m.State.Clock {
+	if (op.Ttl != 0 || op.ExpiresAt != 0) && m.isNeverValid(take) {
 		return code(pb.Code_LINK_TIMES)
 	}
 	if s.Row.Retired {
 		return code(pb.Code_KEYSPACE_RETIRED)
 	}
 
-	r := &pb.Result{Count: op.Count}
+	r := &pb.Result{Count: op.Count, NotBefore: op.NotBefore}
 	var issued []string
 	for left := op.Count; left > 0; left = op.Count - uint64(len(issued)) {
 		if s.Row.Unused < left || s.Row.ClaimFrom != "" {
@@ -180,6 +181,8 @@ func (c *Codes) Refusal(key string, clock int64) pb.Code {
 		return pb.Code_CODE_REDEEMED
 	case take.ExpiresAt != 0 && take.ExpiresAt <= clock:
 		return pb.Code_CODE_EXPIRED
+	case take.NotBefore > clock:
+		return pb.Code_CODE_NOT_YET
 	}
 	return pb.Code_OK
 }
@@ -366,6 +369,11 @@ func (c *Codes) add(theirs *Codes) (isNew bool) {
 			own.RevokedAt, isNew = take.RevokedAt, true
 		}
 
+		if own.StartUpdatedAt < take.StartUpdatedAt {
+			own.NotBefore = take.NotBefore
+			own.StartUpdatedAt = take.StartUpdatedAt
+			isNew = true
+		}
 		if own.UpdatedAt < take.UpdatedAt {
 			own.ExpiresAt = take.ExpiresAt
 			own.UpdatedAt = take.UpdatedAt

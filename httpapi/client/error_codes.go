@@ -83,6 +83,7 @@ const (
 	CodeWrongCluster       = "wrong_cluster"
 	CodeTooManyWebhooks    = "too_many_webhooks"
 	CodeCodeRedeemed       = "code_redeemed"
+	CodeCodeNotYet         = "code_not_yet"
 	CodeRedemptionUndone   = "redemption_undone"
 	CodeRedemptionsLost    = "redemptions_lost"
 	CodeNotRedeemable      = "not_redeemable"

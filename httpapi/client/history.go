@@ -43,6 +43,7 @@ var laterFields = map[string]string{
 	"standalone":      "This node cannot create standalone key spaces",
 	"no_leading_zero": "This node cannot leave out keys with a leading zero",
 	"retired":         "This node cannot retire key spaces",
+	"not_before":      "This node cannot give codes a start",
 	"dry_run":         "This node cannot do a dry run",
 	"try_lower_case":  "This node cannot try aliases in lower case",
 	"keyspace":        "This node cannot give a domain a key space",

@@ -21,6 +21,7 @@ type Keys struct {
 	// ExpiresAt is when the codes expire. It is zero if they never do, and until the cluster
 	// uses command set 13.
 	ExpiresAt time.Time `json:"expires_at,omitzero"`
+	NotBefore time.Time `json:"not_before,omitzero"` // as in CodeTerms
 	Meta      Meta      `json:"-"`
 }
 
@@ -47,6 +48,9 @@ func (c *Client) Take(ctx context.Context, keyspace string, count int, opts ...O
 
 	call.defaults = count == 1 && keyspace == ""
 	got, err := c.do(ctx, call)
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		refusal.explainOldNode()
+	}
 	if err != nil {
 		return Keys{}, err
 	}

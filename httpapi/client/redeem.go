@@ -11,7 +11,8 @@ type CodeTerms struct {
 	Label     string        // groups takes for counts and lists
 	Uses      uint64        // how often each code can be redeemed; 0: once
 	ExpiresAt time.Time     // zero: never
-	TTL       time.Duration // instead of ExpiresAt
+	TTL       time.Duration // instead of ExpiresAt; from now, not from NotBefore
+	NotBefore time.Time     // when the codes become valid; zero: at once
 }
 
 // WithTerms sets the terms of the codes that Take returns.
@@ -24,10 +25,11 @@ type termsJSON struct {
 	Uses      uint64       `json:"uses,omitempty"`
 	ExpiresAt time.Time    `json:"expires_at,omitzero"`
 	TTL       textDuration `json:"ttl,omitempty"`
+	NotBefore time.Time    `json:"not_before,omitzero"`
 }
 
 func (t CodeTerms) json() termsJSON {
-	return termsJSON{t.Label, t.Uses, t.ExpiresAt, textDuration(t.TTL)}
+	return termsJSON{t.Label, t.Uses, t.ExpiresAt, textDuration(t.TTL), t.NotBefore}
 }
 
 // The values of [CodeState.State]. If several apply, the first one does.
@@ -37,6 +39,7 @@ const (
 	StateRevoked   = "revoked"
 	StateRedeemed  = "redeemed" // no use is left
 	StateExpired   = "expired"
+	StateNotYet    = "not_yet" // before NotBefore
 	StateValid     = "valid"
 )
 
@@ -47,6 +50,7 @@ type CodeState struct {
 	State     string    `json:"state"`
 	Take      string    `json:"take,omitempty"`
 	Label     string    `json:"label,omitempty"`
+	NotBefore time.Time `json:"not_before,omitzero"`
 	ExpiresAt time.Time `json:"expires_at,omitzero"`
 	Uses      uint64    `json:"uses"`
 	UsesLeft  uint64    `json:"uses_left"`

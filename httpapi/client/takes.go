@@ -24,6 +24,7 @@ type Take struct {
 	Owner     string     `json:"owner,omitempty"`
 	Uses      uint64     `json:"uses"` // of each code
 	CreatedAt time.Time  `json:"created_at"`
+	NotBefore time.Time  `json:"not_before,omitzero"`
 	ExpiresAt time.Time  `json:"expires_at,omitzero"`
 	RevokedAt time.Time  `json:"revoked_at,omitzero"`
 	Codes     CodeCounts `json:"codes"`
@@ -35,37 +36,61 @@ type Label struct {
 	Codes CodeCounts `json:"codes"`
 }
 
-// TakeChanges is the new expiry of a take. Set exactly one field.
+// TakeChanges is the new expiry of a take, its new start, or both. Set at most one field for
+// each. A time for which no field is set stays as it is.
 type TakeChanges struct {
 	ExpiresAt time.Time
 	TTL       time.Duration // from now on
 	NoExpiry  bool
+
+	NotBefore time.Time // a time in the future pauses the take
+	NoStart   bool
+}
+
+// json returns the body of the request, in which "" removes a time.
+func (t TakeChanges) json() map[string]any {
+	body := map[string]any{}
+	if t.TTL != 0 {
+		body["ttl"] = textDuration(t.TTL)
+	}
+
+	setTime := func(name string, at time.Time, remove bool) {
+		if remove {
+			body[name] = ""
+		} else if !at.IsZero() {
+			body[name] = at
+		}
+	}
+	setTime("expires_at", t.ExpiresAt, t.NoExpiry)
+	setTime("not_before", t.NotBefore, t.NoStart)
+	return body
 }
 
 // UpdatedTake is the result of UpdateTake.
 type UpdatedTake struct {
 	Take      string    `json:"take"`
 	Codes     int       `json:"codes"`               // including redeemed and revoked ones
+	NotBefore time.Time `json:"not_before,omitzero"` // zero: no start
 	ExpiresAt time.Time `json:"expires_at,omitzero"` // zero: never
 	Meta      Meta      `json:"-"`
 }
 
-// UpdateTake changes when the codes of a take expire. Expired codes become valid again, unless
-// they are redeemed or revoked. It needs the role admin. If the whole take was revoked, the
+// UpdateTake changes when the codes of a take start or expire. Expired codes become valid again,
+// unless they are redeemed or revoked. It needs the role admin. If the whole take was revoked, the
 // error has CodeCodeRevoked.
 func (c *Client) UpdateTake(ctx context.Context, keyspace, take string, changes TakeChanges, opts ...Option) (u UpdatedTake, err error) {
-	expiry := termsJSON{ExpiresAt: changes.ExpiresAt, TTL: textDuration(changes.TTL)}
-	if changes.NoExpiry && expiry != (termsJSON{}) {
+	if changes.NoExpiry && (!changes.ExpiresAt.IsZero() || changes.TTL != 0) {
 		return u, errors.New("TakeChanges: NoExpiry excludes ExpiresAt and TTL")
 	}
-
-	var body any = expiry
-	if changes.NoExpiry {
-		body = map[string]string{"expires_at": ""}
+	if changes.NoStart && !changes.NotBefore.IsZero() {
+		return u, errors.New("TakeChanges: NoStart excludes NotBefore")
 	}
 
 	path := "/v1/keyspaces/" + url.PathEscape(keyspace) + "/takes/" + url.PathEscape(take)
-	u.Meta, err = c.mutate(ctx, http.MethodPatch, path, body, opts, &u)
+	u.Meta, err = c.mutate(ctx, http.MethodPatch, path, changes.json(), opts, &u)
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		refusal.explainOldNode()
+	}
 	return u, err
 }
 

@@ -173,5 +173,10 @@ const (
 	LongForms = 15 // key spaces with 2^63 strings or more
 )
 
+// The changes of version 15 to codes.
+const (
+	TakeStart = 15 // a take can have a start, which UpdateTake can change
+)
+
 // Of returns the version that a cluster uses.
 func Of(state *pb.ClusterState) uint32 { return max(state.Version, First) }

@@ -63,7 +63,7 @@ func checkout(ctx context.Context, kgs *client.Client, code, order string) (disc
 		}
 		if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Status/100 == 4 && !errors.Is(err, client.ErrOutcomeUnknown) {
 			if strings.HasPrefix(refusal.Code, "code_") {
-				return false, nil // mistyped, not issued, revoked, expired, or another order was first
+				return false, nil // mistyped, not issued, revoked, expired, not valid yet, or another order was first
 			}
 			return false, err
 		}

@@ -23,7 +23,7 @@ def checkout(code: str, order: str, retries: int = 10) -> bool:
     except KgsError as error:
         refused = isinstance(error, FailedError) and 400 <= error.status < 500
         if refused and error.code.startswith("code_"):
-            return False  # mistyped, not issued, revoked, expired, or another order was first
+            return False  # mistyped, not issued, revoked, expired, not valid yet, or another order was first
         if refused or retries == 0:
             raise
     # The order may have the voucher already. A retry with the same reference is safe.

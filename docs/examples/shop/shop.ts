@@ -14,7 +14,7 @@ async function checkout(code: string, order: string, retries = 10): Promise<bool
     return true;
   } catch (error) {
     if (error instanceof FailedError && error.status >= 400 && error.status < 500) {
-      if (error.code.startsWith("code_")) return false; // mistyped, not issued, revoked, expired, or another order was first
+      if (error.code.startsWith("code_")) return false; // mistyped, not issued, revoked, expired, not valid yet, or another order was first
       throw error;
     }
     if (retries === 0) throw error;

@@ -78,7 +78,7 @@ paths:
       responses:
         '201':
           description: The keys and their receipt.
-          headers: [X-Kgs-Receipt, X-Kgs-Take, X-Kgs-Expires-At, X-Kgs-Warning]
+          headers: [X-Kgs-Receipt, X-Kgs-Take, X-Kgs-Not-Before, X-Kgs-Expires-At, X-Kgs-Warning]
           content:
             application/json:
               schema: Keys
@@ -185,7 +185,7 @@ paths:
         under an `Idempotency-Key`: it keeps a delayed copy of a refused request from succeeding. Other requests may use the same key.
       parameters: [Idempotency-Key]
       x-codes: [keyspace_not_found, not_redeemable, too_many_guesses, code_mistyped, code_not_issued, idempotency_mismatch, too_many_records,
-        code_redeemed, code_expired, code_revoked, redemption_undone, redemptions_lost]
+        code_redeemed, code_expired, code_not_yet, code_revoked, redemption_undone, redemptions_lost]
       requestBody:
         required: true
         content:
@@ -251,9 +251,10 @@ paths:
       tags: [codes]
       operationId: updateTake
       x-headers: [X-Kgs-Index, Idempotent-Replay]
-      summary: Change when a batch of codes expires
+      summary: Change when a batch of codes starts or expires
       description: |
-        The new time must be in the future. Codes that have expired become valid again, unless they are redeemed or revoked.
+        The expiry must be in the future, and after the start. A start in the future pauses the batch.
+        Codes that have expired become valid again, unless they are redeemed or revoked.
         A batch that was revoked as a whole is refused with `code_revoked`.
       parameters: [KeyspaceName, TakeID, Idempotency-Key]
       x-codes: [keyspace_not_found, not_redeemable, take_not_found, code_revoked, invalid_times, idempotency_mismatch, too_many_records]
@@ -263,7 +264,7 @@ paths:
           application/json: {schema: TakeChanges, example: {expires_at: "2099-01-31T12:00:00Z"}}
       responses:
         '200':
-          description: The new expiry.
+          description: The start and the expiry.
           content:
             application/json: {schema: UpdatedTake, example: {take: '1795554857000000', codes: 1000, expires_at: "2099-01-31T12:00:00.000Z"}}
   /v1/keyspaces/{name}/labels:
@@ -2041,6 +2042,7 @@ components:
     X-Kgs-Age: {description: 'Sent by nodes that are not the leader: how old their state can be, in milliseconds.', schema: {type: integer, format: int64}, example: 42}
     X-Kgs-Target: {description: 'The stored URL, percent-encoded as a whole. Sent only if it has characters that redirects encode.', schema: {type: string}}
     X-Kgs-Warning: {description: 'In a plain text response, the `warning` of a batch of codes, or that the receipt was left out.', schema: {type: string}}
+    X-Kgs-Not-Before: {description: When the codes of a plain text response become valid., schema: {type: string}}
     X-Kgs-Expires-At: {description: When the codes of a plain text response expire., schema: {type: string}}
     X-Kgs-Take: {description: The id of a batch of codes in a plain text response., schema: {type: string}}
     X-Kgs-Receipt: {description: 'The receipt of a plain text response, up to 12,000 characters.', schema: {type: string}}
@@ -2101,8 +2103,9 @@ components:
         keyspace: {type: string, description: 'By default, that of the token, or else `default`.'}
         label: {type: string, maxLength: 128, description: 'Groups takes for counts and lists. At most 128 bytes. This field and the following ones need a redeemable key space.'}
         uses: {type: integer, format: int64, minimum: 1, maximum: 1000000000, description: 'How often each code can be redeemed. By default, once.'}
+        not_before: {$ref: '#/components/schemas/OptionalTime', description: 'Until this time, redeeming returns 409 `code_not_yet`.'}
         expires_at: {$ref: '#/components/schemas/OptionalTime'}
-        ttl: {$ref: '#/components/schemas/Duration', description: Instead of `expires_at`.}
+        ttl: {$ref: '#/components/schemas/Duration', description: 'Instead of `expires_at`. It counts from now, not from `not_before`.'}
     Keys:
       type: object
       required: [keyspace, keys, receipt]
@@ -2111,6 +2114,7 @@ components:
         keys: {type: array, items: Key, minItems: 1, maxItems: 100000}
         receipt: {type: string, description: An opaque text that proves which keys were taken.}
         take: {type: string, description: 'The id of the batch of codes, in a redeemable key space.'}
+        not_before: {$ref: '#/components/schemas/Time', description: When the codes become valid. Absent if they have no start.}
         expires_at: {$ref: '#/components/schemas/Time', description: 'When the codes expire. Absent if they never do, and during an upgrade from a release that did not report it.'}
         warning: {type: string, description: 'Present if the key space has so many valid codes that they can be guessed.'}
     VerifyCode:
@@ -2141,9 +2145,10 @@ components:
       required: [code, state, uses, uses_left, redemptions]
       properties:
         code: &issuedCode {type: string, description: In the spelling in which it is issued.}
-        state: {type: string, enum: [mistyped, not_issued, revoked, redeemed, expired, valid], description: The first one that applies.}
+        state: {type: string, enum: [mistyped, not_issued, revoked, redeemed, expired, not_yet, valid], description: The first one that applies.}
         take: {type: string}
         label: {type: string}
+        not_before: {$ref: '#/components/schemas/Time'}
         expires_at: {$ref: '#/components/schemas/Time'}
         uses: {type: integer, format: int64}
         uses_left: {type: integer, format: int64}
@@ -2198,14 +2203,16 @@ components:
         owner: {type: string}
         uses: {type: integer, format: int64}
         created_at: {$ref: '#/components/schemas/Time'}
+        not_before: {$ref: '#/components/schemas/Time'}
         expires_at: {$ref: '#/components/schemas/Time'}
         revoked_at: {$ref: '#/components/schemas/Time'}
         codes: {$ref: '#/components/schemas/CodeCounts'}
     TakeChanges:
       type: object
-      description: Has either `expires_at` or `ttl`.
+      description: 'Has at least one field, and not both `expires_at` and `ttl`. A time that is absent stays as it is.'
       additionalProperties: false
       properties:
+        not_before: {$ref: '#/components/schemas/OptionalTime'}
         expires_at: {$ref: '#/components/schemas/OptionalTime'}
         ttl: {$ref: '#/components/schemas/Duration', description: How long the codes are valid from now on.}
     UpdatedTake:
@@ -2214,6 +2221,7 @@ components:
       properties:
         take: {type: string}
         codes: {type: integer, format: int64, description: 'The number of codes in the batch, including redeemed and revoked ones.'}
+        not_before: {$ref: '#/components/schemas/Time', description: Absent if the codes have no start.}
         expires_at: {$ref: '#/components/schemas/Time', description: Absent if the codes never expire.}
     Label:
       type: object

@@ -63,10 +63,11 @@ export class Client {
    * The codes of a redeemable key space are issued only once, and can have terms.
    */
   async take(count = 1, options: ChangeOptions & KeyspaceOption & CodeTerms = {}): Promise<Keys> {
-    const { keyspace, label, uses, expiresAt, ttl, signal, idempotencyKey: given } = readOptions(options, "keyspace", "label", "uses", "expiresAt", "ttl", ...common);
-    const buffered = !given && (label ?? uses ?? expiresAt ?? ttl) === undefined;
+    const { keyspace, label, uses, notBefore, expiresAt, ttl, signal, idempotencyKey: given } =
+      readOptions(options, "keyspace", "label", "uses", "notBefore", "expiresAt", "ttl", ...common);
+    const buffered = !given && (label ?? uses ?? notBefore ?? expiresAt ?? ttl) === undefined;
     const idempotencyKey = buffered && this.#ordinary.get(keyspace ?? "") ? undefined : given || randomUUID(); // lost codes would be valid
-    const body = encode({ count, keyspace, label, uses, expires_at: expiresAt, ttl });
+    const body = encode({ count, keyspace, label, uses, not_before: notBefore, expires_at: expiresAt, ttl });
     const request = { method: "POST", target: "/v1/keys", body, signal, idempotencyKey, buffered, fields: ["receipt"], decode: JSON.parse };
     const taken = await new Call<Keys>(this.#cluster, request).run();
     this.#ordinary.set(keyspace ?? "", !taken.take);

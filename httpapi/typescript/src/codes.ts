@@ -6,19 +6,24 @@ export interface CodeTerms {
   label?: string;
   /** How often each code can be redeemed. Default: once. */
   uses?: number;
+  /** When the codes become valid. Default: at once. */
+  notBefore?: Date | string;
+  /** The same as `notBefore`. */
+  not_before?: Date | string;
   expiresAt?: Date | string;
   /** The same as `expiresAt`. */
   expires_at?: Date | string;
-  /** Instead of `expiresAt`: a duration such as `"30d"`. */
+  /** Instead of `expiresAt`: a duration from now, such as `"30d"`. */
   ttl?: string;
 }
 
 export interface Code {
   /** As it was issued. */
   code: string;
-  state: "mistyped" | "not_issued" | "revoked" | "redeemed" | "expired" | "valid";
+  state: "mistyped" | "not_issued" | "revoked" | "redeemed" | "expired" | "not_yet" | "valid";
   take?: string;
   label?: string;
+  not_before?: string;
   expires_at?: string;
   uses: number;
   uses_left: number;
@@ -81,6 +86,7 @@ export interface Take {
   /** Of each code. */
   uses: number;
   created_at: string;
+  not_before?: string;
   expires_at?: string;
   revoked_at?: string;
   codes: CodeCounts;

@@ -13,6 +13,8 @@ export interface Keys {
   take?: string;
   /** Set if the key space now has so many codes that they can be guessed. Show it to whoever issues them. */
   warning?: string;
+  /** When the codes become valid, in RFC 3339. Absent if they have no start. */
+  not_before?: string;
   /** When the codes expire, in RFC 3339. Absent if they never do, and until the cluster is upgraded. */
   expires_at?: string;
 }

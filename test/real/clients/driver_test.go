@@ -42,6 +42,7 @@ type order struct {
 	Uses      int       `json:"uses"`
 	TTL       string    `json:"ttl,omitempty"`
 	ExpiresAt time.Time `json:"expires_at,omitzero"`
+	NotBefore time.Time `json:"not_before,omitzero"`
 	Reference string    `json:"reference"`
 	Take      string    `json:"take"`
 
@@ -77,6 +78,7 @@ type result struct {
 	Expires, Undone    bool
 	Replayed           bool
 	ExpiresAt          time.Time `json:"expires_at"`
+	NotBefore          time.Time `json:"not_before"`
 
 	// Of key spaces.
 	Exclusion client.Exclusion

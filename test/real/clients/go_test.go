@@ -122,16 +122,18 @@ func useCodes(ctx context.Context, c *client.Client, o order) (r result, err err
 			Uses:      uint64(o.Uses),
 			TTL:       ttl,
 			ExpiresAt: o.ExpiresAt,
+			NotBefore: o.NotBefore,
 		}))
-		return result{Keys: taken.Keys, Take: taken.Take, ExpiresAt: taken.ExpiresAt}, err
+		return result{Keys: taken.Keys, Take: taken.Take, ExpiresAt: taken.ExpiresAt, NotBefore: taken.NotBefore}, err
 	case "verify":
 		code, err := c.Verify(ctx, vouchers, o.Key)
 		r = result{
-			State:    code.State,
-			Take:     code.Take,
-			Label:    code.Label,
-			UsesLeft: int(code.UsesLeft),
-			Expires:  code.ExpiresAt.After(time.Now()),
+			State:     code.State,
+			Take:      code.Take,
+			Label:     code.Label,
+			UsesLeft:  int(code.UsesLeft),
+			NotBefore: code.NotBefore,
+			Expires:   code.ExpiresAt.After(time.Now()),
 		}
 		for _, redemption := range code.Redemptions {
 			r.References = append(r.References, redemption.Reference)

@@ -56,7 +56,7 @@ func checkRefusedCodes(t *testing.T, dir string, line []string) {
 		json.NewDecoder(r.Body).Decode(&asked)
 		if asked.Code == "" {
 			io.WriteString(w, `{"keyspace":"vouchers","receipt":"AQ","take":"1","warning":"guessable",
-				"keys":["code_mistyped","code_not_issued","code_revoked","code_redeemed","code_expired"]}`)
+				"keys":["code_mistyped","code_not_issued","code_revoked","code_redeemed","code_expired","code_not_yet"]}`)
 			return
 		}
 		key := r.Header.Get("Idempotency-Key")
@@ -66,7 +66,7 @@ func checkRefusedCodes(t *testing.T, dir string, line []string) {
 		refusal(http.StatusConflict, asked.Code)(w, r, nil)
 	}
 	address := startProxy(t, []string{""}).script(node).addrs[0]
-	out := run(t, dir, slices.Concat([]string{"env", "KGS_ADDR=" + address}, line, []string{"5"})...)
+	out := run(t, dir, slices.Concat([]string{"env", "KGS_ADDR=" + address}, line, []string{"6"})...)
 	if strings.Contains(out, "order-") || !strings.Contains(out, "guessable") {
 		t.Errorf("want the warning of the take and no sale, got:\n%s", out)
 	}

@@ -59,6 +59,16 @@ func (s subject) takes(cases *group, front *proxy) {
 		}
 	})
 
+	cases.run("codes start at a given time", func(t *testing.T) {
+		at := time.Now().AddDate(1, 0, 0).Truncate(time.Millisecond)
+		taken := s.want(t, order{Op: "issue", Count: 1, Uses: 1, NotBefore: at}, ok, "")
+		state := s.wantState(t, taken.Keys[0], "not_yet")
+		if !taken.NotBefore.Equal(at) || !state.NotBefore.Equal(at) {
+			t.Errorf("the take has the start %v and the code %v, want %v", taken.NotBefore, state.NotBefore, at)
+		}
+		s.want(t, order{Op: "redeem", Key: taken.Keys[0], Reference: "early"}, failed, "code_not_yet")
+	})
+
 	cases.run("codes expire at a given time", func(t *testing.T) {
 		at := time.Now().AddDate(1, 0, 0).Truncate(time.Millisecond)
 		taken := s.want(t, order{Op: "issue", Count: 1, Uses: 1, ExpiresAt: at}, ok, "")

@@ -2,8 +2,8 @@
 // vouchers. It owns the table codes.
 //
 // A take is a batch of codes that one request has issued. They share their terms: a label, a
-// number of uses and an expiry. A reference is the caller's name for a redemption, such as an
-// order id. The function validity decides whether a code can be redeemed, for both
+// number of uses, a start and an expiry. A reference is the caller's name for a redemption, such
+// as an order id. The function validity decides whether a code can be redeemed, for both
 // [Table.Change] and [Reader.Verify].
 //
 // New codes come from the last length of a key space, which is the longest. The id of the first
@@ -24,9 +24,9 @@
 // # A code never becomes valid again by itself
 //
 // All changes are monotonic. A revocation is permanent. A reference goes from unknown to
-// redeemed to undone, or directly to undone. A code expires by the machine's clock, which only
-// an admin can turn back. Only an admin can change the expiry of a take, too. Each such change
-// has a later time than the one before, and the latest one counts.
+// redeemed to undone, or directly to undone. A code starts and expires by the machine's clock,
+// which only an admin can turn back. Only an admin can change the start or the expiry of a take,
+// too. Each change of either has a later time than the one before, and the latest one counts.
 //
 // Two states can therefore be merged without conflicts. A restore keeps the cluster's rows, and
 // adds what only the backup knows ([Merger]). If log entries were lost, they may have redeemed

@@ -187,9 +187,9 @@ func (l *ledger) changeCounts(space uint32, take *pb.Take, change func(*pb.CodeC
 }
 
 // addTake adds a take with this number of issued codes, and returns its row. It copies the id,
-// owner, label, uses, creation time and expiry from template. If template comes from a backup, it
-// also has counts, and perhaps a revocation or UpdatedAt. addTake ignores these, because a Merger
-// applies the changes behind them one by one.
+// owner, label, uses, creation time, start and expiry from template. If template comes from a
+// backup, it also has counts, and perhaps a revocation or times of changes. addTake ignores these,
+// because a Merger applies the changes behind them one by one.
 func (l *ledger) addTake(space uint32, template *pb.Take, issued uint64) *pb.Take {
 	take := l.takeToChange(space, template.Id)
 	take.Id = template.Id
@@ -197,6 +197,7 @@ func (l *ledger) addTake(space uint32, template *pb.Take, issued uint64) *pb.Tak
 	take.Label = template.Label
 	take.Uses = template.Uses
 	take.CreatedAt = template.CreatedAt
+	take.NotBefore = template.NotBefore
 	take.ExpiresAt = template.ExpiresAt
 
 	l.changeCounts(space, take, func(counts *pb.CodeCounts) { counts.Issued += issued })

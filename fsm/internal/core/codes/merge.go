@@ -38,25 +38,26 @@ func PendingKey(current schema.Reader, key, value []byte) []byte {
 // isNewer reports whether a row of the backup has a change that the cluster's own row lacks.
 //
 // A restore merges only such rows, and those that the cluster does not have at all. Only a later
-// change of the expiry, a revocation or an undo counts. Other differences, such as in the counts,
-// do not.
+// change of the start or the expiry, a revocation or an undo counts. Other differences, such as in
+// the counts, do not.
 func isNewer(key, theirs, own []byte) bool {
 	if bytes.Equal(theirs, own) {
 		return false
 	}
-	if key[0] == takeRows && updatedAt(theirs) > updatedAt(own) {
+	if key[0] == takeRows && hasLaterChange(theirs, own) {
 		return true
 	}
 	return isRevokedOrUndone(key, theirs) && !isRevokedOrUndone(key, own)
 }
 
-// updatedAt returns when the expiry in the row of a take was last changed, or 0.
-func updatedAt(value []byte) int64 {
-	take := &pb.Take{}
-	if proto.Unmarshal(value, take) != nil {
-		return 0
+// hasLaterChange reports whether the start or the expiry of a take was changed later in the
+// backup's row than in the cluster's.
+func hasLaterChange(theirRow, ownRow []byte) bool {
+	theirs, own := &pb.Take{}, &pb.Take{}
+	if proto.Unmarshal(theirRow, theirs) != nil || proto.Unmarshal(ownRow, own) != nil {
+		return false
 	}
-	return take.UpdatedAt
+	return theirs.StartUpdatedAt > own.StartUpdatedAt || theirs.UpdatedAt > own.UpdatedAt
 }
 
 // isRevokedOrUndone reports whether the row of a take or code is revoked, or that of a
@@ -177,8 +178,8 @@ func (m *Merger) mergeRun(first codeID, theirs *pb.CodeRun) (changed bool) {
 	return true
 }
 
-// mergeTake adds a take of the backup if the cluster lacks it, and adopts a later expiry and a
-// revocation. It reports whether any of that was new.
+// mergeTake adds a take of the backup if the cluster lacks it, and adopts a revocation and later
+// changes of the start and the expiry. It reports whether any of that was new.
 func (m *Merger) mergeTake(space uint32, theirs *pb.Take) (isNew bool) {
 	own := m.ledger.take(space, theirs.Id)
 	if own == nil {
@@ -186,9 +187,10 @@ func (m *Merger) mergeTake(space uint32, theirs *pb.Take) (isNew bool) {
 		isNew = true
 	}
 
-	updated := m.ledger.setExpiry(space, own, theirs.ExpiresAt, theirs.UpdatedAt)
+	startMoved := m.ledger.setStart(space, own, theirs.NotBefore, theirs.StartUpdatedAt)
+	expiryMoved := m.ledger.setExpiry(space, own, theirs.ExpiresAt, theirs.UpdatedAt)
 	revoked := theirs.RevokedAt != 0 && m.ledger.revokeTake(space, own, theirs.RevokedAt)
-	return isNew || updated || revoked
+	return isNew || startMoved || expiryMoved || revoked
 }
 
 // mergeRedemption adds a redemption of the backup if the cluster lacks it, and undoes it if the

@@ -145,8 +145,8 @@ func locate(lengths []spacerow.Length, text string) (_ codeID, code string, refu
 
 // validity returns Code_OK if a code can be redeemed at the given time, and otherwise the reason
 // why not. Redeeming and verifying share these rules. The replicated clock stands still without
-// writes, so Node.VerifyCode advances it if a code has expired by the node's own clock. A new rule
-// that depends on the clock needs the same there.
+// writes, so Node.VerifyCode advances it if a code has started or expired by the node's own clock.
+// A new rule that depends on the clock needs the same there.
 func validity(take *pb.Take, use *pb.CodeUse, clock int64) pb.Code {
 	switch {
 	case use.Revoked || take.RevokedAt != 0:
@@ -155,6 +155,8 @@ func validity(take *pb.Take, use *pb.CodeUse, clock int64) pb.Code {
 		return pb.Code_CODE_REDEEMED
 	case take.ExpiresAt != 0 && take.ExpiresAt <= clock:
 		return pb.Code_CODE_EXPIRED
+	case clock < take.NotBefore:
+		return pb.Code_CODE_NOT_YET
 	}
 	return pb.Code_OK
 }

@@ -83,7 +83,7 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	if op.Count == 0 || op.Count > MaxTake || op.Uses > MaxUses || len(op.Label) > MaxLabel {
 		return refusal.New(pb.Code_INVALID, "a take is beyond its limits")
 	}
-	expiresAt, refused := t.expiry(op.ExpiresAt, op.Ttl)
+	expiresAt, refused := t.expiry(op.NotBefore, op.ExpiresAt, op.Ttl)
 	if refused != nil {
 		return refused
 	}
@@ -102,6 +102,7 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 		Label:     op.Label,
 		Uses:      max(op.Uses, 1),
 		CreatedAt: t.now(),
+		NotBefore: op.NotBefore,
 		ExpiresAt: expiresAt,
 	}
 	t.ledger.addTake(space, terms, result.Count)
@@ -110,6 +111,7 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	}
 
 	result.Take = terms.Id
+	result.NotBefore = terms.NotBefore
 	if t.tx.Uses(cmdset.TakeExpiry) {
 		result.ExpiresAt = expiresAt
 	}
@@ -242,8 +244,8 @@ func (t *Table) isDone(op *pb.ChangeCode, code *issuedCode) bool {
 // with the same reference uses nothing and gets the first answer again, unless the redemption was
 // undone, or a recovery has left it in doubt (see SuspendAll).
 func (t *Table) redeem(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChange) pb.Code {
-	// The reference comes first, so that a retry succeeds even if the code has expired, been
-	// revoked or been used up since.
+	// The reference comes first, so that a retry succeeds even if the code has expired, or been
+	// paused, revoked or used up since.
 	earlier := t.ledger.redemption(code, op.Reference)
 	if earlier.GetUndoneAt() != 0 {
 		return pb.Code_REDEMPTION_UNDONE

@@ -1,6 +1,6 @@
 // Package codes serves the routes that verify, redeem, revoke and list the codes of redeemable
-// key spaces, and that change their expiry. Package keys issues them. Its only state is each
-// client's budget of wrong guesses.
+// key spaces, and that change their start or expiry. Package keys issues them. Its only state is
+// each client's budget of wrong guesses.
 //
 // Codes are bearer secrets, so they never appear in URLs or in errors.
 package codes

@@ -18,6 +18,7 @@ var stateNames = map[pb.Code]string{
 	pb.Code_CODE_NOT_ISSUED: client.StateNotIssued,
 	pb.Code_CODE_REDEEMED:   client.StateRedeemed,
 	pb.Code_CODE_EXPIRED:    client.StateExpired,
+	pb.Code_CODE_NOT_YET:    client.StateNotYet,
 	pb.Code_CODE_REVOKED:    client.StateRevoked,
 }
 
@@ -27,6 +28,7 @@ type stateJSON struct {
 	State           string    `json:"state"`
 	Take            uint64    `json:"take,string,omitempty"`
 	Label           string    `json:"label,omitempty"`
+	NotBefore       string    `json:"not_before,omitempty"`
 	ExpiresAt       string    `json:"expires_at,omitempty"`
 	Uses            uint64    `json:"uses"`
 	UsesLeft        uint64    `json:"uses_left"`
@@ -43,6 +45,7 @@ func newStateJSON(state fsm.CodeState, typed string) stateJSON {
 		State:           stateNames[state.Refusal],
 		Take:            state.Take.GetId(),
 		Label:           state.Take.GetLabel(),
+		NotBefore:       strictjson.OptionalTime(state.Take.GetNotBefore()),
 		ExpiresAt:       strictjson.OptionalTime(state.Take.GetExpiresAt()),
 		Uses:            state.Take.GetUses(),
 		UsesLeft:        state.UsesLeft,
@@ -91,6 +94,7 @@ type takeJSON struct {
 	Owner     string            `json:"owner,omitempty"`
 	Uses      uint64            `json:"uses"`
 	CreatedAt string            `json:"created_at"`
+	NotBefore string            `json:"not_before,omitempty"`
 	ExpiresAt string            `json:"expires_at,omitempty"`
 	RevokedAt string            `json:"revoked_at,omitempty"`
 	Codes     client.CodeCounts `json:"codes"`
@@ -103,6 +107,7 @@ func newTakeJSON(take *pb.Take) takeJSON {
 		Owner:     take.Owner,
 		Uses:      take.Uses,
 		CreatedAt: strictjson.FormatTime(take.CreatedAt),
+		NotBefore: strictjson.OptionalTime(take.NotBefore),
 		ExpiresAt: strictjson.OptionalTime(take.ExpiresAt),
 		RevokedAt: strictjson.OptionalTime(take.RevokedAt),
 		Codes:     keys.CountsJSON(take.Counts),

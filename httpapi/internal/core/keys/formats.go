@@ -97,6 +97,9 @@ func setTextHeaders(header http.Header, taken cluster.Keys, guessable bool) {
 	if areCodes(taken) {
 		header["X-Kgs-Take"] = []string{strconv.FormatUint(taken.Take, 10)}
 	}
+	if taken.NotBefore != 0 {
+		header["X-Kgs-Not-Before"] = []string{strictjson.FormatTime(taken.NotBefore)}
+	}
 	if taken.ExpiresAt != 0 {
 		header["X-Kgs-Expires-At"] = []string{strictjson.FormatTime(taken.ExpiresAt)}
 	}
@@ -149,6 +152,10 @@ func appendKeysJSON(dst []byte, taken cluster.Keys, guessable bool) []byte {
 	if areCodes(taken) {
 		dst = append(dst, `","take":"`...)
 		dst = strconv.AppendUint(dst, taken.Take, 10)
+	}
+	if taken.NotBefore != 0 {
+		dst = append(dst, `","not_before":"`...)
+		dst = append(dst, strictjson.FormatTime(taken.NotBefore)...)
 	}
 	if taken.ExpiresAt != 0 {
 		dst = append(dst, `","expires_at":"`...)

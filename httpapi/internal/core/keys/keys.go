@@ -65,10 +65,8 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 	taken, err := h.Node.TakeKeys(ctx, wanted)
 	respond.MarkMutation(c.Response().Header(), taken.Index, taken.Replayed)
 
-	// The state machine returns ErrLinkTimes for any expiry in the past, also that of codes. The
-	// text of that error is about links, so replace it.
 	if errors.Is(err, fsm.ErrLinkTimes) {
-		return problem.InvalidTimes.Errorf("the codes would have expired already by the cluster's clock")
+		return refuseTimes(wanted.Terms)
 	}
 	if err != nil {
 		return err
@@ -141,6 +139,7 @@ func decodeTake(body []byte, wanted *cluster.TakeRequest) error {
 		strictjson.String("keyspace", &wanted.Keyspace),
 		strictjson.String("label", &terms.label),
 		strictjson.Number("uses", &terms.uses),
+		strictjson.Time("not_before", &terms.notBefore),
 		strictjson.Time("expires_at", &terms.expiresAt),
 		strictjson.Duration("ttl", &terms.ttl))
 	if err != nil {
@@ -158,7 +157,7 @@ func decodeTake(body []byte, wanted *cluster.TakeRequest) error {
 }
 
 // wantsCodes reports whether a request asks for codes, which a token that is limited to a domain
-// must not take. Only codes have a label, uses or an expiry. So a request with one of those asks
+// must not take. Only codes have terms, such as a label. So a request with one of those asks
 // for codes, even if this node does not know the key space yet.
 func (h *Handler) wantsCodes(wanted cluster.TakeRequest) bool {
 	if hasCodeTerms(wanted) {
@@ -180,6 +179,9 @@ func areCodes(taken cluster.Keys) bool { return taken.Take != 0 }
 func checkTaken(wanted cluster.TakeRequest, taken cluster.Keys) error {
 	if hasCodeTerms(wanted) && !areCodes(taken) {
 		return fsm.ErrNotRedeemable
+	}
+	if taken.NotBefore != wanted.Terms.NotBefore {
+		return errors.New("the node has ignored the start of the codes")
 	}
 
 	hasWholeKeys := taken.Length > 0 && len(taken.Bytes) > 0 && len(taken.Bytes)%taken.Length == 0

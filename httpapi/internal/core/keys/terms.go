@@ -17,11 +17,12 @@ import (
 type termFields struct {
 	label     string
 	uses      *int64
+	notBefore *string
 	expiresAt *string
 	ttl       *string
 }
 
-// parse validates the terms of new codes: their label, their number of uses and their expiry. It
+// parse validates the terms of new codes: their label, number of uses, start and expiry. It
 // accepts an expiry in the past, and leaves that check to the state machine. So a retry that
 // arrives after the expiry still gets the original response.
 func (f termFields) parse() (cluster.CodeTerms, error) {
@@ -33,6 +34,10 @@ func (f termFields) parse() (cluster.CodeTerms, error) {
 		return none, problem.Invalidf("give either expires_at or ttl, not both")
 	}
 
+	notBefore, err := strictjson.ParseTime("not_before", f.notBefore)
+	if err != nil {
+		return none, err
+	}
 	expiresAt, err := strictjson.ParseTime("expires_at", f.expiresAt)
 	if err != nil {
 		return none, err
@@ -48,9 +53,19 @@ func (f termFields) parse() (cluster.CodeTerms, error) {
 	return cluster.CodeTerms{
 		Label:     f.label,
 		Uses:      uint64(strictjson.Value(f.uses)),
+		NotBefore: strictjson.Value(notBefore),
 		ExpiresAt: strictjson.Value(expiresAt),
 		TTL:       ttl,
 	}, nil
+}
+
+// refuseTimes replaces fsm.ErrLinkTimes for new codes, because the text of that error is about links.
+func refuseTimes(terms cluster.CodeTerms) error {
+	if terms.NotBefore != 0 {
+		return problem.InvalidTimes.Errorf(
+			"the codes would never be valid: they must expire in the future, and after their start; a ttl counts from now")
+	}
+	return problem.InvalidTimes.Errorf("the codes would have expired already by the cluster's clock")
 }
 
 // CheckText refuses a free-text field, such as a label, that is too long or has control characters.

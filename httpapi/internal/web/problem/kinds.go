@@ -121,6 +121,7 @@ var (
 	CodeExpired        = kindOf(fsm.ErrCodeExpired, http.StatusGone, "code_expired")
 	CodeRevoked        = kindOf(fsm.ErrCodeRevoked, http.StatusGone, "code_revoked")
 	CodeRedeemed       = kindOf(fsm.ErrCodeRedeemed, http.StatusConflict, "code_redeemed")
+	CodeNotYet         = kindOf(fsm.ErrCodeNotYet, http.StatusConflict, "code_not_yet")
 	RedemptionUndone   = kindOf(fsm.ErrRedemptionUndone, http.StatusConflict, "redemption_undone").titled("This reference was undone")
 	RedemptionsLost    = kindOf(fsm.ErrRedemptionsLost, http.StatusConflict, "redemptions_lost").titled("Redemptions may have been lost")
 	NotRedeemable      = kindOf(fsm.ErrNotRedeemable, http.StatusConflict, "not_redeemable")

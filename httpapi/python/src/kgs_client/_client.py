@@ -92,6 +92,7 @@ class Client:
         keyspace: str | None = None,
         label: str | UUID | None = None,
         uses: int | None = None,
+        not_before: date | str | None = None,
         expires_at: date | str | None = None,
         ttl: timedelta | str | None = None,
         idempotency_key: str | UUID | None = None,
@@ -99,9 +100,10 @@ class Client:
         """Take 1 to 100,000 keys.
 
         If a response is lost, so are its keys, unless the call has an idempotency key. The codes of a redeemable key
-        space are issued only once, and can have terms: a label, their uses, and `expires_at` or a `ttl` such as "30d".
+        space are issued only once, and can have terms: a label, their uses, the start `not_before`, and `expires_at`
+        or a `ttl` such as "30d", which counts from now.
         """
-        terms = _given(label=label, uses=uses, expires_at=expires_at, ttl=ttl)
+        terms = _given(label=label, uses=uses, not_before=not_before, expires_at=expires_at, ttl=ttl)
         buffered, key = not idempotency_key and not terms, None
         if not (buffered and self._ordinary.get(keyspace or "")):  # lost codes would be valid
             key = key_or_new(idempotency_key)

@@ -20,7 +20,7 @@ class Code:
     """The state of a code. One that is mistyped or not issued has only `code` and `state`."""
 
     code: str  # as it was issued
-    state: Literal["mistyped", "not_issued", "revoked", "redeemed", "expired", "valid"]
+    state: Literal["mistyped", "not_issued", "revoked", "redeemed", "expired", "not_yet", "valid"]
     take: str = ""
     label: str = ""
     expires_at: datetime | None = None
@@ -28,6 +28,7 @@ class Code:
     uses_left: int = 0
     redemptions: list[Use] = field(default_factory=list)  # up to 100
     redemptions_lost: bool = False  # the key space redeems nothing until an admin accepts that
+    not_before: datetime | None = None
 
 
 @dataclass(frozen=True)
@@ -88,6 +89,7 @@ class Take:
     owner: str = ""
     expires_at: datetime | None = None
     revoked_at: datetime | None = None
+    not_before: datetime | None = None
 
 
 @dataclass(frozen=True)

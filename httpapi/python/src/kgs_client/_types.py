@@ -18,6 +18,7 @@ class Keys:
     take: str = ""  # the id of the take, in a redeemable key space
     warning: str = ""  # if the key space now has so many codes that they can be guessed
     expires_at: datetime | None = None  # of codes; None if they never expire, and until the cluster is upgraded
+    not_before: datetime | None = None  # of codes; None if they have no start
 
 
 # A rule redirects the visitors who meet all its conditions. "from" cannot be a field of a class.

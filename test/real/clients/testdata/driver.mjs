@@ -57,7 +57,7 @@ const operations = {
     for await (const link of kgs.links({ tag, limit: 2 })) lines.push(line(link));
     return { lines };
   },
-  issue: (kgs, { count, label, uses, ttl, expires_at }) => kgs.take(count, { keyspace, label, uses, ttl, expiresAt: expires_at }),
+  issue: (kgs, { count, label, uses, ttl, expires_at, not_before }) => kgs.take(count, { keyspace, label, uses, ttl, expiresAt: expires_at, notBefore: not_before }),
   async verify(kgs, { key }) {
     const code = await kgs.verify(key, { keyspace });
     return { ...code, code: "", expires: Date.parse(code.expires_at) > Date.now(), references: code.redemptions.map((r) => r.reference) };

@@ -94,12 +94,12 @@ def use_codes(kgs, order, keyspace):
     code, reference, label = order["key"], order["reference"], order["label"]
     match order["op"]:
         case "issue":
-            terms = {name: order.get(name) for name in ("label", "uses", "ttl", "expires_at")}
+            terms = {name: order.get(name) for name in ("label", "uses", "ttl", "expires_at", "not_before")}
             return vars(kgs.take(order["count"], keyspace=keyspace, **terms))
         case "verify":
             got = kgs.verify(code, keyspace=keyspace)
             expires = bool(got.expires_at) and got.expires_at > datetime.now(timezone.utc)
-            known = {name: getattr(got, name) for name in ("state", "take", "label", "uses_left")}
+            known = {name: getattr(got, name) for name in ("state", "take", "label", "uses_left", "not_before")}
             return {**known, "expires": expires, "references": [r.reference for r in got.redemptions]}
         case "redeem":
             got = kgs.redeem(code, reference, keyspace=keyspace, idempotency_key=order.get("idempotency_key"))

@@ -19,7 +19,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// takeUpdater is the optional part of a node that changes when the codes of a take expire.
+// takeUpdater is the optional part of a node that changes the start or the expiry of a take.
 type takeUpdater interface {
 	UpdateTake(ctx context.Context, op *pb.UpdateTake, idem *cluster.Idempotency) (expiresAt int64, _ cluster.Outcome)
 }
@@ -30,10 +30,12 @@ var _ takeUpdater = (*cluster.Node)(nil)
 type updatedTakeJSON struct {
 	Take      uint64 `json:"take,string"`
 	Codes     int    `json:"codes"`
+	NotBefore string `json:"not_before,omitempty"`
 	ExpiresAt string `json:"expires_at,omitempty"`
 }
 
-// UpdateTake is PATCH /v1/keyspaces/{name}/takes/{id}. It gives all codes of a take a new expiry.
+// UpdateTake is PATCH /v1/keyspaces/{name}/takes/{id}. It gives all codes of a take a new start, a
+// new expiry, or both.
 func (h *Handler) UpdateTake(ctx context.Context, c echo.Context) error {
 	op, body, err := decodeTakeUpdate(c)
 	if err != nil {
@@ -45,32 +47,34 @@ func (h *Handler) UpdateTake(ctx context.Context, c echo.Context) error {
 		return err
 	}
 
-	node, err := optional.Part[takeUpdater](h.node, "change the expiry of codes")
+	node, err := optional.Part[takeUpdater](h.node, "change the start or the expiry of codes")
 	if err != nil {
 		return err
 	}
 	expiresAt, outcome := node.UpdateTake(ctx, op, idem)
 	if err := respond.MarkOutcome(c, outcome); err != nil {
-		return explainRefusedExpiry(err)
+		return explainRefusedUpdate(err)
 	}
 
 	return respond.JSON(c, http.StatusOK, updatedTakeJSON{
 		Take:      op.Take,
 		Codes:     outcome.Count,
+		NotBefore: strictjson.OptionalTime(outcome.NotBefore),
 		ExpiresAt: strictjson.OptionalTime(expiresAt),
 	})
 }
 
-// explainRefusedExpiry rewords two refusals of UpdateTake, whose usual texts are about a link or a
-// single code. The state machine uses ErrLinkTimes for any expiry that is not in the future.
-func explainRefusedExpiry(err error) error {
+// explainRefusedUpdate rewords two refusals of UpdateTake, whose usual texts are about a link or a
+// single code.
+func explainRefusedUpdate(err error) error {
 	switch {
 	case errors.Is(err, fsm.ErrLinkTimes):
 		return problem.InvalidTimes.Errorf(
-			"that time has passed by the cluster's clock: give a later one, or revoke the batch")
+			"the expiry has passed by the cluster's clock, or is not after the start: " +
+				"give a later expiry or an earlier start, or revoke the batch")
 	case errors.Is(err, fsm.ErrCodeRevoked):
 		return problem.CodeRevoked.Errorf(
-			"the whole batch was revoked, and no expiry makes it valid again: issue new codes")
+			"the whole batch was revoked, and no change makes it valid again: issue new codes")
 	}
 	return err
 }
@@ -79,7 +83,7 @@ func explainRefusedExpiry(err error) error {
 // which is part of the fingerprint that identifies a retry with an Idempotency-Key.
 func decodeTakeUpdate(c echo.Context) (*pb.UpdateTake, []byte, error) {
 	op := &pb.UpdateTake{Keyspace: request.PathParam(c, "name")}
-	body, err := decodeExpiry(c, op)
+	body, err := decodeTimes(c, op)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -94,22 +98,30 @@ func decodeTakeUpdate(c echo.Context) (*pb.UpdateTake, []byte, error) {
 	return op, body, nil
 }
 
-// decodeExpiry reads the new expiry into op, and returns the body.
-func decodeExpiry(c echo.Context, op *pb.UpdateTake) ([]byte, error) {
-	var timeText, ttlText *string
+// decodeTimes reads the new start and expiry into op, and returns the body.
+func decodeTimes(c echo.Context, op *pb.UpdateTake) ([]byte, error) {
+	var startText, expiryText, ttlText *string
 	body, err := request.Decode(c, strictjson.NullIsAbsent,
-		strictjson.Time("expires_at", &timeText),
+		strictjson.Time("not_before", &startText),
+		strictjson.Time("expires_at", &expiryText),
 		strictjson.Duration("ttl", &ttlText))
 	if err != nil {
 		return nil, err
 	}
 
-	hasExactlyOne := (timeText != nil) != (ttlText != nil)
-	if !hasExactlyOne {
-		return nil, problem.Invalidf(`want either expires_at or ttl; "expires_at":"" means never`)
+	op.KeepExpiry = expiryText == nil && ttlText == nil
+	if op.KeepExpiry && startText == nil {
+		return nil, problem.Invalidf(`want not_before, expires_at or ttl; "" removes the start or the expiry`)
+	}
+	if expiryText != nil && ttlText != nil {
+		return nil, problem.Invalidf("give either expires_at or ttl, not both")
 	}
 
-	expiresAt, err := strictjson.ParseTime("expires_at", timeText)
+	op.NotBefore, err = strictjson.ParseTime("not_before", startText)
+	if err != nil {
+		return nil, err
+	}
+	expiresAt, err := strictjson.ParseTime("expires_at", expiryText)
 	if err != nil {
 		return nil, err
 	}

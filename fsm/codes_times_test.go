@@ -79,3 +79,79 @@ func TestARestoreBringsBackALostChangeOfExpiry(t *testing.T) {
 	revoked.restored(file, 0)
 	revoked.wantStates(map[string]pb.Code{codes[0]: pb.Code_CODE_REVOKED}, true)
 }
+
+func startAt(take uint64, notBefore int64) *pb.Command {
+	return cmd(&pb.UpdateTake{Keyspace: gifts.Name, Take: take, NotBefore: &notBefore, KeepExpiry: true})
+}
+
+func TestCodesAreValidFromTheirStart(t *testing.T) {
+	d, _, _ := expiringShop(t)
+	start := d.now + minute
+	d.refused(pb.Code_LINK_TIMES, cmd(&pb.TakeCodes{Keyspace: gifts.Name, Count: 1, NotBefore: start, ExpiresAt: start}))
+
+	r := d.ok(cmd(&pb.TakeCodes{Keyspace: gifts.Name, Count: 1, NotBefore: start}))
+	check.Equal(t, r.NotBefore, start)
+	code := d.keysOf(gifts.Name, r)[0]
+
+	d.now = start - 1
+	d.refused(pb.Code_CODE_NOT_YET, redeem(code, "a"))
+	d.now = start
+	d.ok(redeem(code, "a"))
+}
+
+func TestAStartInTheFuturePausesATake(t *testing.T) {
+	d, take, codes := expiringShop(t)
+	expiry := d.expiryOf(codes[0])
+	d.ok(redeem(codes[0], "a"))
+
+	d.refused(pb.Code_LINK_TIMES, startAt(take, expiry))
+	check.Equal(t, d.ok(startAt(take, expiry-1)).ExpiresAt, expiry)
+	d.refused(pb.Code_CODE_NOT_YET, redeem(codes[1], "b"))
+	check.Equal(t, d.ok(redeem(codes[0], "a")).Replayed, true)
+	check.Equal(t, d.ok(changeCode(pb.ChangeCode_UNDO, gifts.Name, codes[0], "a")).CodeChange.UsesLeft, uint64(1))
+
+	// A new expiry keeps the start, and must lie after it.
+	d.refused(pb.Code_LINK_TIMES, expireIn(take, minute/2))
+	check.Equal(t, d.ok(expireIn(take, 0)).NotBefore, expiry-1)
+	d.refused(pb.Code_CODE_NOT_YET, redeem(codes[1], "b"))
+
+	d.ok(startAt(take, 0))
+	d.ok(redeem(codes[1], "b"))
+}
+
+func TestARestoreKeepsAPause(t *testing.T) {
+	for _, asJob := range []bool{false, true} {
+		d, take, codes := expiringShop(t)
+		d.ok(startAt(take, 0))
+		file := d.backup()
+
+		pause := startAt(take, d.now+minute/2)
+		d.now -= minute // the next leader's clock is behind
+		d.restoreAround(file, asJob, func() { d.ok(pause) })
+		d.wantStates(map[string]pb.Code{codes[0]: pb.Code_CODE_NOT_YET}, false)
+	}
+}
+
+func TestARestoreMergesTheStartAndTheExpirySeparately(t *testing.T) {
+	for lostChange := range 2 {
+		lost, take, codes := expiringShop(t)
+		changes := []*pb.Command{startAt(take, lost.now+minute/2), expireIn(take, 0)}
+		d := lost.twin(t)
+		lost.ok(changes[lostChange])
+
+		d.now += 1000
+		d.ok(changes[1-lostChange])
+		d.restored(lost.backup(), 0)
+		check.Equal(t, d.expiryOf(codes[0]), int64(0))
+		d.wantStates(map[string]pb.Code{codes[0]: pb.Code_CODE_NOT_YET}, true)
+	}
+}
+
+func TestARestoreBringsBackALostTakeWithItsStart(t *testing.T) {
+	lost, _, _ := expiringShop(t)
+	d := lost.twin(t)
+	r := lost.ok(cmd(&pb.TakeCodes{Keyspace: gifts.Name, Count: 1, NotBefore: lost.now + minute}))
+
+	d.restored(lost.backup(), 100)
+	d.wantStates(map[string]pb.Code{lost.keysOf(gifts.Name, r)[0]: pb.Code_CODE_NOT_YET}, true)
+}

@@ -2,11 +2,12 @@ package codes
 
 import (
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// UpdateTake changes when the codes of a take expire. If they have expired, they become valid
-// again.
+// UpdateTake changes when the codes of a take start or expire. A later expiry makes expired codes
+// valid again, and a start in the future pauses the take.
 //
 // It refuses a revoked take, because a success would suggest that its codes are valid until the
 // new time.
@@ -26,20 +27,31 @@ func (t *Table) UpdateTake(op *pb.UpdateTake) *pb.Result {
 		return &pb.Result{Code: pb.Code_CODE_REVOKED}
 	}
 
-	expiresAt, refused := t.expiry(op.ExpiresAt, op.Ttl)
+	notBefore := take.NotBefore
+	schema.Patch(&notBefore, op.NotBefore)
+	expiresAt, ttl := op.ExpiresAt, op.Ttl
+	if op.KeepExpiry {
+		expiresAt, ttl = take.ExpiresAt, 0
+	}
+	expiresAt, refused = t.expiry(notBefore, expiresAt, ttl)
 	if refused != nil {
 		return refused
 	}
 
 	// A restore keeps the later change, so the time must rise even if the leader's clock is behind.
-	t.ledger.setExpiry(space, take, expiresAt, max(t.now(), take.UpdatedAt+1))
-	return &pb.Result{Count: take.Counts.GetIssued(), ExpiresAt: expiresAt}
+	if op.NotBefore != nil {
+		t.ledger.setStart(space, take, notBefore, max(t.now(), take.StartUpdatedAt+1))
+	}
+	if !op.KeepExpiry {
+		t.ledger.setExpiry(space, take, expiresAt, max(t.now(), take.UpdatedAt+1))
+	}
+	return &pb.Result{Count: take.Counts.GetIssued(), NotBefore: notBefore, ExpiresAt: expiresAt}
 }
 
 // expiry returns when codes expire: ttl milliseconds from now if that is not 0, and otherwise at
-// expiresAt, where 0 means never. It refuses a time that has passed. The refusal is LINK_TIMES, as
-// for a link that would never redirect.
-func (t *Table) expiry(expiresAt, ttl int64) (int64, *pb.Result) {
+// expiresAt, where 0 means never. It refuses a time that has passed, or is not after the start
+// notBefore. The refusal is LINK_TIMES, as for a link that would never redirect.
+func (t *Table) expiry(notBefore, expiresAt, ttl int64) (int64, *pb.Result) {
 	if expiresAt == 0 && ttl == 0 {
 		return 0, nil
 	}
@@ -49,14 +61,14 @@ func (t *Table) expiry(expiresAt, ttl int64) (int64, *pb.Result) {
 	}
 	// Codes expire by the replicated clock. It can be later than t.now(), the time of this entry:
 	// if a leader's clock was ahead, the replicated one stays ahead until an admin turns it back.
-	if expiresAt <= t.tx.State.Clock {
+	if expiresAt <= max(t.tx.State.Clock, notBefore) {
 		return 0, &pb.Result{Code: pb.Code_LINK_TIMES}
 	}
 	return expiresAt, nil
 }
 
 // setExpiry changes the expiry of a take. It returns false, and changes nothing, unless
-// updatedAt is later than the take's last change, so a merge keeps the later of two changes.
+// updatedAt is later than the expiry's last change, so a merge keeps the later of two changes.
 func (l *ledger) setExpiry(space uint32, take *pb.Take, expiresAt, updatedAt int64) bool {
 	if updatedAt <= take.UpdatedAt {
 		return false
@@ -65,5 +77,18 @@ func (l *ledger) setExpiry(space uint32, take *pb.Take, expiresAt, updatedAt int
 	row := l.takeToChange(space, take.Id)
 	row.ExpiresAt = expiresAt
 	row.UpdatedAt = updatedAt
+	return true
+}
+
+// setStart is setExpiry for the start. The start has its own time of change, so that a merge does
+// not drop a pause because the other side has changed the expiry since.
+func (l *ledger) setStart(space uint32, take *pb.Take, notBefore, updatedAt int64) bool {
+	if updatedAt <= take.StartUpdatedAt {
+		return false
+	}
+
+	row := l.takeToChange(space, take.Id)
+	row.NotBefore = notBefore
+	row.StartUpdatedAt = updatedAt
 	return true
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestExpiryOfABatch(t *testing.T) {
@@ -48,6 +49,41 @@ func TestExpiryOfABatch(t *testing.T) {
 	}
 }
 
+func TestStartOfABatch(t *testing.T) {
+	const in, ok = " --keyspace gifts", cli.ExitOK
+	t.Setenv("KGS_ADDR", oneNode(t))
+	wantRun(t, ok, "keyspace create gifts --alphabet crockford32 --length 12 --redeemable")
+	wantRun(t, cli.ExitServer, "codes issue --not-before 2998-01-15 --ttl 7d"+in, "a ttl counts from now")
+
+	got := kgs.Run(t, "", strings.Fields("codes issue --not-before 2998-01-15 --json"+in)...)
+	var taken client.Keys
+	check.NoError(t, json.Unmarshal([]byte(got.Stdout), &taken))
+	clitest.CheckOneLine(t, got.Stderr, "batch "+taken.Take, "valid from 2998-01-1")
+
+	redeem := "codes redeem --reference a " + taken.Keys[0] + in
+	wantRun(t, cli.ExitServer, redeem, "code_not_yet")
+	wantRun(t, cli.ExitServer, "codes verify "+taken.Keys[0]+in, "state not_yet", "not before 2998-01-1")
+	wantRun(t, ok, "codes takes"+in, "STARTS", "2998-01-1")
+
+	update := "codes update --take " + taken.Take + in
+	wantRun(t, cli.ExitLocal, update+" --not-before never", "or now")
+	wantRun(t, cli.ExitServer, update+" --ttl 1h", "not after the start")
+	wantRun(t, ok, update+" --not-before 2997-01-15 --expires-at 2999-01-15", "not before 2997-01-1", "expires 2999-01-1")
+	wantRun(t, ok, update+" --not-before now", "codes 1 expires 2999-01-1")
+	wantRun(t, ok, redeem)
+}
+
+func TestStartAtAnOlderNode(t *testing.T) {
+	refuse := clitest.Answer(400, `{"status":400,"code":"invalid_request","detail":"unknown field \"not_before\""}`)
+	t.Setenv("KGS_ADDR", clitest.API(t, map[string]http.HandlerFunc{
+		"POST /v1/keys":                     refuse,
+		"PATCH /v1/keyspaces/gifts/takes/7": refuse,
+	}))
+	for _, command := range []string{"codes issue", "codes update --take 7"} {
+		wantRun(t, cli.ExitServer, command+" --keyspace gifts --not-before 2999-01-01", "upgrade all nodes")
+	}
+}
+
 func TestExpiryThatAnOlderNodeDoesNotReport(t *testing.T) {
 	t.Setenv("KGS_ADDR", clitest.API(t, map[string]http.HandlerFunc{
 		"POST /v1/keys": clitest.Answer(201, `{"keyspace":"gifts","keys":["A"],"receipt":"r","take":"7"}`),
@@ -56,7 +92,7 @@ func TestExpiryThatAnOlderNodeDoesNotReport(t *testing.T) {
 	wantRun(t, cli.ExitOK, "keys take --keyspace gifts --expires-at 2999-01-15T12:00:00Z", "expire at 2999-01-1")
 }
 
-func TestDescribeExpiry(t *testing.T) {
+func TestDescribeTime(t *testing.T) {
 	now := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
 	for at, want := range map[time.Time]string{
 		{}:                                   "never",
@@ -67,8 +103,8 @@ func TestDescribeExpiry(t *testing.T) {
 		now.AddDate(0, 0, 1):                 ", in 24 hours",
 		now.AddDate(400, 0, 0):               ", in 146097 days",
 	} {
-		if got := describeExpiry(at, now); !strings.HasSuffix(got, want) {
-			t.Errorf("describeExpiry(%v) = %q, want it to end with %q", at, got, want)
+		if got := describeTime(at, now); !strings.HasSuffix(got, want) {
+			t.Errorf("describeTime(%v) = %q, want it to end with %q", at, got, want)
 		}
 	}
 }

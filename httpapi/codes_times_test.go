@@ -6,6 +6,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestATakeReportsItsExpiry(t *testing.T) {
@@ -68,5 +69,49 @@ func TestAnAdminChangesTheExpiryOfATake(t *testing.T) {
 
 		s.send("POST /v1/codes/revoke", `{"keyspace":"gifts","take":"`+taken.Take+`"}`).wantStatus(200)
 		s.send(patch, `{"ttl":"1h"}`).wantProblem(410, "code_revoked")
+	})
+}
+
+func TestATakeStartsWhileNobodyWrites(t *testing.T) {
+	t.Parallel()
+	withShop(t, 3, func(t *testing.T, s *shop) {
+		start := strictjson.FormatTime(time.Now().Add(10 * time.Second).UnixMilli())
+		field := `"not_before":"` + start + `"`
+		s.send("POST /v1/keys", `{"keyspace":"gifts","ttl":"5s",`+field+`}`).wantProblem(400, "invalid_times")
+		s.send("POST /v1/keys", `{"keyspace":"gifts","not_before":"soon"}`).wantProblem(400, "invalid_request")
+		s.send("POST /v1/keys", `{`+field+`}`).wantProblem(409, "not_redeemable")
+
+		text := s.send("POST /v1/keys", `{"keyspace":"gifts",`+field+`}`, s.admin, "Accept: text/plain")
+		check.Equal(t, text.Header().Get("X-Kgs-Not-Before"), start)
+		taken := s.take("," + field)
+		check.Equal(t, strictjson.FormatTime(taken.NotBefore.UnixMilli()), start)
+		s.send("GET /v1/keyspaces/gifts/takes", "").wantText(field)
+
+		code := taken.Keys[0]
+		s.about("verify", code, "").wantText(field)
+		s.about("verify", code, "").wantText(`"state":"not_yet"`)
+		s.about("redeem", code, order).wantProblem(409, "code_not_yet")
+
+		time.Sleep(10 * time.Second)
+		s.about("verify", code, "").wantText(`"state":"valid"`)
+		s.about("redeem", code, order).wantStatus(200)
+	})
+}
+
+func TestAnAdminPausesATake(t *testing.T) {
+	t.Parallel()
+	withShop(t, 3, func(t *testing.T, s *shop) {
+		taken := s.take(`,"expires_at":"2099-01-31"`)
+		patch := "PATCH /v1/keyspaces/gifts/takes/" + taken.Take
+		s.send(patch, `{"not_before":null}`).wantProblem(400, "invalid_request")
+		s.send(patch, `{"not_before":"2099-01-31"}`).wantProblem(400, "invalid_times")
+
+		const start = `"not_before":"2098-01-01T00:00:00.000Z"`
+		s.send(patch, `{"not_before":"2098-01-01"}`).wantText(start + `,"expires_at":"2099-01-31`)
+		s.send(patch, `{"expires_at":"2100-01-31"}`).wantText(start + `,"expires_at":"2100-01-31`)
+		s.about("redeem", taken.Keys[0], order).wantProblem(409, "code_not_yet")
+
+		s.send(patch, `{"not_before":""}`).wantText(`"codes":1,"expires_at":"2100-01-31`)
+		s.about("redeem", taken.Keys[0], order).wantStatus(200)
 	})
 }

@@ -1,0 +1,36 @@
+package display
+
+import (
+	"regexp"
+	"strings"
+)
+
+// Grouped returns a code in groups of size characters, such as G-7K2M-9QX4. size must be positive.
+// prefix and alphabet are those of the code's key space, which also accepts the result. The web UI
+// has the same rules in code-groups.js.
+func Grouped(code, prefix, alphabet string, size int) string {
+	// If codes can contain a dash, one more dash could spell another code.
+	separator := "-"
+	if strings.Contains(alphabet, "-") {
+		separator = " "
+	}
+
+	var groups []string
+	rest := strings.TrimPrefix(code, prefix)
+	for len(rest) > size {
+		groups = append(groups, rest[:size])
+		rest = rest[size:]
+	}
+	groups = append(groups, rest)
+
+	if prefix != "" && !strings.HasSuffix(prefix, "-") && !strings.HasSuffix(prefix, "_") {
+		prefix += separator
+	}
+	return prefix + strings.Join(groups, separator)
+}
+
+var likeValue = regexp.MustCompile(`^(\d+[eE]?-\d+|\d+-\d+-\d\d?|[\d ]+|-.*)$`)
+
+// MisleadsSpreadsheets reports whether a grouped code looks like a date (2031-07, 12-03-25), a
+// number (123E-0012, 012 345) or a formula, which a spreadsheet would replace with its value.
+func MisleadsSpreadsheets(code string) bool { return likeValue.MatchString(code) }
