@@ -62,7 +62,7 @@ func (n *Node) leaderTasks() []func(context.Context) {
 // and before its first request. The first leader also forms the cluster here: it gives it an id and
 // its first key space. prepareTerm reports whether the leader can serve.
 func (n *Node) prepareTerm(ctx context.Context, term uint64) bool {
-	if !n.lifecycle.MayLead(ctx) {
+	if !n.lifecycle.BeginLeading(ctx) {
 		return false
 	}
 

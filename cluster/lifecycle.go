@@ -161,7 +161,7 @@ func (l lifecycleNode) End(why error) {
 	n.dir.Fail(why)
 
 	// Restart stops the leader's work, and would then begin it again. But prepareTerm now fails,
-	// because lifecycle.MayLead says no.
+	// because lifecycle.BeginLeading refuses.
 	if term, err := n.leadership.Leading(); err == nil {
 		n.leadership.Restart(term)
 	}

@@ -197,7 +197,7 @@ func (s *Stopped) burns(floors fsm.Floors) bool {
 	}
 
 	// A repair that was interrupted may have lifted a fence, and not installed the recovery.
-	return id != nil && id.Hello().Lineage.Untried
+	return id != nil && id.Hello().Lineage.NeverLed
 }
 
 // wasJoining reports whether the only member in the log is an earlier node with this id.

@@ -16,7 +16,7 @@ func (l *Loop) allowRaftIfProbed() {
 		return
 	}
 
-	mustWait := l.state == Member && (l.isStartingUp() || l.File.Hello().Lineage.Untried)
+	mustWait := l.state == Member && (l.isStartingUp() || l.File.Hello().Lineage.NeverLed)
 	if mustWait && !l.hasProbedAll() {
 		return
 	}
@@ -48,9 +48,9 @@ func (l *Loop) awaitRaft(done <-chan struct{}) error {
 	return errEnded
 }
 
-// MayLead waits until a node that raft has elected may serve. It returns false if it never may,
-// or ctx is done.
-func (l *Loop) MayLead(ctx context.Context) bool {
+// BeginLeading waits until a node that raft has elected may serve, and records that it leads. It
+// returns false if the node never may serve, or ctx is done.
+func (l *Loop) BeginLeading(ctx context.Context) bool {
 	if l.awaitRaft(ctx.Done()) != nil {
 		return false
 	}

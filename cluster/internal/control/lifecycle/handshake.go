@@ -36,13 +36,12 @@ func (l *Loop) hello(f Facts) identity.Hello {
 	hello.Serves = f.HasLeader && f.Current
 	hello.Address = l.Address
 	hello.Moved = l.addresses.moved(f.Members)
-	hello.Lineage.Untried = mustSpareOldBuilds(hello)
+	hello.SparesOldBuilds = mustSpareOldBuilds(hello)
 	return hello
 }
 
-// mustSpareOldBuilds reports whether a recovered node calls itself untried. Builds before command
-// set 12 stop for every recovery that does not, even if they have a leader. That is only right if
-// an admin has chosen the recovery, or if it serves and has changes.
+// mustSpareOldBuilds returns the value of Hello.SparesOldBuilds. An old build should stop only for
+// a recovery that an admin has chosen, or that serves and has changes.
 func mustSpareOldBuilds(hello identity.Hello) bool {
 	lineage := hello.Lineage
 	isInUse := hello.Serves && hello.Applied.Index > lineage.From.Index

@@ -49,7 +49,7 @@ func TestANodeThatIsFencedDuringAHandshakeChecksNobody(t *testing.T) {
 	})
 }
 
-// Builds before command set 12 stop for any recovery that does not call itself untried.
+// Builds before command set 12 stop for any recovery that does not spare them.
 func TestOnlyAChosenRecoveryStopsOldBuildsBeforeItIsUsed(t *testing.T) {
 	for _, floor := range []bool{false, true} {
 		withMember(t, func(n *fakeNode) {
@@ -60,8 +60,8 @@ func TestOnlyAChosenRecoveryStopsOldBuildsBeforeItIsUsed(t *testing.T) {
 				n.t.Fatal(err)
 			}
 
-			if got := n.Hello().Lineage.Untried; got == floor {
-				n.t.Errorf("with a floor: %t; Untried = %t, want %t", floor, got, !floor)
+			if got := n.Hello().SparesOldBuilds; got == floor {
+				n.t.Errorf("with a floor: %t; SparesOldBuilds = %t, want %t", floor, got, !floor)
 			}
 		})
 	}

@@ -133,7 +133,7 @@ func (n *fakeNode) expectAfter(d time.Duration, want ...string) {
 func (n *fakeNode) mayLeadWithin(d time.Duration) bool {
 	ctx, cancel := context.WithTimeout(n.t.Context(), d)
 	defer cancel()
-	return n.MayLead(ctx)
+	return n.BeginLeading(ctx)
 }
 
 func (n *fakeNode) answerProbe(target string) (identity.Handshake, error) {

@@ -38,6 +38,7 @@ func helloOf(c Identity, wanted string) *pb.Hello {
 	}
 	if c.Lineage.Count > 0 {
 		h.Lineage = encodeLineage(c.Lineage)
+		h.Lineage.Untried = c.SparesOldBuilds
 	}
 
 	for _, l := range c.Ancestors {
@@ -77,7 +78,8 @@ func identityOf(h *pb.Hello) Identity {
 		c.Ancestors = append(c.Ancestors, decodeLineage(l))
 	}
 
-	if c.Process != 0 && h.ChangeIndex == nil && !c.Lineage.Untried { // a build before command set 12
+	c.SparesOldBuilds = h.GetLineage().GetUntried()
+	if c.Process != 0 && h.ChangeIndex == nil && !h.GetLineage().GetUntried() { // a build before command set 12
 		c.Changed = identity.UnknownChange
 	}
 	if h.AppliedChangeIndex == nil { // a build before command set 13
@@ -94,19 +96,17 @@ func encodeLineage(l identity.Lineage) *pb.Lineage {
 		FromIndex: l.From.Index,
 		FromTerm:  l.From.Term,
 		Chosen:    l.Chosen,
-		Untried:   l.Untried,
 		Branch:    l.Drill,
 	}
 }
 
 func decodeLineage(l *pb.Lineage) identity.Lineage {
 	return identity.Lineage{
-		Count:   l.GetCount(),
-		ID:      l.GetId(),
-		From:    raftlog.Position{Index: l.GetFromIndex(), Term: l.GetFromTerm()},
-		Chosen:  l.GetChosen(),
-		Untried: l.GetUntried(),
-		Drill:   l.GetBranch(),
+		Count:  l.GetCount(),
+		ID:     l.GetId(),
+		From:   raftlog.Position{Index: l.GetFromIndex(), Term: l.GetFromTerm()},
+		Chosen: l.GetChosen(),
+		Drill:  l.GetBranch(),
 	}
 }
 

@@ -39,7 +39,7 @@ var diskRules = table[admission, *Refusal]{
 	{"an unknown id", admission.isUnlisted, admission.acceptUnlessOld},
 	{"the member's disk", admission.isMemberDisk, admission.acceptUnlessOld},
 	{"a former disk of a member", admission.isSuperseded, admission.refuseSuperseded},
-	{"a removed disk", admission.isRemoved, admission.refuseRemoved},
+	{"a removed disk", admission.isRemovedDisk, admission.refuseRemoved},
 	{"a barred id", admission.isBarred, admission.refuseBarred},
 	{"a disk that may have joined while this node lagged", admission.mayHaveJoined, admission.acceptUnlessOld},
 	{"a new disk with the id of a member", admission.isIDInUse, admission.refuseIDInUse},
@@ -129,7 +129,8 @@ func (a admission) hasListedDisk() bool { return a.view.Record.Disk == a.Peer.Di
 func (a admission) isIDInUse() bool     { return !a.view.Record.Removed }
 func (a admission) isMemberDisk() bool  { return a.isIDInUse() && a.hasListedDisk() }
 func (a admission) isSuperseded() bool  { return a.isIDInUse() && a.wasMemberEarlier() }
-func (a admission) isRemoved() bool     { return a.hasListedDisk() || a.wasMemberEarlier() }
+func (a admission) isKnownDisk() bool   { return a.hasListedDisk() || a.wasMemberEarlier() }
+func (a admission) isRemovedDisk() bool { return !a.isIDInUse() && a.isKnownDisk() }
 func (a admission) isForRaft() bool     { return a.Raft }
 
 // wasMemberEarlier reports whether the peer's disk was a member before the entry that this node has

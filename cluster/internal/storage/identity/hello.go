@@ -47,6 +47,9 @@ type Hello struct {
 	Yielded bool
 	// OldRule is set for a build before command set 13, which resolves a split brain differently.
 	OldRule bool
+	// SparesOldBuilds keeps builds before command set 12 running. Without it, they stop for every
+	// recovered node, even if they have a leader.
+	SparesOldBuilds bool
 
 	// Address is the one that the node advertises.
 	Address string

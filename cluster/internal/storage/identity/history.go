@@ -52,7 +52,7 @@ func (h *history) adopt(cluster string) error {
 // its first entries.
 func (f *File) Follow(leader Hello) error {
 	lineage := leader.Lineage
-	lineage.Untried = false
+	lineage.NeverLed = false
 
 	own := f.Hello()
 	if own.ClusterID == leader.ClusterID && own.Lineage == lineage && f.Followed() {

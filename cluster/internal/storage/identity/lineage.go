@@ -20,8 +20,8 @@ type Lineage struct {
 	// Chosen rises when an admin recovers with a floor, or recovers a node that has yielded. In a
 	// split brain, the higher value wins.
 	Chosen uint64 `json:"chosen,omitempty"`
-	// Untried is set until the survivor has led. Builds before command set 12 rank lineages by it.
-	Untried bool `json:"untried,omitempty"`
+	// NeverLed is set until the survivor has led. Hellos do not send it.
+	NeverLed bool `json:"untried,omitempty"`
 	// Drill counts as part of the cluster id. Builds before command set 13 set it in a recovered
 	// copy instead of giving that a new id. Later ones only pass it on.
 	Drill uint64 `json:"branch,omitempty"`

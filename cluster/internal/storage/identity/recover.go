@@ -69,12 +69,12 @@ func (h *history) beginLineage(id uint64, from raftlog.Position) {
 	}
 
 	h.Lineage = Lineage{
-		Count:   h.Lineage.Count + 1,
-		ID:      id,
-		From:    from,
-		Untried: true,
-		Chosen:  h.Lineage.Chosen,
-		Drill:   h.Lineage.Drill,
+		Count:    h.Lineage.Count + 1,
+		ID:       id,
+		From:     from,
+		NeverLed: true,
+		Chosen:   h.Lineage.Chosen,
+		Drill:    h.Lineage.Drill,
 	}
 }
 
@@ -97,13 +97,13 @@ func (f *File) RecoveryRounds() int {
 	return 1
 }
 
-// RecordLeading clears Lineage.Untried, because the node is about to lead. That counts even if it
+// RecordLeading clears Lineage.NeverLed, because the node is about to lead. That counts even if it
 // cannot be written yet.
 func (f *File) RecordLeading() error {
 	changed := f.updateInMemory(func(h *history) bool {
-		wasUntried := h.Lineage.Untried
-		h.Lineage.Untried = false
-		return wasUntried
+		isFirstTime := h.Lineage.NeverLed
+		h.Lineage.NeverLed = false
+		return isFirstTime
 	})
 	if !changed {
 		return nil

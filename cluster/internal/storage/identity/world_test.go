@@ -261,7 +261,7 @@ func (n *node) follow(leader Hello, next state) {
 			f.fs = vfs.NewMem()
 			must(f.Follow(leader))
 		}
-		if f.history.Lineage.Untried {
+		if f.history.Lineage.NeverLed {
 			f.fs = vfs.NewMem()
 			must(f.RecordLeading())
 		}
