@@ -34,12 +34,20 @@ func Rejoin(ctx context.Context, cfg Config) (Config, error) {
 // side, so that it does not issue them again. Call it after Close if Config.Fatal has reported a
 // RefusedError. It tries for up to 10 seconds, and its error says what the operator must do.
 //
-// It does nothing if the node has stopped for another reason, has neither changes nor leases that
-// the winner lacks, or if an earlier call has succeeded.
+// It does nothing if the node has stopped for another reason, or has issued no key that the winner
+// does not know of. Any answer of the winner is final: later calls only repeat its error.
 func SendFloors(ctx context.Context, cfg Config) error {
+	_, err := SettleFloors(ctx, cfg)
+	return err
+}
+
+// SettleFloors is like SendFloors, but also tells the operator how many keys the winner has burned
+// in each key space, as in `1,200 of "orders"`, or "none". The text can come with an error about
+// other key spaces. It is empty if the node has not yielded, or has had no answer.
+func SettleFloors(ctx context.Context, cfg Config) (burned string, err error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.Validate(); err != nil {
-		return err
+		return "", err
 	}
 	return recovery.SendFloors(ctx, cfg.member())
 }
@@ -103,6 +111,7 @@ type Stopped = recovery.Stopped
 //	Cluster      string            the id of its cluster
 //	LastTerm     uint64            the term of its last log entry
 //	LastIndex    uint64            the index of that entry
+//	LastWrite    time.Time         the time of the last write that it has; zero if unknown
 //	Members      []SurvivorMember  the members that it knows
 //	Damage       *Damage           nil if the directory is intact
 //	Redeemable   []string          the key spaces in which a recovery suspends redeeming

@@ -106,3 +106,37 @@ func TestFloorOfKeyspaceThatTheBackupLacks(t *testing.T) {
 	check.NoError(t, d.m.MayRestore(check.Must(InspectBackup(bytes.NewReader(file))), floors))
 	check.Equal(t, d.restore(file, floors.Others, floors.Named...).Code, pb.Code_OK)
 }
+
+func exactFloor(space string, floor uint64) *pb.Command {
+	return cmd(&pb.UpdateKeyspace{Keyspace: space, Floor: floor, ExactFloor: true})
+}
+
+func TestAnExactFloorMayUseUpAKeyspace(t *testing.T) {
+	d := newDriver(t)
+	d.ok(mayGrow(digits, false))
+	d.issue(digits, 10)
+
+	check.Equal(t, d.ok(exactFloor(digits, size+7)).Count, size-10+7)
+	check.Equal(t, d.ok(exactFloor(digits, size+7)).Count, 0)
+	d.checkCounters(digits)
+
+	row := check.Must(d.m.Keyspace(digits))
+	check.Equal(t, row.Used, size)
+	check.Equal(t, row.NextBurned, 7)
+}
+
+func TestReturnedKeysAboveAFloorComeBack(t *testing.T) {
+	d := newDriver(t)
+	d.ok(generate(digits, 10))
+	leased := d.ok(lease(digits, 10))
+	keys := d.keysOf(digits, leased)
+	d.ok(returnKeys(d.receiptOf(digits, leased), keys[:8]...))
+	d.ok(returnKeys(d.receiptOf(digits, leased), keys[8:]...))
+
+	check.Equal(t, d.ok(exactFloor(digits, 4)).Count, 4)
+	check.Equal(t, check.Must(d.m.Keyspace(digits)).Returned, 6)
+	d.checkCounters(digits)
+
+	d.now += Quarantine.Milliseconds()
+	check.DeepEqual(t, d.keysOf(digits, d.ok(lease(digits, 6))), keys[4:])
+}

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/admin/restore"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/burn"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -32,12 +34,50 @@ func (f Floors) EstimateRestore(now, backup *pb.BackupHeader) (RestoreEstimate, 
 // restore on. Like Apply, it fails with a DivergedError at an entry whose hash differs. The
 // caller must not call Apply meanwhile.
 func (m *Machine) KeyspacesAfter(entries iter.Seq[LogEntry]) (rows []*pb.Keyspace, err error) {
-	trial, err := New(m.db)
+	batch := m.db.NewBatch() // it is never committed
+	defer batch.Close()
+
+	if err := m.tryEntries(batch, entries); err != nil {
+		return nil, err
+	}
+	return keyspacesIn(batch)
+}
+
+// UsedKeysAfter is like KeyspacesAfter, but also calls visit for each row of used_keys, with the
+// row of its length. An error of visit ends the call. It ignores the entries from one whose hash
+// differs, because a node stops there.
+func (m *Machine) UsedKeysAfter(entries iter.Seq[LogEntry], visit func(length *pb.Keyspace, row KeyRow) error) ([]*pb.Keyspace, error) {
+	batch := m.db.NewBatch() // it is never committed
+	defer batch.Close()
+
+	if err := m.tryEntries(batch, entries); err != nil && !errors.Is(err, ErrDiverged) {
+		return nil, err
+	}
+	lengths, err := keyspacesIn(batch)
 	if err != nil {
 		return nil, err
 	}
-	trial.tx.Batch = m.db.NewBatch() // it is never committed
-	defer trial.tx.Batch.Close()
+
+	for _, length := range lengths {
+		batch.Scan(store.UsedKeys, schema.SpaceKey(length.Id), schema.SpaceKey(length.Id+1), func(key, value []byte) bool {
+			run, used, _ := schema.UsedRow(key, value, true)
+			err = visit(length, KeyRow{Run: run, Used: used})
+			return err == nil
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return lengths, batch.Err()
+}
+
+// tryEntries applies entries to a batch, on a machine of its own. It stops before a restore.
+func (m *Machine) tryEntries(batch *store.Batch, entries iter.Seq[LogEntry]) error {
+	trial, err := New(m.db)
+	if err != nil {
+		return err
+	}
+	trial.tx.Batch = batch
 
 	for e := range entries {
 		var entry pb.Entry
@@ -45,18 +85,21 @@ func (m *Machine) KeyspacesAfter(entries iter.Seq[LogEntry]) (rows []*pb.Keyspac
 			break
 		}
 		if err := trial.compareChains(&entry); err != nil {
-			return nil, fmt.Errorf("log entry %d: %w", e.Index, err)
+			return fmt.Errorf("log entry %d: %w", e.Index, err)
 		}
 		if completesRestore(&entry) { // that would replace the state on disk
 			break
 		}
 
 		if _, err := trial.applyEntry(e); err != nil {
-			return nil, fmt.Errorf("log entry %d: %w", e.Index, err)
+			return fmt.Errorf("log entry %d: %w", e.Index, err)
 		}
 	}
+	return nil
+}
 
-	trial.tx.Batch.Scan(store.Keyspaces, nil, nil, func(_, value []byte) bool {
+func keyspacesIn(batch *store.Batch) (rows []*pb.Keyspace, err error) {
+	batch.Scan(store.Keyspaces, nil, nil, func(_, value []byte) bool {
 		row := &pb.Keyspace{}
 		err = proto.Unmarshal(value, row)
 		rows = append(rows, row)
@@ -65,7 +108,7 @@ func (m *Machine) KeyspacesAfter(entries iter.Seq[LogEntry]) (rows []*pb.Keyspac
 	if err != nil {
 		return nil, err
 	}
-	return rows, trial.tx.Batch.Err()
+	return rows, batch.Err()
 }
 
 func completesRestore(entry *pb.Entry) bool {

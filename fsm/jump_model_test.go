@@ -11,6 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -92,7 +93,11 @@ func (w *jumpWorld) step() {
 }
 
 func (w *jumpWorld) raiseFloor(space string) {
-	w.both(cmd(&pb.UpdateKeyspace{Keyspace: space, Floor: w.oneOf(2000, 30_000, 900_000)}))
+	floor := w.oneOf(2000, 30_000, 900_000)
+	if w.m.Version() >= cmdset.ExactFloors {
+		w.both(cmd(&pb.UpdateKeyspace{Keyspace: space, Floor: w.oneOf(1000, 20_000, 40_000), ExactFloor: true}))
+	}
+	w.both(cmd(&pb.UpdateKeyspace{Keyspace: space, Floor: floor}))
 }
 
 func (w *jumpWorld) recoverCluster(autoFloor bool) {

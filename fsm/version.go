@@ -55,6 +55,7 @@ func Needs(cmd *pb.Command) uint32 {
 			cmdset.Growth,
 			needs(cmdset.RequiredReceipts, u.RequireReceipt != nil),
 			needs(cmdset.RaisedFloors, u.Floor != 0),
+			needs(cmdset.ExactFloors, u.ExactFloor),
 			needs(cmdset.RedeemableCodes, u.AcceptLostRedemptions),
 			needs(cmdset.Restrictions, u.Restricted != nil),
 			needs(cmdset.Retirement, u.Retired != nil))

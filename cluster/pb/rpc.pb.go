@@ -1311,8 +1311,9 @@ type JoinRequest struct {
 	Commands uint32 `protobuf:"varint,7,opt,name=commands,proto3" json:"commands,omitempty"`
 	// The node itself asks, and answers at its cluster address.
 	Listens bool `protobuf:"varint,8,opt,name=listens,proto3" json:"listens,omitempty"`
-	// The replaced directory may have issued the keys below these floors, on the other side of a recovery.
-	Floors        []*pb.Floor `protobuf:"bytes,9,rep,name=floors,proto3" json:"floors,omitempty"`
+	// As in BurnRequest, for the replaced directory.
+	Floors        []*pb.Floor   `protobuf:"bytes,9,rep,name=floors,proto3" json:"floors,omitempty"`
+	LoserFloors   []*LoserFloor `protobuf:"bytes,10,rep,name=loser_floors,json=loserFloors,proto3" json:"loser_floors,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1410,9 +1411,18 @@ func (x *JoinRequest) GetFloors() []*pb.Floor {
 	return nil
 }
 
+func (x *JoinRequest) GetLoserFloors() []*LoserFloor {
+	if x != nil {
+		return x.LoserFloors
+	}
+	return nil
+}
+
 type JoinResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	ClusterId     string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// The answer to the floors. Builds before command set 15 send none.
+	Burn          *BurnResponse `protobuf:"bytes,2,opt,name=burn,proto3" json:"burn,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1454,11 +1464,19 @@ func (x *JoinResponse) GetClusterId() string {
 	return ""
 }
 
+func (x *JoinResponse) GetBurn() *BurnResponse {
+	if x != nil {
+		return x.Burn
+	}
+	return nil
+}
+
 // BurnRequest is sent by a node that has lost a split brain to the side that has won.
 type BurnRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The node may have issued the keys below these floors.
-	Floors        []*pb.Floor `protobuf:"bytes,1,rep,name=floors,proto3" json:"floors,omitempty"`
+	// The names and positions of loser_floors. Builds before command set 15 send and read only these.
+	Floors        []*pb.Floor   `protobuf:"bytes,1,rep,name=floors,proto3" json:"floors,omitempty"`
+	LoserFloors   []*LoserFloor `protobuf:"bytes,2,rep,name=loser_floors,json=loserFloors,proto3" json:"loser_floors,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1500,17 +1518,92 @@ func (x *BurnRequest) GetFloors() []*pb.Floor {
 	return nil
 }
 
+func (x *BurnRequest) GetLoserFloors() []*LoserFloor {
+	if x != nil {
+		return x.LoserFloors
+	}
+	return nil
+}
+
+// LoserFloor says that the loser of a split brain may have issued keys that the winner does not know of.
+type LoserFloor struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name and the form of the key space, at its first length.
+	Keyspace *pb.Keyspace `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
+	// The keys lie below this position, which counts through all lengths.
+	Position uint64 `protobuf:"varint,2,opt,name=position,proto3" json:"position,omitempty"`
+	// A row of used_keys, or unset. A winner that has this row knows of the keys, and ignores the floor.
+	UnlessKnown   *pb.Used `protobuf:"bytes,3,opt,name=unless_known,json=unlessKnown,proto3" json:"unless_known,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LoserFloor) Reset() {
+	*x = LoserFloor{}
+	mi := &file_cluster_pb_rpc_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LoserFloor) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LoserFloor) ProtoMessage() {}
+
+func (x *LoserFloor) ProtoReflect() protoreflect.Message {
+	mi := &file_cluster_pb_rpc_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LoserFloor.ProtoReflect.Descriptor instead.
+func (*LoserFloor) Descriptor() ([]byte, []int) {
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *LoserFloor) GetKeyspace() *pb.Keyspace {
+	if x != nil {
+		return x.Keyspace
+	}
+	return nil
+}
+
+func (x *LoserFloor) GetPosition() uint64 {
+	if x != nil {
+		return x.Position
+	}
+	return 0
+}
+
+func (x *LoserFloor) GetUnlessKnown() *pb.Used {
+	if x != nil {
+		return x.UnlessKnown
+	}
+	return nil
+}
+
 type BurnResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// For each floor that the cluster has refused: its key space, and the reason.
-	Refused       []string `protobuf:"bytes,1,rep,name=refused,proto3" json:"refused,omitempty"`
+	// For each floor that the cluster has not applied: its key space, the reason, and what an admin can do.
+	Refused []string `protobuf:"bytes,1,rep,name=refused,proto3" json:"refused,omitempty"`
+	// The number of keys that the floors have burned, by key space.
+	Burned map[string]uint64 `protobuf:"bytes,2,rep,name=burned,proto3" json:"burned,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// Builds before command set 15 set neither this nor burned.
+	Counted       bool `protobuf:"varint,3,opt,name=counted,proto3" json:"counted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BurnResponse) Reset() {
 	*x = BurnResponse{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[20]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1522,7 +1615,7 @@ func (x *BurnResponse) String() string {
 func (*BurnResponse) ProtoMessage() {}
 
 func (x *BurnResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[20]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1535,7 +1628,7 @@ func (x *BurnResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BurnResponse.ProtoReflect.Descriptor instead.
 func (*BurnResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{20}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *BurnResponse) GetRefused() []string {
@@ -1543,6 +1636,20 @@ func (x *BurnResponse) GetRefused() []string {
 		return x.Refused
 	}
 	return nil
+}
+
+func (x *BurnResponse) GetBurned() map[string]uint64 {
+	if x != nil {
+		return x.Burned
+	}
+	return nil
+}
+
+func (x *BurnResponse) GetCounted() bool {
+	if x != nil {
+		return x.Counted
+	}
+	return false
 }
 
 type RemoveRequest struct {
@@ -1556,7 +1663,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1568,7 +1675,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1581,7 +1688,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{21}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -1606,7 +1713,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[22]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1618,7 +1725,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[22]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1631,7 +1738,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{22}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{23}
 }
 
 type TransferRequest struct {
@@ -1644,7 +1751,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[23]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1656,7 +1763,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[23]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1669,7 +1776,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{23}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *TransferRequest) GetTo() string {
@@ -1687,7 +1794,7 @@ type TransferResponse struct {
 
 func (x *TransferResponse) Reset() {
 	*x = TransferResponse{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[24]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1699,7 +1806,7 @@ func (x *TransferResponse) String() string {
 func (*TransferResponse) ProtoMessage() {}
 
 func (x *TransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[24]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1712,14 +1819,14 @@ func (x *TransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferResponse.ProtoReflect.Descriptor instead.
 func (*TransferResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{24}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{25}
 }
 
 var File_cluster_pb_rpc_proto protoreflect.FileDescriptor
 
 const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\n" +
-	"\x14cluster/pb/rpc.proto\x12\x0ekgs.cluster.v1\x1a\x14fsm/pb/command.proto\"\x8c\x01\n" +
+	"\x14cluster/pb/rpc.proto\x12\x0ekgs.cluster.v1\x1a\x14fsm/pb/command.proto\x1a\x11fsm/pb/rows.proto\"\x8c\x01\n" +
 	"\x0eProposeRequest\x12/\n" +
 	"\bcommands\x18\x01 \x03(\v2\x13.kgs.fsm.v1.CommandR\bcommands\x120\n" +
 	"\aorigins\x18\x02 \x03(\v2\x16.kgs.cluster.v1.OriginR\aorigins\x12\x17\n" +
@@ -1826,7 +1933,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\x04rate\x18\x03 \x01(\x01R\x04rate\x12\x1d\n" +
 	"\n" +
 	"handed_out\x18\x04 \x01(\x04R\thandedOut\x12\x12\n" +
-	"\x04term\x18\x05 \x01(\x04R\x04term\"\xf9\x01\n" +
+	"\x04term\x18\x05 \x01(\x04R\x04term\"\xb8\x02\n" +
 	"\vJoinRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04disk\x18\x02 \x01(\tR\x04disk\x12\x12\n" +
@@ -1836,14 +1943,28 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\breplaces\x18\x06 \x01(\tR\breplaces\x12\x1a\n" +
 	"\bcommands\x18\a \x01(\rR\bcommands\x12\x18\n" +
 	"\alistens\x18\b \x01(\bR\alistens\x12)\n" +
-	"\x06floors\x18\t \x03(\v2\x11.kgs.fsm.v1.FloorR\x06floors\"-\n" +
+	"\x06floors\x18\t \x03(\v2\x11.kgs.fsm.v1.FloorR\x06floors\x12=\n" +
+	"\floser_floors\x18\n" +
+	" \x03(\v2\x1a.kgs.cluster.v1.LoserFloorR\vloserFloors\"_\n" +
 	"\fJoinResponse\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x01 \x01(\tR\tclusterId\"8\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\x120\n" +
+	"\x04burn\x18\x02 \x01(\v2\x1c.kgs.cluster.v1.BurnResponseR\x04burn\"w\n" +
 	"\vBurnRequest\x12)\n" +
-	"\x06floors\x18\x01 \x03(\v2\x11.kgs.fsm.v1.FloorR\x06floors\"(\n" +
+	"\x06floors\x18\x01 \x03(\v2\x11.kgs.fsm.v1.FloorR\x06floors\x12=\n" +
+	"\floser_floors\x18\x02 \x03(\v2\x1a.kgs.cluster.v1.LoserFloorR\vloserFloors\"\x8f\x01\n" +
+	"\n" +
+	"LoserFloor\x120\n" +
+	"\bkeyspace\x18\x01 \x01(\v2\x14.kgs.fsm.v1.KeyspaceR\bkeyspace\x12\x1a\n" +
+	"\bposition\x18\x02 \x01(\x04R\bposition\x123\n" +
+	"\funless_known\x18\x03 \x01(\v2\x10.kgs.fsm.v1.UsedR\vunlessKnown\"\xbf\x01\n" +
 	"\fBurnResponse\x12\x18\n" +
-	"\arefused\x18\x01 \x03(\tR\arefused\"5\n" +
+	"\arefused\x18\x01 \x03(\tR\arefused\x12@\n" +
+	"\x06burned\x18\x02 \x03(\v2(.kgs.cluster.v1.BurnResponse.BurnedEntryR\x06burned\x12\x18\n" +
+	"\acounted\x18\x03 \x01(\bR\acounted\x1a9\n" +
+	"\vBurnedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"5\n" +
 	"\rRemoveRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05force\x18\x02 \x01(\bR\x05force\"\x10\n" +
@@ -1864,7 +1985,7 @@ func file_cluster_pb_rpc_proto_rawDescGZIP() []byte {
 	return file_cluster_pb_rpc_proto_rawDescData
 }
 
-var file_cluster_pb_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_cluster_pb_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*ProposeRequest)(nil),    // 0: kgs.cluster.v1.ProposeRequest
 	(*Origin)(nil),            // 1: kgs.cluster.v1.Origin
@@ -1886,35 +2007,45 @@ var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*JoinRequest)(nil),       // 17: kgs.cluster.v1.JoinRequest
 	(*JoinResponse)(nil),      // 18: kgs.cluster.v1.JoinResponse
 	(*BurnRequest)(nil),       // 19: kgs.cluster.v1.BurnRequest
-	(*BurnResponse)(nil),      // 20: kgs.cluster.v1.BurnResponse
-	(*RemoveRequest)(nil),     // 21: kgs.cluster.v1.RemoveRequest
-	(*RemoveResponse)(nil),    // 22: kgs.cluster.v1.RemoveResponse
-	(*TransferRequest)(nil),   // 23: kgs.cluster.v1.TransferRequest
-	(*TransferResponse)(nil),  // 24: kgs.cluster.v1.TransferResponse
-	(*pb.Command)(nil),        // 25: kgs.fsm.v1.Command
-	(*pb.Result)(nil),         // 26: kgs.fsm.v1.Result
-	(*pb.Grant)(nil),          // 27: kgs.fsm.v1.Grant
-	(*pb.Floor)(nil),          // 28: kgs.fsm.v1.Floor
+	(*LoserFloor)(nil),        // 20: kgs.cluster.v1.LoserFloor
+	(*BurnResponse)(nil),      // 21: kgs.cluster.v1.BurnResponse
+	(*RemoveRequest)(nil),     // 22: kgs.cluster.v1.RemoveRequest
+	(*RemoveResponse)(nil),    // 23: kgs.cluster.v1.RemoveResponse
+	(*TransferRequest)(nil),   // 24: kgs.cluster.v1.TransferRequest
+	(*TransferResponse)(nil),  // 25: kgs.cluster.v1.TransferResponse
+	nil,                       // 26: kgs.cluster.v1.BurnResponse.BurnedEntry
+	(*pb.Command)(nil),        // 27: kgs.fsm.v1.Command
+	(*pb.Result)(nil),         // 28: kgs.fsm.v1.Result
+	(*pb.Grant)(nil),          // 29: kgs.fsm.v1.Grant
+	(*pb.Floor)(nil),          // 30: kgs.fsm.v1.Floor
+	(*pb.Keyspace)(nil),       // 31: kgs.fsm.v1.Keyspace
+	(*pb.Used)(nil),           // 32: kgs.fsm.v1.Used
 }
 var file_cluster_pb_rpc_proto_depIdxs = []int32{
-	25, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
+	27, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
 	1,  // 1: kgs.cluster.v1.ProposeRequest.origins:type_name -> kgs.cluster.v1.Origin
 	3,  // 2: kgs.cluster.v1.ProposeResponse.answers:type_name -> kgs.cluster.v1.ProposeAnswer
-	26, // 3: kgs.cluster.v1.ProposeAnswer.result:type_name -> kgs.fsm.v1.Result
+	28, // 3: kgs.cluster.v1.ProposeAnswer.result:type_name -> kgs.fsm.v1.Result
 	5,  // 4: kgs.cluster.v1.TakeRequest.takes:type_name -> kgs.cluster.v1.TakeOne
 	1,  // 5: kgs.cluster.v1.TakeRequest.origins:type_name -> kgs.cluster.v1.Origin
 	7,  // 6: kgs.cluster.v1.TakeResponse.answers:type_name -> kgs.cluster.v1.TakeAnswer
-	27, // 7: kgs.cluster.v1.TakeAnswer.grants:type_name -> kgs.fsm.v1.Grant
+	29, // 7: kgs.cluster.v1.TakeAnswer.grants:type_name -> kgs.fsm.v1.Grant
 	16, // 8: kgs.cluster.v1.StatusResponse.buffers:type_name -> kgs.cluster.v1.BufferStatus
 	14, // 9: kgs.cluster.v1.StatusResponse.report:type_name -> kgs.cluster.v1.Report
 	15, // 10: kgs.cluster.v1.StatusResponse.restore:type_name -> kgs.cluster.v1.RestoreStatus
-	28, // 11: kgs.cluster.v1.JoinRequest.floors:type_name -> kgs.fsm.v1.Floor
-	28, // 12: kgs.cluster.v1.BurnRequest.floors:type_name -> kgs.fsm.v1.Floor
-	13, // [13:13] is the sub-list for method output_type
-	13, // [13:13] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	30, // 11: kgs.cluster.v1.JoinRequest.floors:type_name -> kgs.fsm.v1.Floor
+	20, // 12: kgs.cluster.v1.JoinRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
+	21, // 13: kgs.cluster.v1.JoinResponse.burn:type_name -> kgs.cluster.v1.BurnResponse
+	30, // 14: kgs.cluster.v1.BurnRequest.floors:type_name -> kgs.fsm.v1.Floor
+	20, // 15: kgs.cluster.v1.BurnRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
+	31, // 16: kgs.cluster.v1.LoserFloor.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	32, // 17: kgs.cluster.v1.LoserFloor.unless_known:type_name -> kgs.fsm.v1.Used
+	26, // 18: kgs.cluster.v1.BurnResponse.burned:type_name -> kgs.cluster.v1.BurnResponse.BurnedEntry
+	19, // [19:19] is the sub-list for method output_type
+	19, // [19:19] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_cluster_pb_rpc_proto_init() }
@@ -1930,7 +2061,7 @@ func file_cluster_pb_rpc_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_cluster_pb_rpc_proto_rawDesc), len(file_cluster_pb_rpc_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   25,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

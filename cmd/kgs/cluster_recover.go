@@ -102,6 +102,7 @@ type survivorView struct {
 	Cluster   string             `json:"cluster"`
 	LastTerm  uint64             `json:"last_term"`
 	LastIndex uint64             `json:"last_index"`
+	LastWrite time.Time          `json:"last_write,omitzero"`
 	Members   []memberView       `json:"members"`
 	Recovered bool               `json:"recovered"`
 	Costs     []backup.FloorCost `json:"costs"`
@@ -247,6 +248,7 @@ func (v survivorView) checkMajorityLost() (err error) {
 func newSurvivorView(ctx context.Context, web *http.Client, found cluster.Survivor, within time.Duration) survivorView {
 	view := survivorView{Node: found.Node, Cluster: found.Cluster, LastTerm: found.LastTerm, LastIndex: found.LastIndex}
 	view.Damage = (*damageView)(found.Damage)
+	view.LastWrite = found.LastWrite.UTC()
 	view.Outvoted = found.Outvoted
 	view.upgrades = found.Upgrades
 
@@ -366,6 +368,7 @@ func isUnresolved(err error) bool { return errors.As(err, new(*net.DNSError)) }
 func (v survivorView) table(t *display.Table) {
 	t.Row("node", fmt.Sprintf("%s of cluster %s", v.Node, v.Cluster))
 	t.Row("last entry", fmt.Sprintf("term %d, index %d", v.LastTerm, v.LastIndex))
+	t.RowIf(!v.LastWrite.IsZero(), "last write", v.LastWrite.Format(time.DateTime)+" UTC")
 	if v.isCounted {
 		backup.CounterRows(t, v.Costs)
 	} else {

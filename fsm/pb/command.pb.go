@@ -4171,8 +4171,11 @@ type UpdateKeyspace struct {
 	AcceptLostRedemptions bool  `protobuf:"varint,120,opt,name=accept_lost_redemptions,json=acceptLostRedemptions,proto3" json:"accept_lost_redemptions,omitempty"`
 	Restricted            *bool `protobuf:"varint,121,opt,name=restricted,proto3,oneof" json:"restricted,omitempty"`
 	Retired               *bool `protobuf:"varint,5,opt,name=retired,proto3,oneof" json:"retired,omitempty"`
-	unknownFields         protoimpl.UnknownFields
-	sizeCache             protoimpl.SizeCache
+	// The floor is the end of known leases, and not an admin's estimate. Nothing is added to it, and it may use up
+	// the key space. Result.count is the number of keys that it has burned.
+	ExactFloor    bool `protobuf:"varint,6,opt,name=exact_floor,json=exactFloor,proto3" json:"exact_floor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UpdateKeyspace) Reset() {
@@ -4250,6 +4253,13 @@ func (x *UpdateKeyspace) GetRestricted() bool {
 func (x *UpdateKeyspace) GetRetired() bool {
 	if x != nil && x.Retired != nil {
 		return *x.Retired
+	}
+	return false
+}
+
+func (x *UpdateKeyspace) GetExactFloor() bool {
+	if x != nil {
+		return x.ExactFloor
 	}
 	return false
 }
@@ -5069,7 +5079,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\fGrowKeyspace\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x1f\n" +
 	"\vfrom_length\x18\x02 \x01(\rR\n" +
-	"fromLength\"\xbd\x02\n" +
+	"fromLength\"\xde\x02\n" +
 	"\x0eUpdateKeyspace\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x17\n" +
 	"\x04grow\x18\x02 \x01(\bH\x00R\x04grow\x88\x01\x01\x12,\n" +
@@ -5079,7 +5089,9 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\n" +
 	"restricted\x18y \x01(\bH\x02R\n" +
 	"restricted\x88\x01\x01\x12\x1d\n" +
-	"\aretired\x18\x05 \x01(\bH\x03R\aretired\x88\x01\x01B\a\n" +
+	"\aretired\x18\x05 \x01(\bH\x03R\aretired\x88\x01\x01\x12\x1f\n" +
+	"\vexact_floor\x18\x06 \x01(\bR\n" +
+	"exactFloorB\a\n" +
 	"\x05_growB\x12\n" +
 	"\x10_require_receiptB\r\n" +
 	"\v_restrictedB\n" +

@@ -227,6 +227,16 @@ func (m *Model) raiseFloor(all []*Space, floor uint64, grows bool) bool {
 		return false
 	}
 
+	m.burnBelow(all, floor)
+	return true
+}
+
+// burnBelow burns the keys below a position, and returns their number.
+func (m *Model) burnBelow(all []*Space, floor uint64) uint64 {
+	last := all[len(all)-1].Row
+	aliases := max(last.FloorAliases, m.aliasesAhead(last))
+	before := kept(all) + last.NextBurned
+
 	for _, s := range all {
 		below := min(floor, s.Perm.Size())
 		floor -= below
@@ -238,22 +248,30 @@ func (m *Model) raiseFloor(all []*Space, floor uint64, grows bool) bool {
 	}
 
 	last.NextBurned, last.FloorAliases = max(last.NextBurned, floor), aliases
-	return true
+	return kept(all) + last.NextBurned - before
 }
 
-// block blocks the positions in quarantine, and the unused ones below mark.
+// block blocks the unused and the returned positions below mark. Before version 15, it blocks all
+// returned ones.
 func (m *Model) block(s *Space, mark uint64) {
 	before := kept([]*Space{s})
 	m.newRow(s, pb.Purpose_BLOCKED)
+
+	var spared []returnedRun
 	for _, run := range s.returned {
-		for pos := run.from; pos < run.to; pos++ {
-			s.set(pos)
+		for ; run.from < run.to && (run.from < mark || !m.since(15)); run.from++ {
+			s.set(run.from)
+			s.Row.Returned--
+		}
+		if run.from < run.to {
+			spared = append(spared, run)
 		}
 	}
-	s.returned, s.Row.Returned = nil, 0
+	s.returned = spared
+
 	s.setUnused(mark)
 	s.unskip(0, mark)
-	m.tallyOf(s).Burned += s.Row.Used - before
+	m.tallyOf(s).Burned += kept([]*Space{s}) - before
 }
 
 // spare frees the positions in burnt that are skipped and unused in own, unless the backup has

@@ -269,7 +269,11 @@ func (m *Model) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 	if s == nil {
 		return code(pb.Code_KEYSPACE_NOT_FOUND)
 	}
-	if op.Floor > 0 &&
+
+	var burned uint64
+	if op.Floor > 0 && op.ExactFloor {
+		burned = m.burnBelow(m.Lengths(op.Keyspace), op.Floor)
+	} else if op.Floor > 0 &&
 		!m.raiseFloor(m.Lengths(op.Keyspace), op.Floor, op.GetGrow() || op.Grow == nil && mayGrow(s.Row)) {
 		return code(pb.Code_INVALID_KEYSPACE)
 	}
@@ -290,7 +294,7 @@ func (m *Model) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 		c.Suspended, c.unconfirmed = false, between{}
 	}
 
-	return &pb.Result{Keyspace: m.told(s.Row)}
+	return &pb.Result{Keyspace: m.told(s.Row), Count: burned}
 }
 
 // isWellFormed reports whether a text has the form of a key. In a long form, it may have no position.

@@ -178,5 +178,11 @@ const (
 	TakeStart = 15 // a take can have a start, which UpdateTake can change
 )
 
+// The changes of version 15 to floors.
+const (
+	ExactFloors   = 15 // the floor of a split brain's loser gets no additions, and may use up a key space
+	SparedReturns = 15 // returned keys above a floor stay in quarantine
+)
+
 // Of returns the version that a cluster uses.
 func Of(state *pb.ClusterState) uint32 { return max(state.Version, First) }

@@ -110,41 +110,13 @@ func TestTheLoserNamesTheKeySpacesThatAreNotBurned(t *testing.T) {
 		check.Error(t, err)
 		check.Contains(t, err.Error(), `of key space "apart"`)
 
-		// A supervisor starts the loser again and again. That must not disturb the winner.
-		time.Sleep(time.Second)
-		applied := c.Node("n3").Machine().Applied()
+		// A supervisor starts the loser again and again. The first answer is final.
+		c.Stop("n3")
 		err = cluster.SendFloors(t.Context(), c.Config("n2"))
 		check.Error(t, err)
 		check.Contains(t, err.Error(), `of key space "apart"`)
-		check.Equal(t, c.Node("n3").Machine().Applied(), applied)
 
+		c.Run("n3")
 		issued.Add("the winner", harness.List(harness.MustTake(t, c.Node("n3"), 2000))...)
-	})
-}
-
-// A needless recovery must not cost a small key space the margin that the recovery has burned.
-func TestALoserBurnsNoKeySpaceThatItHasNotUsed(t *testing.T) {
-	t.Parallel()
-	check.Bubble(t, func(t *testing.T) {
-		c := harness.Start(t, 3, nil)
-		space := keyspace.Space{Alphabet: "0123456789", Length: 12}
-		harness.MustCreateKeyspace(t, c.Node("n3"), cluster.KeyspaceRequest{Name: "orders", Space: space})
-		stopAll(c)
-		harness.Recover(t, c.Config("n3"))
-		c.Run("n3")
-		c.WaitReady(t)
-		c.Stop("n3")
-
-		winner := runSide(c, majority)
-		writeMore(t, winner)
-		c.Run("n3")
-		c.WaitFatal(t, "n3", "no change since")
-		c.Stop("n3")
-		check.NoError(t, cluster.SendFloors(t.Context(), c.Config("n3")))
-
-		c.WaitEqual(t)
-		orders, err := winner.Machine().Keyspace("orders")
-		check.NoError(t, err)
-		check.Equal(t, orders.Floor, 0)
 	})
 }

@@ -45,7 +45,7 @@ func TestTheLoserOfASplitBrainSendsItsFloors(t *testing.T) {
 
 	lines := strings.Split(strings.TrimSpace(loser.Output.String()), "\n")
 	last := lines[len(lines)-1]
-	for _, want := range []string{"a recovery has split", "can issue keys of n1 again", `key space "apart"`} {
+	for _, want := range []string{"a recovery has split", "can issue keys of n1 again", "Keys burned on the other side", "kgs keyspace create apart --floor"} {
 		check.Contains(t, last, want)
 	}
 	t.Log(last)

@@ -102,6 +102,7 @@ func (a *admin) work(seed uint64) {
 	}()
 	next := mistakes[seed%uint64(len(mistakes))]
 	a.form(next.members)
+	a.createIdleSpace()
 	for range mistakesPerRun {
 		for len(a.members) < next.members {
 			a.grow(false)

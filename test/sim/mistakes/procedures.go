@@ -128,6 +128,7 @@ func (a *admin) hastyRecovery() {
 		a.grow(false)
 	}
 	others := without(a.members, m)
+	idle := a.idleLeft(a.members...)
 	a.stop(a.members...)
 	shared, applied := a.links(), m.disk.applied
 	a.recover(m)
@@ -152,8 +153,10 @@ func (a *admin) hastyRecovery() {
 	a.start(a.shuffled(a.members)...)
 	a.awaitEnd(m)
 	a.judgeMajority()
+	a.judgeIdle(idle, others, m)
 	if !served || a.oneIn(2) {
 		a.rejoin(m)
+		a.judgeIdle(idle, others)
 		return
 	}
 	a.chooseSide(m)

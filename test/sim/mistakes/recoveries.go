@@ -62,6 +62,7 @@ func (a *admin) recoveries() {
 	back := a.some(0, lost)
 	a.kill(back...)
 	a.outwrite(a.members[0], back...)
+	idle := a.idleLeft(a.members...)
 	a.stands(stale, back...)
 	for _, m := range back {
 		a.start(m)
@@ -70,6 +71,7 @@ func (a *admin) recoveries() {
 		}
 	}
 	a.awaitEnd(back...)
+	a.judgeIdle(idle, a.members, back...)
 	a.linger()
 	a.kill(lost...)
 	for _, m := range a.some(0, lost) {
@@ -146,6 +148,7 @@ func (a *admin) startRecovered(recovered []*machine) (leading *machine) {
 
 // needlessRecovery: a member is recovered while the others run and have a leader. It must yield.
 func (a *admin) needlessRecovery(m *machine) {
+	idle := a.idleLeft(a.members...)
 	a.stop(m)
 	right := m.disk.copy()
 	a.stands(stale, m)
@@ -153,6 +156,7 @@ func (a *admin) needlessRecovery(m *machine) {
 	a.recover(m)
 	a.start(m)
 	a.awaitEnd(m)
+	a.judgeIdle(idle, without(a.members, m), m)
 	a.linger()
 	a.replace(m, right, true)
 }

@@ -57,9 +57,15 @@ var unguarded = []bug{
 	{
 		name:  "loser-keeps-floors",
 		words: "the winner of a split brain issues the loser's keys again",
-		edits: []edit{{"cluster/internal/control/membership/floors.go", "c.raiseFloors(ctx, from.NodeID, r.Floors)", "c.raiseFloors(ctx, from.NodeID, nil)"}},
+		edits: []edit{{"cluster/internal/control/membership/floors.go", "c.answerFloors(ctx, from, r)", "c.answerFloors(ctx, from, &clusterpb.BurnRequest{})"}},
 		pkg:   "./test/cluster/membership",
 		run:   "TestTheWinnerBurnsTheLosersKeys",
+	},
+	{
+		name:    "loser-burns-margin",
+		words:   "the loser of a split brain has its recovery's margin burned in key spaces that it has not used",
+		edits:   []edit{{"cluster/internal/admin/recovery/issued.go", "case k.isMargin(length, row):", "case false:"}},
+		profile: sim.Mistakes,
 	},
 	{
 		name:  "rejoin-trusts-old-copies",

@@ -151,6 +151,9 @@ func (s *Stopped) recoveryEntry(self raft.Server, floors fsm.Floors) ([]byte, er
 	})
 }
 
+// recoveryOffset is the distance from the survivor's last entry to the entry of its recovery.
+const recoveryOffset = 2
+
 // appendRecovery begins a new term, and adds the configuration and the recovery's entry to the
 // log in one write.
 func (s *Stopped) appendRecovery(self raft.Server, entry []byte) error {
@@ -173,7 +176,7 @@ func (s *Stopped) appendRecovery(self raft.Server, entry []byte) error {
 	})
 	for round := range uint64(d.ID.RecoveryRounds()) {
 		entries = append(entries, &raft.Log{
-			Index: s.last.Index + 2 + round,
+			Index: s.last.Index + recoveryOffset + round,
 			Term:  term,
 			Type:  raft.LogCommand,
 			Data:  entry,

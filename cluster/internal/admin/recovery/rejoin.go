@@ -29,7 +29,6 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/repair"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
 
@@ -130,9 +129,10 @@ func rejoin(ctx context.Context, m Member, id *identity.File, requested bool) er
 	}
 
 	m.Dir.Log.Warn("asking the cluster to replace this node", "reason", damage)
-	var floors []*pb.Floor
-	if id.IsRejoinForced() || isOtherSide(damage) {
-		floors, err = readFloors(ctx, m, id)
+	var floors []*clusterpb.LoserFloor
+	why, _ := errors.AsType[*identity.Refusal](damage)
+	if id.IsRejoinForced() || why.Has(identity.OtherLineage) {
+		floors, err = readFloors(ctx, m, id, why)
 	}
 	if isObstacle(err) {
 		return err
@@ -257,8 +257,7 @@ func findRemoval(m Member, own identity.Hello) (serving *identity.Hello, removal
 
 		if r := h.PeerRefusal; r != nil && r.Final && r.Reason == identity.Removed {
 			if !h.Peer.Lineage.Same(own.Lineage) {
-				r.Reason = identity.OtherLineage
-				return nil, r.WithCaution(), nil
+				return nil, r.LostTo(h.Peer).WithCaution(), nil
 			}
 			return nil, r, nil
 		}
@@ -290,14 +289,15 @@ func awaitCluster(ctx context.Context, m Member, own identity.Hello) (reason, er
 		case serving.Lineage.Same(own.Lineage):
 			return errors.New("an admin has requested it"), nil
 		default:
-			return &identity.Refusal{Reason: identity.OtherLineage, Text: "a recovery has parted it from " + serving.NodeID}, nil
+			parted := &identity.Refusal{Text: "a recovery has parted it from " + serving.NodeID}
+			return parted.LostTo(*serving), nil
 		}
 	}
 	return nil, errNotTakenBack(fmt.Errorf("none with a leader answers at %s", strings.Join(m.Join, ", ")))
 }
 
 // askToReplace asks the cluster to replace the member with the old disk by one with the next.
-func askToReplace(ctx context.Context, m Member, id *identity.File, next identity.Name, floors []*pb.Floor) (err error) {
+func askToReplace(ctx context.Context, m Member, id *identity.File, next identity.Name, floors []*clusterpb.LoserFloor) (err error) {
 	old := id.Name()
 	idInUse := identity.Superseded(old.Node, old.Cluster, true) // why another disk is the member
 	if fenced := id.FenceReason(); fenced != nil && fenced.Cluster != "" {
@@ -308,14 +308,15 @@ func askToReplace(ctx context.Context, m Member, id *identity.File, next identit
 	ctx, cancel := context.WithTimeout(ctx, rejoinTimeout)
 	defer cancel()
 	request := &clusterpb.JoinRequest{
-		Id:       next.Node,
-		Disk:     next.Disk,
-		Http:     m.HTTP,
-		Cluster:  m.Address,
-		NonVoter: m.NonVoter,
-		Replaces: old.Disk,
-		Commands: fsm.Version,
-		Floors:   floors,
+		Id:          next.Node,
+		Disk:        next.Disk,
+		Http:        m.HTTP,
+		Cluster:     m.Address,
+		NonVoter:    m.NonVoter,
+		Replaces:    old.Disk,
+		Commands:    fsm.Version,
+		Floors:      withoutForms(floors),
+		LoserFloors: floors,
 	}
 	barred := false
 	for began := time.Now(); ctx.Err() == nil; await.Sleep(ctx, rejoinRetry) {
@@ -351,7 +352,11 @@ func askToReplace(ctx context.Context, m Member, id *identity.File, next identit
 
 // askOnce asks one member, and shows it the hello. If the member refuses the hello, askOnce says why.
 func askOnce(ctx context.Context, m Member, addr string, self identity.Hello, request *clusterpb.JoinRequest) (why identity.Reason, err error) {
-	h, err := m.call(ctx, addr, self, peers.MethodJoin, request, &clusterpb.JoinResponse{})
+	response := &clusterpb.JoinResponse{}
+	h, err := m.call(ctx, addr, self, peers.MethodJoin, request, response)
+	if err == nil {
+		m.logAnswer(request.LoserFloors, response.Burn)
+	}
 	if h.OwnRefusal.Has(identity.OldCopy) {
 		return "", m.errRolledBack(h.Peer.NodeID)
 	}

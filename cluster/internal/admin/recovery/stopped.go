@@ -42,6 +42,7 @@ type Stopped struct {
 	term     uint64            // the latest term in which the node has entries or has voted
 	last     raftlog.Position
 	logEnd   uint64 // last index of the snapshot and the log; the state may be ahead of it
+	wroteAt  int64  // Survivor.LastWrite in Unix milliseconds, or 0
 
 	damage *damaged // nil if the directory is intact
 }
@@ -60,6 +61,10 @@ type Survivor struct {
 	LastTerm, LastIndex uint64
 	Members             []SurvivorMember
 	Damage              *Damage // nil if the directory is intact
+
+	// LastWrite is the time of the last write of a client that the node has. If the log has no such
+	// write since its snapshot, it is the time of the state's last entry. It is zero if unknown.
+	LastWrite time.Time
 
 	Redeemable  []string // the key spaces in which a recovery suspends redeeming
 	HasWebhooks bool     // a recovery pauses them
@@ -140,7 +145,8 @@ func (s *Stopped) readEntries() error {
 	rows, err1 := d.Machine.Nodes()
 	spaces, err2 := d.Machine.Keyspaces()
 	end, err3 := d.Logs.LastIndex()
-	if err := errors.Join(err1, err2, err3); err != nil {
+	state, err4 := d.Machine.State()
+	if err := errors.Join(err1, err2, err3, err4); err != nil {
 		return err
 	}
 
@@ -149,6 +155,7 @@ func (s *Stopped) readEntries() error {
 	}
 
 	s.addSpaces(spaces...)
+	s.wroteAt = state.Clock
 	s.commands = d.Machine.Version()
 	hooks, _ := d.Machine.Webhooks()
 	s.webhooks = len(hooks) > 0
@@ -194,6 +201,9 @@ func (s *Stopped) readCommands(data []byte) error {
 
 	s.commands = max(s.commands, entry.Version)
 	for _, c := range entry.Commands {
+		if fsm.IsChange(c) {
+			s.wroteAt = entry.Time
+		}
 		if node := c.GetPutNode().GetNode(); node != nil {
 			s.http[node.Id] = node.Http
 		}
@@ -226,6 +236,9 @@ func (s *Stopped) Survivor() Survivor {
 		HasWebhooks: s.webhooks,
 		Outvoted:    s.isOutvoted(),
 		Upgrades:    s.commands < fsm.Version,
+	}
+	if s.wroteAt > 0 {
+		found.LastWrite = time.UnixMilli(s.wroteAt)
 	}
 
 	for _, space := range s.spaces {

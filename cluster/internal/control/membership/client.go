@@ -125,8 +125,11 @@ func (c *Client) Join(ctx context.Context, _ mux.Identity, r *clusterpb.JoinRequ
 		}
 	}
 
-	floors := r.Floors
-	r.Floors = nil // the leader need not raise them too
+	// The leader need not raise the floors too.
+	floors := &clusterpb.BurnRequest{Floors: r.Floors, LoserFloors: r.LoserFloors}
+	r.Floors = nil
+	r.LoserFloors = nil
+
 	response := &clusterpb.JoinResponse{}
 	err := c.changeAtLeader(ctx, func(ctx context.Context, to forward.Ref, _ bool) error {
 		return to.Change(ctx, peers.MethodJoin, r, response)
@@ -135,7 +138,7 @@ func (c *Client) Join(ctx context.Context, _ mux.Identity, r *clusterpb.JoinRequ
 		return response, err
 	}
 
-	_, err = c.raiseFloors(ctx, r.Id, floors)
+	response.Burn, err = c.answerFloors(ctx, mux.Identity{NodeID: r.Id, DiskID: r.Replaces}, floors)
 	return response, err
 }
 

@@ -5,11 +5,14 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // Burn burns the keys that the loser of a split brain has issued. The handshake has checked that a
@@ -18,52 +21,110 @@ func (c *Client) Burn(ctx context.Context, from mux.Identity, r *clusterpb.BurnR
 	if !from.Yielded {
 		return nil, fmt.Errorf("%w: %s has not yielded to this cluster", failure.ErrRefused, from.NodeID)
 	}
-
-	refused, err := c.raiseFloors(ctx, from.NodeID, r.Floors)
-	return &clusterpb.BurnResponse{Refused: refused}, err
+	return c.answerFloors(ctx, from, r)
 }
 
-// raiseFloors burns the keys that a node has issued apart from this cluster. It describes each
-// floor that the cluster refuses, and goes on with the others.
-func (c *Client) raiseFloors(ctx context.Context, id string, floors []*pb.Floor) (refused []string, err error) {
+// answerFloors burns the keys that a node has issued apart from this cluster. It describes each
+// floor that it does not apply, and goes on with the others. After an error, the loser retries.
+func (c *Client) answerFloors(ctx context.Context, loser mux.Identity, r *clusterpb.BurnRequest) (*clusterpb.BurnResponse, error) {
+	response := &clusterpb.BurnResponse{Burned: map[string]uint64{}, Counted: true}
+	floors := loserFloors(r)
 	if len(floors) == 0 {
-		return nil, nil
+		return response, nil
 	}
+
 	if err := c.Reads.CatchUp(ctx); err != nil {
 		return nil, err
 	}
+	isCopy := c.isCopyOfMember(ctx, loser)
 
 	for _, floor := range floors {
-		// Each floor pauses the leader. So a request may time out before the last one, and its retry
-		// must continue there. A loser that a supervisor restarts may also send them again and again.
-		reached, err := c.floorOf(floor.Keyspace)
-		if err == nil && reached >= floor.Position {
+		name := floor.Keyspace.GetName()
+		what := []any{"node", loser.NodeID, "keyspace", name, "floor", floor.Position}
+		burned, err := c.answerFloor(ctx, floor, isCopy)
+
+		if reason, ok := errors.AsType[floorRefusal](err); ok {
+			c.Local.cfg.Log.Warn("keys of the other side of a recovery are not burned, and may be issued again", append(what, "reason", reason)...)
+			response.Refused = append(response.Refused, fmt.Sprintf("the floor %d of key space %q (%s)", floor.Position, name, reason))
 			continue
 		}
-		if err == nil {
-			op := &pb.UpdateKeyspace{Keyspace: floor.Keyspace, Floor: floor.Position}
-			_, err = c.Writes.WriteOne(ctx, &pb.Command{Op: &pb.Command_UpdateKeyspace{UpdateKeyspace: op}})
-		}
-
-		what := []any{"node", id, "keyspace", floor.Keyspace, "floor", floor.Position}
-		switch {
-		case err == nil:
-			c.Local.cfg.Audit.Info("keys of the other side of a recovery are burned", what...)
-		case errors.Is(err, fsm.ErrKeyspaceNotFound), errors.Is(err, fsm.ErrInvalidKeyspace), errors.Is(err, failure.ErrUpgrade):
-			c.Local.cfg.Log.Warn("keys of the other side of a recovery cannot be burned, and may be issued again", append(what, "reason", err)...)
-			refused = append(refused, fmt.Sprintf("the floor %d of key space %q (%v)", floor.Position, floor.Keyspace, err))
-		default:
+		if err != nil {
 			return nil, err
 		}
+
+		c.Local.cfg.Audit.Info("keys of the other side of a recovery are burned", append(what, "burned", burned)...)
+		response.Burned[name] += burned
 	}
-	return refused, nil
+	return response, nil
 }
 
-// floorOf returns the floor of a key space, which counts the positions of all its lengths.
-func (c *Client) floorOf(space string) (floor uint64, err error) {
-	lengths, err := c.Local.cfg.Machine.Lengths(space)
-	for _, length := range lengths {
-		floor += length.Floor
+// floorRefusal says why a floor is not applied, and what an admin can do.
+type floorRefusal string
+
+func (r floorRefusal) Error() string { return string(r) }
+
+func refuseFloor(format string, args ...any) error { return floorRefusal(fmt.Sprintf(format, args...)) }
+
+// isCopyOfMember reports whether a healthy member runs with the loser's disk. The loser then comes
+// from a drill, whose keys no real client has.
+func (c *Client) isCopyOfMember(ctx context.Context, loser mux.Identity) bool {
+	cfg := c.Local.cfg
+	row, err := cfg.Machine.Node(loser.NodeID)
+	if err != nil || row == nil || row.Removed || row.DiskId != loser.DiskID {
+		return false
 	}
-	return floor, err
+
+	member := cfg.Peers.Ask(ctx, raft.Server{ID: raft.ServerID(row.Id), Address: raft.ServerAddress(row.Cluster)})
+	return member.Fault() == nil && member.Status.Disk == loser.DiskID
+}
+
+// answerFloor returns the number of keys that it has burned for one floor, or a floorRefusal.
+func (c *Client) answerFloor(ctx context.Context, floor loserFloor, isCopy bool) (burned uint64, err error) {
+	machine := c.Local.cfg.Machine
+	lengths, err := floor.findKeyspace(machine)
+	if err != nil {
+		return 0, err
+	}
+	if len(lengths) == 0 {
+		return 0, refuseFloor("it has no key space of that form; if you need one, run %s", floor.createCommand())
+	}
+
+	// Each floor pauses the leader. So a request may time out before the last one, and its retry
+	// must continue there.
+	isCovered, err := floor.isCovered(machine, lengths)
+	if err != nil || isCovered {
+		return 0, err
+	}
+
+	name := lengths[0].Name
+	if isCopy {
+		return 0, refuseFloor("the sender is a copy of a healthy member; if real clients have its keys, run kgs keyspace update %s --floor %d", name, floor.Position)
+	}
+
+	isExact := machine.Version() >= cmdset.ExactFloors && floor.isCertainFor(lengths)
+	burned, err = c.raiseFloor(ctx, lengths, floor.Position, isExact)
+	if errors.Is(err, fsm.ErrInvalidKeyspace) || errors.Is(err, failure.ErrUpgrade) {
+		return 0, refuseFloor("%v; to repeat no key, run kgs keyspace update %s --retired", err, name)
+	}
+	return burned, err
+}
+
+// raiseFloor raises the floor of the key space with these lengths, and returns how many keys that
+// has burned.
+func (c *Client) raiseFloor(ctx context.Context, lengths []*pb.Keyspace, position uint64, isExact bool) (burned uint64, err error) {
+	op := &pb.UpdateKeyspace{Keyspace: lengths[0].Name, Floor: position, ExactFloor: isExact}
+	result, err := c.Writes.WriteOne(ctx, &pb.Command{Op: &pb.Command_UpdateKeyspace{UpdateKeyspace: op}})
+	if err != nil || isExact {
+		return result.GetCount(), err
+	}
+
+	// Only the result of an exact floor has a count.
+	if err := c.Reads.CatchUp(ctx); err != nil {
+		return 0, err
+	}
+	after, err := c.Local.cfg.Machine.Lengths(op.Keyspace)
+	if err != nil {
+		return 0, err
+	}
+	return after[0].Tally.GetBurned() - lengths[0].Tally.GetBurned(), nil
 }

@@ -126,13 +126,12 @@ func (f *File) Fence(why *Refusal, by Hello) {
 		}
 
 		h.Fenced = &Refusal{
-			Reason:  why.Reason,
-			Text:    why.Text,
-			By:      by.Address,
-			Winner:  why.Winner,
-			Changed: why.Changed,
-			Fork:    why.Fork,
-			Cluster: why.Cluster,
+			Reason:          why.Reason,
+			Text:            why.Text,
+			By:              by.Address,
+			Winner:          why.Winner,
+			WinnerAncestors: why.WinnerAncestors,
+			Cluster:         why.Cluster,
 		}
 
 		// The node can rejoin through this peer, and may know no other.
@@ -150,12 +149,12 @@ func (f *File) FenceReason() *Refusal {
 	return f.history.Fenced
 }
 
-// RecordBurn records that the winner of a split brain has burned the keys of this node, which must
-// be fenced.
-func (f *File) RecordBurn() error {
+// RecordAnswer records the winner's answer to the floors of this node, which must be fenced.
+func (f *File) RecordAnswer(answer Answer) error {
 	return f.update(func(h *history) error {
 		why := *h.Fenced
-		why.Burned = true
+		why.Settled = true
+		why.Answer = answer
 		h.Fenced = &why
 		return nil
 	})

@@ -58,15 +58,20 @@ func (h Hello) recovery(count uint64) Lineage {
 	return Lineage{}
 }
 
-// forkPoint returns the last entry that the logs of two sides can share, or zero if their hellos
-// do not reach back that far.
-func forkPoint(a, b Hello) raftlog.Position {
-	var shared uint64
+// sharedRecoveries returns the count of the latest recovery that both hellos list, or 0.
+func sharedRecoveries(a, b Hello) (shared uint64) {
 	for _, l := range a.recoveries() {
 		if b.recovery(l.Count).Same(l) {
 			shared = l.Count
 		}
 	}
+	return shared
+}
+
+// forkPoint returns the last entry that the logs of two sides can share, or zero if their hellos
+// do not reach back that far.
+func forkPoint(a, b Hello) raftlog.Position {
+	shared := sharedRecoveries(a, b)
 
 	// The logs fork at the first recovery that is not shared. If both have one, the earlier counts.
 	forkOfA := a.recovery(shared + 1).From
@@ -79,3 +84,38 @@ func forkPoint(a, b Hello) raftlog.Position {
 	}
 	return forkOfA
 }
+
+// Split says which part of a loser's log the winner of a split brain lacks. The zero value means
+// that the winner may lack all of it.
+type Split struct {
+	// Fork is the last entry that the two logs can share.
+	Fork raftlog.Position
+	// RecoveredFrom is the index after which a recovery has parted the loser from the winner. It is
+	// 0 if there was no such recovery, or if it had a floor, which stands for issued keys.
+	RecoveredFrom uint64
+}
+
+// SplitOf returns how a node has parted from the winner that why names. why may be nil.
+func SplitOf(self Hello, why *Refusal) Split {
+	if why == nil || why.Winner == nil {
+		return Split{}
+	}
+
+	winner := Hello{Lineage: *why.Winner, Ancestors: why.WinnerAncestors}
+	shared := self.recovery(sharedRecoveries(self, winner))
+
+	// A side that an admin has chosen may have served after a rollback. The logs then fork earlier
+	// than the hellos show.
+	if self.Lineage.Chosen > shared.Chosen {
+		return Split{}
+	}
+	split := Split{RecoveredFrom: self.recovery(shared.Count + 1).From.Index}
+	if winner.Lineage.Chosen == shared.Chosen {
+		split.Fork = forkPoint(self, winner)
+	}
+	return split
+}
+
+// IsAfterFork reports whether an entry of the loser's log was written after the fork. A later
+// term counts at any index, because its leader may have replaced entries that the survivor has kept.
+func (s Split) IsAfterFork(entry raftlog.Position) bool { return written(s.Fork, entry) > 0 }

@@ -163,7 +163,7 @@ func checkCall(a, b *node) (fault string) {
 			a.original &&
 			b.original &&
 			a.hasMoreThan(b) &&
-			!fence.Changed &&
+			!strings.Contains(fence.Text, "its side has the only copy") &&
 			a.changed > int(max(ours.From.Index, theirs.From.Index)):
 			return "a node does not say that it has changes"
 		}

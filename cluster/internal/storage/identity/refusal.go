@@ -58,12 +58,12 @@ type Refusal struct {
 
 	// Winner is set if this node has lost a split brain. It is the lineage that goes on.
 	Winner *Lineage `json:"winner,omitempty"`
-	// Changed is set if this node has changes that the winner lacks.
-	Changed bool `json:"changed,omitempty"`
-	// Burned is set once the winner has burned the keys that this node has issued.
-	Burned bool `json:"burned,omitempty"`
-	// Fork is the index of the last entry that this node shares with the winner.
-	Fork uint64 `json:"fork,omitempty"`
+	// WinnerAncestors are the winner's earlier recoveries. Builds before command set 15 store none.
+	WinnerAncestors []Lineage `json:"winner_ancestors,omitempty"`
+	// Settled is set once the winner has answered this node's floors, or if there are none.
+	Settled bool `json:"burned,omitempty"`
+	// Answer is that answer. The node repeats it at each start.
+	Answer Answer `json:"answer,omitzero"`
 
 	// Cluster is set if this node is fenced for OtherCluster. It is the cluster that expects it.
 	Cluster string `json:"cluster,omitempty"`
@@ -74,6 +74,22 @@ type Refusal struct {
 	Final bool `json:"-"`
 	// Progress is set for OldCopy. It is what the refused node should have.
 	Progress Progress `json:"-"`
+}
+
+// Answer tells an admin what the winner of a split brain has done with the loser's floors.
+type Answer struct {
+	// Burned says how many keys the winner has burned in each key space.
+	Burned string `json:"burned,omitempty"`
+	// Unburned says which floors the winner has not applied, and what to do about them.
+	Unburned string `json:"unburned,omitempty"`
+}
+
+// LostTo records the winner of a split brain, and returns r.
+func (r *Refusal) LostTo(winner Hello) *Refusal {
+	r.Reason = OtherLineage
+	r.Winner = &winner.Lineage
+	r.WinnerAncestors = winner.Ancestors
+	return r
 }
 
 // Has reports whether there is a refusal, and it has this reason.

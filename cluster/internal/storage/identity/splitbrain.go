@@ -90,12 +90,9 @@ func yield(self, winner Hello) *Refusal {
 
 	refusal := refuse(OtherLineage, "a recovery has split the cluster, and %s stops. %s, and has %s. %[1]s has %[4]s",
 		self.NodeID, outcome, describeChanges(fork, winner.Changed), describeChanges(fork, self.Changed)).final()
-	refusal.Winner = &winner.Lineage
-	refusal.Fork = fork.Index
-	refusal.Changed = written(fork, self.Changed) > 0
 
 	switch {
-	case refusal.Changed:
+	case written(fork, self.Changed) > 0:
 		refusal.Text += ", of which its side has the only copy. To set them aside, " + adviseRejoin
 	case isChosen:
 		// If the winner has served after a rollback, the logs fork earlier than the hellos show.
@@ -103,7 +100,7 @@ func yield(self, winner Hello) *Refusal {
 	default:
 		refusal.Text += ", so " + adviseRejoin
 	}
-	return refusal
+	return refusal.LostTo(winner)
 }
 
 // describeChanges says what a side holds that the other one lacks.

@@ -18,11 +18,31 @@ import (
 // proposes this. mayGrow says whether the key space may grow after the command. It returns a
 // refusal, or nil if it succeeds.
 func (t *Tables) raiseFloor(lengths []*lengthState, floor uint64, mayGrow bool) *pb.Result {
-	last := lastOf(lengths)
-	remaining, refused := t.effectiveFloor(lengths[0].row, last.row, floor, mayGrow)
+	floor, refused := t.effectiveFloor(lengths[0].row, lastOf(lengths).row, floor, mayGrow)
 	if refused != nil {
 		return refused
 	}
+
+	burnUpTo(lengths, floor)
+	return nil
+}
+
+// raiseExactFloor is raiseFloor for the end of the leases of a split brain's loser. It refuses
+// nothing, because a key space had better end than repeat keys. It returns the number of keys that
+// it has burned, including those of lengths that do not exist yet.
+func raiseExactFloor(lengths []*lengthState, floor uint64) uint64 {
+	last := lastOf(lengths)
+	burnedBefore := last.tally().Burned
+	aheadBefore := last.row.NextBurned
+
+	burnUpTo(lengths, floor)
+	return (last.tally().Burned - burnedBefore) + (last.row.NextBurned - aheadBefore)
+}
+
+// burnUpTo burns the free positions of a key space below floor.
+func burnUpTo(lengths []*lengthState, floor uint64) {
+	last := lastOf(lengths)
+	remaining := floor
 
 	// A floor counts the positions of all lengths, the shortest first.
 	last.recordFloorAliases()
@@ -35,7 +55,6 @@ func (t *Tables) raiseFloor(lengths []*lengthState, floor uint64, mayGrow bool) 
 	// The rest is burned when the key space grows.
 	last.row.NextBurned = max(last.row.NextBurned, remaining)
 	last.dirty = true
-	return nil
 }
 
 // refuseFloor refuses a floor that would leave a key space without keys. If the key space may
@@ -136,15 +155,19 @@ func (l *lengthState) burnMoreForAliases(aliases []uint64) {
 	row.NextBurned += toBurn
 }
 
-// burnBelow burns the positions below floor that are not used. It also burns the whole quarantine
-// of the length, even above the floor, so that no position below the floor becomes unused later.
+// burnBelow burns the positions below floor that are not used, or are in quarantine. So no
+// position below the floor becomes unused later.
 func (l *lengthState) burnBelow(floor uint64) {
 	if floor <= l.row.Floor {
 		return
 	}
 
 	burnedRow := newUsed(l.tx, pb.Purpose_BLOCKED)
-	l.burnQuarantine(burnedRow)
+	if l.tx.Uses(cmdset.SparedReturns) {
+		l.burnQuarantine(floor, burnedRow)
+	} else {
+		l.burnQuarantine(l.perm.Size(), burnedRow)
+	}
 
 	// Once they are generated, all free positions below the floor are in unused_keys.
 	l.generateUpTo(floor)

@@ -77,7 +77,11 @@ func (t *Tables) Update(op *pb.UpdateKeyspace) *pb.Result {
 	if op.GetRetired() && last.row.Name == spacerow.Default {
 		return refusal.New(pb.Code_KEYSPACE_IN_USE, "%q serves all requests that name no key space", last.row.Name)
 	}
-	if op.Floor > 0 {
+
+	var burned uint64
+	if op.Floor > 0 && op.ExactFloor {
+		burned = raiseExactFloor(lengths, op.Floor)
+	} else if op.Floor > 0 {
 		mayGrow := spacerow.Grows(last.row)
 		if op.Grow != nil {
 			mayGrow = *op.Grow
@@ -104,7 +108,7 @@ func (t *Tables) Update(op *pb.UpdateKeyspace) *pb.Result {
 		t.republish(last)
 	}
 
-	return &pb.Result{Keyspace: spacerow.WithoutSecret(last.row)}
+	return &pb.Result{Keyspace: spacerow.WithoutSecret(last.row), Count: burned}
 }
 
 // republish records a change of a setting that other goroutines read from their copy of the key

@@ -218,24 +218,37 @@ func (l *lengthState) freeReturned(row schema.Row) {
 
 func isReturned(row *pb.Used) bool { return row.Purpose == pb.Purpose_RETURNED }
 
-// burnQuarantine burns all positions that are in quarantine. burnedRow is their new row of
-// used_keys.
+// burnQuarantine burns the positions below end that are in quarantine. burnedRow is their new row
+// of used_keys.
 //
 // A recovery or a raised floor calls it, because these keys would otherwise become unused later,
 // although they may have been issued again without this log knowing.
-func (l *lengthState) burnQuarantine(burnedRow *pb.Used) {
+func (l *lengthState) burnQuarantine(end uint64, burnedRow *pb.Used) {
 	from, to := schema.SpaceKey(l.row.Id), schema.SpaceKey(l.row.Id+1)
 	noLimit := func() bool { return true }
-	for _, row := range l.tx.Rows(store.Quarantine, from, to, noLimit) {
-		l.tx.Batch.Delete(store.Quarantine, row.Key)
 
+	var count uint64
+	for _, row := range l.tx.Rows(store.Quarantine, from, to, noLimit) {
 		run := quarantinedRun(row)
+		if run.From >= end {
+			continue
+		}
+
+		l.tx.Batch.Delete(store.Quarantine, row.Key)
+		if run.To > end {
+			// The rest of the run stays in quarantine, until the same time.
+			restKey := binary.BigEndian.AppendUint64(slices.Clone(row.Key[:idAndTimeSize]), end)
+			l.tx.Batch.Put(store.Quarantine, restKey, row.Value)
+			run.To = end
+		}
+
 		burned := l.used().Cut(run, isReturned) && l.used().Insert(run, burnedRow)
 		l.expect(burned, run, "in quarantine, but not returned")
+		count += run.Len()
 	}
 
-	l.tally().Burned += l.row.Returned
-	l.row.Returned = 0
+	l.tally().Burned += count
+	l.row.Returned -= count
 }
 
 // Restamp shortens the quarantines that began while the clock was ahead, as if they had begun
@@ -255,10 +268,12 @@ func (t *Tables) Restamp(now int64, spend func() bool) {
 	}
 }
 
+// idAndTimeSize is the size of a quarantineKey without its position.
+const idAndTimeSize = 4 + 8
+
 // quarantinedRun decodes a row of the table quarantine. The start of its run ends the key, and
 // the end of the run is the value.
 func quarantinedRun(row schema.Row) keyspace.Run {
-	const idAndTimeSize = 4 + 8
 	return keyspace.Run{
 		From: binary.BigEndian.Uint64(row.Key[idAndTimeSize:]),
 		To:   binary.BigEndian.Uint64(row.Value),

@@ -187,7 +187,11 @@ func (p *process) run(ctx context.Context) (err error) {
 
 	err = p.runNode(ctx, listener)
 	if errors.As(err, new(*cluster.RefusedError)) {
-		if unsent := cluster.SendFloors(ctx, p.config); unsent != nil {
+		burned, unsent := cluster.SettleFloors(ctx, p.config)
+		if burned != "" {
+			err = fmt.Errorf("%w. Keys burned on the other side: %s", err, burned)
+		}
+		if unsent != nil {
 			return fmt.Errorf("%w. Warning: %w", err, unsent)
 		}
 	}

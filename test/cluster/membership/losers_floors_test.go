@@ -1,0 +1,251 @@
+package membership
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/internal/numtext"
+	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/harness"
+)
+
+// millionKeys defines a key space of a million keys.
+func millionKeys(name, prefix string) cluster.KeyspaceRequest {
+	return cluster.KeyspaceRequest{Name: name, Space: keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: prefix}}
+}
+
+func statsOf(t *testing.T, n *cluster.Node, space string) cluster.KeyspaceStats {
+	t.Helper()
+	stats, err := n.Keyspace(harness.Patient(t), cluster.Linearizable, space)
+	check.NoError(t, err)
+	return stats
+}
+
+// checkBurned fails unless the node will never issue the keys.
+func checkBurned(t *testing.T, n *cluster.Node, space string, keys []string) {
+	t.Helper()
+	check.NotEqual(t, statsOf(t, n, space).Burned, 0)
+
+	for _, key := range keys {
+		state, err := n.Machine().Key(space, key)
+		check.NoError(t, err)
+		check.Equal(t, state.Row.GetPurpose().String(), "BLOCKED")
+	}
+}
+
+// startShop returns a cluster that has issued keys of "orders" and codes of "gifts". Its leaders
+// jump, so that a needless floor costs keys, and its logs are soon compacted.
+func startShop(t *testing.T) *harness.Cluster {
+	c := harness.Start(t, 3, func(cfg *cluster.Config) {
+		cfg.NoJumps = false
+		cfg.SnapshotInterval = time.Second
+		cfg.SnapshotThreshold = 1
+		cfg.TrailingLogs = 1
+	})
+
+	gifts := millionKeys("gifts", "g-")
+	gifts.Redeemable = true
+	for _, space := range []cluster.KeyspaceRequest{millionKeys("orders", "o-"), gifts} {
+		harness.MustCreateKeyspace(t, c.Node("n3"), space)
+		harness.MustTakeOf(t, c.Node("n3"), space.Name, 10)
+	}
+	c.WaitEqual(t)
+	return c
+}
+
+// recoverInHaste recovers n3, lets it serve, and stops it. It returns a node of the old majority,
+// which has written more since.
+func recoverInHaste(t *testing.T, c *harness.Cluster, serve func(loser *cluster.Node)) (winner *cluster.Node) {
+	stopAll(c)
+	harness.Recover(t, c.Config("n3"))
+	serve(c.Run("n3"))
+	time.Sleep(3 * time.Second)
+	c.Stop("n3")
+
+	winner = runSide(c, majority)
+	writeMore(t, winner)
+	writeMore(t, winner)
+	return winner
+}
+
+// yieldN3 starts n3, waits until it has yielded, and sends its floors.
+func yieldN3(t *testing.T, c *harness.Cluster) (burned string, err error) {
+	c.Run("n3")
+	c.WaitFatal(t, "n3", "a recovery has split")
+	c.Stop("n3")
+	return cluster.SettleFloors(t.Context(), c.Config("n3"))
+}
+
+func rejoinN3(t *testing.T, c *harness.Cluster) {
+	_, err := cluster.RequestRejoin(c.Config("n3"))
+	check.NoError(t, err)
+	_, err = cluster.Rejoin(t.Context(), c.Config("n3"))
+	check.NoError(t, err)
+}
+
+func TestALoserBurnsOnlyTheKeySpacesThatItHasUsed(t *testing.T) {
+	t.Parallel()
+	for used, idle := range map[string]string{"orders": "gifts", "gifts": "orders"} {
+		for _, how := range []string{"yields", "rejoins"} {
+			t.Run(used+" "+how, func(t *testing.T) {
+				t.Parallel()
+				check.Bubble(t, func(t *testing.T) {
+					c := startShop(t)
+					var keys []string
+					winner := recoverInHaste(t, c, func(loser *cluster.Node) {
+						keys, _ = harness.MustTakeOf(t, loser, used, 5)
+						harness.MustCreateKeyspace(t, loser, millionKeys("unused", "u-"))
+
+						// An alias is no issued key, wherever it lies.
+						perm, _, err := loser.Machine().Space("orders")
+						check.NoError(t, err)
+						harness.MustCreate(t, loser, harness.AliasTo(string(perm.AppendKey(nil, 900_000)), "http://example.com/"))
+					})
+
+					if how == "yields" {
+						burned, err := yieldN3(t, c)
+						check.NoError(t, err)
+						check.Contains(t, burned, fmt.Sprintf("%s of %q", numtext.Grouped(statsOf(t, winner, used).Burned), used))
+					} else {
+						rejoinN3(t, c)
+					}
+
+					checkBurned(t, winner, used, keys)
+					check.Equal(t, statsOf(t, winner, idle).Burned, 0)
+				})
+			})
+		}
+	}
+}
+
+func TestALosersFloorMayUseUpAKeySpace(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := startShop(t)
+		winner := recoverInHaste(t, c, func(loser *cluster.Node) {
+			// The recovered node adds one jump range, which leaves 100 codes.
+			_, err := loser.ChangeKeyspace(harness.Patient(t), cluster.KeyspaceChange{Name: "gifts", Floor: 949_900}, nil)
+			check.NoError(t, err)
+			harness.MustTakeOf(t, loser, "gifts", 100)
+		})
+
+		_, err := yieldN3(t, c)
+		check.NoError(t, err)
+		check.Equal(t, statsOf(t, winner, "gifts").Left, 0)
+	})
+}
+
+func TestARestoreDoesNotHideTheLosersKeys(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := startShop(t)
+		var keys []string
+		winner := recoverInHaste(t, c, func(loser *cluster.Node) {
+			backup := harness.MustBackup(t, loser)
+			keys, _ = harness.MustTakeOf(t, loser, "orders", 5)
+			harness.MustRestore(t, loser, backup)
+		})
+
+		_, err := yieldN3(t, c)
+		check.NoError(t, err)
+		checkBurned(t, winner, "orders", keys)
+	})
+}
+
+// The batch lies before the fork, but only the recovery has committed it.
+func TestTheWinnerBurnsABatchThatOnlyTheSurvivorHad(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := startShop(t)
+		check.NoError(t, c.Node("n3").Transfer(harness.Patient(t), "n3"))
+		harness.MustTakeOf(t, c.Node("n3"), "gifts", 10)
+		c.Kill("n1")
+		c.Kill("n2")
+		_, err := c.Node("n3").TakeKeys(harness.Within(t, time.Second), cluster.TakeRequest{Keyspace: "gifts", Count: 7})
+		check.Error(t, err)
+
+		winner := recoverInHaste(t, c, func(loser *cluster.Node) {
+			check.Equal(t, statsOf(t, loser, "gifts").Issued, 27)
+		})
+		_, err = yieldN3(t, c)
+		check.NoError(t, err)
+
+		if burned := statsOf(t, winner, "gifts").Burned; burned < 7 {
+			t.Errorf("the winner has burned %d codes, want at least 7", burned)
+		}
+	})
+}
+
+func TestALosersFloorFollowsTheFormAndNotTheName(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := startShop(t)
+		var keys []string
+		winner := recoverInHaste(t, c, func(loser *cluster.Node) {
+			harness.MustCreateKeyspace(t, loser, millionKeys("promo", "p-"))
+			harness.MustCreateKeyspace(t, loser, millionKeys("sale", "s-"))
+			harness.MustTakeOf(t, loser, "promo", 5)
+			keys, _ = harness.MustTakeOf(t, loser, "sale", 5)
+		})
+		harness.MustCreateKeyspace(t, winner, millionKeys("promo", "x-"))
+		harness.MustCreateKeyspace(t, winner, millionKeys("summer", "s-"))
+
+		_, err := yieldN3(t, c)
+		check.Error(t, err, "kgs keyspace create promo --floor ")
+		check.Error(t, err, "--length 6 --prefix p-")
+		check.Equal(t, statsOf(t, winner, "promo").Burned, 0)
+		checkBurned(t, winner, "summer", keys)
+	})
+}
+
+func TestACopyOfAHealthyMemberBurnsNothing(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := startShop(t)
+		c.WaitRegistered(t)
+		stopAll(c)
+		dir := copyOfDir(t, c.Dir("n3"))
+		harness.Recover(t, onDir(c, "n3", dir))
+
+		drill, _, _ := onAnotherHost(t, c, "n3", dir)
+		harness.MustTakeOf(t, drill, "orders", 5)
+		check.NoError(t, drill.Close())
+
+		production := runSide(c, []string{"n3", "n1", "n2"})
+		writeMore(t, production)
+
+		drill, cfg, ended := onAnotherHost(t, c, "n3", dir)
+		select {
+		case err := <-ended:
+			check.Error(t, err, "a recovery has split")
+		case <-time.After(time.Minute):
+			t.Fatal("the copy has not yielded")
+		}
+		drill.Close()
+
+		check.Error(t, cluster.SendFloors(t.Context(), cfg), "kgs keyspace update orders --floor ")
+		check.Equal(t, statsOf(t, production, "orders").Burned, 0)
+	})
+}
+
+func TestASurvivorKnowsTheTimeOfItsLastWrite(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		time.Sleep(5 * time.Second)
+		before := time.Now().Truncate(time.Millisecond)
+		harness.MustCreate(t, c.Node("n3"), harness.AliasTo("last-link", "http://example.com/"))
+		after := time.Now()
+
+		time.Sleep(5 * time.Second)
+		c.Kill("n3")
+		stopAll(c)
+
+		if got := harness.Recover(t, c.Config("n3")).LastWrite; got.Before(before) || got.After(after) {
+			t.Errorf("LastWrite = %v, want from %v to %v", got, before, after)
+		}
+	})
+}
