@@ -50,8 +50,8 @@ type Config struct {
 	NonVoter bool
 
 	// Keyspace is the first key space of a new cluster; default base62, 6
-	// characters. Only its Alphabet and Length count: for a prefix or a check character, use
-	// Node.CreateKeyspace. It is ignored once the cluster is formed.
+	// characters. Only its Alphabet and Length count: for a prefix, a check character or a long
+	// form, use Node.CreateKeyspace. It is ignored once the cluster is formed.
 	Keyspace keyspace.Space
 
 	BufferMin int // minimum size of the leader's buffer, in keys; default 10,000

@@ -53,7 +53,8 @@ func TestAGuessInALongFormIsNotIssued(t *testing.T) {
 		verified := s.send("POST /v1/codes/verify", `{"keyspace":"cards","code":"`+guess+`"}`).wantStatus(200)
 		check.Contains(t, verified.Body.String(), `"not_issued"`)
 
-		inspected := s.send("GET /v1/keys/"+guess+"?keyspace=cards", "").wantStatus(200)
+		s.send("POST /v1/keyspaces", `{"name":"ids","alphabet":"digits","length":32,"standalone":true}`).wantStatus(201)
+		inspected := s.send("GET /v1/keys/"+guess+"?keyspace=ids", "").wantStatus(200)
 		check.Contains(t, inspected.Body.String(), `"unnumbered":true`)
 	})
 }

@@ -121,6 +121,9 @@ func excludeFile(ctx context.Context, s *remote.Session, path string, o excludeO
 	if o.keyspace == "" { // keys of another form often fit this one too
 		fmt.Fprintln(s.Stderr, `note: without --keyspace, the keys are excluded from the key space "default"`)
 	}
+	if isLongForm(space) {
+		fmt.Fprintln(s.Stderr, "note: kgs would never issue most strings of such a long form anyway; those count as known")
+	}
 	for _, note := range source.Notes() {
 		fmt.Fprintf(s.Stderr, "note: %s\n", note)
 	}

@@ -42,6 +42,7 @@ func definitionRows(t *display.Table, k client.Keyspace) {
 	t.RowIf(k.NoLeadingZero, "leading 0", "never")
 	t.RowIf(k.Blocked > 0, "blocked", fmt.Sprintf("%d words", k.Blocked))
 	t.Row("size", k.Size)
+	t.RowIf(isLongForm(k), "long form", "kgs issues only some of its strings, but a guesser has to choose from all")
 	if len(k.Lengths) > 1 {
 		for _, l := range k.Lengths {
 			t.Row("  length", fmt.Sprintf("%d: %d keys, %d used, %d unused", l.Length, l.Size, l.Used, l.Unused))
@@ -51,6 +52,8 @@ func definitionRows(t *display.Table, k client.Keyspace) {
 	switch {
 	case k.Grows:
 		t.Row("grows", fmt.Sprintf("to length %d when all are used", k.Length+1))
+	case k.GrowthBlocked != "" && isLongForm(k):
+		t.Row("grows", "no: a long form keeps its length")
 	case k.GrowthBlocked != "":
 		t.Row("grows", "no: "+k.GrowthBlocked)
 	}
@@ -61,6 +64,11 @@ func definitionRows(t *display.Table, k client.Keyspace) {
 	t.RowIf(k.Restricted, "restricted", "to admins, and tokens that are limited to it")
 	t.RowIf(k.Redeemable && !k.RedemptionsLost, "redeemable", "yes")
 	t.RowIf(k.RedemptionsLost, "redeemable", display.Cell{Text: remote.LostRedemptions(k.Name), Style: display.Bad})
+}
+
+// isLongForm reports whether a key space has more well-formed strings than it can issue.
+func isLongForm(k client.Keyspace) bool {
+	return keyspace.Space{Alphabet: k.Alphabet, Length: k.Length}.IsLong()
 }
 
 func newKeyspaceUpdate(f *remote.Flags) *cobra.Command {
@@ -149,14 +157,18 @@ func newKeyspaceCreate(f *remote.Flags) *cobra.Command {
 		Short: "Create a key space",
 		Long: `Create a key space. Its keys consist of the prefix, L characters of the alphabet and, with
 --check, a check character that detects nearly all typing errors (Luhn mod N). Keys have 3
-to 64 characters, and alphabet and length must allow at least a million. Creating a key space
-again with the same definition has no effect.
+to 64 characters, and alphabet and length must allow at least a million. L can be up to 32 for
+digits, 22 for crockford32, 20 for base36 and 18 for base62. Creating a key space again with
+the same definition has no effect.
+
+If you store keys as numbers, add --no-leading-zero. A 32-bit integer holds 9 digits, JavaScript
+and Excel 15, and a bigint 18. The check digit counts too.
 
 A key space cannot be deleted, and its form cannot be changed. So look at it with --dry-run first.
 
 Any key can become a link, so a definition that could produce keys of another key space is
 refused. If the keys are not for links, such as order numbers or PINs, add --standalone.
-Then they can have any form, and are unique only within their key space.
+Then they can have the form of another key space, and are unique only within their own.
 
 With --redeemable, the keys are codes such as vouchers; see 'kgs help codes'.
 
@@ -174,14 +186,14 @@ that look like a name or a range, write chars: before them.`,
 	cmd.Flags().StringVar(&k.Alphabet, "alphabet", "", "name of an alphabet, or its characters and ranges")
 	cmd.Flags().IntVar(&k.Length, "length", 0, "length of the keys without prefix and check character")
 	cmd.Flags().StringVar(&k.Prefix, "prefix", "", "prefix of all keys")
-	cmd.Flags().BoolVar(&k.Check, "check", false, "add a check character at the end")
+	cmd.Flags().BoolVar(&k.Check, "check", false, "add a check character at the end; it does not cover the prefix")
 	cmd.Flags().BoolVar(&k.AnyCase, "ignore-case", false, "make keys work in upper and lower case; the letters of alphabet and prefix must have one case")
-	cmd.Flags().BoolVar(&k.NoLeadingZero, "no-leading-zero", false, "leave out the keys that start with 0 after the prefix, so that digits fit an integer column")
+	cmd.Flags().BoolVar(&k.NoLeadingZero, "no-leading-zero", false, "leave out the keys that start with 0 after the prefix, because a number drops that digit")
 	cmd.Flags().StringVar(&blocklist, "blocklist", "", "`FILE` of words that no key may contain in upper or lower case, one per line; # starts a comment")
 	cmd.Flags().Uint64Var(&k.Floor, "floor", 0, "to recreate a key space that a recovery or a restore has lost: a `POSITION` above all keys that it may have issued")
 	cmd.Flags().BoolVar(&k.RequireReceipt, "require-receipt", false, "require a taken key's receipt to create a link under it")
 	cmd.Flags().BoolVar(&k.Redeemable, "redeemable", false, "make the keys codes that can be verified and redeemed; this cannot be changed later")
-	cmd.Flags().BoolVar(&k.Standalone, "standalone", false, "allow keys of any form, which never become links; this cannot be changed later")
+	cmd.Flags().BoolVar(&k.Standalone, "standalone", false, "allow the form of another key space, for keys that never become links; this cannot be changed later")
 	cmd.Flags().BoolVar(&k.Restricted, "restricted", false, "admit only admins, and tokens that are limited to the key space")
 	cmd.Flags().BoolVar(&k.DryRun, "dry-run", false, "show the size and a few keys of this form, and create nothing")
 	grow := cmd.Flags().Bool("grow", false, "make keys one character longer when all are used")

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -131,4 +133,23 @@ func checkLacks(t *testing.T, text string, parts ...string) {
 			t.Errorf("got %.2000q, want no %q", text, part)
 		}
 	}
+}
+
+func TestKeyspaceWithALongForm(t *testing.T) {
+	const old = "1000-2000-3000-4000-5ABC"
+	t.Setenv("KGS_ADDR", oneNode(t))
+	wantRun(t, cli.ExitOK, "keyspace create cards --alphabet crockford32 --length 20", "size 9000000000000000 long form")
+	wantRun(t, cli.ExitOK, "keys inspect "+old+" --keyspace cards", "ungenerated", "kgs never issues it")
+
+	file := filepath.Join(t.TempDir(), "old.txt")
+	check.NoError(t, os.WriteFile(file, []byte(old+"\n"), 0o600))
+	wantRun(t, cli.ExitOK, "keys exclude "+file+" --keyspace cards", "new 0 known 1", "those count as known")
+}
+
+func TestALongFormAtAnOlderNode(t *testing.T) {
+	url := clitest.API(t, map[string]http.HandlerFunc{
+		"POST /v1/keyspaces": clitest.Answer(400, `{"status":400,"code":"invalid_keyspace","title":"Invalid",
+			"detail":"16 characters of an alphabet of 32 give 2^63 keys or more: lower the length to 12 or less"}`),
+	})
+	wantRun(t, cli.ExitServer, "keyspace create cards --alphabet crockford32 --length 16 --addr "+url, "upgrade_pending")
 }

@@ -165,7 +165,7 @@ type NewKeyspace struct {
 	// and are unique only within this key space.
 	Standalone bool `json:"standalone,omitempty"`
 	// NoLeadingZero leaves out the keys that have 0 as their first character after the prefix, so
-	// that keys of digits fit an integer column. The alphabet must start with 0.
+	// that keys of digits keep their length as numbers. The alphabet must start with 0.
 	NoLeadingZero bool `json:"no_leading_zero,omitempty"`
 	// DryRun creates nothing. The result, or the error, is the one that the creation would have,
 	// with Keyspace.Examples.

@@ -41,6 +41,9 @@ func (e *excluder) work() {
 		keys = append(keys, take.GotKeys[0])
 	}
 	keys = append(keys, e.older(space)...)
+	if space == tracking {
+		keys = append(keys, "t_anunnumberedkey00000")
+	}
 
 	if e.exclude(space, keys) && first.isUp() && !first.draining.Load() {
 		e.home = first

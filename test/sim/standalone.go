@@ -16,6 +16,7 @@ const (
 	pins     = "pins"
 	campaign = "campaign" // redeemable, and of the same form as pins
 	twin     = "twin"     // of the form of the default key space
+	tracking = "tracking" // of a long form
 )
 
 // pinsAtFirst is how many keys pins and campaign have when they are made. Most runs use them up, so that they grow.
@@ -24,8 +25,8 @@ const pinsAtFirst = 3000
 // inviteToKeys starts a user of standalone key spaces, an admin who excludes keys of these and of the default one, and
 // one who retires key spaces.
 func (w *world) inviteToKeys(working *sync.WaitGroup, stop <-chan struct{}) {
-	spaces := []string{pins, campaign, twin}
-	if w.plan.profile.restores { // the model needs memory for each key that is burned, and twin would have millions
+	spaces := []string{pins, campaign, twin, tracking}
+	if w.plan.profile.restores { // the model needs memory for each key that is burned, and the others would have millions
 		spaces = spaces[:2]
 	}
 
@@ -97,7 +98,10 @@ func (c *campaigner) open() {
 	for _, name := range c.spaces[c.made:] {
 		// To oracle.Rules.IsKey this form is no key, so an alias of it may not be refused.
 		body := wire.Object("alphabet", "digits", "length", 6, "prefix", "pin_", "grow", true, "floor", 1_000_000-pinsAtFirst)
-		if name == twin {
+		switch name {
+		case tracking:
+			body = wire.Object("alphabet", "base36", "length", 20, "prefix", "t_")
+		case twin:
 			body = wire.Object("alphabet", c.w.plan.space.Alphabet, "length", c.w.plan.space.Length)
 		}
 		body = wire.Merge(body, wire.Object("name", name, "standalone", true, "redeemable", name == campaign))

@@ -2893,7 +2893,7 @@ components:
         require_receipt: &requireReceipt {type: boolean, description: 'Whether each request that creates a link with a taken `key` needs the `receipt` that came with the key.'}
         restricted: &restricted {type: boolean, description: 'Whether only admins, and tokens that are limited to the key space, can use it. Others still see its definition and totals.'}
         redeemable: {type: boolean, description: 'Whether the keys are codes, which are verified and redeemed. They get no links, and cannot be returned.'}
-        standalone: &standalone {type: boolean, description: 'Whether the keys get no links, and are unique only within this key space. They may then have any form, and keep no other key space from growing.'}
+        standalone: &standalone {type: boolean, description: 'Whether the keys get no links, and are unique only within this key space. They may then have the form of another key space, and keep none from growing.'}
         floor: {type: integer, format: int64, minimum: 0, description: 'Keys below this position are never issued. To recreate a key space that was lost in a recovery or a restore, set it above all keys issued so far.'}
         dry_run: {type: boolean, description: 'True creates nothing. The response is the key space as it would be, with `examples`, or the error that the creation would get.'}
     KeyspaceChanges:

@@ -290,8 +290,16 @@ func TestFormsOfKeys(t *testing.T) {
 	describe("orders", "6")
 	p.click("dialog [name=no_leading_zero]")
 	p.shows("dialog .preview", "900,000 keys")
-	p.fill("dialog [name=length]", "19") // 9 quintillion, but the limits include the keys with a leading zero
-	p.shows("dialog .preview", "choose another length")
+	for _, c := range []struct{ length, text string }{
+		{"9", "9 digits fit a 32-bit integer"},
+		{"10", "10 digits need a bigint"},
+		{"16", "JavaScript and Excel would round"},
+		{"19", "9.0 quadrillion keys"},
+		{"33", "allows 6 to 32 characters"},
+	} {
+		p.fill("dialog [name=length]", c.length)
+		p.shows("dialog .preview", c.text)
+	}
 	p.fill("dialog [name=length]", "7")
 	p.shows("dialog .preview", "9.0 million keys")
 	p.click("dialog .primary")
@@ -303,6 +311,17 @@ func TestFormsOfKeys(t *testing.T) {
 	p.run(`location.hash = "#keys/default"`)
 	p.shows("#keyspace-facts", "set to grow, but cannot: a longer key could also be a key of orders")
 
+	p.click("#to-keys")
+	describe("cards", "32")
+	p.click("dialog [name=check]")
+	p.click("dialog [name=no_leading_zero]")
+	p.shows("dialog .preview", "33 digits are too many")
+	p.accessible("new-long-form")
+	p.confirm()
+	p.shows(".ledger tfoot", "9,000,000,000,000,000")
+	p.shows("#keyspace", "far more strings")
+	p.accessible("long-form")
+
 	// Nothing offers a setting until the last node knows it.
 	p.click("#to-keys")
 	p.inventCluster(12)
@@ -310,5 +329,7 @@ func TestFormsOfKeys(t *testing.T) {
 	p.until(`!$("[name=standalone], [name=no_leading_zero]")`)
 	p.click("dialog .primary")
 	p.shows("dialog .fault", "Choose another length or prefix.")
+	p.fill("dialog [name=length]", "19")
+	p.shows("dialog .preview", "allows 6 to 18 characters")
 	p.quiet("status of 409")
 }

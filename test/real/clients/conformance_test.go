@@ -78,7 +78,7 @@ func startCluster(t *testing.T) subject {
 	}
 	t.Cleanup(admin.Close)
 	for _, space := range []client.NewKeyspace{
-		{Name: vouchers, Alphabet: "crockford32", Length: 12, Check: true, Redeemable: true, Restricted: true},
+		{Name: vouchers, Alphabet: "crockford32", Length: 16, Check: true, Redeemable: true, Restricted: true},
 		{Name: orderNumbers, Alphabet: "digits", Length: 8, Standalone: true},
 	} {
 		if _, err := admin.CreateKeyspace(t.Context(), space); err != nil {

@@ -171,6 +171,28 @@ func (s subject) keyspaces(cases *group, front *proxy) {
 		s.want(t, order{Op: "create", Links: []client.NewLink{link}}, failed, "keyspace_standalone")
 	})
 
+	cases.run("a long form has exact counts and unnumbered keys", func(t *testing.T) {
+		space := client.NewKeyspace{Name: "long-" + s.name, Alphabet: "digits", Length: 32, Standalone: true}
+		if _, err := s.admin.CreateKeyspace(t.Context(), space); err != nil {
+			t.Fatal(err)
+		}
+		issued := s.want(t, order{Op: "take", Keyspace: space.Name, Count: 3, IdempotencyKey: space.Name}, ok, "").Keys[0]
+
+		const foreign = "12345678901234567890123456789012"
+		for _, key := range []string{issued, foreign} {
+			got := s.want(t, order{Op: "inspect", Keyspace: space.Name, Key: key}, ok, "").KeyState
+			if got.Key != key || got.Unnumbered != (key == foreign) {
+				t.Errorf("got %+v for %s, want only %s to be unnumbered", got, key, foreign)
+			}
+		}
+		if got := s.want(t, order{Op: "exclude", Keyspace: space.Name, Keys: []string{foreign}}, ok, "").Exclusion; got.Known != 1 {
+			t.Errorf("got %+v, want one known key", got)
+		}
+		if got := s.want(t, order{Op: "keyspace", Keyspace: space.Name}, ok, "").Keyspaces[0]; got.Size != 9e15 || got.Left != 9e15-3 {
+			t.Errorf("%d of %d keys are left, want all but 3 of 9e15", got.Left, got.Size)
+		}
+	})
+
 	cases.run("a retired key space is listed only on request", func(t *testing.T) {
 		space := client.NewKeyspace{Name: "retired-" + s.name, Alphabet: "digits", Length: 6, Standalone: true, NoLeadingZero: true}
 		if _, err := s.admin.CreateKeyspace(t.Context(), space); err != nil {

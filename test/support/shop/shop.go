@@ -37,6 +37,7 @@ type Shop struct {
 	stop    <-chan struct{}
 
 	space      string // "" until it exists
+	length     int    // of its codes, without the prefix
 	restricted bool   // if so, all nodes also read typed codes and mark retries
 	names      int    // of key spaces and references
 	recoveries int    // those that the books allow for
@@ -99,7 +100,8 @@ func (s *Shop) name(kind string) string {
 // open creates a key space. Nodes of older builds refuse that, so it expects nothing.
 func (s *Shop) open() {
 	name := s.name("shop")
-	fields := []any{"name", name, "alphabet", "base62", "length", 7, "prefix", name + "-", "redeemable", true}
+	s.length = []int{7, 7, 11, 18}[s.random.IntN(4)] // the last two are long forms
+	fields := []any{"name", name, "alphabet", "base62", "length", s.length, "prefix", name + "-", "redeemable", true}
 	if s.restricted = s.random.IntN(4) > 0; s.restricted {
 		fields = append(fields, "restricted", true)
 	}

@@ -1,6 +1,7 @@
 package shop
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"sync"
@@ -35,7 +36,8 @@ func (s *Shop) work(v *voucher) (err error) {
 		v.revoked = true
 		err = s.expect(s.call(s.random.Int(), "revoke", v.code, ""), "", &struct{}{})
 	case n == 12:
-		err = s.expect(s.call(s.random.Int(), "redeem", s.space+"-Guessed", s.name("order")), "code_not_issued", nil)
+		guess := fmt.Sprintf("%s-%0*s", s.space, s.length, "Guessed")
+		err = s.expect(s.call(s.random.Int(), "redeem", guess, s.name("order")), "code_not_issued", nil)
 	default:
 		err = s.race(v)
 	}

@@ -4,7 +4,7 @@ import { ask } from "./dialog.js";
 import { $, h } from "./dom.js";
 import { knowsCommands } from "./health.js";
 import { offersKeys, takeKeys } from "./keys.js";
-import { example } from "./keyspace-parts.js";
+import { example, isLong } from "./keyspace-parts.js";
 import { remember } from "./keyspaces.js";
 import { toast } from "./notify.js";
 import { hashOf, refresh } from "./router.js";
@@ -19,7 +19,7 @@ export function actionsOf(k) {
   return [
     offersKeys(k) && { text: "Take keys", symbol: "key", run: () => takeKeys(k.name) },
     hasVouchers && { text: "Vouchers", symbol: "ticket", run: () => location.assign(hashOf("vouchers", { keyspace: k.name })) },
-    mayChange && !isSetToGrow && { text: "Let it grow", symbol: "grow", run: () => grow(k) },
+    mayChange && !isSetToGrow && !isLong(k) && { text: "Let it grow", symbol: "grow", run: () => grow(k) },
     mayChange && isSetToGrow && { text: "Stop growth", symbol: "pause", run: () => stopGrowth(k) },
     mayChange && knowsCommands(14) && k.name !== "default" && { text: "Retire", symbol: "archive", run: () => retire(k) },
     may("admin") && k.retired && { text: "Bring back", symbol: "rotate", run: () => bringBack(k) },
@@ -29,6 +29,7 @@ export function actionsOf(k) {
 // obstacle rewords growth_blocked.
 export const obstacle = (reason) => reason
   .replace(/.*could be one of "([^"]+)".*/, "a longer key could also be a key of $1")
+  .replace(/.*(a long form keeps its length)/, "$1")
   .replace(/.*cannot grow: invalid key space.*/, "it has the most characters that its form allows");
 
 async function update({ name }, changes) {

@@ -5,7 +5,7 @@ import { h, render } from "./dom.js";
 import { about } from "./format.js";
 import { checkbox, field } from "./forms.js";
 import { knowsCommands } from "./health.js";
-import { example } from "./keyspace-parts.js";
+import { example, isLong } from "./keyspace-parts.js";
 import { remember } from "./keyspaces.js";
 import { toast } from "./notify.js";
 import { mistake } from "./problem.js";
@@ -22,6 +22,8 @@ const alphabets = new Map([
   ["lowercase", ["a-z", "a-z"]],
   ["uppercase", ["A-Z", "A-Z"]],
 ]);
+
+const longSize = 9e15; // the keys of every long form
 
 const verbatim = { autocomplete: "off", autocapitalize: "off", spellcheck: false };
 
@@ -70,7 +72,7 @@ const fields = (redeemable) => h("div", { className: "space-fields stack" },
     redeemable && checkbox("Restricted", { name: "restricted", checked: true }, usesTokens()
       ? "To admins, and tokens for this key space."
       : "This has no effect until the cluster requires tokens."),
-    knowsCommands(13) && checkbox("Standalone", { name: "standalone" }, "Any form, but no links. Unique only within this key space.")),
+    knowsCommands(13) && checkbox("Standalone", { name: "standalone" }, "May overlap others, but gets no links. Unique only within this key space.")),
   h("div", { className: "preview", role: "status" }));
 
 const control = (body, name) => body.querySelector(`[name="${name}"]`);
@@ -112,15 +114,40 @@ function draw(body) {
   const noZero = control(body, "no_leading_zero")?.closest("label");
   if (noZero) noZero.hidden = !alphabet.startsWith("0");
 
-  // The limits apply to all strings of the length, including those with a leading zero.
-  const wanted = request(body);
-  const all = alphabet.length ** wanted.length;
-  const fits = Number.isInteger(wanted.length) && all >= 1e6 && all < 2 ** 63;
-  const size = wanted.no_leading_zero ? all - all / alphabet.length : all;
+  render(body.querySelector(".preview"), preview({ ...request(body), name: "", alphabet }));
+}
 
-  render(body.querySelector(".preview"), fits
-    ? [example({ ...wanted, name: "", alphabet }), h("p", { className: "dim" }, `${about(size)} keys. You cannot change their form later.`)]
-    : h("p", { className: "warn" }, "A key space must have between a million and 9.2 quintillion keys: choose another length."));
+function preview(form) {
+  const warn = (text) => h("p", { className: "warn" }, text);
+  const radix = form.alphabet.length;
+  if (radix < 2) return warn("An alphabet needs at least two characters.");
+
+  const lengths = lengthsOf(form.alphabet);
+  if (!lengths.includes(form.length)) return warn(`This alphabet allows ${lengths[0]} to ${lengths.at(-1)} characters: choose another length.`);
+
+  const strings = (form.no_leading_zero ? radix - 1 : radix) * radix ** (form.length - 1);
+  const isNumber = form.no_leading_zero && /^\d+$/.test(form.prefix + form.alphabet);
+  return [
+    example(form),
+    h("p", { className: "dim" }, `${about(isLong(form) ? longSize : strings)} keys. You cannot change their form later.`),
+    isNumber && h("p", { className: "dim" }, storage(form.prefix.length + form.length + Boolean(form.check))),
+  ];
+}
+
+// lengthsOf returns the lengths that the cluster accepts: a form needs a million strings, and half a key must fit in 56 bits.
+function lengthsOf(alphabet) {
+  const radix = alphabet.length;
+  return Array.from({ length: 64 }, (_, i) => i + 1)
+    .filter((length) => radix ** length >= 1e6 && radix ** Math.ceil(length / 2) <= 2 ** 56)
+    .filter((length) => knowsCommands(15) || !isLong({ alphabet, length }));
+}
+
+// storage says which type holds every number with so many digits.
+function storage(digits) {
+  if (digits <= 9) return `${digits} digits fit a 32-bit integer column.`;
+  if (digits <= 15) return `${digits} digits need a bigint column.`;
+  if (digits <= 18) return `${digits} digits need a bigint column. JavaScript and Excel would round them.`;
+  return `${digits} digits are too many for a bigint column: store them as text.`;
 }
 
 // overlap rewords the refusal keyspaces_meet, and points to the box that avoids it if the cluster offers that.

@@ -1,7 +1,7 @@
 // Where the keys of a key space are: the counts that add up to its size.
 import { h } from "./dom.js";
 import { about, count, plural, when } from "./format.js";
-import { leftIsBound } from "./keyspace-parts.js";
+import { isLong, leftIsBound } from "./keyspace-parts.js";
 
 const parts = {
   issued: "received by callers and links",
@@ -42,6 +42,7 @@ const remarks = (k) => [
   k.issued_uncertain > 0 && `Issued is an upper bound: ${plural(k.issued_uncertain, "key")} had been used before the cluster `
     + "began to count, and may include burned keys, blocked keys and aliases.",
   leftIsBound(k) && "Left is an upper bound: kgs finds the keys with blocked words only when it reaches them.",
+  isLong(k) && "This form has far more strings than kgs issues. Somebody who guesses a key has to choose from all of them.",
 ].filter(Boolean);
 
 function comeback({ first_back_at: first, last_back_at: last }) {

@@ -20,6 +20,9 @@ export function example({ name, alphabet, length, prefix, check }) {
   return h("span", { className: "example", title: "An invented key of this form" }, prefix && h("b", {}, prefix), first, rest.join(""));
 }
 
+// isLong reports whether a form has too many strings for kgs to issue them all. Those with a leading zero count too.
+export const isLong = ({ alphabet, length }) => alphabet.length ** length >= 2 ** 63;
+
 const badgesOfWarnings = {
   KgsRedemptionsLost: ["bad", "Suspended"],
   KgsKeysNearlyExhausted: ["tight", "Runs out"],
