@@ -3,11 +3,13 @@ package process
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/pebble"
 	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
@@ -34,6 +36,22 @@ func TestP13_WarningsAboutSettings(t *testing.T) {
 	restartAdding(n1)
 	check.Contains(t, admin.sees("KgsSettingWrong", n1.ID).Message, "does not fit")
 	restartAdding(n1, "--memory-mib", "512")
+	admin.seesNothing()
+}
+
+func TestP13_WarningAboutAnotherACMEDirectory(t *testing.T) {
+	t.Parallel()
+	c := startWithACME(t, pebble.Start(t, 0), 3)
+	c.awaitServed("s.example")
+	admin := newOnCall(t, c.Cluster, c.Nodes[0], "")
+	admin.seesNothing()
+
+	n3 := c.Nodes[2]
+	directory := n3.Args[slices.Index(n3.Args, "--acme-directory")+1]
+	restartAdding(n3, "--acme-directory", directory+"-staging")
+	check.Contains(t, admin.sees("KgsSettingWrong", n3.ID).Message, "the same --acme-directory")
+
+	restartAdding(n3, "--acme-directory", directory)
 	admin.seesNothing()
 }
 

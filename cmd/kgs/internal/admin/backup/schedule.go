@@ -265,7 +265,7 @@ func (b *scheduler) writeBackup(ctx context.Context, name string) error {
 
 		// The write catches up again, and the leader may be gone by now.
 		err := b.write(fresh, contextWriter{ctx, w})
-		if errors.Is(err, cluster.ErrNoLeader) {
+		if errors.Is(err, cluster.ErrNoLeader) || errors.Is(err, cluster.ErrBusy) {
 			return fmt.Errorf("%w: %w", errBehind, err)
 		}
 		return err
