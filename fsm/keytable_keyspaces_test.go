@@ -75,7 +75,7 @@ func TestCreateKeyspaceRefuses(t *testing.T) {
 			row.Name = strings.Repeat("a", 65)
 		}},
 		"too small":              {pb.Code_INVALID_KEYSPACE, func(row *pb.Keyspace) { row.Length = 5 }},
-		"too large":              {pb.Code_INVALID_KEYSPACE, func(row *pb.Keyspace) { row.Length = 19 }},
+		"too large":              {pb.Code_INVALID_KEYSPACE, func(row *pb.Keyspace) { row.Length = 33 }},
 		"a length beyond an int": {pb.Code_INVALID_KEYSPACE, func(row *pb.Keyspace) { row.Length = 1<<32 - 1 }},
 		"a short word":           {pb.Code_INVALID_KEYSPACE, func(row *pb.Keyspace) { row.Blocklist = []string{"ab"} }},
 		"keys of default":        {pb.Code_KEYSPACES_MEET, func(row *pb.Keyspace) { row.Length = 6 }},
