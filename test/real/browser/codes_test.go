@@ -3,6 +3,7 @@ package browser
 import (
 	"context"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -88,6 +89,12 @@ func TestCodes(t *testing.T) {
 	p.lists("#code-list .name", "No label|"+label)
 	p.click("#code-list a.name")
 	p.lists("#code-filter button, #code-list .name", label+"|"+label)
+	p.focused("#code-filter button")
+	p.click("#code-filter button")
+	p.focused("#code-kinds button")
+	p.choose("#code-kinds", "Labels")
+	p.act(label, "Batches with this label")
+	p.focused("#code-filter button")
 	p.click("#code-list .col-menu button")
 	p.choose("#menu", "Revoke")
 	p.shows("dialog", "Revoke the 5 codes")
@@ -120,6 +127,84 @@ func TestCodes(t *testing.T) {
 	p.enter("#new-token [name=name]", "shop")
 	p.shows("#token-list", "only the key space gifts · only verifies")
 	p.quiet("status of 401")
+}
+
+func TestABatchWithAStartInGroups(t *testing.T) {
+	t.Parallel()
+	node := single(t)
+	kgs := func(line string) string { return command(t, node, "", strings.Fields(line)...) }
+	kgs("keyspace create gifts --alphabet crockford32 --length 12 --prefix SALE --redeemable")
+	kgs("keyspace create dashes --alphabet chars:a- --length 60 --prefix D- --redeemable")
+
+	for _, c := range []struct {
+		width       int64
+		space, form string
+	}{
+		{360, "gifts", `^(SALE(-\w{4}){3}\n){5}$`},
+		{1280, "dashes", `^(D-[a-]{4}( [a-]{4}){14}\n){5}$`},
+	} {
+		p := open(t, c.width, node.URL+"/ui/#vouchers?keyspace="+c.space)
+		p.click("#issue-codes")
+		p.fill("dialog [name=label]", "black-friday")
+		p.fill("dialog [name=not_before]", "2998-01-31T12:00")
+		p.fill("dialog [name=expires_at]", "2999-01-31T12:00")
+		p.enter("dialog [name=group]", "0")
+		p.shows("dialog .fault", "groups of: enter a whole number")
+		p.fill("dialog [name=group]", "4")
+		p.accessible("issue-" + c.space)
+		p.confirm()
+		p.shows("#issued .expiry", "Valid from 31 Jan 2998, 12:00 until 31 Jan 2999, 12:00")
+		p.lists("#code-list .badge", "From 31 Jan 2998")
+
+		file := p.download(func() { p.choose("#issued", "Download") })
+		if !regexp.MustCompile(c.form).MatchString(file) {
+			t.Fatalf("the file has %q, want %s", file, c.form)
+		}
+		code, _, _ := strings.Cut(file, "\n")
+		p.enter("#check-code [name=code]", code)
+		p.shows("#code-state", "Active from 31 Jan 2998, 12:00")
+		p.accessible("scheduled-" + c.space)
+
+		moveStart := func(item, time string) {
+			p.click("#code-list .col-menu button")
+			p.choose("#menu", item)
+			p.enter("dialog [name=not_before]", time)
+		}
+		moveStart("Change the start", "")
+		p.lists("#code-state .badge, #code-list .badge, dialog", "Valid")
+		moveStart("Pause", "3000-01-01T00:00")
+		p.shows("dialog .fault", "Active from: choose a time before the expiry")
+		p.enter("dialog [name=not_before]", "2997-01-01T00:00")
+		p.shows("#code-state .badge", "Not valid yet")
+		p.quiet("status of 400")
+	}
+}
+
+func TestUndoingARedemptionThatIsNotListed(t *testing.T) {
+	t.Parallel()
+	node := single(t)
+	kgs := func(line string) string { return command(t, node, "", strings.Fields(line)...) }
+	kgs("keyspace create gifts --alphabet crockford32 --length 12 --redeemable")
+	code := strings.TrimSpace(kgs("codes issue --keyspace gifts --uses 500"))
+
+	p := open(t, 360, node.URL+"/ui/#vouchers")
+	p.shows("#code-list", "500 uses")
+	p.run(`Promise.all(Array.from({ length: 101 }, (_, n) => {
+		const body = JSON.stringify({ keyspace: "gifts", code: "` + code + `", reference: "order-" + (100 + n) });
+		return fetch("../v1/codes/redeem", { method: "POST", body: new Blob([body]) });
+	})).then(() => { window.redeemed = true; })`)
+	p.until(`window.redeemed === true`)
+
+	p.enter("#check-code [name=code]", code)
+	p.shows("#code-state", "399 of 500")
+	p.fits()
+	p.choose("#code-state", "Undo by reference")
+	p.enter("dialog [name=reference]", "order-2000")
+	p.shows("dialog .fault", "has not redeemed this code")
+	p.accessible("undo-by-reference")
+	p.enter("dialog [name=reference]", "order-200")
+	p.shows("#code-state", "400 of 500")
+	p.quiet()
 }
 
 // One field finds the codes of all key spaces.

@@ -1,4 +1,4 @@
-// Changing a whole batch of codes: its expiry, and revoking it.
+// Changing a whole batch of codes: its start, its expiry, and revoking it.
 import { call } from "./api.js";
 import { recheck } from "./codes.js";
 import { ask } from "./dialog.js";
@@ -6,43 +6,64 @@ import { $, h } from "./dom.js";
 import { plural, when } from "./format.js";
 import { field } from "./forms.js";
 import { toast } from "./notify.js";
-import { mistake } from "./problem.js";
+import { labels, mistake } from "./problem.js";
 import { refresh } from "./router.js";
 
-// expiryField shows a time of the API in the user's time zone.
-export function expiryField(time) {
+// timeField shows a time of the API in the user's time zone.
+function timeField(name, time, ifEmpty) {
   const at = time && new Date(time);
   const value = at ? new Date(at - at.getTimezoneOffset() * 60_000).toISOString().slice(0, 16) : "";
-  const el = field("Expires", { name: "expires_at", type: "datetime-local", max: "9998-12-31T23:59", value });
-  el.append(h("small", {}, "In your time zone. Empty: never."));
+  const el = field(labels[name], { name, type: "datetime-local", max: "9998-12-31T23:59", value });
+  el.append(h("small", {}, `In your time zone. Empty: ${ifEmpty}.`));
   return el;
 }
 
-// expiryOf returns the time for the API, or "" for never. A date without a time has no value either, but is a mistake.
-export function expiryOf({ control }) {
-  if (!control.validity.valid) throw mistake("expires_at", "enter a date and a time, or leave both empty");
+export const startField = (time) => timeField("not_before", time, "now");
+
+export const expiryField = (time) => timeField("expires_at", time, "never");
+
+// timeOf returns the time for the API, or "" for none. A date without a time has no value either, but is a mistake.
+export function timeOf({ control }) {
+  if (!control.validity.valid) throw mistake(control.name, "enter a date and a time, or leave both empty");
   return control.value && new Date(control.value).toISOString();
 }
 
-// inFuture rewords the refusal of an expiry, whose usual text is about links.
-export function inFuture(error) {
-  throw error.code === "invalid_times" ? mistake("expires_at", "choose a time in the future") : error;
+export const isScheduled = (take) => Date.parse(take.not_before) > Date.now();
+
+// changeTime sends the time of one field. advice is for a time with which the codes would never be valid.
+async function changeTime(keyspace, id, timeInput, advice) {
+  const { name } = timeInput.control;
+  const changed = await call("PATCH", `v1/keyspaces/${keyspace}/takes/${id}`, { [name]: timeOf(timeInput) }).catch((error) => {
+    throw error.code === "invalid_times" ? mistake(name, advice) : error;
+  });
+
+  const from = isScheduled(changed) && `from ${when(changed.not_before).textContent}`;
+  const until = changed.expires_at && `until ${when(changed.expires_at).textContent}`;
+  toast(`${plural(changed.codes, "code")} valid ${[from, until].filter(Boolean).join(" ") || "for ever"}`);
+  refresh();
+  await recheck();
 }
 
-export function extendBatch(keyspace, { id, codes, expires_at: expiresAt }) {
-  const expiry = expiryField(expiresAt);
-  const amount = plural(codes.issued, "code");
+export function scheduleBatch(keyspace, take) {
+  const start = startField(isScheduled(take) && take.not_before);
 
   ask({
-    title: `Change the expiry of ${amount}`,
-    body: [expiry, h("p", {}, `This applies to all of batch ${id}. Expired codes become valid again, unless they are redeemed or revoked.`)],
+    title: `Change the start of ${plural(take.codes.issued, "code")}`,
+    body: [start, h("p", {}, `Until then, no code of batch ${take.id} can be redeemed. Earlier redemptions stay, and can be undone.`)],
     action: "Save",
-    async work() {
-      const changed = await call("PATCH", `v1/keyspaces/${keyspace}/takes/${id}`, { expires_at: expiryOf(expiry) }).catch(inFuture);
-      toast(`${amount} valid ${changed.expires_at ? `until ${when(changed.expires_at).textContent}` : "for ever"}`);
-      refresh();
-      await recheck();
-    },
+    work: () => changeTime(keyspace, take.id, start, "choose a time before the expiry, or extend the batch first"),
+  });
+}
+
+export function extendBatch(keyspace, take) {
+  const expiry = expiryField(take.expires_at);
+  const earliest = isScheduled(take) ? `after the start, ${when(take.not_before).textContent}` : "in the future";
+
+  ask({
+    title: `Change the expiry of ${plural(take.codes.issued, "code")}`,
+    body: [expiry, h("p", {}, `This applies to all of batch ${take.id}. Expired codes become valid again, unless they are redeemed or revoked.`)],
+    action: "Save",
+    work: () => changeTime(keyspace, take.id, expiry, `choose a time ${earliest}`),
   });
 }
 

@@ -1,6 +1,7 @@
 // Issuing codes. They are shown only once, so the browser asks before it discards any that were not saved.
 import { call } from "./api.js";
-import { expiryField, expiryOf, inFuture, revokeBatch } from "./code-batch.js";
+import { expiryField, revokeBatch, startField, timeOf } from "./code-batch.js";
+import { inGroups } from "./code-groups.js";
 import { ask } from "./dialog.js";
 import { $, h } from "./dom.js";
 import { plural } from "./format.js";
@@ -19,22 +20,33 @@ export function issueCodes(space) {
   const amount = countField();
   const uses = field("Uses per code", { name: "uses", type: "number", min: 1, max: 1e9, value: 1, inputMode: "numeric" });
   const label = field("Label", { name: "label", autocomplete: "off", placeholder: "none" });
+  const group = field("Print in groups of", { name: "group", type: "number", min: 1, max: 64, placeholder: "no groups", inputMode: "numeric" });
+  const start = startField();
   const expiry = expiryField();
   label.append(h("small", {}, "Tells your shop what the codes are worth, such as 10-percent."));
+  group.append(h("small", {}, "4 prints 7K2M-9QX4-T1B8-ZD3F. Both spellings work."));
 
   const who = usesTokens() ? "every user and token with more than read access" : "everybody who reaches the cluster";
   ask({
     title: `Issue codes of ${space.name}`,
-    body: [h("div", { className: "row" }, amount, uses), label, expiry,
+    body: [h("div", { className: "row" }, amount, uses), label, h("div", { className: "row" }, start, expiry), group,
       !space.restricted && h("p", { className: "dim" }, `Not restricted: ${who} can issue these codes.`)],
     action: "Issue codes",
-    work: async () => issue({
-      keyspace: space.name,
-      count: wholeNumber(amount.control),
-      uses: wholeNumber(uses.control),
-      label: label.control.value.trim() || undefined,
-      expires_at: expiryOf(expiry) || undefined,
-    }),
+    async work() {
+      // A text that is no number has no value, but is a mistake.
+      const hasGroups = group.control.value || group.control.validity.badInput;
+      const size = hasGroups && wholeNumber(group.control);
+
+      const taken = await issue({
+        keyspace: space.name,
+        count: wholeNumber(amount.control),
+        uses: wholeNumber(uses.control),
+        label: label.control.value.trim() || undefined,
+        not_before: timeOf(start) || undefined,
+        expires_at: timeOf(expiry) || undefined,
+      });
+      return show(size ? inGroups(taken, space, size) : taken);
+    },
   });
   amount.control.select();
 }
@@ -44,10 +56,10 @@ async function issue(wanted) {
   const placeholder = h("li", { className: "unsaved", hidden: true });
   $("issued").append(placeholder);
 
-  const taken = await call("POST", "v1/keys", wanted).catch(inFuture).finally(() => placeholder.remove());
+  const taken = await call("POST", "v1/keys", wanted).finally(() => placeholder.remove());
   announce(`${plural(taken.keys.length, "code")} issued`);
   refresh();
-  return show({ expires_at: wanted.expires_at, ...taken }); // older nodes do not report the expiry
+  return { expires_at: wanted.expires_at, ...taken }; // older nodes do not report the expiry
 }
 
 function show(taken) {

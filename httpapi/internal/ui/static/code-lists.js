@@ -1,6 +1,6 @@
 // The batches and labels of a redeemable key space, updated while they are shown, and its redemptions as CSV.
 import { get, pause } from "./api.js";
-import { extendBatch, revokeBatch } from "./code-batch.js";
+import { extendBatch, isScheduled, revokeBatch, scheduleBatch } from "./code-batch.js";
 import { $, button, h, icon, render } from "./dom.js";
 import { withParams } from "./domain-names.js";
 import { age, count, day, plural, tint } from "./format.js";
@@ -27,12 +27,16 @@ $("redemptions-csv").addEventListener("click", () => save(view.label));
 export async function showCodeLists(keyspace, params, signal) {
   const list = params.get("by") === "label" ? "labels" : "takes";
   const wanted = { keyspace, list, label: (list === "takes" && params.get("label")) || "" };
+  const focused = document.activeElement;
   if (JSON.stringify(wanted) !== JSON.stringify(view)) {
     view = wanted;
     cursors = [];
     render($("code-list"));
   }
   drawTools();
+
+  // A change of the filter removes the row or the button that has made it.
+  if (!focused.isConnected) ($("code-filter").firstChild ?? $("code-kinds").firstChild).focus();
 
   for (let background = false; !signal.aborted; background = true) {
     try {
@@ -65,11 +69,7 @@ function drawTools() {
     button({ ariaPressed: String(list === "takes"), onclick: () => go({}) }, "Batches"),
     button({ ariaPressed: String(list === "labels"), onclick: () => go({ by: "label" }) }, "Labels"));
 
-  const clear = () => {
-    $("code-kinds").firstChild.focus();
-    go({});
-  };
-  render($("code-filter"), label && button({ className: "tag", style: tint(label), ariaLabel: `Remove the filter ${label}`, onclick: clear },
+  render($("code-filter"), label && button({ className: "tag", style: tint(label), ariaLabel: `Remove the filter ${label}`, onclick: () => go({}) },
     h("bdi", {}, label), icon("close")));
 }
 
@@ -103,23 +103,31 @@ function draw({ items, next }) {
 function batchRow(take) {
   const { keyspace } = view;
   const { id, label = "", uses, codes } = take;
-  const isExpired = Date.parse(take.expires_at) <= Date.now();
-  const badge = take.revoked_at ? h("span", { className: "badge neutral" }, "Revoked") : isExpired && h("span", { className: "badge" }, "Expired");
   const terms = [plural(codes.issued, "code"), uses > 1 && `${count(uses)} uses each`, !take.revoked_at && revoked(codes)];
 
   const actions = [
     ...labelActions(label),
     may("admin") && !take.revoked_at && { text: take.expires_at ? "Extend" : "Set an expiry", symbol: "clock", run: () => extendBatch(keyspace, take) },
+    may("admin") && !take.revoked_at && !isExpired(take)
+      && { text: isScheduled(take) ? "Change the start" : "Pause", symbol: "pause", run: () => scheduleBatch(keyspace, take) },
     may("keys") && !take.revoked_at && { text: "Revoke", symbol: "trash", danger: true, run: () => revokeBatch(keyspace, id, codes.issued) },
   ];
 
   // A code with many uses is rarely used up, so its batch counts the uses.
   return h("tr", { "data-key": id },
-    cell("name", summary(label, badge, [terms.filter(Boolean).join(", "), h("span", { className: "id" }, ` · ${id}`)])),
+    cell("name", summary(label, badgeOf(take), [terms.filter(Boolean).join(", "), h("span", { className: "id" }, ` · ${id}`)])),
     cell("redeemed", share(codes.redemptions, codes.issued * uses, uses > 1 && " uses")),
     cell("expiry", take.expires_at ? day(take.expires_at) : "Never"),
     cell("time", age(take.created_at)),
     menu(`batch ${id}`, actions));
+}
+
+const isExpired = (take) => Date.parse(take.expires_at) <= Date.now();
+
+function badgeOf(take) {
+  if (take.revoked_at) return h("span", { className: "badge neutral" }, "Revoked");
+  if (isExpired(take)) return h("span", { className: "badge" }, "Expired");
+  return isScheduled(take) && h("span", { className: "badge neutral" }, `From ${day(take.not_before).textContent}`);
 }
 
 function labelRow({ label, codes }) {

@@ -3,9 +3,9 @@ import { call } from "./api.js";
 import { ask } from "./dialog.js";
 import { $, button, fact, h, icon, render } from "./dom.js";
 import { count, plural, when } from "./format.js";
-import { fault, onSubmit } from "./forms.js";
+import { fault, field, onSubmit } from "./forms.js";
 import { toast } from "./notify.js";
-import { mistake } from "./problem.js";
+import { labels, mistake } from "./problem.js";
 import { refresh } from "./router.js";
 import { mayTake } from "./session.js";
 
@@ -13,6 +13,7 @@ const states = {
   valid: ["Valid", ""],
   redeemed: ["Redeemed", "It has no use left."],
   expired: ["Expired", ""],
+  not_yet: ["Not valid yet", ""],
   revoked: ["Revoked", ""],
   not_issued: ["Not issued", "Nobody has received this code."],
   mistyped: ["Mistyped", "A character is wrong or missing."],
@@ -86,7 +87,7 @@ export async function recheck() {
   });
 }
 
-function describe({ code, state, take, label, expires_at, uses, uses_left, redemptions }, which) {
+function describe({ code, state, take, label, not_before, expires_at, uses, uses_left, redemptions }, which) {
   const [name, meaning] = states[state];
   const space = spaces.find((k) => k.name === which.keyspace);
   const unlisted = uses - uses_left - redemptions.length;
@@ -95,11 +96,13 @@ function describe({ code, state, take, label, expires_at, uses, uses_left, redem
       h("strong", { className: "mono" }, code), h("span", { className: state === "valid" ? "badge good" : "badge" }, name), h("span", { className: "dim" }, meaning, state === "not_issued" && ` It has the form of ${which.keyspace}.`),
       h("span", { className: "acts" },
         state === "valid" && button({ className: "small", "data-key": "redeem", onclick: () => redeem(which) }, "Redeem"),
+        unlisted > 0 && button({ className: "small", "data-key": "undo", onclick: () => undoByReference(which) }, "Undo by reference"),
         take && state !== "revoked" && mayTake(space) && button({ className: "small danger", "data-key": "revoke", onclick: () => revoke(which) }, "Revoke")),
       button({ className: "plain close", ariaLabel: "Close the code", title: "Close", onclick: close }, icon("close"))),
     take && h("dl", { className: "code-facts" },
       fact("Label", label ? h("bdi", {}, label) : "None"),
       fact("Uses left", `${count(uses_left)} of ${count(uses)}`),
+      not_before && fact(labels.not_before, when(not_before)),
       fact("Expires", expires_at ? when(expires_at) : "Never"),
       fact("Key space", which.keyspace),
       fact("Batch", take)),
@@ -112,24 +115,48 @@ function describe({ code, state, take, label, expires_at, uses, uses_left, redem
 }
 
 async function change(action, body, done) {
-  await call("POST", `v1/codes/${action}`, body);
+  const { undone } = await call("POST", `v1/codes/${action}`, body);
+  if (undone === false) throw mistake("reference", "it has not redeemed this code, and now never can; the CSV file has all references");
+
   toast(done);
   refresh();
   await recheck();
   return input;
 }
 
+function referenceField(help) {
+  const el = field("Reference", { name: "reference", autocomplete: "off", autocapitalize: "off" });
+  el.append(h("small", {}, `Such as the id of the order. ${help}`));
+  return el;
+}
+
+function referenceOf({ control }) {
+  const reference = control.value.trim();
+  if (!reference) throw mistake("reference", "enter one, such as the id of the order");
+  return reference;
+}
+
 function redeem(which) {
-  const reference = h("input", { name: "reference", autocomplete: "off", autocapitalize: "off" });
+  const reference = referenceField("A retry with the same reference does not use the code again.");
   ask({
     title: `Redeem ${which.code}`,
-    body: h("label", { className: "field" }, "Reference", reference, h("small", {}, "Such as the id of the order. A retry with the same reference does not use the code again.")),
+    body: reference,
     action: "Redeem",
-    async work() {
-      if (!reference.value.trim()) throw mistake("reference", "enter one, such as the id of the order");
-      return change("redeem", { ...which, reference: reference.value.trim() }, `Redeemed ${which.code}`);
-    },
+    work: async () => change("redeem", { ...which, reference: referenceOf(reference) }, `Redeemed ${which.code}`),
   });
+}
+
+// undoByReference reaches the redemptions that the state of a code does not list.
+function undoByReference(which) {
+  const reference = referenceField("The code gets that use back, and the reference cannot redeem it again.");
+  ask({
+    title: `Undo a redemption of ${which.code}`,
+    body: reference,
+    action: "Undo",
+    danger: true,
+    work: async () => change("undo", { ...which, reference: referenceOf(reference) }, "Undid the redemption"),
+  });
+  reference.control.focus();
 }
 
 function undo(which, reference) {

@@ -11,7 +11,7 @@ export const action = (symbol, label, onclick) => button({ className: "small", o
 export const countField = () => field("Count", { name: "count", type: "number", min: 1, max: 100000, value: 5, inputMode: "numeric" });
 
 // batch returns an item for a list. It calls saved when the user has copied or downloaded the keys.
-export function batch({ keyspace, keys, take, warning, expires_at: expiresAt }, actions, saved = () => {}) {
+export function batch({ keyspace, keys, take, warning, not_before: notBefore, expires_at: expiresAt }, actions, saved = () => {}) {
   const text = `${keys.join("\n")}\n`;
   const noun = take ? "code" : "key";
   const amount = plural(keys.length, noun);
@@ -32,7 +32,9 @@ export function batch({ keyspace, keys, take, warning, expires_at: expiresAt }, 
     h("p", { className: "bar-line" }, h("strong", {}, amount), h("span", { className: "dim" }, `from ${keyspace} at ${clock()}`, take && `, batch ${take}`),
       h("span", { className: "acts" }, action("copy", `Copy ${noun}s`, copyAll), action("download", "Download", downloadAll), actions),
       button({ className: "plain close", ariaLabel: `Close the ${amount}`, title: "Close", onclick: close }, icon("close"))),
-    expiresAt && h("p", { className: "expiry" }, "Valid until ", h("strong", {}, when(expiresAt)), " in your time zone."),
+    (notBefore || expiresAt) && h("p", { className: "expiry" }, "Valid",
+      notBefore && [" from ", h("strong", {}, when(notBefore))],
+      expiresAt && [" until ", h("strong", {}, when(expiresAt))], " in your time zone."),
     warning && h("p", { className: "notice", role: "alert" }, `Warning: ${warning}`),
     h("div", { className: "keys", tabIndex: 0, role: "group", ariaLabel: amount },
       h("pre", { style: `column-width: ${keys[0].length + 4}ch` }, keys.slice(0, mostShown).join("\n"))),

@@ -1,0 +1,22 @@
+// Printing codes in groups, by the same rules as "kgs codes issue --group".
+
+// grouped returns a code of a key space in groups of size characters, such as G-7K2M-9QX4.
+function grouped(code, { prefix = "", alphabet }, size) {
+  // If codes can contain a dash, one more dash could spell another code.
+  const separator = alphabet.includes("-") ? " " : "-";
+  const groups = [];
+  for (let at = prefix.length; at < code.length; at += size) groups.push(code.slice(at, at + size));
+
+  const head = /[^_-]$/.test(prefix) ? prefix + separator : prefix;
+  return head + groups.join(separator);
+}
+
+// A spreadsheet reads these as a date, a number or a formula.
+const likeValue = /^(\d+[eE]?-\d+|\d+-\d+-\d\d?|[\d ]+|-.*)$/;
+
+// inGroups returns the result of a take with its codes in groups.
+export function inGroups(taken, space, size) {
+  const keys = taken.keys.map((code) => grouped(code, space, size));
+  const risk = keys.some((code) => likeValue.test(code)) && "a spreadsheet may turn some of these codes into dates or numbers, so import them as text";
+  return { ...taken, keys, warning: [taken.warning, risk].filter(Boolean).join("; ") };
+}
