@@ -48,6 +48,7 @@ type Shop struct {
 type voucher struct {
 	code     string
 	uses     int
+	batch    *batch
 	redeemed []redemption // without those that were undone
 	undone   []string     // references
 	revoked  bool

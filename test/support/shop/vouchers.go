@@ -12,13 +12,28 @@ import (
 // issue takes a few codes.
 func (s *Shop) issue() error {
 	uses := 1 + s.random.IntN(3)*s.random.IntN(3)
-	var taken struct{ Keys []string }
-	a := s.settle(s.random.Int(), http.MethodPost, "/v1/keys", wire.Object("keyspace", s.space, "count", 2, "uses", uses, "label", "sale"))
+	fields := []any{"keyspace", s.space, "count", 2, "uses", uses, "label", "sale"}
+	if s.random.IntN(2) == 0 {
+		return s.issueWithStart(fields, uses)
+	}
+
+	a := s.settle(s.random.Int(), http.MethodPost, "/v1/keys", wire.Object(fields...))
+	return s.book(a, uses, &batch{})
+}
+
+// book adds the codes of an answer to the books.
+func (s *Shop) book(a answer, uses int, b *batch) error {
+	var taken struct {
+		Keys []string
+		Take string
+	}
 	if err := s.expect(a, "", &taken); err != nil {
 		return err
 	}
+
+	b.id = taken.Take
 	for _, code := range taken.Keys {
-		s.books = append(s.books, &voucher{code: code, uses: uses})
+		s.books = append(s.books, &voucher{code: code, uses: uses, batch: b})
 	}
 	return nil
 }
@@ -38,6 +53,8 @@ func (s *Shop) work(v *voucher) (err error) {
 	case n == 12:
 		guess := fmt.Sprintf("%s-%0*s", s.space, s.length, "Guessed")
 		err = s.expect(s.call(s.random.Int(), "redeem", guess, s.name("order")), "code_not_issued", nil)
+	case n >= 16 && v.batch.isMovable:
+		err = s.moveStart(v.batch)
 	default:
 		err = s.race(v)
 	}
@@ -62,8 +79,8 @@ func (s *Shop) race(v *voucher) error {
 		if a.Status != http.StatusOK {
 			continue
 		}
-		if v.revoked || len(v.redeemed) == v.uses { // not even a recovery explains this
-			s.cluster.Violate(Oracle, "%s succeeds, although the code is %+v", a.request, *v)
+		if v.state() != "valid" { // not even a recovery explains this
+			s.cluster.Violate(Oracle, "%s succeeds, although the code is %s: %+v", a.request, v.state(), *v)
 			return errGaveUp
 		}
 		var r redemption
@@ -126,12 +143,16 @@ func (s *Shop) undo(v *voucher, reference string, redeemed bool) error {
 func (s *Shop) verify(v *voucher) error {
 	var got struct {
 		State       string
-		UsesLeft    int `json:"uses_left"`
+		NotBefore   string `json:"not_before"`
+		UsesLeft    int    `json:"uses_left"`
 		Redemptions []redemption
 	}
 	a := s.call(s.random.Int(), "verify", v.code, "")
 	if err := s.expect(a, "", &got); err != nil {
 		return err
+	}
+	if got.NotBefore != v.batch.start {
+		return a.wrong(*v.batch)
 	}
 	missing := slices.ContainsFunc(v.redeemed, func(r redemption) bool { return !slices.Contains(got.Redemptions, r) })
 	if got.State != v.state() ||
@@ -149,6 +170,8 @@ func (v *voucher) state() string {
 		return "revoked"
 	case len(v.redeemed) == v.uses:
 		return "redeemed"
+	case v.batch.start == future:
+		return "not_yet"
 	}
 	return "valid"
 }

@@ -9,6 +9,12 @@ var redemptions = []bug{
 		profile: "kills",
 	},
 	{
+		name:    "code-redeemed-early",
+		words:   "a code is redeemed before the start of its batch",
+		edits:   []edit{{"fsm/internal/core/codes/rows.go", "	case clock < take.NotBefore:\n", "	case false:\n"}},
+		profile: "kills",
+	},
+	{
 		name:    "reference-forgotten",
 		words:   "the repeat of a redemption counts as a new one",
 		edits:   []edit{{"fsm/internal/core/codes/table.go", "	if earlier != nil {\n		change.Time", "	if false {\n		change.Time"}},
