@@ -43,7 +43,7 @@ func TestGuideVouchers(t *testing.T) {
 	t.Parallel()
 	guide{
 		page:    "docs/guides/vouchers.md",
-		varies:  []string{`G-[0-9A-Z]{13}\b`},
+		varies:  []string{`\b[0-9A-Z]{4}(?:-[0-9A-Z]{4}){3}\b`},
 		prelude: losesFirstAnswer,
 		replace: []string{"bin/kgs codes redeem", "loses_first_answer bin/kgs codes redeem"},
 	}.run(t)
