@@ -16,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/test/support/check"
+	_ "github.com/kgs-cluster/kgs/test/support/fastdisk"
 )
 
 func TestServe(t *testing.T) {

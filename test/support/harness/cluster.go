@@ -14,6 +14,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/test/support/check"
+	_ "github.com/kgs-cluster/kgs/test/support/fastdisk" // Kill loses no write, so syncs would only cost time
 	"github.com/kgs-cluster/kgs/test/support/memnet"
 )
 

@@ -22,6 +22,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
+	_ "github.com/kgs-cluster/kgs/test/support/fastdisk"
 	"github.com/kgs-cluster/kgs/test/support/memnet"
 )
 

@@ -17,6 +17,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	_ "github.com/kgs-cluster/kgs/test/support/fastdisk"
 )
 
 // ownLog opens the log of a program that embeds a node and has its own disk. Each write begins a new segment.

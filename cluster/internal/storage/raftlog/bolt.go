@@ -38,7 +38,7 @@ func openBoltFile(path string) (*boltLog, error) {
 		return nil, err
 	}
 
-	db, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: boltOptions()})
+	db, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: boltOptions(), NoSync: skipsSyncs()})
 	if err != nil {
 		return nil, openError(path, err)
 	}
@@ -55,7 +55,20 @@ func openBoltFile(path string) (*boltLog, error) {
 // boltOptions disables the sync of the free list, which bbolt rebuilds at open instead. Writing
 // it would make every commit permanently slower after a burst of writes.
 func boltOptions() *bbolt.Options {
-	return &bbolt.Options{Timeout: lockWait, NoFreelistSync: true, FreelistType: bbolt.FreelistMapType}
+	return &bbolt.Options{
+		Timeout:        lockWait,
+		NoFreelistSync: true,
+		FreelistType:   bbolt.FreelistMapType,
+		NoGrowSync:     skipsSyncs(),
+	}
+}
+
+// skipsSyncs reports whether a test has replaced the file system with one that does not sync
+// (test/support/fastdisk). bbolt opens its files itself, so it must be told. The binary contains
+// no such file system.
+func skipsSyncs() bool {
+	files, ok := vfs.Default.(interface{ SkipsSyncs() bool })
+	return ok && files.SkipsSyncs()
 }
 
 func openError(path string, err error) error {

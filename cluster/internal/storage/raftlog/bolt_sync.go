@@ -85,6 +85,10 @@ func isSync(err error) bool {
 // syncMetaPages makes sure that the meta pages are on the disk as read. The pages that they refer
 // to are: they were synced before.
 func syncMetaPages(path string) error {
+	if skipsSyncs() {
+		return nil
+	}
+
 	metaPages, err := readMetaPages(path)
 	if err != nil {
 		return err

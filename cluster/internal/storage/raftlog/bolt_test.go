@@ -87,6 +87,11 @@ func TestLogOptionsReachBbolt(t *testing.T) {
 	t.Fatal("the free list is still written with each commit")
 }
 
+// This package tests durability, so it runs on the file system of the binary.
+func TestBboltSyncs(t *testing.T) {
+	check.False(t, skipsSyncs(), "the default file system skips syncs")
+}
+
 func TestLogInUse(t *testing.T) {
 	dir := t.TempDir()
 	db, err := bbolt.Open(filepath.Join(dir, FileName), 0o600, nil)

@@ -16,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	_ "github.com/kgs-cluster/kgs/test/support/fastdisk"
 )
 
 // replica is a machine on a store, with its snapshots.
