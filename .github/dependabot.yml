@@ -1,7 +1,7 @@
 version: 2
 updates:
   - package-ecosystem: gomod
-    directories: [/, /deploy/release, /test/bench, /test/real/browser, /test/support/pebble/tool]
+    directories: [/, /deploy/release, /test/bench, /test/real/browser, /test/real/clients/testdata/oapi, /test/support/pebble/tool]
     schedule:
       interval: weekly
     # One pull request, because the modules of the tests must follow the main module.

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
@@ -15,17 +16,38 @@ func TestGeneratedClient(t *testing.T) {
 	dir := copyOf(t, "testdata", "generated.ts")
 	addNodeTools(t, dir)
 	url := proc.Start(t, 1).Nodes[0].URL
-	response, err := (&http.Client{Timeout: patience}).Get(url + "/openapi.json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer response.Body.Close()
-	document, err := io.ReadAll(response.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	write(t, dir, "openapi.json", string(document))
+	saveDocument(t, url, dir)
 	run(t, dir, "node_modules/.bin/openapi-typescript", "openapi.json", "-o", "api.d.ts")
 	run(t, dir, "node_modules/.bin/tsc", "--strict", "--target", "es2022", "--lib", "es2022", "--module", "nodenext", "--skipLibCheck", "generated.ts")
 	run(t, dir, "node", "generated.js", url)
+}
+
+// The same holds for oapi-codegen, which is stricter about names and gives integers a size.
+func TestGeneratedGoClient(t *testing.T) {
+	t.Parallel()
+	dir := copyOf(t, "testdata/oapi", "go.mod", "go.sum", "main.go")
+	url := proc.Start(t, 1).Nodes[0].URL
+	saveDocument(t, url, dir)
+
+	run(t, dir, "go", "tool", "oapi-codegen", "-generate", "types,client", "-package", "main", "-o", "api.go", "openapi.json")
+
+	// The client has over 100,000 lines, which are not worth optimizing.
+	check.Contains(t, run(t, dir, "go", "run", "-gcflags=-N -l", ".", url),
+		"length of a key: 6\n",
+		"size: int64(56800235584)\n",
+		"uses left: 0\n",
+		"another order: code_redeemed\n",
+	)
+}
+
+// saveDocument saves a node's openapi.json in dir.
+func saveDocument(t *testing.T, url, dir string) {
+	t.Helper()
+	response, err := (&http.Client{Timeout: patience}).Get(url + "/openapi.json")
+	check.NoError(t, err)
+	defer response.Body.Close()
+
+	document, err := io.ReadAll(response.Body)
+	check.NoError(t, err)
+	write(t, dir, "openapi.json", string(document))
 }

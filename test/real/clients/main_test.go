@@ -1,4 +1,4 @@
-// Package clients tests the clients for Go, TypeScript and Python, and one that is generated from the OpenAPI document,
+// Package clients tests the clients for Go, TypeScript and Python, and two that are generated from the OpenAPI document,
 // against real processes. A test is skipped if its language or npm's registry is not available.
 package clients
 
