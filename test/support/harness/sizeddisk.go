@@ -38,7 +38,7 @@ func (d *SizedDisk) OpenLog(dir string) (cluster.Log, error) {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, err
 	}
-	log, err := raftboltdb.NewBoltStore(filepath.Join(dir, "raft.db"))
+	log, err := raftboltdb.New(raftboltdb.Options{Path: filepath.Join(dir, "raft.db"), NoSync: true})
 	return sizedLog{log, d}, err
 }
 
