@@ -87,3 +87,21 @@ func TestBlockedWordsAreSpelledWithLookAlikes(t *testing.T) {
 		}
 	}
 }
+
+func TestLookAlikesDoNotMakeAListTooLong(t *testing.T) {
+	var list []string
+	for i := range 400 {
+		list = append(list, fmt.Sprintf("zoo%03d", i), fmt.Sprintf("apple%03d", i), fmt.Sprintf("banana%03d", i))
+	}
+
+	space := keyspace.Space{Alphabet: keyspace.Alphabets["crockford32"], Length: 12}
+	words, note := parseBlocklist(space, false, list, withLookAlikes)
+	check.Contains(t, note, "200 words with 0 or 1")
+	check.Equal(t, slices.IsSorted(words), true)
+
+	kept := map[string]int{}
+	for _, word := range words {
+		kept[word[:len(word)-3]]++
+	}
+	check.DeepEqual(t, kept, map[string]int{"z00": 400, "app1e": 200, "banana": 400})
+}

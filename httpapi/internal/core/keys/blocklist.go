@@ -38,7 +38,28 @@ func parseBlocklist(space keyspace.Space, grows bool, list []string, spell spell
 		})
 	}
 
+	// Look-alikes must not make a list too long that fits as it is written.
+	if excess := len(words) - keyspace.MaxBlocklist; excess > 0 {
+		written, _, _ := usableWords(fullyGrown(space), list, asWritten)
+		words, skipped.surplus = dropLookAlikes(words, written, excess)
+	}
+
 	return words, skipped.note()
+}
+
+// dropLookAlikes drops up to n words that the sorted list written lacks. It chooses the longest,
+// because the fewest keys contain them. kept is sorted.
+func dropLookAlikes(words, written []string, n int) (kept, dropped []string) {
+	kept, respelled := partition(words, func(word string) bool {
+		_, found := slices.BinarySearch(written, word)
+		return found
+	})
+	slices.SortStableFunc(respelled, func(a, b string) int { return len(b) - len(a) })
+
+	n = min(n, len(respelled))
+	kept = append(kept, respelled[n:]...)
+	slices.Sort(kept)
+	return kept, respelled[:n]
 }
 
 // usableWords returns the words of a list that can block keys: sorted, distinct and in lower
@@ -172,6 +193,7 @@ type skippedWords struct {
 	short      []string
 	covered    []string
 	long       []string
+	surplus    []string
 }
 
 // note describes the skipped words for the admin. It returns "" if there are none.
@@ -181,7 +203,8 @@ func (s skippedWords) note() string {
 		describeSkipped(s.impossible, "that no key can contain"),
 		describeSkipped(s.short, tooShort),
 		describeSkipped(s.covered, "that other words of the list cover"),
-		describeSkipped(s.long, "that keys can only contain if the key space grows"))
+		describeSkipped(s.long, "that keys can only contain if the key space grows"),
+		describeSkipped(s.surplus, "with 0 or 1 for a letter, longest first, because the list is full"))
 
 	if len(parts) == 0 {
 		return ""
