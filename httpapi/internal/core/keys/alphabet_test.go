@@ -74,6 +74,7 @@ func TestBlockedWordsAreSpelledWithLookAlikes(t *testing.T) {
 		{"A-HJ-NP-Z2-9", "", "poo pig hell", "hell"}, // it lacks the digits too
 		{"crockford32", "EXPO", "poo", "p00 po0"},
 		{"crockford32", "SAVE100-", "loo pig", "p1g"},
+		{"digits", "PO", "poo loo 666", "666"},
 	} {
 		alphabet, err := parseAlphabet(c.alphabet)
 		if err != nil {

@@ -107,6 +107,11 @@ func withLookAlikes(space keyspace.Space, word string) []string {
 		return nil
 	}
 
+	// People read keys of digits as numbers, also after a prefix.
+	if consistsOf(space.Alphabet, keyspace.Alphabets["digits"]) {
+		return asWritten(space, word)
+	}
+
 	word = strings.ToLower(word)
 	prefix := strings.ToLower(space.Prefix)
 	alphabet := strings.ToLower(space.Alphabet)
