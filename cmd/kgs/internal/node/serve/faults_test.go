@@ -2,6 +2,7 @@ package serve
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
@@ -11,16 +12,22 @@ import (
 )
 
 func TestOnlyTypingErrorsInVariablesAreFaults(t *testing.T) {
-	for name, want := range map[string]bool{
-		"KGS_BACKUPDIR":  true,
-		"KGS_BAKCUP_DIR": true,
-		"KGS_BIN":        false,
-		"KGS_PATH":       false,
-		"KGS_BACKUP":     false,
-		"KGS_NODE_IP":    false, // because --node-id is set
+	for pair, want := range map[string]bool{
+		"KGS_BACKUPDIR=x":   true,
+		"KGS_BAKCUP_DIR=x":  true,
+		"KGS_LOGLEVEL=warn": true,
+		"KGS_LOGLEVEL=info": false, // the default
+		"KGS_LOGLEVEL=":     false,
+		"KGS_TLS_PORT=443":  false,
+		"KGS_BIN=x":         false,
+		"KGS_PATH=x":        false,
+		"KGS_BACKUP=x":      false,
+		"KGS_NODE_IP=x":     false, // because --node-id is set
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Setenv(name, "x")
+		t.Run(pair, func(t *testing.T) {
+			name, value, _ := strings.Cut(pair, "=")
+			t.Setenv(name, value)
+
 			_, flags := newNodeFlags()
 			check.NoError(t, flags.Set("node-id", "n1"))
 			check.Equal(t, slices.ContainsFunc(settings.MisspelledVariables(flags), settings.Misspelling.LosesSetting), want)

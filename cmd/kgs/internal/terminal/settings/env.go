@@ -44,8 +44,8 @@ var clientVariables = []string{"KGS_ADDR", "KGS_CA", "KGS_TOKEN", "KGS_TOKEN_FIL
 
 // Misspelling is a variable that resembles a setting.
 type Misspelling struct {
-	Name string
-	Like *pflag.Flag
+	Name, Value string
+	Like        *pflag.Flag
 }
 
 // String returns the warning about the variable.
@@ -53,15 +53,16 @@ func (m Misspelling) String() string {
 	return fmt.Sprintf("%s is not a setting: did you mean %s?", m.Name, EnvName(m.Like.Name))
 }
 
-// LosesSetting reports whether the variable can hardly be anything but a typing error, and nothing
-// else has set the flag. A short name or a prefix, such as KGS_BIN or KGS_BACKUP, resembles a setting
-// by chance.
+// LosesSetting reports whether the variable can hardly be anything but a typing error, and would have
+// changed a flag that nothing else has set. A short name or a prefix, such as KGS_BIN or KGS_BACKUP,
+// resembles a setting by chance.
 func (m Misspelling) LosesSetting() bool {
 	const shortName = len("KGS_GEOIP")
 
 	meant := EnvName(m.Like.Name)
 	isTypo := len(meant) > shortName && len(m.Name) >= len(meant)-2
-	return isTypo && m.Like.Value.String() == m.Like.DefValue
+	isChange := m.Value != "" && m.Value != m.Like.DefValue
+	return isTypo && isChange && m.Like.Value.String() == m.Like.DefValue
 }
 
 // MisspelledVariables returns each variable that resembles a setting, such as
@@ -69,15 +70,16 @@ func (m Misspelling) LosesSetting() bool {
 // start with KGS_.
 func MisspelledVariables(flags *pflag.FlagSet) (found []Misspelling) {
 	for _, pair := range os.Environ() {
-		variable, _, _ := strings.Cut(pair, "=")
+		variable, value, _ := strings.Cut(pair, "=")
 		name, ours := strings.CutPrefix(strings.ToLower(strings.ReplaceAll(variable, "_", "-")), "kgs-")
 		if !ours ||
+			strings.HasSuffix(variable, "_PORT") || // Kubernetes sets one for each service
 			slices.Contains(clientVariables, variable) ||
 			flags.Lookup(name) != nil && EnvName(name) == variable {
 			continue
 		}
 		if like := SimilarFlags(flags, name); len(like) > 0 {
-			found = append(found, Misspelling{Name: variable, Like: flags.Lookup(like[0])})
+			found = append(found, Misspelling{Name: variable, Value: value, Like: flags.Lookup(like[0])})
 		}
 	}
 	return found
