@@ -1,6 +1,7 @@
 package warnings
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -44,10 +45,16 @@ func (l *List) checkBackups(f Facts) {
 // checkBackupAge also finds a backup that hangs, and so never fails. It judges each node by its own
 // directory, because a local backup is no substitute for one in another place.
 func (l *List) checkBackupAge(f Facts) {
+	someHaveRecent := slices.ContainsFunc(f.Status.Nodes, func(n cluster.NodeStatus) bool {
+		return n.Report != nil && !n.Report.Process.LastBackup.IsZero() && !isBackupOverdue(n.Report, f.now())
+	})
+
 	var findings []string
 	for _, n := range f.Status.Nodes {
 		switch {
 		case n.Report == nil, !isBackupOverdue(n.Report, f.now()):
+		case !n.Healthy: // checkHealth names the cause
+		case someHaveRecent && n.Report.Uptime < minBackupDelay: // it makes up for the time that it was down
 		case n.Report.Process.LastBackup.IsZero():
 			findings = append(findings, n.ID+" has none yet")
 		default:

@@ -255,6 +255,19 @@ func TestBackups(t *testing.T) {
 			schedule(w.n2, day, time.Hour)
 			schedule(w.n3, day, 9*day)
 		}, "KgsBackupOld"},
+		{"back after a day, and not yet ready", func(w *world) {
+			schedule(w.n2, time.Hour, day)
+			w.n2.Healthy = false
+		}, "KgsNodeNotReady n2"},
+		{"back after a day, and writing", func(w *world) {
+			schedule(w.n2, time.Hour, day)
+			schedule(w.n3, time.Hour, time.Minute)
+			w.n2.Report.Uptime = time.Minute
+		}, ""},
+		{"just started, and no node has a recent one", func(w *world) {
+			schedule(w.n2, time.Hour, day)
+			w.n2.Report.Uptime = time.Minute
+		}, "KgsBackupOld"},
 		{"none ever", func(w *world) { w.n2.Report.Process.BackupInterval = day }, "KgsBackupOld"},
 		{"the first one runs", func(w *world) { w.n2.Report.Process.BackupInterval, w.n2.Report.Uptime = day, time.Minute }, ""},
 		{"failed", func(w *world) {
