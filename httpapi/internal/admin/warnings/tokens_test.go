@@ -39,3 +39,14 @@ func TestOnlyAdminsSeeTokensAndSettings(t *testing.T) {
 	check.Equal(t, strings.Count(fmt.Sprint(list.For(Viewer{})), "secret"), 0)
 	check.Equal(t, summary(list, Viewer{Keyspace: "pins"}), "")
 }
+
+// At an open node, the holder of a limited token could escape its limit.
+func TestLimitedTokensDoNotSeeOpenNodes(t *testing.T) {
+	w := newWorld()
+	w.n3.Report.Process.Exposed = true
+	list := Find(w.Facts)
+
+	check.Equal(t, summary(list, Viewer{}), "KgsNodeOpen n3")
+	check.Equal(t, summary(list, Viewer{Keyspace: "pins"}), "")
+	check.Equal(t, summary(list, Viewer{Domain: "go.example"}), "")
+}
