@@ -11,7 +11,8 @@ import (
 
 const (
 	// noticePeriod is how long before its expiry a token needs a successor. The notice lasts as long
-	// afterwards, so that it does not end at the moment when requests begin to fail.
+	// afterwards, so that it does not end at the moment when requests begin to fail. It ends earlier
+	// if a new token or session makes the state machine delete the expired ones.
 	noticePeriod = 7 * 24 * time.Hour
 	// minLifetime separates the tokens on which programs depend from those that are meant to expire.
 	minLifetime = 2 * noticePeriod
