@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,7 +11,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/settings"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
@@ -30,6 +30,11 @@ func noAnswer(addr string, err error) string {
 	return addr + " does not answer: " + reasonAt(addr, err)
 }
 
+// noName names an address that answers, but does not say for which cluster.
+func noName(addr string, err error) string {
+	return addr + " does not name its cluster: " + reasonAt(addr, err)
+}
+
 // reasonAt returns why a request to addr has failed, without repeating the address.
 func reasonAt(addr string, err error) string {
 	reason := strings.TrimPrefix(remote.Reason(err), client.ErrUnreachable.Error()+": ")
@@ -38,13 +43,13 @@ func reasonAt(addr string, err error) string {
 
 // checkAddresses is compareAddresses for 'kgs status --check'. The remarks follow the table,
 // because cron would mail them if they went to stderr.
-func checkAddresses(ctx context.Context, s *remote.Session, f *remote.Flags, id string) error {
+func checkAddresses(ctx context.Context, s *remote.Session, f *remote.Flags, shown client.ClusterStatus) error {
 	out := s.Out.W
 	if s.Out.JSON {
 		out = s.Stderr
 	}
 
-	remarks, err := compareAddresses(ctx, f, id)
+	remarks, err := compareAddresses(ctx, f, shown)
 	for _, remark := range remarks {
 		fmt.Fprintln(out, remark)
 	}
@@ -52,42 +57,70 @@ func checkAddresses(ctx context.Context, s *remote.Session, f *remote.Flags, id 
 }
 
 // compareAddresses asks every address for its status. It returns a remark for each one that does
-// not answer, and an error unless all others belong to the cluster with this id.
-func compareAddresses(ctx context.Context, f *remote.Flags, id string) (remarks []string, err error) {
+// not answer, and an error unless all others belong to the cluster whose status was shown.
+func compareAddresses(ctx context.Context, f *remote.Flags, shown client.ClusterStatus) (remarks []string, err error) {
 	if len(f.Addrs) == 1 {
 		return nil, nil
 	}
 
-	ids := make([]string, len(f.Addrs))
+	statuses := make([]client.ClusterStatus, len(f.Addrs))
 	faults := make([]error, len(f.Addrs))
 	var asked sync.WaitGroup
 	for i, addr := range f.Addrs {
-		asked.Go(func() { ids[i], faults[i] = clusterAt(ctx, f, addr) })
+		asked.Go(func() { statuses[i], faults[i] = statusAt(ctx, f, addr) })
 	}
+
+	// A node answers /readyz even if it limits this client, or has no leader to check the token.
+	probes := askAll(ctx, f.HTTPClient(), f.Addrs)
 	asked.Wait()
 
 	var findings []string
 	isOneCluster := true
-	for i, addr := range f.Addrs {
-		addr = settings.WithoutPassword(addr)
+	for i, probe := range probes {
+		id := cmp.Or(statuses[i].ClusterID, probe.cluster)
 		switch fault := faults[i]; {
-		case isRefusal(fault):
-			findings = append(findings, addr+" does not name its cluster: "+reasonAt(addr, fault))
-		case fault != nil:
-			remarks = append(remarks, noAnswer(addr, fault))
-			continue
-		case ids[i] == "":
-			findings = append(findings, addr+" is in no cluster yet")
+		case id == shown.ClusterID && isCopy(statuses[i], shown):
+			findings = append(findings, probe.addr+" is in a separate copy of cluster "+id)
+			isOneCluster = false
+		case id != "":
+			findings = append(findings, probe.addr+" is in cluster "+id)
+		case fault == nil:
+			findings = append(findings, probe.addr+" is in no cluster yet")
+		case probe.node != "", isRefusal(fault):
+			findings = append(findings, noName(probe.addr, fault))
 		default:
-			findings = append(findings, addr+" is in cluster "+ids[i])
+			remarks = append(remarks, noAnswer(probe.addr, fault))
+			continue
 		}
-		isOneCluster = isOneCluster && ids[i] == id
+		isOneCluster = isOneCluster && id == shown.ClusterID
 	}
 
 	if !isOneCluster {
 		return remarks, notOneCluster(findings)
 	}
 	return remarks, ctx.Err()
+}
+
+// isCopy reports whether two clusters with one id each have a leader, but no common member. Machines
+// from one disk image are like that.
+func isCopy(a, b client.ClusterStatus) bool {
+	for _, x := range a.Nodes {
+		for _, y := range b.Nodes {
+			if x.Cluster == y.Cluster && x.HTTP == y.HTTP {
+				return false
+			}
+		}
+	}
+	return a.Leader != "" && b.Leader != ""
+}
+
+// explainRefusal returns the refusal, unless the addresses lead to several clusters. Another token
+// would not help then.
+func explainRefusal(ctx context.Context, f *remote.Flags, refusal error) error {
+	if len(f.Addrs) == 1 {
+		return refusal
+	}
+	return cmp.Or(checkOneCluster(askAll(ctx, f.HTTPClient(), f.Addrs)), refusal)
 }
 
 // isRefusal reports whether a node seems to answer, but not to this client, as that of another
@@ -103,8 +136,8 @@ func isRefusal(err error) bool {
 	return isNode && refusal.Status < http.StatusInternalServerError
 }
 
-// clusterAt returns the id of the cluster at one address. It does not wait for a node to start.
-func clusterAt(ctx context.Context, f *remote.Flags, addr string) (string, error) {
+// statusAt returns the status at one address. It does not wait for a node to start.
+func statusAt(ctx context.Context, f *remote.Flags, addr string) (client.ClusterStatus, error) {
 	c, err := client.New(client.Config{
 		Addrs:    []string{addr},
 		Token:    f.Token,
@@ -113,10 +146,9 @@ func clusterAt(ctx context.Context, f *remote.Flags, addr string) (string, error
 		FailFast: true,
 	})
 	if err != nil {
-		return "", err
+		return client.ClusterStatus{}, err
 	}
 	defer c.Close()
 
-	status, err := c.ClusterStatus(ctx)
-	return status.ClusterID, err
+	return c.ClusterStatus(ctx)
 }

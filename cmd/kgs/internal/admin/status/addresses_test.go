@@ -16,13 +16,33 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/ports"
 )
 
+// nodeOf starts a node that gives this answer to a request for the status. Its /readyz names the
+// cluster, which is "" for an earlier release.
+func nodeOf(t *testing.T, cluster string, status int, body string) string {
+	return clitest.API(t, map[string]http.HandlerFunc{
+		"GET /v1/cluster": clitest.Answer(status, body),
+		"GET /readyz": func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("X-Kgs-Node", "n1")
+			w.Header().Set("X-Kgs-Cluster", cluster)
+		},
+	})
+}
+
+func TestStatusCheckExplainsARefusal(t *testing.T) {
+	const refusal = `{"code":"unauthorized"}`
+	for cluster, want := range map[string]string{"c1": "unauthorized", "c2": "do not lead to one cluster"} {
+		addrs := nodeOf(t, "c1", 401, refusal) + "," + nodeOf(t, cluster, 401, refusal)
+		got := kgs.Run(t, "", "cluster", "status", "--check", "--addr", addrs)
+		check.Equal(t, got.Code, cli.ExitServer)
+		check.Contains(t, got.Stderr, want)
+	}
+}
+
 func TestStatusCheckAsksEveryAddress(t *testing.T) {
-	answering := func(status int, body string) string {
-		return clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster": clitest.Answer(status, body)})
+	at := func(cluster, addr string) string {
+		return nodeOf(t, "", 200, `{"cluster_id":"`+cluster+`","leader":"n1","nodes":[{"id":"n1","cluster":"`+addr+`","healthy":true}],"warnings":[]}`)
 	}
-	in := func(cluster string) string {
-		return answering(200, `{"cluster_id":"`+cluster+`","nodes":[{"id":"n1","healthy":true}],"warnings":[]}`)
-	}
+	in := func(cluster string) string { return at(cluster, "n1:9080") }
 	secured := httptest.NewTLSServer(http.NotFoundHandler())
 	defer secured.Close()
 
@@ -31,7 +51,11 @@ func TestStatusCheckAsksEveryAddress(t *testing.T) {
 		{"a stale address", "http://" + ports.Reserve(t), " does not answer: connection refused\n", ""},
 		{"another cluster", in("c2"), "", " is in cluster c2"},
 		{"a node that has not joined", in(""), "", " is in no cluster yet"},
-		{"another token", answering(401, `{"code":"unauthorized"}`), "", " does not name its cluster"},
+		{"a copy of the disk", at("c1", "copy:9080"), "", " is in a separate copy of cluster c1"},
+		{"a member that refuses", nodeOf(t, "c1", 403, `{"code":"forbidden"}`), "", ""},
+		{"another cluster that fails", nodeOf(t, "c2", 500, `{"code":"internal"}`), "", " is in cluster c2"},
+		{"an earlier release that fails", nodeOf(t, "", 500, `{"code":"internal"}`), "", " does not name its cluster"},
+		{"another token", nodeOf(t, "", 401, `{"code":"unauthorized"}`), "", " does not name its cluster"},
 		{"another CA", secured.URL, "", " does not name its cluster"},
 		{"TLS only there", strings.Replace(secured.URL, "https", "http", 1), "", " does not name its cluster"},
 	} {
@@ -71,12 +95,21 @@ func TestClusterCheckWantsOneCluster(t *testing.T) {
 	const three = "n1,n2,n3"
 	two := node("n1", "c1", three) + "," + node("n2", "c1", three)
 	stale := ports.Reserve(t)
+	secured := httptest.NewTLSServer(http.NotFoundHandler())
+	defer secured.Close()
+	withStranger := node("n3", "c1", three) + "," + secured.URL
+
+	rollback := program.Run(t, "", "check", "--keep", three, "--addr", two+","+withStranger)
+	check.Equal(t, rollback.Code, cli.ExitOK)
+
 	for _, tt := range []struct {
 		name, addrs string
 		code        int
 		stderr      string
 	}{
 		{"a stale address", node("n3", "c1", three) + "," + stale, cli.ExitOK, stale + " does not answer"},
+		{"another CA", withStranger, cli.ExitServer, "has other TLS settings"},
+		{"TLS only there", strings.Replace(withStranger, "https", "http", 1), cli.ExitServer, "has other TLS settings"},
 		{"a member of an earlier release", node("n3", "", three), cli.ExitOK, ""},
 		{"another cluster with the same node ids", node("n3", "c2", three), cli.ExitServer, "is in cluster c2"},
 		{"another cluster of an earlier release", node("n3", "", "n4"), cli.ExitServer, "with the voters [n4]"},

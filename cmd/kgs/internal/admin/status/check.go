@@ -163,6 +163,13 @@ func (r rollout) judge(answers []readiness) (ready []string, err error) {
 		}
 	}
 
+	// Once all voters have answered, a server with other TLS settings is none of them. But a
+	// deployment that passes --keep must be able to take back a new node with a wrong certificate.
+	stranger := slices.IndexFunc(answers, readiness.hasOtherTLS)
+	if stranger >= 0 && len(ready) == len(voters) && len(r.keep) == 0 {
+		return nil, notOneCluster([]string{answers[stranger].addr + " has other TLS settings"})
+	}
+
 	majority := len(voters)/2 + 1
 	switch {
 	case len(dropped) > 0:
@@ -183,7 +190,10 @@ func (r rollout) judge(answers []readiness) (ready []string, err error) {
 // the names of nodes that it may never have had, so those are left out.
 func (r rollout) remarks(answers []readiness) (remarks []string) {
 	for _, a := range answers {
-		if a.node == "" && (a.exists() || len(r.keep) == 0) {
+		switch {
+		case a.hasOtherTLS():
+			remarks = append(remarks, noName(a.addr, a.err))
+		case a.node == "" && (a.exists() || len(r.keep) == 0):
 			remarks = append(remarks, noAnswer(a.addr, a.err))
 		}
 	}
@@ -220,6 +230,13 @@ func (a readiness) isSeparateFrom(b readiness) bool {
 
 	isCommon := func(id string) bool { return slices.Contains(b.voters, id) }
 	return a.knowsVoters() && b.knowsVoters() && !slices.ContainsFunc(a.voters, isCommon)
+}
+
+// hasOtherTLS reports whether a server answers, but not with the TLS settings of this client.
+func (a readiness) hasOtherTLS() bool {
+	// This is how net/http answers a plain request at a port with TLS.
+	wantsTLS := a.err != nil && strings.Contains(a.err.Error(), "HTTP request to an HTTPS server")
+	return wantsTLS || remote.IsTLSMistake(a.err)
 }
 
 func (a readiness) knowsVoters() bool { return a.err == nil && len(a.voters) > 0 }

@@ -54,6 +54,9 @@ A file or a pipe gets one block for each change, or one line with --format json.
 				return watch(ctx, s, f, every)
 			}
 			status, err := s.ClusterStatus(ctx)
+			if check && isRefusal(err) {
+				return explainRefusal(ctx, f, err)
+			}
 			if err != nil {
 				return err
 			}
@@ -64,7 +67,7 @@ A file or a pipe gets one block for each change, or one line with --format json.
 			}
 
 			noteLimitedCheck(s.Stderr, status)
-			return errors.Join(checkAddresses(ctx, s, f, status.ClusterID), needsAttention(status))
+			return errors.Join(checkAddresses(ctx, s, f, status), needsAttention(status))
 		}),
 	}
 
