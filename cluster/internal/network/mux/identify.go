@@ -17,7 +17,8 @@ import (
 var ErrOtherTLS = errors.New("the node has other TLS settings")
 
 // Identify asks the node at addr who it is. Unlike Probe, it closes the connection before its
-// Verdict, and calls neither Check nor AfterHandshake. So the question cannot stop either node.
+// Verdict, and calls neither Check nor AfterHandshake. The other node may log a refusal, but cannot
+// stop: it hears no Verdict, and is not dialed as a member.
 //
 // The earliest releases do not say who they are if they refuse. The error is then a *RefusedError.
 func (m *Mux) Identify(addr string) (Identity, error) {

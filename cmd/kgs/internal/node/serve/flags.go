@@ -60,7 +60,7 @@ func (f *nodeFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.httpAdvertise, "http-advertise", "", "`URL` at which clients reach this node (default: from --http-addr)")
 	flags.StringVar(&f.clusterAddr, "cluster-addr", "127.0.0.1:9080", "`HOST:PORT` on which to listen for other nodes")
 	flags.StringVar(&f.clusterAdvertise, "cluster-advertise", "", "`HOST:PORT` at which other nodes reach this one (default: --cluster-addr; if that means all interfaces, its entry in --initial-cluster)")
-	flags.StringVar(&f.initialCluster, "initial-cluster", "", "all nodes of a new cluster, as n1=`HOST:PORT,...`; the same on each node. A node with data ignores it, and an empty one joins if the others have a cluster")
+	flags.StringVar(&f.initialCluster, "initial-cluster", "", "all nodes of a new cluster, as n1=`HOST:PORT,...`; the same on each node. A node with data stays in its cluster, and an empty one joins if the others have a cluster")
 	flags.StringSliceVar(&f.join, "join", nil, "`HOST:PORT,...` of members of a running cluster to join")
 	flags.BoolVar(&f.nonVoter, "non-voter", false, "with --join: stay a read replica without a vote")
 	flags.BoolVar(&f.wipeAndRejoin, "wipe-and-rejoin", false, "like 'kgs cluster rejoin' before this start, but refused if the data directory is intact")
