@@ -37,7 +37,7 @@ run: build ## a cluster of three nodes on this machine; ARGS="--nodes 5" and the
 
 # Prints each package when it is done, and failed or skipped tests at the end.
 # go vet is part of make lint, which would have to repeat the work.
-TEST := go run $(GOTESTSUM) --format pkgname --format-hide-empty-pkg -- -vet=off
+TEST = go run $(GOTESTSUM) --format pkgname --format-hide-empty-pkg $(SUMMARY) -- -vet=off
 
 # The compiler and clusters in virtual time allocate much and keep little.
 test test-quick sim soak race lint mutants mutants-sim build: export GOGC ?= 300
@@ -56,6 +56,7 @@ test: ## the tests that need nothing but Go
 
 ##@ Check a change
 
+test-quick: SUMMARY := --hide-summary skipped
 test-quick: ## the short tests of the main packages, in about a quarter of the time of make test
 	@$(TEST) -timeout 30m -short ./cluster ./fsm ./fsm/keyspace ./store ./httpapi ./cmd/kgs ./test/cluster/keys ./test/docs
 
