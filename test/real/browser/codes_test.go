@@ -172,7 +172,9 @@ func TestABatchWithAStartInGroups(t *testing.T) {
 		}
 		moveStart("Change the start", "")
 		p.lists("#code-state .badge, #code-list .badge, dialog", "Valid")
-		moveStart("Pause", "3000-01-01T00:00")
+		moveStart("Pause", "")
+		p.shows("dialog .fault", "Active from: choose a time in the future")
+		p.enter("dialog [name=not_before]", "3000-01-01T00:00")
 		p.shows("dialog .fault", "Active from: choose a time before the expiry")
 		p.enter("dialog [name=not_before]", "2997-01-01T00:00")
 		p.shows("#code-state .badge", "Not valid yet")

@@ -10,17 +10,17 @@ import { labels, mistake } from "./problem.js";
 import { refresh } from "./router.js";
 
 // timeField shows a time of the API in the user's time zone.
-function timeField(name, time, ifEmpty) {
+function timeField(name, time, help) {
   const at = time && new Date(time);
   const value = at ? new Date(at - at.getTimezoneOffset() * 60_000).toISOString().slice(0, 16) : "";
   const el = field(labels[name], { name, type: "datetime-local", max: "9998-12-31T23:59", value });
-  el.append(h("small", {}, `In your time zone. Empty: ${ifEmpty}.`));
+  el.append(h("small", {}, `In your time zone. ${help}`));
   return el;
 }
 
-export const startField = (time) => timeField("not_before", time, "now");
+export const startField = (time) => timeField("not_before", time, "Empty: now.");
 
-export const expiryField = (time) => timeField("expires_at", time, "never");
+export const expiryField = (time) => timeField("expires_at", time, "Empty: never.");
 
 // timeOf returns the time for the API, or "" for none. A date without a time has no value either, but is a mistake.
 export function timeOf({ control }) {
@@ -44,14 +44,19 @@ async function changeTime(keyspace, id, timeInput, advice) {
   await recheck();
 }
 
+// scheduleBatch moves a start that is in the future, or pauses a batch that has started.
 export function scheduleBatch(keyspace, take) {
-  const start = startField(isScheduled(take) && take.not_before);
+  const isPause = !isScheduled(take);
+  const start = isPause ? timeField("not_before", "", "The pause ends then.") : startField(take.not_before);
 
   ask({
-    title: `Change the start of ${plural(take.codes.issued, "code")}`,
+    title: `${isPause ? "Pause" : "Change the start of"} ${plural(take.codes.issued, "code")}`,
     body: [start, h("p", {}, `Until then, no code of batch ${take.id} can be redeemed. Earlier redemptions stay, and can be undone.`)],
     action: "Save",
-    work: () => changeTime(keyspace, take.id, start, "choose a time before the expiry, or extend the batch first"),
+    async work() {
+      if (isPause && !isScheduled({ not_before: timeOf(start) })) throw mistake("not_before", "choose a time in the future");
+      await changeTime(keyspace, take.id, start, "choose a time before the expiry, or extend the batch first");
+    },
   });
 }
 
