@@ -82,7 +82,7 @@ const warning = ({ name }) => h("p", { className: "banner bar-line", "data-key":
 function acceptLoss(name) {
   ask({
     title: `Accept lost redemptions of ${name}?`,
-    body: h("p", {}, "Codes can then be redeemed again, even if their redemption or revocation was lost. First stop your shop, redo the lost refunds, revocations and changes of batches, and undo the redemptions whose success it never saw. Afterwards redeem again for its successful orders that were not refunded."),
+    body: h("p", {}, "Codes can then be redeemed again, even if their redemption or revocation was lost. First stop your shop, redo the lost refunds, revocations and changes of batches, and undo the redemptions whose success it never saw. Afterwards redeem again for its successful orders that were not refunded, and resume paused batches while you do."),
     action: "Accept",
     danger: true,
     async work() {
