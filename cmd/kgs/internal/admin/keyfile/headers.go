@@ -16,7 +16,8 @@ const maxHeaders = 10
 
 var (
 	// usualName matches names of columns that can pass for a key, or for a damaged one.
-	usualName = regexp.MustCompile(`(?i)^(\pL+_?(code|number|link)|\pL+_(id|no|key)|col(umn)?\d|(order|short|key|code|id|no|nr|number|` +
+	usualName = regexp.MustCompile(`(?i)^(\pL+_?(code|number|link)|\pL+_(id|no|key)|(?-i:\pL+\p{Ll}{3}(Id|ID|No|Key|Ref))|` +
+		`col(umn)?\d|\?column\?|uu?id|(order|short|key|code|id|no|nr|number|` +
 		`voucher|coupon|ticket|serial|sku|card|token|pin|slug|alias|value|column|invoice|reference|url|link|hash|keyword|path|` +
 		`gift|promo|invite|ref|num|name|s|_)+)$`)
 	// styledName matches gift_code and "Gift code". People do not write a key so.

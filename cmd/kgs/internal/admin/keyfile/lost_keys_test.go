@@ -288,3 +288,17 @@ func TestTheSampleOfADumpIsSmall(t *testing.T) {
 		t.Errorf("Open has read %d bytes, want about %d", dump.read, sampleBytes)
 	}
 }
+
+// These names have only characters of keys, as a damaged key has.
+func TestNamesThatProgramsGiveAreHeaders(t *testing.T) {
+	space := client.Keyspace{Alphabet: links.Alphabet, Length: 7}
+	want := []string{"9KrSOUa", "ZDDlP5b"}
+	for _, name := range []string{"publicId", "CustomerID", "licenseKey", "bookingRef", "oldReceiptNo", "UID", "UUID", "?column?"} {
+		check.DeepEqual(t, mustRead(t, name+"\n9KrSOUa\nZDDlP5b\n", space, "").texts(), want)
+		check.DeepEqual(t, mustRead(t, name+",title\n9KrSOUa,a\nZDDlP5b,b\n", space, "").texts(), want)
+	}
+
+	for _, first := range []string{"xQzTId", "qwzrid", "qwzrtId"} {
+		check.DeepEqual(t, mustRead(t, first+"\n9KrSOUa\n", space, "").texts(), []string{first, "9KrSOUa"})
+	}
+}
