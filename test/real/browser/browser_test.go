@@ -45,7 +45,8 @@ var widths = []int64{360, 1280}
 func findBrowser(t *testing.T) string {
 	t.Helper()
 	// Debian's headless shell comes first: it has no user interface, and needs less CPU.
-	names := []string{"chromium-headless-shell", "chromium", "chromium-browser", "google-chrome", "google-chrome-stable", "chrome", "headless-shell"}
+	// Chrome is next, because Ubuntu's AppArmor denies a sandbox to the Chromium of GitHub's runners.
+	names := []string{"chromium-headless-shell", "google-chrome", "google-chrome-stable", "chromium", "chromium-browser", "chrome", "headless-shell"}
 	for _, name := range names {
 		if path, err := exec.LookPath(name); err == nil {
 			return path
