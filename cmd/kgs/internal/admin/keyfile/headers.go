@@ -24,6 +24,9 @@ var (
 	styledName  = regexp.MustCompile(`^(\pL+(_\pL+)+|\p{Lu}\p{Ll}+( ?\pL\p{Ll}*)*)$`)
 	plainWord   = regexp.MustCompile(`^\pL\p{Ll}+$`)
 	lettersOnly = regexp.MustCompile(`^\pL+$`)
+	// identifier matches pin, PIN, shortUrl, OrderID and col1, but few random keys.
+	identifier   = regexp.MustCompile(`^([A-Z]+|[A-Z]*[a-z]+([A-Z][a-z]+)*([A-Z]{2,})?)\d?$`)
+	alphanumeric = regexp.MustCompile(`^[A-Za-z0-9]+$`)
 	// webAddress matches https://s.example and s.example/abcdef.
 	webAddress = regexp.MustCompile(`^\S*(://|\.\pL+/)\S*$`)
 )
@@ -154,6 +157,8 @@ func (r *Reader) isText(l line) bool {
 		return true
 	case r.form.mayForgive(text):
 		return styledName.MatchString(text)
+	case alphanumeric.MatchString(text) && !identifier.MatchString(text):
+		return false
 	}
 
 	cause := r.form.diagnose(text)
@@ -169,10 +174,13 @@ func (r *Reader) isText(l line) bool {
 func (f Form) mayBeDamaged(text string) bool {
 	characters := f.space.Prefix + f.space.Alphabet
 	text = strings.TrimFunc(text, func(c rune) bool { return unicode.IsPunct(c) || c == ' ' })
-	switch hasForeign := strings.Trim(text, characters) != ""; {
-	case text == "", hasForeign && styledName.MatchString(text):
+	hasForeign := strings.Trim(text, characters) != ""
+	lacksDigits := lettersOnly.MatchString(text) && !lettersOnly.MatchString(f.space.Alphabet)
+
+	switch {
+	case text == "", hasForeign && styledName.MatchString(text), !hasForeign && f.isRatherAWord(text):
 		return false
-	case !hasForeign && !f.isRatherAWord(text):
+	case !hasForeign && !lacksDigits:
 		return true
 	}
 

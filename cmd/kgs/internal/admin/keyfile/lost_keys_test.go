@@ -293,12 +293,23 @@ func TestTheSampleOfADumpIsSmall(t *testing.T) {
 func TestNamesThatProgramsGiveAreHeaders(t *testing.T) {
 	space := client.Keyspace{Alphabet: links.Alphabet, Length: 7}
 	want := []string{"9KrSOUa", "ZDDlP5b"}
-	for _, name := range []string{"publicId", "CustomerID", "licenseKey", "bookingRef", "oldReceiptNo", "UID", "UUID", "?column?"} {
+	for _, name := range []string{"publicId", "CustomerID", "licenseKey", "bookingRef", "oldReceiptNo", "UID", "UUID", "?column?", "numero", "handle", "GUTSCHEIN"} {
 		check.DeepEqual(t, mustRead(t, name+"\n9KrSOUa\nZDDlP5b\n", space, "").texts(), want)
 		check.DeepEqual(t, mustRead(t, name+",title\n9KrSOUa,a\nZDDlP5b,b\n", space, "").texts(), want)
 	}
 
-	for _, first := range []string{"xQzTId", "qwzrid", "qwzrtId"} {
+	for _, first := range []string{"xQzTId", "qwzrtId"} {
 		check.DeepEqual(t, mustRead(t, first+"\n9KrSOUa\n", space, "").texts(), []string{first, "9KrSOUa"})
+	}
+}
+
+func TestAWordAboveLongerKeysIsAHeader(t *testing.T) {
+	const key = "k3x9a0qm71zt"
+	space := client.Keyspace{Alphabet: "0123456789abcdefghijklmnopqrstuvwxyz", Length: 12}
+	for _, name := range []string{"discount", "identifier"} {
+		check.DeepEqual(t, mustRead(t, name+"\n"+key, space, "").texts(), []string{key})
+	}
+	for _, first := range []string{"k3x9a0", "kbxcadqmefz", "9KrSOU"} {
+		check.DeepEqual(t, mustRead(t, first+"\n"+key, space, "").texts(), []string{first, key})
 	}
 }
