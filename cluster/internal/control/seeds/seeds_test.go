@@ -96,7 +96,7 @@ func TestFindings(t *testing.T) {
 		{"several", "other:1 gone:1 tls:1", "a node with other TLS settings at tls:1, n1 of cluster theirs at other:1", true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				watcher, _ := start(t, Config{Join: strings.Fields(tt.join)})
 				check.Equal(t, watcher.OtherClusters(), tt.others)
 				check.Equal(t, watcher.ExpectsVoters(), tt.expectsVoters)
@@ -106,7 +106,7 @@ func TestFindings(t *testing.T) {
 }
 
 func TestMembersAreNotAsked(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		_, w := start(t, Config{Initial: map[string]string{"n1": "n1:1", "n2": "n2:1"}})
 		time.Sleep(time.Minute)
 		check.Equal(t, w.asked, 0)
@@ -114,7 +114,7 @@ func TestMembersAreNotAsked(t *testing.T) {
 }
 
 func TestFindingGoesWithItsCause(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		watcher, w := start(t, Config{Initial: map[string]string{"n1": "n1:1", "n3": "other:1"}})
 		time.Sleep(90 * time.Second)
 		synctest.Wait()
