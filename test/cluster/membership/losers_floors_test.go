@@ -185,7 +185,10 @@ func TestALosersFloorFollowsTheFormAndNotTheName(t *testing.T) {
 		c := startShop(t)
 		var keys []string
 		winner := recoverInHaste(t, c, func(loser *cluster.Node) {
-			harness.MustCreateKeyspace(t, loser, millionKeys("promo", "p-"))
+			promo := millionKeys("promo", "p-")
+			promo.Restricted = true
+			promo.RequireReceipt = true
+			harness.MustCreateKeyspace(t, loser, promo)
 			harness.MustCreateKeyspace(t, loser, millionKeys("sale", "s-"))
 			harness.MustTakeOf(t, loser, "promo", 5)
 			keys, _ = harness.MustTakeOf(t, loser, "sale", 5)
@@ -195,7 +198,7 @@ func TestALosersFloorFollowsTheFormAndNotTheName(t *testing.T) {
 
 		_, err := yieldN3(t, c)
 		check.Error(t, err, "kgs keyspace create promo --floor ")
-		check.Error(t, err, "--length 6 --prefix p-")
+		check.Error(t, err, "--length 6 --prefix p- --restricted --require-receipt")
 		check.Equal(t, statsOf(t, winner, "promo").Burned, 0)
 		checkBurned(t, winner, "summer", keys)
 	})

@@ -167,6 +167,7 @@ func highest(lengths []*pb.Keyspace, ends map[uint32]uint64) (position uint64) {
 // formOf returns what the winner needs to recognize a key space, and an admin to create it again.
 func formOf(lengths []*pb.Keyspace) *pb.Keyspace {
 	first := lengths[0]
+	last := lengths[len(lengths)-1] // has the current settings
 	return &pb.Keyspace{
 		Name:            first.Name,
 		Alphabet:        first.Alphabet,
@@ -177,6 +178,8 @@ func formOf(lengths []*pb.Keyspace) *pb.Keyspace {
 		NoLeadingZero:   first.NoLeadingZero,
 		Standalone:      first.Standalone,
 		Redeemable:      first.Redeemable,
-		Grow:            lengths[len(lengths)-1].Grow,
+		Grow:            last.Grow,
+		Restricted:      last.Restricted,
+		RequireReceipt:  last.RequireReceipt,
 	}
 }

@@ -137,5 +137,7 @@ func (f loserFloor) createCommand() string {
 	addIf(form.Standalone, "--standalone")
 	addIf(form.Redeemable, "--redeemable")
 	addIf(form.GetGrow(), "--grow")
+	addIf(form.Restricted, "--restricted")
+	addIf(form.RequireReceipt, "--require-receipt")
 	return command
 }
