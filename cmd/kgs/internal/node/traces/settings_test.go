@@ -117,7 +117,7 @@ func TestFlawedVariablesDoNotStopTheStart(t *testing.T) {
 		{"OTEL_RESOURCE_ATTRIBUTES=,rack=1, ,zone=a", ""},
 		{"OTEL_RESOURCE_ATTRIBUTES=rack,zone=a", "attribute 1 of OTEL_RESOURCE_ATTRIBUTES"},
 		{"OTEL_RESOURCE_ATTRIBUTES=zone=a,=1", "attribute 2 of OTEL_RESOURCE_ATTRIBUTES"},
-		{"OTEL_RESOURCE_ATTRIBUTES=zone=a,share=5%", "invalid URL escape"},
+		{"OTEL_RESOURCE_ATTRIBUTES=zone=a,share=5%", "invalid percent-encoding"},
 		{"OTEL_BSP_MAX_QUEUE_SIZE=-1", "OTEL_BSP_MAX_QUEUE_SIZE"},
 		{"OTEL_BSP_MAX_EXPORT_BATCH_SIZE=-1", "OTEL_BSP_MAX_EXPORT_BATCH_SIZE"},
 		{"OTEL_BSP_EXPORT_TIMEOUT=30s", "OTEL_BSP_EXPORT_TIMEOUT"},
