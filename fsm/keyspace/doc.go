@@ -56,8 +56,8 @@
 // over the whole form, so a guess is as hard as the length suggests ([Space.Combinations]).
 //
 // The other strings are unnumbered ([Permutation.IsUnnumbered]): they are well-formed, but have no
-// position. They are never issued, so an alias or an exclusion needs no row to protect one. Whoever
-// presents one must get the same answer as for any key that was not issued. Calling it malformed
+// position. They are never issued, so an alias or an exclusion needs no row to protect one. A caller
+// who presents one must get the same answer as for any key that was not issued. Calling it malformed
 // would tell a guesser which strings have positions.
 //
 // # Tables are runs
