@@ -7,6 +7,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/numtext"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
@@ -202,6 +203,75 @@ func TestALosersFloorFollowsTheFormAndNotTheName(t *testing.T) {
 		check.Equal(t, statsOf(t, winner, "promo").Burned, 0)
 		checkBurned(t, winner, "summer", keys)
 	})
+}
+
+// takeSevenDigits creates a key space that starts at the given length, and takes keys of 7 digits.
+func takeSevenDigits(t *testing.T, n *cluster.Node, name string, firstLength int) []string {
+	space := millionKeys(name, "t-")
+	space.Space.Length = firstLength
+	space.Grow = new(true)
+	if firstLength == 6 {
+		space.Floor = 1_000_000
+	}
+	harness.MustCreateKeyspace(t, n, space)
+
+	keys, _ := harness.MustTakeOf(t, n, name, 5)
+	check.Equal(t, len(keys[0]), len("t-")+7)
+	return keys
+}
+
+func TestALosersFloorReachesALengthToWhichOneSideHasGrown(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		loser, winner int // their first lengths
+		hasShorter    bool
+	}{
+		"the loser has grown":           {loser: 6, winner: 7},
+		"the winner has grown":          {loser: 7, winner: 6},
+		"the winner has two key spaces": {loser: 6, winner: 7, hasShorter: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			check.Bubble(t, func(t *testing.T) {
+				c := harness.Start(t, 3, nil)
+				c.WaitEqual(t)
+				var keys []string
+				var leasedTo uint64
+				winner := recoverInHaste(t, c, func(loser *cluster.Node) {
+					takeSevenDigits(t, loser, "tickets", tt.loser)
+
+					// The winner must not take the same keys before the sides meet.
+					_, err := loser.ChangeKeyspace(harness.Patient(t), cluster.KeyspaceChange{Name: "tickets", Floor: 4_000_000}, nil)
+					check.NoError(t, err)
+					keys, _ = harness.MustTakeOf(t, loser, "tickets", 5)
+					leasedTo = lastLength(t, loser, "tickets").LeasedTo
+				})
+				if tt.hasShorter {
+					harness.MustCreateKeyspace(t, winner, millionKeys("short", "t-"))
+				}
+				takeSevenDigits(t, winner, "tickets", tt.winner)
+
+				_, err := yieldN3(t, c)
+				check.NoError(t, err)
+				checkBurned(t, winner, "tickets", keys)
+				if tt.hasShorter {
+					check.Equal(t, statsOf(t, winner, "short").Left, 0)
+				}
+
+				const buffer = 100_000
+				if floor := lastLength(t, winner, "tickets").Floor; floor > leasedTo+buffer {
+					t.Errorf("the winner has burned up to %d, but the loser has leased only up to %d", floor, leasedTo)
+				}
+			})
+		})
+	}
+}
+
+func lastLength(t *testing.T, n *cluster.Node, space string) *pb.Keyspace {
+	t.Helper()
+	lengths, err := n.Machine().Lengths(space)
+	check.NoError(t, err)
+	return lengths[len(lengths)-1]
 }
 
 func TestACopyOfAHealthyMemberBurnsNothing(t *testing.T) {

@@ -39,23 +39,47 @@ func (c *Client) answerFloors(ctx context.Context, loser mux.Identity, r *cluste
 	isCopy := c.isCopyOfMember(ctx, loser)
 
 	for _, floor := range floors {
-		name := floor.Keyspace.GetName()
-		what := []any{"node", loser.NodeID, "keyspace", name, "floor", floor.Position}
-		burned, err := c.answerFloor(ctx, floor, isCopy)
+		if err := c.answerFloor(ctx, loser, floor, isCopy, response); err != nil {
+			return nil, err
+		}
+	}
+	return response, nil
+}
 
+// answerFloor applies one floor, and adds the outcome to the response and the log.
+func (c *Client) answerFloor(ctx context.Context, loser mux.Identity, floor loserFloor, isCopy bool, response *clusterpb.BurnResponse) error {
+	cfg := c.Local.cfg
+	refuse := func(name string, position uint64, reason error) {
+		cfg.Log.Warn("keys of the other side of a recovery are not burned, and may be issued again",
+			"node", loser.NodeID, "keyspace", name, "floor", position, "reason", reason)
+		response.Refused = append(response.Refused, fmt.Sprintf("the floor %d of key space %q (%s)", position, name, reason))
+	}
+
+	matches, err := floor.findMatches(cfg.Machine)
+	if err != nil {
+		return err
+	}
+	if len(matches) == 0 {
+		reason := refuseFloor("it has no key space of that form; if you need one, run %s", floor.createCommand())
+		refuse(floor.Keyspace.GetName(), floor.Position, reason)
+	}
+
+	for _, match := range matches {
+		name := match.lengths[0].Name
+		burned, err := c.burnMatch(ctx, floor, match, isCopy)
 		if reason, ok := errors.AsType[floorRefusal](err); ok {
-			c.Local.cfg.Log.Warn("keys of the other side of a recovery are not burned, and may be issued again", append(what, "reason", reason)...)
-			response.Refused = append(response.Refused, fmt.Sprintf("the floor %d of key space %q (%s)", floor.Position, name, reason))
+			refuse(name, match.position, reason)
 			continue
 		}
 		if err != nil {
-			return nil, err
+			return err
 		}
 
-		c.Local.cfg.Audit.Info("keys of the other side of a recovery are burned", append(what, "burned", burned)...)
+		cfg.Audit.Info("keys of the other side of a recovery are burned",
+			"node", loser.NodeID, "keyspace", name, "floor", match.position, "burned", burned)
 		response.Burned[name] += burned
 	}
-	return response, nil
+	return nil
 }
 
 // floorRefusal says why a floor is not applied, and what an admin can do.
@@ -78,31 +102,25 @@ func (c *Client) isCopyOfMember(ctx context.Context, loser mux.Identity) bool {
 	return member.Fault() == nil && member.Status.Disk == loser.DiskID
 }
 
-// answerFloor returns the number of keys that it has burned for one floor, or a floorRefusal.
-func (c *Client) answerFloor(ctx context.Context, floor loserFloor, isCopy bool) (burned uint64, err error) {
+// burnMatch returns the number of keys that it has burned in one key space, or a floorRefusal.
+func (c *Client) burnMatch(ctx context.Context, floor loserFloor, match floorMatch, isCopy bool) (burned uint64, err error) {
 	machine := c.Local.cfg.Machine
-	lengths, err := floor.findKeyspace(machine)
-	if err != nil {
-		return 0, err
-	}
-	if len(lengths) == 0 {
-		return 0, refuseFloor("it has no key space of that form; if you need one, run %s", floor.createCommand())
-	}
+	lengths := match.lengths
 
 	// Each floor pauses the leader. So a request may time out before the last one, and its retry
 	// must continue there.
-	isCovered, err := floor.isCovered(machine, lengths)
+	isCovered, err := floor.isCovered(machine, match)
 	if err != nil || isCovered {
 		return 0, err
 	}
 
 	name := lengths[0].Name
 	if isCopy {
-		return 0, refuseFloor("the sender is a copy of a healthy member; if real clients have its keys, run kgs keyspace update %s --floor %d", name, floor.Position)
+		return 0, refuseFloor("the sender is a copy of a healthy member; if real clients have its keys, run kgs keyspace update %s --floor %d", name, match.position)
 	}
 
 	isExact := machine.Version() >= cmdset.ExactFloors && floor.isCertainFor(lengths)
-	burned, err = c.raiseFloor(ctx, lengths, floor.Position, isExact)
+	burned, err = c.raiseFloor(ctx, lengths, match.position, isExact)
 	if errors.Is(err, fsm.ErrInvalidKeyspace) || errors.Is(err, failure.ErrUpgrade) {
 		return 0, refuseFloor("%v; to repeat no key, run kgs keyspace update %s --retired", err, name)
 	}

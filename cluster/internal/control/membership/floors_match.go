@@ -2,6 +2,8 @@ package membership
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -31,38 +33,68 @@ func loserFloors(r *clusterpb.BurnRequest) (floors []loserFloor) {
 
 func (f loserFloor) hasForm() bool { return f.Keyspace.GetAlphabet() != "" }
 
-// findKeyspace returns the lengths of the key space that has the loser's keys at the same
-// positions, or nil if there is none.
-func (f loserFloor) findKeyspace(machine *fsm.Machine) ([]*pb.Keyspace, error) {
+// floorMatch is a key space of the winner that has some of the loser's keys.
+type floorMatch struct {
+	lengths  []*pb.Keyspace
+	position uint64 // the loser's floor, counted through these lengths
+}
+
+// findMatches returns the key spaces that have keys below the floor. If the loser's key space has
+// grown, each of its lengths can belong to another one.
+func (f loserFloor) findMatches(machine *fsm.Machine) (matches []floorMatch, err error) {
 	rows, err := machine.Keyspaces()
 	if err != nil {
 		return nil, err
 	}
 
-	seen := map[string]bool{}
+	byName := map[string][]*pb.Keyspace{}
 	for _, row := range rows {
-		if !seen[row.Name] && f.matches(row) {
-			return machine.Lengths(row.Name)
-		}
-		seen[row.Name] = true
+		byName[row.Name] = append(byName[row.Name], row)
 	}
-	return nil, nil
+
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		if position, ok := f.positionIn(byName[name]); ok {
+			matches = append(matches, floorMatch{byName[name], position})
+		}
+	}
+	return matches, nil
 }
 
-// matches reports whether the key space with this first length has the permutation of the loser's.
-// A permutation derives from the form, and only in a standalone key space from the name too.
-func (f loserFloor) matches(first *pb.Keyspace) bool {
+// positionIn converts the floor to a position of the key space with these lengths. It reports
+// whether one of them has a permutation that the loser has used. A permutation derives from the
+// form, and only in a standalone key space from the name too.
+func (f loserFloor) positionIn(lengths []*pb.Keyspace) (position uint64, ok bool) {
+	first := lengths[0]
 	hasSameName := first.Name == f.Keyspace.GetName()
 	if !f.hasForm() {
-		return hasSameName
+		return f.Position, hasSameName
+	}
+	if first.Standalone != f.Keyspace.Standalone || first.Standalone && !hasSameName {
+		return 0, false
 	}
 
-	hasSameForm := fsm.SpaceOf(first) == fsm.SpaceOf(f.Keyspace) && first.Standalone == f.Keyspace.Standalone
-	return hasSameForm && (hasSameName || !first.Standalone)
+	// One side may have started at a length to which the other has grown.
+	form := fsm.SpaceOf(f.Keyspace)
+	position = f.Position
+	for {
+		for i, length := range lengths {
+			if fsm.SpaceOf(length) == form {
+				return sizeOf(lengths[:i]) + position, true
+			}
+		}
+
+		longer, err := form.Grown()
+		if err != nil || position <= form.Size() {
+			return 0, false
+		}
+		position -= form.Size()
+		form = longer
+	}
 }
 
 // isCovered reports whether the key space needs no new floor to keep clear of the loser's keys.
-func (f loserFloor) isCovered(machine *fsm.Machine, lengths []*pb.Keyspace) (bool, error) {
+func (f loserFloor) isCovered(machine *fsm.Machine, match floorMatch) (bool, error) {
+	lengths := match.lengths
 	var reached uint64
 	for _, length := range lengths {
 		reached += length.Floor
@@ -70,7 +102,7 @@ func (f loserFloor) isCovered(machine *fsm.Machine, lengths []*pb.Keyspace) (boo
 	if reached == sizeOf(lengths) {
 		reached += lengths[len(lengths)-1].NextBurned
 	}
-	if reached >= f.Position {
+	if reached >= match.position {
 		return true, nil
 	}
 
