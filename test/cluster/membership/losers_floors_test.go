@@ -225,8 +225,9 @@ func TestALosersFloorReachesALengthToWhichOneSideHasGrown(t *testing.T) {
 	for name, tt := range map[string]struct {
 		loser, winner int // their first lengths
 		hasShorter    bool
+		refusal       string
 	}{
-		"the loser has grown":           {loser: 6, winner: 7},
+		"the loser has grown":           {loser: 6, winner: 7, refusal: `floor 1000000 of key space "tickets" (it has no key space of that form`},
 		"the winner has grown":          {loser: 7, winner: 6},
 		"the winner has two key spaces": {loser: 6, winner: 7, hasShorter: true},
 	} {
@@ -251,10 +252,16 @@ func TestALosersFloorReachesALengthToWhichOneSideHasGrown(t *testing.T) {
 				}
 				takeSevenDigits(t, winner, "tickets", tt.winner)
 
-				_, err := yieldN3(t, c)
-				check.NoError(t, err)
+				burned, err := yieldN3(t, c)
+				if tt.refusal != "" {
+					check.Error(t, err, tt.refusal)
+				} else {
+					check.NoError(t, err)
+				}
+
 				checkBurned(t, winner, "tickets", keys)
 				if tt.hasShorter {
+					check.Contains(t, burned, `1,000,000 of "short"`)
 					check.Equal(t, statsOf(t, winner, "short").Left, 0)
 				}
 

@@ -49,34 +49,29 @@ func (c *Client) answerFloors(ctx context.Context, loser mux.Identity, r *cluste
 // answerFloor applies one floor, and adds the outcome to the response and the log.
 func (c *Client) answerFloor(ctx context.Context, loser mux.Identity, floor loserFloor, isCopy bool, response *clusterpb.BurnResponse) error {
 	cfg := c.Local.cfg
-	refuse := func(name string, position uint64, reason error) {
-		cfg.Log.Warn("keys of the other side of a recovery are not burned, and may be issued again",
-			"node", loser.NodeID, "keyspace", name, "floor", position, "reason", reason)
-		response.Refused = append(response.Refused, fmt.Sprintf("the floor %d of key space %q (%s)", position, name, reason))
-	}
-
-	matches, err := floor.findMatches(cfg.Machine)
+	rows, err := cfg.Machine.Keyspaces()
 	if err != nil {
 		return err
 	}
-	if len(matches) == 0 {
-		reason := refuseFloor("it has no key space of that form; if you need one, run %s", floor.createCommand())
-		refuse(floor.Keyspace.GetName(), floor.Position, reason)
-	}
 
-	for _, match := range matches {
-		name := match.lengths[0].Name
-		burned, err := c.burnMatch(ctx, floor, match, isCopy)
+	for _, part := range floor.split(rows) {
+		name := floor.Keyspace.GetName()
+		if part.lengths != nil {
+			name = part.lengths[0].Name
+		}
+		what := []any{"node", loser.NodeID, "keyspace", name, "floor", part.position}
+		burned, err := c.burnPart(ctx, floor, part, isCopy)
+
 		if reason, ok := errors.AsType[floorRefusal](err); ok {
-			refuse(name, match.position, reason)
+			cfg.Log.Warn("keys of the other side of a recovery are not burned, and may be issued again", append(what, "reason", reason)...)
+			response.Refused = append(response.Refused, fmt.Sprintf("the floor %d of key space %q (%s)", part.position, name, reason))
 			continue
 		}
 		if err != nil {
 			return err
 		}
 
-		cfg.Audit.Info("keys of the other side of a recovery are burned",
-			"node", loser.NodeID, "keyspace", name, "floor", match.position, "burned", burned)
+		cfg.Audit.Info("keys of the other side of a recovery are burned", append(what, "burned", burned)...)
 		response.Burned[name] += burned
 	}
 	return nil
@@ -102,25 +97,28 @@ func (c *Client) isCopyOfMember(ctx context.Context, loser mux.Identity) bool {
 	return member.Fault() == nil && member.Status.Disk == loser.DiskID
 }
 
-// burnMatch returns the number of keys that it has burned in one key space, or a floorRefusal.
-func (c *Client) burnMatch(ctx context.Context, floor loserFloor, match floorMatch, isCopy bool) (burned uint64, err error) {
+// burnPart returns the number of keys that it has burned in one key space, or a floorRefusal.
+func (c *Client) burnPart(ctx context.Context, floor loserFloor, part floorPart, isCopy bool) (burned uint64, err error) {
 	machine := c.Local.cfg.Machine
-	lengths := match.lengths
+	lengths := part.lengths
+	if lengths == nil {
+		return 0, refuseFloor("it has no key space of that form; if you need one, run %s", floor.createCommand(part.position))
+	}
 
 	// Each floor pauses the leader. So a request may time out before the last one, and its retry
 	// must continue there.
-	isCovered, err := floor.isCovered(machine, match)
+	isCovered, err := floor.isCovered(machine, part)
 	if err != nil || isCovered {
 		return 0, err
 	}
 
 	name := lengths[0].Name
 	if isCopy {
-		return 0, refuseFloor("the sender is a copy of a healthy member; if real clients have its keys, run kgs keyspace update %s --floor %d", name, match.position)
+		return 0, refuseFloor("the sender is a copy of a healthy member; if real clients have its keys, run kgs keyspace update %s --floor %d", name, part.position)
 	}
 
 	isExact := machine.Version() >= cmdset.ExactFloors && floor.isCertainFor(lengths)
-	burned, err = c.raiseFloor(ctx, lengths, match.position, isExact)
+	burned, err = c.raiseFloor(ctx, lengths, part.position, isExact)
 	if errors.Is(err, fsm.ErrInvalidKeyspace) || errors.Is(err, failure.ErrUpgrade) {
 		return 0, refuseFloor("%v; to repeat no key, run kgs keyspace update %s --retired", err, name)
 	}

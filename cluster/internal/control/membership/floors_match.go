@@ -2,13 +2,13 @@ package membership
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
 
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -33,68 +33,64 @@ func loserFloors(r *clusterpb.BurnRequest) (floors []loserFloor) {
 
 func (f loserFloor) hasForm() bool { return f.Keyspace.GetAlphabet() != "" }
 
-// floorMatch is a key space of the winner that has some of the loser's keys.
-type floorMatch struct {
-	lengths  []*pb.Keyspace
-	position uint64 // the loser's floor, counted through these lengths
+// floorPart is the part of a floor that concerns one key space of the winner.
+type floorPart struct {
+	lengths  []*pb.Keyspace // nil if the winner lacks the key space
+	position uint64         // counted through these lengths
 }
 
-// findMatches returns the key spaces that have keys below the floor. If the loser's key space has
-// grown, each of its lengths can belong to another one.
-func (f loserFloor) findMatches(machine *fsm.Machine) (matches []floorMatch, err error) {
-	rows, err := machine.Keyspaces()
-	if err != nil {
-		return nil, err
-	}
-
-	byName := map[string][]*pb.Keyspace{}
-	for _, row := range rows {
-		byName[row.Name] = append(byName[row.Name], row)
-	}
-
-	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		if position, ok := f.positionIn(byName[name]); ok {
-			matches = append(matches, floorMatch{byName[name], position})
-		}
-	}
-	return matches, nil
-}
-
-// positionIn converts the floor to a position of the key space with these lengths. It reports
-// whether one of them has a permutation that the loser has used. A permutation derives from the
-// form, and only in a standalone key space from the name too.
-func (f loserFloor) positionIn(lengths []*pb.Keyspace) (position uint64, ok bool) {
-	first := lengths[0]
-	hasSameName := first.Name == f.Keyspace.GetName()
+// split divides the floor among the winner's key spaces, given the rows of all their lengths. There
+// is one part, unless the winner has created a key space at a length to which the loser's has grown.
+func (f loserFloor) split(rows []*pb.Keyspace) []floorPart {
 	if !f.hasForm() {
-		return f.Position, hasSameName
-	}
-	if first.Standalone != f.Keyspace.Standalone || first.Standalone && !hasSameName {
-		return 0, false
+		return []floorPart{{lengthsNamed(rows, f.Keyspace.GetName()), f.Position}}
 	}
 
-	// One side may have started at a length to which the other has grown.
 	form := fsm.SpaceOf(f.Keyspace)
-	position = f.Position
-	for {
-		for i, length := range lengths {
-			if fsm.SpaceOf(length) == form {
-				return sizeOf(lengths[:i]) + position, true
-			}
-		}
+	lengths, inShorterLengths := f.findKeyspace(rows, form)
+	parts := []floorPart{{lengths, inShorterLengths + f.Position}}
 
+	for rest := f.Position; rest > form.Size(); {
 		longer, err := form.Grown()
-		if err != nil || position <= form.Size() {
-			return 0, false
+		if err != nil {
+			break
 		}
-		position -= form.Size()
+		rest -= form.Size()
 		form = longer
+
+		if lengths, inShorterLengths := f.findKeyspace(rows, form); lengths != nil && inShorterLengths == 0 {
+			parts[len(parts)-1].position -= rest
+			parts = append(parts, floorPart{lengths, rest})
+		}
 	}
+	return parts
+}
+
+// findKeyspace returns the lengths of the key space that has the loser's keys of this form, or nil.
+// A permutation derives from the form, and only in a standalone key space from the name too.
+func (f loserFloor) findKeyspace(rows []*pb.Keyspace, form keyspace.Space) (lengths []*pb.Keyspace, inShorterLengths uint64) {
+	for _, row := range rows {
+		hasSameForm := fsm.SpaceOf(row) == form && row.Standalone == f.Keyspace.Standalone
+		if hasSameForm && (row.Name == f.Keyspace.Name || !row.Standalone) {
+			lengths = lengthsNamed(rows, row.Name)
+			return lengths, sizeOf(lengths[:slices.Index(lengths, row)])
+		}
+	}
+	return nil, 0
+}
+
+func lengthsNamed(rows []*pb.Keyspace, name string) (lengths []*pb.Keyspace) {
+	for _, row := range rows {
+		if row.Name == name {
+			lengths = append(lengths, row)
+		}
+	}
+	return lengths
 }
 
 // isCovered reports whether the key space needs no new floor to keep clear of the loser's keys.
-func (f loserFloor) isCovered(machine *fsm.Machine, match floorMatch) (bool, error) {
-	lengths := match.lengths
+func (f loserFloor) isCovered(machine *fsm.Machine, part floorPart) (bool, error) {
+	lengths := part.lengths
 	var reached uint64
 	for _, length := range lengths {
 		reached += length.Floor
@@ -102,7 +98,7 @@ func (f loserFloor) isCovered(machine *fsm.Machine, match floorMatch) (bool, err
 	if reached == sizeOf(lengths) {
 		reached += lengths[len(lengths)-1].NextBurned
 	}
-	if reached >= match.position {
+	if reached >= part.position {
 		return true, nil
 	}
 
@@ -148,10 +144,10 @@ func sizeOf(lengths []*pb.Keyspace) (positions uint64) {
 	return positions
 }
 
-// createCommand returns the command that creates the loser's key space above its keys.
-func (f loserFloor) createCommand() string {
+// createCommand returns the command that creates the loser's key space above a position.
+func (f loserFloor) createCommand(position uint64) string {
 	form := f.Keyspace
-	command := fmt.Sprintf("kgs keyspace create %s --floor %d", form.GetName(), f.Position)
+	command := fmt.Sprintf("kgs keyspace create %s --floor %d", form.GetName(), position)
 	if !f.hasForm() {
 		return command + " with its original flags"
 	}
