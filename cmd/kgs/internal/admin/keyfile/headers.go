@@ -20,7 +20,7 @@ var (
 		`col(umn)?\d|\?column\?|uu?id|(order|short|key|code|id|no|nr|number|` +
 		`voucher|coupon|ticket|serial|sku|card|token|pin|slug|alias|value|column|invoice|reference|url|link|hash|keyword|path|` +
 		`gift|promo|invite|ref|num|name|s|_)+)$`)
-	// styledName matches gift_code and "Gift code". People do not write a key so.
+	// styledName matches gift_code and "Gift code". Few keys are written so.
 	styledName  = regexp.MustCompile(`^(\pL+(_\pL+)+|\p{Lu}\p{Ll}+( ?\pL\p{Ll}*)*)$`)
 	plainWord   = regexp.MustCompile(`^\pL\p{Ll}+$`)
 	lettersOnly = regexp.MustCompile(`^\pL+$`)
@@ -30,6 +30,9 @@ var (
 	// webAddress matches https://s.example and s.example/abcdef.
 	webAddress = regexp.MustCompile(`^\S*(://|\.\pL+/)\S*$`)
 )
+
+// isUsualName is like usualName, but also accepts spaces between the words.
+func isUsualName(text string) bool { return usualName.MatchString(strings.ReplaceAll(text, " ", "_")) }
 
 // looksLikeName reports whether a text is made of words, such as order_no or "Orders of 2026".
 // O-12345 is not.
@@ -62,7 +65,8 @@ func (r *Reader) skipHeaders() {
 	}
 	first := r.sample[0]
 	text, _ := r.keyOf(first)
-	if usualName.MatchString(text) && r.form.fits(text) {
+	isRespelled := !r.form.fits(text) && r.form.mayForgive(text)
+	if usualName.MatchString(text) && r.form.fits(text) || styledName.MatchString(text) && isRespelled {
 		r.notes = append(r.notes, fmt.Sprintf("line %d may be a header, but %q is a valid key, so it counts as one", first.number, text))
 	}
 }
@@ -78,7 +82,7 @@ func (r *Reader) countHeaders() int {
 	// All text above the name of the column is a title, and all that follows is data.
 	for i, l := range slices.Backward(top) {
 		name, _ := r.keyOf(l)
-		if r.isChoice(name) || usualName.MatchString(strings.ReplaceAll(name, " ", "_")) || l.isUnderlined && r.hasRowShape(l) {
+		if r.isChoice(name) || isUsualName(name) || l.isUnderlined && r.hasRowShape(l) {
 			return i + 1
 		}
 	}
@@ -156,7 +160,7 @@ func (r *Reader) isText(l line) bool {
 	case usualName.MatchString(text):
 		return true
 	case r.form.mayForgive(text):
-		return styledName.MatchString(text)
+		return isUsualName(text)
 	case alphanumeric.MatchString(text) && !identifier.MatchString(text):
 		return false
 	}

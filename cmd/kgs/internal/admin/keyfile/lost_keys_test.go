@@ -313,3 +313,14 @@ func TestAWordAboveLongerKeysIsAHeader(t *testing.T) {
 		check.DeepEqual(t, mustRead(t, first+"\n"+key, space, "").texts(), []string{first, key})
 	}
 }
+
+func TestAGroupedCodeThatLooksLikeWordsIsNoHeader(t *testing.T) {
+	space := client.Keyspace{Alphabet: links.Alphabet, Length: 8, Redeemable: true}
+
+	got := mustRead(t, "Kbxc adQm\n9KrS OUa1\n", space, "")
+	check.DeepEqual(t, got.texts(), []string{"Kbxc adQm", "9KrS OUa1"})
+	check.Contains(t, got.notes, "line 1 may be a header")
+
+	got = mustRead(t, "Gift code\n9KrS OUa1\n", space, "")
+	check.DeepEqual(t, got.texts(), []string{"9KrS OUa1"})
+}
