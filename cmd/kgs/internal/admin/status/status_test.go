@@ -71,6 +71,18 @@ func TestStatusNamesTheOtherSideOnce(t *testing.T) {
 	}
 }
 
+func TestStatusDoesNotAdviseStartingNodesInASplitBrain(t *testing.T) {
+	const nodes = `{"cluster_id":"c1","nodes":[{"id":"n1","applied_index":9,"other_side":%q},{"id":"n2"},{"id":"n3"}],"warnings":[]}`
+	for otherSide, wantStart := range map[string]bool{"": true, "n3 at h3:2": false} {
+		url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster": clitest.Answer(200, fmt.Sprintf(nodes, otherSide))})
+
+		got := kgs.Run(t, "", "cluster", "status", "--addr", url).Stdout
+		if strings.Contains(got, "start the missing nodes") != wantStart || strings.Contains(got, "start no node") == wantStart {
+			t.Errorf("wrong advice with the other side %q:\n%s", otherSide, got)
+		}
+	}
+}
+
 // A wrong clock of a node or of the cluster causes a remark, and can be shown and set.
 func TestClockCommand(t *testing.T) {
 	answer := func(cluster string, ahead int) string {

@@ -102,9 +102,18 @@ func clusterRemarks(status client.ClusterStatus, nodes []client.Node) []string {
 	// If a majority runs, the other remarks say what it lacks.
 	_, _, spare := splitVoters(nodes)
 	if spare < 0 && status.Leader == "" && !majorityAnswers(nodes) {
-		remarks = append(remarks, remote.AdviceNoMajority)
+		remarks = append(remarks, adviceWithoutMajority(nodes))
 	}
 	return remarks
+}
+
+// adviceWithoutMajority says what to do if most voters are down. In a split brain, starting them
+// could stop the side that serves the clients.
+func adviceWithoutMajority(nodes []client.Node) string {
+	if slices.ContainsFunc(nodes, func(n client.Node) bool { return n.OtherSide != "" }) {
+		return "a recovery has split the cluster: start no node until you have chosen a side; see 'kgs help cluster rejoin'"
+	}
+	return remote.AdviceNoMajority
 }
 
 // nodeRemarks returns what needs attention on one node. newestCommands is the newest command set
