@@ -48,7 +48,7 @@ func (v survivorView) remainingSteps(found cluster.Survivor) []string {
 	}
 
 	for _, name := range found.Redeemable {
-		const accept = "No code of %s is redeemed until you run 'kgs keyspace update %[1]s --accept-lost-redemptions'. First stop your shop, and read that command's help."
+		const accept = "No code of %s is redeemed for now. Stop your shop, and follow 'kgs help keyspace update', which says when to run 'kgs keyspace update %[1]s --accept-lost-redemptions'."
 		steps = append(steps, fmt.Sprintf(accept, name))
 	}
 	if v.copy != "" {
