@@ -20,8 +20,8 @@ var (
 		`col(umn)?\d|\?column\?|uu?id|(order|short|key|code|id|no|nr|number|` +
 		`voucher|coupon|ticket|serial|sku|card|token|pin|slug|alias|value|column|invoice|reference|url|link|hash|keyword|path|` +
 		`gift|promo|invite|ref|num|name|s|_)+)$`)
-	// styledName matches gift_code and "Gift code". Few keys are written so.
-	styledName  = regexp.MustCompile(`^(\pL+(_\pL+)+|\p{Lu}\p{Ll}+( ?\pL\p{Ll}*)*)$`)
+	// styledName matches gift_code, GiftCode and "Gift code", but not the grouped code "Kbxc adQm".
+	styledName  = regexp.MustCompile(`^(\pL+(_\pL+)+|\p{Lu}\p{Ll}+(\pL*|( \pL\p{Ll}*| \p{Lu}+)*))$`)
 	plainWord   = regexp.MustCompile(`^\pL\p{Ll}+$`)
 	lettersOnly = regexp.MustCompile(`^\pL+$`)
 	// identifier matches pin, PIN, shortUrl, OrderID and col1, but few random keys.
@@ -30,9 +30,6 @@ var (
 	// webAddress matches https://s.example and s.example/abcdef.
 	webAddress = regexp.MustCompile(`^\S*(://|\.\pL+/)\S*$`)
 )
-
-// isUsualName is like usualName, but also accepts spaces between the words.
-func isUsualName(text string) bool { return usualName.MatchString(strings.ReplaceAll(text, " ", "_")) }
 
 // looksLikeName reports whether a text is made of words, such as order_no or "Orders of 2026".
 // O-12345 is not.
@@ -65,8 +62,7 @@ func (r *Reader) skipHeaders() {
 	}
 	first := r.sample[0]
 	text, _ := r.keyOf(first)
-	isRespelled := !r.form.fits(text) && r.form.mayForgive(text)
-	if usualName.MatchString(text) && r.form.fits(text) || styledName.MatchString(text) && isRespelled {
+	if usualName.MatchString(text) && r.form.fits(text) {
 		r.notes = append(r.notes, fmt.Sprintf("line %d may be a header, but %q is a valid key, so it counts as one", first.number, text))
 	}
 }
@@ -82,7 +78,7 @@ func (r *Reader) countHeaders() int {
 	// All text above the name of the column is a title, and all that follows is data.
 	for i, l := range slices.Backward(top) {
 		name, _ := r.keyOf(l)
-		if r.isChoice(name) || isUsualName(name) || l.isUnderlined && r.hasRowShape(l) {
+		if r.isChoice(name) || usualName.MatchString(strings.ReplaceAll(name, " ", "_")) || l.isUnderlined && r.hasRowShape(l) {
 			return i + 1
 		}
 	}
@@ -160,7 +156,7 @@ func (r *Reader) isText(l line) bool {
 	case usualName.MatchString(text):
 		return true
 	case r.form.mayForgive(text):
-		return isUsualName(text)
+		return styledName.MatchString(text)
 	case alphanumeric.MatchString(text) && !identifier.MatchString(text):
 		return false
 	}

@@ -314,13 +314,13 @@ func TestAWordAboveLongerKeysIsAHeader(t *testing.T) {
 	}
 }
 
-func TestAGroupedCodeThatLooksLikeWordsIsNoHeader(t *testing.T) {
+func TestAGroupedCodeOfLettersIsNoHeader(t *testing.T) {
+	const code = "9KrS OUa1"
 	space := client.Keyspace{Alphabet: links.Alphabet, Length: 8, Redeemable: true}
-
-	got := mustRead(t, "Kbxc adQm\n9KrS OUa1\n", space, "")
-	check.DeepEqual(t, got.texts(), []string{"Kbxc adQm", "9KrS OUa1"})
-	check.Contains(t, got.notes, "line 1 may be a header")
-
-	got = mustRead(t, "Gift code\n9KrS OUa1\n", space, "")
-	check.DeepEqual(t, got.texts(), []string{"9KrS OUa1"})
+	for _, first := range []string{"Kbxc adQm", "KbXc adqm", "XKQPM KEY"} {
+		check.DeepEqual(t, mustRead(t, first+"\n"+code, space, "").texts(), []string{first, code})
+	}
+	for _, header := range []string{"Gift code", "Coupon ID", "old_codes", "Old codes\ncode"} {
+		check.DeepEqual(t, mustRead(t, header+"\n"+code, space, "").texts(), []string{code})
+	}
 }
