@@ -17,7 +17,7 @@ const watchCommand = "kgs status --watch"
 func (l *List) checkMembers(f Facts) {
 	l.checkLeader(f.Status)
 	for _, n := range f.Status.Nodes {
-		l.checkHealth(n)
+		l.checkHealth(n, f.Status)
 	}
 	l.checkOtherSides(f.Status.Nodes)
 	l.checkVersions(f.Status.Nodes)
@@ -39,7 +39,7 @@ func (l *List) checkLeader(status cluster.Status) {
 }
 
 // checkHealth adds at most one warning about a node. Its Problem has the details.
-func (l *List) checkHealth(n cluster.NodeStatus) {
+func (l *List) checkHealth(n cluster.NodeStatus, status cluster.Status) {
 	w := client.Warning{Node: n.ID, Command: watchCommand}
 	if n.HTTP != "" {
 		w.Command = command("kgs", "health", "--addr", n.HTTP)
@@ -51,6 +51,10 @@ func (l *List) checkHealth(n cluster.NodeStatus) {
 	case n.Diverged:
 		w.Name = diverged
 		w.Message = n.ID + " has stopped because its state differs from the leader's: copy its directory and log, then let it rejoin"
+		w.Command = "kgs help cluster rejoin"
+	case n.Silent && isLeaderlessSide(status):
+		w.Name = nodeDown
+		w.Message = n.ID + " does not answer: choose a side before you start it, because a majority here can stop the other side"
 		w.Command = "kgs help cluster rejoin"
 	case n.Silent:
 		w.Name = nodeDown
@@ -64,6 +68,12 @@ func (l *List) checkHealth(n cluster.NodeStatus) {
 		w.Message = n.ID + " runs, but is not healthy: " + n.Problem
 	}
 	l.add(inStatus, w)
+}
+
+// isLeaderlessSide reports whether the nodes are one side of a split brain, and have no leader.
+func isLeaderlessSide(status cluster.Status) bool {
+	hasMetOtherSide := func(n cluster.NodeStatus) bool { return n.OtherSide != "" }
+	return status.Leader == "" && slices.ContainsFunc(status.Nodes, hasMetOtherSide)
 }
 
 // checkOtherSides adds a warning for each node of another side that the members have met.

@@ -128,6 +128,25 @@ func TestMembers(t *testing.T) {
 	})
 }
 
+func TestALeaderlessSideIsNotToldToStartItsNodes(t *testing.T) {
+	for _, tt := range []struct{ leader, otherSide, want string }{
+		{"", "n3 at h:1", "choose a side before you start it"},
+		{"n1", "n3 at h:1", "and start it"},
+		{"", "", "and start it"},
+	} {
+		w := newWorld()
+		w.Status.Leader = tt.leader
+		w.n1.OtherSide = tt.otherSide
+		silence(w.n2)
+
+		messages := map[string]string{}
+		for _, warning := range Find(w.Facts).For(admin) {
+			messages[warning.Name] = warning.Message
+		}
+		check.Contains(t, messages[nodeDown], tt.want)
+	}
+}
+
 func TestDisks(t *testing.T) {
 	checkCases(t, []findCase{
 		{"low", func(w *world) { w.n2.Report.DiskFree = 799 }, "KgsDiskLow n2"},
