@@ -57,7 +57,7 @@ test: ## the tests that need nothing but Go
 ##@ Check a change
 
 test-quick: SUMMARY := --hide-summary skipped
-test-quick: ## the short tests of the main packages, in about a quarter of the time of make test
+test-quick: ## the short tests of the main packages, in under a third of the time of make test
 	@$(TEST) -timeout 30m -short ./cluster ./fsm ./fsm/keyspace ./store ./httpapi ./cmd/kgs ./test/cluster/keys ./test/docs
 
 # -count=1: these tests run the binary, which the cache of results does not know. -parallel: they mostly wait.
