@@ -223,7 +223,15 @@ func TestUntidyTableGivesTheSameLinks(t *testing.T) {
 		}
 	})
 
-	if refused*10 > tables {
-		t.Errorf("%d of %d tables are refused, want at most a tenth", refused, tables)
+	// One table in 19 is refused, so chance alone can exceed a tenth of a hundred.
+	if limit := tables/10 + 10; refused > limit {
+		t.Errorf("%d of %d tables are refused, want at most %d", refused, tables, limit)
+	}
+}
+
+func TestARowOfHintsShowsThatAFileIsATable(t *testing.T) {
+	got, err := linksOf("Landing page,Notes\nTBD,anything\nhttps://,anything\nhttps://a.test/,\n", Options{})
+	if want := `{"url":"https://a.test/"}` + "\n"; err != nil || got != want {
+		t.Errorf("got %q, %v, want %q", got, err, want)
 	}
 }

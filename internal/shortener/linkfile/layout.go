@@ -156,7 +156,7 @@ func (c *candidate) heads(rows [][]byte) bool {
 	isSingle := func(row []byte) bool { return bytes.IndexByte(row, c.comma) < 0 }
 	mayHaveCells := func(row []byte) bool { return cellsIn(string(row), c.comma) > 0 }
 	return !slices.ContainsFunc(links, isSingle) &&
-		(slices.Contains(c.means, true) || slices.ContainsFunc(links, mayHaveCells))
+		(slices.Contains(c.means, true) || slices.ContainsFunc(rows, mayHaveCells))
 }
 
 // checkTable refuses a table whose header does not fit its rows.
