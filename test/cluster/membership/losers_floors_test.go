@@ -2,6 +2,7 @@ package membership
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -120,6 +121,44 @@ func TestALoserBurnsOnlyTheKeySpacesThatItHasUsed(t *testing.T) {
 			})
 		}
 	}
+}
+
+// The winner continues right above a floor, and so has the rest of the loser's side.
+func TestALaggingLosersFloorCoversTheKeysThatItHasMissed(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := startShop(t)
+		stopAll(c)
+		harness.Recover(t, c.Config("n3"))
+		c.Run("n3")
+		for _, id := range []string{"n4", "n5"} {
+			c.RunJoining(id, nil)
+			c.WaitRole(t, id, harness.Voter)
+		}
+
+		leader := c.TransferTo(t, "n4")
+		harness.MustTakeOf(t, leader, "orders", 5)
+		c.WaitEqual(t)
+		c.Stop("n3")
+		missed, _ := harness.MustTakeOf(t, leader, "orders", 20_000)
+		stopAll(c)
+
+		winner := runSide(c, majority)
+		harness.MustTakeOf(t, winner, "orders", 5)
+		writeMore(t, winner)
+		writeMore(t, winner)
+		_, err := yieldN3(t, c)
+		check.NoError(t, err)
+
+		keys, _ := harness.MustTakeOf(t, winner, "orders", 100)
+		for _, key := range keys {
+			if slices.Contains(missed, key) {
+				t.Fatalf("both sides have issued %s", key)
+			}
+		}
+		checkBurned(t, winner, "orders", missed)
+		check.Equal(t, statsOf(t, winner, "gifts").Burned, 0)
+	})
 }
 
 func TestALosersFloorMayUseUpAKeySpace(t *testing.T) {

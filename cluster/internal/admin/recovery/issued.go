@@ -39,6 +39,10 @@ func readFloors(ctx context.Context, m Member, id *identity.File, why *identity.
 
 	self := id.Hello()
 	issued := newIssuedKeys(identity.SplitOf(self, why), !self.Lineage.NeverLed)
+
+	side := &Stopped{dir: d, node: m.Dir.Node, http: map[string]string{}}
+	issued.mayLag = side.readLog() != nil || !side.isAlone()
+
 	lengths, err := d.Machine.UsedKeysAfter(stopped.unapplied(), func(length *pb.Keyspace, row fsm.KeyRow) error {
 		issued.add(length, row)
 		return ctx.Err()
@@ -53,6 +57,7 @@ func readFloors(ctx context.Context, m Member, id *identity.File, why *identity.
 type issuedKeys struct {
 	split     identity.Split
 	hasServed bool // since its last recovery
+	mayLag    bool // other members of its side may have leased more keys
 
 	// The ends of the highest rows of three kinds, by the id of their length.
 	sinceFork map[uint32]uint64
@@ -141,6 +146,9 @@ func (k *issuedKeys) floorOf(lengths []*pb.Keyspace) uint64 {
 	if position > 0 {
 		// If the winner is a survivor with an older log, its own margin may end too early.
 		position = max(position, highest(lengths, k.margins))
+		if k.mayLag {
+			position = aboveMissedKeys(lengths, position)
+		}
 	}
 
 	// The key space's own floor may stand for the keys of an earlier loser. It costs nothing if the
@@ -150,6 +158,24 @@ func (k *issuedKeys) floorOf(lengths []*pb.Keyspace) uint64 {
 		own += length.Floor
 	}
 	return max(position, own)
+}
+
+// aboveMissedKeys raises a floor above the leases that a lagging node may have missed. They begin
+// right at its floor, where the winner would continue too. Like a recovery, this assumes that the
+// node lacks at most 10 million keys, and at most a tenth of a length.
+func aboveMissedKeys(lengths []*pb.Keyspace, position uint64) uint64 {
+	var size, end uint64
+	for _, length := range lengths {
+		size = fsm.SpaceOf(length).Size()
+		end += size
+	}
+	position += min(10_000_000, size/10)
+
+	last := lengths[len(lengths)-1]
+	if !last.GetGrow() {
+		return min(position, end)
+	}
+	return position
 }
 
 // highest returns the highest of the ends that the lengths have, counted through all lengths.

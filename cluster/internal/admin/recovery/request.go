@@ -61,8 +61,10 @@ func isOnlyMember(dir datadir.Config) bool {
 	}
 	defer s.Close()
 
-	return len(s.members.Servers) == 1 && !s.wasJoining()
+	return s.isAlone()
 }
+
+func (s *Stopped) isAlone() bool { return len(s.members.Servers) == 1 && !s.wasJoining() }
 
 // refuseClone returns an error for a directory that would replace its original.
 func refuseClone(id *identity.File) error {
