@@ -235,3 +235,11 @@ func TestARowOfHintsShowsThatAFileIsATable(t *testing.T) {
 		t.Errorf("got %q, %v, want %q", got, err, want)
 	}
 }
+
+func TestASentenceWithCommasDoesNotMakeAListATable(t *testing.T) {
+	const url = "https://a.test/maps/@52.52,13.40"
+	got, err := linksOf("Hi Bob, here they are\n\"Berlin\", day one\n"+url+"\n", Options{})
+	if want := `{"url":"` + url + "\"}\n"; err != nil || got != want {
+		t.Errorf("got %q, %v, want %q", got, err, want)
+	}
+}
