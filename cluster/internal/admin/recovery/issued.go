@@ -161,8 +161,8 @@ func (k *issuedKeys) floorOf(lengths []*pb.Keyspace) uint64 {
 }
 
 // aboveMissedKeys raises a floor above the leases that a lagging node may have missed. They begin
-// right at its floor, where the winner would continue too. Like a recovery, this assumes that the
-// node lacks at most 10 million keys, and at most a tenth of a length.
+// right at its floor, where the winner would continue too. Leases beyond this margin, as after
+// a jump, stay unburned until a node that has them sends its floor.
 func aboveMissedKeys(lengths []*pb.Keyspace, position uint64) uint64 {
 	var size, end uint64
 	for _, length := range lengths {
