@@ -160,6 +160,14 @@ func (k *issuedKeys) floorOf(lengths []*pb.Keyspace) uint64 {
 	return max(position, own)
 }
 
+// A lagging node is assumed to have missed at most maxMissedKeys, and at most 1/missedShare of a key
+// space. Unlike a recovery's margin, this one has no jump range. With it, a loser that has merely
+// jumped would burn keys beyond the margin of a recovered winner.
+const (
+	maxMissedKeys = 10_000_000
+	missedShare   = 10
+)
+
 // aboveMissedKeys raises a floor above the leases that a lagging node may have missed. They begin
 // right at its floor, where the winner would continue too. Leases beyond this margin, as after
 // a jump, stay unburned until a node that has them sends its floor.
@@ -169,7 +177,7 @@ func aboveMissedKeys(lengths []*pb.Keyspace, position uint64) uint64 {
 		size = fsm.SpaceOf(length).Size()
 		end += size
 	}
-	position += min(10_000_000, size/10)
+	position += min(maxMissedKeys, size/missedShare)
 
 	last := lengths[len(lengths)-1]
 	if !last.GetGrow() {
