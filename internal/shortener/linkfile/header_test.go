@@ -238,8 +238,10 @@ func TestARowOfHintsShowsThatAFileIsATable(t *testing.T) {
 
 func TestASentenceWithCommasDoesNotMakeAListATable(t *testing.T) {
 	const url = "https://a.test/maps/@52.52,13.40"
-	got, err := linksOf("Hi Bob, here they are\n\"Berlin\", day one\n"+url+"\n", Options{})
-	if want := `{"url":"` + url + "\"}\n"; err != nil || got != want {
-		t.Errorf("got %q, %v, want %q", got, err, want)
+	for _, sentence := range []string{`"Berlin", day one`, "www.b.test, our site"} {
+		got, err := linksOf("Hi Bob, here they are\n"+sentence+"\n"+url+"\n", Options{})
+		if want := `{"url":"` + url + "\"}\n"; err != nil || got != want {
+			t.Errorf("below %q: got %q, %v, want %q", sentence, got, err, want)
+		}
 	}
 }

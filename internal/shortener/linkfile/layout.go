@@ -155,7 +155,8 @@ func (c *candidate) heads(rows [][]byte) bool {
 	// Each row has the separator, and something suggests that it is no part of the URL.
 	isSingle := func(row []byte) bool { return bytes.IndexByte(row, c.comma) < 0 }
 	mayHaveCells := func(row []byte) bool {
-		return (hasURL(row) || startsURL.Match(row)) && cellsIn(string(row), c.comma) > 0
+		hasScheme := bytes.Contains(row, []byte(":/")) // a bare https:// in a row of hints counts too
+		return hasScheme && cellsIn(string(row), c.comma) > 0
 	}
 	return !slices.ContainsFunc(links, isSingle) &&
 		(slices.Contains(c.means, true) || slices.ContainsFunc(rows, mayHaveCells))
