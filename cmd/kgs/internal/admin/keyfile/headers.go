@@ -156,7 +156,8 @@ func (r *Reader) isText(l line) bool {
 	case usualName.MatchString(text):
 		return true
 	case r.form.mayForgive(text):
-		return styledName.MatchString(text)
+		isUnusual := func(word string) bool { return !usualName.MatchString(word) }
+		return styledName.MatchString(text) || !slices.ContainsFunc(strings.Split(text, " "), isUnusual)
 	case alphanumeric.MatchString(text) && !identifier.MatchString(text):
 		return false
 	}

@@ -320,7 +320,7 @@ func TestAGroupedCodeOfLettersIsNoHeader(t *testing.T) {
 	for _, first := range []string{"Kbxc adQm", "KbXc adqm", "XKQPM KEY"} {
 		check.DeepEqual(t, mustRead(t, first+"\n"+code, space, "").texts(), []string{first, code})
 	}
-	for _, header := range []string{"Gift code", "Coupon ID", "old_codes", "Old codes\ncode"} {
+	for _, header := range []string{"Gift code", "Coupon ID", "Order IDs", "GIFT CODE", "serial no", "old_codes", "Old codes\ncode"} {
 		check.DeepEqual(t, mustRead(t, header+"\n"+code, space, "").texts(), []string{code})
 	}
 }
