@@ -76,7 +76,7 @@ test-vm: ## the package, the image, Compose and power cuts in QEMU; some: ONLY=c
 test-kube: ## docs/guides/kubernetes.md under a real kubelet in QEMU; some steps: ONLY='replace|recover'
 	KGS_KUBE=1 go test -vet=off -count=1 -v -timeout 0 ./test/real/vm -run 'TestKube/$(subst |,|TestKube/,$(value ONLY))'
 
-lint: ## gofmt, the imports of packages, go vet and staticcheck; of test/bench too if its modules are on this machine
+lint: ## gofmt, the imports of packages, go vet and staticcheck; on Linux, of test/bench too if its modules are on this machine
 	@unformatted=$$(gofmt -l .); test -z "$$unformatted" || { echo "gofmt -w these: $$unformatted"; exit 1; }
 	@! grep -rnF 'synctest.Test(' --include='*_test.go' cluster cmd fsm httpapi internal store test | grep -vF 'not check.Bubble' || { echo "use check.Bubble, which ends a stuck test"; exit 1; }
 	go run ./test/tools/layers
@@ -84,9 +84,9 @@ lint: ## gofmt, the imports of packages, go vet and staticcheck; of test/bench t
 	go run $(STATICCHECK) ./...
 	cd test/real/browser && go vet . && go run $(STATICCHECK) .
 	cd deploy/release && go vet . && go run $(STATICCHECK) .
-	@cd test/bench && if GOPROXY=off go list -deps -test ./... >/dev/null 2>&1; then \
+	@cd test/bench && if [ "$$(go env GOOS)" = linux ] && GOPROXY=off go list -deps -test ./... >/dev/null 2>&1; then \
 		go vet ./... && go run $(STATICCHECK) ./...; \
-	else echo "test/bench is skipped: its modules are not downloaded"; fi
+	else echo "test/bench is skipped: it needs Linux, and its modules downloaded"; fi
 
 lint-clients: SHOP := ../../docs/examples/shop/shop.py
 lint-clients: httpapi/typescript/node_modules ## tsc and oxlint, ruff and mypy on the clients, and oxlint on the web UI; needs npm, ruff and mypy
