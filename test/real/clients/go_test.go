@@ -14,6 +14,7 @@ import (
 // goDriver runs orders with the Go client.
 func goDriver(t *testing.T) driver {
 	var clients sync.Map
+	var pools sync.Map // those that outlive an order, by their names
 	return func(o order) result {
 		fresh, err := client.New(client.Config{
 			Addrs:   o.Addrs,
@@ -24,7 +25,7 @@ func goDriver(t *testing.T) driver {
 			return result{Outcome: "crashed", Message: err.Error()}
 		}
 		c, _ := clients.LoadOrStore(fmt.Sprint(o.Addrs, o.Token, o.TimeoutMS), fresh)
-		r, err := runInGo(t.Context(), c.(*client.Client), o)
+		r, err := runInGo(t.Context(), c.(*client.Client), &pools, o)
 		return judged(r, err)
 	}
 }
@@ -55,7 +56,7 @@ func oneLine(link client.Link, err error) (result, error) {
 	return result{Lines: []result{lineOf(link)}}, nil
 }
 
-func runInGo(ctx context.Context, c *client.Client, o order) (r result, err error) {
+func runInGo(ctx context.Context, c *client.Client, pools *sync.Map, o order) (r result, err error) {
 	once := client.WithIdempotencyKey(o.IdempotencyKey)
 	switch o.Op {
 	case "take":
@@ -66,7 +67,7 @@ func runInGo(ctx context.Context, c *client.Client, o order) (r result, err erro
 	case "pool":
 		return usePool(ctx, c, o)
 	case "pool take", "pool close":
-		return useNamedPool(ctx, c, o)
+		return useNamedPool(ctx, c, pools, o)
 	case "exclude":
 		if o.RevokeIssued || o.DryRun {
 			r.Exclusion, err = c.ExcludeWith(ctx, o.Keyspace, o.Keys, client.ExcludeOptions{RevokeIssued: o.RevokeIssued, DryRun: o.DryRun})
@@ -196,15 +197,12 @@ func usePool(ctx context.Context, c *client.Client, o order) (r result, err erro
 	return r, err
 }
 
-// goPools has the pools that outlive an order, by their names.
-var goPools sync.Map
-
-func useNamedPool(ctx context.Context, c *client.Client, o order) (r result, err error) {
+func useNamedPool(ctx context.Context, c *client.Client, pools *sync.Map, o order) (r result, err error) {
 	fresh, err := c.NewPool(client.PoolConfig{Min: o.Min, Max: o.Max})
 	if err != nil {
 		return r, err
 	}
-	stored, _ := goPools.LoadOrStore(o.Pool, fresh)
+	stored, _ := pools.LoadOrStore(o.Pool, fresh)
 	pool := stored.(*client.Pool)
 
 	if o.Op == "pool close" {
