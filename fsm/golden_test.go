@@ -129,8 +129,12 @@ var golden = map[string]struct {
 		check.Equal(t, d.m.Version(), uint32(13))
 	}},
 	// Random commands of version 14.
-	"testdata/v14.drawn.entries": {writeDrawn, func(t *testing.T, d *driver) {
+	"testdata/v14.drawn.entries": {nil, func(t *testing.T, d *driver) {
 		check.Equal(t, d.m.Version(), uint32(14))
+	}},
+	// Random commands of version 15.
+	"testdata/v15.drawn.entries": {writeDrawn, func(t *testing.T, d *driver) {
+		check.Equal(t, d.m.Version(), uint32(15))
 	}},
 }
 

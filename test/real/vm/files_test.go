@@ -18,7 +18,7 @@ import (
 )
 
 // released is the commit of the newest release, whose package the guest upgrades.
-const released = "ba28eb3c"
+const released = "c9145418"
 
 //go:embed debian.sh
 var debianScript string
