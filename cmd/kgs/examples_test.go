@@ -10,15 +10,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 )
 
-// asKgs is the variable that makes the test binary behave like kgs.
-const asKgs = "KGS_TEST_AS_KGS"
-
 func TestMain(m *testing.M) {
-	if os.Getenv(asKgs) != "" {
-		os.Unsetenv(asKgs) // not a setting of a node
+	if os.Getenv(clitest.AsKgs) != "" {
+		os.Unsetenv(clitest.AsKgs) // not a setting of a node
 		main()
 	}
 	os.Exit(m.Run())
@@ -88,7 +86,7 @@ func (s exampleShell) script(text string) string {
 	s.t.Helper()
 	var stderr strings.Builder
 	cmd := exec.CommandContext(s.t.Context(), s.bash, "-e", "-o", "pipefail", "-c", text)
-	cmd.Env, cmd.Stderr = append(os.Environ(), "GORACE=atexit_sleep_ms=0", asKgs+"=1"), &stderr
+	cmd.Env, cmd.Stderr = append(os.Environ(), "GORACE=atexit_sleep_ms=0", clitest.AsKgs+"=1"), &stderr
 	out, err := cmd.Output()
 	if err != nil {
 		s.t.Errorf("%s: %v\n%s%s", text, err, out, &stderr)

@@ -42,7 +42,7 @@ func TestInterruptedCommandDiesOfTheSignal(t *testing.T) {
 			}})
 			var stderr bytes.Buffer
 			cmd := exec.CommandContext(t.Context(), self, append(strings.Fields(tt.line), "--addr", url)...)
-			cmd.Env, cmd.Stderr = append(os.Environ(), asKgs+"=1"), &stderr
+			cmd.Env, cmd.Stderr = append(os.Environ(), clitest.AsKgs+"=1"), &stderr
 			stdin, err := cmd.StdinPipe()
 			if err == nil {
 				err = cmd.Start()

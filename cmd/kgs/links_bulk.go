@@ -55,7 +55,7 @@ needs --yes. Concurrent edits are kept. If it is interrupted, run it again.` + e
 
 	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, keys []string) error {
 		if len(keys) > 0 {
-			b.Keys, b.yes = &keys, true
+			b.Keys = &keys
 		}
 		noteMidnight(s)
 		return b.run(ctx, s, nil)
@@ -69,22 +69,25 @@ type bulkCall func(*client.Client, context.Context, client.Bulk) (client.BulkRes
 // bulkCommand is a command that counts links, asks, and then changes or deletes them.
 type bulkCommand struct {
 	client.Bulk
-	call                 bulkCall
-	verb, done, question string
+	call       bulkCall
+	verb, done string
+	question   *cli.Question
+	prompt     string
 	// details, if set, tells people more about the last call, and returns its result for scripts.
 	details func(io.Writer) any
 
-	hasFilters, expired, yes bool
+	hasFilters, expired bool
 }
 
 func newBulkChange(call bulkCall) *bulkCommand {
-	return &bulkCommand{call: call, verb: "change", done: "changed", question: "Change them?"}
+	return &bulkCommand{call: call, verb: "change", done: "changed", prompt: "Change them?"}
 }
 
-func (b *bulkCommand) register(flags *pflag.FlagSet) {
+func (b *bulkCommand) register(cmd *cobra.Command) {
+	flags := cmd.Flags()
 	flags.BoolVar(&b.DryRun, "dry-run", false, "only count the links that match")
 	flags.StringVar(&b.Cursor, "cursor", "", "continue an interrupted run, which printed this cursor")
-	flags.BoolVarP(&b.yes, "yes", "y", false, "do not ask for confirmation")
+	b.question = cli.NewQuestion(cmd)
 }
 
 func (b *bulkCommand) registerFilters(cmd *cobra.Command, f *remote.Flags) {
@@ -93,7 +96,7 @@ func (b *bulkCommand) registerFilters(cmd *cobra.Command, f *remote.Flags) {
 	addFilterFlags(f, cmd, &b.LinkFilter)
 	flags.BoolVar(&b.expired, "expired", false, "only links that have expired")
 	flags.BoolVar(&b.All, "all", false, "all links")
-	b.register(flags)
+	b.register(cmd)
 	b.hasFilters = true
 	for _, name := range valueFilters {
 		flag := flags.Lookup(name)
@@ -138,11 +141,12 @@ func (b *bulkCommand) check(cmd *cobra.Command, keys []string) error {
 }
 
 func (b *bulkCommand) run(ctx context.Context, s *remote.Session, _ []string) error {
-	if !b.DryRun && !b.yes && !s.Interactive() {
+	isConfirmed := b.question.IsConfirmed() || b.Keys != nil
+	if !b.DryRun && !isConfirmed && !b.question.IsDue() {
 		return cli.Local(fmt.Errorf("nothing was %s: add --yes to %s the links, or --dry-run to count them", b.done, b.verb))
 	}
 
-	countsFirst := b.DryRun || !b.yes
+	countsFirst := b.DryRun || !isConfirmed
 	if countsFirst {
 		found, err := b.send(ctx, s, true)
 		if err != nil {
@@ -175,10 +179,8 @@ func (b *bulkCommand) run(ctx context.Context, s *remote.Session, _ []string) er
 
 // confirm asks the user about the links that were found, and limits the command to those.
 func (b *bulkCommand) confirm(ctx context.Context, s *remote.Session, found client.BulkResult) error {
-	fmt.Fprint(s.Stderr, b.question+" [y/N] ")
-	b.yes = cli.ReadYes(ctx, s.Cmd.InOrStdin())
-	if !b.yes {
-		return cli.Local(errors.New("nothing was " + b.done))
+	if err := b.question.Ask(b.prompt, "nothing was "+b.done); err != nil {
+		return err
 	}
 	if !b.hasFilters {
 		return nil

@@ -31,10 +31,10 @@ interrupted, run it again.
 	}
 
 	d := &bulkCommand{
-		call:     (*client.Client).DeleteLinks,
-		verb:     "delete",
-		done:     "deleted",
-		question: "Their keys and aliases can never be used again. Delete them?",
+		call:   (*client.Client).DeleteLinks,
+		verb:   "delete",
+		done:   "deleted",
+		prompt: "Their keys and aliases can never be used again. Delete them?",
 	}
 
 	return d.withKeysOrFilters(cmd, f, func(ctx context.Context, s *remote.Session, key string) error {

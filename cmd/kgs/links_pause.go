@@ -11,9 +11,9 @@ import (
 
 func newLinksPause(f *remote.Flags) *cobra.Command {
 	return newPauseCommand(f, true, &bulkCommand{
-		verb:     "pause",
-		done:     "paused",
-		question: "Pause them?",
+		verb:   "pause",
+		done:   "paused",
+		prompt: "Pause them?",
 	}, &cobra.Command{
 		Use:   "pause [KEY...]",
 		Short: "Stop links from redirecting until they are resumed",
@@ -29,9 +29,9 @@ With filters, the command counts the links and asks first; outside a terminal it
 
 func newLinksResume(f *remote.Flags) *cobra.Command {
 	return newPauseCommand(f, false, &bulkCommand{
-		verb:     "resume",
-		done:     "resumed",
-		question: "Resume them?",
+		verb:   "resume",
+		done:   "resumed",
+		prompt: "Resume them?",
 	}, &cobra.Command{
 		Use:   "resume [KEY...]",
 		Short: "Let paused links redirect again",

@@ -15,7 +15,7 @@
 // All commands build on four packages, each of which may use those below it:
 //
 //	remote    the connection to a cluster: addresses, token, retries, advice for errors
-//	cli       help, usage errors, exit codes, table or JSON
+//	cli       help, usage errors, exit codes, questions, table or JSON
 //	settings  values from flags, the environment and a file
 //	display   tables, progress bars, the terminal
 //

@@ -92,7 +92,7 @@ func newTagsDelete(f *remote.Flags) *cobra.Command {
 // newRetagCommand makes cmd change all links with a tag.
 func newRetagCommand(f *remote.Flags, cmd *cobra.Command, call bulkCall) *cobra.Command {
 	b := newBulkChange(call)
-	b.register(cmd.Flags())
+	b.register(cmd)
 	cmd.RunE, cmd.ValidArgsFunction = f.Run(b.run), f.CompleteFirst(completeTags)
 	return cmd
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
 )
 
 // Program returns a new tree of commands for each run.
@@ -29,6 +30,21 @@ func With(commands ...func() *cobra.Command) Program {
 		}
 		return cli.Setup(root)
 	}
+}
+
+// AsKgs is the variable that makes a test binary behave like kgs.
+const AsKgs = "KGS_TEST_AS_KGS"
+
+// Main is the TestMain of a package whose tests start the program as a process.
+func (p Program) Main(m *testing.M) {
+	if os.Getenv(AsKgs) == "" {
+		os.Exit(m.Run())
+	}
+
+	ctx := interrupt.Catch(true)
+	code := p.RunIO(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
+	interrupt.Reraise(ctx)
+	os.Exit(code)
 }
 
 // Result is the outcome of a run.

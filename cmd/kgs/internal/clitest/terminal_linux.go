@@ -1,8 +1,8 @@
 package clitest
 
 import (
-	"bytes"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 	"testing"
@@ -15,7 +15,7 @@ type Terminal struct {
 	TTY *os.File // the command's end
 
 	master *os.File
-	output bytes.Buffer // complete once ended is closed
+	output Buffer // complete once ended is closed
 	ended  chan struct{}
 }
 
@@ -46,7 +46,7 @@ func NewTerminal(t *testing.T, columns uint16) *Terminal {
 	s := &Terminal{master: master, TTY: tty, ended: make(chan struct{})}
 	go func() {
 		defer close(s.ended)
-		s.output.ReadFrom(master) // fails when the other end is closed
+		io.Copy(&s.output, master) // fails when the other end is closed
 	}()
 	t.Cleanup(func() { s.Close() })
 	return s

@@ -3,7 +3,6 @@ package backup
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -15,10 +14,8 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 )
 
-var errNotConfirmed = errors.New("nothing was restored")
-
 // confirmRestore says what a restore discards, and returns an error unless the user agrees.
-func confirmRestore(ctx context.Context, s *remote.Session, f *remote.Flags, info fileInfo, warnings []string) error {
+func confirmRestore(ctx context.Context, s *remote.Session, f *remote.Flags, question *cli.Question, info fileInfo, warnings []string) error {
 	asking, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 
@@ -40,12 +37,7 @@ links that were deleted since. Keys that were taken but not used become invalid.
 To keep the current links, run 'kgs snapshot save' first.
 `)
 	printWarnings(s.Stderr, warnings)
-	fmt.Fprintf(s.Stderr, "Restore cluster %s? [y/N] ", status.ClusterID)
-	if !cli.ReadYes(ctx, s.Cmd.InOrStdin()) {
-		return cli.Local(errNotConfirmed)
-	}
-
-	return nil
+	return question.Ask(fmt.Sprintf("Restore cluster %s?", status.ClusterID), "nothing was restored")
 }
 
 // lookupTimeout limits the requests for the facts in the question.

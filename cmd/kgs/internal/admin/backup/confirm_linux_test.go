@@ -10,7 +10,8 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 )
 
-// TestRestoreAsks: on a terminal, a restore needs a yes. TestSnapshotRestore shows that scripts are not asked.
+func TestMain(m *testing.M) { kgs.Main(m) }
+
 func TestRestoreAsks(t *testing.T) {
 	var restored atomic.Bool
 	url := clitest.API(t, map[string]http.HandlerFunc{
@@ -21,20 +22,13 @@ func TestRestoreAsks(t *testing.T) {
 			clitest.Answer(200, `{"index":15}`)(w, r)
 		},
 	})
-	for _, tt := range []struct {
-		flag, typed string
-		restores    bool
-	}{{"", "\n", false}, {"", "no\n", false}, {"", "\x04", false}, {"", "Yes\n", true}, {"--yes", "", true}, {"--json", "", true}} {
-		s := clitest.NewTerminal(t, 100)
-		s.Type(tt.typed)
-		code := kgs.RunIO(t.Context(), append([]string{"snapshot", "restore", goldenBackup, "--addr", url}, strings.Fields(tt.flag)...), s.TTY, s.TTY, s.TTY)
-		text := s.Close()
-		if restored.Swap(false) != tt.restores ||
-			(code == cli.ExitOK) != tt.restores ||
-			strings.Contains(text, "has 1200000 links now") != (tt.flag == "") {
-			t.Errorf("%+v: exit code %d\n%s", tt, code, text)
-		}
-	}
+	kgs.CheckQuestion(t, clitest.Question{
+		Says: []string{"has 1200000 links now"},
+		Prepare: func(*testing.T) ([]string, func() bool) {
+			restored.Store(false)
+			return []string{"snapshot", "restore", goldenBackup, "--addr", url}, restored.Load
+		},
+	})
 }
 
 func TestRestoreWarnsBeforeItAsks(t *testing.T) {

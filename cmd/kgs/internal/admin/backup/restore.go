@@ -20,7 +20,7 @@ import (
 func newRestore(f *commandFlags) *cobra.Command {
 	var floors FloorsFlag
 	var idempotencyKey string
-	var yes, detach bool
+	var detach bool
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Restore the running cluster from a backup file",
@@ -56,7 +56,7 @@ small key space; 'kgs snapshot inspect FILE --floor auto' shows what it costs.`,
 	}
 
 	floors.Register(cmd)
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+	question := cli.NewQuestion(cmd)
 	cmd.Flags().BoolVar(&detach, "detach", false, "print the id of the restore after the upload, and do not wait")
 	cmd.Flags().StringVar(&idempotencyKey, "idempotency-key", "", "`KEY` printed by an earlier attempt whose outcome is unknown, so that the restore takes effect once")
 	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
@@ -82,8 +82,8 @@ small key space; 'kgs snapshot inspect FILE --floor auto' shows what it costs.`,
 		defer stopLookup()
 
 		warnings := restoreWarnings(lookup, s, info.header, floors.Floors)
-		if !yes && s.Interactive() {
-			if err := confirmRestore(ctx, s, &f.Flags, info, warnings); err != nil {
+		if question.IsDue() {
+			if err := confirmRestore(ctx, s, &f.Flags, question, info, warnings); err != nil {
 				return err
 			}
 			warnings = nil

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -88,20 +87,4 @@ func ReadSecret(cmd *cobra.Command, path string) (string, error) {
 		err = fmt.Errorf("%s is empty", path)
 	}
 	return text, err
-}
-
-// ReadYes reads a line and reports whether it is y or yes. Ctrl-C ends ctx, but not a read from
-// a terminal.
-func ReadYes(ctx context.Context, r io.Reader) bool {
-	answer := make(chan string, 1)
-	go func() {
-		line, _ := bufio.NewReader(io.LimitReader(r, 1<<10)).ReadString('\n')
-		answer <- strings.ToLower(strings.TrimSpace(line))
-	}()
-	select {
-	case line := <-answer:
-		return line == "y" || line == "yes"
-	case <-ctx.Done():
-		return false
-	}
 }

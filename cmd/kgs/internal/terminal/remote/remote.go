@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 
 	"github.com/spf13/cobra"
 
@@ -114,16 +113,8 @@ func (s *Session) Confirm(err error, format string, args ...any) error {
 	return err
 }
 
-// Interactive reports whether a person runs the command. Any redirection, or JSON output,
-// indicates a script.
-func (s *Session) Interactive() bool {
-	stdin, ok := s.Cmd.InOrStdin().(*os.File)
-	return ok &&
-		display.IsTerminal(stdin) &&
-		display.IsTerminal(s.Cmd.OutOrStdout()) &&
-		display.IsTerminal(s.Stderr) &&
-		!s.Out.JSON
-}
+// Interactive reports whether a person runs the command.
+func (s *Session) Interactive() bool { return cli.IsInteractive(s.Cmd) }
 
 // MaxTake is the maximum number of keys per request.
 const MaxTake = 100_000

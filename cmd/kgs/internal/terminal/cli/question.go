@@ -1,0 +1,103 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+)
+
+// Question lets a person confirm a step that cannot be undone. A command looks up what it would
+// destroy only if the question is due, so a script sends no request for it:
+//
+//	if question.IsDue() {
+//		fmt.Fprintf(s.Stderr, "The link has %d visits.\n", visits)
+//		if err := question.Ask("Delete them?", "nothing was deleted"); err != nil {
+//			return err
+//		}
+//	}
+type Question struct {
+	cmd *cobra.Command
+	yes bool
+}
+
+// NewQuestion returns the question of a command, and adds the flag --yes, which answers it.
+func NewQuestion(cmd *cobra.Command) *Question {
+	q := &Question{cmd: cmd}
+	cmd.Flags().BoolVarP(&q.yes, "yes", "y", false, "do not ask for confirmation")
+	return q
+}
+
+// IsConfirmed reports whether the user has given --yes, or has answered yes.
+func (q *Question) IsConfirmed() bool { return q.yes }
+
+// IsDue reports whether a person runs the command, and has not confirmed yet. So a command that
+// is retried until --timeout asks only once.
+func (q *Question) IsDue() bool { return !q.yes && IsInteractive(q.cmd) }
+
+// Ask prints the question, and returns nil if the answer is yes. Any other answer, Ctrl-D and
+// Ctrl-C give a local error with the text declined, such as "nothing was deleted".
+func (q *Question) Ask(question, declined string) error {
+	stderr := q.cmd.ErrOrStderr()
+	fmt.Fprintf(stderr, "%s [y/N] ", question)
+
+	line := readLine(q.cmd.Context(), q.cmd.InOrStdin())
+	if !strings.HasSuffix(line, "\n") {
+		fmt.Fprintln(stderr) // the cursor is still behind the question
+	}
+
+	q.yes = isYes(line)
+	if !q.yes {
+		return Local(errors.New(declined))
+	}
+	return nil
+}
+
+// IsInteractive reports whether a person runs a command. Any redirection, or JSON output,
+// indicates a script.
+func IsInteractive(cmd *cobra.Command) bool {
+	if format := cmd.Flag("format"); format != nil && Format(format.Value.String()) == FormatJSON {
+		return false
+	}
+
+	stdin, isFile := cmd.InOrStdin().(*os.File)
+	return isFile &&
+		display.IsTerminal(stdin) &&
+		display.IsTerminal(cmd.OutOrStdout()) &&
+		display.IsTerminal(cmd.ErrOrStderr())
+}
+
+// ReadYes reads a line and reports whether it is y or yes.
+func ReadYes(ctx context.Context, r io.Reader) bool { return isYes(readLine(ctx, r)) }
+
+func isYes(line string) bool {
+	answer := strings.ToLower(strings.TrimSpace(line))
+	return answer == "y" || answer == "yes"
+}
+
+// readLine returns a line with its line break, or "" if ctx ends first. Ctrl-C ends ctx, but not
+// a read from a terminal.
+func readLine(ctx context.Context, r io.Reader) string {
+	read := make(chan string, 1)
+	go func() {
+		line, _ := bufio.NewReader(io.LimitReader(r, maxAnswer)).ReadString('\n')
+		read <- line
+	}()
+
+	select {
+	case line := <-read:
+		return line
+	case <-ctx.Done():
+		return ""
+	}
+}
+
+// maxAnswer is the longest line of a terminal. The shell would run what is left of a longer one.
+const maxAnswer = 4 << 10
