@@ -11,6 +11,7 @@ import (
 	"io"
 	"net"
 	"net/url"
+	"regexp"
 	"strings"
 	"time"
 
@@ -40,7 +41,16 @@ type Config struct {
 // region prefers the endpoint to the default, because at Amazon the client derives the host from
 // the region, and backups often go to another region than that of the machine.
 func (c Config) region() string {
-	return cmp.Or(c.Region, s3utils.GetRegionFromURL(*c.Endpoint), c.DefaultRegion)
+	return cmp.Or(c.Region, regionOf(*c.Endpoint), c.DefaultRegion)
+}
+
+// amazonRegion matches the name of a region, such as eu-west-1 or us-gov-east-1.
+var amazonRegion = regexp.MustCompile(`\b[a-z]{2}(-[a-z]+)+-\d+$`)
+
+// regionOf returns the region that an Amazon endpoint names, or "". The library alone takes
+// whatever follows "s3-" for a region, also "accelerate".
+func regionOf(endpoint url.URL) string {
+	return amazonRegion.FindString(s3utils.GetRegionFromURL(endpoint))
 }
 
 // Dir is the set of objects directly below a prefix. Its methods may be called concurrently.
@@ -79,10 +89,11 @@ func Open(location string, c Config) (*Dir, error) {
 	}
 
 	client, err := minio.New(c.Endpoint.Host, &minio.Options{
-		Creds:     credentials.NewStaticV4(c.AccessKey, c.SecretKey, c.SessionToken),
-		Secure:    secure,
-		Region:    c.region(),
-		Transport: transport,
+		Creds:              credentials.NewStaticV4(c.AccessKey, c.SecretKey, c.SessionToken),
+		Secure:             secure,
+		Region:             c.region(),
+		CustomRegionViaURL: regionOf, // for an empty Region
+		Transport:          transport,
 	})
 	if err != nil {
 		return nil, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -178,11 +179,44 @@ func TestRegion(t *testing.T) {
 		{"s3.eu-west-1.amazonaws.com", "eu-north-1", "eu-north-1"},
 		{"s3.amazonaws.com", "", "us-east-2"},
 		{"storage.example", "", "us-east-2"},
+		{"s3-eu-west-1.amazonaws.com", "", "eu-west-1"},
+		{"s3.cn-northwest-1.amazonaws.com.cn", "", "cn-northwest-1"},
+		{"s3-fips-us-gov-west-1.amazonaws.com", "", "us-gov-west-1"},
+		{"s3-accelerate.amazonaws.com", "", "us-east-2"},
+		{"s3-accelerate.dualstack.amazonaws.com", "", "us-east-2"},
 	} {
 		c := Config{Endpoint: &url.URL{Scheme: "https", Host: tt.host}, Region: tt.region, DefaultRegion: "us-east-2"}
 		if got := c.region(); got != tt.want {
 			t.Errorf("%+v: got the region %q", tt, got)
 		}
+	}
+}
+
+// The client would not ask if it took "accelerate" for the region.
+func TestEndpointWithoutARegionAsksTheService(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		io.WriteString(w, "<LocationConstraint>eu-north-1</LocationConstraint>")
+	}))
+	defer server.Close()
+
+	original := minio.DefaultTransport
+	defer func() { minio.DefaultTransport = original }()
+	minio.DefaultTransport = func(bool) (*http.Transport, error) {
+		toServer := func(context.Context, string, string) (net.Conn, error) {
+			return net.Dial("tcp", server.Listener.Addr().String())
+		}
+		return &http.Transport{DialContext: toServer}, nil
+	}
+
+	endpoint := &url.URL{Scheme: "http", Host: "s3-accelerate.amazonaws.com"}
+	d, err := Open("s3://backups", Config{Endpoint: endpoint, AccessKey: "a", SecretKey: "s"})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	region, err := d.client.GetBucketLocation(t.Context(), d.bucket)
+	if region != "eu-north-1" || err != nil {
+		t.Errorf("got the region %q and %v, want eu-north-1", region, err)
 	}
 }
 
