@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 )
@@ -35,6 +36,9 @@ const maxPoolKeys = 100_000
 // ErrPoolClosed is returned by a closed Pool.
 var ErrPoolClosed = errors.New("the pool of keys is closed")
 
+// errOverdue is the result of a call that the pool has stopped waiting for.
+var errOverdue = fmt.Errorf("%w: the pool's request timed out: %w", ErrOutcomeUnknown, context.DeadlineExceeded)
+
 // Pool fetches keys in advance, so that taking one takes well under a microsecond. While the
 // keys of one request are used, it fetches the next ones: as many as were used in two seconds
 // recently. It is safe for concurrent use.
@@ -44,6 +48,10 @@ var ErrPoolClosed = errors.New("the pool of keys is closed")
 //
 // Copies of one memory snapshot (Lambda SnapStart, Firecracker) share the keys of a pool, and
 // repeat them. No pool can notice that, so create it after the snapshot is restored.
+//
+// A pool forgets a request that outlasts the client's timeout by a second, as it can with a
+// transport that ignores the context. If its keys still arrive, the pool uses them, or returns
+// them if it is closed.
 //
 // A pool refuses a redeemable key space with CodeKeyspaceRedeemable, because the codes in it
 // would be valid already.
@@ -57,18 +65,20 @@ type Pool struct {
 	receipt   string    // for left
 	fetched   int       // number of keys that left began with
 	began     time.Time // when it did
-	next      *Keys     // fetched in advance; nil: not yet
+	ready     []Keys    // fetched in advance; more than one only if a forgotten request has delivered
 	size      int       // number of keys per request that suits the recent rate
 	handedOut int64
 	fetching  *poolRequest // nil: none is running
 	refusal   error        // the key space is redeemable, so no request follows
 	closed    bool
+	drained   bool // Close has collected the keys, so a request must return its own
 }
 
 // poolRequest is a request for keys that runs in the background.
 type poolRequest struct {
-	done chan struct{}
-	err  error // set before done is closed
+	deadline time.Time // when the pool forgets it
+	done     chan struct{}
+	err      error // set before done is closed
 }
 
 // NewPool returns a pool that must be closed. It fetches no keys before the first Take.
@@ -84,7 +94,7 @@ func (c *Client) NewPool(config PoolConfig) (*Pool, error) {
 
 // Take returns a key that no one else has received or will receive. It only waits if the pool
 // is empty. It only reports the error of a request that began after the call, so without a
-// cluster it can wait for twice the client's timeout.
+// cluster it can wait for about twice the client's timeout.
 func (p *Pool) Take(ctx context.Context) (string, error) {
 	key, _, err := p.TakeWithReceipt(ctx)
 	return key, err
@@ -108,19 +118,13 @@ func (p *Pool) TakeWithReceipt(ctx context.Context) (key, receipt string, err er
 			return "", "", p.refusal
 		case len(p.left) > 0:
 			return p.pop(), p.receipt, nil
-		case p.next != nil:
-			p.use(*p.next, time.Now())
+		case len(p.ready) > 0:
+			p.useNext(time.Now())
 			continue
 		}
 
 		request := p.fetch()
-		p.mu.Unlock()
-		select {
-		case <-request.done:
-		case <-ctx.Done():
-		}
-
-		p.mu.Lock()
+		p.await(ctx, request)
 		if err := ctx.Err(); err != nil {
 			return "", "", err
 		}
@@ -136,7 +140,7 @@ func (p *Pool) pop() string {
 	p.left = p.left[:len(p.left)-1]
 	p.handedOut++
 
-	if p.next == nil && len(p.left) <= p.nextCount()/2 {
+	if len(p.ready) == 0 && len(p.left) <= p.nextCount()/2 {
 		p.fetch()
 	}
 	return key
@@ -150,65 +154,92 @@ func (p *Pool) nextCount() int {
 	return int(min(allowed, int64(p.size)))
 }
 
-// use switches to the fetched keys. It adapts the size of requests to how long the previous keys
-// lasted.
-func (p *Pool) use(keys Keys, now time.Time) {
+// useNext switches to the fetched keys. It adapts the size of requests to how long the previous
+// keys lasted.
+func (p *Pool) useNext(now time.Time) {
 	if p.fetched > 0 {
 		lasted := max(now.Sub(p.began), time.Millisecond)
 		fit := float64(p.fetched) * float64(poolAhead) / float64(lasted)
 		p.size = min(max(int(fit), p.size/2, p.minSize), 4*p.size, p.config.Max)
 	}
 
+	keys := p.ready[0]
+	p.ready = slices.Delete(p.ready, 0, 1)
 	p.left = keys.Keys
 	p.receipt = keys.Receipt
 	p.fetched = len(keys.Keys)
 	p.began = now
-	p.next = nil
 }
 
 // fetch returns the running request, and starts one if there is none.
 func (p *Pool) fetch() *poolRequest {
 	if p.fetching == nil {
-		p.fetching = &poolRequest{done: make(chan struct{})}
+		p.fetching = &poolRequest{deadline: p.deadline(), done: make(chan struct{})}
 		go p.refill(p.fetching, p.nextCount())
 	}
 	return p.fetching
 }
 
-// refill runs a request for count keys, and stores them in next.
-func (p *Pool) refill(request *poolRequest, count int) {
-	defer close(request.done)
+// deadline returns when to stop waiting for a call that starts now. The slack lets a call that
+// times out report its own error.
+func (p *Pool) deadline() time.Time {
+	return time.Now().Add(p.client.timeout).Add(slack)
+}
 
-	keys, asked, err := p.takeUpTo(count)
+// await waits until the request or ctx ends, and releases p.mu meanwhile. At the request's
+// deadline, the pool forgets it.
+func (p *Pool) await(ctx context.Context, request *poolRequest) {
+	overdue := time.NewTimer(time.Until(request.deadline))
+	defer overdue.Stop()
+
+	p.mu.Unlock()
+	select {
+	case <-request.done:
+		p.mu.Lock()
+	case <-ctx.Done():
+		p.mu.Lock()
+	case <-overdue.C:
+		p.mu.Lock()
+		p.end(request, errOverdue)
+	}
+}
+
+// end wakes those who wait for the request, unless it has ended before.
+func (p *Pool) end(request *poolRequest, err error) {
+	if p.fetching != request {
+		return
+	}
+
+	p.fetching = nil
+	request.err = err
+	close(request.done)
+}
+
+// refill runs a request for count keys, and adds them to ready. If the key space has fewer, the
+// next request asks for half as many.
+func (p *Pool) refill(request *poolRequest, count int) {
+	keys, err := p.client.Take(context.Background(), p.config.Keyspace, count)
 	isRedeemable := keys.Take != ""
 	if isRedeemable {
 		err = p.refuse(keys)
 	}
 
 	p.mu.Lock()
-	defer p.mu.Unlock()
-
-	request.err = err
-	p.fetching = nil
-	if isRedeemable {
+	switch {
+	case isRedeemable:
 		p.refusal = err
+	case count > 1 && HasCode(err, CodeKeyspaceExhausted):
+		p.size = count / 2
+		err = nil
+	case err == nil:
+		p.ready = append(p.ready, keys)
 	}
-	if asked < count {
-		p.size = asked
-	}
-	if err == nil && len(keys.Keys) > 0 {
-		p.next = &keys
-	}
-}
+	p.end(request, err)
+	isLate := p.drained
+	p.mu.Unlock()
 
-// takeUpTo takes count keys. A key space refuses a request for more keys than it has left, so
-// takeUpTo then asks for half as many, down to one.
-func (p *Pool) takeUpTo(count int) (keys Keys, asked int, err error) {
-	for ; ; count /= 2 {
-		keys, err = p.client.Take(context.Background(), p.config.Keyspace, count) // limited by the client's timeout
-		if count == 1 || !HasCode(err, CodeKeyspaceExhausted) {
-			return keys, count, err
-		}
+	if isLate {
+		p.drain(context.Background()) // no caller is left to hear of an error
 	}
 }
 
@@ -226,31 +257,53 @@ func (p *Pool) refuse(codes Keys) error {
 func (p *Pool) Close(ctx context.Context) (returned int, err error) {
 	p.mu.Lock()
 	p.closed = true
-	fetching := p.fetching
-	p.mu.Unlock()
-	if fetching != nil {
-		select {
-		case <-fetching.done:
-		case <-ctx.Done():
-			err = fmt.Errorf("client: keys of a running request are lost: %w", ctx.Err())
-		}
+	if p.fetching != nil {
+		p.await(ctx, p.fetching)
 	}
+	if p.fetching != nil {
+		err = fmt.Errorf("client: keys of a running request may be lost: %w", ctx.Err())
+	}
+	p.mu.Unlock()
 
+	returned, failed := p.drain(ctx)
+	return returned, errors.Join(err, failed)
+}
+
+// drain returns all keys of the pool to the cluster.
+func (p *Pool) drain(ctx context.Context) (returned int, err error) {
 	p.mu.Lock()
-	batches := []Keys{{Keys: p.left, Receipt: p.receipt}}
-	if p.next != nil {
-		batches = append(batches, *p.next)
-	}
-
-	p.left, p.next = nil, nil
+	batches := append(p.ready, Keys{Keys: p.left, Receipt: p.receipt})
+	p.left = nil
+	p.ready = nil
+	p.drained = true
 	p.mu.Unlock()
-	for _, b := range batches {
-		if len(b.Keys) == 0 {
+
+	for _, batch := range batches {
+		if len(batch.Keys) == 0 {
 			continue
 		}
-		n, failed := p.client.Return(ctx, b.Receipt, b.Keys)
-		returned, err = returned+n, errors.Join(err, failed)
-	}
 
+		n, failed := p.returnInTime(ctx, batch)
+		returned += n
+		err = errors.Join(err, failed)
+	}
 	return returned, err
+}
+
+// returnInTime returns one batch, and waits no longer than for a request for keys.
+func (p *Pool) returnInTime(ctx context.Context, batch Keys) (int, error) {
+	var returned int
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		returned, err = p.client.Return(ctx, batch.Receipt, batch.Keys)
+		done <- err
+	}()
+
+	select {
+	case err := <-done:
+		return returned, err
+	case <-time.After(time.Until(p.deadline())):
+		return 0, errOverdue
+	}
 }

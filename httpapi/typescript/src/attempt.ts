@@ -17,7 +17,8 @@ export class Attempt {
 
   /** Sets `result`. With `pingMs`, it sends the request only if the node first responds within that time. */
   async send(base: string, target: string, request: RequestInit, pingMs?: number): Promise<void> {
-    const common = { redirect: "manual", signal: this.#abort.signal } as const;
+    // By default, the fetch of Next.js 13 and 14 caches even a POST, whatever the response's headers say.
+    const common = { cache: "no-store", redirect: "manual", signal: this.#abort.signal } as const;
     try {
       if (pingMs !== undefined) {
         const timer = setTimeout(() => this.cancel(), pingMs);
@@ -28,9 +29,9 @@ export class Attempt {
       this.replayed = response.headers.get("Idempotent-Replay") === "true";
       this.result = await read(response, this.fields);
     } catch (error) {
-      const cause = error instanceof TypeError && error.cause ? error.cause : error; // fetch wraps the reason
+      const cause = isError(error) && error.name === "TypeError" && error.cause ? error.cause : error; // fetch wraps the reason
       this.sent &&= !neverConnected(cause);
-      this.result = cause instanceof Error ? cause : new Error(String(cause));
+      this.result = isError(cause) ? cause : new Error(String(cause));
     }
   }
 
@@ -74,11 +75,16 @@ function hasAny(text: string, fields: readonly string[]): boolean {
   }
 }
 
+/** Jest runs tests in a context with its own classes, so that the errors of fetch are no instances of Error. */
+function isError(value: unknown): value is Error {
+  return value instanceof Error || Object.prototype.toString.call(value) === "[object Error]";
+}
+
 const handshakeFailed = /^UND_ERR_CONNECT_TIMEOUT$|^CERT_|_CERT(_|$)|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$/;
 
 /** Reports whether the error proves that there was no connection. fetch does not tell in any other way. */
 function neverConnected(error: unknown): boolean {
-  if (error instanceof AggregateError) return error.errors.every(neverConnected); // one for each address of a name
-  const { syscall, code = "" } = error as NodeJS.ErrnoException;
+  const { errors, syscall, code = "" } = error as NodeJS.ErrnoException & Partial<AggregateError>;
+  if (Array.isArray(errors)) return errors.every(neverConnected); // one for each address of a name
   return syscall === "connect" || syscall === "getaddrinfo" || handshakeFailed.test(code);
 }

@@ -145,6 +145,10 @@ export class Call<T> {
 
   /** Records a failed attempt, and throws if that ends the call. */
   #failed(attempt: Attempt, error: Error): void {
+    // While Next.js prerenders a page, its fetch sends nothing and throws an error with a digest. Next.js must get that
+    // very error back: it then renders the page for each request.
+    if ("digest" in error) throw error;
+
     const problem = error instanceof Problem ? error : undefined;
     this.#errors[attempt.at] = error;
     if (!this.#reads && (problem ? problem.unclear : attempt.sent)) {

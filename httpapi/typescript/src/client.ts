@@ -42,6 +42,8 @@ const smallReturn = 1 << 20; // bytes that all versions of kgs accept, and nginx
 
 /** A client for a kgs cluster. Its calls reject with a FailedError or an UnknownOutcomeError, or with a TypeError for an unknown option. */
 export class Client {
+  /** The limit of each call with all its retries, in milliseconds. */
+  readonly timeout: number;
   readonly #cluster: Cluster;
   readonly #domain: string | undefined;
   readonly #ordinary = new Map([["default", true]]); // by the name in take: the key space is not redeemable
@@ -49,10 +51,11 @@ export class Client {
   /** Each address is a URL or `host:port`. The client does not connect yet. */
   constructor(addresses: string | readonly string[], options: ClientOptions = {}) {
     const { token, timeout = 15_000, domain } = readOptions(options, "token", "timeout", "domain");
-    const list = [addresses].flat().map(baseURL);
+    const list = [addresses].flat().map((address) => baseURL(address.trim()));
     if (list.length === 0) throw new TypeError("no address");
     if (token && !/^[ -~]+$/.test(token)) throw new TypeError("the token contains a line break or another invalid character");
     if (!(timeout > 0 && timeout < 2 ** 31)) throw new RangeError(`timeout ${timeout}: want a positive number of milliseconds`);
+    this.timeout = timeout;
     this.#cluster = { addresses: list, token, timeout, current: 0 };
     this.#domain = domain || undefined;
     this.#ordinary.set("", !token); // a token may have a key space of its own

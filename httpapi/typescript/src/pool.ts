@@ -1,6 +1,7 @@
 import type { Client } from "./client.js";
 import { FailedError, KgsError, Problem } from "./errors.js";
 import { readOptions } from "./options.js";
+import { Refill } from "./refill.js";
 import type { Keys } from "./types.js";
 
 export interface PoolOptions {
@@ -24,6 +25,9 @@ const reserve = 100; // the size of a slow pool's requests, once it has handed o
  * Copies of one memory snapshot (Lambda SnapStart, Firecracker) share the keys of a pool, and repeat them. No pool can
  * notice that, so create it after the snapshot is restored.
  *
+ * A pool forgets a request that outlasts the client's timeout by a second. If its keys still arrive, the pool uses them,
+ * or returns them if it is closed. Do not keep a pool in Cloudflare Workers, which drop its requests between calls.
+ *
  * A pool refuses a redeemable key space with `keyspace_redeemable`, because the codes in it would be valid already.
  */
 export class Pool {
@@ -37,10 +41,11 @@ export class Pool {
   #current?: Keys;
   #fetched = 0; // the number of keys that #current began with
   #began = 0; // when it did
-  #next?: Keys;
-  #fetching?: Promise<void>;
+  readonly #ready: Keys[] = []; // more than one only if a forgotten request has delivered
+  #refill?: Refill; // the latest one
   #refusal?: FailedError;
   #closed = false;
+  #drained = false; // close has collected the keys, so a refill must return its own
 
   /** The pool fetches nothing before the first `take`. */
   constructor(client: Client, options: PoolOptions = {}) {
@@ -59,7 +64,7 @@ export class Pool {
 
   /**
    * Resolves to a key that no one else has received or will receive. It only waits if the pool is empty. It only rejects
-   * with the error of a request that began after the call, so without a cluster it can wait for twice the client's timeout.
+   * with the error of a request that began after the call, so without a cluster it can wait for about twice the client's timeout.
    */
   async take(): Promise<string> {
     return (await this.takeWithReceipt()).key;
@@ -69,20 +74,28 @@ export class Pool {
   async takeWithReceipt(): Promise<{ key: string; receipt: string }> {
     // The error of this request may say nothing about the cluster: a serverless platform may have frozen the process
     // until the request timed out.
-    const earlier = this.#fetching;
+    const earlier = this.#refill;
 
     while (!this.#closed) {
+      if (this.#refusal) throw this.#refusal;
+
       const key = this.#current?.keys.pop();
       if (this.#current && key !== undefined) {
         this.#handedOut++;
         // If this request fails, the take that finds the pool empty makes its own and reports the error.
-        if (!this.#next && this.#current.keys.length <= this.#nextCount() / 2) this.#fetch().catch(() => {});
+        if (this.#ready.length === 0 && this.#current.keys.length <= this.#nextCount() / 2) this.#fetch();
         return { key, receipt: this.#current.receipt };
       }
 
-      if (this.#next) this.#use(this.#next);
-      else if (earlier && this.#fetching === earlier) await earlier.catch(() => {});
-      else await this.#fetch();
+      const next = this.#ready.shift();
+      if (next) {
+        this.#use(next);
+        continue;
+      }
+
+      const refill = this.#fetch();
+      const error = await refill.wait();
+      if (error && refill !== earlier) throw error;
     }
     throw new Error("the pool of keys is closed");
   }
@@ -90,9 +103,16 @@ export class Pool {
   /** Returns the remaining keys to the cluster, and resolves to their number. Others are lost, never issued again. */
   async close(): Promise<number> {
     this.#closed = true;
-    await this.#fetching?.catch(() => {});
-    const rest = [this.#current, this.#next].flatMap((taken) => (taken?.keys.length ? [taken] : []));
-    this.#current = this.#next = undefined;
+    await this.#refill?.wait();
+    return this.#drain();
+  }
+
+  /** Returns all keys of the pool to the cluster, and resolves to their number. */
+  async #drain(): Promise<number> {
+    const rest = [this.#current, ...this.#ready.splice(0)].flatMap((taken) => (taken?.keys.length ? [taken] : []));
+    this.#current = undefined;
+    this.#drained = true;
+
     const results = await Promise.allSettled(rest.map((taken) => this.#client.returnKeys(taken)));
     const returned = results.reduce((sum, result) => sum + (result.status === "fulfilled" ? result.value : result.reason.returned), 0);
     const failure = results.find((result) => result.status === "rejected");
@@ -120,29 +140,32 @@ export class Pool {
     this.#current = taken;
     this.#fetched = taken.keys.length;
     this.#began = now;
-    this.#next = undefined;
   }
 
   /** Returns the running request, and starts one if there is none. */
-  #fetch(): Promise<void> {
-    return (this.#fetching ??= this.#takeUpTo(this.#nextCount()).finally(() => (this.#fetching = undefined)));
+  #fetch(): Refill {
+    if (!this.#refill?.running) this.#refill = new Refill(this.#addKeys(this.#nextCount()), this.#client.timeout);
+    return this.#refill;
   }
 
-  /** A key space refuses a request for more keys than it has left, so this then asks for half as many. */
-  async #takeUpTo(count: number): Promise<void> {
-    if (this.#refusal) throw this.#refusal;
-    for (;;) {
-      try {
-        const taken = await this.#client.take(count, { keyspace: this.#keyspace });
-        if (taken.take) throw (this.#refusal = await this.#refuse(taken.keyspace, taken.take));
-        this.#next = taken;
-        return;
-      } catch (error) {
-        if (count === 1 || !(error instanceof KgsError && error.code === "keyspace_exhausted")) throw error;
-        count >>= 1;
-        this.#size = count;
-      }
+  /** Fetches keys. If the key space has fewer, the next request asks for half as many. */
+  async #addKeys(count: number): Promise<void> {
+    let taken: Keys;
+    try {
+      taken = await this.#client.take(count, { keyspace: this.#keyspace });
+    } catch (error) {
+      if (count === 1 || !(error instanceof KgsError && error.code === "keyspace_exhausted")) throw error;
+      this.#size = count >> 1;
+      return;
     }
+
+    if (taken.take) {
+      this.#refusal = await this.#refuse(taken.keyspace, taken.take);
+      throw this.#refusal;
+    }
+
+    this.#ready.push(taken);
+    if (this.#drained) await this.#drain();
   }
 
   /** Revokes the codes of the first request, and returns the error for all takes. */

@@ -35,6 +35,7 @@ func TestConformance(t *testing.T) {
 					s.driver = startDriver(t, in.dir, in.command("driver")...)
 					cases.run("readme", func(t *testing.T) { in.runReadme(t, s.cluster) })
 					cases.run("values", func(t *testing.T) { s.runProgram(t, in, "values") })
+					cases.run("frameworks", func(t *testing.T) { s.runProgram(t, in, "frameworks") })
 					if name == "python" {
 						cases.run("fork", func(t *testing.T) { s.fork(t, in) })
 						cases.run("exit", func(t *testing.T) { s.exit(t, in) })

@@ -1,3 +1,4 @@
+import _socket
 import codecs
 import json
 import re
@@ -26,9 +27,11 @@ class Node:
     """An address with its idle connections."""
 
     def __init__(self, address: str, tls: ssl.SSLContext | None) -> None:
+        address = address.strip()
         plain = re.fullmatch(r"[^/]+:\d+/*", address)
         url = urlsplit(f"{'https' if tls else 'http'}://{address}" if plain else address)
-        if url.scheme not in ("http", "https") or not url.hostname or "@" in url.netloc or url.query or url.fragment:
+        has_extras = re.search(r"[@,\s]", url.netloc) or url.query or url.fragment
+        if url.scheme not in ("http", "https") or not url.hostname or has_extras:
             shown = re.sub(r"[^/]*@", "", address)
             raise ValueError(f"address {shown!r}: want host:port, http://host:port or https://host:port, and no user")
         self.prefix = url.path.rstrip("/")
@@ -114,8 +117,8 @@ class Attempt:
         with self._lock:
             self._canceled = True
             if self._socket:
-                with suppress(OSError):  # that of SSLSocket would end the encryption under the other thread
-                    socket.socket.shutdown(self._socket, socket.SHUT_RDWR)
+                with suppress(OSError):
+                    _shut_down(self._socket)
 
     def _exchange(
         self, method: str, target: str, body: bytes | None, headers: dict[str, str], timeout: float, counts: bool
@@ -142,6 +145,14 @@ class Attempt:
                 self.node.release(connection)
             else:
                 connection.close()
+
+
+def _shut_down(sock: socket.socket) -> None:
+    """Wake the thread that waits on the socket."""
+    if isinstance(sock, _socket.socket):  # the method of SSLSocket would end the encryption under that thread
+        _socket.socket.shutdown(sock, socket.SHUT_RDWR)
+    else:  # eventlet and gevent wrap the real socket
+        sock.shutdown(socket.SHUT_RDWR)
 
 
 def _has_any(body: bytes, fields: Sequence[str]) -> bool:

@@ -2,7 +2,7 @@ from __future__ import annotations
 
 import sys
 import threading
-from concurrent.futures import Future
+from contextlib import suppress
 from dataclasses import dataclass, field
 from time import monotonic
 
@@ -10,6 +10,7 @@ from ._call import in_background
 from ._client import Client
 from ._errors import KgsError, Problem, copy_of, verdict
 from ._fork import PerProcess
+from ._refill import Refill
 from ._types import Keys
 
 AHEAD = 2.0  # how long the keys of one request should last, in seconds
@@ -19,16 +20,21 @@ RESERVE = 100  # the size of a slow pool's requests, once it has handed out enou
 
 @dataclass
 class _Stock:
-    """The keys of one process."""
+    """The keys of one process.
+
+    Takes hold the lock, but never while they wait. A refill adds its keys without the lock, because a signal handler
+    may interrupt a take and call close, which waits for that refill.
+    """
 
     size: int  # the number of keys per request that suits the recent rate
-    changed: threading.Condition = field(default_factory=threading.Condition)  # guards all fields
+    lock: threading.RLock
     handed_out: int = 0
     current: Keys | None = None
     fetched: int = 0  # the number of keys that current began with
     began: float = 0.0  # when it did
-    next: Keys | None = None
-    fetching: Future[Exception | None] | None = None  # the running request; its result is its error
+    ready: list[Keys] = field(default_factory=list)  # more than one only if a forgotten request has delivered
+    refill: Refill | None = None  # the latest one
+    drained: bool = False  # close has collected the keys, so a refill must return its own
 
 
 class Pool:
@@ -40,6 +46,9 @@ class Pool:
     Threads and event loops can share a pool. After a fork, the parent keeps its keys, and the child starts with none.
     But copies of one memory snapshot (Lambda SnapStart, Firecracker) share the keys of a pool, and repeat them. No pool
     can notice that, so create it after the snapshot is restored.
+
+    A pool forgets a request that outlasts the client's timeout by a second. If its keys still arrive, the pool uses
+    them, or returns them if it is closed.
 
     A pool refuses a redeemable key space with keyspace_redeemable, because the codes in it would be valid already.
     """
@@ -57,7 +66,7 @@ class Pool:
         self._keyspace = keyspace
         self._closed = False
         self._refusal: KgsError | None = None
-        self._stock = PerProcess(lambda: _Stock(least))
+        self._stock = PerProcess(lambda: _Stock(least, threading.RLock()))
 
     def __enter__(self) -> Pool:
         return self
@@ -68,26 +77,27 @@ class Pool:
     def take(self) -> str:
         """Return a key that no one else has received or will receive. This only waits if the pool is empty.
 
-        It only raises the error of a request that began after the call, so without a cluster it can wait for twice the
-        client's timeout.
+        It only raises the error of a request that began after the call, so without a cluster it can wait for about
+        twice the client's timeout.
         """
         return self.take_with_receipt()[0]
 
     def take_with_receipt(self) -> tuple[str, str]:
         """Like take, with the receipt that some key spaces require for a link."""
         stock = self._own_stock()
-        with stock.changed:
-            # The error of this request may say nothing about the cluster: a serverless platform may have frozen the
-            # process until the request timed out.
-            earlier = stock.fetching
+        # The error of this request may say nothing about the cluster: a serverless platform may have frozen the
+        # process until the request timed out.
+        earlier = stock.refill
 
-            while not (taken := self._pop(stock)):
-                request = self._fetch(stock)
-                stock.changed.wait_for(request.done)  # the client's timeout limits the wait
-                error = request.result()
-                if error and request is not earlier:
-                    raise copy_of(error)
-            return taken
+        while True:
+            with stock.lock:
+                if taken := self._pop(stock):
+                    return taken
+                refill = self._fetch(stock)
+
+            error = refill.wait()
+            if error and refill is not earlier:
+                raise copy_of(error)
 
     async def take_async(self) -> str:
         """Like take, for asyncio. It returns at once if the pool has a key. A cancelled call uses up no key."""
@@ -95,53 +105,67 @@ class Pool:
 
     async def take_with_receipt_async(self) -> tuple[str, str]:
         """Like take_with_receipt, for asyncio."""
-        import asyncio  # at the top, it would slow down the start of every script
-
         stock = self._own_stock()
-        earlier = stock.fetching  # see take_with_receipt
+        earlier = stock.refill  # see take_with_receipt
 
         while True:
-            with stock.changed:  # nobody holds it during a request
+            with stock.lock:
                 if taken := self._pop(stock):
                     return taken
-                request = self._fetch(stock)
+                refill = self._fetch(stock)
 
-            error = await asyncio.wrap_future(request)
-            if error and request is not earlier:
+            error = await refill.wait_async()
+            if error and refill is not earlier:
                 raise copy_of(error)
 
     def close(self) -> int:
         """Return the remaining keys of this process, and report their number. Others are lost, never issued again."""
         stock = self._own_stock()
-        with stock.changed:
+        with stock.lock:
             self._closed = True
-            # The garbage collector can call close in the very thread that fetches, so the wait needs its own limit.
-            stock.changed.wait_for(lambda: not stock.fetching, self._client._cluster.timeout)
-            rest = [taken for taken in (stock.current, stock.next) if taken and taken.keys]
-            stock.current = stock.next = None
-        returned, failure = 0, None
-        for taken in rest:
+        if stock.refill:
+            stock.refill.wait()
+        return self._drain(stock)
+
+    def _own_stock(self) -> _Stock:
+        stock = self._stock.get()
+        if sys.is_finalizing():  # all other threads have stopped, perhaps in a refill or with the lock
+            stock.lock = threading.RLock()
+            stock.refill = None
+        return stock
+
+    def _drain(self, stock: _Stock) -> int:
+        """Return all keys of the stock to the cluster, and report their number."""
+        rest = []
+        with stock.lock:
+            stock.drained = True
+            for taken in [stock.current, *stock.ready]:
+                if taken and taken.keys:
+                    rest.append((taken.receipt, taken.keys.copy()))
+                    taken.keys.clear()  # a take that this call has interrupted still refers to the list
+
+        returned = 0
+        failure = None
+        for receipt, keys in rest:
             try:
-                returned += self._client.return_keys(taken.receipt, taken.keys)
+                returned += self._client.return_keys(receipt, keys)
             except KgsError as error:
-                returned, failure = returned + error.returned, failure or error
+                returned += error.returned
+                failure = failure or error
+
         if failure:
             failure.returned = returned
             raise failure
         return returned
 
-    def _own_stock(self) -> _Stock:
-        stock = self._stock.get()
-        if sys.is_finalizing():  # all other threads have stopped, perhaps in a fetch or with the lock
-            stock.changed, stock.fetching = threading.Condition(), None
-        return stock
-
     def _pop(self, stock: _Stock) -> tuple[str, str] | None:
         """Hand out a key with its receipt, if there is one. Start the next request once few remain."""
         if self._closed:
             raise ValueError("the pool of keys is closed")
-        if stock.next and not (stock.current and stock.current.keys):
-            self._use_next(stock, stock.next)
+        if self._refusal:
+            raise copy_of(self._refusal)
+        while stock.ready and not (stock.current and stock.current.keys):
+            self._use_next(stock)
 
         current = stock.current
         if not (current and current.keys):
@@ -149,7 +173,7 @@ class Pool:
         key = current.keys.pop()
         stock.handed_out += 1
 
-        if not stock.next and len(current.keys) <= self._next_count(stock) // 2:
+        if not stock.ready and len(current.keys) <= self._next_count(stock) // 2:
             self._fetch(stock)
         return key, current.receipt
 
@@ -162,54 +186,56 @@ class Pool:
         room = max(stock.handed_out, FIRST) - (len(stock.current.keys) if stock.current else 0)
         return min(max(room, self._min_count), stock.size)
 
-    def _use_next(self, stock: _Stock, taken: Keys) -> None:
+    def _use_next(self, stock: _Stock) -> None:
         """Switch to the fetched keys, and adapt the size of requests to how long the previous ones lasted."""
         now = monotonic()
         if stock.current:
             fit = int(stock.fetched * AHEAD / max(now - stock.began, 0.001))
             stock.size = min(max(fit, stock.size // 2, self._min), 4 * stock.size, self._max)
 
-        stock.current = taken
-        stock.fetched = len(taken.keys)
+        stock.current = stock.ready[0]
+        stock.fetched = len(stock.current.keys)
         stock.began = now
-        stock.next = None
+        del stock.ready[0]  # last, so that an exception from a signal handler loses no keys
 
-    def _fetch(self, stock: _Stock) -> Future[Exception | None]:
-        """Return the running request, and start one if there is none."""
-        if stock.fetching:
-            return stock.fetching
+    def _fetch(self, stock: _Stock) -> Refill:
+        """Return the request that brings the next keys, and start one if there is none."""
+        latest = stock.refill
+        if latest and (latest.running or stock.ready):  # it may have finished since the caller looked for keys
+            return latest
 
-        request: Future[Exception | None] = Future()
-        request.set_running_or_notify_cancel()  # so a cancelled task does not cancel it for the other callers
-        stock.fetching = request
+        refill = Refill(self._client._cluster.timeout)
         count = self._next_count(stock)
-        in_background(lambda: self._refill(stock, request, count))
-        return request
+        in_background(lambda: self._run(stock, refill, count))
+        stock.refill = refill  # only now, because a signal handler may raise before the thread has started
+        return refill
 
-    def _refill(self, stock: _Stock, request: Future[Exception | None], count: int) -> None:
-        asked = count
-        taken = None
-        failure: Exception | None = self._refusal
-        while not taken and not failure:
-            try:
-                taken = self._client.take(asked, keyspace=self._keyspace)
-            except Exception as error:
-                # A key space refuses a request for more keys than it has left.
-                if asked > 1 and isinstance(error, KgsError) and error.code == "keyspace_exhausted":
-                    asked //= 2
-                else:
-                    failure = error
-        if taken and taken.take:
-            failure = self._refusal = self._refuse(taken)
-            taken = None
+    def _run(self, stock: _Stock, refill: Refill, count: int) -> None:
+        try:
+            self._add_keys(stock, count)
+        except Exception as error:
+            refill.finish(error)
+            return
 
-        with stock.changed:
-            if asked < count:
-                stock.size = asked
-            stock.next = taken
-            stock.fetching = None
-            request.set_result(failure)
-            stock.changed.notify_all()
+        refill.finish(None)
+        if stock.drained:
+            with suppress(KgsError):  # no caller is left to hear of it
+                self._drain(stock)
+
+    def _add_keys(self, stock: _Stock, count: int) -> None:
+        """Fetch count keys. If the key space has fewer, make the next request ask for half as many."""
+        try:
+            taken = self._client.take(count, keyspace=self._keyspace)
+        except KgsError as error:
+            if count == 1 or error.code != "keyspace_exhausted":
+                raise
+            stock.size = count // 2
+            return
+
+        if taken.take:
+            self._refusal = self._refuse(taken)
+            raise self._refusal
+        stock.ready.append(taken)
 
     def _refuse(self, taken: Keys) -> KgsError:
         """Revoke the codes of the first request, and return the error for all takes."""
