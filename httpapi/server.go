@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"github.com/kgs-cluster/kgs/httpapi/internal/adapter"
 	"github.com/kgs-cluster/kgs/httpapi/internal/admin/backup"
 	"github.com/kgs-cluster/kgs/httpapi/internal/admin/members"
 	"github.com/kgs-cluster/kgs/httpapi/internal/admin/signin"
@@ -76,8 +77,6 @@ func New(c Config) (*Server, error) {
 		capacity: newCapacity(c.MaxBatches),
 	}
 
-	// The Service is usually a *cluster.Node. Another implementation may lack the methods of later
-	// features, so adapt adds fallbacks for them.
 	if err := s.assemble(adapt(c.Service)); err != nil {
 		return nil, fmt.Errorf("httpapi: %w", err)
 	}
@@ -142,7 +141,7 @@ func (s *Server) buildShared(n node) (shared, error) {
 	checker := access.New(n, ownSite, s.metrics, access.Config{
 		Auth:       s.config.Auth,
 		RateLimit:  s.config.RateLimit,
-		HasDomains: hasDomains(s.config.Service),
+		HasDomains: adapter.HasDomains(s.config.Service),
 	})
 	return shared{
 		node:    n,

@@ -10,13 +10,14 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Service is the node as this package uses it, implemented by *cluster.Node. All methods are
-// safe for concurrent use. They return soon after the context is done, with an error of package
-// cluster or fsm.
+// Service is the node as this package uses it. Pass a *cluster.Node. To log, measure or refuse
+// requests, wrap the [Server], which is an [net/http.Handler], in middleware.
 //
-// Features that came after the first release, such as domains and webhooks, need further
-// methods of *cluster.Node. Without those, their routes answer like a cluster that is not
-// upgraded yet. To wrap a node and keep all features, embed *cluster.Node.
+// Other implementations work with limits. All their methods must be safe for concurrent use, and
+// return soon after the context is done, with an error of package cluster or fsm. Features that
+// came after the first release, such as domains and webhooks, need further methods of
+// *cluster.Node, so a wrapper should embed that type. Without those methods, their routes answer
+// like a cluster that is not upgraded yet.
 //
 // A wrapper requires tokens whenever its node does, if the node is in a field whose type
 // implements Service or one of its parts when New is called. A Service that reaches its node in

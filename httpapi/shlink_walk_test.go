@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -105,4 +106,4 @@ func TestSlowClientsKeepNoWalk(t *testing.T) {
 }
 
 // A library has no sums of visits, so the server walks over its links.
-func (l *library) CountsHours() error { return errNoVisitSums }
+func (l *library) CountsHours() error { return cluster.ErrUpgrade }

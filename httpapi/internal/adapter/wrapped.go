@@ -1,4 +1,4 @@
-package httpapi
+package adapter
 
 import (
 	"context"
@@ -31,15 +31,16 @@ func (nodes tokenRules) TokensRequired(ctx context.Context, change bool) (bool, 
 
 // tokenRulesIn returns s if it has TokensRequired, and otherwise the nodes that s wraps, at any
 // depth.
-func tokenRulesIn(s Service) tokenRules {
-	search := nodeSearch{seen: map[any]bool{}}
+func tokenRulesIn(s Service, holders []reflect.Type) tokenRules {
+	search := nodeSearch{holders: holders, seen: map[any]bool{}}
 	search.visit(reflect.ValueOf(s))
 	return search.found
 }
 
 // nodeSearch walks through the wrappers of a Service, depth first.
 type nodeSearch struct {
-	found tokenRules
+	holders []reflect.Type // see New
+	found   tokenRules
 
 	// seen holds the pointers that the search has followed, because they may form a cycle.
 	seen map[any]bool
@@ -68,15 +69,15 @@ func (s *nodeSearch) visit(v reflect.Value) {
 		s.found = append(s.found, n)
 		return
 	}
-	for _, field := range serviceFields(reflect.Indirect(v)) {
+	for _, field := range s.serviceFields(reflect.Indirect(v)) {
 		s.visit(field)
 	}
 }
 
 // serviceFields returns the fields of a struct that can hold a node, exported or not. These are
-// nested structs, and fields whose type implements one of serviceParts. It reads no other field,
+// nested structs, and fields whose type implements one of s.holders. It reads no other field,
 // because that could race with a goroutine of the wrapper that writes it.
-func serviceFields(v reflect.Value) (fields []reflect.Value) {
+func (s *nodeSearch) serviceFields(v reflect.Value) (fields []reflect.Value) {
 	if v.Kind() != reflect.Struct {
 		return nil
 	}
@@ -88,7 +89,7 @@ func serviceFields(v reflect.Value) (fields []reflect.Value) {
 
 		if field.Kind() == reflect.Struct {
 			fields = append(fields, pointer)
-		} else if slices.ContainsFunc(serviceParts, field.Type().Implements) {
+		} else if slices.ContainsFunc(s.holders, field.Type().Implements) {
 			fields = append(fields, pointer.Elem())
 		}
 	}
@@ -104,14 +105,4 @@ func addressable(v reflect.Value) reflect.Value {
 	copied := reflect.New(v.Type()).Elem()
 	copied.Set(v)
 	return copied
-}
-
-// serviceParts are the interfaces that Service consists of.
-var serviceParts = []reflect.Type{
-	reflect.TypeFor[KeyService](),
-	reflect.TypeFor[LinkService](),
-	reflect.TypeFor[ClusterService](),
-	reflect.TypeFor[TokenService](),
-	reflect.TypeFor[SnapshotService](),
-	reflect.TypeFor[HealthService](),
 }

@@ -1,4 +1,4 @@
-package httpapi
+package adapter
 
 import (
 	"context"
@@ -14,10 +14,23 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 )
 
-// legacyService builds the later methods of a node on those of Service. Where it cannot, it
+// Service are the methods of httpapi.Service that the fallback builds on.
+type Service interface {
+	UpdateKeyspace(ctx context.Context, name string, grow *bool, idem *cluster.Idempotency) (cluster.CreatedKeyspace, error)
+	UpdateLink(ctx context.Context, u *pb.UpdateLink, idem *cluster.Idempotency) cluster.Outcome
+	DeleteLink(ctx context.Context, as, key string, idem *cluster.Idempotency) cluster.Outcome
+	Visits(ctx context.Context, l cluster.Level, key string) (at string, v *pb.Visits, err error)
+	Link(ctx context.Context, l cluster.Level, key string) (at string, link *pb.Link, err error)
+	Links(ctx context.Context, l cluster.Level, q fsm.LinkQuery) (cluster.LinkPage, error)
+	Counts(ctx context.Context, l cluster.Level) (cluster.Counts, error)
+	Authenticate(ctx context.Context, token string) (fsm.Bearer, error)
+	RestoreBackup(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.RestoreResult, error)
+}
+
+// fallback builds the later methods of a node on those of Service. Where it cannot, it
 // answers like a cluster that is not upgraded yet. It has no TokensRequired on purpose; see
 // tokenRulesIn.
-type legacyService struct{ Service }
+type fallback struct{ Service }
 
 var (
 	errNoDomains   = needsUpgrade("this node has only the default domain")
@@ -34,7 +47,7 @@ func needsUpgrade(why string) error {
 
 // FindLinks reads the links one by one, and calls found for each key. i is the index in keys, and
 // at is the spelling under which the link is stored. link is nil if the key has none.
-func (s legacyService) FindLinks(ctx context.Context, keys []string, found func(i int, at string, link *pb.Link)) error {
+func (s fallback) FindLinks(ctx context.Context, keys []string, found func(i int, at string, link *pb.Link)) error {
 	for i, key := range keys {
 		at, link, err := s.Link(ctx, cluster.Linearizable, key)
 		if err != nil && !errors.Is(err, fsm.ErrLinkNotFound) {
@@ -45,18 +58,18 @@ func (s legacyService) FindLinks(ctx context.Context, keys []string, found func(
 	return nil
 }
 
-func (legacyService) Now() time.Time { return time.Now() }
+func (fallback) Now() time.Time { return time.Now() }
 
-func (legacyService) SetClock(context.Context, time.Time, string) (cluster.ClockSet, error) {
+func (fallback) SetClock(context.Context, time.Time, string) (cluster.ClockSet, error) {
 	return cluster.ClockSet{}, problem.NotFound.Errorf("this node has no replicated clock that can be set")
 }
 
-func (legacyService) Readmit(context.Context, string) error {
+func (fallback) Readmit(context.Context, string) error {
 	return problem.NotFound.Errorf("this node does not support readmission")
 }
 
 // ChangeKeyspace can only change whether a key space grows.
-func (s legacyService) ChangeKeyspace(ctx context.Context, c cluster.KeyspaceChange, idem *cluster.Idempotency) (cluster.CreatedKeyspace, error) {
+func (s fallback) ChangeKeyspace(ctx context.Context, c cluster.KeyspaceChange, idem *cluster.Idempotency) (cluster.CreatedKeyspace, error) {
 	if err := refuseNewerChanges(c); err != nil {
 		return cluster.CreatedKeyspace{}, err
 	}
@@ -80,50 +93,50 @@ func refuseNewerChanges(c cluster.KeyspaceChange) error {
 	return nil
 }
 
-func (legacyService) Codes(context.Context, cluster.Level, string) (fsm.CodeReader, error) {
+func (fallback) Codes(context.Context, cluster.Level, string) (fsm.CodeReader, error) {
 	return nil, errNoCodes
 }
 
-func (legacyService) VerifyCode(context.Context, string, string) (fsm.CodeState, error) {
+func (fallback) VerifyCode(context.Context, string, string) (fsm.CodeState, error) {
 	return fsm.CodeState{}, errNoCodes
 }
 
-func (legacyService) ChangeCode(context.Context, *pb.ChangeCode, *cluster.Idempotency) (*pb.CodeChange, cluster.Outcome) {
+func (fallback) ChangeCode(context.Context, *pb.ChangeCode, *cluster.Idempotency) (*pb.CodeChange, cluster.Outcome) {
 	return nil, cluster.Outcome{Err: errNoCodes}
 }
 
-func (legacyService) RevokeTake(context.Context, *pb.RevokeTake, *cluster.Idempotency) cluster.Outcome {
+func (fallback) RevokeTake(context.Context, *pb.RevokeTake, *cluster.Idempotency) cluster.Outcome {
 	return cluster.Outcome{Err: errNoCodes}
 }
 
-func (s legacyService) AuthenticateChange(ctx context.Context, token string) (fsm.Bearer, error) {
+func (s fallback) AuthenticateChange(ctx context.Context, token string) (fsm.Bearer, error) {
 	return s.Authenticate(ctx, token)
 }
 
-func (legacyService) Remembers(string) bool { return false }
+func (fallback) Remembers(string) bool { return false }
 
-func (legacyService) Voters() []string { return nil }
+func (fallback) Voters() []string { return nil }
 
-func (legacyService) Machine() *fsm.Machine { return nil }
+func (fallback) Machine() *fsm.Machine { return nil }
 
-func (legacyService) DomainSet() *fsm.DomainSet { return nil }
+func (fallback) DomainSet() *fsm.DomainSet { return nil }
 
 // Domains returns the default domain, which has all links.
-func (s legacyService) Domains(ctx context.Context, l cluster.Level) ([]*pb.Domain, error) {
+func (s fallback) Domains(ctx context.Context, l cluster.Level) ([]*pb.Domain, error) {
 	counts, err := s.Counts(ctx, l)
 	return []*pb.Domain{{Name: fsm.DefaultDomain, Links: counts.Links}}, err
 }
 
-func (legacyService) PutDomain(context.Context, *pb.PutDomain, *cluster.Idempotency) (*pb.Domain, cluster.Outcome) {
+func (fallback) PutDomain(context.Context, *pb.PutDomain, *cluster.Idempotency) (*pb.Domain, cluster.Outcome) {
 	return nil, cluster.Outcome{Err: errNoDomains}
 }
 
-func (legacyService) DeleteDomain(context.Context, string, *cluster.Idempotency) cluster.Outcome {
+func (fallback) DeleteDomain(context.Context, string, *cluster.Idempotency) cluster.Outcome {
 	return cluster.Outcome{Err: errNoDomains}
 }
 
 // List can only list links by key. It filters each page after reading it, so a page may be short.
-func (s legacyService) List(ctx context.Context, level cluster.Level, q fsm.ListQuery) (fsm.List, error) {
+func (s fallback) List(ctx context.Context, level cluster.Level, q fsm.ListQuery) (fsm.List, error) {
 	if q.Order != fsm.ByKey || q.WithTotal || q.WithVisits {
 		return fsm.List{}, errNoIndexes
 	}
@@ -148,22 +161,22 @@ func (s legacyService) List(ctx context.Context, level cluster.Level, q fsm.List
 	return fsm.List{Links: links, Next: page.Next, Index: page.Index}, err
 }
 
-func (legacyService) TagCounts(context.Context, cluster.Level, fsm.TagQuery) ([]fsm.NamedCount, string, error) {
+func (fallback) TagCounts(context.Context, cluster.Level, fsm.TagQuery) ([]fsm.NamedCount, string, error) {
 	return nil, "", errNoIndexes
 }
 
-func (legacyService) Retention(context.Context, cluster.Level) (fsm.Retention, error) {
+func (fallback) Retention(context.Context, cluster.Level) (fsm.Retention, error) {
 	return fsm.DefaultRetention, nil
 }
 
-func (legacyService) SetRetention(context.Context, *pb.SetRetention, *cluster.Idempotency) cluster.Outcome {
+func (fallback) SetRetention(context.Context, *pb.SetRetention, *cluster.Idempotency) cluster.Outcome {
 	err := problem.UpgradePending.Errorf("this node cannot keep expired links longer")
 	return cluster.Outcome{Err: err}
 }
 
 // ChangeLinks applies the changes one by one. It refuses a deletion with IfVersion, because
 // Service.DeleteLink cannot check the version of a link.
-func (s legacyService) ChangeLinks(ctx context.Context, changes []cluster.LinkChange) []cluster.Outcome {
+func (s fallback) ChangeLinks(ctx context.Context, changes []cluster.LinkChange) []cluster.Outcome {
 	outcomes := make([]cluster.Outcome, len(changes))
 	for i, c := range changes {
 		switch {
@@ -178,45 +191,45 @@ func (s legacyService) ChangeLinks(ctx context.Context, changes []cluster.LinkCh
 	return outcomes
 }
 
-func (legacyService) VisitUnlocked(context.Context, string, string) cluster.Outcome {
+func (fallback) VisitUnlocked(context.Context, string, string) cluster.Outcome {
 	err := problem.UpgradePending.Errorf("this node cannot limit the visits of a link with a password")
 	return cluster.Outcome{Err: err}
 }
 
-func (legacyService) SumVisits(context.Context, cluster.Level, string, string) (*pb.Visits, error) {
+func (fallback) SumVisits(context.Context, cluster.Level, string, string) (*pb.Visits, error) {
 	return nil, errNoVisitSums
 }
 
-func (legacyService) TagTotals(context.Context, cluster.Level, string, []string) ([]fsm.TagTotal, error) {
+func (fallback) TagTotals(context.Context, cluster.Level, string, []string) ([]fsm.TagTotal, error) {
 	return nil, errNoVisitSums
 }
 
-func (legacyService) UnknownVisits(context.Context, cluster.Level, string) (*pb.Visits, error) {
+func (fallback) UnknownVisits(context.Context, cluster.Level, string) (*pb.Visits, error) {
 	return nil, errNoVisitSums
 }
 
-func (legacyService) DeleteVisits(context.Context, *pb.DeleteVisits, *cluster.Idempotency) (uint64, cluster.Outcome) {
+func (fallback) DeleteVisits(context.Context, *pb.DeleteVisits, *cluster.Idempotency) (uint64, cluster.Outcome) {
 	return 0, cluster.Outcome{Err: errNoVisitSums}
 }
 
-func (legacyService) CountsHours() error { return errNoVisitSums }
+func (fallback) CountsHours() error { return errNoVisitSums }
 
 // ReportVisits computes the report from all visits that the query is about.
-func (s legacyService) ReportVisits(ctx context.Context, l cluster.Level, q fsm.VisitQuery) (fsm.VisitReport, error) {
+func (s fallback) ReportVisits(ctx context.Context, l cluster.Level, q fsm.VisitQuery) (fsm.VisitReport, error) {
 	visits, err := s.visitsFor(ctx, l, q)
 	return q.Of(visits), err
 }
 
 // visitsFor reads the visits of one link, of keys without a link (q.Unknown), or of all links of
 // a domain or tag.
-func (s legacyService) visitsFor(ctx context.Context, l cluster.Level, q fsm.VisitQuery) (*pb.Visits, error) {
+func (s fallback) visitsFor(ctx context.Context, l cluster.Level, q fsm.VisitQuery) (*pb.Visits, error) {
 	if q.Link != "" {
 		_, visits, err := s.Visits(ctx, l, q.Link)
 		return visits, err
 	}
 
 	// A Service without ReportVisits may still have the methods of visitSums. If not, those of
-	// legacyService answer that the node must be upgraded.
+	// fallback answer that the node must be upgraded.
 	sums := partOr[visitSums](s.Service, s)
 	if q.Unknown {
 		return sums.UnknownVisits(ctx, l, q.Domain)
@@ -224,38 +237,38 @@ func (s legacyService) visitsFor(ctx context.Context, l cluster.Level, q fsm.Vis
 	return sums.SumVisits(ctx, l, q.Domain, q.Tag)
 }
 
-func (legacyService) VisitedLinks(context.Context, cluster.Level, fsm.VisitedQuery) (fsm.VisitedLinks, error) {
+func (fallback) VisitedLinks(context.Context, cluster.Level, fsm.VisitedQuery) (fsm.VisitedLinks, error) {
 	return fsm.VisitedLinks{}, errNoVisitSums
 }
 
-func (legacyService) RecordVisits(context.Context, *pb.RecordVisits) error { return errNoJournal }
+func (fallback) RecordVisits(context.Context, *pb.RecordVisits) error { return errNoJournal }
 
-func (legacyService) KeepVisits([]*pb.RecordVisits) error { return errNoJournal }
+func (fallback) KeepVisits([]*pb.RecordVisits) error { return errNoJournal }
 
 // StartRestore completes the restore within its request, so there are never any jobs.
-func (s legacyService) StartRestore(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.StartedRestore, error) {
+func (s fallback) StartRestore(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.StartedRestore, error) {
 	result, err := s.RestoreBackup(ctx, r, request)
 	return cluster.StartedRestore{Result: &result}, err
 }
 
-func (legacyService) Restores(context.Context, cluster.Level) ([]cluster.RestoreJob, error) {
+func (fallback) Restores(context.Context, cluster.Level) ([]cluster.RestoreJob, error) {
 	return nil, nil
 }
 
-func (legacyService) CancelRestore(context.Context, string) (bool, error) { return false, nil }
+func (fallback) CancelRestore(context.Context, string) (bool, error) { return false, nil }
 
-func (legacyService) Webhooks(context.Context, cluster.Level) ([]*pb.Webhook, error) { return nil, nil }
+func (fallback) Webhooks(context.Context, cluster.Level) ([]*pb.Webhook, error) { return nil, nil }
 
-func (legacyService) PutWebhook(context.Context, *pb.PutWebhook, *cluster.Idempotency) (*pb.Webhook, cluster.Outcome) {
+func (fallback) PutWebhook(context.Context, *pb.PutWebhook, *cluster.Idempotency) (*pb.Webhook, cluster.Outcome) {
 	return nil, cluster.Outcome{Err: errNoWebhooks}
 }
 
-func (legacyService) DeleteWebhook(context.Context, string, *cluster.Idempotency) cluster.Outcome {
+func (fallback) DeleteWebhook(context.Context, string, *cluster.Idempotency) cluster.Outcome {
 	return cluster.Outcome{Err: errNoWebhooks}
 }
 
-func (legacyService) AwaitLeading(context.Context) (context.Context, error) {
+func (fallback) AwaitLeading(context.Context) (context.Context, error) {
 	return nil, errNoWebhooks
 }
 
-func (legacyService) RecordDelivery(context.Context, *pb.RecordDelivery) error { return errNoWebhooks }
+func (fallback) RecordDelivery(context.Context, *pb.RecordDelivery) error { return errNoWebhooks }
