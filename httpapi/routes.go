@@ -64,6 +64,13 @@ func route(pattern string, role pb.Role, reach access.Reach, handler router.Hand
 	}
 }
 
+// probe returns a line of the route table for a health check.
+func probe(path string, handler router.Handler) router.Route {
+	r := route("GET "+path, public, closed, handler)
+	r.IsProbe = true
+	return r
+}
+
 // routes is the route table: who may call each route, in which domains, and with which parameters.
 func (s *Server) routes() []router.Route {
 	return []router.Route{
@@ -94,8 +101,8 @@ func (s *Server) routes() []router.Route {
 		route("PATCH /rest/v3/domains/redirects", admin, closed, s.shlink.SetRedirects),
 
 		route("GET /rest/v3/mercure-info", read, neutral, shlink.NoMercure),
-		route("GET /rest/v3/health", public, closed, s.shlink.Health),
-		route("GET /rest/health", public, closed, s.shlink.Health),
+		probe("/rest/v3/health", s.shlink.Health),
+		probe("/rest/health", s.shlink.Health),
 
 		// The API of kgs.
 		route("POST /v1/keys", keyRole, neutral, s.keys.Take),
@@ -192,12 +199,12 @@ func (s *Server) routes() []router.Route {
 		route("POST /v1/webhooks/:id/rotate", admin, closed, s.webhooks.Rotate),
 		route("DELETE /v1/webhooks/:id/backlog", admin, closed, s.webhooks.DiscardBacklog),
 
-		route("GET /livez", public, closed, health.Live),
-		route("GET /readyz", public, closed, s.health.Ready),
-		route("GET /readyz/redirects", public, closed, s.health.RedirectsReady),
+		probe("/livez", health.Live),
+		probe("/readyz", s.health.Ready),
+		probe("/readyz/redirects", s.health.RedirectsReady),
 		// Monitors try /health and /healthz.
-		route("GET /health", public, closed, s.health.RedirectsReady),
-		route("GET /healthz", public, closed, s.health.RedirectsReady),
+		probe("/health", s.health.RedirectsReady),
+		probe("/healthz", s.health.RedirectsReady),
 		route("GET /metrics", read, closed, s.metrics.Serve),
 
 		route("GET /openapi.json", public, closed, s.openAPI),
@@ -210,7 +217,7 @@ func (s *Server) routes() []router.Route {
 
 		// Visitors of links. paths.IsAPI must know the first path segment of each route above, or
 		// that segment counts as the key of a link.
-		route("GET /", public, closed, s.redirect.Root),
+		probe("/", s.redirect.Root),
 		// This route also serves the preview, /{key}+.
 		route("GET /:key", public, closed, s.redirect.Follow),
 		route("POST /:key", public, closed, s.redirect.Follow),

@@ -109,6 +109,7 @@ func (s *Server) assemble(n node) error {
 		Site:        parts.site,
 		Access:      parts.access,
 		Redirect:    s.redirect,
+		Health:      s.health,
 		Metrics:     s.metrics,
 		Drain:       s.drain,
 		Tracer:      s.config.Tracer,

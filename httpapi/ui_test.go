@@ -70,7 +70,7 @@ func TestRoot(t *testing.T) {
 			send(t, s, "HEAD", path, "").wantStatus(200)
 		}
 		send(t, s, "GET", "/favicon.ico", "", browser).wantStatus(200).wantHeader("Content-Type", "image/svg+xml")
-		sendRequest(t, s, httptest.NewRequest("OPTIONS", "/", nil)).wantStatus(204).wantHeader("Allow", "OPTIONS, GET, HEAD")
+		sendRequest(t, s, httptest.NewRequest("OPTIONS", "/ui/", nil)).wantStatus(204).wantHeader("Allow", "OPTIONS, GET, HEAD")
 		s.drain.Begin()
 		send(t, s, "HEAD", "/", "").wantStatus(503)
 	})

@@ -26,6 +26,7 @@ type Route struct {
 	Reach        access.Reach
 	Handler      Handler
 	Params       []string // under /v1, the parameters of the query besides consistency and domain
+	IsProbe      bool     // it is a health check, which also answers OPTIONS
 }
 
 // IsPublic reports whether the route never needs a token.

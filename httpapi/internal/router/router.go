@@ -26,6 +26,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/shlink"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/conns"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/health"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/metrics"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/paths"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
@@ -42,6 +43,7 @@ type Config struct {
 	Site          *site.Site
 	Access        *access.Checker
 	Redirect      *redirect.Handler // may redirect a visitor instead of showing a problem
+	Health        *health.Handler
 	Metrics       *metrics.Set
 	Drain         *conns.Drain
 	Tracer        trace.Tracer
@@ -53,8 +55,9 @@ type Config struct {
 type Router struct {
 	Config
 	node        Node
-	prefix      string   // the path of the base URL, such as "/go"
-	belowPrefix []string // see routesBelow
+	prefix      string          // the path of the base URL, such as "/go"
+	belowPrefix []string        // see routesBelow
+	probes      map[string]bool // the paths of the health checks
 
 	// The API and the keys have a router each. A common one would treat GET /v1/keys, which is
 	// an invalid method, as a redirect for the key "v1/keys".
@@ -63,9 +66,12 @@ type Router struct {
 
 // New returns a Router.
 func New(node Node, routes []Route, c Config) *Router {
-	rt := &Router{Config: c, node: node, prefix: c.Site.Prefix()}
+	rt := &Router{Config: c, node: node, prefix: c.Site.Prefix(), probes: map[string]bool{}}
 	var api, keys []Route
 	for _, r := range routes {
+		if r.IsProbe {
+			rt.probes[r.Path] = true
+		}
 		if paths.IsAPI(r.Path) {
 			api = append(api, r)
 		} else {
@@ -85,6 +91,7 @@ func New(node Node, routes []Route, c Config) *Router {
 // ServeHTTP implements http.Handler.
 func (rt *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	r = shlink.Rewrite(paths.WithOneSlash(rt.withoutPrefix(r)))
+	r = rt.withProbeAsGet(r)
 	if paths.IsAPI(r.URL.Path) {
 		respond.Harden(w.Header())
 		rt.api.ServeHTTP(w, r)

@@ -173,6 +173,11 @@ func (rt *Router) writeProblem(c echo.Context, err error) {
 
 	header := c.Response().Header()
 	respond.SetProblemHeaders(header, p)
+	// Behind a load balancer for TCP, a retry reaches another node only on a new connection.
+	if p.Kind.Status == http.StatusServiceUnavailable && !rt.Health.IsReady() {
+		header.Set("Connection", "close")
+	}
+
 	var buf bytes.Buffer
 	status, contentType := p.Kind.Status, respond.TypeProblem
 	switch {

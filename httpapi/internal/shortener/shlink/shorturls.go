@@ -293,7 +293,7 @@ var typeHealth = []string{"application/health+json"}
 // Health is GET /rest/health: readyz in Shlink's format.
 func (h *Handler) Health(_ context.Context, c echo.Context) error {
 	status, word := http.StatusOK, "pass"
-	if slices.ContainsFunc(h.health.Checks(), func(check cluster.Check) bool { return !check.OK }) {
+	if !h.health.IsReady() {
 		status, word = http.StatusServiceUnavailable, "fail"
 	}
 	return respond.Bytes(c, status, typeHealth, []byte(`{"status":"`+word+`","version":"`+version+`"}`+"\n"))

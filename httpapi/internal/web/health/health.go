@@ -45,7 +45,7 @@ func (h *Handler) Ready(_ context.Context, c echo.Context) error {
 		c.Response().Header().Set("X-Kgs-Voters", strings.Join(voters, ","))
 	}
 
-	checks := h.Checks()
+	checks := h.checks()
 	status, summary := http.StatusOK, "ok"
 	var verbose []byte
 	for _, check := range checks {
@@ -74,13 +74,18 @@ func (h *Handler) clusterID() string {
 	return node.ClusterID()
 }
 
-// Checks returns what this node needs in order to serve, and whether it has it.
-func (h *Handler) Checks() []cluster.Check {
+// checks returns what this node needs in order to serve, and whether it has it.
+func (h *Handler) checks() []cluster.Check {
 	checks := h.Node.Ready()
 	if h.Drain.Begun() {
 		checks = append(checks, cluster.Check{Name: "http", Detail: "shutting down"})
 	}
 	return checks
+}
+
+// IsReady reports whether Ready passes.
+func (h *Handler) IsReady() bool {
+	return !slices.ContainsFunc(h.checks(), func(check cluster.Check) bool { return !check.OK })
 }
 
 // Leaderless reports whether it is no use waiting for a leader.
