@@ -7,13 +7,15 @@ import (
 )
 
 var (
-	// ErrNoLeader means that no leader was found before the deadline. Nothing happened.
+	// ErrNoLeader means that no leader was found before the deadline, or that this node cannot
+	// reach it. Nothing happened.
 	ErrNoLeader = failure.ErrNoLeader
 
 	// ErrNotLeader means that the node that was asked does not lead, or not yet. Nothing happened.
 	ErrNotLeader = failure.ErrNotLeader
 
-	// ErrBusy means that keys or queue space did not come before the deadline. Nothing happened.
+	// ErrBusy means that keys or queue space did not come before the deadline, or that this
+	// node is too far behind the leader. Nothing happened.
 	ErrBusy = failure.ErrBusy
 
 	// ErrDiskFull means that nodes that are needed have too little free space on their disks.

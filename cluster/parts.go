@@ -66,11 +66,11 @@ func (n *Node) assembleKeyService() {
 	})
 
 	n.writes = writes.NewWriter(writes.Config{
-		Router:  n.router,
-		Machine: n.machine,
-		Disk:    n.dir.Disk,
-		Reads:   n.reads,
-		Now:     n.cfg.Now,
+		Router:     n.router,
+		Machine:    n.machine,
+		Reads:      n.reads,
+		Now:        n.cfg.Now,
+		CheckWrite: n.health.CheckWrite,
 	})
 
 	n.keyRequests = &keyrequests.Handler{

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"strings"
 	"time"
@@ -162,6 +163,7 @@ func (n *Node) assembleRouting(leaderLease time.Duration) {
 		Tracer:        n.cfg.Tracer,
 		RoundTrips:    &n.transport.RoundTrips,
 		KeyspaceOfNew: n.machine.KeyspaceOfNew,
+		CheckReach:    func(ctx context.Context) error { return n.health.CheckReach(ctx) },
 	})
 
 	n.peers = peers.NewPoller(peers.Config{
@@ -185,6 +187,7 @@ func (n *Node) assembleRouting(leaderLease time.Duration) {
 		Leadership: n.leadership,
 		Router:     n.router,
 		Progress:   n.progress,
+		CheckApply: func(ctx context.Context, index uint64) error { return n.health.CheckApply(ctx, index) },
 	}, n.clock.StateAge(n.machine))
 }
 

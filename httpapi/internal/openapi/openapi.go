@@ -183,11 +183,11 @@ func describe(op *yaml.Node, r router.Route, refusals *yaml.Node) {
 func codesOf(op *yaml.Node, r router.Route) []string {
 	codes := []string{"invalid_request"} // invalid X-Kgs-Timeout
 	if !r.IsPublic() {                   // authentication may involve the leader
-		codes = append(codes, "unauthorized", "no_leader", "busy", "stopped", "outcome_unknown", "internal")
+		codes = append(codes, "unauthorized", "no_leader", "busy", "disk_full", "stopped", "outcome_unknown", "internal")
 		if r.Method == http.MethodGet {
 			codes = append(codes, "timeout", "canceled")
 		} else {
-			codes = append(codes, "disk_full", "wrong_clock", "upgrade_pending", "cross_origin")
+			codes = append(codes, "wrong_clock", "upgrade_pending", "cross_origin")
 		}
 	}
 

@@ -658,7 +658,7 @@ paths:
       summary: Check that a host name should have a certificate
       description: For a proxy that gets certificates on demand, such as Caddy.
       parameters: [AskedDomain]
-      x-codes: [domain_not_found, no_leader, busy, stopped, timeout, canceled, internal]
+      x-codes: [domain_not_found, no_leader, busy, disk_full, stopped, timeout, canceled, internal]
       responses:
         '200':
           description: The name is the host of the base URL, or a domain.
@@ -1743,7 +1743,7 @@ paths:
       description: Returns a page that shows the link's target and title, unless the link has `max_visits`. It does not count as a visit.
       parameters: [LinkKey]
       x-headers: [X-Kgs-Age]
-      x-codes: [internal, not_acceptable, link_not_found, password_required, link_not_yet, link_paused, link_expired, link_used_up, too_many_requests, no_leader, busy, stopped,
+      x-codes: [internal, not_acceptable, link_not_found, password_required, link_not_yet, link_paused, link_expired, link_used_up, too_many_requests, no_leader, busy, disk_full, stopped,
         timeout, canceled]
       responses:
         '200':
@@ -1792,7 +1792,7 @@ paths:
       description: Available until the link expires or is used up, also before its `not_before` and while it is paused. It does not count as a visit.
       parameters: [LinkKey, QRDomain, Format, Size, If-None-Match]
       x-headers: [X-Kgs-Age]
-      x-codes: &qrCodes [internal, link_not_found, link_expired, link_used_up, too_many_requests, no_leader, busy, stopped, timeout, canceled]
+      x-codes: &qrCodes [internal, link_not_found, link_expired, link_used_up, too_many_requests, no_leader, busy, disk_full, stopped, timeout, canceled]
       responses: &qrImage
         '200':
           description: The image.

@@ -4,6 +4,7 @@
 //
 // A healthy node has no fault of its own, such as a full disk or a wrong clock. And it makes
 // progress: a follower applies what is committed and can call the leader, and a leader commits.
+// A node that lacks this refuses the requests that another node could serve (outlook.go).
 //
 // Besides the Monitor, which makes these checks, Disks reacts to full disks, Delays warns about
 // a slow machine or network, and Divergence reports members whose state is wrong.
@@ -103,8 +104,10 @@ type Monitor struct {
 	Stopping  func() bool
 
 	waiting  atomic.Pointer[waitingCommit]
-	stranded atomic.Bool // see watchStart
-	leftOut  int         // for how many seconds; only Run uses it
+	stranded atomic.Bool  // see watchStart
+	leftOut  int          // for how many seconds; only Run uses it
+	lagged   atomic.Int64 // a time.Duration; see watchLag
+	cutOff   atomic.Bool  // Run has found that it cannot call the leader; spares requests a lock
 }
 
 // Ready lists what the node needs in order to serve, and what is missing.

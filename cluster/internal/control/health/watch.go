@@ -9,6 +9,9 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
+// watchInterval is how often Run looks at the node.
+const watchInterval = time.Second
+
 // strandedAfter is how long a node that has started waits for a majority before it asks for
 // visitors all the same.
 const strandedAfter = 10 * time.Second
@@ -23,8 +26,9 @@ type waitingCommit struct {
 // when ctx ends.
 func (m *Monitor) Run(ctx context.Context, log hclog.Logger) {
 	stalled := false
-	for range pace.Ticks(ctx, time.Second) {
+	for range pace.Ticks(ctx, watchInterval) {
 		m.watchCommits()
+		m.watchLag()
 		if !m.Progress.EverCaughtUp() {
 			m.watchStart(log)
 			continue

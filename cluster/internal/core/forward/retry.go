@@ -24,6 +24,12 @@ func (r Ref) retryable(err error) bool {
 // The context of an attempt also ends when the leader changes. If no attempt succeeds in time,
 // the error is ErrNoLeader, or fsm.ErrOutcomeUnknown if one may have succeeded.
 func (r *Router) Retry(ctx context.Context, attempt func(ctx context.Context, leader Ref) error) error {
+	if r.cfg.CheckReach != nil {
+		if err := r.cfg.CheckReach(ctx); err != nil {
+			return err
+		}
+	}
+
 	outcomeUnknown := false
 	for {
 		ref := r.Current()

@@ -44,6 +44,10 @@ type Config struct {
 	// KeyspaceOfNew returns the key space in which a new link will probably wait for its key.
 	// It may be nil.
 	KeyspaceOfNew func(*pb.CreateLink) string
+
+	// CheckReach returns an error if a request would wait in vain, because this node alone cannot
+	// reach the leader. It may be nil.
+	CheckReach func(context.Context) error
 }
 
 // Router tracks who leads, and takes requests there. It is safe for concurrent use.

@@ -46,6 +46,9 @@ type Config struct {
 	Leadership leadership.State
 	Router     *forward.Router
 	Progress   *Progress
+
+	// CheckApply returns an error if a read would wait in vain for this node to apply an index.
+	CheckApply func(ctx context.Context, index uint64) error
 }
 
 // Waiter waits until the state of this node is fresh enough. [Reader] implements it.
@@ -94,8 +97,15 @@ func (r *Reader) CatchUp(ctx context.Context) error {
 }
 
 // awaitApplied waits until this node has applied the log up to index. It returns
-// failure.ErrBusy if ctx ends first.
+// failure.ErrBusy if ctx ends first, or at once the error of Config.CheckApply.
 func (r *Reader) awaitApplied(ctx context.Context, index uint64) error {
+	if r.cfg.Machine.Applied() >= index {
+		return nil
+	}
+	if err := r.cfg.CheckApply(ctx, index); err != nil {
+		return err
+	}
+
 	if err := r.cfg.Machine.WaitApplied(ctx, index); err != nil {
 		return fmt.Errorf("%w: this node is at log index %d, the read needs %d",
 			failure.ErrBusy, r.cfg.Machine.Applied(), index)

@@ -82,6 +82,7 @@ func withNode(t *testing.T, test func(*testing.T, *node)) {
 			}}),
 			Leadership: r.Leadership,
 			Progress:   NewProgress(),
+			CheckApply: func(context.Context, uint64) error { return nil },
 			Router: forward.NewRouter(t.Context(), forward.Config{
 				Node:  parttest.Self,
 				Raft:  r.Raft,

@@ -92,11 +92,10 @@ func mayHaveStoredAnswer(ctx context.Context, cmd *pb.Command, answer propose.An
 
 func hasIdempotencyKey(cmd *pb.Command) bool { return cmd.Idempotency != nil }
 
-// recallTimeout limits how long a node with a completely full disk tries to catch up. If it
-// lacks entries, it cannot store them.
+// recallTimeout limits how long a node that refuses writes tries to catch up.
 const recallTimeout = 200 * time.Millisecond
 
-// recallOrRefuse answers commands on a node that cannot write because its disk is completely full.
+// recallOrRefuse answers commands on a node that cannot apply them, as on a completely full disk.
 // A retry gets its stored answer, and any other command gets the refusal. An old state is good
 // enough to find an answer, but not to accept a token, which may have been revoked since.
 func (w *Writer) recallOrRefuse(ctx context.Context, commands []*pb.Command, refusal error) []propose.Answer {

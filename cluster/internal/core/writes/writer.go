@@ -34,7 +34,6 @@ package writes
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
@@ -42,7 +41,6 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/reads"
-	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -51,9 +49,11 @@ import (
 type Config struct {
 	Router  *forward.Router
 	Machine *fsm.Machine
-	Disk    *disk.Guard
 	Reads   reads.Waiter
 	Now     func() time.Time
+
+	// CheckWrite returns an error if this node could not apply a new command before ctx ends.
+	CheckWrite func(ctx context.Context) error
 }
 
 // Committer commits commands through whichever node leads. [Writer] implements it.
@@ -94,11 +94,9 @@ const maxCallCommands = 512
 // Write commits the commands through the leader, and returns an answer for each once this node
 // has applied them. It modifies the commands: each gets a request id, and the token of ctx.
 func (w *Writer) Write(ctx context.Context, commands []*pb.Command) []propose.Answer {
-	// With a completely full disk, this node could not apply the commands, and so could never
-	// acknowledge them.
-	fullness, completelyFull := w.cfg.Disk.Fullness()
-	if completelyFull {
-		return w.recallOrRefuse(ctx, commands, fmt.Errorf("%w on %s", failure.ErrDiskFull, fullness))
+	// The leader would commit commands that this node cannot apply, and so cannot acknowledge.
+	if err := w.cfg.CheckWrite(ctx); err != nil {
+		return w.recallOrRefuse(ctx, commands, err)
 	}
 	if err := w.checkSupported(ctx, commands); err != nil {
 		return w.writeOnlySupported(ctx, commands, err)

@@ -22,10 +22,10 @@ import (
 // node has both sides of writes, and leads.
 type node struct {
 	*Writer
-	log      *parttest.Log
-	leader   *Leader
-	fillDisk func() // fills the disk
-	reads    parttest.Reads
+	log     *parttest.Log
+	leader  *Leader
+	refusal error // of Config.CheckWrite
+	reads   parttest.Reads
 }
 
 type local struct {
@@ -40,7 +40,7 @@ func (l local) Propose(ctx context.Context, commands []*pb.Command) []propose.An
 func withNode(t *testing.T, test func(*testing.T, *node)) {
 	check.Bubble(t, func(t *testing.T) {
 		log, r := parttest.NewLog(t), parttest.NewRaft(t, nil)
-		guard, fillDisk := parttest.NewDisk(t)
+		guard, _ := parttest.NewDisk(t)
 		keys := issuer.New(issuer.Config{
 			Leadership: r.Leadership,
 			Proposer:   log,
@@ -54,8 +54,7 @@ func withNode(t *testing.T, test func(*testing.T, *node)) {
 		log.SetTerm(r.AwaitElection())
 		r.Lead(leadership.Work{Open: keys.Open, Close: keys.Close})
 		n := &node{
-			log:      log,
-			fillDisk: fillDisk,
+			log: log,
 			leader: &Leader{
 				Leadership: r.Leadership,
 				Issuer:     keys,
@@ -70,10 +69,10 @@ func withNode(t *testing.T, test func(*testing.T, *node)) {
 				Raft:  r.Raft,
 				Local: local{leader: n.leader},
 			}),
-			Machine: log.Machine,
-			Disk:    guard,
-			Reads:   &n.reads,
-			Now:     time.Now,
+			Machine:    log.Machine,
+			Reads:      &n.reads,
+			Now:        time.Now,
+			CheckWrite: func(context.Context) error { return n.refusal },
 		})
 		if _, err := n.WriteOne(t.Context(), create("")); err != nil { // breaks the seal
 			t.Fatal(err)
@@ -220,7 +219,7 @@ func TestRepeatsOnACompletelyFullDisk(t *testing.T) {
 		anybody, bearer := t.Context(), n.withToken(t.Context())
 		first, err := n.WriteOne(bearer, create("a"))
 		check.NoError(t, err)
-		n.fillDisk()
+		n.refusal = failure.ErrDiskFull
 		for i, c := range []struct {
 			ctx           context.Context
 			once          string

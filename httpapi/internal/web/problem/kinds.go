@@ -142,7 +142,7 @@ var (
 	NoLeader          = newKind(http.StatusServiceUnavailable, "no_leader", "The cluster has no leader")
 	Busy              = newKind(http.StatusServiceUnavailable, "busy", "Busy")
 	IndexBuilding     = kindOf(fsm.ErrIndexBuilding, http.StatusServiceUnavailable, "index_building")
-	DiskFull          = newKind(http.StatusServiceUnavailable, "disk_full", "Too little disk space for writes; reads still work")
+	DiskFull          = newKind(http.StatusServiceUnavailable, "disk_full", "Too little disk space")
 	WrongClock        = newKind(http.StatusServiceUnavailable, "wrong_clock", "The leader's clock is wrong; reads still work")
 	Stopped           = newKind(http.StatusServiceUnavailable, "stopped", "This node is stopping or has stopped")
 	Canceled          = newKind(http.StatusGatewayTimeout, "canceled", "The request was canceled")

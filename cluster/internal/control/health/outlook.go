@@ -1,0 +1,92 @@
+package health
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+)
+
+// A node holds requests while the cluster has no leader, because no other node could serve them
+// (P9). But if only this node has a fault, a request that waits here could already have succeeded
+// elsewhere. The checks in this file then refuse it before it has had any effect.
+//
+// A node that reaches no voter cannot tell whether the others work, so it still holds requests.
+
+// CheckReach returns failure.ErrNoLeader if the cluster works without this node.
+func (m *Monitor) CheckReach(ctx context.Context) error {
+	leader := m.Router.Current().ID
+	if leader == "" && m.lagsBeyond(ctx) && m.Reachability.LeftOut() {
+		return fmt.Errorf("%w: the other voters do not reach %s, or do not accept it; see its log", failure.ErrNoLeader, m.Node)
+	}
+	if m.cutOff.Load() && m.Reachability.Broken()[leader] != nil {
+		return fmt.Errorf("%w: %s cannot call %s; check the firewall", failure.ErrNoLeader, m.Node, leader)
+	}
+	return nil
+}
+
+// CheckApply returns an error if this node is not going to apply the log up to index before ctx
+// ends. That is failure.ErrDiskFull, or else failure.ErrBusy.
+func (m *Monitor) CheckApply(ctx context.Context, index uint64) error {
+	full, completelyFull := m.Disk.Fullness()
+	lacksEntry := index > m.Raft.LastIndex()
+	if lacksEntry && completelyFull {
+		return fmt.Errorf("%w on %s", failure.ErrDiskFull, full)
+	}
+
+	// A leader with such faults hands over, and is the only hope until then.
+	if !m.follows() {
+		return nil
+	}
+
+	isStuck := lacksEntry && m.Dir.Stall() != nil || m.lagsBeyond(ctx)
+	if !isStuck {
+		return nil
+	}
+	if full != "" { // it has no room for a snapshot, or for a large entry
+		return fmt.Errorf("%w on %s", failure.ErrDiskFull, full)
+	}
+
+	cause := m.Problem()
+	if cause == "" {
+		age, _ := m.Reads.Age()
+		cause = m.checkCaughtUp(age).Detail
+	}
+	return fmt.Errorf("%w: %s is behind the leader: %s", failure.ErrBusy, m.Node, cause)
+}
+
+// CheckWrite is CheckApply for an entry that is not in the log yet.
+func (m *Monitor) CheckWrite(ctx context.Context) error { return m.CheckApply(ctx, math.MaxUint64) }
+
+// follows reports whether another node is known to lead.
+func (m *Monitor) follows() bool {
+	leader := m.Router.Current().ID
+	return leader != "" && leader != m.Node
+}
+
+// lagsBeyond reports whether this node has been behind for longer than the request can wait.
+func (m *Monitor) lagsBeyond(ctx context.Context) bool {
+	lagged := time.Duration(m.lagged.Load())
+	if lagged < patience(m.Heartbeat) {
+		return false
+	}
+
+	age, _ := m.Reads.Age()
+	return min(lagged, age) >= max(patience(m.Heartbeat), time.Until(await.Deadline(ctx)))
+}
+
+// watchLag measures for how long this node has failed to catch up although it could have: while it
+// ran, and another node led. The age of its state is no measure of that. It is also high after a
+// start, a pause or a long election, when the node is about to catch up.
+func (m *Monitor) watchLag() {
+	var lagged time.Duration
+	if m.follows() || m.Router.Current().ID == "" && m.Reachability.LeftOut() {
+		age, _ := m.Reads.Age()
+		lagged = min(age, time.Duration(m.lagged.Load())+watchInterval)
+	}
+	m.lagged.Store(int64(lagged))
+	m.cutOff.Store(m.Reachability.Broken()[m.Router.Current().ID] != nil)
+}
