@@ -24,8 +24,8 @@ func notOneCluster(findings []string) error {
 	return fmt.Errorf("%w (%s): see 'kgs help cluster check'", errNotOneCluster, strings.Join(findings, "; "))
 }
 
-// noAnswer names an address at which no node answers. That alone fails no check, because the node
-// may have been removed.
+// noAnswer names an address at which no node answers. Unless it is known to be a member's, that
+// fails no check, because the node may have been removed.
 func noAnswer(addr string, err error) string {
 	return addr + " does not answer: " + reasonAt(addr, err)
 }
@@ -56,8 +56,8 @@ func checkAddresses(ctx context.Context, s *remote.Session, f *remote.Flags, sho
 	return err
 }
 
-// compareAddresses asks every address for its status. It returns a remark for each one that does
-// not answer, and an error unless all others belong to the cluster whose status was shown.
+// compareAddresses asks every address for its status. It returns a remark for each stale one, and
+// an error unless all others work, and belong to the cluster whose status was shown.
 func compareAddresses(ctx context.Context, f *remote.Flags, shown client.ClusterStatus) (remarks []string, err error) {
 	if len(f.Addrs) == 1 {
 		return nil, nil
@@ -75,9 +75,22 @@ func compareAddresses(ctx context.Context, f *remote.Flags, shown client.Cluster
 	asked.Wait()
 
 	var findings []string
+	var failures []error
 	isOneCluster := true
 	for i, probe := range probes {
+		// The client retries a proxy's 502 until its deadline, so the probe knows the better reason.
+		if errors.Is(faults[i], context.DeadlineExceeded) && probe.err != nil {
+			faults[i] = probe.err
+		}
+
 		id := cmp.Or(statuses[i].ClusterID, probe.cluster)
+		if id == "" && faults[i] != nil {
+			if err := checkUsable(ctx, shown, probe.addr, faults[i]); err != nil {
+				failures = append(failures, err)
+				continue
+			}
+		}
+
 		switch fault := faults[i]; {
 		case id == shown.ClusterID && isCopy(statuses[i], shown):
 			findings = append(findings, probe.addr+" is in a separate copy of cluster "+id)
@@ -96,9 +109,9 @@ func compareAddresses(ctx context.Context, f *remote.Flags, shown client.Cluster
 	}
 
 	if !isOneCluster {
-		return remarks, notOneCluster(findings)
+		failures = append(failures, notOneCluster(findings))
 	}
-	return remarks, ctx.Err()
+	return remarks, cmp.Or(ctx.Err(), errors.Join(failures...))
 }
 
 // isCopy reports whether two clusters with one id each have a leader, but no common member. Machines

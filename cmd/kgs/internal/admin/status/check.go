@@ -25,8 +25,11 @@ const (
 	checkPause        = time.Second
 )
 
-// errDeletesVoters is a refusal that waiting does not change.
-var errDeletesVoters = errors.New("the update would delete voters")
+// Refusals that waiting does not change.
+var (
+	errDeletesVoters  = errors.New("the update would delete voters")
+	errLacksAddresses = errors.New("--addr needs the addresses of all voters")
+)
 
 // NewCheckCommand returns 'kgs cluster check'.
 func NewCheckCommand(f *remote.Flags) *cobra.Command {
@@ -109,6 +112,7 @@ func (r rollout) await(ctx context.Context, f *remote.Flags) []readiness {
 		if err == nil ||
 			errors.Is(err, errDeletesVoters) ||
 			errors.Is(err, errNotOneCluster) ||
+			errors.Is(err, errLacksAddresses) ||
 			time.Until(deadline) < checkPause ||
 			!interrupt.Sleep(ctx, checkPause) {
 			return answers
@@ -165,9 +169,10 @@ func (r rollout) judge(answers []readiness) (ready []string, err error) {
 
 	// Once all voters have answered, a server with other TLS settings is none of them. But a
 	// deployment that passes --keep must be able to take back a new node with a wrong certificate.
-	stranger := slices.IndexFunc(answers, readiness.hasOtherTLS)
-	if stranger >= 0 && len(ready) == len(voters) && len(r.keep) == 0 {
-		return nil, notOneCluster([]string{answers[stranger].addr + " has other TLS settings"})
+	if len(ready) == len(voters) && len(r.keep) == 0 {
+		if err := checkTLS(answers); err != nil {
+			return nil, err
+		}
 	}
 
 	majority := len(voters)/2 + 1
@@ -183,14 +188,51 @@ func (r rollout) judge(answers []readiness) (ready []string, err error) {
 	case len(down) == 0:
 		return nil, fmt.Errorf("no node can be lost, because the only voters are %s", strings.Join(voters, " and "))
 	}
-	return nil, fmt.Errorf("no node can be lost while these voters are not ready: %s", strings.Join(down, ", "))
+	return nil, r.explainDown(answers, down)
+}
+
+// explainDown says why too few voters count as ready. Those in down may only lack an address.
+func (r rollout) explainDown(answers []readiness, down []string) error {
+	unheard := slices.DeleteFunc(slices.Clone(down), func(id string) bool {
+		return slices.ContainsFunc(answers, func(a readiness) bool { return a.node == id })
+	})
+	allAnswer := !slices.ContainsFunc(answers, func(a readiness) bool { return a.node == "" })
+	if allAnswer && len(unheard) == len(down) {
+		return fmt.Errorf("%w, but none leads to %s", errLacksAddresses, strings.Join(unheard, " or "))
+	}
+
+	const notReady = "no node can be lost while these voters are not ready: %s"
+	switch {
+	case len(unheard) == 0, len(r.keep) > 0: // a deployment lists all addresses
+		return fmt.Errorf(notReady, strings.Join(down, ", "))
+	case allAnswer:
+		heard := slices.DeleteFunc(slices.Clone(down), func(id string) bool { return slices.Contains(unheard, id) })
+		return fmt.Errorf(notReady+"; and no address leads to %s", strings.Join(heard, ", "), strings.Join(unheard, " or "))
+	}
+	return fmt.Errorf(notReady+" (or --addr lacks a working address for %s)", strings.Join(down, ", "), strings.Join(unheard, " and "))
+}
+
+// checkTLS returns an error if a server answers, but not with the TLS settings of this client.
+func checkTLS(answers []readiness) error {
+	for _, a := range answers {
+		if id, isFaulty := hasFaultyCertificate(a.err); isFaulty {
+			return unusable(id, a.addr, a.err)
+		}
+		if a.hasOtherTLS() {
+			return notOneCluster([]string{a.addr + " has other TLS settings"})
+		}
+	}
+	return nil
 }
 
 // remarks names the addresses at which no node answers. A deployment that passes --keep also lists
 // the names of nodes that it may never have had, so those are left out.
 func (r rollout) remarks(answers []readiness) (remarks []string) {
 	for _, a := range answers {
+		id, isFaulty := hasFaultyCertificate(a.err)
 		switch {
+		case isFaulty:
+			remarks = append(remarks, unusable(id, a.addr, a.err).Error())
 		case a.hasOtherTLS():
 			remarks = append(remarks, noName(a.addr, a.err))
 		case a.node == "" && (a.exists() || len(r.keep) == 0):

@@ -52,7 +52,7 @@ func TestCheck(t *testing.T) {
 		refusal                     string
 	}{
 		{"all are ready", "rrr--", three, "--keep " + three, ""},
-		{"one is stopped", "srr--", three, "--advice Wait.", "not ready: n1. Wait."},
+		{"one is stopped", "srr--", three, "--advice Wait. --keep " + three, "not ready: n1. Wait."},
 		{"one has no name", "r-r--", three, "", "not ready: n2"},
 		{"one waits", "rrw--", three, "", "not ready: n3"},
 		{"the stopped one restarts first", "rrs--", three, "--first n3", ""},
@@ -60,6 +60,10 @@ func TestCheck(t *testing.T) {
 		{"one is stopped, but nothing changes", "srr--", three, "--from a --to a", ""},
 		{"one is stopped, and something changes", "srr--", three, "--from a --to b", "not ready: n1"},
 		{"one is stopped, and the deployment is unknown", "srr--", three, "--to b", "not ready: n1"},
+		{"one has no address", "rr", three, "--timeout 1h", "needs the addresses of all voters, but none leads to n3\n"},
+		{"one waits and one has no address", "rw", three, "", "not ready: n2; and no address leads to n3\n"},
+		{"a stale address in place of one", "rrs", three, "", "(or --addr lacks a working address for n3)"},
+		{"one of five has no address", "rrrr", five, "", ""},
 		{"one of five is stopped", "rrrrs", five, "", ""},
 		{"two of five are stopped", "rrr--", five, "", "not ready: n4, n5"},
 		{"a ready node does not vote", "srrr-", three, "", "not ready: n1"},

@@ -28,8 +28,8 @@ fail before the cluster stops. Warnings follow: everything that needs a person, 
 command that helps.
 
 With --check, the exit code is 2 if a node is unhealthy, if there is a warning, or if the list
-of warnings is incomplete. It also asks every address in --addr, and fails unless all that
-answer belong to one cluster.
+of warnings is incomplete. It also asks every address in --addr, and fails if they lead to
+several clusters, or if one is that of a member and does not work.
 
 With --watch, a terminal refreshes the status every 2 s until Ctrl-C.
 A file or a pipe gets one block for each change, or one line with --format json.`,
