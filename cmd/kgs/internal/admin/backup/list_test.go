@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bytes"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -45,7 +47,31 @@ func TestListOrdersCopiesByTheTimeOfTheBackup(t *testing.T) {
 	if !slices.Equal(names, want) {
 		t.Errorf("got %q, want %q", names, want)
 	}
-	if strings.Count(got.Stderr, "warning") != 1 || !strings.Contains(got.Stderr, "damaged.backup") {
-		t.Errorf("got %q, want one warning, about the damaged file", got.Stderr)
+	if strings.Count(got.Stderr, "modification time") != 1 || !strings.Contains(got.Stderr, "damaged.backup") {
+		t.Errorf("got %q, want one warning about the time, of the damaged file", got.Stderr)
 	}
+}
+
+// The last backup may be that of the empty cluster that replaces a lost one.
+func TestListWarnsOfSeveralClusters(t *testing.T) {
+	dir := t.TempDir()
+	write := func(name string, content []byte) string {
+		check.NoError(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
+		return dir + "/" + name
+	}
+	warning := func() string { return kgs.Run(t, "", "snapshot", "list", dir).Stderr }
+
+	header, err := cluster.InspectBackup(bytes.NewReader(golden(t)))
+	check.NoError(t, err)
+	lost := newFileInfo(header)
+
+	write("by-hand.backup", golden(t))
+	write(series("kgs-"+lost.ClusterID+"-").name(lost.Time.Add(time.Hour)), nil)
+	recovered := write(series("kgs-"+lost.ClusterID+".0a0b-").name(lost.Time.Add(2*time.Hour)), nil)
+	check.Equal(t, warning(), "")
+
+	empty := write(series("kgs-ffff-").name(lost.Time.Add(3*time.Hour)), nil)
+	check.Equal(t, warning(), "warning: these backups are of 2 clusters; the newest of each is:\n"+
+		"  cluster "+lost.ClusterID+": "+recovered+"\n"+
+		"  cluster ffff: "+empty+"\n")
 }

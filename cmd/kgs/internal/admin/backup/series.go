@@ -42,8 +42,8 @@ func (s series) name(made time.Time) string {
 	return string(s) + made.UTC().Format(nameTime) + fileSuffix
 }
 
-// scheduledName matches the path of a backup of any series, and captures its time.
-var scheduledName = regexp.MustCompile(`/kgs-[0-9a-f.]+-(\d{8}T\d{6}Z)\.backup$`)
+// scheduledName matches the path of a backup of any series, and captures its cluster and its time.
+var scheduledName = regexp.MustCompile(`/kgs-([0-9a-f]+)(?:\.[0-9a-f]+)?-(\d{8}T\d{6}Z)\.backup$`)
 
 // stock is what a store has of a series.
 type stock struct {
