@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 const (
@@ -26,18 +27,40 @@ func (c *Checker) Ending() []fsm.IdentifiedToken {
 	return findEnding(c.Machine.Tokens(), c.Now())
 }
 
+// purpose is what a token can do, and for whom. A successor has the same one, because a team may
+// give one name to the tokens of several programs.
+type purpose struct {
+	owner    string
+	role     pb.Role
+	keyspace string
+	domain   string
+	checkout bool
+	maxLinks uint64
+}
+
+func purposeOf(token fsm.IdentifiedToken) purpose {
+	return purpose{
+		owner:    cmp.Or(token.Name, token.ID),
+		role:     token.Role,
+		keyspace: token.Keyspace,
+		domain:   token.Domain,
+		checkout: token.Checkout,
+		maxLinks: token.MaxLinks,
+	}
+}
+
 // findEnding needs all tokens, the oldest first.
 func findEnding(all []fsm.IdentifiedToken, now time.Time) (ending []fsm.IdentifiedToken) {
-	coveredUntil := map[string]int64{} // the last expiry of each owner's newer tokens
+	coveredUntil := map[purpose]int64{} // the last expiry of the newer tokens
 	for _, token := range slices.Backward(all) {
 		isSession := token.Person != ""
-		owner := cmp.Or(token.Name, token.ID)
+		purpose := purposeOf(token)
 		expiry := cmp.Or(token.ExpiresAt, math.MaxInt64)
-		if isSession || expiry <= coveredUntil[owner] {
+		if isSession || expiry <= coveredUntil[purpose] {
 			continue
 		}
 
-		coveredUntil[owner] = expiry
+		coveredUntil[purpose] = expiry
 		if needsNotice(token, now) {
 			ending = append(ending, token)
 		}

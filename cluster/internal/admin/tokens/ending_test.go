@@ -24,6 +24,11 @@ func TestEndingTokens(t *testing.T) {
 		return row
 	}
 	shop := token("shop", 29, 30)
+	newer := func(change func(*pb.Token)) *pb.Token {
+		row := token("shop", 0, 30)
+		change(row)
+		return row
+	}
 
 	for _, tt := range []struct {
 		name string
@@ -40,6 +45,11 @@ func TestEndingTokens(t *testing.T) {
 		{"a session", []*pb.Token{session(token("ann", 29, 30))}, ""},
 		{"a successor", []*pb.Token{shop, token("shop", 0, 30)}, ""},
 		{"a successor without an end", []*pb.Token{shop, token("shop", 0, 0)}, ""},
+		{"another role", []*pb.Token{shop, newer(func(row *pb.Token) { row.Role = pb.Role_READ })}, "a"},
+		{"another key space", []*pb.Token{shop, newer(func(row *pb.Token) { row.Keyspace = "gifts" })}, "a"},
+		{"another domain", []*pb.Token{shop, newer(func(row *pb.Token) { row.Domain = "go.example" })}, "a"},
+		{"only a checkout", []*pb.Token{shop, newer(func(row *pb.Token) { row.Checkout = true })}, "a"},
+		{"another limit of links", []*pb.Token{shop, newer(func(row *pb.Token) { row.MaxLinks = 5 })}, "a"},
 		{"the successor ends too", []*pb.Token{shop, token("shop", 28, 30)}, "b"},
 		{"a newer one that ends earlier", []*pb.Token{shop, token("shop", 3, 1)}, "a"},
 		{"a predecessor", []*pb.Token{token("shop", 99, 0), shop}, "b"},

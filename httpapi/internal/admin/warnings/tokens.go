@@ -61,7 +61,7 @@ func (l *List) checkEndingTokens(f Facts) {
 	l.warnings = append(l.warnings, warning{
 		Warning: client.Warning{
 			Name:    tokenEnds,
-			Message: finding + ": give its program a new token with the same name, and revoke the old one",
+			Message: finding + ": give its program a new token with the same name, role and limits, and revoke the old one",
 			Command: "kgs token list",
 		},
 		source: inMetrics,
