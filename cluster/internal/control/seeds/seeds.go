@@ -9,6 +9,7 @@
 package seeds
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -98,8 +99,12 @@ func (w *Watcher) Start(ctx context.Context) {
 func (w *Watcher) Wait() { w.tasks.Wait() }
 
 func (w *Watcher) watch(ctx context.Context, addr string, known seed) {
+	configuredID := known.id
 	for range pace.NowAndTicks(ctx, interval) {
-		known = w.ask(addr, known.id)
+		// An entry of initial-cluster stands for its node again once others have left the address.
+		lastID := cmp.Or(configuredID, known.id)
+		known = w.ask(addr)
+		known.id = cmp.Or(known.id, lastID)
 		known.isReplica = w.isReplica(known.id)
 
 		w.mu.Lock()
@@ -113,12 +118,12 @@ func (w *Watcher) watch(ctx context.Context, addr string, known seed) {
 	}
 }
 
-// ask finds out who is at addr now. lastID is the node that the address has stood for so far.
-func (w *Watcher) ask(addr, lastID string) seed {
+// ask finds out who is at addr now. The result has no id unless that is a node of this cluster.
+func (w *Watcher) ask(addr string) seed {
 	// A node without members has no cluster to compare with.
 	members, err := w.cfg.Peers.Servers(peers.All)
 	if err != nil || len(members) == 0 {
-		return seed{id: lastID}
+		return seed{}
 	}
 
 	// If another node answers at a member's address, the status shows that member as unhealthy.
@@ -138,7 +143,7 @@ func (w *Watcher) ask(addr, lastID string) seed {
 	case errors.Is(err, mux.ErrOtherTLS):
 		return seed{stranger: "a node with other TLS settings at " + addr}
 	case err != nil, peer.ClusterID == "", self.ClusterID == "":
-		return seed{id: lastID}
+		return seed{}
 	case peer.ClusterID != self.ClusterID:
 		return seed{stranger: fmt.Sprintf("%s of cluster %s at %s", peer.NodeID, peer.ClusterID, addr)}
 	case peer.NodeID == self.NodeID && peer.Process != self.Process:

@@ -128,3 +128,29 @@ func TestFindingGoesWithItsCause(t *testing.T) {
 		check.Equal(t, watcher.OtherClusters(), "")
 	})
 }
+
+// A single node has moved, and its settings still name its old address.
+func TestAGuestAtAnOldAddressLeavesNoTrace(t *testing.T) {
+	for _, guest := range []mux.Identity{
+		{ClusterID: "theirs", NodeID: "n2"},
+		{ClusterID: "ours", NodeID: "n1", Process: 2},
+		{ClusterID: "ours", NodeID: "n3"},
+	} {
+		check.Bubble(t, func(t *testing.T) {
+			watcher, w := start(t, Config{Initial: map[string]string{"n1": "before:1"}})
+
+			w.mu.Lock()
+			w.nodes["before:1"] = guest
+			w.mu.Unlock()
+			time.Sleep(2 * interval)
+			check.Equal(t, watcher.OtherClusters() != "" || watcher.ExpectsVoters(), true)
+
+			w.mu.Lock()
+			delete(w.nodes, "before:1")
+			w.mu.Unlock()
+			time.Sleep(2 * interval)
+			check.Equal(t, watcher.OtherClusters(), "")
+			check.Equal(t, watcher.ExpectsVoters(), false)
+		})
+	}
+}
