@@ -17,7 +17,7 @@ import (
 )
 
 // check returns the configuration of the node and its certificates, or why it cannot start with
-// these settings. It changes nothing, so that 'kgs config print' can call it too.
+// these settings. It changes nothing, so that 'kgs config print' and a reload can call it too.
 func (f *nodeFlags) check() (cluster.Config, nodeTLS, error) {
 	config, err := f.clusterConfig()
 	if err != nil {

@@ -69,7 +69,7 @@ func (r *reloader) reload() {
 	next, flags, err := r.read()
 	if err != nil {
 		r.log.Error("reload failed, settings unchanged", "reason", display.OneLine(err))
-		r.faults.set("--config", fmt.Errorf("repair the file, and reload again: %w", err))
+		r.faults.set("--config", fmt.Errorf("a start would fail; repair this, and reload again: %w", err))
 		return
 	}
 
@@ -103,7 +103,7 @@ func (r *reloader) reload() {
 	}
 }
 
-// read reads and checks the settings like a start.
+// read reads and checks the settings, and the files that they name, like a start.
 func (r *reloader) read() (*nodeFlags, *pflag.FlagSet, error) {
 	f, flags := newNodeFlags()
 	for _, flag := range r.given {
@@ -115,6 +115,6 @@ func (r *reloader) read() (*nodeFlags, *pflag.FlagSet, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	_, err = f.clusterConfig()
+	_, _, err = f.check()
 	return f, flags, from.Explain(err)
 }

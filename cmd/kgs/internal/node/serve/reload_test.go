@@ -2,6 +2,7 @@ package serve
 
 import (
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // startedWith returns the reloader of a node that was started with these settings.
@@ -76,4 +78,23 @@ func TestReloadOfAdvertisedHost(t *testing.T) {
 	r.reload()
 	clitest.CheckOneLine(t, log.String(), "none has changed")
 	clitest.CheckContains(t, kgs.Run(t, "", "config", "print", "--config", file).Stdout, " http://n1.example:8080 ")
+}
+
+// A restart would fail, so the reload must not advise one.
+func TestReloadOfAMistypedPath(t *testing.T) {
+	missing := filepath.Join(t.TempDir(), "missing")
+	for _, content := range []string{
+		"geoip: FILE",
+		"tls-cert: FILE\ntls-key: FILE\ntls-ca: FILE",
+		"http-tls-cert: FILE\nhttp-tls-key: FILE",
+	} {
+		r, file, _ := startedWith(t, "log-level: info")
+		check.NoError(t, os.WriteFile(file, []byte(strings.ReplaceAll(content, "FILE", missing)), 0o600))
+		r.reload()
+		clitest.CheckContains(t, r.faults.String(), "a start would fail", missing)
+
+		check.NoError(t, os.WriteFile(file, []byte("log-level: info"), 0o600))
+		r.reload()
+		check.Equal(t, r.faults.String(), "")
+	}
 }
