@@ -38,6 +38,8 @@ type ProcessReport struct {
 	Exposed bool
 	// SettingFaults says which settings are wrong or not in effect; "" if none is.
 	SettingFaults string
+	// LastLogDrop is when it last dropped a line of its log; zero if it never has.
+	LastLogDrop time.Time
 }
 
 // ownReport returns this node's Report for its status.
@@ -56,6 +58,7 @@ func (n *Node) ownReport() *clusterpb.Report {
 		ClusterCertificateEnds: optionalMillis(process.ClusterCertificateEnds),
 		HttpCertificateEnds:    optionalMillis(process.HTTPCertificateEnds),
 		Exposed:                process.Exposed,
+		LastLogDrop:            optionalMillis(process.LastLogDrop),
 
 		// An error can quote a file's name, and protobuf encodes only UTF-8.
 		BackupFailure: strings.ToValidUTF8(process.BackupFailure, "?"),
@@ -86,6 +89,7 @@ func reportOf(status *clusterpb.StatusResponse) *Report {
 			HTTPCertificateEnds:    optionalTime(r.HttpCertificateEnds),
 			Exposed:                r.Exposed,
 			SettingFaults:          r.SettingFaults,
+			LastLogDrop:            optionalTime(r.LastLogDrop),
 		},
 	}
 }

@@ -363,7 +363,7 @@ groups:
           runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgstokenends
           summary: A token expires within a week, or has just expired
           description: >-
-            'kgs status' names it to an admin. Give its program a new token with the same name, and revoke the old one.
+            'kgs status' names it to an admin. Give its program a new token with the same name, role and limits, and revoke the old one.
 
       - alert: KgsSettingWrong
         expr: kgs_setting_wrong{job="kgs"} == 1
@@ -373,6 +373,14 @@ groups:
           runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgssettingwrong
           summary: A setting of {{ $labels.instance }} is wrong or not in effect
           description: Its log names the setting, and so does 'kgs status' for an admin. The node may fail at its next start.
+
+      - alert: KgsLinesDropped
+        expr: increase(kgs_stderr_dropped_lines_total{job="kgs"}[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgslinesdropped
+          summary: Lines of the log of {{ $labels.instance }} are lost
+          description: They may include lines of the audit log. Check the program or the disk that receives the log.
 
       - alert: KgsLeaderChanges
         expr: max by (job) (increase(kgs_leader_changes_total{job="kgs"}[1h])) > 5 or sum by (job) (increase(kgs_leadership_lost_total{job="kgs"}[1h])) > 5

@@ -1036,6 +1036,7 @@ type Report struct {
 	HttpCertificateEnds    *int64                 `protobuf:"varint,8,opt,name=http_certificate_ends,json=httpCertificateEnds,proto3,oneof" json:"http_certificate_ends,omitempty"`
 	Exposed                bool                   `protobuf:"varint,20,opt,name=exposed,proto3" json:"exposed,omitempty"`
 	SettingFaults          string                 `protobuf:"bytes,21,opt,name=setting_faults,json=settingFaults,proto3" json:"setting_faults,omitempty"`
+	LastLogDrop            *int64                 `protobuf:"varint,22,opt,name=last_log_drop,json=lastLogDrop,proto3,oneof" json:"last_log_drop,omitempty"`
 	unknownFields          protoimpl.UnknownFields
 	sizeCache              protoimpl.SizeCache
 }
@@ -1138,6 +1139,13 @@ func (x *Report) GetSettingFaults() string {
 		return x.SettingFaults
 	}
 	return ""
+}
+
+func (x *Report) GetLastLogDrop() int64 {
+	if x != nil && x.LastLogDrop != nil {
+		return *x.LastLogDrop
+	}
+	return 0
 }
 
 // RestoreStatus is what a node does for a restore job.
@@ -1904,7 +1912,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\x0eexpects_voters\x18\x1f \x01(\bR\rexpectsVoters\x12.\n" +
 	"\x06report\x18( \x01(\v2\x16.kgs.cluster.v1.ReportR\x06report\x127\n" +
 	"\arestore\x18< \x01(\v2\x1d.kgs.cluster.v1.RestoreStatusR\arestoreB\v\n" +
-	"\t_write_ms\"\xe2\x03\n" +
+	"\t_write_ms\"\x9d\x04\n" +
 	"\x06Report\x12\x1b\n" +
 	"\tdisk_free\x18\x01 \x01(\x03R\bdiskFree\x12\x1d\n" +
 	"\n" +
@@ -1917,10 +1925,12 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\x18cluster_certificate_ends\x18\a \x01(\x03H\x01R\x16clusterCertificateEnds\x88\x01\x01\x127\n" +
 	"\x15http_certificate_ends\x18\b \x01(\x03H\x02R\x13httpCertificateEnds\x88\x01\x01\x12\x18\n" +
 	"\aexposed\x18\x14 \x01(\bR\aexposed\x12%\n" +
-	"\x0esetting_faults\x18\x15 \x01(\tR\rsettingFaultsB\x0e\n" +
+	"\x0esetting_faults\x18\x15 \x01(\tR\rsettingFaults\x12'\n" +
+	"\rlast_log_drop\x18\x16 \x01(\x03H\x03R\vlastLogDrop\x88\x01\x01B\x0e\n" +
 	"\f_last_backupB\x1b\n" +
 	"\x19_cluster_certificate_endsB\x18\n" +
-	"\x16_http_certificate_ends\"\x87\x01\n" +
+	"\x16_http_certificate_endsB\x10\n" +
+	"\x0e_last_log_drop\"\x87\x01\n" +
 	"\rRestoreStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
 	"\tattending\x18\x02 \x01(\bR\tattending\x12\x14\n" +

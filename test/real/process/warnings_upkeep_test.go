@@ -75,3 +75,13 @@ func TestP13_WarningAboutAnHourlyBackupThatHangs(t *testing.T) {
 	restartAdding(n1)
 	admin.seesNothing()
 }
+
+func TestP13_WarningAboutDroppedLines(t *testing.T) {
+	t.Parallel()
+	if _, err := os.Stat("/dev/full"); err != nil {
+		t.Skipf("there is no device that is always full: %v", err)
+	}
+
+	c := proc.Layout{Nodes: 1, Prefix: []string{"sh", "-c", `exec "$@" 2>/dev/full`, "sh"}}.Start(t)
+	newOnCall(t, c, c.Nodes[0], "").sees("KgsLinesDropped", "n1")
+}

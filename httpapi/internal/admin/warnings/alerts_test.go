@@ -96,6 +96,7 @@ func TestWarningsHaveTheThresholdsOfAlerts(t *testing.T) {
 		{keysNearlyExhausted, `> %v * kgs_keys_exhaustion_seconds offset 1d`, maxForecastGrowth},
 		{backupOld, `+ clamp_min(kgs_backup_interval_seconds, %v)`, minBackupDelay.Seconds()},
 		{certificateEnds, `- time() < %v * 86400`, int(renewBefore / day)},
+		{linesDropped, `kgs_stderr_dropped_lines_total{job="kgs"}[%vm]) > 0`, dropNotice.Minutes()},
 		{webhookBehind, `== 1) > %v`, maxBacklogAge.Seconds()},
 		{webhookFails, `kgs_webhook_failures{job="kgs"} > %v`, 0},
 	} {

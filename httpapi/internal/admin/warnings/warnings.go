@@ -45,6 +45,7 @@ const (
 	certificateOrderFails = "KgsCertificateOrderFails"
 	tokenEnds             = "KgsTokenEnds"
 	settingWrong          = "KgsSettingWrong"
+	linesDropped          = "KgsLinesDropped"
 	keysLow               = "KgsKeysLow"
 	webhookPaused         = "KgsWebhookPaused"
 	webhookFails          = "KgsWebhookFails"
@@ -58,7 +59,7 @@ var byUrgency = []string{
 	certificateExpired, nodeOpen,
 
 	nodeDown, nodeNotReady, tooFewVoters, keysNearlyExhausted, diskLow, clockWrong, backupsFail, backupOld,
-	certificateEnds, certificateOrderFails, tokenEnds, settingWrong, keysLow,
+	certificateEnds, certificateOrderFails, tokenEnds, settingWrong, linesDropped, keysLow,
 	webhookPaused, webhookFails, webhookBehind, mixedVersions,
 }
 
@@ -113,6 +114,7 @@ func Find(f Facts) List {
 	l.checkOpenNodes(f)
 	l.checkEndingTokens(f)
 	l.checkSettingFaults(f)
+	l.checkDroppedLines(f)
 
 	slices.SortStableFunc(l.warnings, func(a, b warning) int {
 		return cmp.Or(

@@ -58,7 +58,7 @@ tests:
         eval_time: 65m
         exp_samples: [{labels: '{job="kgs"}', value: 1}]
 
-  - name: one node requires no tokens, a token ends, and a setting is wrong
+  - name: one node requires no tokens, a token ends, a setting is wrong, and lines are dropped
     interval: 1m
     input_series:
       - {series: 'kgs_ready{job="kgs", instance="n1"}', values: 1x20}
@@ -67,7 +67,12 @@ tests:
       - {series: 'kgs_tokens_required{job="kgs", instance="n2"}', values: 0+0x20}
       - {series: 'kgs_tokens_ending{job="kgs", instance="n1"}', values: 1x20}
       - {series: 'kgs_setting_wrong{job="kgs", instance="n1"}', values: 1x20}
+      - {series: 'kgs_stderr_dropped_lines_total{job="kgs", instance="n1"}', values: 7x20}
+      - {series: 'kgs_stderr_dropped_lines_total{job="kgs", instance="n2"}', values: 0x9 3x10}
     promql_expr_test:
+      - expr: group by (instance) (ALERTS{alertname="KgsLinesDropped", alertstate="firing"})
+        eval_time: 16m
+        exp_samples: [{labels: '{instance="n2"}', value: 1}]
       - expr: group by (instance) (ALERTS{alertname="KgsNodeOpen", alertstate="firing"})
         eval_time: 16m
         exp_samples: [{labels: '{instance="n2"}', value: 1}]

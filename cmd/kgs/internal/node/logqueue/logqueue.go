@@ -26,11 +26,12 @@ type Queue struct {
 	out    io.Writer
 	notice func(dropped uint64) []byte
 
-	mu      sync.Mutex
-	lines   [][]byte
-	size    int           // bytes in lines
-	dropped uint64        // lines, since the start
-	drained chan struct{} // closed when drain returns; nil while drain does not run
+	mu       sync.Mutex
+	lines    [][]byte
+	size     int           // bytes in lines
+	dropped  uint64        // lines, since the start
+	lastDrop time.Time     // zero until a line is dropped
+	drained  chan struct{} // closed when drain returns; nil while drain does not run
 
 	reported uint64 // the part of dropped that notices have named; only drain uses it
 }
@@ -61,6 +62,13 @@ func (q *Queue) Dropped() uint64 {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.dropped
+}
+
+// LastDrop returns when the latest line was dropped, or the zero time.
+func (q *Queue) LastDrop() time.Time {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.lastDrop
 }
 
 // Flush waits a limited time until the queue is empty. If the output is too slow for all lines,
@@ -104,7 +112,7 @@ func (q *Queue) drain() {
 
 		if err := q.send(line, dropped); err != nil {
 			q.mu.Lock()
-			q.dropped++
+			q.countDrop()
 			q.mu.Unlock()
 		}
 	}
@@ -141,8 +149,14 @@ func (q *Queue) send(line []byte, dropped uint64) error {
 func (q *Queue) trim(size int) {
 	for q.size > size && len(q.lines) > 1 {
 		q.pop()
-		q.dropped++
+		q.countDrop()
 	}
+}
+
+// countDrop records that a line is lost. The caller holds mu.
+func (q *Queue) countDrop() {
+	q.dropped++
+	q.lastDrop = time.Now()
 }
 
 // pop removes the oldest line. The caller holds mu.

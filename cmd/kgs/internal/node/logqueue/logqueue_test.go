@@ -75,6 +75,7 @@ func TestAFullQueueDropsItsOldestLines(t *testing.T) {
 			fmt.Fprintf(q, "%*d", maxBytes/4, n)
 		}
 		check.Equal(t, q.Dropped(), 6)
+		check.Equal(t, q.LastDrop(), time.Now())
 
 		resume()
 		q.Flush()
@@ -94,6 +95,7 @@ func TestRefusedLinesCountAsDropped(t *testing.T) {
 
 		check.DeepEqual(t, out.lines, []string{"2 dropped", "2", "1 dropped", "4"})
 		check.Equal(t, q.Dropped(), 3)
+		check.Equal(t, q.LastDrop(), time.Now())
 	})
 }
 

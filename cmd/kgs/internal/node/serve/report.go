@@ -12,6 +12,7 @@ func (p *process) report() cluster.ProcessReport {
 	r.BackupInterval, r.LastBackup, r.BackupFailure = p.flags.backups.Report()
 	r.Exposed = p.flags.facesStrangers()
 	r.SettingFaults = p.faults.String()
+	r.LastLogDrop = p.stderr.LastDrop()
 
 	t := p.certificates
 	if t.cluster != nil {
