@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -21,43 +22,86 @@ import (
 )
 
 func TestBehindNginx(t *testing.T) {
-	p := newProxy(t, "nginx")
-	p.cluster.Certify("site")
-	config := "daemon off; master_process off; pid nginx.pid; events {} http { access_log off;\n"
-	for kind := range strings.FieldsSeq("client_body proxy fastcgi uwsgi scgi") {
-		config += kind + "_temp_path temp;\n"
-	}
-	config += p.printed("nginx", "127.0.0.1:8080", p.node, "listen 443", "listen "+p.addr, "listen 80", "listen "+ports.Reserve(t), "/etc/ssl/kgs", p.cluster.CertDir())
-	p.start("-e", "stderr", "-p", p.dir, "-c", p.save("nginx.conf", config+"}"))
-	p.use()
+	testProxy(t, "nginx", func(p *proxy) {
+		site := p.printed("nginx", 0, "listen 443", "listen "+p.addr, "listen 80", "listen "+ports.Reserve(p.t))
+		if p.nodesHaveTLS {
+			site = p.replaced(site, "proxy_pass http://kgs;", p.printed("nginx", 1))
+		}
+
+		config := "daemon off; master_process off; pid nginx.pid; events {} http { access_log off;\n"
+		for kind := range strings.FieldsSeq("client_body proxy fastcgi uwsgi scgi") {
+			config += kind + "_temp_path temp;\n"
+		}
+		p.start("-e", "stderr", "-p", p.dir, "-c", p.save("nginx.conf", config+site+"}"))
+	})
+}
+
+func TestBehindHAProxy(t *testing.T) {
+	testProxy(t, "haproxy", func(p *proxy) {
+		site := filepath.Join(p.cluster.CertDir(), "site")
+		cert, certErr := os.ReadFile(site + ".crt")
+		key, keyErr := os.ReadFile(site + ".key")
+		check.NoError(p.t, certErr, keyErr, os.WriteFile(site+".pem", append(cert, key...), 0o600))
+
+		config := p.printed("haproxy", 0, "bind :443", "bind "+p.addr, "bind :80", "bind "+ports.Reserve(p.t))
+		if p.nodesHaveTLS {
+			config = p.replaced(config, "server n1", p.printed("haproxy", 1)+"server n1")
+		}
+
+		// Without maxconn, HAProxy sizes its tables for the machine's limit of open files.
+		p.start("-db", "-f", p.save("haproxy.cfg", "global\nmaxconn 200\n"+config))
+	})
 }
 
 func TestBehindCaddy(t *testing.T) {
-	p := newProxy(t, "caddy")
-	_, port, _ := net.SplitHostPort(p.addr)
-	config := p.printed("caddyfile", "127.0.0.1:8080", p.node, // Caddy gets one TCP port on loopback, and its own CA instead of ACME
-		"on_demand_tls {", "admin off\nservers {\nprotocols h1 h2\n}\nlocal_certs\nskip_install_trust\nauto_https disable_redirects\nhttps_port "+port+"\non_demand_tls {",
-		"https:// {", "https:// {\nbind 127.0.0.1", "on_demand\n", "on_demand\nissuer internal\n")
-	p.start("run", "--config", p.save("Caddyfile", config))
-	p.use()
-	if _, err := p.web.Get("https://stranger.example/livez"); err == nil {
-		t.Error("a name that is no domain has a certificate")
+	testProxy(t, "caddy", func(p *proxy) {
+		// Caddy gets only TCP ports on loopback, and its own CA instead of ACME.
+		_, port, _ := net.SplitHostPort(p.addr)
+		options := "admin off\nservers {\nprotocols h1 h2\n}\nlocal_certs\nskip_install_trust\nauto_https disable_redirects\nhttps_port " + port
+		config := p.printed("caddyfile", 0,
+			"127.0.0.1:8079", ports.Reserve(p.t),
+			"on_demand_tls {", options+"\non_demand_tls {",
+			"https:// {", "https:// {\nbind 127.0.0.1",
+			"on_demand\n", "on_demand\nissuer internal\n")
+		if p.nodesHaveTLS {
+			config = p.replaced(config, "header_up", p.printed("caddyfile", 1)+"header_up")
+		}
+
+		p.start("run", "--config", p.save("Caddyfile", config))
+		if _, err := p.web.Get("https://stranger.example/livez"); err == nil {
+			p.t.Error("a name that is no domain has a certificate")
+		}
+	})
+}
+
+// testProxy runs all tests of a proxy, with and without TLS on the nodes. start must start it.
+func testProxy(t *testing.T, program string, start func(*proxy)) {
+	t.Parallel()
+	for name, nodesHaveTLS := range map[string]bool{"plain": false, "tls": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newProxy(t, program, nodesHaveTLS)
+			start(p)
+			p.use()
+			p.restartNodes()
+			p.killLeader()
+		})
 	}
 }
 
-// proxy is a real proxy in front of a node. Both have the settings in docs/proxies.md.
+// proxy is a real proxy in front of three nodes. All have the settings in docs/proxies.md.
 type proxy struct {
 	t            *testing.T
 	program, dir string
-	addr, node   string // where they listen
+	addr         string // where it listens
 	cluster      *proc.Cluster
+	nodesHaveTLS bool
 	web          *http.Client // reaches the proxy, whatever the URL
 }
 
 const proxiedSite, proxiedVisitor = "https://s.example.com", "127.0.0.2"
 
-func newProxy(t *testing.T, program string) *proxy {
-	t.Parallel()
+func newProxy(t *testing.T, program string, nodesHaveTLS bool) *proxy {
 	if _, err := exec.LookPath(program); err != nil {
 		t.Skipf("%s is not installed (Debian: %[1]s)", program)
 	}
@@ -66,16 +110,20 @@ func newProxy(t *testing.T, program string) *proxy {
 		t.Skipf("the visitor needs a second loopback address: %v", err)
 	}
 	probe.Close()
-	p := &proxy{t: t, program: program, dir: t.TempDir(), addr: ports.Reserve(t)}
-	p.cluster = proc.Start(t, 1, "--config", p.save("kgs.yaml", p.printed("yaml")))
+
+	p := &proxy{t: t, program: program, dir: t.TempDir(), addr: ports.Reserve(t), nodesHaveTLS: nodesHaveTLS}
+	settings := p.save("kgs.yaml", p.printed("yaml", 0, "10.0.0.9", "127.0.0.1"))
+	p.cluster = proc.Layout{Nodes: 3, TLS: nodesHaveTLS, Args: []string{"--config", settings}}.Start(t)
 	p.cluster.AwaitToken()
-	p.node = strings.TrimPrefix(p.cluster.Nodes[0].URL, "http://")
+	p.cluster.Certify("site")
+
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(proxiedVisitor)}}
 	p.web = &http.Client{
 		Timeout:       patience,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{
-			TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
+			TLSClientConfig:     &tls.Config{InsecureSkipVerify: true},
+			MaxIdleConnsPerHost: postsInFlight,
 			DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 				return dialer.DialContext(ctx, "tcp", p.addr)
 			},
@@ -84,20 +132,40 @@ func newProxy(t *testing.T, program string) *proxy {
 	return p
 }
 
-// printed returns a block of the page, with pairs of old and new texts replaced. Each must occur.
-func (p *proxy) printed(language string, pairs ...string) string {
+// printed returns the page's block with this language and index, after the changes of replaced.
+func (p *proxy) printed(language string, index int, pairs ...string) string {
 	page, err := os.ReadFile("../../../docs/proxies.md")
-	_, block, found := strings.Cut(string(page), "```"+language+"\n")
-	if !found {
-		p.t.Fatalf("want a block of %s; reading the page returned %v", language, err)
+	check.NoError(p.t, err)
+
+	blocks := strings.Split(string(page), "```"+language+"\n")[1:]
+	if index >= len(blocks) {
+		p.t.Fatalf("the page has %d blocks of %s, want more", len(blocks), language)
 	}
-	block, _, _ = strings.Cut(block, "```")
+	block, _, _ := strings.Cut(blocks[index], "```")
+	return p.replaced(block, pairs...)
+}
+
+// replaced returns settings with pairs of old and new texts replaced, each of which must occur. The
+// nodes and certificates of the page become those of the test.
+func (p *proxy) replaced(settings string, pairs ...string) string {
 	for i := 0; i < len(pairs); i += 2 {
-		if !strings.Contains(block, pairs[i]) {
-			p.t.Fatalf("the block of %s lacks %q", language, pairs[i])
+		check.Contains(p.t, settings, pairs[i])
+	}
+
+	if p.cluster != nil {
+		pairs = append(pairs, "/etc/ssl/kgs", p.cluster.CertDir())
+		for i, n := range p.cluster.Nodes {
+			_, addr, _ := strings.Cut(n.URL, "://")
+			pairs = append(pairs, fmt.Sprintf("10.0.0.%d:8080", i+1), addr)
 		}
 	}
-	return strings.NewReplacer(pairs...).Replace(block)
+
+	// The proxy must never call an address of the page.
+	settings = strings.NewReplacer(pairs...).Replace(settings)
+	if strings.Contains(settings, "10.0.0.") {
+		p.t.Fatalf("the test does not know all addresses in:\n%s", settings)
+	}
+	return settings
 }
 
 func (p *proxy) save(name, text string) (path string) {
@@ -111,7 +179,7 @@ func (p *proxy) save(name, text string) (path string) {
 func (p *proxy) start(args ...string) {
 	var log proc.Output
 	server := exec.CommandContext(p.t.Context(), p.program, args...)
-	server.Env = []string{"HOME=" + p.dir}
+	server.Env = []string{"HOME=" + p.dir, "PATH=" + os.Getenv("PATH")}
 	server.Stdout = &log
 	server.Stderr = &log
 	if err := server.Start(); err != nil {
@@ -123,9 +191,18 @@ func (p *proxy) start(args ...string) {
 			p.t.Logf("%s wrote:\n%s", p.program, &log)
 		}
 	})
+	p.awaitAllNodes()
+}
+
+// awaitAllNodes waits until the proxy sends requests to each node.
+func (p *proxy) awaitAllNodes() {
+	seen := map[string]bool{}
 	proc.Until(p.t, patience, func() (bool, string) {
 		response, err := p.web.Get(proxiedSite + "/livez")
-		return err == nil && response.Body.Close() == nil, fmt.Sprint(err)
+		if err == nil && p.read(response) == "ok" {
+			seen[response.Header.Get("X-Kgs-Node")] = true
+		}
+		return len(seen) == len(p.cluster.Nodes), fmt.Sprintf("answers from %v, and the error %v", seen, err)
 	})
 }
 
@@ -164,7 +241,9 @@ func (p *proxy) read(response *http.Response) string {
 func (p *proxy) use() {
 	p.send(201, "POST", "/v1/domains", "application/json", `{"name":"go.example"}`)
 	check.AwaitTrue(p.t, "the audit log has the visitor's address", func() bool {
-		return strings.Contains(p.cluster.Nodes[0].Output.String(), proxiedVisitor)
+		return slices.ContainsFunc(p.cluster.Nodes, func(n *proc.Node) bool {
+			return strings.Contains(n.Output.String(), proxiedVisitor)
+		})
 	})
 
 	events := p.send(200, "GET", "/v1/watch", "", "").Body
