@@ -67,14 +67,10 @@ func (r Route) checkQuery(req *http.Request) error {
 		return err
 	}
 
-	given, known := slices.Sorted(maps.Keys(query)), "this route has none"
-	if len(names) > 0 {
-		known = "want " + strings.Join(names, ", ")
-	}
-
+	given := slices.Sorted(maps.Keys(query))
 	for _, name := range given {
 		if !slices.Contains(names, name) {
-			return problem.Invalidf("unknown parameter %.80q: %s", name, known).About(strings.TrimSuffix(name, "[]"))
+			return problem.Invalidf("unknown parameter %.80q: %s", name, r.queryAdvice(names)).About(strings.TrimSuffix(name, "[]"))
 		}
 	}
 
@@ -89,4 +85,17 @@ func (r Route) checkQuery(req *http.Request) error {
 
 	_, err = request.ParseLevel(req) // also for routes that always return this node's view
 	return err
+}
+
+// queryAdvice says what to send in place of an unknown parameter. names are the known ones.
+func (r Route) queryAdvice(names []string) string {
+	advice := "this route has no parameters"
+	if len(names) > 0 {
+		advice = "want " + strings.Join(names, ", ")
+	}
+
+	if r.Method != http.MethodGet && r.Method != http.MethodDelete {
+		advice += "; send any fields in the body"
+	}
+	return advice
 }

@@ -58,6 +58,7 @@ type Router struct {
 	prefix      string          // the path of the base URL, such as "/go"
 	belowPrefix []string        // see routesBelow
 	probes      map[string]bool // the paths of the health checks
+	guide       guide
 
 	// The API and the keys have a router each. A common one would treat GET /v1/keys, which is
 	// an invalid method, as a redirect for the key "v1/keys".
@@ -80,6 +81,7 @@ func New(node Node, routes []Route, c Config) *Router {
 	}
 
 	rt.belowPrefix = routesBelow(rt.prefix, api)
+	rt.guide = newGuide(rt.prefix, api)
 	unrouted := rt.Metrics.ForRoute("", "none")
 	rt.api, rt.keys = rt.newEcho(api, unrouted), rt.newEcho(keys, unrouted)
 	if len(c.CORSOrigins) > 0 {

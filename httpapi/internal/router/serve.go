@@ -28,7 +28,7 @@ func (rt *Router) newEcho(routes []Route, unrouted *metrics.Route) *echo.Echo {
 	e := echo.New()
 	e.HTTPErrorHandler = func(err error, c echo.Context) { // only called for requests without a route
 		start := time.Now()
-		rt.writeProblem(c, notRouted(c, err))
+		rt.writeProblem(c, rt.notRouted(c, err))
 		rt.finish(unrouted, c, start)
 	}
 
@@ -46,11 +46,11 @@ func (rt *Router) newEcho(routes []Route, unrouted *metrics.Route) *echo.Echo {
 }
 
 // notRouted returns the problem for a request without a route.
-func notRouted(c echo.Context, err error) error {
+func (rt *Router) notRouted(c echo.Context, err error) error {
 	switch {
 	case errors.Is(err, echo.ErrNotFound) || !sameDepth(c):
 		c.Response().Header().Del(echo.HeaderAllow)
-		return request.NotFound(c)
+		return rt.guide.notFound(c)
 	case errors.Is(err, echo.ErrMethodNotAllowed):
 		return problem.MethodNotAllowed.Errorf("want %s", c.Response().Header().Get(echo.HeaderAllow))
 	}
@@ -92,7 +92,7 @@ func (rt *Router) wrap(method string, r Route) echo.HandlerFunc {
 func (rt *Router) call(c echo.Context, start time.Time, to Route) (err error) {
 	r := c.Request()
 	if !sameDepth(c) || len(r.URL.Path) > request.MaxValue && paths.IsAPI(r.URL.Path) {
-		return request.NotFound(c)
+		return rt.guide.notFound(c)
 	}
 	if err := request.CheckHeaders(r); err != nil {
 		return err
@@ -169,6 +169,10 @@ func (rt *Router) writeProblem(c echo.Context, err error) {
 	rt.Metrics.Problems.WithLabelValues(p.Kind.Code).Inc()
 	if rt.Redirect.SendElsewhere(c, p.Kind) {
 		return
+	}
+
+	if p.Kind == problem.LinkNotFound && c.Path() == "/:key" {
+		p = rt.guide.withRoute(p, r)
 	}
 
 	header := c.Response().Header()

@@ -12,6 +12,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
@@ -68,7 +69,7 @@ func decodeMember(d *json.Decoder, null Nulls, fields []Field, seen []bool) erro
 	at := slices.IndexFunc(fields, func(f Field) bool { return f.Name == name })
 	if at < 0 {
 		name = problem.Truncate(name)
-		return problem.Invalidf("unknown field %q", name).About(name)
+		return problem.Invalidf("unknown field %q: want %s", name, namesOf(fields)).About(name)
 	}
 	if seen[at] {
 		return problem.Invalidf("field %q is given twice", name).About(name)
@@ -80,6 +81,15 @@ func decodeMember(d *json.Decoder, null Nulls, fields []Field, seen []bool) erro
 		return SyntaxError(err)
 	}
 	return fields[at].Set(raw, null)
+}
+
+// namesOf lists the names of the fields for an error.
+func namesOf(fields []Field) string {
+	names := make([]string, len(fields))
+	for i, f := range fields {
+		names[i] = f.Name
+	}
+	return strings.Join(names, ", ")
 }
 
 // hasNullElement reports whether a list contains null, which json.Unmarshal would turn into an
