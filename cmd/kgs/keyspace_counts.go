@@ -196,6 +196,13 @@ func forecast(k client.Keyspace) (left time.Duration, ok bool) {
 	return time.Duration(*k.ExhaustedInSeconds * float64(time.Second)), true
 }
 
+// isTooEarly reports whether the rate comes from less than a day of use. A few keys in the first
+// minute would predict an early end. The web UI has the same rule in keyspace-parts.js.
+func isTooEarly(k client.Keyspace) bool {
+	consumed := k.Issued - k.IssuedUncertain + k.Lost + k.BlockedKeys + k.Aliases
+	return k.Rate > 0 && float64(consumed)/k.Rate < day.Seconds()
+}
+
 // roughly returns a duration in the largest unit of which it has at least two.
 func roughly(d time.Duration) (count int, unit string) {
 	switch {
@@ -224,6 +231,8 @@ func lasts(k client.Keyspace) string {
 		return "no key of this length is left; longer ones follow"
 	case k.Left == 0:
 		return "no key is left"
+	case isTooEarly(k):
+		return "too early to say: a forecast needs a day of use"
 	case inSight:
 		text = display.Plural(roughly(left)) + " " + rate
 	case k.Rate > 0:
@@ -248,6 +257,8 @@ func lastsBriefly(k client.Keyspace) string {
 		return "grows"
 	case k.Left == 0:
 		return "empty"
+	case isTooEarly(k):
+		return "unknown"
 	case inSight:
 		count, unit := roughly(left)
 		return fmt.Sprint(count, strings.Replace(unit[:1], "m", "min", 1)) // m could mean months
@@ -268,6 +279,8 @@ func exhaustion(k client.Keyspace) string {
 		return "not in sight"
 	case k.Left == 0:
 		text = "now"
+	case isTooEarly(k):
+		return "too early to say"
 	case !inSight:
 		return "not in sight"
 	case left >= 2*day:

@@ -21,17 +21,17 @@ func serveKeyspace(t *testing.T, space string) string {
 func TestKeyspaceCounts(t *testing.T) {
 	const space = `{"name":"default","alphabet":"ab","length":6,"size":64,"issued":8,"left":30,"burned":4,"excluded":5,` +
 		`"blocked":6,"aliases":7,"generated":50,"unused":14,"used":36,"returned":1,"buffered":2,"lost":3,` +
-		`"rate":0.25,"exhausted_in_seconds":120}`
+		`"rate":0.0001,"exhausted_in_seconds":300000}`
 	url := serveKeyspace(t, space)
 
 	kgs.CheckOutput(t, url, []string{"keyspace", "list"}, ""+
 		"NAME     ISSUED  LEFT  LASTS  LENGTH  SIZE  UNUSED  USED  BUFFERED  LOST  KEYS/S  EXHAUSTED\n"+
-		"default  8       30    2min   6       64    14      36    2         3     0.2     in 2m0s\n",
+		"default  8       30    3d     6       64    14      36    2         3     0.0     in 3 days\n",
 		`{"keyspaces":[`+space+"]}\n")
 	kgs.CheckOutput(t, url, []string{"keyspace", "stats"}, `name          default
 issued        8
 left          30
-lasts         2 minutes at 21600 keys a day
+lasts         3 days at 9 keys a day
 alphabet      ab
 length        6
 size          64
@@ -46,8 +46,8 @@ excluded      5
 blocked keys  6
 aliases       7
 sum           8 issued + 30 left (2 of them buffered) + 1 returned + 3 lost + 4 burned + 5 excluded + 6 blocked + 7 aliases = 64
-keys/s        0.2
-exhausted     in 2m0s
+keys/s        0.0
+exhausted     in 3 days
 `, space+"\n")
 }
 
@@ -96,8 +96,10 @@ func TestKeyspaceBoundsAndWarnings(t *testing.T) {
 
 func TestForecastTexts(t *testing.T) {
 	in := func(seconds float64, grows bool) client.Keyspace {
-		return client.Keyspace{Left: 1, Rate: 1, ExhaustedInSeconds: &seconds, Grows: grows}
+		// Its counts add up to exactly a day of use.
+		return client.Keyspace{Issued: 86397, Lost: 1, BlockedKeys: 1, Aliases: 1, Left: 1, Rate: 1, ExhaustedInSeconds: &seconds, Grows: grows}
 	}
+	tooEarly := [3]string{"unknown", "too early to say: a forecast needs a day of use", "too early to say"}
 	for _, tt := range []struct {
 		space client.Keyspace
 		want  [3]string // lastsBriefly, lasts, exhaustion
@@ -107,6 +109,9 @@ func TestForecastTexts(t *testing.T) {
 		{in(10*86400, false), [3]string{"10d", "10 days at 86400 keys a day", "in 10 days"}},
 		{in(1100*86400, false), [3]string{"3y", "3 years at 86400 keys a day", "in 1100 days"}},
 		{in(1e300, false), [3]string{">100y", "over 100 years at 86400 keys a day", "not in sight"}},
+		{client.Keyspace{Issued: 2, Lost: 1000, Left: 1, Rate: 60, ExhaustedInSeconds: new(5.0)}, tooEarly},
+		{client.Keyspace{Issued: 86400, IssuedUncertain: 1, Left: 1, Rate: 1}, tooEarly},
+		{client.Keyspace{Issued: 2, Rate: 60}, [3]string{"empty", "no key is left", "now"}},
 		{client.Keyspace{Left: 1}, [3]string{"unknown", "unknown: no key was issued recently", "not in sight"}},
 		{client.Keyspace{}, [3]string{"empty", "no key is left", "now"}},
 		{client.Keyspace{Grows: true}, [3]string{"grows", "no key of this length is left; longer ones follow", "now, then longer keys"}},

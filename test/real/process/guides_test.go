@@ -32,7 +32,6 @@ func TestGuideKeys(t *testing.T) {
 		varies: []string{
 			`(?m)^[4-9]\d{5}$`, `"[4-9]\d{5}"`, // keys that are not excluded
 			`"receipt":"[^"]+"`,
-			`\d+ \w+ at \d+ keys a day`,
 			// The pool fetches keys in advance, and a busy machine can make it repeat a request.
 			`(?m)^issued +\d{4,5}$`, `(?m)^left +5\d{5}$`, `\d+ issued \+ 5\d{5} left.* \+ 300000 excluded`,
 		},
