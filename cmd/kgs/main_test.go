@@ -91,6 +91,15 @@ func TestHelpIsData(t *testing.T) {
 	}
 }
 
+func TestHelpShowsSwitchesWithoutAValue(t *testing.T) {
+	for _, args := range []string{"", "--help", "help keys take", "serve -h", "completion --help", "help help"} {
+		help := kgs.Run(t, "", strings.Fields(args)...).Stdout
+		if !strings.Contains(help, "--help ") || strings.Contains(help, "[=true|false]") {
+			t.Errorf("kgs %s: want --help and other switches without a value, got:\n%s", args, help)
+		}
+	}
+}
+
 func TestVersion(t *testing.T) {
 	if got := kgs.Run(t, "", "version"); got.Code != cli.ExitOK || !strings.HasPrefix(got.Stdout, "kgs ") {
 		t.Errorf(`got %+v, want Code = %v and the prefix "kgs " in Stdout`, got, cli.ExitOK)

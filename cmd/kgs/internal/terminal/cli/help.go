@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/settings"
 )
 
 // The help lists commands in the order in which people need them.
@@ -71,6 +72,9 @@ func printUsage(cmd *cobra.Command, out display.Terminal) error {
 		section(part.Title, lines.String())
 	}
 
+	// Cobra adds --help and --version after Setup. Without this, pflag would show them as
+	// --help[=true|false].
+	settings.Spell(cmd.Flags())
 	section("Flags", cmd.NonInheritedFlags().FlagUsagesWrapped(out.Width))
 	if parent := cmd.Parent(); parent != nil {
 		section("Flags of all '"+parent.CommandPath()+"' commands", cmd.InheritedFlags().FlagUsagesWrapped(out.Width))
