@@ -12,11 +12,12 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// Linearizable sees that for each name there is one order of all requests about
-// it, true to the times of their calls and returns and to their places in the log
-// as far as they are known, that explains every answer (P6, P10); Porcupine searches it. Local reads are judged by LocalReads, but a
-// local "not found" counts here: it is only given after a linearizable look, or
-// for a link that is deleted for good. What was refused must not be seen.
+// Linearizable checks with Porcupine that the requests for each link are linearizable (P6, P10).
+// That is, one order of them must explain every answer. The order must agree with the times of the
+// calls and returns, and with the log indexes that are known. A refused request must have no effect.
+//
+// LocalReads checks local reads, which may be stale. But a local "not found" also counts here,
+// because a node only gives it after a linearizable read, or for a link that is deleted for good.
 func Linearizable(h *History, r Rules) []Violation {
 	var found []Violation
 	parts := partitions(h, r)

@@ -12,38 +12,49 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// Salvage returns the newest readable note in dir whose stream is not waiting to be restored,
-// and the index that the state had then. It returns zero values if there is none, and changes
-// nothing.
+// Salvage finds the newest usable snapshot in a damaged directory, without changing any file. It
+// returns raft's metadata of that snapshot, and the index that the state machine had applied when
+// it was taken. Both are zero if there is no such snapshot.
+//
+// It skips a snapshot whose note is damaged. It also skips one that still has its data file: the
+// node has received that snapshot, but may not have restored it.
 func Salvage(files vfs.FS, dir string) (meta raft.SnapshotMeta, applied uint64, err error) {
 	names, err := files.List(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return meta, 0, err
+		return raft.SnapshotMeta{}, 0, err
 	}
+	slices.Sort(names) // oldest first
 
-	slices.Sort(names)
 	s := &Store{fs: files, dir: dir}
 	for _, name := range slices.Backward(names) {
-		id, ok := strings.CutSuffix(name, ".json")
-		if !ok || slices.Contains(names, id+".data") {
+		id, isNote := strings.CutSuffix(name, ".json")
+		awaitsRestore := slices.Contains(names, id+".data")
+		if !isNote || awaitsRestore {
 			continue
 		}
-		if n, err := s.note(id); !errors.Is(err, ErrDamaged) {
-			return n.SnapshotMeta, n.Applied, err
+
+		found, err := s.note(id)
+		if errors.Is(err, ErrDamaged) {
+			continue
 		}
+		return found.SnapshotMeta, found.Applied, err
 	}
 
-	return meta, 0, nil
+	return raft.SnapshotMeta{}, 0, nil
 }
 
-// Note records a snapshot that ends at an entry which the state contains.
+// Note records a snapshot at a log position that the state already includes. A repair calls it, so
+// that raft starts from there and needs no earlier entries.
 func (s *Store) Note(at raftlog.Position, members raft.Configuration) error {
-	k, err := s.Create(1, at.Index, at.Term, members, at.Index, nil)
+	const snapshotVersion = 1 // of raft's format
+	sink, err := s.Create(snapshotVersion, at.Index, at.Term, members, at.Index, nil)
 	if err != nil {
 		return err
 	}
+
+	// The state must be on disk before the snapshot becomes visible.
 	if err := s.db.Flush(); err != nil {
-		return errors.Join(err, k.Cancel())
+		return errors.Join(err, sink.Cancel())
 	}
-	return k.Close()
+	return sink.Close()
 }

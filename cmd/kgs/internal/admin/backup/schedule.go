@@ -240,17 +240,17 @@ func (b *scheduler) series() (series, error) {
 	return seriesOf(state), err
 }
 
-func (b *scheduler) isDue(found stock) bool {
-	return !found.busy && time.Since(found.newest) >= b.every
+func (b *scheduler) isDue(found inventory) bool {
+	return !found.isWriting && time.Since(found.newest) >= b.every
 }
 
 // list returns what the store has of a series, and updates the metrics.
-func (b *scheduler) list(ctx context.Context, own series) (stock, error) {
+func (b *scheduler) list(ctx context.Context, own series) (inventory, error) {
 	files, err := b.store.List(ctx)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // the first backup creates the directory
-		return stock{}, err
+		return inventory{}, err
 	}
-	found := own.stockOf(files)
+	found := own.inventoryOf(files)
 	b.outcome.setNewest(found.newest)
 	newest := float64(max(found.newest.Unix(), 0))
 	b.last.Set(newest)
@@ -280,7 +280,7 @@ func (b *scheduler) writeBackup(ctx context.Context, name string) error {
 type deleteError struct{ error }
 
 // deleteSurplus tries every file, because one that is locked must not keep the others.
-func (b *scheduler) deleteSurplus(ctx context.Context, found stock) error {
+func (b *scheduler) deleteSurplus(ctx context.Context, found inventory) error {
 	var failed []error
 	for _, name := range found.surplus(b.keep) {
 		if err := b.store.Remove(ctx, name); err != nil {

@@ -332,7 +332,7 @@ func TestRecoveredClusterLeavesOtherBackups(t *testing.T) {
 			}
 		}
 		listed, err := b.store.List(t.Context())
-		if found := series("kgs-c1-").stockOf(listed); err != nil || !slices.Equal(found.backups, original) {
+		if found := series("kgs-c1-").inventoryOf(listed); err != nil || !slices.Equal(found.backups, original) {
 			t.Errorf("the original counts %v as its own: %v; want %v and no error",
 				found.backups, err, original)
 		}

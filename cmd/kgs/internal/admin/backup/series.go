@@ -17,24 +17,28 @@ const (
 	nameTime   = "20060102T150405Z"
 )
 
-// series is the start of the names of a cluster's scheduled backups. A scheduler touches no
-// other files.
+// series is the prefix that the file names of a cluster's scheduled backups share, such as
+// "kgs-CLUSTER-". A scheduler counts and deletes only the files of its own series.
 //
-// Each recovery begins a new series. The cluster keeps its id, but the original may still run,
-// as in a drill, and its backups may have changes that the recovery has lost.
+// Each recovery starts a new series, "kgs-CLUSTER.HASH-", so that the recovered cluster deletes no
+// backup of the original. Both have the same id, but the original may still run, as in a drill.
+// Its backups may also have changes that the recovery has lost.
 type series string
 
-// seriesOf returns the series of a cluster, or "" if it is not formed yet.
+// seriesOf returns the series of a cluster, or "" if the cluster is not formed yet.
 func seriesOf(state *pb.ClusterState) series {
-	switch n := len(state.GetRecoveries()); {
-	case state.GetClusterId() == "":
+	id := state.GetClusterId()
+	if id == "" {
 		return ""
-	case n > 0:
-		last := state.Recoveries[n-1]
-		sum := sha256.Sum256(fmt.Appendln(nil, last.Index, last.Time))
-		return series(fmt.Sprintf("kgs-%s.%x-", state.ClusterId, sum[:4])) // with a dash, it would start like the first series
 	}
-	return series("kgs-" + state.ClusterId + "-")
+	if len(state.Recoveries) == 0 {
+		return series("kgs-" + id + "-")
+	}
+
+	// A dot follows the id. With a dash, the first series would be a prefix of this one.
+	last := state.Recoveries[len(state.Recoveries)-1]
+	hash := sha256.Sum256(fmt.Appendln(nil, last.Index, last.Time))
+	return series(fmt.Sprintf("kgs-%s.%x-", id, hash[:4]))
 }
 
 // name returns the name of a backup.
@@ -45,46 +49,65 @@ func (s series) name(made time.Time) string {
 // scheduledName matches the path of a backup of any series, and captures its cluster and its time.
 var scheduledName = regexp.MustCompile(`/kgs-([0-9a-f]+)(?:\.[0-9a-f]+)?-(\d{8}T\d{6}Z)\.backup$`)
 
-// stock is what a store has of a series.
-type stock struct {
-	backups   []string // oldest first
-	newest    time.Time
-	leftovers []string // parts that nobody writes any more
-	busy      bool     // a node is writing a backup
+// timeOf is the inverse of name. ok is false for a file that is no complete backup of the series.
+func (s series) timeOf(name string) (made time.Time, ok bool) {
+	stamp, hasPrefix := strings.CutPrefix(name, string(s))
+	stamp, hasSuffix := strings.CutSuffix(stamp, fileSuffix)
+	made, err := time.Parse(nameTime, stamp)
+	return made, hasPrefix && hasSuffix && err == nil
 }
 
-// stockOf finds the series among the files of a store. It ignores backups with a time in the
-// future, which come from a wrong clock.
-func (s series) stockOf(files []bucket.File) (found stock) {
-	marked := map[string]bool{} // the markers of complete backups
+// isPartial reports whether a file stands for an unfinished backup of the series. In a directory,
+// that is the temporary file. In a bucket, it is the marker of an upload.
+func (s series) isPartial(name string) bool {
+	return strings.HasPrefix(name, "."+string(s)) && strings.HasSuffix(name, partSuffix)
+}
+
+// inventory lists the files of one series.
+type inventory struct {
+	backups   []string  // the complete ones, oldest first
+	newest    time.Time // when the last of them was made
+	leftovers []string  // partial files that no node writes any more
+	isWriting bool      // some node is writing a backup now
+}
+
+// inventoryOf picks the files of the series from those of a store.
+func (s series) inventoryOf(files []bucket.File) (found inventory) {
+	// A marker is obsolete once its backup is complete.
+	obsolete := map[string]bool{}
 	for _, file := range files {
-		stamp, ours := strings.CutPrefix(file.Name, string(s))
-		stamp, complete := strings.CutSuffix(stamp, fileSuffix)
-		made, err := time.Parse(nameTime, stamp)
-		if !ours || !complete || err != nil || time.Until(made) > checkInterval {
+		made, isBackup := s.timeOf(file.Name)
+		isFromFuture := time.Until(made) > checkInterval // a wrong clock must not postpone backups
+		if !isBackup || isFromFuture {
 			continue
 		}
-		found.backups, marked[markerOf(file.Name)] = append(found.backups, file.Name), true
+
+		found.backups = append(found.backups, file.Name)
+		obsolete[markerOf(file.Name)] = true
 		if made.After(found.newest) {
 			found.newest = made
 		}
 	}
-
 	slices.Sort(found.backups)
+
 	for _, file := range files {
-		switch age := time.Since(file.Modified); {
-		case !strings.HasPrefix(file.Name, "."+string(s)) || !strings.HasSuffix(file.Name, partSuffix):
-		case marked[file.Name] || age > abandonedAfter:
+		if !s.isPartial(file.Name) {
+			continue
+		}
+
+		age := time.Since(file.Modified)
+		if obsolete[file.Name] || age > abandonedAfter {
 			found.leftovers = append(found.leftovers, file.Name)
-		case age.Abs() < retryInterval: // a time in the future must not prevent backups
-			found.busy = true
+		} else if age.Abs() < retryInterval { // Abs, again because of wrong clocks
+			found.isWriting = true
 		}
 	}
 
 	return found
 }
 
-// surplus returns the files to delete.
-func (s stock) surplus(keep int) []string {
-	return slices.Concat(s.backups[:max(len(s.backups)-keep, 0)], s.leftovers)
+// surplus returns the files to delete: the leftovers, and all backups but the newest keep.
+func (v inventory) surplus(keep int) []string {
+	tooMany := max(len(v.backups)-keep, 0)
+	return slices.Concat(v.backups[:tooMany], v.leftovers)
 }
