@@ -45,8 +45,9 @@
 // A key space is a set of keys with one alphabet and format; "" names the default one.
 // [Node.TakeKeys] issues some of them, with a receipt that lets the caller return unused ones.
 // The request writes nothing to the log: the leader has leased its keys in advance, with one entry
-// that moved many keys to used_keys, and keeps them in a buffer in memory. Codes such as vouchers,
-// very large requests, and keys that a retry must get again need an entry of their own.
+// that moved many keys to used_keys, and keeps them in a buffer in memory (package keybuf). A
+// follower passes the request on to the leader (package forward). Codes such as vouchers, very
+// large requests, and keys that a retry must get again need an entry of their own.
 //
 // # A write
 //
@@ -108,5 +109,9 @@
 //	network  connections, RPCs and raft's transport
 //	storage  the data directory: the node's identity, raft's log and snapshots
 //
-// Read core first. The comment of its package issuer explains why no key is issued twice.
+// Read core first, and there these packages:
+//
+//	issuer   leases keys through the log; its comment explains why no key is issued twice
+//	keybuf   the leader's buffer of leased keys
+//	forward  takes a follower's requests to the leader, and retries them across elections
 package cluster

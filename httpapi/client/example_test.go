@@ -9,6 +9,58 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
+func ExampleClient_Take() {
+	c, err := client.New(client.Config{Addrs: []string{"127.0.0.1:8080", "127.0.0.1:8081", "127.0.0.1:8082"}})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+	ctx := context.Background()
+
+	taken, err := c.Take(ctx, "default", 3) // any node will do; if one fails, the client tries the next
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("nobody else gets", taken.Keys[0])
+
+	// Returning is optional. It lets kgs issue the keys that you did not need.
+	returned, err := c.Return(ctx, taken.Receipt, taken.Keys[1:])
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(returned, "keys returned")
+}
+
+// This example needs a redeemable key space:
+//
+//	kgs keyspace create gifts --redeemable --alphabet crockford32 --length 12
+func ExampleClient_Redeem() {
+	c, err := client.New(client.Config{Addrs: []string{"127.0.0.1:8080", "127.0.0.1:8081", "127.0.0.1:8082"}})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+	ctx := context.Background()
+
+	issued, err := c.Take(ctx, "gifts", 1, client.WithTerms(client.CodeTerms{Label: "welcome"}))
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	// The reference names the order. The same order can retry at any time, and uses the code once.
+	redemption, err := c.Redeem(ctx, "gifts", issued.Keys[0], "order-1001")
+	switch {
+	case errors.Is(err, client.ErrOutcomeUnknown):
+		fmt.Println("the code may be redeemed: retry with the same reference, or call Undo")
+	case client.HasCode(err, client.CodeCodeRedeemed):
+		fmt.Println("another order has used the code")
+	case err != nil:
+		log.Fatal(err)
+	default:
+		fmt.Println("redeemed; uses left:", redemption.UsesLeft)
+	}
+}
+
 func ExampleClient_CreateLink() {
 	c, err := client.New(client.Config{Addrs: []string{"127.0.0.1:8080", "127.0.0.1:8081", "127.0.0.1:8082"}})
 	if err != nil {
