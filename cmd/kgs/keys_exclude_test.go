@@ -63,6 +63,21 @@ func TestExclude(t *testing.T) {
 	wantRun(t, cli.ExitOK, "keys exclude --keyspace pins "+clitest.WriteFile(t, taken), "maybe issued 1", "restart the programs that use pools")
 }
 
+// Only the cluster knows whether words are a code.
+func TestExcludeTellsHeadersFromCodes(t *testing.T) {
+	t.Setenv("KGS_ADDR", oneNode(t))
+	wantRun(t, cli.ExitOK, "keyspace create gifts --alphabet uppercase --length 8 --redeemable --standalone")
+	exclude := "keys exclude --keyspace gifts "
+
+	wantRun(t, cli.ExitOK, exclude+clitest.WriteFile(t, "GIFT_CODE\nQUCA_VLZZ\n"), "new 2 known 0 invalid 0")
+	wantRun(t, cli.ExitOK, exclude+clitest.WriteFile(t, "order-id\nDWTG_MLAB\n"), `line 1 is a header: "order-id"`, "new 1 known 0 invalid 0")
+
+	wantRun(t, cli.ExitOK, "keyspace create cards --alphabet uppercase --length 7 --check --redeemable --standalone")
+	code := kgs.Run(t, "", "keys", "take", "--keyspace", "cards").Stdout
+	wantRun(t, cli.ExitOK, "keys exclude --keyspace cards "+clitest.WriteFile(t, strings.Repeat("CARDCODE\n"+code, 2)),
+		`line 1 is a header: "CARDCODE"`, "invalid 0")
+}
+
 func TestExcludeAcceptsNumbersBelowAllKeys(t *testing.T) {
 	t.Setenv("KGS_ADDR", oneNode(t))
 	wantRun(t, cli.ExitOK, "keyspace create orders --alphabet digits --length 6 --standalone --no-leading-zero")

@@ -1,6 +1,7 @@
 package keyfile
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -126,6 +127,8 @@ func (f Form) keyInURL(text string) string {
 	}
 	return last
 }
+
+var plainWord = regexp.MustCompile(`^\pL\p{Ll}+$`)
 
 // isRatherAWord reports whether a text is written like a word, although few keys are.
 func (f Form) isRatherAWord(text string) bool {

@@ -139,7 +139,6 @@ func TestNoKeyIsSkipped(t *testing.T) {
 		{hyphens, "------"}, // a rule
 		{orders, "O-12345"}, // mistyped
 		{orders, "#123456"},
-		{letters, "qwertz"},
 		{pins, "1234"},
 	} {
 		got := mustRead(t, `"`+tt.first+"\"\n", tt.space, "")
@@ -158,9 +157,8 @@ func TestForgivenSpellingsAreKeys(t *testing.T) {
 	}{
 		{tickets, "ABCD-EFGH\n", "ABCD-EFGH"},
 		{tickets, "ABCDEFGO\n", "ABCDEFGO"},
-		{tickets, "short_key\nABCD-EFG2\n", "ABCD-EFG2"},
-		{tickets, "gift_code\nABCD-EFG2\n", "ABCD-EFG2"},
-		{tickets, "Gift code\nABCD-EFG2\n", "ABCD-EFG2"},
+		{tickets, "ABCD_EFGH\n", "ABCD_EFGH"},
+		{tickets, "ticket\nAbcd efgh\n", "Abcd efgh"},
 		{gifts, "G ABCD 2345\n", "G ABCD 2345"},
 		{gifts, "g-abcd2345\n", "g-abcd2345"},
 		{gifts, "code\ngabcd.efgh\n", "gabcd.efgh"},
@@ -193,7 +191,7 @@ func TestNotes(t *testing.T) {
 		{orders, "O-000001\n", ""},
 		{orders, "\norder_no\nNULL\nO-000001\n", `line 2 is a header: "order_no"`},
 		{letters, "coupon\nQWERTZ\n", `line 1 is a header: "coupon"`},
-		{links, "coupon\n9KrSOU\n", `line 1 may be a header, but "coupon" is a valid key, so it counts as one`},
+		{links, "coupon\n9KrSOU\n", ""},
 		{orders, "1,O-000001\n2,O-000002\n", `the keys are in column 2 ("O-000001"); the other columns are ignored`},
 	} {
 		if got := mustRead(t, tt.file, tt.space, "").notes; got != tt.want {
@@ -250,12 +248,11 @@ func TestHints(t *testing.T) {
 		{pins, "\"567,890\"\n", "formatted number"},
 		{pins, "567890.0\n", "formatted number"},
 		{orders, "o-000001\n", "wrong case"},
-		{letters, "qwertz\n", "wrong case"},
+		{letters, "QUCAVL\nqwertz\n", "wrong case"},
 		{tickets, "abcd2345\n", "wrong case"},
 		{client.Keyspace{Alphabet: "0123456789", Length: 6, Redeemable: true}, "12345.0\n", "formatted number"},
 		{orders, "000001\n", "put O- before each"},
-		{letters, "KUNDE\nQWERTZ\n", "pass it to --column"},
-		{orders, "O-000001  paid\n", "among other text"},
+		{orders, "O-000002\nO-000001  paid\n", "among other text"},
 		{orders, "O-000001\nNULL\n", ""},
 	} {
 		got := mustRead(t, tt.file, tt.space, "").hints

@@ -3,7 +3,6 @@ package keyfile
 import (
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"testing"
 
@@ -44,35 +43,13 @@ func TestOnlyAColumnOfDistinctKeysIsChosen(t *testing.T) {
 	}
 }
 
-func TestAHeaderIsNeverTheOnlyKey(t *testing.T) {
-	for _, file := range []string{
-		"shortUrl\n",
-		" backhalf\n----------\n(0 rows)\n",
-		"backhalf\nhttps://s.example/9KrSOU\n",
-		"Our links\nshortUrl\nhttps://s.example/9KrSOU\n",
-	} {
-		got := mustRead(t, file, links, "").texts()
-		if slices.ContainsFunc(got, FormOf(links).fits) {
-			t.Errorf("%q: got %q, want no key", file, got)
-		}
-	}
-
-	check.Equal(t, len(mustRead(t, "backhalf,title\n", links, "1").entries), 0)
-
-	got := mustRead(t, "backhalf,n\n9KrSOU,1\n", links, "backhalf").texts()
-	check.DeepEqual(t, got, []string{"9KrSOU"})
-	got = mustRead(t, " code\n------\n abcdef\n(1 row)\n", links, "").texts()
-	check.DeepEqual(t, got, []string{"abcdef"})
-}
-
 func TestDataIsNotTakenForAHeader(t *testing.T) {
 	for _, tt := range []struct {
 		file, column string
 		want         []string
 	}{
-		{"aBcdE\n9KrSOU\n", "", []string{"aBcdE", "9KrSOU"}},
-		{"https://s.example/Abcdef\n9KrSOU\n", "", []string{"https://s.example/Abcdef", "9KrSOU"}},
-		{"Kurzlink_alt\nabcde\n9KrSOU\n", "", []string{"abcde", "9KrSOU"}},
+		{"https://s.example/aBcdEf\n9KrSOU\n", "", []string{"https://s.example/aBcdEf", "9KrSOU"}},
+		{"9KrSOU\naBcdE\n", "", []string{"9KrSOU", "aBcdE"}},
 		{"Titel|Kurz link\nAcme|Jobs|Abcdef\na|9KrSOU\nb|ZDDlP5\n", "", []string{"Acme|Jobs|Abcdef", "9KrSOU", "ZDDlP5"}},
 		// Every title has a bar, so only the header shows that the column is wrong.
 		{"title|code\nAcme|Careers|9KrSOU\nAcme|Contact|ZDDlP5\n", "2", []string{"title|code", "Careers", "Contact"}},
@@ -181,14 +158,6 @@ func TestARowThatStartsLikeAFooterIsARow(t *testing.T) {
 	check.DeepEqual(t, mustRead(t, file, links, "").texts(), []string{"9KrSOU", "ZDDlP5"})
 }
 
-func TestAFirstKeyThatLooksLikeAWordIsNoHeader(t *testing.T) {
-	lower := client.Keyspace{Alphabet: "abcdefghijklmnopqrstuvwxyz", Length: 6}
-	for first, space := range map[string]client.Keyspace{"dwtgml (used)": lower, "ï»¿dwtgml": lower, "s.example/dwtgml": links} {
-		check.DeepEqual(t, mustRead(t, first+"\nqucavl\nzzrtpa\n", space, "").texts(), []string{first, "qucavl", "zzrtpa"})
-	}
-	check.DeepEqual(t, mustRead(t, "coupon code\nqucavl\nzzrtpa\n", lower, "").texts(), []string{"qucavl", "zzrtpa"})
-}
-
 func TestIDsDoNotWinAgainstKeysThatStartLate(t *testing.T) {
 	numbers := client.Keyspace{Alphabet: "0123456789", Length: 6, NoLeadingZero: true}
 	for _, older := range []string{"", "NULL", `\N`, "0", "-1", "n/a", "999999", "2019/#"} {
@@ -253,18 +222,6 @@ func TestTheNumberOfAColumnCountsEmptyColumns(t *testing.T) {
 	check.Contains(t, fmt.Sprint(err), "only one column")
 }
 
-func TestADamagedFirstKeyIsNoHeader(t *testing.T) {
-	for _, first := range []string{"DWTGM", "DWT", "DWTG...", "DWTGMLX", "DWTGM7", "DWT GML", "DW-TG-ML", "DWTGMÖ", "dwtgm", "DWTGMLZZRTPA"} {
-		check.DeepEqual(t, mustRead(t, first+"\nQUCAVL\n", letters, "").texts(), []string{first, "QUCAVL"})
-		check.DeepEqual(t, mustRead(t, "1,"+first+"\n2,QUCAVL\n", letters, "2").texts(), []string{first, "QUCAVL"})
-	}
-	for _, header := range []string{"CODE", "BARCODE", "Kunde", "Order #", "alt_bon", "old_id", "KUNDE\n-----", "My list\ncode"} {
-		check.DeepEqual(t, mustRead(t, header+"\nQUCAVL\n", letters, "").texts(), []string{"QUCAVL"})
-	}
-	check.DeepEqual(t, mustRead(t, "DATUM,KUNDE\n2026-01-31,QUCAVL\n", letters, "").texts(), []string{"QUCAVL"})
-	check.DeepEqual(t, mustRead(t, "KUNDE\nQUCAVL\n", letters, "kunde").texts(), []string{"QUCAVL"})
-}
-
 // endless repeats a line, and counts the bytes that were read.
 type endless struct {
 	line string
@@ -286,41 +243,5 @@ func TestTheSampleOfADumpIsSmall(t *testing.T) {
 	check.Contains(t, fmt.Sprint(err), "a dump of a database")
 	if dump.read > 3*sampleBytes {
 		t.Errorf("Open has read %d bytes, want about %d", dump.read, sampleBytes)
-	}
-}
-
-// These names have only characters of keys, as a damaged key has.
-func TestNamesThatProgramsGiveAreHeaders(t *testing.T) {
-	space := client.Keyspace{Alphabet: links.Alphabet, Length: 7}
-	want := []string{"9KrSOUa", "ZDDlP5b"}
-	for _, name := range []string{"publicId", "CustomerID", "licenseKey", "bookingRef", "oldReceiptNo", "UID", "UUID", "?column?", "numero", "handle", "GUTSCHEIN"} {
-		check.DeepEqual(t, mustRead(t, name+"\n9KrSOUa\nZDDlP5b\n", space, "").texts(), want)
-		check.DeepEqual(t, mustRead(t, name+",title\n9KrSOUa,a\nZDDlP5b,b\n", space, "").texts(), want)
-	}
-
-	for _, first := range []string{"xQzTId", "qwzrtId"} {
-		check.DeepEqual(t, mustRead(t, first+"\n9KrSOUa\n", space, "").texts(), []string{first, "9KrSOUa"})
-	}
-}
-
-func TestAWordAboveLongerKeysIsAHeader(t *testing.T) {
-	const key = "k3x9a0qm71zt"
-	space := client.Keyspace{Alphabet: "0123456789abcdefghijklmnopqrstuvwxyz", Length: 12}
-	for _, name := range []string{"discount", "identifier"} {
-		check.DeepEqual(t, mustRead(t, name+"\n"+key, space, "").texts(), []string{key})
-	}
-	for _, first := range []string{"k3x9a0", "kbxcadqmefz", "9KrSOU"} {
-		check.DeepEqual(t, mustRead(t, first+"\n"+key, space, "").texts(), []string{first, key})
-	}
-}
-
-func TestAGroupedCodeOfLettersIsNoHeader(t *testing.T) {
-	const code = "9KrS OUa1"
-	space := client.Keyspace{Alphabet: links.Alphabet, Length: 8, Redeemable: true}
-	for _, first := range []string{"Kbxc adQm", "KbXc adqm", "XKQPM KEY"} {
-		check.DeepEqual(t, mustRead(t, first+"\n"+code, space, "").texts(), []string{first, code})
-	}
-	for _, header := range []string{"Gift code", "Coupon ID", "Order IDs", "GIFT CODE", "serial no", "old_codes", "Old codes\ncode"} {
-		check.DeepEqual(t, mustRead(t, header+"\n"+code, space, "").texts(), []string{code})
 	}
 }

@@ -1,0 +1,76 @@
+package keyfile
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+func TestWordsAboveTheFirstKeyAreHeaders(t *testing.T) {
+	want := []string{"9KrSOU", "ZDDlP5"}
+	for _, name := range []string{
+		"order-id", "Column 1", "Gutschein-Nr.", "?column?", "UID", "Order #", "old_id", "№ заказа",
+		"aBcdE", // a key that has lost a character looks no different
+	} {
+		for _, file := range []string{
+			name + "\n9KrSOU\nZDDlP5\n",
+			"Orders of 2026\n" + name + "\n9KrSOU\nZDDlP5\n",
+			name + ",title\n9KrSOU,a\nZDDlP5,b\n",
+			"Exported on Monday, May 4, 2026\n" + name + ",title\n9KrSOU,a\nZDDlP5,b\n",
+		} {
+			got := mustRead(t, file, links, "")
+			check.DeepEqual(t, got.texts(), want)
+			check.Contains(t, got.notes, `is a header: "`+name)
+		}
+	}
+}
+
+func TestNoSpellingOfACodeIsAHeader(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		alphabet := keyspace.Alphabets[rapid.SampledFrom([]string{"uppercase", "base36", "base62", "crockford32"}).Draw(t, "alphabet")]
+		code := rapid.StringOfN(rapid.RuneFrom([]rune(alphabet)), 8, 8, 8).Draw(t, "code")
+		at := rapid.IntRange(1, 7).Draw(t, "group")
+		code = code[:at] + rapid.SampledFrom([]string{"", " ", "-", "_", "."}).Draw(t, "separator") + code[at:]
+		top := rapid.SampledFrom([]string{"", "code\n", "Our vouchers\ncode\n"}).Draw(t, "top")
+
+		got, err := read(strings.NewReader(top+code), client.Keyspace{Alphabet: alphabet, Length: 8, Redeemable: true}, "")
+		if err != nil || len(got.entries) != 1 || got.entries[0].Text != code {
+			t.Fatalf("got %+v, %v; want %q", got, err, code)
+		}
+	})
+}
+
+func TestTheClusterJudgesWordsWithTheFormOfAKey(t *testing.T) {
+	const file = "Old codes\ngift_code\nABCD_EFGH\ngift_code\nOld stock\n"
+	var asked []string
+	got, err := readWith(strings.NewReader(file), FormOf(tickets), Options{IsRefused: func(text string) (bool, error) {
+		asked = append(asked, text)
+		return text != "ABCD_EFGH", nil
+	}})
+	check.NoError(t, err)
+	check.DeepEqual(t, asked, []string{"Old codes", "gift_code", "ABCD_EFGH"})
+	check.DeepEqual(t, got.texts(), []string{"ABCD_EFGH", "Old stock"})
+
+	failure := errors.New("no leader")
+	_, err = Open(strings.NewReader(file), FormOf(tickets), Options{IsRefused: func(string) (bool, error) { return true, failure }})
+	check.ErrorIs(t, err, failure)
+}
+
+func TestColumnNamesAHeaderWithTheFormOfAKey(t *testing.T) {
+	check.DeepEqual(t, mustRead(t, "coupon\n9KrSOU\n", links, "").texts(), []string{"coupon", "9KrSOU"})
+	check.DeepEqual(t, mustRead(t, "coupon\n9KrSOU\ncoupon\n", links, "coupon").texts(), []string{"9KrSOU", "coupon"})
+}
+
+func TestAListOfWordsHasOneHeader(t *testing.T) {
+	for _, count := range []int{2, 3 * maxHeaders} {
+		got := mustRead(t, tableOf("code", count, func(int) string { return "qwertz" }), letters, "")
+		check.Equal(t, len(got.entries), count)
+		check.Contains(t, got.hints, "wrong case")
+	}
+}

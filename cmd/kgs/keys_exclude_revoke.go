@@ -1,0 +1,57 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/tempfile"
+)
+
+// excludeIfConfirmed asks before it excludes a file that has issued codes. It works on a copy,
+// because a pipe can be read only once, and a file can change while the question waits.
+func excludeIfConfirmed(ctx context.Context, s *remote.Session, space client.Keyspace, file io.Reader, o excludeOptions) error {
+	kept, err := tempfile.New("kgs-exclude-")
+	if err != nil {
+		return cli.Local(fmt.Errorf("nothing was excluded: %w; set TMPDIR to a directory with room for the file, or add --yes", err))
+	}
+	defer kept.Close()
+
+	size, err := io.Copy(kept, file)
+	if err != nil {
+		return cli.Local(fmt.Errorf("nothing was excluded: %w", err))
+	}
+
+	dryRun := o
+	dryRun.request.DryRun = true
+	count, err := openExcludeRun(ctx, s, space, io.NewSectionReader(kept, 0, size), size, dryRun)
+	if err != nil {
+		return err
+	}
+	count.printNotes()
+
+	count.report.out = bufio.NewWriter(io.Discard) // the second run lists the codes
+	if err := count.excludeAll(ctx); err != nil {
+		return fmt.Errorf("nothing was excluded: %w", err)
+	}
+
+	if revoked := count.report.Revoked; revoked > 0 {
+		fmt.Fprintf(s.Stderr, "The file has %s that kgs has issued in the key space %s, out of %s.\n",
+			display.Plural(revoked, "code"), space.Name, display.Plural(count.report.lines(), "line"))
+		fmt.Fprintln(s.Stderr, "No restore brings a revoked code back. Without --revoke-issued, issued codes stay valid.")
+		if err := o.question.Ask("Revoke "+display.Plural(revoked, "code")+" for good?", "nothing was excluded or revoked"); err != nil {
+			return err
+		}
+	}
+
+	run, err := openExcludeRun(ctx, s, space, io.NewSectionReader(kept, 0, size), size, o)
+	if err != nil {
+		return err
+	}
+	return run.finish(run.excludeAll(ctx))
+}
