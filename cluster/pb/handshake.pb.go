@@ -496,6 +496,7 @@ type Ground struct {
 	Reason        string                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
 	Incarnation   uint64                 `protobuf:"fixed64,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	Index         uint64                 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"`
+	MemberAddress string                 `protobuf:"bytes,4,opt,name=member_address,json=memberAddress,proto3" json:"member_address,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -549,6 +550,13 @@ func (x *Ground) GetIndex() uint64 {
 		return x.Index
 	}
 	return 0
+}
+
+func (x *Ground) GetMemberAddress() string {
+	if x != nil {
+		return x.MemberAddress
+	}
+	return ""
 }
 
 var File_cluster_pb_handshake_proto protoreflect.FileDescriptor
@@ -612,11 +620,12 @@ const file_cluster_pb_handshake_proto_rawDesc = "" +
 	"\aVerdict\x12\x18\n" +
 	"\arefusal\x18\x01 \x01(\tR\arefusal\x12\x16\n" +
 	"\x06unsure\x18\x02 \x01(\bR\x06unsure\x12.\n" +
-	"\x06ground\x18\x03 \x01(\v2\x16.kgs.cluster.v1.GroundR\x06ground\"X\n" +
+	"\x06ground\x18\x03 \x01(\v2\x16.kgs.cluster.v1.GroundR\x06ground\"\x7f\n" +
 	"\x06Ground\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x06R\vincarnation\x12\x14\n" +
-	"\x05index\x18\x03 \x01(\x04R\x05indexB'Z%github.com/kgs-cluster/kgs/cluster/pbb\x06proto3"
+	"\x05index\x18\x03 \x01(\x04R\x05index\x12%\n" +
+	"\x0emember_address\x18\x04 \x01(\tR\rmemberAddressB'Z%github.com/kgs-cluster/kgs/cluster/pbb\x06proto3"
 
 var (
 	file_cluster_pb_handshake_proto_rawDescOnce sync.Once

@@ -2,8 +2,10 @@ package membership
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
+	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
@@ -32,6 +34,45 @@ func TestAnEmptiedNodeReturnsWithItsOldFlags(t *testing.T) {
 				c.CheckLinks(t, made)
 				c.CheckWrites(t)
 			})
+		})
+	}
+}
+
+// A second machine has the settings of n1. To replace n1 is good advice only if that does not run.
+func TestANamesakeIsToldWhereTheMemberRuns(t *testing.T) {
+	t.Parallel()
+	for _, joins := range []bool{false, true} {
+		check.Bubble(t, func(t *testing.T) {
+			c := harness.Start(t, 3, nil)
+			c.WaitRegistered(t)
+
+			failed := make(chan error, 1)
+			cfg := c.Config("staging")
+			cfg.NodeID = "n1"
+			cfg.Fatal = func(err error) { failed <- err }
+			cfg.InitialCluster = map[string]string{"n1": harness.Addr("staging"), "n2": harness.Addr("n2"), "n3": harness.Addr("n3")}
+			if joins {
+				cfg.InitialCluster = nil
+				cfg.Join = []string{harness.Addr("n2")}
+			}
+
+			lastWords := func() string {
+				node, err := cluster.Open(cfg)
+				check.NoError(t, err)
+				defer node.Close()
+				check.AwaitTrue(t, "the namesake fails", func() bool { return len(failed) > 0 })
+				return (<-failed).Error()
+			}
+
+			got := lastWords()
+			if !strings.Contains(got, "n1 already runs at "+harness.Addr("n1")) || strings.Contains(got, "replace") {
+				t.Errorf("got %q, want the address of n1, and no advice to replace it", got)
+			}
+			c.WaitHealthy(t)
+
+			c.Kill("n1")
+			c.WaitLeaderOther("n1")
+			check.Contains(t, lastWords(), "kgs cluster replace n1")
 		})
 	}
 }

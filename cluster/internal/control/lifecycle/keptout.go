@@ -1,8 +1,10 @@
 package lifecycle
 
 import (
+	"cmp"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 )
 
@@ -23,7 +25,26 @@ func (l *Loop) checkKeptOut(f Facts) error {
 	case l.keptOutSince.IsZero():
 		l.keptOutSince = time.Now()
 	case time.Since(l.keptOutSince) >= keptOutLimit:
-		return why
+		return cmp.Or(l.findNamesake(), why)
+	}
+	return nil
+}
+
+// findNamesake returns an error if the member whose id this node claims is running. The peers do
+// not know that, and their advice to replace the member would stop a healthy node.
+func (l *Loop) findNamesake() error {
+	for _, c := range l.contacts {
+		refusal := c.handshake.PeerRefusal
+		if !refusal.Has(identity.IDInUse) || refusal.MemberAddress == "" {
+			continue
+		}
+
+		// One probe is enough, and each can take a dial timeout.
+		h := l.probe(l.id, refusal.MemberAddress).handshake
+		if h.OwnRefusal.Has(identity.DuplicateID) && h.Peer.HasLog() {
+			return &mux.RefusedError{Addr: c.addr, Reason: identity.Namesake(h.Peer, refusal.MemberAddress).Text, ByPeer: true}
+		}
+		return nil
 	}
 	return nil
 }

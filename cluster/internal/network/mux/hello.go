@@ -116,9 +116,10 @@ func encodeRefusal(r *identity.Refusal) (text string, unsure bool, ground *pb.Gr
 		return "", false, nil
 	}
 	return reasonOf(r), !r.Final, &pb.Ground{
-		Reason:      string(r.Reason),
-		Incarnation: r.Progress.Incarnation,
-		Index:       r.Progress.Index,
+		Reason:        string(r.Reason),
+		Incarnation:   r.Progress.Incarnation,
+		Index:         r.Progress.Index,
+		MemberAddress: r.MemberAddress,
 	}
 }
 
@@ -131,10 +132,11 @@ func decodeRefusal(text string, unsure bool, ground *pb.Ground) *identity.Refusa
 		return identity.Parse(text, !unsure)
 	}
 	return &identity.Refusal{
-		Reason:   identity.Reason(ground.Reason),
-		Text:     text,
-		Final:    !unsure,
-		Progress: identity.Progress{Incarnation: ground.Incarnation, Index: ground.Index},
+		Reason:        identity.Reason(ground.Reason),
+		Text:          text,
+		Final:         !unsure,
+		Progress:      identity.Progress{Incarnation: ground.Incarnation, Index: ground.Index},
+		MemberAddress: ground.MemberAddress,
 	}
 }
 

@@ -84,6 +84,7 @@ func (a admission) refuseIDInUse() *Refusal {
 	refusal := refuse(IDInUse, "%s is a member of cluster %s with another data directory; start it with that one, or if that is lost, run kgs cluster replace %[1]s",
 		a.Peer.NodeID, a.self.ClusterID)
 	refusal.Final = a.view.Current && !a.peerIsAhead()
+	refusal.MemberAddress = a.view.Address
 	return refusal
 }
 

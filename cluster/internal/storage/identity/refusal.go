@@ -74,6 +74,8 @@ type Refusal struct {
 	Final bool `json:"-"`
 	// Progress is set for OldCopy. It is what the refused node should have.
 	Progress Progress `json:"-"`
+	// MemberAddress is set for IDInUse. It is where the member with that id should run.
+	MemberAddress string `json:"-"`
 }
 
 // Answer tells an admin what the winner of a split brain has done with the loser's floors.
@@ -164,6 +166,13 @@ func Superseded(id, cluster string, isFinal bool) *Refusal {
 		id, cluster, adviseRejoin)
 	refusal.Final = isFinal
 	return refusal
+}
+
+// Namesake returns why a node must stop that has found the member with its id running at addr.
+func Namesake(member Hello, addr string) *Refusal {
+	return refuse(IDInUse, "%s already runs at %s, as a member of cluster %s with another data directory; "+
+		"if this is a further node, give it a --node-id of its own and --join, and otherwise the addresses of its own cluster",
+		member.NodeID, addr, member.ClusterID)
 }
 
 // oldCopy returns the refusal of a node that lacks progress that it has made. One peer is enough
