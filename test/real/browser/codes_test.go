@@ -98,6 +98,8 @@ func TestCodes(t *testing.T) {
 	p.click("#code-list .col-menu button")
 	p.choose("#menu", "Revoke")
 	p.shows("dialog", "Revoke the 5 codes")
+	p.shows("dialog", "Label: "+label+" · 4 unspent")
+	p.accessible("revoke-batch")
 	p.confirm()
 	p.lists("#code-list .badge", "Revoked")
 	p.until(`!$("#issued li")`)

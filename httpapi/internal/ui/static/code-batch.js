@@ -3,7 +3,7 @@ import { call } from "./api.js";
 import { recheck } from "./codes.js";
 import { ask } from "./dialog.js";
 import { $, h } from "./dom.js";
-import { plural, when } from "./format.js";
+import { count, plural, when } from "./format.js";
 import { field } from "./forms.js";
 import { toast } from "./notify.js";
 import { labels, mistake } from "./problem.js";
@@ -72,10 +72,20 @@ export function extendBatch(keyspace, take) {
   });
 }
 
-export function revokeBatch(keyspace, take, issued) {
+// A code can be both redeemed and revoked. Codes that were just issued have no such counts.
+function unspent({ issued, redeemed, revoked }) {
+  if (redeemed === undefined) return "";
+  return ` · ${redeemed && revoked ? "up to " : ""}${count(issued - Math.max(redeemed, revoked))} unspent`;
+}
+
+// The ids of two batches differ in a few digits, so the question shows the label too.
+export function revokeBatch(keyspace, { id: take, label, codes }) {
   ask({
-    title: `Revoke the ${plural(issued, "code")} of batch ${take}?`,
-    body: h("p", {}, "They can never be redeemed again. Their redemptions stay."),
+    title: `Revoke the ${plural(codes.issued, "code")} of batch ${take}?`,
+    body: [
+      h("p", {}, label ? ["Label: ", h("strong", {}, h("bdi", {}, label))] : "No label", unspent(codes)),
+      h("p", {}, "They can never be redeemed again. Their redemptions stay. An admin can pause the batch instead, which can be undone."),
+    ],
     action: "Revoke",
     danger: true,
     async work() {

@@ -59,13 +59,13 @@ async function issue(wanted) {
   const taken = await call("POST", "v1/keys", wanted).finally(() => placeholder.remove());
   announce(`${plural(taken.keys.length, "code")} issued`);
   refresh();
-  return { expires_at: wanted.expires_at, ...taken }; // older nodes do not report the expiry
+  return { label: wanted.label, expires_at: wanted.expires_at, ...taken }; // older nodes do not report the expiry
 }
 
 function show(taken) {
-  const { keyspace, take, keys } = taken;
+  const { keyspace, take, keys, label } = taken;
   const reminder = h("p", { className: "warn unsaved" }, "Copy or download the codes before you leave the page. They are not shown again.");
-  const el = batch(taken, action("trash", "Revoke", () => revokeBatch(keyspace, take, keys.length)), () => reminder.remove());
+  const el = batch(taken, action("trash", "Revoke", () => revokeBatch(keyspace, { id: take, label, codes: { issued: keys.length } })), () => reminder.remove());
   el.dataset.key = `${keyspace} ${take}`;
   el.append(reminder);
   return reveal($("issued"), el);

@@ -110,7 +110,7 @@ function batchRow(take) {
     may("admin") && !take.revoked_at && { text: take.expires_at ? "Extend" : "Set an expiry", symbol: "clock", run: () => extendBatch(keyspace, take) },
     may("admin") && !take.revoked_at && !isExpired(take)
       && { text: isScheduled(take) ? "Change the start" : "Pause", symbol: "pause", run: () => scheduleBatch(keyspace, take) },
-    may("keys") && !take.revoked_at && { text: "Revoke", symbol: "trash", danger: true, run: () => revokeBatch(keyspace, id, codes.issued) },
+    may("keys") && !take.revoked_at && { text: "Revoke", symbol: "trash", danger: true, run: () => revokeBatch(keyspace, take) },
   ];
 
   // A code with many uses is rarely used up, so its batch counts the uses.
