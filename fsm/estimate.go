@@ -10,7 +10,9 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/admin/restore"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/burn"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/keytable"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -27,6 +29,27 @@ type RestoreEstimate = restore.Estimate
 func (f Floors) EstimateRestore(now, backup *pb.BackupHeader) (RestoreEstimate, error) {
 	estimate, refused := restore.NewEstimate(now, backup, burn.Floors(f))
 	return estimate, refusalError(refused)
+}
+
+// FloorReach returns the position up to which an admin's floor would burn the keys of a key space.
+// That is above the floor if aliases or lost leaders may have taken positions. now is the header of
+// a current backup of the cluster, and grow is as in [pb.UpdateKeyspace]. An error means that the
+// cluster would refuse the floor.
+func FloorReach(now *pb.BackupHeader, space string, floor uint64, grow *bool) (uint64, error) {
+	// A header has no secrets. Any will do, because only positions are counted.
+	var rows []*pb.Keyspace
+	for _, row := range now.Keyspaces {
+		row = proto.CloneOf(row)
+		row.PermutationKey = make([]byte, keyspace.CipherKeySize)
+		rows = append(rows, row)
+	}
+
+	state := &pb.ClusterState{Version: now.Version, Recoveries: now.Recoveries}
+	result, err := keytable.PreviewFloor(state, rows, &pb.UpdateKeyspace{Keyspace: space, Floor: floor, Grow: grow})
+	if err != nil {
+		return 0, err
+	}
+	return result.Count, ResultError(result)
 }
 
 // KeyspacesAfter returns the key spaces as they will be once the entries are applied. It

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -87,7 +88,8 @@ and --join. Its usual --initial-cluster works too, if that lists other members.
 
 This is refused if the remaining healthy nodes would not be a majority; --force overrides
 that. A node that still has its data directory needs only 'kgs cluster rejoin', unless
-you have removed it from a cluster that requires tokens: then run this command first.`,
+you have removed it from a cluster that requires tokens: then run this command first.
+If the member runs and is healthy, the command asks on a terminal.`,
 		Example:           `  kgs cluster replace n3`,
 		Args:              cli.Args("ID"),
 		ValidArgsFunction: f.CompleteFirst(completeNodes),
@@ -100,16 +102,24 @@ you have removed it from a cluster that requires tokens: then run this command f
 	}
 
 	cmd.Flags().BoolVar(&r.force, "force", false, "remove the old member even if no healthy majority remains")
+	r.question = cli.NewQuestion(cmd)
 	return cmd
 }
 
 type replacement struct {
-	force   bool
-	removed bool // by an earlier attempt, so a member with the id is already the new one
+	question *cli.Question
+	force    bool
+	removed  bool // by an earlier attempt, so a member with the id is already the new one
 }
 
 // run removes a member and readmits its id. It can be repeated after a failure in between.
 func (r *replacement) run(ctx context.Context, s *remote.Session, id string) error {
+	if !r.removed && r.question.IsDue() {
+		if err := r.confirm(ctx, s, id); err != nil {
+			return err
+		}
+	}
+
 	var removal error
 	if !r.removed {
 		removal = s.Remove(ctx, id, r.force)
@@ -129,6 +139,28 @@ func (r *replacement) run(ctx context.Context, s *remote.Session, id string) err
 		return fmt.Errorf("%s is removed, but may still be locked out, so repeat this at another node before you start it: %w", id, err)
 	}
 	return remote.KeepUnknown(removal, err)
+}
+
+// confirm asks if the member is healthy, because then it has not lost its data.
+func (r *replacement) confirm(ctx context.Context, s *remote.Session, id string) error {
+	now, err := s.ClusterStatus(ctx)
+	if err != nil {
+		return err
+	}
+
+	at := slices.IndexFunc(now.Nodes, func(n client.Node) bool { return n.ID == id })
+	if at < 0 || !now.Nodes[at].Healthy || len(now.Nodes) == 1 { // the cluster refuses to remove its only member
+		return nil
+	}
+
+	member := now.Nodes[at]
+	fmt.Fprintf(s.Stderr, "%s is a healthy %s at %s, so it has not lost its data. If you replace it, its process exits.\n", id, member.Role, member.Cluster)
+	if spare := status.Spare(slices.Delete(now.Nodes, at, at+1)); spare >= 0 {
+		fmt.Fprintf(s.Stderr, "Afterwards the cluster can lose %s.\n", display.Plural(spare, "more node"))
+	} else {
+		fmt.Fprintln(s.Stderr, "Afterwards the cluster has no healthy majority.")
+	}
+	return r.question.Ask("Remove "+id+"?", "nothing was changed")
 }
 
 func newClusterReadmit(f *remote.Flags) *cobra.Command {

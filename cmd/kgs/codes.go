@@ -53,7 +53,8 @@ func newCodesIssue(f *remote.Flags) *cobra.Command {
 		Use:   "issue",
 		Short: "Issue codes, printed one per line",
 		Long: `Issue codes, and print one per line. Keep them, because kgs shows them only once. This is
-'kgs keys take', except that it refuses a key space that is not redeemable.
+'kgs keys take', except that it refuses a key space that is not redeemable. The terms of the
+batch go to stderr. Check them before you print: the label and the uses cannot be changed.
 
 --group 4 prints 7K2M-9QX4-T1B8-ZD3F, also in JSON. A prefix stays whole. If the alphabet has
 a dash, spaces separate the groups. kgs accepts each code with and without the groups.`,
@@ -62,7 +63,7 @@ a dash, spaces separate the groups. kgs accepts each code with and without the g
 		Args: cli.Args(),
 	}
 
-	take := &takeCommand{}
+	take := &takeCommand{echoesTerms: true}
 	take.register(cmd)
 	group := cmd.Flags().Int("group", 0, "print each code in groups of `N` characters")
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
@@ -80,6 +81,17 @@ a dash, spaces separate the groups. kgs accepts each code with and without the g
 		return take.run(ctx, s, keyspace)
 	})
 	return cmd
+}
+
+// noteTerms says what the codes of a new batch are worth, because that cannot be changed.
+// noteTimes adds their dates.
+func noteTerms(s *remote.Session, codes client.Keys, terms client.CodeTerms) {
+	text := fmt.Sprintf("batch %s has %s with %s and %s each, which is final",
+		codes.Take, display.Plural(len(codes.Keys), "code"), describeLabel(terms.Label), display.Plural(int(terms.Uses), "use"))
+	if terms.TTL == 0 && terms.ExpiresAt.IsZero() {
+		text += "; they never expire"
+	}
+	fmt.Fprintf(s.Stderr, "note: %s\n", text)
 }
 
 // issueInGroups issues codes, and prints each in groups of size characters.
@@ -265,49 +277,4 @@ func adviseRepeat(err error) error {
 		return fmt.Errorf("%w; run it again, and it takes effect only once", err)
 	}
 	return err
-}
-
-func newCodesRevoke(f *remote.Flags) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "revoke (CODE | --take ID)",
-		Short: "Revoke a code, or a batch of codes",
-		Long: `Make a code invalid, or all codes of a batch. This cannot be undone. Their redemptions stay.
-Only its owner or an admin can revoke a batch.`,
-		Example: `  kgs codes revoke 7QK2M9XW4TBDH --keyspace gifts
-  kgs codes takes --keyspace gifts
-  kgs codes revoke --take ID --keyspace gifts`,
-		Args: cli.Args("[CODE]"),
-	}
-
-	take := cmd.Flags().String("take", "", "`ID` of the batch, as 'kgs codes takes' shows it")
-	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, args []string) (err error) {
-		var r client.Revoked
-		if len(args) > 0 {
-			r, err = s.RevokeCode(ctx, keyspace, args[0])
-		} else {
-			r, err = s.RevokeTake(ctx, keyspace, *take)
-		}
-		if err != nil {
-			return adviseRepeat(err)
-		}
-
-		shown := struct {
-			client.Revoked
-			replay
-		}{r, replay{r.Meta.Replayed}}
-		return s.Out.Print(shown, func(t *display.Table) {
-			t.RowIf(r.Code != "", "code", r.Code)
-			t.Row("take", r.Take)
-			t.Row("revoked", display.Plural(int(r.Revoked), "code"))
-			shown.addRow(t, "it was revoked already")
-		})
-	})
-
-	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
-		if (len(args) == 0) == (*take == "") {
-			return cli.UsageError(cmd, "want either a CODE or --take")
-		}
-		return nil
-	}
-	return cmd
 }

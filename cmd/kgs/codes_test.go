@@ -139,3 +139,16 @@ func TestCodesOfALimitedToken(t *testing.T) {
 	wantRun(t, cli.ExitOK, "codes labels", "spring")
 	wantRun(t, cli.ExitUnknown, "codes redeem x --reference 1", "is unknown", "run it again")
 }
+
+func TestIssueEchoesItsTerms(t *testing.T) {
+	t.Setenv("KGS_ADDR", oneNode(t))
+	wantRun(t, cli.ExitOK, "keyspace create gifts --alphabet crockford32 --length 12 --redeemable")
+
+	for flags, want := range map[string][]string{
+		"":                                     {"1 code with no label and 1 use each", "never expire"},
+		"-n 2 --uses 5 --label sale --ttl 30d": {`2 codes with the label "sale" and 5 uses each`, "in 30 days"},
+	} {
+		got := kgs.Run(t, "", strings.Fields("codes issue --keyspace gifts "+flags)...)
+		clitest.CheckContains(t, got.Stderr, want...)
+	}
+}

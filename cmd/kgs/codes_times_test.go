@@ -58,7 +58,7 @@ func TestStartOfABatch(t *testing.T) {
 	got := kgs.Run(t, "", strings.Fields("codes issue --not-before 2998-01-15 --json"+in)...)
 	var taken client.Keys
 	check.NoError(t, json.Unmarshal([]byte(got.Stdout), &taken))
-	clitest.CheckOneLine(t, got.Stderr, "batch "+taken.Take, "valid from 2998-01-1")
+	clitest.CheckContains(t, got.Stderr, "batch "+taken.Take, "valid from 2998-01-1")
 
 	redeem := "codes redeem --reference a " + taken.Keys[0] + in
 	wantRun(t, cli.ExitServer, redeem, "code_not_yet")

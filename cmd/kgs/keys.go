@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/exclude"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
@@ -19,6 +20,13 @@ func newKeys() *cobra.Command {
 	f := &remote.Flags{}
 	return f.Register(cli.NewGroup("keys", "Take, inspect, return and exclude keys",
 		newKeysTake(f), newKeysInspect(f), newKeysReturn(f), newKeysExclude(f)))
+}
+
+func newKeysExclude(f *remote.Flags) *cobra.Command {
+	var keyspace string
+	cmd := exclude.NewCommand(f, &keyspace)
+	addKeyspaceFlag(f, cmd, &keyspace)
+	return cmd
 }
 
 func newKeysTake(f *remote.Flags) *cobra.Command {
@@ -59,6 +67,8 @@ type takeCommand struct {
 	count int
 	terms client.CodeTerms
 	once  idempotency
+
+	echoesTerms bool
 }
 
 func (t *takeCommand) register(cmd *cobra.Command) {
@@ -102,6 +112,9 @@ func (t *takeCommand) send(ctx context.Context, s *remote.Session, keyspace stri
 		return keys, t.once.explain(err)
 	}
 
+	if t.echoesTerms {
+		noteTerms(s, keys, t.terms)
+	}
 	noteTimes(s, keys, t.terms)
 	noteMidnight(s)
 	if keys.Warning != "" {
@@ -166,7 +179,7 @@ its purpose and lease. An excluded key says so. KEY can be any key of the key sp
 This is no proof that anybody has received the key; 'kgs codes verify' gives that in a
 redeemable key space.`,
 		Example: `  kgs keys inspect golang
-  kgs keys inspect V-J86XAG3X2GH --keyspace vouchers`,
+  kgs keys inspect T-J86XAG3X2GH --keyspace tickets`,
 		Args: cli.Args("KEY"),
 		RunE: f.Run(remote.Show(keyRows, func(ctx context.Context, s *remote.Session, args []string) (client.KeyState, error) {
 			return s.Inspect(ctx, keyspace, args[0])

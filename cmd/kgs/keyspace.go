@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/floor"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
@@ -85,7 +86,7 @@ receipt that came with the key.
 Its links and codes keep working. --retired=false undoes that.
 
 --floor burns all keys below a position, for example if the floor of a restore or a recovery
-was too low. This cannot be undone.
+was too low. This cannot be undone, so on a terminal the command counts the keys and asks first.
 
 After a recovery, or a restore into another cluster, a redeemable key space refuses to redeem,
 because spent codes may be valid again. To resume redeeming, stop your shop, and keep this order:
@@ -111,11 +112,12 @@ because spent codes may be valid again. To resume redeeming, stop your shop, and
 	receipt := cmd.Flags().Bool("require-receipt", false, "whether links under taken keys need the receipt")
 	restricted := cmd.Flags().Bool("restricted", false, "whether only admins, and tokens that are limited to the key space, can use it")
 	retired := cmd.Flags().Bool("retired", false, "whether the key space has stopped issuing keys")
-	floor := cmd.Flags().Uint64("floor", 0, "`POSITION` below which no keys are issued from now on")
+	position := cmd.Flags().Uint64("floor", 0, "`POSITION` below which no keys are issued from now on")
 	var changes client.KeyspaceChanges
 	cmd.Flags().BoolVar(&changes.AcceptLostRedemptions, "accept-lost-redemptions", false, "redeem codes again, although redemptions may have been lost")
+	question := cli.NewQuestion(cmd)
 	cmd.RunE = f.Run(remote.Show(keyspaceRows, func(ctx context.Context, s *remote.Session, args []string) (client.Keyspace, error) {
-		changed, err := s.UpdateKeyspace(ctx, args[0], changes)
+		changed, err := updateKeyspace(ctx, s, question, args[0], changes)
 		if err == nil && *restricted {
 			warnIfNoTokens(ctx, s)
 		}
@@ -131,7 +133,7 @@ because spent codes may be valid again. To resume redeeming, stop your shop, and
 		changes.RequireReceipt = ifGiven(cmd.Flags(), "require-receipt", receipt)
 		changes.Restricted = ifGiven(cmd.Flags(), "restricted", restricted)
 		changes.Retired = ifGiven(cmd.Flags(), "retired", retired)
-		changes.Floor = *floor
+		changes.Floor = *position
 		if changes == (client.KeyspaceChanges{}) {
 			return cli.UsageError(cmd, "want --floor POSITION, --accept-lost-redemptions, or one of --grow, --require-receipt, --restricted and --retired with =true or =false")
 		}
@@ -139,6 +141,41 @@ because spent codes may be valid again. To resume redeeming, stop your shop, and
 	}
 
 	return cmd
+}
+
+// updateKeyspace changes a key space, and says what a floor burns.
+func updateKeyspace(ctx context.Context, s *remote.Session, question *cli.Question, name string, changes client.KeyspaceChanges) (client.Keyspace, error) {
+	if changes.Floor == 0 {
+		return s.UpdateKeyspace(ctx, name, changes)
+	}
+
+	before, err := s.Keyspace(ctx, name)
+	if err == nil && question.IsDue() {
+		err = floor.Confirm(ctx, s, question, before, changes.Floor, changes.Grow)
+	}
+	if err != nil {
+		return client.Keyspace{}, err
+	}
+
+	after, err := s.UpdateKeyspace(ctx, name, changes)
+	if err == nil {
+		noteFloor(s.Stderr, changes.Floor, before, after)
+	}
+	return after, err
+}
+
+// noteFloor says what a floor has done, given the key space before and after.
+func noteFloor(w io.Writer, position uint64, before, after client.Keyspace) {
+	burned := after.Burned - min(before.Burned, after.Burned)
+	left := bound(after.Left, leftDoubt(after))
+	switch {
+	case position > after.Size:
+		fmt.Fprintf(w, "note: the floor has burned %d keys, and burns longer ones once the key space grows; %s are left\n", burned, left)
+	case burned == 0:
+		fmt.Fprintf(w, "note: the floor has no effect, because no key below position %d was left; %s are left above it\n", position, left)
+	default:
+		fmt.Fprintf(w, "note: the floor has burned %d keys; %s are left\n", burned, left)
+	}
 }
 
 // warnIfNoTokens warns that --restricted has no effect, if the cluster requires no tokens.
@@ -166,18 +203,19 @@ If you store keys as numbers, add --no-leading-zero. A 32-bit integer holds 9 di
 and Excel 15, and a bigint 18. The check digit counts too.
 
 A key space cannot be deleted, and its form cannot be changed. So look at it with --dry-run first.
+With --floor on a terminal, the command counts the keys to burn and asks.
 
 Any key can become a link, so a definition that could produce keys of another key space is
 refused. If the keys are not for links, such as order numbers or PINs, add --standalone.
 Then they can have the form of another key space, and are unique only within their own.
 
-With --redeemable, the keys are codes such as vouchers; see 'kgs help codes'.
+Vouchers and other codes need --redeemable, which cannot be added later; see 'kgs help codes'.
 
 Alphabets: ` + strings.Join(slices.Sorted(maps.Keys(keyspace.Alphabets)), ", ") + `, or
 2 to 64 characters of A-Z a-z 0-9 _ -, also as ranges such as A-Z2-7. To use characters
 that look like a name or a range, write chars: before them.`,
-		Example: `  kgs keyspace create vouchers --alphabet crockford32 --length 10 --prefix V- --check
-  kgs keys take -n 5 --keyspace vouchers
+		Example: `  kgs keyspace create tickets --alphabet crockford32 --length 10 --prefix T- --check
+  kgs keys take -n 5 --keyspace tickets
   kgs keyspace create gifts --alphabet crockford32 --length 12 --check --redeemable --restricted
   kgs keyspace create pins --alphabet digits --length 6 --standalone
   kgs keyspace create orders --alphabet digits --length 8 --no-leading-zero --standalone --dry-run`,
@@ -198,8 +236,15 @@ that look like a name or a range, write chars: before them.`,
 	cmd.Flags().BoolVar(&k.Restricted, "restricted", false, "admit only admins, and tokens that are limited to the key space")
 	cmd.Flags().BoolVar(&k.DryRun, "dry-run", false, "show the size and a few keys of this form, and create nothing")
 	grow := cmd.Flags().Bool("grow", false, "make keys one character longer when all are used")
+	question := cli.NewQuestion(cmd)
 	cmd.RunE = f.Run(remote.Show(keyspaceRows, func(ctx context.Context, s *remote.Session, args []string) (client.Keyspace, error) {
 		k.Name, k.Grow = args[0], ifGiven(cmd.Flags(), "grow", grow)
+		if k.Floor > 0 && !k.DryRun && question.IsDue() {
+			if err := floor.ConfirmCreation(ctx, s, question, k); err != nil {
+				return client.Keyspace{}, err
+			}
+		}
+
 		made, err := s.CreateKeyspace(ctx, k)
 		if made.Note != "" {
 			fmt.Fprintf(s.Stderr, "note: %s\n", made.Note)

@@ -14,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/timetext"
 )
 
 func newLinksBulkUpdate(f *remote.Flags) *cobra.Command {
@@ -23,8 +24,8 @@ func newLinksBulkUpdate(f *remote.Flags) *cobra.Command {
 		Use:   "bulk-update [KEY...]",
 		Short: "Change the tags, the owner or the expiry of many links",
 		Long: `Change up to 1,000 given links, or the links that match all filters, except those of other
-owners. With filters, the command counts the links and asks first; outside a terminal it
-needs --yes. Concurrent edits are kept. If it is interrupted, run it again.` + expiryHelp,
+owners. With filters, the command counts the links, shows the change and asks first; outside
+a terminal it needs --yes. Concurrent edits are kept. If it is interrupted, run it again.` + expiryHelp,
 		Example: `  kgs links bulk-update golang go-doc --add-tag featured
   kgs links bulk-update --tag spring-sale --add-tag archive --ttl 720h --yes`,
 	}
@@ -32,6 +33,10 @@ needs --yes. Concurrent edits are kept. If it is interrupted, run it again.` + e
 	b := newBulkChange(func(c *client.Client, ctx context.Context, b client.Bulk) (client.BulkResult, error) {
 		return c.UpdateLinks(ctx, b, change)
 	})
+	b.describe = func(_ context.Context, s *remote.Session) error {
+		describeChange(s.Stderr, change, time.Now())
+		return nil
+	}
 	b.registerFilters(cmd, f)
 	flags := cmd.Flags()
 	flags.StringArrayVar(&change.AddTags, "add-tag", nil, "a `TAG` to add; can be repeated")
@@ -63,6 +68,39 @@ needs --yes. Concurrent edits are kept. If it is interrupted, run it again.` + e
 	return cmd
 }
 
+// describeChange says what a bulk update does to each link. It shows an expiry as a moment,
+// because a ttl of 6m is easily meant as six months.
+func describeChange(w io.Writer, change client.BulkChange, now time.Time) {
+	for _, tag := range change.AddTags {
+		fmt.Fprintf(w, "  add the tag %q\n", tag)
+	}
+	for _, tag := range change.RemoveTags {
+		fmt.Fprintf(w, "  remove the tag %q\n", tag)
+	}
+
+	switch owner := change.SetOwner; {
+	case owner == nil:
+	case *owner == "":
+		fmt.Fprintln(w, "  remove the owner, so that every token with the role write can change the links")
+	default:
+		fmt.Fprintf(w, "  replace the owner with %q\n", *owner)
+	}
+
+	// The cluster has accepted the change, so only "" fails to parse, and gives the zero time.
+	var expiry time.Time
+	switch {
+	case change.TTL != nil:
+		if ttl, err := timetext.ParseDuration(*change.TTL); err == nil {
+			expiry = now.Add(ttl)
+		}
+	case change.ExpiresAt != nil:
+		expiry, _ = timetext.ParseTime(*change.ExpiresAt)
+	default:
+		return
+	}
+	fmt.Fprintf(w, "  replace the expiry with: %s\n", describeTime(expiry, now))
+}
+
 // bulkCall runs all steps of a bulk action.
 type bulkCall func(*client.Client, context.Context, client.Bulk) (client.BulkResult, error)
 
@@ -75,6 +113,8 @@ type bulkCommand struct {
 	prompt     string
 	// details, if set, tells people more about the last call, and returns its result for scripts.
 	details func(io.Writer) any
+	// describe, if set, tells a person what the action does to each link.
+	describe func(context.Context, *remote.Session) error
 
 	hasFilters, expired bool
 }
@@ -154,6 +194,12 @@ func (b *bulkCommand) run(ctx context.Context, s *remote.Session, _ []string) er
 		}
 
 		fmt.Fprintf(s.Stderr, "would %s %s\n", b.verb, bulkCounts(found))
+		if b.describe != nil && found.Count > 0 && s.Interactive() {
+			if err := b.describe(ctx, s); err != nil {
+				return err
+			}
+		}
+
 		full := b.printDetails(s, found)
 		b.noteOtherDomains(ctx, s)
 		if b.DryRun || found.Count == 0 {

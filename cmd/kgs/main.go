@@ -8,6 +8,8 @@
 //	dev       a cluster of child processes
 //	backup    'kgs snapshot', and a node's scheduled backups
 //	importer  'kgs links import'
+//	exclude   'kgs keys exclude'
+//	floor     the question before a floor burns keys
 //	status    'kgs cluster status' and 'kgs cluster clock'
 //	bench     load for a running cluster
 //	autotls   a node's certificates from an ACME CA

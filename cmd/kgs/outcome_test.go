@@ -71,7 +71,7 @@ func TestLostAnswerHasItsOwnExitCode(t *testing.T) {
 
 // The command repeats the request itself, and the node refuses that attempt.
 func TestExclusionStaysUnknown(t *testing.T) {
-	line := "keys exclude " + clitest.WriteFile(t, "9KrSOU\n") + " --addr " + losesOnce(t)
+	line := "keys exclude " + clitest.WriteFile(t, "9Kr5OU\n") + " --addr " + losesOnce(t)
 	wantRun(t, cli.ExitUnknown, line, "is unknown")
 }
 

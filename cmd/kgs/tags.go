@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -9,6 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/shortener/tagname"
 )
 
 func newTags() *cobra.Command {
@@ -71,9 +74,35 @@ func newTagsRename(f *remote.Flags) *cobra.Command {
 		Example: `  kgs tags rename golang go --yes`,
 		Args:    cli.Args("TAG", "NEW"),
 	}
-	return newRetagCommand(f, cmd, func(c *client.Client, ctx context.Context, b client.Bulk) (client.BulkResult, error) {
+
+	b := newBulkChange(func(c *client.Client, ctx context.Context, b client.Bulk) (client.BulkResult, error) {
 		return c.RenameTag(ctx, cmd.Flags().Arg(0), cmd.Flags().Arg(1), b)
 	})
+	b.describe = func(ctx context.Context, s *remote.Session) error {
+		return describeRename(ctx, s, cmd.Flags().Arg(0), cmd.Flags().Arg(1))
+	}
+	return newRetagCommand(f, cmd, b)
+}
+
+// describeRename says whether renaming a tag merges it with another one.
+func describeRename(ctx context.Context, s *remote.Session, tag, to string) error {
+	to = tagname.Clean(to)
+	for page, err := range s.TagPages(ctx, client.TagQuery{Text: to, Limit: maxPage}) {
+		if err != nil {
+			return err
+		}
+
+		for _, other := range page.Tags {
+			if other.Tag == to {
+				fmt.Fprintf(s.Stderr, "  merge the tag %q into %q, which is on %s already; renaming it back does not part them\n",
+					tag, to, display.Plural(other.Links, "link"))
+				return nil
+			}
+		}
+	}
+
+	fmt.Fprintf(s.Stderr, "  rename the tag %q to %q\n", tag, to)
+	return nil
 }
 
 func newTagsDelete(f *remote.Flags) *cobra.Command {
@@ -84,14 +113,19 @@ func newTagsDelete(f *remote.Flags) *cobra.Command {
 		Example: `  kgs tags delete spring-sale --yes`,
 		Args:    cli.Args("TAG"),
 	}
-	return newRetagCommand(f, cmd, func(c *client.Client, ctx context.Context, b client.Bulk) (client.BulkResult, error) {
+
+	b := newBulkChange(func(c *client.Client, ctx context.Context, b client.Bulk) (client.BulkResult, error) {
 		return c.DeleteTag(ctx, cmd.Flags().Arg(0), b)
 	})
+	b.describe = func(_ context.Context, s *remote.Session) error {
+		describeChange(s.Stderr, client.BulkChange{RemoveTags: cmd.Flags().Args()}, time.Now())
+		return nil
+	}
+	return newRetagCommand(f, cmd, b)
 }
 
 // newRetagCommand makes cmd change all links with a tag.
-func newRetagCommand(f *remote.Flags, cmd *cobra.Command, call bulkCall) *cobra.Command {
-	b := newBulkChange(call)
+func newRetagCommand(f *remote.Flags, cmd *cobra.Command, b *bulkCommand) *cobra.Command {
 	b.register(cmd)
 	cmd.RunE, cmd.ValidArgsFunction = f.Run(b.run), f.CompleteFirst(completeTags)
 	return cmd

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -148,24 +149,48 @@ func tokenTable(t *display.Table, tokens []client.Token) {
 }
 
 func newTokenRevoke(f *remote.Flags) *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "revoke ID",
 		Short: "Revoke a token or a session",
 		Long: `Revoke a token permanently, given its id or the whole token. Its links and keys stay with
-the owner, whose other tokens remain valid. The last valid admin token cannot be revoked.`,
+the owner, whose other tokens remain valid. The last valid admin token cannot be revoked.
+On a terminal, the command shows whose token it is and asks first.`,
 		Example: `  kgs token list
   kgs token revoke ID`,
 		Args:              cli.Args("ID"),
 		ValidArgsFunction: f.CompleteFirst(completeTokens),
-		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
-			id := args[0]
-			if of, _, ok := fsm.ParseToken(strings.TrimSpace(id)); ok { // the whole token
-				id = of
-			}
-			err := s.RevokeToken(ctx, id)
-			return s.Confirm(err, "revoked %s", id)
-		}),
 	}
+
+	question := cli.NewQuestion(cmd)
+	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
+		id := args[0]
+		if of, _, ok := fsm.ParseToken(strings.TrimSpace(id)); ok { // the whole token
+			id = of
+		}
+		if question.IsDue() {
+			if err := confirmRevokeToken(ctx, s, question, id); err != nil {
+				return err
+			}
+		}
+
+		err := s.RevokeToken(ctx, id)
+		return s.Confirm(err, "revoked %s", id)
+	})
+	return cmd
+}
+
+// confirmRevokeToken asks, unless there is no such token.
+func confirmRevokeToken(ctx context.Context, s *remote.Session, question *cli.Question, id string) error {
+	tokens, err := s.Tokens(ctx)
+	at := slices.IndexFunc(tokens, func(token client.Token) bool { return token.ID == id })
+	if err != nil || at < 0 {
+		return err
+	}
+
+	token := tokens[at]
+	fmt.Fprintf(s.Stderr, "Token %s of %s has the role %s, and belongs to %q. Whoever uses it needs a new one.\n",
+		id, display.Time(token.CreatedAt), token.Role, cmp.Or(token.Person, token.Name, id))
+	return question.Ask("Revoke it for good?", "nothing was revoked")
 }
 
 // holder returns the name of a token, and says if it is a session.

@@ -224,10 +224,12 @@ var unknownElsewhere = omission{
 
 func newVisitsDelete(f *remote.Flags) *cobra.Command {
 	var unknown bool
+	var question *cli.Question
 	cmd := &cobra.Command{
-		Use:     "delete [KEY]",
-		Short:   "Delete the counted visits of a link, or to unknown keys",
-		Long:    "Delete the counted visits of a link, or to unknown keys. The link stays, and its visits still\ncount towards its visit limit.",
+		Use:   "delete [KEY]",
+		Short: "Delete the counted visits of a link, or to unknown keys",
+		Long: `Delete the counted visits of a link, or to unknown keys. The link stays, and its visits still
+count towards its visit limit. On a terminal, the command counts them and asks first.`,
 		Example: "  kgs visits delete go-news\n  kgs visits delete --unknown",
 		Args: func(cmd *cobra.Command, keys []string) error {
 			if len(keys) > 1 || unknown == (len(keys) == 1) {
@@ -236,6 +238,12 @@ func newVisitsDelete(f *remote.Flags) *cobra.Command {
 			return nil
 		},
 		RunE: f.Run(func(ctx context.Context, s *remote.Session, keys []string) (err error) {
+			if question.IsDue() {
+				if err := confirmDeleteVisits(ctx, s, question, keys); err != nil {
+					return err
+				}
+			}
+
 			var deleted int
 			if unknown {
 				deleted, err = s.DeleteUnknownVisits(ctx)
@@ -257,5 +265,25 @@ func newVisitsDelete(f *remote.Flags) *cobra.Command {
 	}
 
 	cmd.Flags().BoolVar(&unknown, "unknown", false, "delete the visits to keys without a link")
+	question = cli.NewQuestion(cmd)
 	return cmd
+}
+
+// confirmDeleteVisits asks if there are visits to delete. keys has the key of the link, or is empty
+// for the unknown keys.
+func confirmDeleteVisits(ctx context.Context, s *remote.Session, question *cli.Question, keys []string) (err error) {
+	var report client.VisitReport
+	target := "unknown keys"
+	if len(keys) == 0 {
+		report, err = s.UnknownVisits(ctx, client.VisitQuery{Last: 1})
+	} else {
+		target = keys[0]
+		report, err = s.LinkVisits(ctx, target, client.VisitQuery{Last: 1})
+	}
+	if err != nil || report.AllTime.Visits == 0 {
+		return err
+	}
+
+	visits := display.Plural(report.AllTime.Visits, "visit")
+	return question.Ask(fmt.Sprintf("Delete the statistics of %s to %s for good?", visits, target), "nothing was deleted")
 }

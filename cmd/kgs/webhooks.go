@@ -263,24 +263,50 @@ func newWebhookRotate(f *remote.Flags) *cobra.Command {
 }
 
 func newWebhookDiscard(f *remote.Flags) *cobra.Command {
-	return forWebhook(f, &cobra.Command{
+	cmd := &cobra.Command{
 		Use:     "discard-backlog ID",
 		Short:   "Drop the waiting events; the receiver is told of the gap",
 		Example: `  kgs webhooks discard-backlog ID`,
-	}, remote.Show(webhookRows, func(ctx context.Context, s *remote.Session, args []string) (client.Webhook, error) {
+	}
+
+	question := cli.NewQuestion(cmd)
+	return forWebhook(f, cmd, remote.Show(webhookRows, func(ctx context.Context, s *remote.Session, args []string) (client.Webhook, error) {
+		if err := confirmWebhook(ctx, s, question, args[0], "Drop them for good?"); err != nil {
+			return client.Webhook{}, err
+		}
 		return s.DiscardWebhookBacklog(ctx, args[0])
 	}))
 }
 
 func newWebhookDelete(f *remote.Flags) *cobra.Command {
-	return forWebhook(f, &cobra.Command{
+	cmd := &cobra.Command{
 		Use:     "delete ID",
 		Short:   "Delete a webhook and its backlog",
 		Example: `  kgs webhooks delete ID`,
-	}, func(ctx context.Context, s *remote.Session, args []string) error {
+	}
+
+	question := cli.NewQuestion(cmd)
+	return forWebhook(f, cmd, func(ctx context.Context, s *remote.Session, args []string) error {
+		if err := confirmWebhook(ctx, s, question, args[0], "Delete it for good, with its secret and its backlog?"); err != nil {
+			return err
+		}
 		err := s.DeleteWebhook(ctx, args[0])
 		return s.Confirm(err, "deleted %s", args[0])
 	})
+}
+
+// confirmWebhook shows the receiver and the backlog of a webhook and asks, if the question is due.
+func confirmWebhook(ctx context.Context, s *remote.Session, question *cli.Question, id, prompt string) error {
+	if !question.IsDue() {
+		return nil
+	}
+
+	w, err := s.Webhook(ctx, id)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(s.Stderr, "Webhook %s has %s waiting for %s.\n", w.ID, display.Plural(int(w.Backlog), "event"), display.Printable(w.URL))
+	return question.Ask(prompt, "nothing was changed")
 }
 
 func webhookRows(t *display.Table, w client.Webhook) {

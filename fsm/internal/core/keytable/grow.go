@@ -82,11 +82,7 @@ func (t *Tables) Update(op *pb.UpdateKeyspace) *pb.Result {
 	if op.Floor > 0 && op.ExactFloor {
 		burned = raiseExactFloor(lengths, op.Floor)
 	} else if op.Floor > 0 {
-		mayGrow := spacerow.Grows(last.row)
-		if op.Grow != nil {
-			mayGrow = *op.Grow
-		}
-		if refused := t.raiseFloor(lengths, op.Floor, mayGrow); refused != nil {
+		if refused := t.raiseFloor(lengths, op.Floor, growsAfter(last.row, op)); refused != nil {
 			return refused
 		}
 	}
@@ -109,6 +105,14 @@ func (t *Tables) Update(op *pb.UpdateKeyspace) *pb.Result {
 	}
 
 	return &pb.Result{Keyspace: spacerow.WithoutSecret(last.row), Count: burned}
+}
+
+// growsAfter reports whether a key space may grow after an update. last is the row of its last length.
+func growsAfter(last *pb.Keyspace, op *pb.UpdateKeyspace) bool {
+	if op.Grow != nil {
+		return *op.Grow
+	}
+	return spacerow.Grows(last)
 }
 
 // republish records a change of a setting that other goroutines read from their copy of the key

@@ -10,17 +10,10 @@ import (
 // key spaces. It writes nothing, so any goroutine may call it. The row of a new key space counts
 // the positions that it would burn, but not the aliases that it would claim.
 func Preview(state *pb.ClusterState, rows []*pb.Keyspace, op *pb.CreateKeyspace) (*pb.Result, error) {
-	// These tables have no batch. The checks below only read the state and the rows.
-	t := New(&txn.Txn{State: state})
-	var all []*lengthState
-	for _, row := range rows {
-		length, err := t.newLengthState(row)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, length)
+	t, err := readOnly(state, rows)
+	if err != nil {
+		return nil, err
 	}
-	t.setLengths(all)
 
 	row, refused := t.newKeyspaceRow(op.GetKeyspace())
 	if refused != nil {
@@ -52,4 +45,39 @@ func (t *Tables) previewAgain(lengths []*lengthState, wanted *pb.Keyspace, floor
 		}
 	}
 	return &pb.Result{Keyspace: spacerow.WithoutSecret(last)}
+}
+
+// PreviewFloor returns what [Tables.Update] would refuse about a floor, or a result whose Count is
+// the position up to which it would burn keys. Like Preview, it writes nothing.
+func PreviewFloor(state *pb.ClusterState, rows []*pb.Keyspace, op *pb.UpdateKeyspace) (*pb.Result, error) {
+	t, err := readOnly(state, rows)
+	if err != nil {
+		return nil, err
+	}
+	lengths, refused := t.lengthsOf(op.Keyspace)
+	if refused != nil {
+		return refused, nil
+	}
+
+	last := lastOf(lengths).row
+	reach, refused := t.effectiveFloor(lengths[0].row, last, op.Floor, growsAfter(last, op))
+	if refused != nil {
+		return refused, nil
+	}
+	return &pb.Result{Count: reach}, nil
+}
+
+// readOnly returns tables without a batch, for checks that only read the state and the rows.
+func readOnly(state *pb.ClusterState, rows []*pb.Keyspace) (*Tables, error) {
+	t := New(&txn.Txn{State: state})
+	var all []*lengthState
+	for _, row := range rows {
+		length, err := t.newLengthState(row)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, length)
+	}
+	t.setLengths(all)
+	return t, nil
 }

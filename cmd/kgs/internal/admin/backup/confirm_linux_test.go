@@ -1,13 +1,18 @@
 package backup
 
 import (
+	"bytes"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestMain(m *testing.M) { kgs.Main(m) }
@@ -53,5 +58,56 @@ func TestDashOnATerminal(t *testing.T) {
 			t.Errorf("%s: exit code %d, want %v and %q in text\n%s",
 				command, code, cli.ExitLocal, "a terminal", text)
 		}
+	}
+}
+
+func TestSaveAsksBeforeItOverwrites(t *testing.T) {
+	backup, err := os.ReadFile(goldenBackup)
+	check.NoError(t, err)
+	info, err := verify(bytes.NewReader(backup))
+	check.NoError(t, err)
+	url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster/snapshot": clitest.Answer(200, string(backup))})
+
+	for old, says := range map[string][]string{
+		string(backup) + "!": {"backup of cluster " + info.ClusterID, display.Time(info.Time)},
+		"my notes":           {"8 bytes are no backup"},
+	} {
+		kgs.CheckQuestion(t, clitest.Question{
+			Says: says,
+			Prepare: func(t *testing.T) ([]string, func() bool) {
+				path := clitest.WriteFile(t, old)
+				return []string{"snapshot", "save", path, "--addr", url}, func() bool {
+					now, _ := os.ReadFile(path)
+					return string(now) != old
+				}
+			},
+		})
+	}
+
+	for _, path := range []string{filepath.Join(t.TempDir(), "new"), clitest.WriteFile(t, ""), os.DevNull} {
+		if got := clitest.OnTerminal(t, clitest.No, "snapshot", "save", path, "--addr", url); got.Question != "" || got.Code != cli.ExitOK {
+			t.Errorf("%s: got %+v, want a backup without a question", path, got)
+		}
+	}
+}
+
+func TestSaveAsksBeforeItOverwritesInABucket(t *testing.T) {
+	refuse := func(status int, code string) http.HandlerFunc {
+		return clitest.Answer(status, "<Error><Code>"+code+"</Code></Error>")
+	}
+	t.Setenv("AWS_ACCESS_KEY_ID", "id")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
+	t.Setenv("AWS_REGION", "eu-west-1")
+	endpoint := clitest.API(t, map[string]http.HandlerFunc{
+		"GET /backups/old":        func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, goldenBackup) },
+		"GET /backups/new":        refuse(404, "NoSuchKey"),
+		"GET /backups/write-only": refuse(403, "AccessDenied"),
+	})
+
+	url := clitest.API(t, map[string]http.HandlerFunc{"/": clitest.Answer(403, `{"status":403,"code":"forbidden","title":"No"}`)})
+	for name, want := range map[string]string{"old": "nothing was saved", "new": "forbidden", "write-only": "forbidden"} {
+		got := clitest.OnTerminal(t, clitest.No, "snapshot", "save", "s3://backups/"+name, "--s3-endpoint", endpoint, "--addr", url)
+		check.Contains(t, got.Rest, want)
+		check.Equal(t, strings.Contains(got.Question, "is a backup of cluster"), name == "old")
 	}
 }

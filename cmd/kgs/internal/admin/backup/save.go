@@ -16,11 +16,12 @@ import (
 )
 
 func newSave(f *commandFlags) *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "save FILE",
 		Short: "Back up the running cluster to a file",
 		Long: `Back up the running cluster to a file. The backup is written under a temporary name,
-verified, and then renamed to FILE. FILE can also be s3://BUCKET/NAME.
+verified, and then renamed to FILE. FILE can also be s3://BUCKET/NAME. If it exists, the
+command asks on a terminal before it overwrites it.
 
 With -, the backup goes to standard output, and its description to standard error. There,
 and in a device or a pipe, it is complete only if the exit code is 0.
@@ -29,13 +30,25 @@ The file contains all links and the secrets of the key spaces: protect it like a
 		Example:           `  kgs snapshot save links.backup`,
 		Args:              cli.Args("FILE"),
 		ValidArgsFunction: cli.CompleteFile,
-		RunE:              f.runWithin(f.save),
 	}
+
+	question := cli.NewQuestion(cmd)
+	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
+		if question.IsDue() {
+			if err := f.confirmOverwrite(ctx, s, question, args[0]); err != nil {
+				return err
+			}
+		}
+
+		ctx, cancel := context.WithTimeout(ctx, f.Timeout) // the answer may have taken any time
+		defer cancel()
+		return f.save(ctx, s, args[0])
+	})
+	return cmd
 }
 
-// save writes a backup of the cluster to the path in args.
-func (f *commandFlags) save(ctx context.Context, s *remote.Session, args []string) error {
-	path := args[0]
+// save writes a backup of the cluster to path.
+func (f *commandFlags) save(ctx context.Context, s *remote.Session, path string) error {
 	if err := checkLocation(path); err != nil {
 		return cli.Local(err)
 	}

@@ -151,6 +151,13 @@ func (d *Dir) Get(ctx context.Context, name string) (io.ReadCloser, int64, error
 	return body, info.Size, d.explain(name, err)
 }
 
+// IsHidden reports whether an error of Get means that the file does not exist, or that the keys
+// may not read it. Keys that may only write get the same answer in both cases.
+func IsHidden(err error) bool {
+	refusal, _ := errors.AsType[minio.ErrorResponse](err)
+	return refusal.Code == minio.NoSuchKey || refusal.Code == minio.AccessDenied
+}
+
 // Touch creates an empty file, or updates its time.
 func (d *Dir) Touch(ctx context.Context, name string) error {
 	// Without TLS, the client signs a body in chunks, and then sends an empty one without

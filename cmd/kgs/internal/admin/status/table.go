@@ -212,6 +212,13 @@ func newestApplied(status client.ClusterStatus) uint64 {
 	return newest
 }
 
+// Spare returns how many more voters a cluster of these nodes can lose. It is negative if the
+// healthy ones are no majority.
+func Spare(nodes []client.Node) int {
+	_, _, spare := splitVoters(nodes)
+	return spare
+}
+
 // splitVoters returns the ids of the healthy and the unhealthy voters, and how many more can
 // fail before the majority is lost.
 func splitVoters(nodes []client.Node) (well, sick []string, spare int) {

@@ -1,4 +1,4 @@
-package main
+package exclude
 
 import (
 	"bufio"
@@ -15,7 +15,7 @@ import (
 
 // excludeIfConfirmed asks before it excludes a file that has issued codes. It works on a copy,
 // because a pipe can be read only once, and a file can change while the question waits.
-func excludeIfConfirmed(ctx context.Context, s *remote.Session, space client.Keyspace, file io.Reader, o excludeOptions) error {
+func excludeIfConfirmed(ctx context.Context, s *remote.Session, space client.Keyspace, file io.Reader, o options) error {
 	kept, err := tempfile.New("kgs-exclude-")
 	if err != nil {
 		return cli.Local(fmt.Errorf("nothing was excluded: %w; set TMPDIR to a directory with room for the file, or add --yes", err))
@@ -29,7 +29,7 @@ func excludeIfConfirmed(ctx context.Context, s *remote.Session, space client.Key
 
 	dryRun := o
 	dryRun.request.DryRun = true
-	count, err := openExcludeRun(ctx, s, space, io.NewSectionReader(kept, 0, size), size, dryRun)
+	count, err := openRun(ctx, s, space, io.NewSectionReader(kept, 0, size), size, dryRun)
 	if err != nil {
 		return err
 	}
@@ -49,9 +49,9 @@ func excludeIfConfirmed(ctx context.Context, s *remote.Session, space client.Key
 		}
 	}
 
-	run, err := openExcludeRun(ctx, s, space, io.NewSectionReader(kept, 0, size), size, o)
+	r, err := openRun(ctx, s, space, io.NewSectionReader(kept, 0, size), size, o)
 	if err != nil {
 		return err
 	}
-	return run.finish(run.excludeAll(ctx))
+	return r.finish(r.excludeAll(ctx))
 }

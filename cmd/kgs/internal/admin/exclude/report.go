@@ -1,4 +1,4 @@
-package main
+package exclude
 
 import (
 	"bufio"
@@ -22,10 +22,10 @@ const (
 	maxFirstKeys    = 5 // in a dry run
 )
 
-// excludeReport prints the result of 'kgs keys exclude'. There may be millions of keys that kgs
+// report prints the result of 'kgs keys exclude'. There may be millions of keys that kgs
 // may have issued, so it prints them as they arrive, and the counts at the end.
-type excludeReport struct {
-	excludeCounts
+type report struct {
+	counts
 	maybeIssued int
 
 	session    *remote.Session
@@ -34,8 +34,8 @@ type excludeReport struct {
 	redeemable bool
 }
 
-// excludeCounts is the result without the keys that kgs may have issued.
-type excludeCounts struct {
+// counts is the result without the keys that kgs may have issued.
+type counts struct {
 	Keyspace        string        `json:"keyspace"`
 	New             int           `json:"new"`
 	Known           int           `json:"known"`
@@ -58,27 +58,27 @@ type invalidLine struct {
 	Reason string `json:"reason"`
 }
 
-func newExcludeReport(s *remote.Session, space client.Keyspace, column string, o excludeOptions) *excludeReport {
-	counts := excludeCounts{Keyspace: space.Name, InvalidExamples: []invalidLine{}, LeftAlone: []string{}}
+func newReport(s *remote.Session, space client.Keyspace, column string, o options) *report {
+	start := counts{Keyspace: space.Name, InvalidExamples: []invalidLine{}, LeftAlone: []string{}}
 	if o.request.DryRun {
-		counts.DryRun = true
-		counts.Column = column
+		start.DryRun = true
+		start.Column = column
 	}
 
-	return &excludeReport{
-		excludeCounts: counts,
-		session:       s,
-		out:           bufio.NewWriter(s.Out.W),
-		csv:           o.csv,
-		redeemable:    space.Redeemable,
+	return &report{
+		counts:     start,
+		session:    s,
+		out:        bufio.NewWriter(s.Out.W),
+		csv:        o.csv,
+		redeemable: space.Redeemable,
 	}
 }
 
 // lines returns how many lines the report covers.
-func (r *excludeReport) lines() int { return r.New + r.Known + r.TooShort + r.Invalid }
+func (r *report) lines() int { return r.New + r.Known + r.TooShort + r.Invalid }
 
 // add adds the result of a batch. It fails if it cannot write the output.
-func (r *excludeReport) add(b *excludeBatch) error {
+func (r *report) add(b *batch) error {
 	r.New += b.result.New
 	r.Known += b.result.Known
 	r.TooShort += b.tooShort
@@ -105,7 +105,7 @@ func (r *excludeReport) add(b *excludeBatch) error {
 	return r.out.Flush()
 }
 
-func (r *excludeReport) addInvalidExamples(b *excludeBatch) {
+func (r *report) addInvalidExamples(b *batch) {
 	examples := r.InvalidExamples
 	for _, entry := range b.faulty[:min(len(b.faulty), maxInvalidLines)] {
 		examples = append(examples, invalidLine{entry.Line, entry.Text, entry.Fault})
@@ -121,7 +121,7 @@ func (r *excludeReport) addInvalidExamples(b *excludeBatch) {
 
 // listKey adds a key to the list of those that kgs may have issued. Flush returns the errors of
 // its writes.
-func (r *excludeReport) listKey(key string, isLeftAlone bool) {
+func (r *report) listKey(key string, isLeftAlone bool) {
 	if r.maybeIssued == 0 {
 		r.startList()
 	}
@@ -143,7 +143,7 @@ func (r *excludeReport) listKey(key string, isLeftAlone bool) {
 	}
 }
 
-func (r *excludeReport) startList() {
+func (r *report) startList() {
 	switch {
 	case r.session.Out.JSON:
 		r.out.WriteString(`{"maybe_issued":[`)
@@ -155,7 +155,7 @@ func (r *excludeReport) startList() {
 }
 
 // print ends the output, and then prints the warnings, where people see them last.
-func (r *excludeReport) print(hints []string) error {
+func (r *report) print(hints []string) error {
 	if err := r.printCounts(); err != nil {
 		return cli.Local(err)
 	}
@@ -171,7 +171,7 @@ func (r *excludeReport) print(hints []string) error {
 }
 
 // warnOfIssued says what has become of the keys that kgs may have issued, and what to do.
-func (r *excludeReport) warnOfIssued() {
+func (r *report) warnOfIssued() {
 	stderr := r.session.Stderr
 	switch {
 	case len(r.LeftAlone) > 0:
@@ -188,19 +188,19 @@ func (r *excludeReport) warnOfIssued() {
 	}
 }
 
-func (r *excludeReport) printCounts() error {
+func (r *report) printCounts() error {
 	isJSON := r.session.Out.JSON
 	if r.maybeIssued == 0 && (isJSON || r.csv) {
 		r.startList()
 	}
 
 	if isJSON {
-		var counts bytes.Buffer
-		if err := cli.WriteJSON(&counts, r.excludeCounts); err != nil {
+		var rest bytes.Buffer
+		if err := cli.WriteJSON(&rest, r.counts); err != nil {
 			return err
 		}
 		r.out.WriteString("],")
-		r.out.Write(counts.Bytes()[len("{"):]) // startList has opened the object
+		r.out.Write(rest.Bytes()[len("{"):]) // startList has opened the object
 		return r.out.Flush()
 	}
 
@@ -225,7 +225,7 @@ func (r *excludeReport) printCounts() error {
 }
 
 // warnOfInvalid prints the first invalid lines, and the hints at their causes.
-func (r *excludeReport) warnOfInvalid(hints []string) {
+func (r *report) warnOfInvalid(hints []string) {
 	stderr := r.session.Stderr
 	if r.Invalid > 0 {
 		fmt.Fprintf(stderr, "warning: not excluded: %s of %d; if one is a damaged key, kgs can still issue that key\n",

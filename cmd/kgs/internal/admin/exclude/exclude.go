@@ -1,4 +1,6 @@
-package main
+// Package exclude is 'kgs keys exclude'. It sends the keys that package keyfile reads to the
+// cluster in batches, and reports the results in the order of the file.
+package exclude
 
 import (
 	"cmp"
@@ -15,18 +17,19 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
 const (
-	excludeTimeout    = time.Minute // for one request
-	excludeRetryPause = 500 * time.Millisecond
-	// excludeInFlight lets a node decode one request while the cluster applies the one before.
-	excludeInFlight = 2
+	requestTimeout = time.Minute // for one request
+	retryPause     = 500 * time.Millisecond
+	// inFlight lets a node decode one request while the cluster applies the one before.
+	inFlight = 2
 )
 
-// excludeOptions are the flags of 'kgs keys exclude'.
-type excludeOptions struct {
+// options are the flags of 'kgs keys exclude'.
+type options struct {
 	keyspace    string
 	file        keyfile.Options
 	request     client.ExcludeOptions
@@ -36,7 +39,8 @@ type excludeOptions struct {
 	question    *cli.Question
 }
 
-func newKeysExclude(f *remote.Flags) *cobra.Command {
+// NewCommand returns 'kgs keys exclude'. The caller adds the flag --keyspace, which sets space.
+func NewCommand(f *remote.Flags, space *string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "exclude FILE",
 		Short: "Never issue the keys in a file, such as those that another system has issued",
@@ -77,21 +81,21 @@ With --revoke-issued on a terminal, the command counts the codes to revoke and a
 		ValidArgsFunction: cli.CompleteFile,
 	}
 
-	var o excludeOptions
-	addKeyspaceFlag(f, cmd, &o.keyspace)
+	var o options
 	f.Format.RegisterCSV(cmd, &o.csv)
 	cmd.Flags().StringVar(&o.file.Column, "column", "", "`NAME` or number of the column with the keys (default: detected)")
 	cmd.Flags().BoolVar(&o.file.PadZeros, "pad-zeros", false, "read integers, and add the leading zeros that the keys have")
 	cmd.Flags().BoolVar(&o.skipInvalid, "skip-invalid", false, "succeed even if lines are invalid or numbers seem rounded")
 	cmd.Flags().BoolVar(&o.request.RevokeIssued, "revoke-issued", false, "revoke the codes in FILE that kgs has issued, for good")
 	cmd.Flags().BoolVar(&o.request.DryRun, "dry-run", false, "print the column, the first keys and the counts, and change nothing")
-	cmd.Flags().DurationVar(&o.timeout, "timeout", excludeTimeout, "for each request of 10,000 keys, including retries")
+	cmd.Flags().DurationVar(&o.timeout, "timeout", requestTimeout, "for each request of 10,000 keys, including retries")
 	o.question = cli.NewQuestion(cmd)
 
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if o.csv && f.Format == cli.FormatJSON {
 			return cli.UsageError(cmd, "want either --csv or JSON")
 		}
+		o.keyspace = *space
 		f.Timeout = o.timeout
 		return cli.RefuseEmpty(cmd, "column")
 	}
@@ -101,7 +105,7 @@ With --revoke-issued on a terminal, the command counts the codes to revoke and a
 	return cmd
 }
 
-func excludeFile(ctx context.Context, s *remote.Session, path string, o excludeOptions) error {
+func excludeFile(ctx context.Context, s *remote.Session, path string, o options) error {
 	space, err := s.Keyspace(ctx, cmp.Or(o.keyspace, "default"))
 	if err != nil {
 		return err
@@ -122,17 +126,17 @@ func excludeFile(ctx context.Context, s *remote.Session, path string, o excludeO
 		return excludeIfConfirmed(ctx, s, space, file, o)
 	}
 
-	run, err := openExcludeRun(ctx, s, space, file, size, o)
+	r, err := openRun(ctx, s, space, file, size, o)
 	if err != nil {
 		return err
 	}
-	run.printNotes()
-	return run.finish(run.excludeAll(ctx))
+	r.printNotes()
+	return r.finish(r.excludeAll(ctx))
 }
 
-// openExcludeRun reads the start of a file, which has this size, or -1.
-func openExcludeRun(ctx context.Context, s *remote.Session, space client.Keyspace, file io.Reader, size int64, o excludeOptions) (*excludeRun, error) {
-	r := &excludeRun{
+// openRun reads the start of a file, which has this size, or -1.
+func openRun(ctx context.Context, s *remote.Session, space client.Keyspace, file io.Reader, size int64, o options) (*run, error) {
+	r := &run{
 		session: s,
 		space:   space,
 		options: o,
@@ -159,17 +163,17 @@ func openExcludeRun(ctx context.Context, s *remote.Session, space client.Keyspac
 	}
 
 	r.source = source
-	r.report = newExcludeReport(s, space, source.Column(), o)
+	r.report = newReport(s, space, source.Column(), o)
 	return r, nil
 }
 
 // printNotes says where the keys go, and how the file is read.
-func (r *excludeRun) printNotes() {
+func (r *run) printNotes() {
 	stderr := r.session.Stderr
 	if r.options.keyspace == "" { // keys of another form often fit this one too
 		fmt.Fprintln(stderr, `note: without --keyspace, the keys are excluded from the key space "default"`)
 	}
-	if isLongForm(r.space) {
+	if (keyspace.Space{Alphabet: r.space.Alphabet, Length: r.space.Length}).IsLong() {
 		fmt.Fprintln(stderr, "note: kgs would never issue most strings of such a long form anyway; those count as known")
 	}
 	for _, note := range r.source.Notes() {
@@ -177,21 +181,21 @@ func (r *excludeRun) printNotes() {
 	}
 }
 
-// excludeRun sends the keys of a file, and reports the results in the order of the file.
-type excludeRun struct {
+// run sends the keys of a file, and reports the results in the order of the file.
+type run struct {
 	session *remote.Session
 	space   client.Keyspace
-	options excludeOptions
+	options options
 	source  *keyfile.Reader
 	file    *countingReader
 	bar     display.Progress
-	report  *excludeReport
+	report  *report
 
 	lastLine int // up to which all keys are excluded
 }
 
-// excludeBatch is the lines of one request.
-type excludeBatch struct {
+// batch is the lines of one request.
+type batch struct {
 	keys     []string
 	lines    []int           // of keys
 	faulty   []keyfile.Entry // not sent, because the cluster could misread them
@@ -207,13 +211,13 @@ type excludeBatch struct {
 }
 
 // excludeAll returns nil when it has excluded the whole file.
-func (r *excludeRun) excludeAll(ctx context.Context) error {
+func (r *run) excludeAll(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer r.bar.Clear()
 
 	began := time.Now()
-	batches := make(chan *excludeBatch, excludeInFlight-1) // this function holds one more
+	batches := make(chan *batch, inFlight-1) // this function holds one more
 	go r.readAndSend(ctx, batches)
 
 	for b := range batches {
@@ -247,7 +251,7 @@ func (r *excludeRun) excludeAll(ctx context.Context) error {
 }
 
 // readAndSend starts the request of each batch as soon as the channel has room for it.
-func (r *excludeRun) readAndSend(ctx context.Context, batches chan<- *excludeBatch) {
+func (r *run) readAndSend(ctx context.Context, batches chan<- *batch) {
 	defer close(batches)
 
 	for {
@@ -268,8 +272,8 @@ func (r *excludeRun) readAndSend(ctx context.Context, batches chan<- *excludeBat
 	}
 }
 
-func (r *excludeRun) readBatch() *excludeBatch {
-	b := &excludeBatch{done: make(chan struct{})}
+func (r *run) readBatch() *batch {
+	b := &batch{done: make(chan struct{})}
 	for len(b.keys)+len(b.faulty)+b.tooShort < client.MaxExclude {
 		entry, err := r.source.Next()
 		if err != nil {
@@ -296,7 +300,7 @@ func (r *excludeRun) readBatch() *excludeBatch {
 
 // send excludes keys, and retries until the timeout. The client alone would give up before a
 // cluster has restarted.
-func (r *excludeRun) send(ctx context.Context, keys []string, request client.ExcludeOptions) (client.Exclusion, error) {
+func (r *run) send(ctx context.Context, keys []string, request client.ExcludeOptions) (client.Exclusion, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.options.timeout)
 	defer cancel()
 
@@ -304,7 +308,7 @@ func (r *excludeRun) send(ctx context.Context, keys []string, request client.Exc
 	for {
 		result, err := r.session.ExcludeWith(ctx, r.space.Name, keys, request)
 		outcome = remote.KeepUnknown(outcome, err)
-		if !isTransient(err) || !interrupt.Sleep(ctx, excludeRetryPause) {
+		if !isTransient(err) || !interrupt.Sleep(ctx, retryPause) {
 			return result, outcome
 		}
 	}
@@ -319,7 +323,7 @@ func isTransient(err error) bool {
 }
 
 // finish prints the result, and returns the error of the command. err is that of excludeAll.
-func (r *excludeRun) finish(err error) error {
+func (r *run) finish(err error) error {
 	switch {
 	case err != nil && r.lastLine == 0:
 		return fmt.Errorf("%w; until the command succeeds, kgs may still issue the keys", err)
@@ -349,7 +353,7 @@ func (r *excludeRun) finish(err error) error {
 
 // checkLines returns an error if the file may have keys that kgs can still issue, unless the user
 // accepts that.
-func (r *excludeRun) checkLines() error {
+func (r *run) checkLines() error {
 	rounding := r.source.CheckRounding()
 	switch {
 	case r.options.skipInvalid:
