@@ -72,7 +72,7 @@ func (p *proxy) keepSending(send func() error) (await, stop func()) {
 	return await, stop
 }
 
-func (p *proxy) visit() error { return p.once(302, "GET", "/long", "") }
+func (p *proxy) visit() error { return p.once(302, "GET", "/hello", "") }
 
 // restartNodes restarts one node at a time as the manual says. No request may fail.
 func (p *proxy) restartNodes() {

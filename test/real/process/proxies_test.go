@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -27,6 +28,9 @@ func TestBehindNginx(t *testing.T) {
 		if p.nodesHaveTLS {
 			site = p.replaced(site, "proxy_pass http://kgs;", p.printed("nginx", 1))
 		}
+
+		// A ban must outlast the restarts even on a slow machine. Without bans, this changes nothing.
+		site = regexp.MustCompile(`server 127\S+\d`).ReplaceAllString(site, "$0 fail_timeout=1h")
 
 		config := "daemon off; master_process off; pid nginx.pid; events {} http { access_log off;\n"
 		for kind := range strings.FieldsSeq("client_body proxy fastcgi uwsgi scgi") {
@@ -82,9 +86,10 @@ func testProxy(t *testing.T, program string, start func(*proxy)) {
 			t.Parallel()
 			p := newProxy(t, program, nodesHaveTLS)
 			start(p)
-			p.use()
+			p.read(p.send(201, "POST", "/v1/links", "application/json", `{"alias":"hello","url":"https://example.org/"}`))
 			p.restartNodes()
 			p.killLeader()
+			p.use() // last, because each restart would replay its large writes
 		})
 	}
 }
