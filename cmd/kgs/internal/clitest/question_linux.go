@@ -77,7 +77,7 @@ type Question struct {
 	NeedsYes bool
 }
 
-// CheckQuestion checks that a command asks on a terminal and obeys no, Ctrl-C and yes, and that
+// CheckQuestion checks that a command asks on a terminal and obeys each answer, and that
 // it does not ask with --yes, with --json, or without a terminal. It uses OnTerminal.
 func (p Program) CheckQuestion(t *testing.T, q Question) {
 	t.Helper()
@@ -85,7 +85,7 @@ func (p Program) CheckQuestion(t *testing.T, q Question) {
 	for _, tt := range []struct {
 		answer string
 		code   int
-	}{{No, cli.ExitLocal}, {CtrlC, Interrupted}, {Yes, cli.ExitOK}} {
+	}{{No, cli.ExitLocal}, {CtrlD, cli.ExitLocal}, {CtrlC, Interrupted}, {Yes, cli.ExitOK}} {
 		got := OnTerminal(t, tt.answer, args...)
 		if done := isDone(); got.Question == "" || got.Code != tt.code || done != (tt.answer == Yes) {
 			t.Fatalf("%q with the answer %q: done = %t, %+v; want a question and Code = %d", args, tt.answer, done, got, tt.code)
