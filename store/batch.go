@@ -30,7 +30,8 @@ type Batch struct {
 	added     pebbleBatch // not indexed, see Add; committed before pb
 	addedIn   [lastTable + 1]bool
 	addedKeys keyHashes
-	indexed   bool // the added rows have been moved to pb
+	changedIn [lastTable + 1]bool // the tables of Put and Delete
+	indexed   bool                // the added rows have been moved to pb
 
 	applied    Applied
 	adds, puts xxhash.Digest // hashes of the open entry's operations: Adds, and all others
@@ -68,14 +69,20 @@ func (db *DB) NewBatch() *Batch {
 }
 
 // Put writes a row. It copies key and value.
-func (b *Batch) Put(t Table, key, value []byte) { b.set(b.pb, &b.puts, t, key, value) }
+func (b *Batch) Put(t Table, key, value []byte) {
+	if b.set(b.pb, &b.puts, t, key, value) {
+		b.changedIn[t] = true
+	}
+}
 
-// Add is Put for a row that is not in the state and has not been written in this batch. For any
-// other row, the order of the writes would be lost. Use it for rows that are rarely read in the
-// same batch: they are only indexed when a lookup asks for one of them or a scan for their
-// table, which makes the write much cheaper.
+// Add is Put for a row that is rarely read in the same batch. Such rows are only indexed when a
+// lookup asks for one of them or a scan for their table, which makes the write much cheaper.
 func (b *Batch) Add(t Table, key, value []byte) {
-	if b.indexed {
+	// The added rows are committed first. If an earlier Put or Delete was for the same row, it would
+	// win, but only on a replica that applies both in one batch.
+	mustKeepOrder := t.isKnown() && b.changedIn[t]
+
+	if b.indexed || mustKeepOrder {
 		b.set(b.pb, &b.adds, t, key, value)
 	} else if b.set(b.added, &b.adds, t, key, value) {
 		b.addedIn[t] = true
@@ -140,6 +147,7 @@ func (b *Batch) Delete(t Table, key []byte) {
 	}
 	b.count(b.pb, from, &b.puts)
 	b.gaps.noteDeletion(b.key)
+	b.changedIn[t] = true
 }
 
 // EndEntry closes the current log entry, which owns all writes since the last EndEntry, and

@@ -45,11 +45,13 @@ func (m *batchMachine) put(t *rapid.T) {
 	m.ops++
 }
 
-// add writes a new row, whose key lies between the others.
+// add writes a new row, whose key lies between the others, or one that may have been put or deleted.
 func (m *batchMachine) add(t *rapid.T) {
-	table, prefix, v := drawTable.Draw(t, "table"), drawKey.Draw(t, "key"), drawValue.Draw(t, "value")
-	m.adds++
-	k := fmt.Appendf(prefix, "b%d", m.adds)
+	table, k, v := drawTable.Draw(t, "table"), drawKey.Draw(t, "key"), drawValue.Draw(t, "value")
+	if rapid.Bool().Draw(t, "new") {
+		m.adds++
+		k = fmt.Appendf(k, "b%d", m.adds)
+	}
 	m.batch().Add(table, k, v)
 	m.open[string(rowKey(nil, table, k))] = string(v)
 	m.ops++

@@ -90,7 +90,7 @@ func (tx *Txn) Put(t store.Table, key []byte, row proto.Message) []byte {
 	return tx.write(tx.Batch.Put, t, key, row)
 }
 
-// Add is Put for a row that is new, see store.Batch.Add.
+// Add is Put for a row that the batch is unlikely to read, see store.Batch.Add.
 func (tx *Txn) Add(t store.Table, key []byte, row proto.Message) []byte {
 	return tx.write(tx.Batch.Add, t, key, row)
 }
