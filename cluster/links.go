@@ -93,8 +93,8 @@ func (n *Node) ChangeLinks(ctx context.Context, changes []LinkChange) []Outcome 
 // Link finds a link. The result at is the key under which the link is stored. In a case-insensitive
 // key space, it may be spelled differently from key.
 //
-// If a Local read finds no link, Link catches up with the leader and looks again. The link may just
-// have been created through another node, or by a restore.
+// If a Local read finds no link, or only its tombstone, Link catches up with the leader and looks
+// again. The link may just have been created through another node, or restored.
 func (n *Node) Link(ctx context.Context, level Level, key string) (at string, link *pb.Link, err error) {
 	if level == Local {
 		if err := n.awaitLocal(ctx); err != nil {
@@ -102,6 +102,9 @@ func (n *Node) Link(ctx context.Context, level Level, key string) (at string, li
 		}
 
 		at, link, err = n.machine.Find(key)
+		if errors.Is(err, fsm.ErrLinkExpired) {
+			return n.findAfterExpiry(ctx, key)
+		}
 		if !errors.Is(err, fsm.ErrLinkNotFound) {
 			return at, link, err
 		}
@@ -114,6 +117,15 @@ func (n *Node) Link(ctx context.Context, level Level, key string) (at string, li
 
 	if err := n.reads.CatchUp(ctx); err != nil {
 		return key, nil, err
+	}
+	return n.machine.Find(key)
+}
+
+// findAfterExpiry looks again for a link whose expiry has left a tombstone on this node. Without a
+// leader, the link stays expired, as it would before its deletion.
+func (n *Node) findAfterExpiry(ctx context.Context, key string) (at string, link *pb.Link, err error) {
+	if !n.health.Leaderless() {
+		_ = n.reads.CatchUp(ctx) // if it fails, this node's state decides
 	}
 	return n.machine.Find(key)
 }

@@ -25,12 +25,32 @@ func (m *Machine) WriteBackup(w io.Writer, now int64) (*pb.BackupHeader, error) 
 //	SHA256 [32]byte         // the hash in the file's trailer
 type Backup = backup.Info
 
+// IsBackup reports whether a file starts like a backup. It may still be damaged.
+func IsBackup(r io.Reader) bool { return backup.HasMagic(r) }
+
 // InspectBackup reads and checks only the header.
 func InspectBackup(r io.Reader) (*pb.BackupHeader, error) { return backup.Inspect(r) }
 
 // VerifyBackup reads the whole backup. It checks every checksum and every row, and that the
 // rows match the counts in the header. It returns ErrBackup or an error of r.
 func VerifyBackup(r io.Reader) (Backup, error) { return backup.Verify(r) }
+
+// BackupLink is a link of a backup. Its fields are:
+//
+//	ID     string   // see LinkID
+//	Link   *pb.Link
+//	Visits uint64   // its total; those of the last seconds before the backup may be missing
+type BackupLink = backup.Link
+
+// BackupLinks reads the links of a backup in the order of their IDs. Its memory does not grow with
+// the file. It has one method:
+//
+//	Next() (BackupLink, error) // the next link, or io.EOF after the last one
+type BackupLinks = backup.Links
+
+// ReadBackupLinks returns the links of a backup. It does not read the whole file, so call
+// VerifyBackup first.
+func ReadBackupLinks(file io.ReaderAt, size int64) *BackupLinks { return backup.ReadLinks(file, size) }
 
 // MayRestore checks the header of a backup. It returns an error if a restore of the backup
 // would certainly be refused.

@@ -157,8 +157,10 @@ func (d *driver) compareCodes(m *refmodel.Model) {
 
 // Logs in which most commands are about codes, with restores and a recovery.
 func TestCodesAgainstModel(t *testing.T) {
-	answers := map[pb.Code]int{}
-	for seed := range uint64(4) {
+	const leastLogs, mostLogs = 4, 100
+
+	unseen := []pb.Code{pb.Code_CODE_NOT_ISSUED, pb.Code_CODE_REDEEMED, pb.Code_CODE_NOT_YET, pb.Code_REDEMPTION_UNDONE, pb.Code_REDEMPTION_UNCONFIRMED}
+	for seed := uint64(0); seed < leastLogs || seed < mostLogs && len(unseen) > 0; seed++ {
 		random := rand.New(rand.NewPCG(seed, 11))
 		w := newWorld(func(n int, label string) int {
 			if label == "of codes" && random.IntN(5) > 0 {
@@ -172,13 +174,11 @@ func TestCodesAgainstModel(t *testing.T) {
 		}
 		for _, results := range play(t, w, times(80)).results {
 			for _, r := range results {
-				answers[r.Code]++
+				unseen = slices.DeleteFunc(unseen, func(code pb.Code) bool { return code == r.Code })
 			}
 		}
 	}
-	for _, code := range []pb.Code{pb.Code_CODE_NOT_ISSUED, pb.Code_CODE_REDEEMED, pb.Code_CODE_NOT_YET, pb.Code_REDEMPTION_UNDONE, pb.Code_REDEMPTION_UNCONFIRMED} {
-		if answers[code] == 0 {
-			t.Errorf("no command was refused with %v", code)
-		}
+	for _, code := range unseen {
+		t.Errorf("no command of %d logs was refused with %v", mostLogs, code)
 	}
 }

@@ -145,7 +145,7 @@ func (d *driver) compareDomains(m *refmodel.Model, live []string) {
 func TestDomainsAgainstModel(t *testing.T) {
 	t.Parallel()
 	var bound, shared, restores int
-	for seed := range uint64(9) {
+	for seed := range uint64(12) {
 		random := rand.New(rand.NewPCG(seed, 4))
 		w := newWorld(func(n int, _ string) int { return random.IntN(n) })
 		w.linking = true

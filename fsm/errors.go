@@ -114,8 +114,8 @@ var (
 	ErrRestoreRefused = newRefusal(pb.Code_RESTORE_REFUSED, "the backup cannot be restored here")
 )
 
-// ErrLinkDeleted is an ErrLinkNotFound for a link that was deleted: its key never gets another
-// link.
+// ErrLinkDeleted is an ErrLinkNotFound for a link that was deleted. Its key gets no other link,
+// unless an admin restores one.
 var ErrLinkDeleted = fmt.Errorf("%w: it was deleted", ErrLinkNotFound)
 
 // ErrOutcomeUnknown means that the command may or may not have been applied.

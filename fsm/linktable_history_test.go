@@ -24,6 +24,7 @@ func (w *world) addHistory(op *pb.CreateLink) {
 		Visits:      uint64(w.draw(3, "used visits")),
 		TotalVisits: pick(w, []uint64{0, 1, 1e12}, "total visits"),
 		Generated:   w.chance(2, "generated"),
+		Restore:     op.History.GetRestore(),
 	}
 	if w.chance(6, "long expired") {
 		op.Link.ExpiresAt = w.now - pick(w, []int64{29, 30}, "days")*oneDay

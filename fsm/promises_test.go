@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"testing"
 
 	"google.golang.org/protobuf/proto"
 
@@ -21,8 +22,8 @@ import (
 //
 //	keys    a key goes to a second holder only once the first has given it back; after a
 //	        restore or a recovery no key comes again that was ever issued before
-//	links   a name is given to one link, ever; a link resolves until it is deleted, expires
-//	        or is lost by a restore that says so
+//	links   a name is given to one link, ever, unless an admin puts a link back; a link resolves
+//	        until it is deleted, expires or is lost by a restore that says so
 //	domains a key that was leased has one link in the whole cluster, and is no alias in any
 //	        domain; a domain exists as long as it has links
 //	exclude no lease grants a key after its exclusion, which names every key that somebody has
@@ -278,11 +279,24 @@ func (p *promises) created(op *pb.CreateLink, r *pb.Result) string {
 	if r.Found {
 		return p.changed(r, &op.Link.Url)
 	}
-	if _, ever := p.names[r.Key]; ever {
-		return "the name had a link before"
-	}
 	if r.Link.Url != op.Link.Url {
 		return "another URL"
+	}
+
+	_, hadLink := p.names[r.Key]
+	switch h := p.holderOf(key); {
+	case !op.History.GetRestore() || op.Alias == "":
+	case hadLink && p.mustBe(r.Key):
+		return "the name has a link"
+	case hadLink:
+		p.links[r.Key] = proto.CloneOf(r.Link)
+		return ""
+	case h != nil && h.burned:
+		return p.putBackSpent(op, r)
+	}
+
+	if hadLink {
+		return "the name had a link before"
 	}
 	if of, ever := p.linked[key]; ever && (op.Alias == "" || of != "" && !p.lied[key]) {
 		return "the key had a link in another domain"
@@ -297,12 +311,38 @@ func (p *promises) created(op *pb.CreateLink, r *pb.Result) string {
 		p.aliases = append(p.aliases, key)
 	} else {
 		space := spaceName(op.Keyspace)
-		if h := p.keys[nameOfKey{space, key}]; h == nil || h.gone {
+		at := nameOfKey{space, key}
+		// If a returned key is excluded, nobody else gets it, and its last holder may still bind it.
+		if h := p.keys[at]; h == nil || h.gone && !p.excluded[at] {
 			return fmt.Sprintf("nobody has the key: %+v", h)
 		}
 		p.names[r.Key] = space
 	}
 	p.linked[key] = p.names[r.Key]
+	p.links[r.Key] = proto.CloneOf(r.Link)
+	return ""
+}
+
+// holderOf returns who has a key that can have a link, or nil.
+func (p *promises) holderOf(key string) *holder {
+	for at, h := range p.keys {
+		if at.key == key && !h.gone && p.d.m.HasLinks(at.space) {
+			return h
+		}
+	}
+	return nil
+}
+
+// putBackSpent: a key that somebody got before a restore or a recovery may get its first link from
+// an admin. Only an alias that people have chosen may have another one.
+func (p *promises) putBackSpent(op *pb.CreateLink, r *pb.Result) string {
+	_, key := SplitID(r.Key)
+	if of, ever := p.linked[key]; ever && (of != "" || op.History.Generated) && !p.lied[key] {
+		return "the key had a link in another domain"
+	}
+
+	p.names[r.Key] = ""
+	p.linked[key] = ""
 	p.links[r.Key] = proto.CloneOf(r.Link)
 	return ""
 }
@@ -430,4 +470,17 @@ func (d *driver) lengths() (all []length) {
 		all = append(all, length{row, perm})
 	}
 	return all
+}
+
+func TestPromisesRefuseLinksOfKeysThatOthersCanGet(t *testing.T) {
+	p := newPromises(newDriver(t))
+	p.keys[nameOfKey{wide, "return"}] = &holder{gone: true}
+	p.keys[nameOfKey{wide, "leased"}] = &holder{}
+	p.excluded[nameOfKey{wide, "hidden"}] = true
+
+	for _, c := range []*pb.Command{taken(wide, "return"), taken(wide, "hidden"), putBackGenerated("leased")} {
+		op := c.GetCreateLink()
+		answer := &pb.Result{Key: op.TakenKey + op.Alias, Link: op.Link}
+		check.NotEqual(t, p.created(op, answer), "")
+	}
 }

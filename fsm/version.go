@@ -84,7 +84,8 @@ func Needs(cmd *pb.Command) uint32 {
 			needs(cmdset.Rules, len(link.GetRules()) > 0 || link.GetPasswordHash() != ""),
 			needs(cmdset.LinkHistories, c.History != nil || link.GetWasGenerated()),
 			needs(cmdset.Editors, link != nil && (link.Creator != nil || link.UpdatedBy != "")),
-			needs(cmdset.PausedLinks, link.GetPaused()))
+			needs(cmdset.PausedLinks, link.GetPaused()),
+			needs(cmdset.RestoredLinks, c.History.GetRestore()))
 	case *pb.Command_UpdateLink:
 		u := op.UpdateLink
 		return max(
@@ -92,7 +93,8 @@ func Needs(cmd *pb.Command) uint32 {
 			needs(cmdset.LinkVersions, u.IfVersion != nil),
 			needs(cmdset.Rules, u.SetRules || len(u.Rules) > 0 || u.PasswordHash != nil),
 			needs(cmdset.Editors, u.Owner != nil || u.By != ""),
-			needs(cmdset.PausedLinks, u.Paused != nil))
+			needs(cmdset.PausedLinks, u.Paused != nil),
+			needs(cmdset.RestoredLinks, u.AllowExpired))
 	case *pb.Command_DeleteLink:
 		return needs(cmdset.LinkVersions, op.DeleteLink.IfVersion != nil)
 	case *pb.Command_VisitLink:

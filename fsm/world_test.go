@@ -165,6 +165,9 @@ func (w *world) command() *pb.Command {
 	if w.model.State.Version >= 6 {
 		draw = w.amongDomains
 	}
+	if w.model.State.Version >= 16 && w.chance(6, "of restored links") {
+		draw = w.restoreCommand
+	}
 	if w.model.State.Version >= 11 && w.chance(12, "of certificates") {
 		draw = w.certificateCommand
 	}

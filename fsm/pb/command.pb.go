@@ -2185,7 +2185,10 @@ type LinkHistory struct {
 	// Visits.visits. They belong to no day or country, and webhooks do not get them.
 	TotalVisits uint64 `protobuf:"varint,4,opt,name=total_visits,json=totalVisits,proto3" json:"total_visits,omitempty"`
 	// Link.was_generated, if the link is created under an alias.
-	Generated     bool `protobuf:"varint,5,opt,name=generated,proto3" json:"generated,omitempty"`
+	Generated bool `protobuf:"varint,5,opt,name=generated,proto3" json:"generated,omitempty"`
+	// The alias may also be a key that can never be issued again: one with a tombstone, a burned one, or one that
+	// was leased before the last recovery. Front ends decide who may set it.
+	Restore       bool `protobuf:"varint,6,opt,name=restore,proto3" json:"restore,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2251,6 +2254,13 @@ func (x *LinkHistory) GetTotalVisits() uint64 {
 func (x *LinkHistory) GetGenerated() bool {
 	if x != nil {
 		return x.Generated
+	}
+	return false
+}
+
+func (x *LinkHistory) GetRestore() bool {
+	if x != nil {
+		return x.Restore
 	}
 	return false
 }
@@ -2347,7 +2357,9 @@ type UpdateLink struct {
 	// As in Link; "" removes the password.
 	PasswordHash *string `protobuf:"bytes,92,opt,name=password_hash,json=passwordHash,proto3,oneof" json:"password_hash,omitempty"`
 	// The command is refused if the link has another version.
-	IfVersion     *uint64 `protobuf:"varint,70,opt,name=if_version,json=ifVersion,proto3,oneof" json:"if_version,omitempty"`
+	IfVersion *uint64 `protobuf:"varint,70,opt,name=if_version,json=ifVersion,proto3,oneof" json:"if_version,omitempty"`
+	// Like a new link with a history, the link may have expired, as long as it would still be kept.
+	AllowExpired  bool `protobuf:"varint,100,opt,name=allow_expired,json=allowExpired,proto3" json:"allow_expired,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2513,6 +2525,13 @@ func (x *UpdateLink) GetIfVersion() uint64 {
 		return *x.IfVersion
 	}
 	return 0
+}
+
+func (x *UpdateLink) GetAllowExpired() bool {
+	if x != nil {
+		return x.AllowExpired
+	}
+	return false
 }
 
 // VisitLink counts a visit of a link with max_visits.
@@ -4882,7 +4901,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\areceipt\x18\n" +
 	" \x01(\fR\areceipt\x12\x16\n" +
 	"\x06domain\x18P \x01(\tR\x06domain\x121\n" +
-	"\ahistory\x18d \x01(\v2\x17.kgs.fsm.v1.LinkHistoryR\ahistory\"\xa4\x01\n" +
+	"\ahistory\x18d \x01(\v2\x17.kgs.fsm.v1.LinkHistoryR\ahistory\"\xbe\x01\n" +
 	"\vLinkHistory\x12\x1d\n" +
 	"\n" +
 	"created_at\x18\x01 \x01(\x03R\tcreatedAt\x12\x1d\n" +
@@ -4890,11 +4909,12 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"updated_at\x18\x02 \x01(\x03R\tupdatedAt\x12\x16\n" +
 	"\x06visits\x18\x03 \x01(\x04R\x06visits\x12!\n" +
 	"\ftotal_visits\x18\x04 \x01(\x04R\vtotalVisits\x12\x1c\n" +
-	"\tgenerated\x18\x05 \x01(\bR\tgenerated\"R\n" +
+	"\tgenerated\x18\x05 \x01(\bR\tgenerated\x12\x18\n" +
+	"\arestore\x18\x06 \x01(\bR\arestore\"R\n" +
 	"\fGeneratedKey\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\x04R\bposition\x12\x14\n" +
-	"\x05lease\x18\x03 \x01(\x04R\x05lease\"\xd7\x05\n" +
+	"\x05lease\x18\x03 \x01(\x04R\x05lease\"\xfc\x05\n" +
 	"\n" +
 	"UpdateLink\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x15\n" +
@@ -4921,7 +4941,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\rpassword_hash\x18\\ \x01(\tH\n" +
 	"R\fpasswordHash\x88\x01\x01\x12\"\n" +
 	"\n" +
-	"if_version\x18F \x01(\x04H\vR\tifVersion\x88\x01\x01B\x06\n" +
+	"if_version\x18F \x01(\x04H\vR\tifVersion\x88\x01\x01\x12#\n" +
+	"\rallow_expired\x18d \x01(\bR\fallowExpiredB\x06\n" +
 	"\x04_urlB\b\n" +
 	"\x06_titleB\v\n" +
 	"\t_redirectB\r\n" +

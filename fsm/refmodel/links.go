@@ -40,15 +40,20 @@ func (m *Model) createLink(op *pb.CreateLink) *pb.Result {
 		return code(pb.Code_TOO_MANY_LINKS)
 	}
 	key, refusal := m.keyOfNewLink(op)
+	isSpent := false
+	if refusal == pb.Code_ALIAS_TAKEN && op.History.GetRestore() {
+		key, isSpent, refusal = m.keyOfRestoredLink(op)
+	}
 	if refusal != pb.Code_OK {
 		return code(refusal)
 	}
 
-	if op.Alias != "" {
+	id := linkID(op.Domain, key)
+	hadRow := m.Links[id] != nil && op.History.GetRestore()
+	if op.Alias != "" && !hadRow {
 		m.useAlias(key)
 	}
-	id := linkID(op.Domain, key)
-	if id != key && (op.Alias == "" || m.isCaseInsensitive(key)) {
+	if id != key && !hadRow && (op.Alias == "" || m.isCaseInsensitive(key) || isSpent) {
 		m.bindKey(key, op.Domain)
 	}
 
@@ -63,9 +68,48 @@ func (m *Model) createLink(op *pb.CreateLink) *pb.Result {
 // isKeptImport reports whether a link is imported with its history, was valid for some time, and
 // has not expired so long ago that it would be deleted.
 func (m *Model) isKeptImport(op *pb.CreateLink, link *pb.Link) bool {
-	return op.History.GetCreatedAt() != 0 &&
-		link.ExpiresAt > link.NotBefore &&
-		m.State.Clock-link.ExpiresAt < m.kept()
+	return op.History.GetCreatedAt() != 0 && m.isKept(link)
+}
+
+func (m *Model) isKept(link *pb.Link) bool {
+	return link.ExpiresAt > link.NotBefore && m.State.Clock-link.ExpiresAt < m.kept()
+}
+
+// keyOfRestoredLink returns the key of a restored link that cannot be an ordinary alias, and why
+// the link cannot have it. isSpent means that the key has had no link in this domain.
+func (m *Model) keyOfRestoredLink(op *pb.CreateLink) (key string, isSpent bool, refusal pb.Code) {
+	id := m.LinkOf(linkID(op.Domain, op.Alias))
+	_, key = splitID(id)
+	if row := m.Links[id]; row != nil {
+		if row.DeletedAt == 0 {
+			return key, false, pb.Code_ALIAS_TAKEN
+		}
+		return key, false, pb.Code_OK
+	}
+
+	for _, s := range m.Spaces {
+		if pos, ok := s.Perm.Position(key); ok && s.hasLinks() && !m.staysUsed(s.Used(pos)) {
+			return key, false, pb.Code_ALIAS_TAKEN
+		}
+	}
+
+	other := m.Links[linkID(m.Links[bound+key].GetTitle(), key)]
+	bothAreChosen := other.GetAlias() && !other.GetWasGenerated() && !op.History.Generated
+	if m.hadLink(key) && !bothAreChosen {
+		return key, false, pb.Code_ALIAS_TAKEN
+	}
+	return key, true, pb.Code_OK
+}
+
+// staysUsed reports whether a position with this row is burned, or was leased before a recovery.
+func (m *Model) staysUsed(row *pb.Used) bool {
+	if row == nil {
+		return false
+	}
+
+	isLater := func(r *pb.Recovery) bool { return r.Index >= row.Index }
+	return row.Purpose == pb.Purpose_BLOCKED ||
+		row.Purpose == pb.Purpose_LEASE && slices.ContainsFunc(m.State.Recoveries, isLater)
 }
 
 // keyOfNewLink returns the alias, the taken key or the generated key of a command, and why the
@@ -379,7 +423,7 @@ func (m *Model) updateLink(op *pb.UpdateLink) *pb.Result {
 
 	link := changedBy(op, old, m.State.Clock)
 	changesTimes := op.ExpiresAt != nil || op.Ttl != nil || op.NotBefore != nil
-	if changesTimes && m.neverRedirects(link) {
+	if changesTimes && m.neverRedirects(link) && !(op.AllowExpired && m.isKept(link)) {
 		return code(pb.Code_LINK_TIMES)
 	}
 

@@ -184,5 +184,10 @@ const (
 	SparedReturns = 15 // returned keys above a floor stay in quarantine
 )
 
+// The changes of version 16 to links.
+const (
+	RestoredLinks = 16 // a link can be put back under a deleted or burned key, and get back an expiry that has passed
+)
+
 // Of returns the version that a cluster uses.
 func Of(state *pb.ClusterState) uint32 { return max(state.Version, First) }

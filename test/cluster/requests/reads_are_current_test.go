@@ -218,3 +218,49 @@ func TestP6_ALocalReadFindsWhatWasAcknowledgedElsewhere(t *testing.T) {
 		}
 	})
 }
+
+// A lagging node has only the tombstone that an expiry has left.
+func TestP6_ALocalReadFindsARestoredLink(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		clocks := &clocks{}
+		c := harness.Start(t, 3, clocks.tune)
+		leader := c.WaitLeader()
+		behind := c.Node(c.Followers(leader)[0])
+		check.AwaitTrue(t, "the cluster is upgraded", func() bool { return behind.Machine().Version() == fsm.Version })
+
+		for _, alias := range []string{"back", "gone"} {
+			almostDue := time.Now().Add(time.Second - fsm.ExpiredKept).UnixMilli()
+			harness.MustCreate(t, c.Node(leader), &pb.CreateLink{
+				Alias:   alias,
+				Link:    &pb.Link{Url: numbered(0), ExpiresAt: almostDue},
+				History: &pb.LinkHistory{CreatedAt: 1},
+			})
+		}
+		hasTombstone := func(key string) bool {
+			_, err := behind.Machine().Link(key)
+			return errors.Is(err, fsm.ErrLinkExpired)
+		}
+		for hours := time.Duration(1); !hasTombstone("gone"); hours++ {
+			for _, id := range c.Up() {
+				clocks.set(id, hours*time.Hour)
+			}
+			time.Sleep(5 * time.Second)
+			harness.MustCreate(t, behind, harness.LinkTo(numbered(0))) // each entry sweeps
+		}
+
+		check.Equal(t, c.WaitLeader(), leader)
+		c.Net.Delay(leader, behind.ID(), 50*time.Millisecond)
+		restore := &pb.CreateLink{Alias: "back", Link: &pb.Link{Url: numbered(1)}, History: &pb.LinkHistory{Restore: true}}
+		harness.MustCreate(t, c.Node(leader), restore)
+		check.True(t, hasTombstone("back"), "the follower is behind")
+
+		_, link, err := behind.Link(harness.Patient(t), cluster.Local, "back")
+		check.NoError(t, err)
+		check.Equal(t, link.Url, numbered(1))
+
+		c.Isolate(behind.ID())
+		_, _, err = behind.Link(harness.Within(t, time.Second), cluster.Local, "gone")
+		check.ErrorIs(t, err, fsm.ErrLinkExpired)
+	})
+}

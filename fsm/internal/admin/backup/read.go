@@ -27,6 +27,13 @@ type Reader struct {
 	check *checker
 }
 
+// HasMagic reports whether a file starts like a backup.
+func HasMagic(r io.Reader) bool {
+	start := make([]byte, len(magic))
+	_, err := io.ReadFull(r, start)
+	return err == nil && string(start) == magic
+}
+
 // Open reads the head of a backup. It returns ErrInvalid or an error of r.
 func Open(r io.Reader) (*Reader, error) {
 	b := &Reader{whole: r, sum: sha256.New()}

@@ -39,10 +39,10 @@
 // No key below the new high-water mark is unused. The mark lies above those of the backup and
 // of this cluster, if necessary in the next length; package burn says how far. All leased,
 // returned and unused positions become blocked: their keys cannot be issued or returned, and
-// get a link only if held_keys keeps their lease. Aliases above the mark stay used. A link that
-// only this cluster has leaves a tombstone, so its key or alias is burned too. As the only
-// exception, a job spares the positions that jumps have skipped, unless another history may
-// have issued them.
+// get a link only if held_keys keeps their lease, or if an admin puts one back. Aliases above
+// the mark stay used. A link that only this cluster has leaves a tombstone, so its key or alias
+// is burned too. As the only exception, a job spares the positions that jumps have skipped,
+// unless another history may have issued them.
 //
 // No key is issued twice: every issued key was leased by a log entry. This cluster's high-water
 // mark covers all entries before the restore, and all keys leased after it lie above the new

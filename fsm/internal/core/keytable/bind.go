@@ -15,42 +15,59 @@ import (
 // Assign returns the key of a new link, or a refusal. It claims an alias. For any other key, it
 // checks that the key is leased and never had a link. The caller must then create the link.
 func (t *Tables) Assign(op *pb.CreateLink) (key string, refused *pb.Result) {
-	isAlias := op.Alias != ""
-	if !isAlias {
-		if refused := t.refuseLinks(op.Keyspace); refused != nil {
-			return "", refused
-		}
+	switch {
+	case op.Alias == "":
+		return t.assignLeased(op)
+	case op.History.GetRestore():
+		return t.reclaim(op)
+	}
+	return t.assignAlias(op)
+}
+
+// assignAlias is Assign for an alias.
+func (t *Tables) assignAlias(op *pb.CreateLink) (key string, refused *pb.Result) {
+	key = t.folding.Canonical(op.Alias)
+	refused = t.claimAlias(op.Domain, op.Alias, key)
+
+	// An alias may have a link in each domain, so it usually needs no bound mark. The exception is
+	// a key of a case-insensitive key space (folding.Has). Another domain can get that alias only
+	// if the mark shows that a link has had exactly this spelling.
+	if refused == nil && t.folding.Has(key) {
+		t.markOutsideDefault(op.Domain, key)
+	}
+	return key, refused
+}
+
+// assignLeased is Assign for a taken or a generated key.
+func (t *Tables) assignLeased(op *pb.CreateLink) (key string, refused *pb.Result) {
+	if refused := t.refuseLinks(op.Keyspace); refused != nil {
+		return "", refused
 	}
 
-	switch {
-	case isAlias:
-		key = t.folding.Canonical(op.Alias)
-		refused = t.claimAlias(op.Domain, op.Alias, key)
-	case op.TakenKey != "":
+	if op.TakenKey != "" {
 		key = t.folding.Canonical(op.TakenKey)
 		refused = t.bindTaken(op, key)
-	default:
+	} else {
 		key = op.Generated.GetKey()
 		refused = t.refuseGenerated(op)
 		if refused == nil {
 			refused = t.bindGenerated(op.Keyspace, op.Generated)
 		}
 	}
-	if refused != nil {
-		return key, refused
-	}
 
-	// A lookup by key finds only links of the default domain. So a link in any other domain gets an
-	// extra row, the bound mark, which keeps a leased key from getting a second link.
-	//
-	// An alias may have a link in each domain, so it usually needs no mark. The exception is a key
-	// of a case-insensitive key space (folding.Has). Another domain can get that alias only if the
-	// mark shows that a link has had exactly this spelling.
-	outsideDefaultDomain := schema.LinkID(op.Domain, key) != key
-	if outsideDefaultDomain && (!isAlias || t.folding.Has(key)) {
-		t.bound.putBoundMark(op.Domain, key)
+	if refused == nil {
+		t.markOutsideDefault(op.Domain, key)
 	}
-	return key, nil
+	return key, refused
+}
+
+// markOutsideDefault writes the bound mark of a key, unless its link is in the default domain. A
+// lookup by key finds only the links of that domain, so in any other the mark keeps a leased key
+// from getting a second link.
+func (t *Tables) markOutsideDefault(domain, key string) {
+	if schema.LinkID(domain, key) != key {
+		t.bound.putBoundMark(domain, key)
+	}
 }
 
 // refuseGenerated refuses a link that needs a generated key if its key space is retired, or if the

@@ -60,6 +60,9 @@
 //     leader moves the cursor a random distance, in case all disks were rolled back unnoticed.
 //   - A deleted link leaves a tombstone. Its key or alias stays used forever: it can be neither
 //     reused for a new link nor returned.
+//   - An admin can restore a link under any key that an alias could have, and under any key that
+//     can never be issued again: it has a tombstone, is burned, or was leased before the last
+//     recovery.
 //   - If an alias is also a key of some key space, the entry that creates the link marks the
 //     alias as used there, even if the key has not been generated yet.
 //   - A redeemable key space holds vouchers (package codes). They are never buffered, and

@@ -24,7 +24,7 @@ import (
 // old row.
 //
 // The cache only holds rows of existing links. Creating a link therefore needs no call of
-// Forget: there was no row before.
+// Forget: the cache had no row for it.
 type Cache struct {
 	version atomic.Uint64 // odd while links change
 	limit   atomic.Int64  // bytes; 0: defaultLimit

@@ -24,7 +24,8 @@ func (t *Table) Update(op *pb.UpdateLink) *pb.Result {
 	old := link
 	link = updated(old, op, t.tx.State.Clock)
 	changesTimes := op.ExpiresAt != nil || op.Ttl != nil || op.NotBefore != nil
-	if changesTimes {
+	mayHaveExpired := op.AllowExpired && t.isKept(link)
+	if changesTimes && !mayHaveExpired {
 		if refused := t.checkTimes(link); refused != nil {
 			return refused
 		}

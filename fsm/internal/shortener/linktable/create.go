@@ -6,7 +6,6 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/changelog"
-	"github.com/kgs-cluster/kgs/fsm/internal/shortener/retention"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
@@ -77,8 +76,7 @@ func (t *Table) checkNew(link *pb.Link, history *pb.LinkHistory) *pb.Result {
 	switch {
 	case history != nil && !t.tx.Uses(cmdset.LinkHistories):
 		return refusal.New(pb.Code_INVALID, "the history of a link needs version %d", cmdset.LinkHistories)
-	case history.GetCreatedAt() != 0 &&
-		link.ExpiresAt > max(link.NotBefore, retention.Of(t.tx.State).Cutoff(t.tx.State.Clock)):
+	case history.GetCreatedAt() != 0 && t.isKept(link):
 		return nil
 	}
 	return t.checkTimes(link)

@@ -24,6 +24,13 @@ func (t *Table) checkTimes(link *pb.Link) *pb.Result {
 	return nil
 }
 
+// isKept reports whether a link expires after its start, and not so long ago that Sweep would
+// delete it.
+func (t *Table) isKept(link *pb.Link) bool {
+	cutoff := retention.Of(t.tx.State).Cutoff(t.tx.State.Clock)
+	return link.ExpiresAt > max(link.NotBefore, cutoff)
+}
+
 // Visit counts a visit, unless the link has reached its visit limit or the visitor has not
 // unlocked it.
 func (t *Table) Visit(op *pb.VisitLink) *pb.Result {

@@ -2,8 +2,8 @@
 // the tables links, link_tags, link_expiry and owners, and tells the other parts of the machine
 // about each change that concerns them.
 //
-// A deleted link leaves a tombstone, so its key never names another link. Only the applying
-// goroutine may use a Table.
+// A deleted link leaves a tombstone, so its key gets no new link unless an admin restores one.
+// Only the applying goroutine may use a Table.
 package linktable
 
 import (
@@ -55,7 +55,7 @@ func (t *Table) EndEntry() { t.owners.write(t.tx) }
 // put writes a link's row or the tombstone that replaces it.
 func (t *Table) put(kind changelog.Kind, key string, row *pb.Link) {
 	var encoded []byte
-	if kind == changelog.Created { // there has never been a row with this key
+	if kind == changelog.Created { // the cache has no tombstones
 		encoded = t.tx.Add(store.Links, []byte(key), row)
 	} else {
 		t.parts.Cache.Forget(key)

@@ -137,7 +137,7 @@ func (ix *Indexes) relistVisited(key string, link *pb.Link, from, to visittable.
 	}
 }
 
-// addRows writes the rows of a link that has never been in the index, and returns their number.
+// addRows writes the rows of a link that is not in the index, and returns their number.
 func (ix *Indexes) addRows(x index, l *listed) int {
 	rows := x.rows(l)
 	for i := range rows {

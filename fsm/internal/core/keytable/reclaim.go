@@ -1,0 +1,107 @@
+package keytable
+
+import (
+	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// reclaim is Assign for a link that an admin restores. It accepts every key that an alias could
+// have, and every key that can never be issued again: one with a tombstone, and a spent one (see
+// isSpent). Only the first kind moves a position.
+func (t *Tables) reclaim(op *pb.CreateLink) (key string, refused *pb.Result) {
+	// A link that is older than a case-insensitive key space keeps its spelling.
+	key = op.Alias
+	if !t.hasLinkRow(op.Domain, key) {
+		key = t.folding.Canonical(key)
+	}
+
+	if t.hasLinkRow(op.Domain, key) {
+		if t.tx.Link(schema.LinkID(op.Domain, key)) != nil {
+			return key, refuseTakenAlias(op.Domain, key)
+		}
+		return key, nil // the key has been bound since its first link
+	}
+
+	key, refused = t.assignAlias(op)
+	if refused.GetCode() == pb.Code_ALIAS_TAKEN {
+		refused = t.bindSpent(op, key)
+	}
+	return key, refused
+}
+
+// bindSpent binds a key that is in used_keys, and has had no link in the domain of op. It refuses
+// the key unless it is spent.
+func (t *Tables) bindSpent(op *pb.CreateLink, key string) *pb.Result {
+	var length *lengthState
+	var pos uint64
+	for _, i := range t.index.Candidates(key) {
+		candidate := t.all[i]
+		at, ok := candidate.perm.Position(key)
+		if !ok || !spacerow.HasLinks(candidate.row) {
+			continue
+		}
+
+		if row := candidate.usedAt(at); !t.isSpent(row) {
+			return refuseRestore(op.Domain, key, whyNotSpent(row))
+		}
+		length = candidate
+		pos = at
+	}
+
+	if t.bound.hadLink([]byte(key)) && !t.mayShareSpent(op, key) {
+		return refuseRestore(op.Domain, key, "has or had a link in another domain")
+	}
+
+	// Somebody may still hold the key, and must not bind it too.
+	t.recordLink(length, pos, key)
+	t.markOutsideDefault(op.Domain, key)
+	return nil
+}
+
+// isSpent reports whether the positions of a row of used_keys can never become unused: they are
+// burned, or were leased before the last recovery. row may be nil.
+//
+// The age of a later lease proves nothing. Its holder can return the keys at any time, and a deposed
+// leader can release them.
+func (t *Tables) isSpent(row *pb.Used) bool {
+	switch {
+	case row == nil:
+		return false
+	case row.Purpose == pb.Purpose_LEASE:
+		return row.Index <= lostlog.LastRecovery(t.tx.State)
+	}
+	return row.Purpose == pb.Purpose_BLOCKED
+}
+
+// whyNotSpent describes a key that is neither free nor spent, given its row of used_keys or nil.
+func whyNotSpent(row *pb.Used) string {
+	switch {
+	case row == nil:
+		return "may have been issued, and is excluded"
+	case row.Purpose == pb.Purpose_RETURNED:
+		return "was returned, and is in quarantine"
+	case row.Purpose == pb.Purpose_ALIAS:
+		return "is an alias in another spelling"
+	}
+	return "is in a leader's buffer, or was taken and has no link in this domain"
+}
+
+// mayShareSpent reports whether a spent key that has had a link may get one in another domain. As
+// with any key, both links must have aliases that people have chosen.
+func (t *Tables) mayShareSpent(op *pb.CreateLink, key string) bool {
+	// Without a bound mark, the other link is in the default domain.
+	mark := &pb.Link{}
+	t.tx.Get(store.Links, []byte(schema.BoundMark+key), mark)
+
+	other := &pb.Link{}
+	t.tx.Get(store.Links, []byte(schema.LinkID(mark.Title, key)), other)
+	return !op.History.Generated && other.Alias && !other.WasGenerated
+}
+
+func refuseRestore(domain, key, why string) *pb.Result {
+	return refusal.New(pb.Code_ALIAS_TAKEN, "%s %s", schema.LinkID(domain, key), why)
+}
