@@ -54,7 +54,7 @@ var changesOfOthers = map[string]struct{ query, body string }{
 	"PUT /rest/v3/tags":                            {body: `{"oldName":"KEY","newName":"KEY-new"}`},
 	"DELETE /rest/v3/tags":                         {query: "&tags[]=KEY"},
 
-	"POST /v1/links": {}, "POST /v1/links/batch": {}, "POST /rest/v3/short-urls": {}, "POST /v1/imports/rows": {}, "POST /v1/imports/rejects": {},
+	"POST /v1/links": {}, "POST /v1/links/batch": {}, "POST /v1/links/batch/preview": {}, "POST /rest/v3/short-urls": {}, "POST /v1/imports/rows": {}, "POST /v1/imports/rejects": {},
 	"DELETE /v1/visits/unknown": {}, "DELETE /rest/v3/visits/orphan": {},
 }
 

@@ -59,6 +59,7 @@ func TestInvalidHistories(t *testing.T) {
 			`"history":{"total_visits":-1}`:                                   "a whole number from 0",
 			`"history":{"total_visits":1000000000001}`:                        "at most 1000000000000",
 			`"history":{"generated":true}`:                                    "needs the field alias",
+			`"history":{"restore":true}`:                                      "needs the field alias",
 			`"history":{"total_visits":1},"find_if_exists":true`:              "only owner",
 		} {
 			send(t, s, "POST", "/v1/links", `{"url":"https://a.example/",`+fields+"}", "X-Api-Key: "+root).wantProblem(400, "invalid_request", want)
@@ -91,5 +92,39 @@ func TestWritersSetNoHistory(t *testing.T) {
 				}
 			}
 		}
+	})
+}
+
+func TestOnlyAdminsRestoreLinks(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		s, editor := guardedServer(t, node), node.tokenFor(pb.Role_EDITOR)
+		const link = `{"url":"https://a.example/","alias":"jobs","history":{"restore":true}}`
+
+		for _, path := range []string{"/v1/links", "/v1/links/batch"} {
+			node.asked()
+			send(t, s, "POST", path, link, "X-Api-Key: "+editor).wantText("only an admin can restore a link")
+			wantUnasked(t, node)
+		}
+	})
+}
+
+func TestPreviewOfABatch(t *testing.T) {
+	t.Parallel()
+	withListedNode(t, func(t *testing.T, n *listedNode) {
+		n.send("POST", "/v1/links", `{"url":"https://a.example/","alias":"there"}`).wantStatus(201)
+
+		for line, want := range map[string]string{
+			`{"url":"https://a.example/","alias":"new"}`:                         `{"key":"new",`,
+			`{"url":"https://a.example/","alias":"there"}`:                       `"link":{"key":"there",`,
+			`{"url":"https://b.example/","alias":"there"}`:                       `"code":"alias_taken","line":1}`,
+			`{"url":"https://a.example/","alias":"a","domain":"gone.example"}`:   `"code":"domain_not_found"`,
+			`{"url":"https://a.example/","alias":"a","expires_at":"1999-01-01"}`: `"code":"invalid_times"`,
+			`{"url":"https://a.example/"}`:                                       "only a link with an alias",
+		} {
+			check.Contains(t, n.send("POST", "/v1/links/batch/preview", line).Body.String(), want)
+		}
+		n.send("GET", "/new", "").wantStatus(404)
 	})
 }

@@ -118,6 +118,7 @@ func (s *Server) routes() []router.Route {
 		route("POST /v1/links", write, oneDomain, s.links.Create),
 		route("GET /v1/links", read, anyDomains, s.links.List, listParams...),
 		route("POST /v1/links/batch", write, batch, s.links.CreateBatch),
+		route("POST /v1/links/batch/preview", write, batch, s.links.PreviewBatch),
 		route("POST /v1/links/bulk/delete", write, anyDomains, s.links.BulkDelete),
 		route("POST /v1/links/bulk/update", write, anyDomains, s.links.BulkUpdate),
 		route("POST /v1/links/bulk/retarget", write, anyDomains, s.links.Retarget),

@@ -206,7 +206,8 @@ func TestTheAnswerIsWhatHappened(t *testing.T) {
 	t.Parallel()
 	table := changes()
 	for i, r := range allRoutes(t) {
-		if r.Method == http.MethodGet || r.IsPublic() || strings.HasPrefix(r.Path, "/v1/imports/") { // these only read their body
+		onlyReads := r.Method == http.MethodGet || strings.HasPrefix(r.Path, "/v1/imports/") || r.Path == "/v1/links/batch/preview"
+		if onlyReads || r.IsPublic() {
 			continue
 		}
 		if r.Path == "/v1/sessions/self" { // needs a session

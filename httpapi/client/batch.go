@@ -112,6 +112,36 @@ func (c *Client) CreateLinks(ctx context.Context, links []NewLink, opts ...Optio
 	return results, err
 }
 
+// PreviewLinks answers like CreateLinks, but creates nothing. Each link needs an Alias. If that has
+// a link, the result has CodeAliasTaken, and Own if the two are the same. PreviewLinks does not
+// check whether an alias without a link is free.
+func (c *Client) PreviewLinks(ctx context.Context, links []NewLink) ([]BatchResult, error) {
+	if len(links) == 0 {
+		return nil, nil
+	}
+
+	body, err := encodeBatch(links, nil)
+	if err != nil {
+		return nil, err
+	}
+
+	post := &call{
+		method: http.MethodPost,
+		path:   "/v1/links/batch/preview",
+		dryRun: true,
+		alone:  true,
+		hold:   batchTimeout,
+		result: new(BatchResult),
+	}
+	post.setBody(body, batchType)
+
+	got, err := c.do(ctx, post)
+	if err != nil {
+		return nil, err
+	}
+	return decodeBatch(got, len(links))
+}
+
 // longReceipt is the length above which a receipt is sent once per batch.
 const longReceipt = 256
 
@@ -150,7 +180,9 @@ func (r BatchResult) lacksReceiptLines() bool {
 // mismatches reports whether the line's idempotency key was used with another text.
 func (r BatchResult) mismatches() bool { return r.Err != nil && r.Err.Code == CodeIdempotencyMismatch }
 
-func (c *Client) postBatch(ctx context.Context, links []NewLink, receiptLines map[int]int, idempotencyKey string) ([]BatchResult, error) {
+const batchType = "application/x-ndjson"
+
+func encodeBatch(links []NewLink, receiptLines map[int]int) ([]byte, error) {
 	var body bytes.Buffer
 	encoder := json.NewEncoder(&body)
 	encoder.SetEscapeHTML(false) // shorter: the size of the body is limited
@@ -166,6 +198,14 @@ func (c *Client) postBatch(ctx context.Context, links []NewLink, receiptLines ma
 			return nil, fmt.Errorf("client: %w", err)
 		}
 	}
+	return body.Bytes(), nil
+}
+
+func (c *Client) postBatch(ctx context.Context, links []NewLink, receiptLines map[int]int, idempotencyKey string) ([]BatchResult, error) {
+	body, err := encodeBatch(links, receiptLines)
+	if err != nil {
+		return nil, err
+	}
 
 	post := &call{
 		method:         http.MethodPost,
@@ -175,7 +215,7 @@ func (c *Client) postBatch(ctx context.Context, links []NewLink, receiptLines ma
 		result:         new(BatchResult),
 	}
 
-	post.setBody(body.Bytes(), "application/x-ndjson")
+	post.setBody(body, batchType)
 	var results batchResults
 	outcomeUnknown := make([]bool, len(links)) // some response has left the outcome of the line open
 	post.accept = func(got *answer) error {
@@ -190,7 +230,7 @@ func (c *Client) postBatch(ctx context.Context, links []NewLink, receiptLines ma
 	defer cancel()
 
 	asked := c.ask(ctx, post)
-	_, err := asked.whole()
+	_, err = asked.whole()
 	switch {
 	case errors.Is(err, ErrOutcomeUnknown):
 		results.markUnknown()

@@ -34,11 +34,16 @@ type LinkHistory struct {
 	// Generated says that NewLink.Alias was a generated key, so that Link.Alias is false. It
 	// needs NewLink.Alias.
 	Generated bool `json:"generated,omitempty"`
+	// Restore puts a lost link back: NewLink.Alias may also be a key that was deleted or burned, or
+	// issued before the last recovery. Only admins can set it.
+	Restore bool `json:"restore,omitempty"`
 }
 
 // laterFields are the fields of requests that older nodes lack, with what that means.
 var laterFields = map[string]string{
 	"history":         "This node cannot keep the history of a link",
+	"restore":         "This node cannot restore links",
+	"allow_expired":   "This node cannot set an expiry that has passed",
 	"paused":          "This node cannot pause links",
 	"standalone":      "This node cannot create standalone key spaces",
 	"no_leading_zero": "This node cannot leave out keys with a leading zero",

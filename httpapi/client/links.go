@@ -70,6 +70,9 @@ type LinkChange struct {
 	Password     *string `json:"password,omitempty"`      // "" removes it
 	PasswordHash *string `json:"password_hash,omitempty"` // instead of Password
 
+	// AllowExpired lets ExpiresAt be in the past, within the cluster's [Client.Retention].
+	AllowExpired bool `json:"allow_expired,omitempty"`
+
 	// IfVersion makes the change fail with CodeLinkChanged if the link has another Version.
 	IfVersion *uint64 `json:"if_version,omitempty"`
 }
@@ -134,7 +137,7 @@ func (c *Client) mutateLink(ctx context.Context, method, path string, body any, 
 	return link, err
 }
 
-// DeleteLink deletes a link. Its key is never issued again.
+// DeleteLink deletes a link. Its key is never issued again, but see LinkHistory.Restore.
 func (c *Client) DeleteLink(ctx context.Context, key string, opts ...Option) error {
 	return c.deleteLink(ctx, key, nil, opts)
 }

@@ -366,6 +366,25 @@ paths:
               example: |
                 {"key":"Gpx0Ye","short_url":"http://127.0.0.1:8080/Gpx0Ye","url":"https://go.dev/","created_at":"2026-11-24T21:14:17.089Z","redirect":302,"alias":false}
                 {"type":"urn:kgs:problem:invalid_url","title":"Invalid target URL","status":400,"detail":"want http:// or https://","code":"invalid_url","line":2}
+  /v1/links/batch/preview:
+    post:
+      tags: [links]
+      operationId: previewLinks
+      summary: Compare a batch with the links that exist
+      description: |
+        Answers like `POST /v1/links/batch`, but creates nothing. Each line needs an `alias`. If that has a link, the line gets `alias_taken`,
+        with the member `link` if that is exactly the requested one. The preview does not check whether an alias without a link is free.
+      requestBody:
+        content:
+          application/x-ndjson: {schema: {type: string, description: 'One NewLink per line.'}, example: "{\"url\":\"https://go.dev/\",\"alias\":\"go\"}\n"}
+      responses:
+        '200':
+          description: One line per link, in the order of the batch. Each is a Link, or a Problem with its `line`.
+          content:
+            application/x-ndjson:
+              schema: {type: string}
+              example: |
+                {"key":"go","short_url":"http://127.0.0.1:8080/go","url":"https://go.dev/","created_at":"2026-11-24T21:14:17.089Z","redirect":302,"alias":true}
   /v1/links/bulk/delete:
     post:
       tags: [links]
@@ -551,7 +570,7 @@ paths:
       operationId: deleteLink
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Delete a link
-      description: Its key is never issued again.
+      description: Its key is never issued again. An admin can put the link back with `history.restore`.
       parameters: [LinkKey, IfVersion, Idempotency-Key]
       x-codes: [link_not_found, link_changed, not_owner, idempotency_mismatch, too_many_records]
       responses:
@@ -1025,7 +1044,7 @@ paths:
       tags: [cluster]
       operationId: getRetention
       summary: Get how long expired links are kept
-      description: After this time, an expired link is deleted with its statistics, and its key can never be used again.
+      description: After this time, an expired link is deleted with its statistics. No new link gets its key.
       parameters: [Consistency]
       responses: &retention
         '200':
@@ -2345,6 +2364,7 @@ components:
         visits: {type: integer, format: int64, minimum: 0, maximum: 1000000000, description: 'The used part of `max_visits`, which it needs. The link can be used up.'}
         total_visits: {type: integer, format: int64, minimum: 0, maximum: 1000000000000, description: 'All visits so far. They count in totals, but for no day or country.'}
         generated: {type: boolean, description: 'The `alias` was a generated key, so responses have `"alias": false`.'}
+        restore: {type: boolean, description: 'Only for an admin. The `alias` can also be a key that kgs never issues again: a deleted or burned one, or one that was issued before the last recovery. Other keys in use get `alias_taken`, with the reason.'}
     Rule:
       type: object
       description: A redirect rule. It needs at least one condition, and applies to visitors who meet all.
@@ -2441,7 +2461,8 @@ components:
       minProperties: 1
       properties: {url: *url, title: *title, redirect: *redirectStatus, tags: *tags, expires_at: *expires, ttl: *ttl, not_before: *starts, max_visits: *maxVisits, paused: *paused, forward_query: *forwardQuery, rules: *rules, password: *password, password_hash: *passwordHash,
         owner: &new_owner {type: string, maxLength: 64, description: 'The new owner: the name of a token, or the e-mail address of a person. An empty one means nobody. It needs the role `editor`.'},
-        if_version: {type: integer, format: int64, minimum: 0, description: *ifVersion}}
+        if_version: {type: integer, format: int64, minimum: 0, description: *ifVersion},
+        allow_expired: {type: boolean, description: '`expires_at` can be in the past, as far as the cluster keeps expired links.'}}
     Link:
       type: object
       required: [key, short_url, url, created_at, redirect, alias]

@@ -208,7 +208,13 @@ const WantVersion = "the version of the link, or 0 if it has none"
 func DecodeUpdate(own *site.Site, body []byte, r *http.Request) (*pb.UpdateLink, error) {
 	var f Fields
 	var version *uint64
-	if err := strictjson.Decode(body, strictjson.NullIsWrong, append(f.appendCommon(nil), strictjson.String("owner", &f.owner), strictjson.Custom("if_version", &version, WantVersion))...); err != nil {
+	var allowExpired bool
+	fields := append(f.appendCommon(nil),
+		strictjson.String("owner", &f.owner),
+		strictjson.Custom("if_version", &version, WantVersion),
+		strictjson.Bool("allow_expired", &allowExpired))
+
+	if err := strictjson.Decode(body, strictjson.NullIsWrong, fields...); err != nil {
 		return nil, err
 	}
 	if err := f.Check(own, r); err != nil {
@@ -221,6 +227,7 @@ func DecodeUpdate(own *site.Site, body []byte, r *http.Request) (*pb.UpdateLink,
 	}
 
 	update.IfVersion = version
+	update.AllowExpired = allowExpired
 	return update, nil
 }
 

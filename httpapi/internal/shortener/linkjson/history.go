@@ -23,7 +23,7 @@ type Creator struct {
 	Owner    string
 	MaxLinks uint64 // of Owner; 0: no limit
 	IsEditor bool   // may give the link a history
-	IsAdmin  bool   // may also say who has created and changed it
+	IsAdmin  bool   // may also say who has created and changed it, and restore it
 	Clock    interface{ Now() time.Time }
 }
 
@@ -44,7 +44,11 @@ func (by Creator) addHistory(create *pb.CreateLink, raw json.RawMessage) error {
 		strictjson.String("updated_by", &updater),
 		strictjson.Custom("visits", &h.Visits, wantCount),
 		strictjson.Custom("total_visits", &h.TotalVisits, wantCount),
-		strictjson.Bool("generated", &h.Generated))
+		strictjson.Bool("generated", &h.Generated),
+		strictjson.Bool("restore", &h.Restore))
+	if h.Restore && !by.IsAdmin {
+		return problem.Forbidden.Errorf("history: only an admin can restore a link").About("history")
+	}
 	if err == nil {
 		err = cmp.Or(by.parsePast("created_at", created, &h.CreatedAt), by.parsePast("updated_at", updated, &h.UpdatedAt),
 			access.CheckOwner("owner", strictjson.Value(owner)), access.CheckOwner("created_by", strictjson.Value(creator)),
@@ -54,7 +58,7 @@ func (by Creator) addHistory(create *pb.CreateLink, raw json.RawMessage) error {
 	if err == nil && strictjson.Value(updater) != "" && h.UpdatedAt == 0 {
 		err = problem.Invalidf("updated_by needs updated_at")
 	}
-	if err == nil && (h.CreatedAt|h.UpdatedAt != 0 || h.Visits|h.TotalVisits != 0 || h.Generated) {
+	if err == nil && (h.CreatedAt|h.UpdatedAt != 0 || h.Visits|h.TotalVisits != 0 || h.Generated || h.Restore) {
 		create.History = h
 		err = checkHistory(create)
 	}
@@ -116,6 +120,8 @@ func checkHistory(create *pb.CreateLink) error {
 		return problem.Invalidf("total_visits: want at most %d", uint64(maxTotalVisits))
 	case h.Generated && create.Alias == "":
 		return problem.Invalidf("generated needs the field alias")
+	case h.Restore && create.Alias == "":
+		return problem.Invalidf("restore needs the field alias")
 	case create.FindIfExists:
 		return problem.Invalidf("only owner can be combined with find_if_exists, because a link that is found keeps its own history")
 	}

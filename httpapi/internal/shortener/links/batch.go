@@ -37,8 +37,31 @@ type batch struct {
 	passwords []passwordLine
 }
 
+// batchAction answers the valid lines of a batch. Both results have an element for each.
+type batchAction func(context.Context, []cluster.CreateRequest) ([]cluster.Outcome, []existingLink, error)
+
 // CreateBatch is POST /v1/links/batch.
 func (h *Handler) CreateBatch(ctx context.Context, c echo.Context) error {
+	return h.serveBatch(ctx, c, h.createAll)
+}
+
+// createAll is the batchAction that creates the links.
+func (h *Handler) createAll(ctx context.Context, requests []cluster.CreateRequest) ([]cluster.Outcome, []existingLink, error) {
+	if len(requests) == 0 {
+		return nil, nil, nil
+	}
+
+	outcomes := h.createLinks(ctx, requests)
+	if len(outcomes) != len(requests) {
+		return nil, nil, errOutcomes
+	}
+	if err := commonRefusal(outcomes); err != nil {
+		return nil, nil, err
+	}
+	return outcomes, h.findExisting(ctx, requests, outcomes), nil
+}
+
+func (h *Handler) serveBatch(ctx context.Context, c echo.Context, act batchAction) error {
 	switch request.MediaType(c.Request().Header) {
 	case "", "application/x-ndjson", "application/ndjson", "application/jsonl":
 	default:
@@ -67,14 +90,8 @@ func (h *Handler) CreateBatch(ctx context.Context, c echo.Context) error {
 		return err
 	}
 
-	var outcomes []cluster.Outcome
-	if len(b.requests) > 0 {
-		outcomes = h.createLinks(ctx, b.requests)
-	}
-	if len(outcomes) != len(b.requests) {
-		return errOutcomes
-	}
-	if err := commonRefusal(outcomes); err != nil {
+	outcomes, existing, err := act(ctx, b.requests)
+	if err != nil {
 		return err
 	}
 
@@ -82,7 +99,7 @@ func (h *Handler) CreateBatch(ctx context.Context, c echo.Context) error {
 	buf := respond.GetBuffer()
 	defer respond.PutBuffer(buf)
 
-	if err := h.writeBatch(buf, c.Request(), b, outcomes, h.findExisting(ctx, b.requests, outcomes)); err != nil {
+	if err := h.writeBatch(buf, c.Request(), b, outcomes, existing); err != nil {
 		return err
 	}
 

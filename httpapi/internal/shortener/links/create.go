@@ -35,6 +35,9 @@ func (h *Handler) createLinks(ctx context.Context, requests []cluster.CreateRequ
 			outcomes[i].Err = explainKeyspace(m, requests[i].Create, o.Err)
 			continue
 		}
+		if requests[i].Create.History.GetRestore() {
+			continue // the log gives the reason
+		}
 		if m.Applied() < o.Index && h.catchUpBriefly(ctx) != nil {
 			break // the refusals are still right
 		}
@@ -51,14 +54,16 @@ func (h *Handler) catchUpBriefly(ctx context.Context) error {
 	return optional.CatchUp(ctx, h.Node, cluster.Linearizable)
 }
 
+const howToRestore = "; an admin can put its link back from a backup or an export, with 'kgs links restore'"
+
 // explainAlias returns the refusal of an alias, with the reason if no link has it.
 func explainAlias(m *fsm.Machine, id string, refusal error) error {
 	var why string
 	switch _, _, err := m.Find(id); {
 	case errors.Is(err, fsm.ErrLinkDeleted):
-		why = "was deleted, and stays reserved"
+		why = "was deleted, and stays reserved" + howToRestore
 	case errors.Is(err, fsm.ErrLinkExpired):
-		why = "was deleted after it expired, and stays reserved"
+		why = "was deleted after it expired, and stays reserved" + howToRestore
 	case errors.Is(err, fsm.ErrLinkNotFound):
 		why = "has no link, but is a key that a key space has handed out or set aside"
 	default:

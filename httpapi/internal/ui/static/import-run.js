@@ -16,7 +16,7 @@ export function reasonOf(answer, link) {
     return "It expired longer ago than links are kept; an admin can keep them longer under Cluster";
   }
   if (answer.code === "alias_taken") {
-    return `The short code ${link.alias} ${answer.detail.endsWith("stays reserved") ? "belongs to a deleted link, and stays reserved" : "is or was in use"}`;
+    return `The short code ${link.alias} ${answer.detail.includes("stays reserved") ? "belongs to a deleted link, and stays reserved" : "is or was in use"}`;
   }
   return problem(answer).message;
 }

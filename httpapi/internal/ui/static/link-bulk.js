@@ -3,7 +3,7 @@ import { ask } from "./dialog.js";
 import { h } from "./dom.js";
 import { plural } from "./format.js";
 import { canPause } from "./health.js";
-import { pauseHint } from "./link-edit.js";
+import { pauseHint, restoreHint } from "./link-edit.js";
 import { Fields } from "./link-fields.js";
 import { labels } from "./problem.js";
 import { inSteps, leftOut, runSteps } from "./steps.js";
@@ -83,7 +83,7 @@ export function deleteLinks({ filter, amount }, done) {
 
   ask({
     title: `Delete ${amount}?`,
-    body: [h("p", {}, "Deleted links stop working, and their keys can never be used again."), canPause() && pauseHint()],
+    body: [h("p", {}, "Deleted links stop working, and no new link gets their keys."), restoreHint(), canPause() && pauseHint()],
     instead: canPause() && { text: "Pause instead", run: () => pauseLinks({ filter, amount }, done) },
     action: "Delete",
     danger: true,

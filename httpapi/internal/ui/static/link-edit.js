@@ -75,6 +75,8 @@ export async function togglePause(link, done) {
   done();
 }
 
+export const restoreHint = () => h("p", {}, "Only an admin can put a link back, from a backup or an export, with ", h("code", {}, "kgs links restore"), ".");
+
 export const pauseHint = () => h("p", {}, "A pause stops a link too, but keeps its key and its statistics, and you can undo it. A paused link still expires.");
 
 // deleteLink calls done after the deletion, and focuses the element that it returns. It calls paused if the user
@@ -83,7 +85,7 @@ export function deleteLink(link, done, paused) {
   const pausable = canPause() && !link.paused && obstacle(link) !== "Expired";
   ask({
     title: `Delete ${idOf(link)}?`,
-    body: [h("p", {}, `${bare(link.short_url)} will stop working, and ${idOf(link)} can never be used again.`), pausable && pauseHint()],
+    body: [h("p", {}, `${bare(link.short_url)} will stop working, and no new link gets ${idOf(link)}.`), restoreHint(), pausable && pauseHint()],
     instead: pausable && { text: "Pause instead", run: () => togglePause(link, paused) },
     action: "Delete",
     danger: true,
