@@ -36,7 +36,8 @@ highest term, then the highest index.
 
   - That node is then the whole cluster. The command prints the remaining steps.
   - Changes that only the lost nodes had are lost. New links are gone and their aliases
-    are free again; deleted links and revoked tokens are back.
+    are free again; deleted links and revoked tokens are back. 'kgs links restore' puts
+    back the links that a backup or an export has.
   - Webhooks are paused until 'kgs webhooks resume', in case this node is a copy.
   - Redeemable key spaces redeem no code until you run
     'kgs keyspace update NAME --accept-lost-redemptions'.

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/backup"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/shortener/importer"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
@@ -20,10 +21,10 @@ import (
 
 func newLinks() *cobra.Command {
 	f := &remote.Flags{}
-	return registerInDomain(f, cli.NewGroup("links", "Create, show, change, delete, import and export short links",
+	return registerInDomain(f, cli.NewGroup("links", "Create, show, change, delete, import, export and restore short links",
 		newLinksCreate(f), newLinksGet(f), newLinksStats(f), newLinksUpdate(f), newLinksBulkUpdate(f), newLinksPause(f), newLinksResume(f),
 		newLinksRetarget(f), newLinksList(f), newLinksDelete(f),
-		importer.NewCommand(f), newLinksExport(f), newLinksWatch(f)))
+		importer.NewCommand(f), newLinksExport(f), importer.NewRestoreCommand(f, &backup.Opener{}), newLinksWatch(f)))
 }
 
 func newLinksCreate(f *remote.Flags) *cobra.Command {

@@ -15,9 +15,10 @@ import (
 func newLinksDelete(f *remote.Flags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete [KEY...]",
-		Short: "Delete links by key or by filter; their keys are never issued again",
-		Long: `Delete links; their keys are never issued again. If one of several links does not exist or
-belongs to another owner, the others are still deleted, and the exit code is 2.
+		Short: "Delete links by key or by filter; no new link gets their keys",
+		Long: `Delete links with their statistics. No new link gets their keys, but an admin can put them
+back from a backup or an export, with 'kgs links restore'. If one of several links does not
+exist or belongs to another owner, the others are still deleted, and the exit code is 2.
 
 With filters instead of keys, delete the links that match all filters, except those of
 other owners. On a terminal, the command counts them and asks first; elsewhere it needs
@@ -34,7 +35,7 @@ interrupted, run it again.
 		call:   (*client.Client).DeleteLinks,
 		verb:   "delete",
 		done:   "deleted",
-		prompt: "Their keys and aliases can never be used again. Delete them?",
+		prompt: "Only 'kgs links restore' can put them back, from a backup or an export. Delete them?",
 	}
 
 	return d.withKeysOrFilters(cmd, f, func(ctx context.Context, s *remote.Session, key string) error {

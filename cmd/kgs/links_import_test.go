@@ -1,7 +1,9 @@
 package main
 
 import (
+	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -145,14 +147,33 @@ func TestImportTellsRowsApartByAllCells(t *testing.T) {
 	links("", "export", cli.ExitOK, "exported 5 links")
 }
 
-func TestImportWithoutCodesCanBeUndone(t *testing.T) {
-	links := linksAt(t, oneNode(t))
-	const file = "slug,url\nsale,https://a.example/\n"
-	links(file, "import -", cli.ExitOK, "| cut -f1 | xargs kgs links delete")
-	links("", "delete "+clitest.Column(links(file, "import -", cli.ExitOK, ""), 0), cli.ExitOK, "")
-	links(file, "import - --keep-codes", cli.ExitOK, "")
-	links("", "export", cli.ExitOK, "exported 1 link")
-	links("slug,alias,url\nold,,https://b.example/\n,mine,https://b.example/\n", "import -", cli.ExitOK, "spare those with an alias")
+func TestP15_TheUndoOfAnImportSparesOtherLinks(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	addr := oneNode(t)
+	links := linksAt(t, addr)
+	rows := func(count int) (file string) {
+		for i := range count {
+			file += fmt.Sprintf("old-%d,,https://a.example/%[1]d\n", i)
+		}
+		return "slug,alias,url\n,mine,https://b.example/\n" + file
+	}
+	undo := func(count int) (command string) {
+		got := kgs.Run(t, rows(count), "links", "import", "-", "--addr", addr)
+		_, command, _ = strings.Cut(got.Stderr, "\n  ")
+		return strings.TrimSpace(command)
+	}
+
+	links(rows(2), "import -", cli.ExitOK, "kgs links delete")
+	published := links("", "export", cli.ExitOK, "exported 3 links")
+	check.Equal(t, undo(2), "")
+
+	keys, _ := strings.CutPrefix(undo(4), "kgs links delete ")
+	links("", "delete "+keys, cli.ExitOK, "")
+	check.Equal(t, links("", "export", cli.ExitOK, ""), published)
+
+	path := strings.Trim(strings.TrimPrefix(undo(50), "xargs kgs links delete -- < "), "'")
+	links("", "delete "+string(check.Must(os.ReadFile(path))), cli.ExitOK, "")
+	check.Equal(t, links("", "export", cli.ExitOK, ""), published)
 }
 
 func TestCommandsPrintTheMomentOfADate(t *testing.T) {

@@ -42,6 +42,9 @@ func (m *mapping) convert(c *columns, cells []string, row *Row) {
 	row.Fault = d.fill()
 	m.anyCode = m.anyCode || !d.codes.isEmpty() || c.namesCodes() && !c.ruleCode
 	if row.Fault != nil {
+		if c.export && d.link.Alias != "" {
+			row.Link = client.NewLink{Domain: d.link.Domain, Alias: d.link.Alias, Tags: d.link.Tags}
+		}
 		return
 	}
 

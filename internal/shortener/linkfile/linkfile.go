@@ -73,7 +73,8 @@ type Options struct {
 	Stop func() error
 }
 
-// Row is one row of a file. If it cannot become a link, Fault is the reason. A row with several
+// Row is one row of a file. If it cannot become a link, Fault is the reason. Link is then empty,
+// except that it may have the domain, the key and the tags of an export's row. A row with several
 // short codes occurs once for each.
 type Row struct {
 	Line   int // the line on which it begins, from 1
@@ -192,6 +193,9 @@ func (f *File) CheckCodes() error {
 // IsGuessed reports whether the rows so far have columns whose meaning no known product
 // defines. Then the user should see them before the import.
 func (f *File) IsGuessed() bool { return f.m.guessed }
+
+// IsExport reports whether the file is an export of kgs. For JSON it is known after the first row.
+func (f *File) IsExport() bool { return f.m.last != nil && f.m.last.export }
 
 // Format returns the product that wrote the file, or else csv, jsonl or urls. For JSON it is
 // known after the first row.

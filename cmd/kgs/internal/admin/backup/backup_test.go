@@ -142,10 +142,11 @@ func TestSnapshotRestore(t *testing.T) {
 	if sent != string(golden(t)) || query != "" || len(key) < 20 {
 		t.Errorf("%d bytes sent, query %q, key %q", len(sent), query, key)
 	}
+	const notes = "warning: take care\n" + adviceLostLinks + "\n"
 	got := kgs.Run(t, "", "snapshot", "restore", goldenBackup, "--addr", url, "--floor", "99", "--floor", "b=7", "--floor", "a=5", "--idempotency-key", "mine")
-	if query != "floor=a%3D5&floor=b%3D7&floor=99" || key != "mine" || got.Stderr != "warning: take care\n" {
+	if query != "floor=a%3D5&floor=b%3D7&floor=99" || key != "mine" || got.Stderr != notes {
 		t.Errorf(`query %q, key %q, %+v; want query = "floor=a%%3D5&floor=b%%3D7&floor=99", key = "mine" and got.Stderr = %q`,
-			query, key, got, "warning: take care\n")
+			query, key, got, notes)
 	}
 	status, answer = 409, `{"status":409,"code":"not_restored","title":"T","detail":"name a floor"}`
 	got = kgs.Run(t, "", "snapshot", "restore", goldenBackup, "--addr", url)

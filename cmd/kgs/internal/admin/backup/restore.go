@@ -27,7 +27,9 @@ func newRestore(f *commandFlags) *cobra.Command {
 		Long: `Restore the running cluster from a backup file, from s3://BUCKET/NAME, or with - from
 standard input. Anything but a file is first copied to TMPDIR.
 
-  - The backup replaces all links. Links created since are gone.
+  - The backup replaces all links. To keep those created since, first save a new backup,
+    and afterwards run 'kgs links restore NEW-FILE --all'. That command alone is enough
+    if only some links were deleted or changed.
   - Keys are not restored. All keys issued so far are burned and never issued again.
     Taken keys can still get their first link, unless the backup is from a lost log.
   - Redeemable codes stay valid, and keep their redemptions.
@@ -103,6 +105,8 @@ small key space; 'kgs snapshot inspect FILE --floor auto' shows what it costs.`,
 	return cmd
 }
 
+const adviceLostLinks = "if a newer backup or an export has the lost links, 'kgs links restore FILE --all' puts them back"
+
 // restore sends the backup, and prints the result of the restore, or its job if detach is set.
 // It prints the warnings once the cluster has accepted the backup.
 func restore(ctx context.Context, s *remote.Session, file *os.File, size int64, floors cluster.Floors, idempotencyKey string, detach bool, warnings []string) error {
@@ -141,6 +145,10 @@ func restore(ctx context.Context, s *remote.Session, file *os.File, size int64, 
 	}
 
 	printWarnings(s.Stderr, done.Warnings)
+	if done.LinksLost > 0 {
+		fmt.Fprintln(s.Stderr, adviceLostLinks)
+	}
+
 	spaces, _ := s.AllKeyspaces(ctx) // the restore has succeeded, even if this fails
 	s.WarnLostRedemptions(spaces)
 	useCounters(ctx, s, &done)

@@ -80,6 +80,7 @@ func TestImportChangedLinks(t *testing.T) {
 
 // takenAPI is a distant node where every alias is taken. It throttles lookups for a while.
 type takenAPI struct {
+	linkStore
 	limited time.Time // end of the throttling
 	down    atomic.Bool
 }
@@ -257,21 +258,21 @@ func TestImportTwice(t *testing.T) {
 	}
 }
 
-func TestMatchesRow(t *testing.T) {
+func TestDifferences(t *testing.T) {
 	want := client.NewLink{URL: "http://a/", Tags: []string{"x"}}
 	is := client.Link{URL: "http://a/", Tags: []string{"x"}, Redirect: 302}
-	if !matchesRow(is, want) {
+	if differences(is, want) != nil {
 		t.Error("the same is not")
 	}
 	at := time.Date(2126, 1, 2, 3, 4, 5, 678_901_234, time.UTC)
 	is.ExpiresAt, is.NotBefore = at.Truncate(time.Millisecond), at.Truncate(time.Millisecond)
-	if !matchesRow(is, client.NewLink{URL: "http://a/", Tags: []string{"x", "x"}, ExpiresAt: at, NotBefore: at}) {
+	if differences(is, client.NewLink{URL: "http://a/", Tags: []string{"x", "x"}, ExpiresAt: at, NotBefore: at}) != nil {
 		t.Error("the same is not, as a node keeps it")
 	}
 	is.ExpiresAt = time.Time{}
 	is.NotBefore = time.Time{}
 	is.Tags = nil
-	if matchesRow(is, want) {
+	if differences(is, want) == nil {
 		t.Error("another one is")
 	}
 }

@@ -5,14 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/internal/shortener/tagname"
 )
 
 // errDeleted means that an earlier import created the row's link, which was deleted since.
@@ -72,7 +68,7 @@ func (im *importer) checkAll(ctx context.Context, links []client.NewLink, answer
 // since.
 func (im *importer) keyToFetch(want client.NewLink, a client.BatchResult) string {
 	switch {
-	case a.Own != nil:
+	case a.Own != nil && !im.hasOtherOwner(*a.Own, want):
 		return ""
 	case a.Err != nil && a.Err.Code == "alias_taken":
 		return client.Link{Domain: want.Domain, Key: want.Alias}.Name()
@@ -86,7 +82,7 @@ func (im *importer) keyToFetch(want client.NewLink, a client.BatchResult) string
 func (im *importer) resultOf(want client.NewLink, a client.BatchResult) rowResult {
 	switch {
 	case a.Own != nil:
-		return rowResult{link: a.Own, existed: im.predatesRun(a.Own)}
+		return im.existing(a.Own, want)
 	case a.Err != nil && a.Err.Code == client.CodeIdempotencyMismatch && want.Password != "":
 		return rowResult{err: errOtherPassword}
 	case a.Err != nil && a.Err.Code == client.CodeIdempotencyMismatch:
@@ -95,13 +91,19 @@ func (im *importer) resultOf(want client.NewLink, a client.BatchResult) rowResul
 		a.Err.Code == client.CodeInvalidTimes &&
 		!want.History.CreatedAt.IsZero() &&
 		want.ExpiresAt.After(want.NotBefore):
-		return rowResult{err: fmt.Errorf("%w; to import links that expired so long ago, keep them longer with 'kgs cluster retention'", a.Err)}
+		return rowResult{err: fmt.Errorf("%w; the cluster would delete a link that expired so long ago: keep such links longer with 'kgs cluster retention'", a.Err)}
 	case a.Err != nil:
 		return rowResult{err: a.Err, unresolved: isRetryable(a.Err)}
 	case a.Replay == client.ReplayDeleted:
 		return rowResult{link: a.Link, err: errDeleted}
 	}
 	return rowResult{link: a.Link, existed: !im.isNew(want, a) && im.predatesRun(a.Link)}
+}
+
+// existing returns the result of a row whose key already has the right link. An earlier attempt of
+// this run may have created it, but a restored link has a date that does not tell.
+func (im *importer) existing(link *client.Link, want client.NewLink) rowResult {
+	return rowResult{link: link, existed: want.History.Restore || im.predatesRun(link)}
 }
 
 // isNew reports whether the request has created the link of an answer. A node that accepts a
@@ -112,8 +114,8 @@ func (im *importer) isNew(want client.NewLink, a client.BatchResult) bool {
 
 func (im *importer) predatesRun(link *client.Link) bool { return !link.CreatedAt.After(im.began) }
 
-// check fetches the link of an ambiguous answer. A taken alias counts as imported if its link
-// matches the row.
+// check fetches the link of an ambiguous answer. If the alias was taken, settle compares that link
+// with the row.
 func (im *importer) check(ctx context.Context, want client.NewLink, a client.BatchResult, key string) rowResult {
 	var link client.Link
 	err := context.Cause(ctx)
@@ -128,44 +130,13 @@ func (im *importer) check(ctx context.Context, want client.NewLink, a client.Bat
 	switch {
 	case err != nil && !missing:
 		return rowResult{err: lookupError{key, cmp.Or(context.Cause(ctx), err)}, unresolved: true}
-	case a.Err != nil && (missing || !matchesRow(link, want)):
+	case a.Err != nil && (missing || !strings.EqualFold(link.Key, want.Alias)): // a lookup forgives typing errors
 		return rowResult{err: a.Err}
+	case a.Err != nil:
+		return im.settle(ctx, link, want, a)
 	case missing:
 		return rowResult{link: a.Link, err: errDeleted}
 	}
 
 	return rowResult{link: &link, existed: im.predatesRun(&link)}
-}
-
-// matchesRow reports whether link equals want in its stored form, with times in milliseconds
-// and clean tags.
-func matchesRow(link client.Link, want client.NewLink) bool {
-	sameLimit := link.MaxVisits == want.MaxVisits || want.MaxVisits > 0 && link.MaxVisits-link.Visits == want.MaxVisits // see linkfile.Options.KeepHistory
-	return link.URL == want.URL &&
-		link.Title == want.Title &&
-		tagname.Equal(link.Tags, want.Tags) &&
-		link.Redirect == cmp.Or(want.Redirect, http.StatusFound) &&
-		sameLimit &&
-		link.ExpiresAt.Equal(want.ExpiresAt.Truncate(time.Millisecond)) &&
-		link.NotBefore.Equal(want.NotBefore.Truncate(time.Millisecond)) &&
-		link.ForwardQuery == want.ForwardQuery &&
-		link.Paused == want.Paused &&
-		slices.EqualFunc(link.Rules, want.Rules, matchesRule) &&
-		link.HasPassword == (want.Password != "") && want.PasswordHash == "" // only the node can compare hashes
-}
-
-// matchesRule reports whether rule equals want in its stored form, with the usual spelling of
-// each code.
-func matchesRule(rule, want client.Rule) bool {
-	sameLanguage := func(tag, want string) bool { return strings.EqualFold(tag, strings.ReplaceAll(want, "_", "-")) }
-	sameCountry := func(code, want string) bool {
-		return strings.EqualFold(code, want) || code == "GB" && strings.EqualFold(want, "UK")
-	}
-	return rule.URL == want.URL &&
-		strings.EqualFold(rule.Device, want.Device) &&
-		slices.Equal(rule.Query, want.Query) &&
-		slices.EqualFunc(rule.Languages, want.Languages, sameLanguage) &&
-		slices.EqualFunc(rule.Countries, want.Countries, sameCountry) &&
-		rule.From.Equal(want.From.Truncate(time.Millisecond)) &&
-		rule.Before.Equal(want.Before.Truncate(time.Millisecond))
 }

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"reflect"
 	"slices"
 	"testing"
 
@@ -8,15 +9,19 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-func TestMatchesRowComparesEveryField(t *testing.T) {
+func TestEveryFieldIsComparedAndOverwritten(t *testing.T) {
 	ignored := []string{
 		"Domain", "Alias", "Key", "Keyspace", "Receipt", // they select the link
 		"FindIfExists", "IdempotencyKey", "History", // they only matter when it is created
 		"TTL", // rows have ExpiresAt instead
 	}
 	for field, row := range check.EachField[client.NewLink]() {
-		if got, want := matchesRow(client.Link{Redirect: 302}, *row), slices.Contains(ignored, field); got != want {
-			t.Errorf("only the row has %s: got %t, want %t", field, got, want)
+		fields := differences(client.Link{Redirect: 302}, *row)
+		if got, want := fields == nil, slices.Contains(ignored, field); got != want {
+			t.Errorf("only the row has %s: got the differences %q, want none: %t", field, fields, want)
+		}
+		if fields != nil && reflect.DeepEqual(changeTo(*row, fields), changeTo(client.NewLink{}, fields)) {
+			t.Errorf("only the row has %s: the change does not set it", field)
 		}
 	}
 }

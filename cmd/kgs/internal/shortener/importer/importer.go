@@ -1,5 +1,6 @@
 // Package importer is 'kgs links import': it creates a link for each row of a file, and never a
-// second one if the import runs again.
+// second one if the import runs again. 'kgs links restore' is an import of chosen links from a
+// backup or an export, which may also use deleted keys.
 //
 // Package linkfile parses the rows. Each row without an alias gets an idempotency key that is
 // derived from its content, so the cluster recognizes it in a later run. A few batches are in
@@ -43,8 +44,14 @@ type options struct {
 	timeout  time.Duration
 
 	codesChosen bool // the user has said whether to keep short codes
-	yes         bool // ask nothing
+	overwrite   bool
+
+	question  *cli.Question
+	fromStdin bool // so an answer would be read as a row
 }
+
+// mayAsk reports whether a person can answer a question.
+func (o options) mayAsk() bool { return !o.fromStdin && !o.dryRun && o.question.IsDue() }
 
 // NewCommand returns 'kgs links import'.
 func NewCommand(f *remote.Flags) *cobra.Command {
@@ -92,12 +99,16 @@ writes them to a file in the format of FILE with an additional column reason: co
 file and import it. The previous content of that file is kept in a copy. The exit code is 2
 if rows were refused, and 3 if it is unknown whether some were imported.
 
+With --overwrite, a link that has the key of a row gets that row's values, and loses those that
+the row lacks. It keeps its creation time and visits. So a corrected --map repairs a wrong
+import, if the rows have keys. On a terminal, the command counts these links, and asks.
+
 If an import is interrupted, run it again. Rows that were already imported in the last 24
 hours create no second link, even if their order has changed; rows with a key never do.
-The summary says how many links existed before. Links that were deleted since are created
-again. --anew creates new links for all rows. If that is interrupted, it prints the
---idempotency-key with which to continue. The cluster remembers 10 million rows; more than
-that in 24 hours are refused.`,
+The summary says how many links existed before. Links without a key that were deleted
+since are created again; 'kgs links restore' puts back those of an export. --anew creates
+new links for all rows. If that is interrupted, it prints the --idempotency-key with which to
+continue. The cluster remembers 10 million rows; more than that in 24 hours are refused.`,
 		Example: `  kgs links import urls.txt > keys.tsv
   kgs links import --dry-run --map Ziel=url --map Kurz=alias --ignore Status links.csv
   kgs links import --from shlink --keep-codes --rejects rejects.csv short_urls.csv
@@ -119,7 +130,8 @@ that in 24 hours are refused.`,
 	flags.StringArrayVar(&o.Ignore, "ignore", nil, "import the rows without this `COLUMN`; can be repeated")
 	flags.StringVar(&o.Owner, "owner", "", "`NAME` of the token that owns the links; needs the role editor (default: the owners in FILE, or you)")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show the columns, the first links and the invalid rows, and create nothing")
-	flags.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
+	flags.BoolVar(&o.overwrite, "overwrite", false, "give links that have the key of a row, and differ from it, the row's values")
+	o.question = cli.NewQuestion(cmd)
 	flags.StringVar(&o.rejects, "rejects", "", "`FILE` to write refused rows to, with the reasons")
 	flags.BoolVar(&o.anew, "anew", false, "also create links for rows that were imported in the last 24 hours")
 	flags.StringVar(&o.salt, "idempotency-key", "", "continue the interrupted import with --anew that printed this `KEY`")
@@ -151,7 +163,7 @@ that in 24 hours are refused.`,
 		}
 
 		o.codesChosen = flags.Changed("keep-codes")
-		o.yes = o.yes || args[0] == "-" // an answer would be read as a row
+		o.fromStdin = args[0] == "-"
 		f.Timeout = o.timeout
 		if f.Domain != client.AllDomains {
 			o.Domain = f.Domain
@@ -195,7 +207,8 @@ func sameFile(path string, stdin io.Reader, other string) bool {
 
 // importFile imports the rows of in. size is -1 if it is unknown.
 func importFile(ctx context.Context, s *remote.Session, in io.Reader, size int64, o options) error {
-	if size < 0 && hasNames(o.Options) {
+	showsOverwrites := o.overwrite && (o.dryRun || o.mayAsk())
+	if size < 0 && (hasNames(o.Options) || showsOverwrites) {
 		file, length, err := spool(in)
 		if err != nil {
 			return cli.Local(err)
@@ -215,11 +228,21 @@ func importFile(ctx context.Context, s *remote.Session, in io.Reader, size int64
 		return err
 	}
 
+	if showsOverwrites {
+		if err := showOverwrites(ctx, s, input, size, o); err != nil {
+			return err
+		}
+	}
+
 	source, counted, err := openSource(input, o.Options)
 	if err != nil {
 		return cli.Local(err)
 	}
-	report := newReporter(s, size, o)
+
+	report := newReporter(s, size, importWording{o.overwrite})
+	if o.salt != "" {
+		report.rerunAdvice = fmt.Sprintf("run it again with --idempotency-key %s instead of --anew; no link is created twice", o.salt)
+	}
 	if o.rejects != "" {
 		if report.rejects, err = createRejects(o.rejects, source); err != nil {
 			return cli.Local(err)
@@ -244,14 +267,14 @@ func importFile(ctx context.Context, s *remote.Session, in io.Reader, size int64
 // user's answers. It returns an error if the import must not begin.
 func settleOptions(ctx context.Context, s *remote.Session, input *rereader, o *options) (*firstLook, error) {
 	unreachable := askCluster(ctx, s, o)
-	first, err := look(ctx, s, input, *o)
+	first, err := look(ctx, input, *o)
 	if err != nil {
 		showChoices(s, err)
 		return nil, cli.Local(err)
 	}
 
 	switch {
-	case unreachable != nil && !o.dryRun:
+	case unreachable != nil && (!o.dryRun || o.overwrite):
 		return nil, unreachable
 	case unreachable != nil:
 		fmt.Fprintln(s.Stderr, "no node answers, so this shows the import of an admin")
@@ -259,8 +282,14 @@ func settleOptions(ctx context.Context, s *remote.Session, input *rereader, o *o
 		return nil, errors.New("--owner needs an editor or admin token, and nodes that are all upgraded")
 	}
 
+	if o.overwrite && o.commands != 0 {
+		if err := needUpgradedCluster(o.commands, "overwrite links"); err != nil {
+			return nil, err
+		}
+	}
+
 	if !o.dryRun {
-		if err := first.confirm(ctx, s, o); err != nil {
+		if err := first.confirm(s, o); err != nil {
 			return nil, cli.Local(err)
 		}
 	}
@@ -284,13 +313,8 @@ func createLinks(
 	ctx context.Context, s *remote.Session,
 	source *linkfile.File, counted *countingReader, report *reporter, o options,
 ) error {
-	im := &importer{
-		api:     s.Client,
-		timeout: o.timeout,
-		keys:    linkfile.NewRowKeys(o.salt, o.commands),
-		began:   o.Now,
-		waiting: func(err error) { report.reportRetry(err, o.timeout) },
-	}
+	im := o.newImporter(s.Client)
+	im.waiting = func(err error) { report.reportRetry(err, o.timeout) }
 	defer im.keys.Close()
 
 	run := im.start(ctx, source, counted.count.Load)
@@ -301,8 +325,8 @@ func createLinks(
 
 	printNotes(s, source.Notes())
 	mayWantCodes := o.KeepCodes || !o.codesChosen
-	if source.DropsCodes() && mayWantCodes && report.imported > report.aliases {
-		fmt.Fprintln(s.Stderr, report.undoAdvice(o.salt))
+	if source.DropsCodes() && mayWantCodes && report.newKeys.count > 0 {
+		fmt.Fprintln(s.Stderr, report.newKeys.undoAdvice())
 	}
 	return err
 }

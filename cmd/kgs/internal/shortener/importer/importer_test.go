@@ -266,6 +266,7 @@ func TestImportInterrupted(t *testing.T) {
 
 // slowAPI holds every batch until release is closed.
 type slowAPI struct {
+	linkStore
 	release  chan struct{}
 	inFlight atomic.Int32
 }

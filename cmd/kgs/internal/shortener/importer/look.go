@@ -8,7 +8,6 @@ import (
 	"io"
 	"strings"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
@@ -32,8 +31,8 @@ type firstLook struct {
 //
 // A person who has not chosen is offered the short codes. Afterwards is too late: a second import
 // with the codes doubles the links and their visits.
-func look(ctx context.Context, s *remote.Session, in *rereader, o options) (*firstLook, error) {
-	mayAsk := s.Interactive() && !o.yes && !o.dryRun
+func look(ctx context.Context, in *rereader, o options) (*firstLook, error) {
+	mayAsk := o.mayAsk()
 	l, err := readStart(ctx, in, o.Options, mayAsk)
 	if err != nil {
 		return nil, err
@@ -108,7 +107,7 @@ func (l *firstLook) addRow(row linkfile.Row) {
 
 // confirm shows what is guessed, and lets a person decide. It sets o.KeepCodes if they accept
 // the codes.
-func (l *firstLook) confirm(ctx context.Context, s *remote.Session, o *options) error {
+func (l *firstLook) confirm(s *remote.Session, o *options) error {
 	if l.isGuessed || l.asks {
 		t := display.NewTable(s.Stderr)
 		l.show(t)
@@ -128,9 +127,8 @@ func (l *firstLook) confirm(ctx context.Context, s *remote.Session, o *options) 
 		advice = "to give the links new keys, add --keep-codes=false; " + advice
 	}
 
-	fmt.Fprintf(s.Stderr, "%s [y/N] ", question)
-	if !cli.ReadYes(ctx, s.Cmd.InOrStdin()) {
-		return errors.New("nothing was imported: " + advice)
+	if err := o.question.Ask(question, "nothing was imported: "+advice); err != nil {
+		return err
 	}
 	o.KeepCodes = o.KeepCodes || l.offersCodes
 	return nil

@@ -72,7 +72,7 @@ func (p *predictor) claimAlias(row linkfile.Row) error {
 	return nil
 }
 
-// hashLink returns the same hash for rows that an import treats as the same link; see matchesRow.
+// hashLink returns the same hash for rows that an import treats as the same link; see differences.
 // It leaves out the conditions of rules, which have several spellings.
 func (p *predictor) hashLink(link client.NewLink) uint64 {
 	var tags, ruleURLs []string

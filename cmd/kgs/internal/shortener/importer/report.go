@@ -17,8 +17,9 @@ import (
 	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
 )
 
-// reporter prints the results of an import.
+// reporter prints the results of an import or a restore.
 type reporter struct {
+	words wording
 	links *bufio.Writer
 	json  bool
 	began time.Time
@@ -32,23 +33,21 @@ type reporter struct {
 
 	imported, refused, failed int
 	unknown                   int      // rows that may or may not be imported
-	existed                   int      // imported links that existed before this run
-	aliases                   int      // imported links whose key is from the file
-	last                      int      // last line reported
-	done                      int      // line up to which all rows are imported or refused
+	existed                   int      // imported links that existed before this run, and have not changed
+	overwritten               int      // imported links that existed with other values
+	differing                 int      // refused rows whose link a restore has left as it is
+	newKeys                   newKeys  // imported links that this run has created under generated keys
+	last                      string   // place of the last row reported
+	done                      string   // place up to which all rows are imported or refused
 	reserved                  []string // aliases that are reserved words, with their lines
 	rerunAdvice               string
 	advicePrefix              string // precedes rerunAdvice if a node refused a whole batch
 }
 
-func newReporter(s *remote.Session, size int64, o options) *reporter {
-	rerunAdvice := "run it again; no link is created twice"
-	if o.salt != "" {
-		rerunAdvice = fmt.Sprintf("run it again with --idempotency-key %s instead of --anew; no link is created twice", o.salt)
-	}
-
+func newReporter(s *remote.Session, size int64, words wording) *reporter {
 	return &reporter{
-		rerunAdvice: rerunAdvice,
+		words:       words,
+		rerunAdvice: "run it again; no link is created twice",
 		links:       bufio.NewWriter(s.Out.W),
 		json:        s.Out.JSON,
 		notes:       s.Stderr,
@@ -102,10 +101,19 @@ func nextBatch(ctx context.Context, batches <-chan *batch) (b *batch, more bool)
 }
 
 func (r *reporter) interruptedError() error {
-	if r.done == 0 {
-		return fmt.Errorf("interrupted: no line is known to be imported, but some may be; %s", r.rerunAdvice)
+	noun, participle := r.words.terms()
+	if r.done == "" {
+		return fmt.Errorf("interrupted: no %s is known to be %s, but some may be; %s", noun, participle, r.rerunAdvice)
 	}
-	return fmt.Errorf("interrupted: all lines up to %d are imported, and some later ones may be; %s", r.done, r.rerunAdvice)
+	return fmt.Errorf("interrupted: all %ss up to %s are %s, and some later ones may be; %s", noun, r.done, participle, r.rerunAdvice)
+}
+
+// refusedRows says how many rows were refused.
+func (r *reporter) refusedRows() string {
+	if r.refused == 1 {
+		return "1 row was refused"
+	}
+	return display.Plural(r.refused, "row") + " were refused"
 }
 
 // outcome returns the error of the import as a whole.
@@ -115,30 +123,26 @@ func (r *reporter) outcome(ctx context.Context, run *pipeline) error {
 		unresolved = append(unresolved, display.Plural(r.failed, "row")+" "+hasFailed)
 	}
 	if r.unknown > 0 {
-		unresolved = append(unresolved, display.Plural(r.unknown, "row")+" "+isUnknown)
+		unresolved = append(unresolved, display.Plural(r.unknown, "row")+" "+r.isUnknown())
 	}
 
 	failed := strings.Join(unresolved, ", ")
-	refused := display.Plural(r.refused, "row") + " were refused"
-	if r.refused == 1 {
-		refused = "1 row was refused"
-	}
+	refused := r.refusedRows()
+	noun, _ := r.words.terms()
 
 	switch {
 	case ctx.Err() != nil && (run.readErr != nil || !run.complete):
 		return r.interruptedError()
-	case errors.Is(run.readErr, linkfile.ErrNoLinks), run.readErr != nil && r.last == 0:
+	case errors.Is(run.readErr, linkfile.ErrNoLinks), run.readErr != nil && r.last == "":
 		return cli.Local(run.readErr)
 	case run.readErr != nil:
-		return cli.Local(fmt.Errorf("after line %d: %w; once that is fixed, %s", r.last, run.readErr, r.rerunAdvice))
+		return cli.Local(fmt.Errorf("after %s %s: %w; once that is fixed, %s", noun, r.last, run.readErr, r.rerunAdvice))
 	case !run.complete:
-		return fmt.Errorf("%s, rows after line %d were not tried, %s; %s%s", failed, r.last, refused, r.advicePrefix, r.rerunAdvice)
+		return fmt.Errorf("%s, rows after %s %s were not tried, %s; %s%s", failed, noun, r.last, refused, r.advicePrefix, r.rerunAdvice)
 	case len(unresolved) > 0:
 		return fmt.Errorf("%s, %s; %s%s", failed, refused, r.advicePrefix, r.rerunAdvice)
-	case r.refused > 0 && r.rejects != nil:
-		return fmt.Errorf("%s: correct %s and import that file", refused, r.rejects.path)
 	case r.refused > 0:
-		return fmt.Errorf("%s; with --rejects FILE, such rows are written to a file that you can correct and import", refused)
+		return r.words.refusalError(r)
 	}
 
 	return nil
@@ -164,13 +168,16 @@ func (r *reporter) reportBatch(b *batch) error {
 	r.bar.Clear()
 	defer func() { r.bar.Set(b.read, display.LinkRate(r.imported, r.began)) }()
 
-	r.last = b.rows[len(b.rows)-1].Line
+	noun, _ := r.words.terms()
+	r.last = r.words.place(b.rows[len(b.rows)-1])
+	span := fmt.Sprintf("%ss %s to %s", noun, r.words.place(b.rows[0]), r.last)
+
 	if b.err != nil {
 		verdict := r.countUnresolved(b.err, len(b.rows))
 		if !isRetryable(b.err) {
 			r.advicePrefix = "once that is fixed, "
 		}
-		fmt.Fprintf(r.notes, "lines %d to %d %s: %s\n", b.rows[0].Line, r.last, verdict, display.OneLine(remote.Explain(b.err)))
+		fmt.Fprintf(r.notes, "%s %s: %s\n", span, verdict, display.OneLine(remote.Explain(b.err)))
 		return nil
 	}
 
@@ -185,7 +192,7 @@ func (r *reporter) reportBatch(b *batch) error {
 				continue
 			}
 			if result.err == nil {
-				if err := r.reportLink(result); err != nil {
+				if err := r.reportLink(row, result); err != nil {
 					return err
 				}
 				continue
@@ -198,9 +205,9 @@ func (r *reporter) reportBatch(b *batch) error {
 		}
 	}
 
-	for _, verdict := range []string{hasFailed, isUnknown} {
+	for _, verdict := range []string{hasFailed, r.isUnknown()} {
 		if errs := unresolved[verdict]; len(errs) > 0 {
-			fmt.Fprintf(r.notes, "%d of the lines %d to %d %s: %s\n", len(errs), b.rows[0].Line, r.last, verdict, display.OneLine(remote.Explain(errs[0])))
+			fmt.Fprintf(r.notes, "%d of the %s %s: %s\n", len(errs), span, verdict, display.OneLine(remote.Explain(errs[0])))
 		}
 	}
 	if r.failed+r.unknown == 0 {
@@ -209,17 +216,19 @@ func (r *reporter) reportBatch(b *batch) error {
 	return r.links.Flush()
 }
 
-// The verdicts on rows that are neither imported nor refused.
-const (
-	hasFailed = "failed"
-	isUnknown = "may or may not be imported"
-)
+// hasFailed and isUnknown are the verdicts on rows that are neither imported nor refused.
+const hasFailed = "failed"
+
+func (r *reporter) isUnknown() string {
+	_, participle := r.words.terms()
+	return "may or may not be " + participle
+}
 
 // countUnresolved counts rows that another run must send again, and returns their verdict.
 func (r *reporter) countUnresolved(err error, rows int) string {
 	if errors.Is(err, client.ErrOutcomeUnknown) {
 		r.unknown += rows
-		return isUnknown
+		return r.isUnknown()
 	}
 	r.failed += rows
 	return hasFailed
@@ -230,7 +239,12 @@ const maxShown = 20
 
 func (r *reporter) reportRefusal(row linkfile.Row, fault error) error {
 	r.refused++
-	hasReservedAlias := row.Fault == nil && isReserved(row.Link.Alias)
+	if _, differs := fault.(differsError); differs {
+		r.differing++
+	}
+
+	noun, _ := r.words.terms()
+	hasReservedAlias := row.Fault == nil && isReserved(row.Link.Alias) && !row.Link.History.Restore
 	if hasReservedAlias {
 		r.reserved = append(r.reserved, fmt.Sprintf("%s (line %d)", row.Link.Alias, row.Line))
 	}
@@ -238,7 +252,7 @@ func (r *reporter) reportRefusal(row linkfile.Row, fault error) error {
 	switch {
 	case hasReservedAlias && len(r.reserved) > 1: // the summary has them
 	case r.rejects == nil || r.refused <= maxShown:
-		fmt.Fprintf(r.notes, "line %d: %s\n", row.Line, display.OneLine(fault))
+		fmt.Fprintf(r.notes, "%s %s: %s\n", noun, r.words.place(row), display.OneLine(fault))
 	case r.refused == maxShown+1:
 		fmt.Fprintf(r.notes, "further refused rows are only in %s\n", r.rejects.path)
 	}
@@ -254,30 +268,22 @@ func (r *reporter) reportRefusal(row linkfile.Row, fault error) error {
 	return err
 }
 
-func (r *reporter) reportLink(result rowResult) error {
+func (r *reporter) reportLink(row linkfile.Row, result rowResult) error {
 	r.imported++
-	if result.existed {
+	switch {
+	case result.existed:
 		r.existed++
+	case result.overwritten != nil:
+		r.overwritten++
+	case row.Link.Alias == "":
+		r.newKeys.add(result.link.Name())
 	}
-	if result.link.Alias {
-		r.aliases++
-	}
-	if r.json {
-		return cli.WriteJSON(r.links, result.link)
-	}
-	_, err := fmt.Fprintf(r.links, "%s\t%s\n", result.link.Name(), result.link.URL)
-	return err
+	return r.words.printLink(r, row, result)
 }
 
 func (r *reporter) printSummary() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.bar.Clear()
-	r.printReserved()
-	took := time.Since(r.began)
-	fmt.Fprintf(r.notes, "imported %d, refused %d, %.1f s, %.0f links/s\n",
-		r.imported, r.refused, took.Seconds(), float64(r.imported)/took.Seconds())
-	if r.existed > 0 {
-		fmt.Fprintf(r.notes, "%d of them existed before, from an earlier import; --anew creates new links for rows without a key\n", r.existed)
-	}
+	r.words.printSummary(r)
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,6 +33,12 @@ const (
 type linkStore interface {
 	CreateLinks(ctx context.Context, links []client.NewLink, opts ...client.Option) ([]client.BatchResult, error)
 	GetLink(ctx context.Context, key string, opts ...client.Option) (client.Link, error)
+	UpdateLink(ctx context.Context, key string, change client.LinkChange, opts ...client.Option) (client.Link, error)
+}
+
+// rowSource returns the rows of a file, and then io.EOF.
+type rowSource interface {
+	Next() (linkfile.Row, error)
 }
 
 // batch holds the rows of one request.
@@ -49,8 +56,10 @@ type batch struct {
 // rowResult is the outcome of a row: a link or an error.
 type rowResult struct {
 	link    *client.Link
-	existed bool // the link was there before this run
-	err     error
+	existed bool // the link was there before this run, and has not changed
+	// overwritten has the fields in which a link differed from the row.
+	overwritten []string
+	err         error
 	// unresolved means that err is no refusal of the row, so another run may import it. If err is
 	// a client.ErrOutcomeUnknown, this run may have.
 	unresolved bool
@@ -70,6 +79,22 @@ type importer struct {
 	waiting func(error)   // called before each retry, from any goroutine
 	checks  chan struct{} // limits concurrent lookups
 	hashing sync.Mutex    // held by a batch with passwords; a node would interleave several, and all would time out
+
+	overwrite bool       // links that exist get the values of their rows
+	aliases   *predictor // with overwrite; it keeps two rows of the file from overwriting each other
+}
+
+// newImporter returns an importer that retries without a word.
+func (o options) newImporter(api linkStore) *importer {
+	return &importer{
+		api:       api,
+		keys:      linkfile.NewRowKeys(o.salt, o.commands),
+		began:     o.Now,
+		timeout:   o.timeout,
+		waiting:   func(error) {},
+		overwrite: o.overwrite,
+		aliases:   newPredictor(o.Now),
+	}
 }
 
 // pipeline is a running import.
@@ -93,7 +118,7 @@ func (r *pipeline) isRead() bool {
 
 // start reads and sends all rows in the background. After a batch fails, it starts no new ones.
 // The end of ctx also cancels those in flight.
-func (im *importer) start(ctx context.Context, source *linkfile.File, position func() int64) *pipeline {
+func (im *importer) start(ctx context.Context, source rowSource, position func() int64) *pipeline {
 	run := &pipeline{batches: make(chan *batch, maxInFlight)}
 	slots := make(chan struct{}, maxInFlight)
 	im.checks = make(chan struct{}, maxLookups)
@@ -132,7 +157,7 @@ func (im *importer) start(ctx context.Context, source *linkfile.File, position f
 }
 
 // readBatch reads the next batch. With an error, it returns the rows read so far.
-func (im *importer) readBatch(source *linkfile.File) (*batch, error) {
+func (im *importer) readBatch(source rowSource) (*batch, error) {
 	b := &batch{done: make(chan struct{})}
 	for size, passwords := 0, 0; len(b.rows) < batchLines &&
 		size < batchBytes &&
@@ -142,6 +167,9 @@ func (im *importer) readBatch(source *linkfile.File) (*batch, error) {
 			return b, err
 		}
 
+		if row.Fault == nil && im.overwrite {
+			row.Fault = im.aliases.claimAlias(row)
+		}
 		if row.Fault == nil {
 			if row.Link.IdempotencyKey, err = im.keys.Of(row.Basis(), row.Rest); err != nil {
 				return b, err
@@ -149,13 +177,29 @@ func (im *importer) readBatch(source *linkfile.File) (*batch, error) {
 		}
 
 		b.rows = append(b.rows, row)
-		size += len(row.Source) + rowOverhead // it contains the link's text, and the batch keeps it for a rejection
+		size += sizeOf(row)
 		if row.Link.Password != "" {
 			passwords++
 		}
 	}
 
 	return b, nil
+}
+
+// sizeOf returns roughly how many bytes a row adds to a batch.
+func sizeOf(row linkfile.Row) int {
+	// The source contains the link's text, and the batch keeps it for a rejection. A row of a backup
+	// has none.
+	if row.Source != nil {
+		return len(row.Source) + rowOverhead
+	}
+
+	link := row.Link
+	size := len(link.URL) + len(link.Title) + len(strings.Join(link.Tags, "")) + rowOverhead
+	for _, rule := range link.Rules {
+		size += len(rule.URL) + len(strings.Join(rule.Query, "")) + rowOverhead
+	}
+	return size
 }
 
 // send creates the links of a batch. Rows with aliases keep the order of the file. The others

@@ -46,7 +46,7 @@ func TestImportGivesUp(t *testing.T) {
 		}
 		var stderr clitest.Buffer
 		session := &remote.Session{Client: c, Cmd: &cobra.Command{}, Out: cli.Output{W: io.Discard}, Stderr: &stderr}
-		err = importFile(t.Context(), session, strings.NewReader(urls(30*batchLines)), -1, options{salt: "salt", timeout: 400 * time.Millisecond})
+		err = importFile(t.Context(), session, strings.NewReader(urls(30*batchLines)), -1, options{salt: "salt", fromStdin: true, timeout: 400 * time.Millisecond})
 		if err == nil || cli.IsLocal(err) || s.made() != batchLines {
 			t.Fatalf("%d created, %v; want %d and an error of the server", s.made(), err, batchLines)
 		}

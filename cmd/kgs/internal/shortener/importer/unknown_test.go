@@ -72,7 +72,7 @@ func TestRowIsUnknownAfterAnyLostAnswer(t *testing.T) {
 			var stderr clitest.Buffer
 			session := &remote.Session{Cmd: &cobra.Command{}, Out: cli.Output{W: io.Discard}, Stderr: &stderr}
 			run := im.start(t.Context(), source, func() int64 { return 0 })
-			err = newReporter(session, -1, options{}).reportAll(t.Context(), run)
+			err = newReporter(session, -1, importWording{}).reportAll(t.Context(), run)
 			check.Error(t, err)
 
 			said := stderr.String() + err.Error()

@@ -19,6 +19,14 @@ import (
 
 func takesKeys(cmd *cobra.Command) bool { return strings.Contains(cmd.Use, "KEY") }
 
+// keysAmong returns the arguments that are keys: all, unless the usage starts with a FILE.
+func keysAmong(cmd *cobra.Command, args []string) []string {
+	if len(args) > 0 && strings.HasPrefix(cmd.Use, cmd.Name()+" FILE ") {
+		return args[1:]
+	}
+	return args
+}
+
 func hasSlash(arg string) bool { return strings.Contains(arg, "/") }
 
 // namesLinks reports whether the keys of a command are those of links. Other keys have no domain.
@@ -36,7 +44,7 @@ var readers = []string{"get", "inspect", "show", "stats"}
 
 // acceptDomainInKeys lets the keys of a command belong to different domains.
 func (f *Flags) acceptDomainInKeys(cmd *cobra.Command) {
-	if f.Domain == "" && takesKeys(cmd) && slices.ContainsFunc(cmd.Flags().Args(), hasSlash) {
+	if f.Domain == "" && takesKeys(cmd) && slices.ContainsFunc(keysAmong(cmd, cmd.Flags().Args()), hasSlash) {
 		f.Domain = client.AllDomains
 	}
 }
@@ -45,17 +53,18 @@ func (f *Flags) acceptDomainInKeys(cmd *cobra.Command) {
 // calls do. If one of them is wrong, nothing happens.
 func (f *Flags) acceptShortURLs(do Action) Action {
 	return func(ctx context.Context, s *Session, args []string) error {
-		if !takesKeys(s.Cmd) || !slices.ContainsFunc(args, s.isURL) {
+		args = slices.Clone(args)
+		keys := keysAmong(s.Cmd, args)
+		if !takesKeys(s.Cmd) || !slices.ContainsFunc(keys, s.isURL) {
 			return do(ctx, s, args)
 		}
 
-		site, err := f.site(ctx, s, args)
+		site, err := f.site(ctx, s, keys)
 		if err != nil {
 			return err
 		}
 
-		keys := slices.Clone(args)
-		for i, arg := range args {
+		for i, arg := range keys {
 			if !s.isURL(arg) {
 				continue
 			}
@@ -64,7 +73,7 @@ func (f *Flags) acceptShortURLs(do Action) Action {
 			}
 		}
 
-		return do(ctx, s, keys)
+		return do(ctx, s, args)
 	}
 }
 
@@ -108,6 +117,12 @@ func (f *Flags) keyOf(s *Session, site linkSite, arg string) (string, error) {
 		return link.Domain + "/" + link.Key, nil
 	}
 	return link.Key, nil
+}
+
+// DomainName returns the name under which the cluster stores what a user calls a domain.
+func (s *Session) DomainName(ctx context.Context, text string) (string, error) {
+	domains, err := s.KnownDomains(ctx)
+	return linkSite{Domains: domains}.Domain(text), err
 }
 
 // KnownDomains returns the domains that the token may use. Nodes from before domains have none.

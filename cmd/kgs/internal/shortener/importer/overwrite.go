@@ -1,0 +1,150 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/shortener/tagname"
+	"github.com/kgs-cluster/kgs/internal/timetext"
+)
+
+// differsError means that a link exists, and has other values than its row.
+type differsError struct{ fields []string }
+
+func (e differsError) Error() string {
+	return "it exists, and differs in " + strings.Join(e.fields, ", ")
+}
+
+// settle decides about a row whose key has a link already. taken is the cluster's answer to the row.
+func (im *importer) settle(ctx context.Context, link client.Link, want client.NewLink, taken client.BatchResult) rowResult {
+	fields := differences(link, want)
+
+	// Only a node can compare hashes, and none compares a password with a hash.
+	mayHaveOtherPassword := want.PasswordHash != "" && taken.Own == nil || want.Password != "" && im.overwrite
+	if fields == nil && mayHaveOtherPassword {
+		fields = []string{"password"}
+	}
+	if im.hasOtherOwner(link, want) {
+		fields = append(fields, "owner")
+	}
+
+	switch {
+	case fields == nil:
+		return im.existing(&link, want)
+	case im.overwrite:
+		return im.overwriteLink(ctx, link, want, fields)
+	case want.History.Restore:
+		return rowResult{err: differsError{fields}}
+	}
+	return rowResult{err: taken.Err}
+}
+
+// hasOtherOwner reports whether the row names another owner than the link has. A plain import
+// does not care, because it would not change that.
+func (im *importer) hasOtherOwner(link client.Link, want client.NewLink) bool {
+	owner := want.History.Owner
+	return (im.overwrite || want.History.Restore) && owner != nil && *owner != link.Owner
+}
+
+// overwriteLink gives a link the values of its row. fields are those that differ.
+func (im *importer) overwriteLink(ctx context.Context, link client.Link, want client.NewLink, fields []string) rowResult {
+	name := link.Name()
+	err := im.retry(ctx, func(ctx context.Context) (err error) {
+		link, err = im.api.UpdateLink(ctx, name, changeTo(want, fields))
+		return err
+	})
+
+	switch {
+	case err == nil:
+		return rowResult{link: &link, overwritten: fields}
+	case isRetryable(err):
+		return rowResult{err: fmt.Errorf("overwriting %s: %w", name, err), unresolved: true}
+	}
+	return rowResult{err: err}
+}
+
+// changeTo returns the change that gives a link the values of want. It sets the limits only if
+// they are among the differing fields: an update checks the times that it sets, and a visit limit
+// may have been reduced by its used part.
+func changeTo(want client.NewLink, fields []string) client.LinkChange {
+	change := client.LinkChange{
+		URL:          &want.URL,
+		Title:        &want.Title,
+		Tags:         &want.Tags,
+		Redirect:     new(cmp.Or(want.Redirect, http.StatusFound)),
+		ForwardQuery: &want.ForwardQuery,
+		Paused:       &want.Paused,
+		Rules:        &want.Rules,
+		AllowExpired: !want.History.CreatedAt.IsZero(),
+	}
+
+	if want.PasswordHash != "" {
+		change.PasswordHash = &want.PasswordHash
+	} else {
+		change.Password = &want.Password
+	}
+
+	for _, field := range fields {
+		switch field {
+		case "expires_at":
+			change.ExpiresAt = new(timetext.Format(want.ExpiresAt, time.RFC3339Nano))
+		case "not_before":
+			change.NotBefore = new(timetext.Format(want.NotBefore, time.RFC3339Nano))
+		case "max_visits":
+			change.MaxVisits = &want.MaxVisits
+		case "owner":
+			change.Owner = want.History.Owner
+		}
+	}
+	return change
+}
+
+// differences names the fields in which link differs from want in its stored form, with times in
+// milliseconds and clean tags. It only compares whether they have a password.
+func differences(link client.Link, want client.NewLink) (fields []string) {
+	compare := func(field string, isEqual bool) {
+		if !isEqual {
+			fields = append(fields, field)
+		}
+	}
+
+	// A row without its history has only the visits that were left, see linkfile.Options.KeepHistory.
+	hasVisitsLeft := want.History == client.LinkHistory{} &&
+		want.MaxVisits > 0 &&
+		want.MaxVisits == link.MaxVisits-link.Visits
+
+	compare("url", link.URL == want.URL)
+	compare("title", link.Title == want.Title)
+	compare("tags", tagname.Equal(link.Tags, want.Tags))
+	compare("redirect", link.Redirect == cmp.Or(want.Redirect, http.StatusFound))
+	compare("max_visits", link.MaxVisits == want.MaxVisits || hasVisitsLeft)
+	compare("expires_at", link.ExpiresAt.Equal(want.ExpiresAt.Truncate(time.Millisecond)))
+	compare("not_before", link.NotBefore.Equal(want.NotBefore.Truncate(time.Millisecond)))
+	compare("forward_query", link.ForwardQuery == want.ForwardQuery)
+	compare("paused", link.Paused == want.Paused)
+	compare("rules", slices.EqualFunc(link.Rules, want.Rules, matchesRule))
+	compare("password", link.HasPassword == (want.Password != "" || want.PasswordHash != ""))
+	return fields
+}
+
+// matchesRule reports whether rule equals want in its stored form, with the usual spelling of
+// each code.
+func matchesRule(rule, want client.Rule) bool {
+	sameLanguage := func(tag, want string) bool { return strings.EqualFold(tag, strings.ReplaceAll(want, "_", "-")) }
+	sameCountry := func(code, want string) bool {
+		return strings.EqualFold(code, want) || code == "GB" && strings.EqualFold(want, "UK")
+	}
+	return rule.URL == want.URL &&
+		strings.EqualFold(rule.Device, want.Device) &&
+		slices.Equal(rule.Query, want.Query) &&
+		slices.EqualFunc(rule.Languages, want.Languages, sameLanguage) &&
+		slices.EqualFunc(rule.Countries, want.Countries, sameCountry) &&
+		rule.From.Equal(want.From.Truncate(time.Millisecond)) &&
+		rule.Before.Equal(want.Before.Truncate(time.Millisecond))
+}

@@ -1,0 +1,252 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+)
+
+// Opener opens a file wherever backups can be. Package backup has one.
+type Opener interface {
+	// Register adds the flags that Open needs.
+	Register(flags *pflag.FlagSet)
+	// Open returns the file at a location. The caller must call done when it has read it.
+	Open(ctx context.Context, s *remote.Session, location string) (file *io.SectionReader, done func() error, err error)
+}
+
+// restorer is 'kgs links restore'. It imports the chosen links of a backup or an export with
+// LinkHistory.Restore.
+type restorer struct {
+	options
+	files Opener
+	tag   string
+	all   bool
+}
+
+// NewRestoreCommand returns 'kgs links restore'.
+func NewRestoreCommand(f *remote.Flags, files Opener) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "restore FILE [KEY...]",
+		Short: "Put lost or changed links back, from a backup or an export",
+		Long: `Put links back from a backup, or from the output of 'kgs links export'. FILE can also be
+s3://BUCKET/NAME, or - for standard input. Choose the links with KEY..., --tag or --all; the
+last two span all domains, unless --domain names one. This needs an admin token.
+
+A chosen link that does not exist comes back with its key, fields, owner, creation time and
+total of visits. So does one that was deleted on purpose, and a visit limit counts from the
+number in FILE. A link that exists and differs is named and left alone. With --overwrite, it
+gets the fields and the owner in FILE, and keeps its visits. No other link changes.
+
+On a terminal, the command shows what it would do, and asks. It prints KEY<TAB>URL for each
+link that it restores or overwrites. The exit code is 0 if every chosen link now has the fields
+in FILE, and 3 if that is unknown. If it is interrupted, run it again.`,
+		Example: `  kgs links restore night.backup jobs
+  kgs links restore night.backup --tag spring-sale --overwrite
+  kgs links restore links.jsonl --all --dry-run`,
+		ValidArgsFunction: cli.CompleteFile,
+	}
+
+	r := &restorer{files: files}
+	flags := cmd.Flags()
+	flags.StringVar(&r.tag, "tag", "", "the links that have this `TAG` in FILE")
+	flags.BoolVar(&r.all, "all", false, "all links in FILE")
+	flags.BoolVar(&r.overwrite, "overwrite", false, "give links that exist and differ the fields in FILE")
+	flags.BoolVar(&r.dryRun, "dry-run", false, "only show what would be restored")
+	r.question = cli.NewQuestion(cmd)
+	flags.DurationVar(&r.timeout, "timeout", defaultTimeout, "for each batch of 1,000 links, including retries")
+	files.Register(flags)
+
+	cmd.Args = r.checkArgs
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		f.Timeout = r.timeout
+		f.Domain = cmp.Or(f.Domain, client.AllDomains)
+		r.Domain = f.Domain
+		return nil
+	}
+	cmd.RunE = f.Run(r.run)
+	return cmd
+}
+
+func (r *restorer) checkArgs(cmd *cobra.Command, args []string) error {
+	if err := cli.RefuseEmpty(cmd, "tag"); err != nil {
+		return err
+	}
+
+	choices := 0
+	for _, isGiven := range []bool{len(args) > 1, r.tag != "", r.all} {
+		if isGiven {
+			choices++
+		}
+	}
+	if len(args) == 0 || choices != 1 {
+		return cli.UsageError(cmd, "want FILE, and either KEY..., --tag or --all")
+	}
+	return nil
+}
+
+func (r *restorer) run(ctx context.Context, s *remote.Session, args []string) error {
+	if err := r.checkCluster(ctx, s); err != nil {
+		return err
+	}
+	choice, err := r.choose(ctx, s, args[1:])
+	if err != nil {
+		return err
+	}
+
+	file, done, err := r.files.Open(ctx, s, args[0])
+	if err != nil {
+		return cli.Local(err)
+	}
+	defer done()
+
+	saved, err := checkSaved(ctx, file, r.Now)
+	if err != nil {
+		return cli.Local(fmt.Errorf("%s: %w", args[0], err))
+	}
+
+	if !r.dryRun && r.question.IsDue() {
+		if err := r.confirm(ctx, s, saved, choice); err != nil {
+			return err
+		}
+	}
+	return r.restore(ctx, s, saved, choice)
+}
+
+// checkCluster returns an error if the cluster would refuse every link. It also learns its time.
+func (r *restorer) checkCluster(ctx context.Context, s *remote.Session) error {
+	self, err := s.Self(ctx)
+	if err != nil {
+		return err
+	}
+	if self.Role != "admin" {
+		return &client.Error{
+			Status: http.StatusForbidden,
+			Code:   client.CodeForbidden,
+			Title:  "Only an admin can restore links",
+			Detail: "this token has the role " + self.Role,
+		}
+	}
+
+	status, err := s.ClusterStatus(ctx)
+	if err != nil {
+		return err
+	}
+	r.Now = status.Clock.Cluster
+	return needUpgradedCluster(status.Commands, "restore links")
+}
+
+// needUpgradedCluster returns an error unless a cluster with this command set can restore and
+// overwrite links.
+func needUpgradedCluster(commands uint32, action string) error {
+	if commands >= cmdset.RestoredLinks {
+		return nil
+	}
+	return &client.Error{
+		Status: http.StatusConflict,
+		Code:   client.CodeUpgradePending,
+		Title:  "This cluster cannot " + action + " yet",
+		Detail: "upgrade all nodes first",
+	}
+}
+
+// choose returns the links that the arguments and flags name.
+func (r *restorer) choose(ctx context.Context, s *remote.Session, keys []string) (c choice, err error) {
+	c = choice{tag: r.tag, domain: r.Domain}
+	if c.domain != client.AllDomains {
+		if c.domain, err = s.DomainName(ctx, c.domain); err != nil {
+			return c, err
+		}
+	}
+
+	for _, arg := range keys {
+		domain, key, hasDomain := strings.Cut(arg, "/")
+		switch {
+		case hasDomain:
+			if domain, err = s.DomainName(ctx, domain); err != nil {
+				return c, err
+			}
+		case c.domain == client.AllDomains:
+			domain, key = client.DefaultDomain, arg
+		default:
+			domain, key = c.domain, arg
+		}
+
+		if c.domain != client.AllDomains && domain != c.domain {
+			return c, cli.Local(fmt.Errorf("%s is not in the domain %s: leave out --domain", arg, c.domain))
+		}
+		c.names = append(c.names, linkName(domain, key))
+	}
+	return c, nil
+}
+
+// confirm shows what the restore would change, and asks. If that is nothing, it does not.
+func (r *restorer) confirm(ctx context.Context, s *remote.Session, saved savedFile, c choice) error {
+	all, err := saved.open()
+	if err != nil {
+		return cli.Local(err)
+	}
+	rows := c.of(ctx, all)
+
+	im := r.newImporter(previewStore{s.Client})
+	found, err := im.survey(ctx, rows, display.NewProgress(s.Stderr, saved.size), rows.position)
+	if err != nil || found.created.count+found.overwritten.count == 0 {
+		return err
+	}
+
+	fmt.Fprintln(s.Stderr, saved.description)
+	found.created.print(s.Stderr, "would come back")
+	found.overwritten.print(s.Stderr, "would be overwritten")
+	found.differing.print(s.Stderr, "would stay different, without --overwrite")
+	found.refused.print(s.Stderr, "would be refused")
+	if found.unchanged > 0 {
+		fmt.Fprintf(s.Stderr, "%s would stay the same as in the file\n", display.Plural(found.unchanged, "link"))
+	}
+	if err := rows.missing(); err != nil {
+		fmt.Fprintln(s.Stderr, err)
+	}
+
+	if found.created.count > 0 {
+		fmt.Fprintln(s.Stderr, "Links that were deleted on purpose come back too, and a visit limit counts from the file's number.")
+	}
+	return r.question.Ask("Restore them?", "nothing was restored")
+}
+
+// restore sends the chosen links, and reports the results.
+func (r *restorer) restore(ctx context.Context, s *remote.Session, saved savedFile, c choice) error {
+	all, err := saved.open()
+	if err != nil {
+		return cli.Local(err)
+	}
+	rows := c.of(ctx, all)
+
+	var api linkStore = s.Client
+	if r.dryRun {
+		api = previewStore{s.Client}
+	}
+
+	report := newReporter(s, saved.size, restoreWording{r.dryRun})
+	im := r.newImporter(api)
+	im.waiting = func(err error) { report.reportRetry(err, r.timeout) }
+
+	run := im.start(ctx, rows, rows.position)
+	err = report.reportAll(ctx, run)
+	if !run.isRead() || !run.complete || run.readErr != nil {
+		return err
+	}
+
+	printNotes(s, rows.Notes())
+	return errors.Join(err, rows.missing())
+}

@@ -1,0 +1,56 @@
+package importer
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+)
+
+// maxUndoKeys is how many keys the advice names. More go to a file.
+const maxUndoKeys = 20
+
+// newKeys lists the links that a run has created with generated keys, one name per line. Those that
+// existed before are not its to undo. Nor are those with an alias, which would stay used.
+type newKeys struct {
+	names bytes.Buffer
+	count int
+}
+
+func (k *newKeys) add(name string) {
+	k.count++
+	k.names.WriteString(name)
+	k.names.WriteByte('\n')
+}
+
+// undoAdvice says how to delete the links again.
+func (k *newKeys) undoAdvice() string {
+	const advice = "before you import the file again with its short codes, delete the links that this run has given new keys, " +
+		"or they and their visits exist twice"
+
+	if k.count <= maxUndoKeys {
+		names := strings.Join(strings.Fields(k.names.String()), " ")
+		if strings.Contains(" "+names, " -") {
+			names = "-- " + names // a key would be read as a flag
+		}
+		return fmt.Sprintf("%s; with your flags for address and token:\n  kgs links delete %s", advice, names)
+	}
+
+	path, err := k.save()
+	if err != nil {
+		return fmt.Sprintf("%s; their keys could not be saved: %v", advice, err)
+	}
+	return fmt.Sprintf("%s; with your flags for address and token:\n  xargs kgs links delete -- < '%s'", advice, path)
+}
+
+// save writes the names to a new file in the temporary directory.
+func (k *newKeys) save() (path string, err error) {
+	file, err := os.CreateTemp("", "kgs-imported-*.txt")
+	if err != nil {
+		return "", err
+	}
+
+	_, err = file.Write(k.names.Bytes())
+	return file.Name(), errors.Join(err, file.Close())
+}

@@ -1,0 +1,115 @@
+package importer
+
+import (
+	"fmt"
+	"io"
+	"strconv"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
+)
+
+// wording is the part of a report that differs between an import and a restore.
+type wording interface {
+	// terms returns what the command calls a row, and what it does with one: "line" and "imported".
+	terms() (noun, participle string)
+	// place returns what follows the noun in a message about a row.
+	place(row linkfile.Row) string
+	// printLink reports a row that has its link now.
+	printLink(r *reporter, row linkfile.Row, result rowResult) error
+	printSummary(r *reporter)
+	// refusalError returns the error of a run in which rows were refused.
+	refusalError(r *reporter) error
+}
+
+// importWording names rows by their lines, and prints every link.
+type importWording struct{ overwrite bool }
+
+func (importWording) terms() (noun, participle string) { return "line", "imported" }
+
+func (importWording) place(row linkfile.Row) string { return strconv.Itoa(row.Line) }
+
+func (importWording) printLink(r *reporter, _ linkfile.Row, result rowResult) error {
+	if r.json {
+		return cli.WriteJSON(r.links, result.link)
+	}
+	return printKeyAndURL(r.links, result.link.Name(), result.link.URL)
+}
+
+func printKeyAndURL(w io.Writer, name, url string) error {
+	_, err := fmt.Fprintf(w, "%s\t%s\n", name, url)
+	return err
+}
+
+func (w importWording) printSummary(r *reporter) {
+	r.printReserved()
+
+	took := time.Since(r.began)
+	fmt.Fprintf(r.notes, "imported %d, refused %d, %.1f s, %.0f links/s\n",
+		r.imported, r.refused, took.Seconds(), float64(r.imported)/took.Seconds())
+
+	if r.existed > 0 {
+		fmt.Fprintf(r.notes, "%d of them existed before, from an earlier import; --anew creates new links for rows without a key\n", r.existed)
+	}
+	if r.overwritten > 0 {
+		fmt.Fprintf(r.notes, "%d of them existed with other values, and now have those of the file\n", r.overwritten)
+	}
+	if w.overwrite && r.newKeys.count > 0 {
+		fmt.Fprintf(r.notes, "%d of them got new keys: --overwrite only finds a link by the key in its row\n", r.newKeys.count)
+	}
+}
+
+func (importWording) refusalError(r *reporter) error {
+	if r.rejects != nil {
+		return fmt.Errorf("%s: correct %s and import that file", r.refusedRows(), r.rejects.path)
+	}
+	return fmt.Errorf("%s; with --rejects FILE, such rows are written to a file that you can correct and import", r.refusedRows())
+}
+
+// restoreWording names rows by their keys, and prints only the links that change.
+type restoreWording struct{ dryRun bool }
+
+func (restoreWording) terms() (noun, participle string) { return "link", "restored" }
+
+func (restoreWording) place(row linkfile.Row) string { return display.Printable(nameOf(row)) }
+
+// changedLink is a line of a restore's output in JSON.
+type changedLink struct {
+	Key    string `json:"key"`
+	Domain string `json:"domain,omitempty"`
+	URL    string `json:"url"`
+	// Overwritten has the fields that differed. It is empty if the link did not exist.
+	Overwritten []string `json:"overwritten,omitempty"`
+}
+
+func (restoreWording) printLink(r *reporter, row linkfile.Row, result rowResult) error {
+	want := row.Link
+	switch {
+	case result.existed:
+		return nil
+	case r.json:
+		return cli.WriteJSON(r.links, changedLink{want.Alias, want.Domain, want.URL, result.overwritten})
+	}
+	return printKeyAndURL(r.links, client.Link{Domain: want.Domain, Key: want.Alias}.Name(), want.URL)
+}
+
+func (w restoreWording) printSummary(r *reporter) {
+	format := "restored %d, overwrote %d, unchanged %d, differing %d, refused %d\n"
+	if w.dryRun {
+		format = "dry run, nothing was changed: would restore %d, overwrite %d; unchanged %d, differing %d, refused %d\n"
+	}
+
+	restored := r.imported - r.overwritten - r.existed
+	fmt.Fprintf(r.notes, format, restored, r.overwritten, r.existed, r.differing, r.refused-r.differing)
+}
+
+func (restoreWording) refusalError(r *reporter) error {
+	links := display.Plural(r.refused, "link")
+	if r.differing == 0 {
+		return fmt.Errorf("%s cannot be restored", links)
+	}
+	return fmt.Errorf("%s cannot be restored like this; --overwrite gives those that differ the fields of the file", links)
+}
