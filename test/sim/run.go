@@ -75,6 +75,7 @@ func (w *world) live() {
 	}
 	if w.plan.profile.domains || w.plan.profile.restores {
 		w.inviteShop(&working, stop)
+		w.inviteArchivist(&working, stop)
 	}
 	if w.plan.profile.restores {
 		v := &printer{w: w, random: rand.New(rand.NewPCG(w.plan.seed, 10)), printed: map[string]bool{}}

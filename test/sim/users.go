@@ -61,10 +61,13 @@ func (w *world) inviteShop(working *sync.WaitGroup, stop <-chan struct{}) {
 	working.Go(func() { s.Run(stop) })
 }
 
+// inviteArchivist starts an admin who puts links back.
+func (w *world) inviteArchivist(working *sync.WaitGroup, stop <-chan struct{}) {
+	working.Go(func() { domains.NewArchivist(forDomains{w}, w.plan.seed).Run(stop) })
+}
+
 // forShop implements shop.Cluster.
 type forShop struct{ forDomains }
-
-func (c forShop) Recoveries() int { return int(c.w.recoveries.Load()) }
 
 func (c forShop) Send(node int, r wire.Request) wire.Answer {
 	if alive := c.w.alive(); len(alive) > 0 {
@@ -73,8 +76,27 @@ func (c forShop) Send(node int, r wire.Request) wire.Answer {
 	return wire.Answer{}
 }
 
-// forDomains implements domains.Cluster.
+// forDomains implements domains.LossyCluster.
 type forDomains struct{ w *world }
+
+func (c forDomains) Recoveries() int { return int(c.w.recoveries.Load()) }
+
+func (c forDomains) KeyAfter(space, key string, n uint64) string {
+	leader := c.w.leader()
+	if leader == nil {
+		return ""
+	}
+	perm, _, err := leader.node.Machine().GrantSpace(space, 0)
+	if err != nil {
+		return ""
+	}
+
+	pos, ok := perm.Position(key)
+	if !ok || pos+n >= perm.Size() {
+		return ""
+	}
+	return string(perm.AppendKey(nil, pos+n))
+}
 
 func (c forDomains) Nodes() (nodes []*domains.Node) {
 	for _, p := range c.w.alive() {

@@ -2,7 +2,7 @@
 // the default domain, so each of these users judges its answers itself. They reach the cluster only through Cluster.
 //
 // A Brand creates, follows and deletes links, and a Receiver checks the events of its webhook. An Editor uses the
-// conditions and fields that no other user does.
+// conditions and fields that no other user does. An Archivist puts lost links back.
 package domains
 
 import (
