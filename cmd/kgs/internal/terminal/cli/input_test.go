@@ -50,15 +50,22 @@ func TestWaitForInputEndsWithTheCommand(t *testing.T) {
 		if _, err := cli.ReadSecret(reading(ctx, silent), "-"); fmt.Sprint(err) != "interrupted" {
 			t.Errorf(`got %v, want the error "interrupted"`, err)
 		}
-		if cli.ReadYes(ctx, silent) {
+		if agrees(ctx, silent) {
 			t.Error("an interruption is a yes")
 		}
 	})
 }
 
-func TestReadYes(t *testing.T) {
+// agrees reports whether a question takes the input for a yes.
+func agrees(ctx context.Context, stdin io.Reader) bool {
+	cmd := reading(ctx, stdin)
+	cmd.SetErr(io.Discard)
+	return cli.NewQuestion(cmd).Ask("Go on?", "stopped") == nil
+}
+
+func TestAnswers(t *testing.T) {
 	for typed, want := range map[string]bool{"y\n": true, " YES\r\n": true, "yes": true, "": false, "\ny\n": false, "yes but\n": false} {
-		if got := cli.ReadYes(t.Context(), strings.NewReader(typed)); got != want {
+		if got := agrees(t.Context(), strings.NewReader(typed)); got != want {
 			t.Errorf("%q: got %t, want %t", typed, got, want)
 		}
 	}

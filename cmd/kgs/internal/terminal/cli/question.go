@@ -74,9 +74,6 @@ func IsInteractive(cmd *cobra.Command) bool {
 		display.IsTerminal(cmd.ErrOrStderr())
 }
 
-// ReadYes reads a line and reports whether it is y or yes.
-func ReadYes(ctx context.Context, r io.Reader) bool { return isYes(readLine(ctx, r)) }
-
 func isYes(line string) bool {
 	answer := strings.ToLower(strings.TrimSpace(line))
 	return answer == "y" || answer == "yes"
