@@ -36,20 +36,23 @@ func Rejoin(ctx context.Context, cfg Config) (Config, error) {
 //
 // It does nothing if the node has stopped for another reason, or has issued no key that the winner
 // does not know of. Any answer of the winner is final: later calls only repeat its error.
+//
+// It sends the positions of the keys. Only a winner before command set 16 burns all below a floor.
 func SendFloors(ctx context.Context, cfg Config) error {
 	_, err := SettleFloors(ctx, cfg)
 	return err
 }
 
 // SettleFloors is like SendFloors, but also tells the operator how many keys the winner has burned
-// in each key space, as in `1,200 of "orders"`, or "none". The text can come with an error about
-// other key spaces. It is empty if the node has not yielded, or has had no answer.
+// in each key space, as in `1,200 of "orders"`, or "none". A further sentence names the members that
+// must report too. The text can come with an error about other key spaces. It is empty if the node
+// has not yielded, or has had no answer.
 func SettleFloors(ctx context.Context, cfg Config) (burned string, err error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.Validate(); err != nil {
 		return "", err
 	}
-	return recovery.SendFloors(ctx, cfg.member())
+	return recovery.Report(ctx, cfg.member())
 }
 
 // member returns the settings with which a stopped node reaches its cluster.

@@ -1,10 +1,13 @@
 package fsm
 
 import (
+	"github.com/kgs-cluster/kgs/fsm/internal/core/foreign"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/keytable"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
 )
 
 // SpaceOf returns the form of the keys that a row of the table keyspaces describes.
@@ -49,4 +52,20 @@ func (m *Machine) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 		m.codes.Resume(op.Keyspace)
 	}
 	return result
+}
+
+// ForeignKeysOf returns what the loser of a split brain reports for some positions of a length. The
+// row must have its secret, and runs must not be empty. They may overlap. If more than maxRuns are
+// left after joining them, it closes the narrowest gaps.
+func ForeignKeysOf(length *pb.Keyspace, runs []keyspace.Run, maxRuns int) *pb.ForeignKeys {
+	return foreign.New(length, runs, maxRuns)
+}
+
+// ForeignKeys returns all that the losers of split brains have reported to this cluster.
+func (m *Machine) ForeignKeys() (rows []*pb.ForeignKeys, err error) {
+	err = schema.ScanRows(m.db, store.ForeignKeys, func(_ []byte, row *pb.ForeignKeys) error {
+		rows = append(rows, row)
+		return nil
+	})
+	return rows, err
 }

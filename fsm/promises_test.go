@@ -27,6 +27,7 @@ import (
 //	domains a key that was leased has one link in the whole cluster, and is no alias in any
 //	        domain; a domain exists as long as it has links
 //	exclude no lease grants a key after its exclusion, which names every key that somebody has
+//	foreign no lease grants a key after the loser of a split brain has reported it
 //	counts  the counters are what the answers add up to
 type promises struct {
 	d      *driver
@@ -43,6 +44,7 @@ type promises struct {
 	claimed map[uint32]*claims
 
 	excluded map[nameOfKey]bool
+	foreign  []*pb.ForeignKeys
 
 	backups   map[[32]byte]map[string]*pb.Link
 	staged    map[string][]byte
@@ -134,6 +136,8 @@ func (p *promises) judge(index uint64, c *pb.Command, r *pb.Result) string {
 		return p.leased(&pb.Lease{Keyspace: op.TakeCodes.Keyspace, Direct: true}, r)
 	case *pb.Command_ExcludeKeys:
 		return p.excludedKeys(op.ExcludeKeys, r.Excluded)
+	case *pb.Command_BurnKeys:
+		p.reported(op.BurnKeys)
 	case *pb.Command_Release:
 		return p.released(op.Release, r)
 	case *pb.Command_ReturnKeys:
@@ -181,6 +185,9 @@ func spaceName(name string) string {
 func (p *promises) leased(op *pb.Lease, r *pb.Result) string {
 	space := spaceName(op.Keyspace)
 	for _, g := range r.Grants {
+		if fault := p.grantsForeign(space, g); fault != "" {
+			return fault
+		}
 		for _, key := range p.d.keysOf(space, &pb.Result{Grants: []*pb.Grant{g}}) {
 			at := nameOfKey{space, key}
 			if was := p.keys[at]; was != nil && (was.burned || !was.gone) {

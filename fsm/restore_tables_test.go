@@ -43,6 +43,7 @@ func (d *driver) touchEveryTable(round uint64) {
 		buildSums(),
 		createKeyspace(gifts),
 		d.exclusionOf(digits, d.key(digits, 900_000+round)),
+		cmd(&pb.BurnKeys{Lengths: []*pb.ForeignKeys{foreignKeys(vouchers, 10*round, 10*round+5)}, Term: d.term}),
 		takeCodes(gifts.Name, 1, 1),
 		cmd(&pb.CreateLink{
 			Alias: name,

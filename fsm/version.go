@@ -47,6 +47,8 @@ func Needs(cmd *pb.Command) uint32 {
 		return needs(cmdset.PartialReturns, op.ReturnKeys.Partly)
 	case *pb.Command_CreateKeyspace:
 		return max(keyspaceNeeds(op.CreateKeyspace.Keyspace), needs(cmdset.NewSpaceFloors, op.CreateKeyspace.Floor != 0))
+	case *pb.Command_BurnKeys:
+		return cmdset.ForeignKeys
 	case *pb.Command_GrowKeyspace:
 		return cmdset.Growth
 	case *pb.Command_UpdateKeyspace:

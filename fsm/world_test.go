@@ -180,6 +180,11 @@ func (w *world) command() *pb.Command {
 	if w.model.State.Version >= 14 && w.chance(16, "of retirement") {
 		draw = w.retirementCommand
 	}
+	// After a report, the promises cannot check the counts, so some worlds have none.
+	hasLosers := w.thorough || w.grown || w.backups != nil
+	if hasLosers && w.model.State.Version >= 16 && w.chance(12, "of a loser") {
+		draw = w.reportCommand
+	}
 	if w.long && w.chance(2, "of long forms") {
 		draw = w.longFormCommand
 	}

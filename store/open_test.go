@@ -268,8 +268,9 @@ func TestTableNames(t *testing.T) {
 		VisitJournal != 24 ||
 		VisitArchive != 27 ||
 		HeldKeys != 28 ||
-		ExcludedKeys != 29 {
+		ExcludedKeys != 29 ||
+		ForeignKeys != 30 {
 		t.Error("table numbers have changed")
 	}
-	check.Equal(t, (lastTable + 1).String(), "table(30)")
+	check.Equal(t, (lastTable + 1).String(), "table(31)")
 }

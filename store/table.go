@@ -36,9 +36,10 @@ const (
 	VisitArchive
 	HeldKeys
 	ExcludedKeys
+	ForeignKeys
 
 	internal  Table = 0 // the applied row, which belongs to the store
-	lastTable       = ExcludedKeys
+	lastTable       = ForeignKeys
 )
 
 var tableNames = [...]string{
@@ -72,6 +73,7 @@ var tableNames = [...]string{
 	VisitArchive:      "visit_archive",
 	HeldKeys:          "held_keys",
 	ExcludedKeys:      "excluded_keys",
+	ForeignKeys:       "foreign_keys",
 }
 
 func (t Table) String() string {

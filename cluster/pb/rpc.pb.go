@@ -1320,8 +1320,9 @@ type JoinRequest struct {
 	// The node itself asks, and answers at its cluster address.
 	Listens bool `protobuf:"varint,8,opt,name=listens,proto3" json:"listens,omitempty"`
 	// As in BurnRequest, for the replaced directory.
-	Floors        []*pb.Floor   `protobuf:"bytes,9,rep,name=floors,proto3" json:"floors,omitempty"`
-	LoserFloors   []*LoserFloor `protobuf:"bytes,10,rep,name=loser_floors,json=loserFloors,proto3" json:"loser_floors,omitempty"`
+	Floors        []*pb.Floor       `protobuf:"bytes,9,rep,name=floors,proto3" json:"floors,omitempty"`
+	LoserFloors   []*LoserFloor     `protobuf:"bytes,10,rep,name=loser_floors,json=loserFloors,proto3" json:"loser_floors,omitempty"`
+	Keys          []*pb.ForeignKeys `protobuf:"bytes,11,rep,name=keys,proto3" json:"keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1426,10 +1427,17 @@ func (x *JoinRequest) GetLoserFloors() []*LoserFloor {
 	return nil
 }
 
+func (x *JoinRequest) GetKeys() []*pb.ForeignKeys {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
 type JoinResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	// The answer to the floors. Builds before command set 15 send none.
+	// The answer to the keys. Builds before command set 15 send none.
 	Burn          *BurnResponse `protobuf:"bytes,2,opt,name=burn,proto3" json:"burn,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1482,9 +1490,11 @@ func (x *JoinResponse) GetBurn() *BurnResponse {
 // BurnRequest is sent by a node that has lost a split brain to the side that has won.
 type BurnRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The names and positions of loser_floors. Builds before command set 15 send and read only these.
-	Floors        []*pb.Floor   `protobuf:"bytes,1,rep,name=floors,proto3" json:"floors,omitempty"`
-	LoserFloors   []*LoserFloor `protobuf:"bytes,2,rep,name=loser_floors,json=loserFloors,proto3" json:"loser_floors,omitempty"`
+	// Where the keys of each key space end. A cluster before command set 16 uses these, and so does one that gets no keys.
+	Floors      []*pb.Floor   `protobuf:"bytes,1,rep,name=floors,proto3" json:"floors,omitempty"`
+	LoserFloors []*LoserFloor `protobuf:"bytes,2,rep,name=loser_floors,json=loserFloors,proto3" json:"loser_floors,omitempty"`
+	// The positions that the loser may have issued. Builds before command set 16 send none.
+	Keys          []*pb.ForeignKeys `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1533,15 +1543,19 @@ func (x *BurnRequest) GetLoserFloors() []*LoserFloor {
 	return nil
 }
 
-// LoserFloor says that the loser of a split brain may have issued keys that the winner does not know of.
+func (x *BurnRequest) GetKeys() []*pb.ForeignKeys {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+// LoserFloor is a floor with the form of its key space. Only builds of command set 15 send and read it.
 type LoserFloor struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The name and the form of the key space, at its first length.
-	Keyspace *pb.Keyspace `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
-	// The keys lie below this position, which counts through all lengths.
-	Position uint64 `protobuf:"varint,2,opt,name=position,proto3" json:"position,omitempty"`
-	// A row of used_keys, or unset. A winner that has this row knows of the keys, and ignores the floor.
-	UnlessKnown   *pb.Used `protobuf:"bytes,3,opt,name=unless_known,json=unlessKnown,proto3" json:"unless_known,omitempty"`
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Keyspace      *pb.Keyspace           `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
+	Position      uint64                 `protobuf:"varint,2,opt,name=position,proto3" json:"position,omitempty"`
+	UnlessKnown   *pb.Used               `protobuf:"bytes,3,opt,name=unless_known,json=unlessKnown,proto3" json:"unless_known,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1601,10 +1615,12 @@ type BurnResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// For each floor that the cluster has not applied: its key space, the reason, and what an admin can do.
 	Refused []string `protobuf:"bytes,1,rep,name=refused,proto3" json:"refused,omitempty"`
-	// The number of keys that the floors have burned, by key space.
+	// The number of keys that the cluster has burned, by key space.
 	Burned map[string]uint64 `protobuf:"bytes,2,rep,name=burned,proto3" json:"burned,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// Builds before command set 15 set neither this nor burned.
-	Counted       bool `protobuf:"varint,3,opt,name=counted,proto3" json:"counted,omitempty"`
+	Counted bool `protobuf:"varint,3,opt,name=counted,proto3" json:"counted,omitempty"`
+	// The number of keys that wait for their length, by the loser's name for the key space.
+	Waiting       map[string]uint64 `protobuf:"bytes,4,rep,name=waiting,proto3" json:"waiting,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1658,6 +1674,13 @@ func (x *BurnResponse) GetCounted() bool {
 		return x.Counted
 	}
 	return false
+}
+
+func (x *BurnResponse) GetWaiting() map[string]uint64 {
+	if x != nil {
+		return x.Waiting
+	}
+	return nil
 }
 
 type RemoveRequest struct {
@@ -1943,7 +1966,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\x04rate\x18\x03 \x01(\x01R\x04rate\x12\x1d\n" +
 	"\n" +
 	"handed_out\x18\x04 \x01(\x04R\thandedOut\x12\x12\n" +
-	"\x04term\x18\x05 \x01(\x04R\x04term\"\xb8\x02\n" +
+	"\x04term\x18\x05 \x01(\x04R\x04term\"\xe5\x02\n" +
 	"\vJoinRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04disk\x18\x02 \x01(\tR\x04disk\x12\x12\n" +
@@ -1955,24 +1978,30 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\alistens\x18\b \x01(\bR\alistens\x12)\n" +
 	"\x06floors\x18\t \x03(\v2\x11.kgs.fsm.v1.FloorR\x06floors\x12=\n" +
 	"\floser_floors\x18\n" +
-	" \x03(\v2\x1a.kgs.cluster.v1.LoserFloorR\vloserFloors\"_\n" +
+	" \x03(\v2\x1a.kgs.cluster.v1.LoserFloorR\vloserFloors\x12+\n" +
+	"\x04keys\x18\v \x03(\v2\x17.kgs.fsm.v1.ForeignKeysR\x04keys\"_\n" +
 	"\fJoinResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x120\n" +
-	"\x04burn\x18\x02 \x01(\v2\x1c.kgs.cluster.v1.BurnResponseR\x04burn\"w\n" +
+	"\x04burn\x18\x02 \x01(\v2\x1c.kgs.cluster.v1.BurnResponseR\x04burn\"\xa4\x01\n" +
 	"\vBurnRequest\x12)\n" +
 	"\x06floors\x18\x01 \x03(\v2\x11.kgs.fsm.v1.FloorR\x06floors\x12=\n" +
-	"\floser_floors\x18\x02 \x03(\v2\x1a.kgs.cluster.v1.LoserFloorR\vloserFloors\"\x8f\x01\n" +
+	"\floser_floors\x18\x02 \x03(\v2\x1a.kgs.cluster.v1.LoserFloorR\vloserFloors\x12+\n" +
+	"\x04keys\x18\x03 \x03(\v2\x17.kgs.fsm.v1.ForeignKeysR\x04keys\"\x8f\x01\n" +
 	"\n" +
 	"LoserFloor\x120\n" +
 	"\bkeyspace\x18\x01 \x01(\v2\x14.kgs.fsm.v1.KeyspaceR\bkeyspace\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\x04R\bposition\x123\n" +
-	"\funless_known\x18\x03 \x01(\v2\x10.kgs.fsm.v1.UsedR\vunlessKnown\"\xbf\x01\n" +
+	"\funless_known\x18\x03 \x01(\v2\x10.kgs.fsm.v1.UsedR\vunlessKnown\"\xc0\x02\n" +
 	"\fBurnResponse\x12\x18\n" +
 	"\arefused\x18\x01 \x03(\tR\arefused\x12@\n" +
 	"\x06burned\x18\x02 \x03(\v2(.kgs.cluster.v1.BurnResponse.BurnedEntryR\x06burned\x12\x18\n" +
-	"\acounted\x18\x03 \x01(\bR\acounted\x1a9\n" +
+	"\acounted\x18\x03 \x01(\bR\acounted\x12C\n" +
+	"\awaiting\x18\x04 \x03(\v2).kgs.cluster.v1.BurnResponse.WaitingEntryR\awaiting\x1a9\n" +
 	"\vBurnedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a:\n" +
+	"\fWaitingEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"5\n" +
 	"\rRemoveRequest\x12\x0e\n" +
@@ -1995,7 +2024,7 @@ func file_cluster_pb_rpc_proto_rawDescGZIP() []byte {
 	return file_cluster_pb_rpc_proto_rawDescData
 }
 
-var file_cluster_pb_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_cluster_pb_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*ProposeRequest)(nil),    // 0: kgs.cluster.v1.ProposeRequest
 	(*Origin)(nil),            // 1: kgs.cluster.v1.Origin
@@ -2024,38 +2053,43 @@ var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*TransferRequest)(nil),   // 24: kgs.cluster.v1.TransferRequest
 	(*TransferResponse)(nil),  // 25: kgs.cluster.v1.TransferResponse
 	nil,                       // 26: kgs.cluster.v1.BurnResponse.BurnedEntry
-	(*pb.Command)(nil),        // 27: kgs.fsm.v1.Command
-	(*pb.Result)(nil),         // 28: kgs.fsm.v1.Result
-	(*pb.Grant)(nil),          // 29: kgs.fsm.v1.Grant
-	(*pb.Floor)(nil),          // 30: kgs.fsm.v1.Floor
-	(*pb.Keyspace)(nil),       // 31: kgs.fsm.v1.Keyspace
-	(*pb.Used)(nil),           // 32: kgs.fsm.v1.Used
+	nil,                       // 27: kgs.cluster.v1.BurnResponse.WaitingEntry
+	(*pb.Command)(nil),        // 28: kgs.fsm.v1.Command
+	(*pb.Result)(nil),         // 29: kgs.fsm.v1.Result
+	(*pb.Grant)(nil),          // 30: kgs.fsm.v1.Grant
+	(*pb.Floor)(nil),          // 31: kgs.fsm.v1.Floor
+	(*pb.ForeignKeys)(nil),    // 32: kgs.fsm.v1.ForeignKeys
+	(*pb.Keyspace)(nil),       // 33: kgs.fsm.v1.Keyspace
+	(*pb.Used)(nil),           // 34: kgs.fsm.v1.Used
 }
 var file_cluster_pb_rpc_proto_depIdxs = []int32{
-	27, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
+	28, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
 	1,  // 1: kgs.cluster.v1.ProposeRequest.origins:type_name -> kgs.cluster.v1.Origin
 	3,  // 2: kgs.cluster.v1.ProposeResponse.answers:type_name -> kgs.cluster.v1.ProposeAnswer
-	28, // 3: kgs.cluster.v1.ProposeAnswer.result:type_name -> kgs.fsm.v1.Result
+	29, // 3: kgs.cluster.v1.ProposeAnswer.result:type_name -> kgs.fsm.v1.Result
 	5,  // 4: kgs.cluster.v1.TakeRequest.takes:type_name -> kgs.cluster.v1.TakeOne
 	1,  // 5: kgs.cluster.v1.TakeRequest.origins:type_name -> kgs.cluster.v1.Origin
 	7,  // 6: kgs.cluster.v1.TakeResponse.answers:type_name -> kgs.cluster.v1.TakeAnswer
-	29, // 7: kgs.cluster.v1.TakeAnswer.grants:type_name -> kgs.fsm.v1.Grant
+	30, // 7: kgs.cluster.v1.TakeAnswer.grants:type_name -> kgs.fsm.v1.Grant
 	16, // 8: kgs.cluster.v1.StatusResponse.buffers:type_name -> kgs.cluster.v1.BufferStatus
 	14, // 9: kgs.cluster.v1.StatusResponse.report:type_name -> kgs.cluster.v1.Report
 	15, // 10: kgs.cluster.v1.StatusResponse.restore:type_name -> kgs.cluster.v1.RestoreStatus
-	30, // 11: kgs.cluster.v1.JoinRequest.floors:type_name -> kgs.fsm.v1.Floor
+	31, // 11: kgs.cluster.v1.JoinRequest.floors:type_name -> kgs.fsm.v1.Floor
 	20, // 12: kgs.cluster.v1.JoinRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
-	21, // 13: kgs.cluster.v1.JoinResponse.burn:type_name -> kgs.cluster.v1.BurnResponse
-	30, // 14: kgs.cluster.v1.BurnRequest.floors:type_name -> kgs.fsm.v1.Floor
-	20, // 15: kgs.cluster.v1.BurnRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
-	31, // 16: kgs.cluster.v1.LoserFloor.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	32, // 17: kgs.cluster.v1.LoserFloor.unless_known:type_name -> kgs.fsm.v1.Used
-	26, // 18: kgs.cluster.v1.BurnResponse.burned:type_name -> kgs.cluster.v1.BurnResponse.BurnedEntry
-	19, // [19:19] is the sub-list for method output_type
-	19, // [19:19] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	32, // 13: kgs.cluster.v1.JoinRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
+	21, // 14: kgs.cluster.v1.JoinResponse.burn:type_name -> kgs.cluster.v1.BurnResponse
+	31, // 15: kgs.cluster.v1.BurnRequest.floors:type_name -> kgs.fsm.v1.Floor
+	20, // 16: kgs.cluster.v1.BurnRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
+	32, // 17: kgs.cluster.v1.BurnRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
+	33, // 18: kgs.cluster.v1.LoserFloor.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	34, // 19: kgs.cluster.v1.LoserFloor.unless_known:type_name -> kgs.fsm.v1.Used
+	26, // 20: kgs.cluster.v1.BurnResponse.burned:type_name -> kgs.cluster.v1.BurnResponse.BurnedEntry
+	27, // 21: kgs.cluster.v1.BurnResponse.waiting:type_name -> kgs.cluster.v1.BurnResponse.WaitingEntry
+	22, // [22:22] is the sub-list for method output_type
+	22, // [22:22] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_cluster_pb_rpc_proto_init() }
@@ -2071,7 +2105,7 @@ func file_cluster_pb_rpc_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_cluster_pb_rpc_proto_rawDesc), len(file_cluster_pb_rpc_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   27,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

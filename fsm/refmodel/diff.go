@@ -29,6 +29,9 @@ func Diff(got, want *Model) error {
 	if !maps.Equal(got.excluded, want.excluded) {
 		return fmt.Errorf("excluded keys %v, want %v", got.excluded, want.excluded)
 	}
+	if err := diffRows("foreign keys", got.foreign, want.foreign); err != nil {
+		return err
+	}
 	if err := diffRows("link", got.Links, want.Links); err != nil {
 		return err
 	}

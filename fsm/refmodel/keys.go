@@ -407,6 +407,9 @@ func (m *Model) freeGrant(s *Space, g *pb.Grant, may mayFree) bool {
 	for i := range g.Count {
 		s.put(g.From+i, 0)
 	}
+	for _, pos := range m.foreignAmong(s, g.From, g.From+g.Count) {
+		m.burnPosition(s, pos)
+	}
 	if m.since(8) && s.Row.Cursor <= g.From && g.From < s.Row.Reached {
 		s.Row.Reached = g.From
 	}
@@ -445,6 +448,14 @@ func (m *Model) returnKeys(op *pb.ReturnKeys) *pb.Result {
 		positions[pos] = true
 	}
 
+	count := uint64(len(positions))
+	for pos := range positions {
+		if len(m.foreignAmong(s, pos, pos+1)) > 0 {
+			m.burnPosition(s, pos)
+			delete(positions, pos)
+		}
+	}
+
 	m.newRow(s, pb.Purpose_RETURNED)
 	for pos := range positions {
 		s.set(pos)
@@ -461,7 +472,7 @@ func (m *Model) returnKeys(op *pb.ReturnKeys) *pb.Result {
 	if m.State.Version >= 3 {
 		m.endQuarantine(s)
 	}
-	return &pb.Result{Count: uint64(len(positions))}
+	return &pb.Result{Count: count}
 }
 
 func grantedTo(grants []*pb.Grant, pos uint64, u *pb.Used) bool {

@@ -357,13 +357,25 @@ func claimStart(row *pb.Keyspace) string {
 	return row.Prefix
 }
 
-// claim searches the next links, and marks those that are keys of the space as used.
+// claim searches the next links, and marks those that are keys of the space as used. After the
+// last link, it burns the foreign keys.
 func (m *Model) claim(s *Space) {
-	if s.Row.ClaimFrom == "" || !s.hasLinks() {
-		s.Row.ClaimFrom = ""
+	if s.Row.ClaimFrom == "" {
 		return
 	}
 
+	if s.hasLinks() {
+		m.searchLinks(s)
+	} else {
+		s.Row.ClaimFrom = ""
+	}
+	if s.Row.ClaimFrom == "" {
+		m.burnForeign(s)
+	}
+}
+
+// searchLinks is one step of claim.
+func (m *Model) searchLinks(s *Space) {
 	ids := m.linksToClaim(s.Row)
 	s.Row.ClaimFrom = ""
 	m.newRow(s, pb.Purpose_ALIAS)

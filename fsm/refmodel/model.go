@@ -37,6 +37,7 @@ type Model struct {
 	Certificates map[string]proto.Message // all rows of that table
 
 	excluded exclusions
+	foreign  map[string]*pb.ForeignKeys // by permutation
 
 	journal []journalRow // of visits, oldest first
 	batches []batchID    // latest first
@@ -71,6 +72,7 @@ func New() *Model {
 		Domains:      map[string]*pb.Domain{},
 		Certificates: map[string]proto.Message{},
 		excluded:     exclusions{},
+		foreign:      map[string]*pb.ForeignKeys{},
 	}
 }
 
@@ -185,6 +187,8 @@ func (m *Model) dispatch(c *pb.Command) *pb.Result {
 		return m.lease(op.Lease)
 	case *pb.Command_ExcludeKeys:
 		return m.excludeKeys(op.ExcludeKeys)
+	case *pb.Command_BurnKeys:
+		return m.burnKeys(op.BurnKeys)
 	case *pb.Command_TakeCodes:
 		return m.takeCodes(op.TakeCodes)
 	case *pb.Command_ChangeCode:
@@ -230,7 +234,7 @@ func isForClient(c *pb.Command) bool {
 	switch c.Op.(type) {
 	case *pb.Command_CreateLink, *pb.Command_UpdateLink, *pb.Command_DeleteLink, *pb.Command_VisitLink, *pb.Command_DeleteVisits,
 		*pb.Command_TakeCodes, *pb.Command_ChangeCode, *pb.Command_RevokeTake, *pb.Command_UpdateTake, *pb.Command_ReturnKeys,
-		*pb.Command_CreateKeyspace, *pb.Command_UpdateKeyspace, *pb.Command_CreateToken, *pb.Command_RevokeToken,
+		*pb.Command_CreateKeyspace, *pb.Command_UpdateKeyspace, *pb.Command_BurnKeys, *pb.Command_CreateToken, *pb.Command_RevokeToken,
 		*pb.Command_PutDomain, *pb.Command_DeleteDomain, *pb.Command_PutWebhook, *pb.Command_SetRetention, *pb.Command_RestoreBackup:
 		return true
 	case *pb.Command_ExcludeKeys:

@@ -189,5 +189,10 @@ const (
 	RestoredLinks = 16 // a link can be put back under a deleted or burned key, and get back an expiry that has passed
 )
 
+// The changes of version 16 to a split brain.
+const (
+	ForeignKeys = 16 // BurnKeys, and the table foreign_keys
+)
+
 // Of returns the version that a cluster uses.
 func Of(state *pb.ClusterState) uint32 { return max(state.Version, First) }

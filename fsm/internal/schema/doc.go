@@ -14,6 +14,7 @@
 //	skipped_keys        id, first position                               end of the run
 //	used_keys           id, first position                               pb.Used
 //	excluded_keys       id of the first length, length (1), position     an Exclusion (1)
+//	foreign_keys        id of the permutation (16)                       pb.ForeignKeys
 //	quarantine          id, end of the quarantine (8), first position    end of the run
 //	codes               see package codes
 //	links               key                                              pb.Link

@@ -31,6 +31,7 @@ var fates = map[store.Table]Fate{
 	store.Quarantine:  Dropped, // returned keys are burned
 
 	store.ExcludedKeys: Merged, // those of both sides
+	store.ForeignKeys:  Merged, // the same
 
 	store.Links:        Merged, // a link that only the cluster has leaves a tombstone
 	store.LinkTags:     Replaced,

@@ -95,7 +95,7 @@ func TestTheWinnerBurnsTheLosersKeys(t *testing.T) {
 	}
 }
 
-func TestTheLoserNamesTheKeySpacesThatAreNotBurned(t *testing.T) {
+func TestTheLoserRepeatsTheWinnersAnswer(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		issued := harness.NewKeyring(t)
@@ -106,15 +106,15 @@ func TestTheLoserNamesTheKeySpacesThatAreNotBurned(t *testing.T) {
 			issued.Add("the loser", harness.List(harness.MustTake(t, loser, 1000))...)
 		})
 
-		err := cluster.SendFloors(t.Context(), c.Config("n2"))
-		check.Error(t, err)
-		check.Contains(t, err.Error(), `of key space "apart"`)
+		first, err := cluster.SettleFloors(t.Context(), c.Config("n2"))
+		check.NoError(t, err)
+		check.Contains(t, first, `of "apart" as soon as it has such keys`)
 
 		// A supervisor starts the loser again and again. The first answer is final.
 		c.Stop("n3")
-		err = cluster.SendFloors(t.Context(), c.Config("n2"))
-		check.Error(t, err)
-		check.Contains(t, err.Error(), `of key space "apart"`)
+		second, err := cluster.SettleFloors(t.Context(), c.Config("n2"))
+		check.NoError(t, err)
+		check.Equal(t, second, first)
 
 		c.Run("n3")
 		issued.Add("the winner", harness.List(harness.MustTake(t, c.Node("n3"), 2000))...)

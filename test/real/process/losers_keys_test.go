@@ -12,7 +12,7 @@ import (
 
 // Two survivors are recovered, and the one with a floor wins. It burns the loser's keys before the
 // loser exits. The loser's last line names the key space that the winner lacks.
-func TestTheLoserOfASplitBrainSendsItsFloors(t *testing.T) {
+func TestTheLoserOfASplitBrainReportsItsKeys(t *testing.T) {
 	t.Parallel()
 	c := proc.Start(t, 3)
 	loser, winner := c.Nodes[0], c.Nodes[1]
@@ -45,12 +45,12 @@ func TestTheLoserOfASplitBrainSendsItsFloors(t *testing.T) {
 
 	lines := strings.Split(strings.TrimSpace(loser.Output.String()), "\n")
 	last := lines[len(lines)-1]
-	for _, want := range []string{"a recovery has split", "can issue keys of n1 again", "Keys burned on the other side", "kgs keyspace create apart --floor"} {
+	for _, want := range []string{"a recovery has split", "Keys burned on the other side", `of "apart" as soon as it has such keys`} {
 		check.Contains(t, last, want)
 	}
 	t.Log(last)
 	proc.Until(t, 30*time.Second, func() (bool, string) {
 		log := winner.Output.String()
-		return strings.Contains(log, "keys of the other side of a recovery are burned"), log
+		return strings.Contains(log, "a node from the other side of a recovery has reported its keys"), log
 	})
 }

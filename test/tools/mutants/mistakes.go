@@ -57,7 +57,7 @@ var unguarded = []bug{
 	{
 		name:  "loser-keeps-floors",
 		words: "the winner of a split brain issues the loser's keys again",
-		edits: []edit{{"cluster/internal/control/membership/floors.go", "c.answerFloors(ctx, from, r)", "c.answerFloors(ctx, from, &clusterpb.BurnRequest{})"}},
+		edits: []edit{{"cluster/internal/control/membership/losers.go", "c.answerReport(ctx, from, r)", "c.answerReport(ctx, from, &clusterpb.BurnRequest{})"}},
 		pkg:   "./test/cluster/membership",
 		run:   "TestTheWinnerBurnsTheLosersKeys",
 	},

@@ -6,10 +6,13 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -17,203 +20,147 @@ import (
 // wrote it. So the state tells which keys a loser may have issued since the fork, even if its log
 // has been compacted.
 
-// readFloors returns floors above all keys that the node may have issued without the knowledge of
-// the winner that why names. If why names none, all keys count.
-func readFloors(ctx context.Context, m Member, id *identity.File, why *identity.Refusal) ([]*clusterpb.LoserFloor, error) {
+// A report is one log entry of the winner. Above these limits, it includes the narrowest gaps
+// between its runs, which are usually aliases and returned keys.
+const (
+	maxRunsPerLength = 1024
+	maxRunsPerReport = 64 * maxRunsPerLength
+)
+
+// readReport returns all keys that the node may have issued without the knowledge of the winner
+// that why names. If why names none, all keys count. It also returns the members of its side.
+func readReport(ctx context.Context, m Member, id *identity.File, why *identity.Refusal) (*clusterpb.BurnRequest, []raft.Server, error) {
 	d, closeDir := m.dir(ctx, id)
 	defer closeDir()
 
 	for _, step := range []func() error{d.GuardDisk, d.Open, d.Replay} {
 		// A node has issued no keys after the entry at which it diverges, because it stops there.
 		if err := step(); err != nil && !errors.Is(err, fsm.ErrDiverged) {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 
 	// Replay stops at the last entry that is known to be committed. Later ones may have leases too.
 	logEnd, err := d.Logs.LastIndex()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	stopped := &Stopped{dir: d, logEnd: logEnd}
 
-	self := id.Hello()
-	issued := newIssuedKeys(identity.SplitOf(self, why), !self.Lineage.NeverLed)
-
-	side := &Stopped{dir: d, node: m.Dir.Node, http: map[string]string{}}
-	issued.mayLag = side.readLog() != nil || !side.isAlone()
-
+	issued := newIssuedKeys(identity.SplitOf(id.Hello(), why))
 	lengths, err := d.Machine.UsedKeysAfter(stopped.unapplied(), func(length *pb.Keyspace, row fsm.KeyRow) error {
 		issued.add(length, row)
 		return ctx.Err()
 	})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return issued.floors(lengths), nil
+
+	// This side may have won against a third one.
+	reported, err := d.Machine.ForeignKeys()
+	request := issued.report(lengths)
+	request.Keys = append(request.Keys, reported...)
+
+	side := &Stopped{dir: d, http: map[string]string{}}
+	_ = side.readLog() // a damaged log must not hold back the keys, and yields the members up to the damage
+	return request, side.members.Servers, err
 }
 
-// issuedKeys turns a loser's rows of used_keys into floors.
+// issuedKeys sorts a loser's rows of used_keys. Its maps have the ids of lengths as keys.
 type issuedKeys struct {
 	split     identity.Split
-	hasServed bool // since its last recovery
-	mayLag    bool // other members of its side may have leased more keys
-
-	// The ends of the highest rows of three kinds, by the id of their length.
-	sinceFork map[uint32]uint64
-	margins   map[uint32]uint64
-	batches   map[uint32]uint64 // see mayBeUncommitted
-
-	newestBatch map[string]*pb.Used // by key space
+	sinceFork map[uint32][]keyspace.Run
+	margins   map[uint32][]keyspace.Run
 }
 
-func newIssuedKeys(split identity.Split, hasServed bool) *issuedKeys {
+func newIssuedKeys(split identity.Split) *issuedKeys {
 	return &issuedKeys{
-		split:       split,
-		hasServed:   hasServed,
-		sinceFork:   map[uint32]uint64{},
-		margins:     map[uint32]uint64{},
-		batches:     map[uint32]uint64{},
-		newestBatch: map[string]*pb.Used{},
+		split:     split,
+		sinceFork: map[uint32][]keyspace.Run{},
+		margins:   map[uint32][]keyspace.Run{},
 	}
 }
 
 // add takes the rows of each length in ascending order.
 func (k *issuedKeys) add(length *pb.Keyspace, row fsm.KeyRow) {
-	used := row.Used
+	used, id := row.Used, length.Id
 	switch {
-	case used.Purpose == pb.Purpose_ALIAS:
-		// A user has chosen this key, and it may lie anywhere.
+	case used.Purpose == pb.Purpose_ALIAS, row.From >= length.HighWaterMark:
+		// A user has chosen this key. Its row says burned if a restore has dropped the link.
+	case used.Purpose == pb.Purpose_RETURNED:
+		// Nobody has these keys.
 	case k.isMargin(length, row):
-		k.margins[length.Id] = row.To
+		k.margins[id] = appendRun(k.margins[id], row.Run)
 	case k.split.IsAfterFork(raftlog.Position{Index: used.Index, Term: used.Term}):
 		// Burned rows count too. A restore overwrites leases with them, and a second recovery burns
 		// the keys of leases that this side has lost.
-		k.sinceFork[length.Id] = row.To
-	case k.mayBeUncommitted(length, used):
-		k.batches[length.Id] = row.To
-		if used.Index >= k.newestBatch[length.Name].GetIndex() {
-			k.newestBatch[length.Name] = used
-		}
+		k.sinceFork[id] = appendRun(k.sinceFork[id], row.Run)
+	case length.Redeemable && k.split.RecoveredFrom > 0:
+		// Only the recovery may have committed this batch. Nobody receives the keys of other such
+		// leases, but an admin can list codes. A batch that the winner has costs it nothing.
+		k.sinceFork[id] = appendRun(k.sinceFork[id], row.Run)
 	}
 }
 
 // isMargin reports whether a row was burned as a mere precaution: by the recovery that has split
-// the cluster, or at the creation of a key space that has had no lease since.
+// the cluster, or at the start of a length that was added since.
 func (k *issuedKeys) isMargin(length *pb.Keyspace, row fsm.KeyRow) bool {
-	if row.Used.Purpose != pb.Purpose_BLOCKED {
+	used, from := row.Used, k.split.RecoveredFrom
+	if from == 0 || used.Purpose != pb.Purpose_BLOCKED || used.Lease != 0 {
 		return false
 	}
 
-	from := k.split.RecoveredFrom
-	isOfRecovery := from > 0 && row.Used.Index == from+recoveryOffset
-	isOfCreation := row.From == 0 && row.Used.Time == length.CreatedAt && length.Tally != nil && length.BufferTerm == 0
-	return isOfRecovery || isOfCreation
+	isOfRecovery := used.Index == from+recoveryOffset
+	isOfStart := row.From == 0 && used.Time == length.CreatedAt
+	return isOfRecovery || isOfStart
 }
 
-// mayBeUncommitted reports whether a row from before the fork may be that of a batch of codes which
-// only the recovery has committed. Nobody receives the keys of other such leases, but an admin can
-// list the codes of a batch.
-func (k *issuedKeys) mayBeUncommitted(length *pb.Keyspace, used *pb.Used) bool {
-	return k.split.RecoveredFrom > 0 && k.hasServed && length.Redeemable && used.Purpose == pb.Purpose_LEASE
+// appendRun appends a run, or extends the last one if the two touch. A side may have millions of
+// leases, and most are adjacent.
+func appendRun(runs []keyspace.Run, run keyspace.Run) []keyspace.Run {
+	if n := len(runs); n > 0 && runs[n-1].To == run.From {
+		runs[n-1].To = run.To
+		return runs
+	}
+	return append(runs, run)
 }
 
-// floors returns the floors of all key spaces, given the rows of all their lengths.
-func (k *issuedKeys) floors(rows []*pb.Keyspace) (floors []*clusterpb.LoserFloor) {
-	byName := map[string][]*pb.Keyspace{}
-	for _, row := range rows {
-		byName[row.Name] = append(byName[row.Name], row)
-	}
+// report returns the request for the winner, given the rows of all lengths.
+func (k *issuedKeys) report(lengths []*pb.Keyspace) *clusterpb.BurnRequest {
+	request := &clusterpb.BurnRequest{}
+	maxRuns := min(maxRunsPerLength, maxRunsPerReport/max(len(lengths), 1))
 
-	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		lengths := byName[name]
-		position := k.floorOf(lengths)
-		if position > 0 {
-			floors = append(floors, &clusterpb.LoserFloor{Keyspace: formOf(lengths), Position: position})
-		}
-
-		// A winner that has the newest batch has the log up to it, and so all earlier batches.
-		if end := highest(lengths, k.batches); end > position {
-			floors = append(floors, &clusterpb.LoserFloor{Keyspace: formOf(lengths), Position: end, UnlessKnown: k.newestBatch[name]})
-		}
-	}
-	return floors
-}
-
-// floorOf returns the floor of the key space with these lengths, or 0 if it needs none.
-func (k *issuedKeys) floorOf(lengths []*pb.Keyspace) uint64 {
-	position := highest(lengths, k.sinceFork)
-	if position > 0 {
-		// If the winner is a survivor with an older log, its own margin may end too early.
-		position = max(position, highest(lengths, k.margins))
-		if k.mayLag {
-			position = aboveMissedKeys(lengths, position)
-		}
-	}
-
-	// The key space's own floor may stand for the keys of an earlier loser. It costs nothing if the
-	// winner has it too.
-	var own uint64
+	// A floor counts through all lengths of a key space.
+	floors := map[string]uint64{}
+	inShorterLengths := map[string]uint64{}
 	for _, length := range lengths {
-		own += length.Floor
-	}
-	return max(position, own)
-}
-
-// A lagging node is assumed to have missed at most maxMissedKeys, and at most 1/missedShare of a key
-// space. Unlike a recovery's margin, this one has no jump range. With it, a loser that has merely
-// jumped would burn keys beyond the margin of a recovered winner.
-const (
-	maxMissedKeys = 10_000_000
-	missedShare   = 10
-)
-
-// aboveMissedKeys raises a floor above the leases that a lagging node may have missed. They begin
-// right at its floor, where the winner would continue too. Leases beyond this margin, as after
-// a jump, stay unburned until a node that has them sends its floor.
-func aboveMissedKeys(lengths []*pb.Keyspace, position uint64) uint64 {
-	var size, end uint64
-	for _, length := range lengths {
-		size = fsm.SpaceOf(length).Size()
-		end += size
-	}
-	position += min(maxMissedKeys, size/missedShare)
-
-	last := lengths[len(lengths)-1]
-	if !last.GetGrow() {
-		return min(position, end)
-	}
-	return position
-}
-
-// highest returns the highest of the ends that the lengths have, counted through all lengths.
-func highest(lengths []*pb.Keyspace, ends map[uint32]uint64) (position uint64) {
-	var inShorterLengths uint64
-	for _, length := range lengths {
-		if end := ends[length.Id]; end > 0 {
-			position = inShorterLengths + end
+		if runs := k.runsOf(length); len(runs) > 0 {
+			keys := fsm.ForeignKeysOf(length, runs, maxRuns)
+			request.Keys = append(request.Keys, keys)
+			floors[length.Name] = inShorterLengths[length.Name] + slices.Max(keys.Bounds)
 		}
-		inShorterLengths += fsm.SpaceOf(length).Size()
+		inShorterLengths[length.Name] += fsm.SpaceOf(length).Size()
 	}
-	return position
+
+	for _, name := range slices.Sorted(maps.Keys(floors)) {
+		request.Floors = append(request.Floors, &pb.Floor{Keyspace: name, Position: floors[name]})
+	}
+	return request
 }
 
-// formOf returns what the winner needs to recognize a key space, and an admin to create it again.
-func formOf(lengths []*pb.Keyspace) *pb.Keyspace {
-	first := lengths[0]
-	last := lengths[len(lengths)-1] // has the current settings
-	return &pb.Keyspace{
-		Name:            first.Name,
-		Alphabet:        first.Alphabet,
-		Length:          first.Length,
-		Prefix:          first.Prefix,
-		Check:           first.Check,
-		CaseInsensitive: first.CaseInsensitive,
-		NoLeadingZero:   first.NoLeadingZero,
-		Standalone:      first.Standalone,
-		Redeemable:      first.Redeemable,
-		Grow:            last.Grow,
-		Restricted:      last.Restricted,
-		RequireReceipt:  last.RequireReceipt,
+// runsOf returns the positions of a length that the winner must burn.
+func (k *issuedKeys) runsOf(length *pb.Keyspace) []keyspace.Run {
+	runs := k.sinceFork[length.Id]
+
+	// Both margins stand for the keys of the lost nodes. If this log has more leases than the
+	// winner's, the winner's margin may end too early.
+	if len(runs) > 0 && k.split.WinnerIsRecovered {
+		runs = append(runs, k.margins[length.Id]...)
 	}
+
+	// An admin's floor stands for issued keys, even where a margin has burned them first.
+	if length.Floor > 0 {
+		runs = append(runs, keyspace.Run{To: length.Floor})
+	}
+	return runs
 }

@@ -129,17 +129,17 @@ func rejoin(ctx context.Context, m Member, id *identity.File, requested bool) er
 	}
 
 	m.Dir.Log.Warn("asking the cluster to replace this node", "reason", damage)
-	var floors []*clusterpb.LoserFloor
+	var report *clusterpb.BurnRequest
 	why, _ := errors.AsType[*identity.Refusal](damage)
 	if id.IsRejoinForced() || why.Has(identity.OtherLineage) {
-		floors, err = readFloors(ctx, m, id, why)
+		report, _, err = readReport(ctx, m, id, why)
 	}
 	if isObstacle(err) {
 		return err
 	} else if err != nil {
 		m.Dir.Log.Warn("cannot tell which keys this node has issued apart from the cluster; raise the floors with kgs keyspace update", "reason", err)
 	}
-	if err := askToReplace(ctx, m, id, next, floors); err != nil {
+	if err := askToReplace(ctx, m, id, next, report); err != nil {
 		return err
 	}
 
@@ -297,7 +297,7 @@ func awaitCluster(ctx context.Context, m Member, own identity.Hello) (reason, er
 }
 
 // askToReplace asks the cluster to replace the member with the old disk by one with the next.
-func askToReplace(ctx context.Context, m Member, id *identity.File, next identity.Name, floors []*clusterpb.LoserFloor) (err error) {
+func askToReplace(ctx context.Context, m Member, id *identity.File, next identity.Name, report *clusterpb.BurnRequest) (err error) {
 	old := id.Name()
 	idInUse := identity.Superseded(old.Node, old.Cluster, true) // why another disk is the member
 	if fenced := id.FenceReason(); fenced != nil && fenced.Cluster != "" {
@@ -308,15 +308,15 @@ func askToReplace(ctx context.Context, m Member, id *identity.File, next identit
 	ctx, cancel := context.WithTimeout(ctx, rejoinTimeout)
 	defer cancel()
 	request := &clusterpb.JoinRequest{
-		Id:          next.Node,
-		Disk:        next.Disk,
-		Http:        m.HTTP,
-		Cluster:     m.Address,
-		NonVoter:    m.NonVoter,
-		Replaces:    old.Disk,
-		Commands:    fsm.Version,
-		Floors:      withoutForms(floors),
-		LoserFloors: floors,
+		Id:       next.Node,
+		Disk:     next.Disk,
+		Http:     m.HTTP,
+		Cluster:  m.Address,
+		NonVoter: m.NonVoter,
+		Replaces: old.Disk,
+		Commands: fsm.Version,
+		Floors:   report.GetFloors(),
+		Keys:     report.GetKeys(),
 	}
 	barred := false
 	for began := time.Now(); ctx.Err() == nil; await.Sleep(ctx, rejoinRetry) {
@@ -355,7 +355,7 @@ func askOnce(ctx context.Context, m Member, addr string, self identity.Hello, re
 	response := &clusterpb.JoinResponse{}
 	h, err := m.call(ctx, addr, self, peers.MethodJoin, request, response)
 	if err == nil {
-		m.logAnswer(request.LoserFloors, response.Burn)
+		m.logAnswer(&clusterpb.BurnRequest{Floors: request.Floors, Keys: request.Keys}, response.Burn)
 	}
 	if h.OwnRefusal.Has(identity.OldCopy) {
 		return "", m.errRolledBack(h.Peer.NodeID)

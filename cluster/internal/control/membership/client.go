@@ -125,10 +125,11 @@ func (c *Client) Join(ctx context.Context, _ mux.Identity, r *clusterpb.JoinRequ
 		}
 	}
 
-	// The leader need not raise the floors too.
-	floors := &clusterpb.BurnRequest{Floors: r.Floors, LoserFloors: r.LoserFloors}
+	// The leader need not burn the keys too.
+	report := &clusterpb.BurnRequest{Floors: r.Floors, Keys: r.Keys}
 	r.Floors = nil
 	r.LoserFloors = nil
+	r.Keys = nil
 
 	response := &clusterpb.JoinResponse{}
 	err := c.changeAtLeader(ctx, func(ctx context.Context, to forward.Ref, _ bool) error {
@@ -138,7 +139,7 @@ func (c *Client) Join(ctx context.Context, _ mux.Identity, r *clusterpb.JoinRequ
 		return response, err
 	}
 
-	response.Burn, err = c.answerFloors(ctx, mux.Identity{NodeID: r.Id, DiskID: r.Replaces}, floors)
+	response.Burn, err = c.answerReport(ctx, mux.Identity{NodeID: r.Id, DiskID: r.Replaces}, report)
 	return response, err
 }
 

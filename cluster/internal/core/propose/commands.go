@@ -29,12 +29,13 @@ func CheckVersion(m *fsm.Machine, needed uint32) error {
 
 // needsOwnEntry reports whether the command must not share a call or a log entry with others. The
 // state machine refuses a restore or a RaiseVersion that shares its entry. Before a floor, a
-// retirement or an exclusion, the leader must take the affected keys out of its buffers, and it
-// only does so for a command that is alone in its call.
+// retirement, a loser's report or an exclusion, the leader must take the affected keys out of its
+// buffers, and it only does so for a command that is alone in its call.
 func needsOwnEntry(cmd *pb.Command) bool {
 	return IsRestore(cmd) ||
 		HasFloor(cmd) ||
 		Retires(cmd) ||
+		cmd.GetBurnKeys() != nil ||
 		cmd.GetRaiseVersion() != nil ||
 		cmd.GetSetClock() != nil ||
 		cmd.GetExcludeKeys() != nil

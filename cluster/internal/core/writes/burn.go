@@ -13,12 +13,12 @@ import (
 )
 
 // burnsKeys reports whether cmd may burn keys that are in the leader's buffers. To burn a key is
-// to block it for good, because somebody may already have it. A restore does that, and so does a
-// floor (a position below which no key is issued) for a key space that already exists. Such a
-// command must go through ProposePaused, or the leader would still issue the burned keys from its
-// buffers.
+// to block it for good, because somebody may already have it. A restore does that, the report of a
+// split brain's loser, and a floor (a position below which no key is issued) for a key space that
+// already exists. Such a command must go through ProposePaused, or the leader would still issue the
+// burned keys from its buffers.
 func (l *Leader) burnsKeys(cmd *pb.Command) bool {
-	if propose.IsRestore(cmd) {
+	if propose.IsRestore(cmd) || cmd.GetBurnKeys() != nil {
 		return true
 	}
 
@@ -73,13 +73,16 @@ func (l *Leader) ProposePaused(ctx context.Context, cmd *pb.Command) propose.Ans
 }
 
 // submitInTerm proposes the command of ProposePaused, once the buffers of the term are empty. It
-// writes the term into a restore, because the leader of another term may have keys in its buffers.
-// If the restore reaches the log in another term, the state machine refuses it with NOT_STOPPED.
+// writes the term into a restore or a report, because the leader of another term may have keys in
+// its buffers. In another term, the state machine refuses the command with NOT_STOPPED.
 func (l *Leader) submitInTerm(ctx context.Context, cmd *pb.Command, term uint64) propose.Answer {
 	// Change a copy, because an earlier attempt may still be sending the original to another node.
 	// The token has been checked, and the log does not need it.
 	cmd = proto.CloneOf(cmd)
 	cmd.Token = ""
+	if op := cmd.GetBurnKeys(); op != nil {
+		op.Term = term
+	}
 	if op := cmd.GetRestoreBackup(); op != nil {
 		op.Term = term
 		// Grow lets a key space continue with longer keys if the restore burns more than it has. In

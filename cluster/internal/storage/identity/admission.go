@@ -28,7 +28,7 @@ var nodeRules = table[admission, *Refusal]{
 var lineageRules = table[admission, *Refusal]{
 	{"a loser that does not share this past", admission.isForeignLoser, admission.refuseForeignLoser},
 	{"a loser that is barred", admission.isBarredLoser, admission.refuseBarred},
-	{"a loser that sends its floors", admission.isLoser, admission.accept},
+	{"a loser that reports its keys", admission.isLoser, admission.accept},
 	{"a member on the winning side", admission.isWinningMember, admission.refuseAndYield},
 	{"a legacy node on another side", admission.isLegacyOtherSide, admission.refuseLegacyOtherSide},
 	{"any other node on another side", admission.isOtherSide, admission.refuseOtherSide},

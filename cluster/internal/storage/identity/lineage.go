@@ -93,6 +93,8 @@ type Split struct {
 	// RecoveredFrom is the index after which a recovery has parted the loser from the winner. It is
 	// 0 if there was no such recovery, or if it had a floor, which stands for issued keys.
 	RecoveredFrom uint64
+	// WinnerIsRecovered is set if the winner has had a recovery that the loser lacks.
+	WinnerIsRecovered bool
 }
 
 // SplitOf returns how a node has parted from the winner that why names. why may be nil.
@@ -109,7 +111,10 @@ func SplitOf(self Hello, why *Refusal) Split {
 	if self.Lineage.Chosen > shared.Chosen {
 		return Split{}
 	}
-	split := Split{RecoveredFrom: self.recovery(shared.Count + 1).From.Index}
+	split := Split{
+		RecoveredFrom:     self.recovery(shared.Count + 1).From.Index,
+		WinnerIsRecovered: winner.Lineage.Count > shared.Count,
+	}
 	if winner.Lineage.Chosen == shared.Chosen {
 		split.Fork = forkPoint(self, winner)
 	}

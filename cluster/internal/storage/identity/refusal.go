@@ -60,7 +60,7 @@ type Refusal struct {
 	Winner *Lineage `json:"winner,omitempty"`
 	// WinnerAncestors are the winner's earlier recoveries. Builds before command set 15 store none.
 	WinnerAncestors []Lineage `json:"winner_ancestors,omitempty"`
-	// Settled is set once the winner has answered this node's floors, or if there are none.
+	// Settled is set once the winner has answered this node's report, or if it has no keys to report.
 	Settled bool `json:"burned,omitempty"`
 	// Answer is that answer. The node repeats it at each start.
 	Answer Answer `json:"answer,omitzero"`
@@ -78,9 +78,9 @@ type Refusal struct {
 	MemberAddress string `json:"-"`
 }
 
-// Answer tells an admin what the winner of a split brain has done with the loser's floors.
+// Answer tells an admin what the winner of a split brain has done with the loser's keys.
 type Answer struct {
-	// Burned says how many keys the winner has burned in each key space.
+	// Burned says how many keys the winner has burned in each key space, and who else must report.
 	Burned string `json:"burned,omitempty"`
 	// Unburned says which floors the winner has not applied, and what to do about them.
 	Unburned string `json:"unburned,omitempty"`

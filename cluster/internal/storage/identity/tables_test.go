@@ -55,7 +55,7 @@ func TestEveryAdmissionRule(t *testing.T) {
 
 		"a loser that does not share this past": {func(a *admission) { a.Peer, a.self.Lineage = loser, recovered }, Unspecified},
 		"a loser that is barred":                {func(a *admission) { a.Peer, a.view.Record.Barred = loser, true }, Barred},
-		"a loser that sends its floors":         {func(a *admission) { a.Peer, a.view.Record.Removed = loser, true }, ""},
+		"a loser that reports its keys":         {func(a *admission) { a.Peer, a.view.Record.Removed = loser, true }, ""},
 		"a member on the winning side":          {func(a *admission) { a.Peer.Lineage, a.Dialed, a.Wanted = chosen, "at b", "b" }, MustYield},
 		"a legacy node on another side":         {func(a *admission) { a.self.Lineage, a.Peer.Process = recovered, 0 }, OtherLineage},
 		"any other node on another side":        {func(a *admission) { a.Peer.Lineage = chosen }, OtherLineage},

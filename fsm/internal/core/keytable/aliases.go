@@ -159,11 +159,13 @@ func (t *Tables) searchAliasesOncePerEntry(length *lengthState) {
 // are aliases, because key spaces do not overlap. After a restore, the search also finds generated
 // keys, but those are in used_keys already.
 //
-// Without the search, a lease could issue a key that already has a link.
+// Without the search, a lease could issue a key that already has a link. The last call also
+// burns the foreign keys that have waited for the length.
 func (l *lengthState) claimExistingAliases() {
 	l.dirty = true
 	if !spacerow.HasLinks(l.row) {
 		l.row.ClaimFrom = ""
+		l.burnForeign()
 		return
 	}
 
@@ -188,6 +190,9 @@ func (l *lengthState) claimExistingAliases() {
 	}
 
 	l.row.ClaimFrom = search.resumeAt
+	if !l.isClaimingAliases() {
+		l.burnForeign()
+	}
 }
 
 // linkSearch is one command's share of the search for links whose keys belong to a length.

@@ -1,9 +1,9 @@
 // Package keytable moves keys between unused and used, so that no key is issued twice. Start
 // reading at [Tables.Lease].
 //
-// The package owns the tables keyspaces, unused_keys, used_keys, skipped_keys, excluded_keys
-// and quarantine, and assigns the ids of leases and key spaces. In the table links it only
-// looks up keys, and marks those that are bound in other domains.
+// The package owns the tables keyspaces, unused_keys, used_keys, skipped_keys, excluded_keys,
+// foreign_keys and quarantine, and assigns the ids of leases and key spaces. In the table links
+// it only looks up keys, and marks those that are bound in other domains.
 //
 // # States of a key
 //
@@ -43,7 +43,8 @@
 //
 // If the log may have lost entries ([lostlog]), package [burn] decides which positions must never
 // be issued. In used_keys they have the purpose BLOCKED, which has nothing to do with blocked
-// words. Package [tally] counts the keys in all these states.
+// words. The [foreign] keys, which the loser of a split brain has reported, are burned too. Package
+// [tally] counts the keys in all these states.
 //
 // # Types
 //

@@ -27,9 +27,9 @@ func (t *Tables) raiseFloor(lengths []*lengthState, floor uint64, mayGrow bool) 
 	return nil
 }
 
-// raiseExactFloor is raiseFloor for the end of the leases of a split brain's loser. It refuses
-// nothing, because a key space had better end than repeat keys. It returns the number of keys that
-// it has burned, including those of lengths that do not exist yet.
+// raiseExactFloor is raiseFloor for the end of the leases of a split brain's loser, if one side
+// cannot use [Tables.Burn] yet. It refuses nothing, because a key space had better end than repeat
+// keys. It returns the number of burned keys, including those of lengths that do not exist yet.
 func raiseExactFloor(lengths []*lengthState, floor uint64) uint64 {
 	last := lastOf(lengths)
 	burnedBefore := last.tally().Burned
@@ -162,24 +162,31 @@ func (l *lengthState) burnBelow(floor uint64) {
 		return
 	}
 
+	below := keyspace.Run{To: floor}
 	burnedRow := newUsed(l.tx, pb.Purpose_BLOCKED)
 	if l.tx.Uses(cmdset.SparedReturns) {
-		l.burnQuarantine(floor, burnedRow)
+		l.burnQuarantine(burnedRow, below)
 	} else {
-		l.burnQuarantine(l.perm.Size(), burnedRow)
+		l.burnQuarantine(burnedRow, keyspace.Run{To: l.perm.Size()})
 	}
 
 	// Once they are generated, all free positions below the floor are in unused_keys.
 	l.generateUpTo(floor)
-	below := keyspace.Run{To: floor}
-	l.removeSkipped(below)
-	for _, run := range l.unused().TakeIn(below, math.MaxUint64, math.MaxInt) {
-		l.insertUsed(run, burnedRow)
-		l.row.Unused -= run.Len()
-		l.countBurned(run)
-	}
+	l.burnUnused(burnedRow, below)
 
 	l.row.Floor = floor
 	l.row.LeasedTo = max(l.row.LeasedTo, floor)
 	l.dirty = true
+}
+
+// burnUnused burns the positions of the runs that are in unused_keys. burnedRow is their row.
+func (l *lengthState) burnUnused(burnedRow *pb.Used, runs ...keyspace.Run) {
+	for _, within := range runs {
+		l.removeSkipped(within)
+		for _, run := range l.unused().TakeIn(within, math.MaxUint64, math.MaxInt) {
+			l.insertUsed(run, burnedRow)
+			l.row.Unused -= run.Len()
+			l.countBurned(run)
+		}
+	}
 }

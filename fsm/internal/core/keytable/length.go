@@ -3,6 +3,7 @@ package keytable
 import (
 	"fmt"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/core/foreign"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
@@ -17,6 +18,7 @@ type lengthState struct {
 	dirty     bool // whether the current entry has changed row
 	perm      *keyspace.Permutation
 	blocklist *keyspace.Blocklist
+	foreignID []byte // its key in foreign_keys
 
 	first *lengthState // the first length of the key space, which has the counts for all of them
 	nth   int          // the number of shorter lengths
@@ -39,6 +41,7 @@ func (t *Tables) newLengthState(row *pb.Keyspace) (*lengthState, error) {
 		row:       row,
 		perm:      perm,
 		blocklist: keyspace.NewBlocklist(row.Blocklist),
+		foreignID: foreign.ID(row),
 		tx:        t.tx,
 		front:     &t.front,
 		lastUsed:  &t.lastUsed,

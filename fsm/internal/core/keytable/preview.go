@@ -8,7 +8,7 @@ import (
 
 // Preview returns what [Tables.Create] would answer in a cluster with this state and these rows of
 // key spaces. It writes nothing, so any goroutine may call it. The row of a new key space counts
-// the positions that it would burn, but not the aliases that it would claim.
+// the positions that it would burn at its start, but neither aliases nor foreign keys.
 func Preview(state *pb.ClusterState, rows []*pb.Keyspace, op *pb.CreateKeyspace) (*pb.Result, error) {
 	t, err := readOnly(state, rows)
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/core/foreign"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/receipts"
 	"github.com/kgs-cluster/kgs/fsm/internal/dedup"
@@ -58,6 +59,8 @@ func (t *Tables) Return(op *pb.ReturnKeys) *pb.Result {
 	if refused != nil {
 		return refused
 	}
+
+	runs = length.burnForeignReturns(runs)
 	for _, run := range runs {
 		length.quarantine(run)
 	}
@@ -218,33 +221,34 @@ func (l *lengthState) freeReturned(row schema.Row) {
 
 func isReturned(row *pb.Used) bool { return row.Purpose == pb.Purpose_RETURNED }
 
-// burnQuarantine burns the positions below end that are in quarantine. burnedRow is their new row
-// of used_keys.
+// burnQuarantine burns the positions of the runs that are in quarantine. The runs are in ascending
+// order, and burnedRow is their new row of used_keys.
 //
-// A recovery or a raised floor calls it, because these keys would otherwise become unused later,
-// although they may have been issued again without this log knowing.
-func (l *lengthState) burnQuarantine(end uint64, burnedRow *pb.Used) {
+// A recovery, a raised floor or a loser's report calls it, because these keys would otherwise become
+// unused later, although they may have been issued again without this log knowing.
+func (l *lengthState) burnQuarantine(burnedRow *pb.Used, runs ...keyspace.Run) {
 	from, to := schema.SpaceKey(l.row.Id), schema.SpaceKey(l.row.Id+1)
 	noLimit := func() bool { return true }
 
 	var count uint64
 	for _, row := range l.tx.Rows(store.Quarantine, from, to, noLimit) {
-		run := quarantinedRun(row)
-		if run.From >= end {
+		toBurn, rest := foreign.Split(quarantinedRun(row), runs)
+		if len(toBurn) == 0 {
 			continue
 		}
 
+		// The rest stays in quarantine, until the same time.
 		l.tx.Batch.Delete(store.Quarantine, row.Key)
-		if run.To > end {
-			// The rest of the run stays in quarantine, until the same time.
-			restKey := binary.BigEndian.AppendUint64(slices.Clone(row.Key[:idAndTimeSize]), end)
-			l.tx.Batch.Put(store.Quarantine, restKey, row.Value)
-			run.To = end
+		for _, run := range rest {
+			key := binary.BigEndian.AppendUint64(slices.Clone(row.Key[:idAndTimeSize]), run.From)
+			l.tx.Batch.Put(store.Quarantine, key, binary.BigEndian.AppendUint64(nil, run.To))
 		}
 
-		burned := l.used().Cut(run, isReturned) && l.used().Insert(run, burnedRow)
-		l.expect(burned, run, "in quarantine, but not returned")
-		count += run.Len()
+		for _, run := range toBurn {
+			burned := l.used().Cut(run, isReturned) && l.used().Insert(run, burnedRow)
+			l.expect(burned, run, "in quarantine, but not returned")
+			count += run.Len()
+		}
 	}
 
 	l.tally().Burned += count

@@ -1,6 +1,7 @@
 package keytable
 
 import (
+	"github.com/kgs-cluster/kgs/fsm/internal/core/foreign"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
@@ -96,7 +97,8 @@ func (l *lengthState) containsGrant(grant *pb.Grant) bool {
 }
 
 // freeGrant moves a grant from a leader's buffer back to unused_keys, if mayFree accepts all its
-// rows of used_keys. It moves the whole grant or nothing, and reports whether it has moved it.
+// rows of used_keys. It moves the whole grant or nothing, and reports whether it has moved it. Then
+// it burns the foreign keys among them.
 func (l *lengthState) freeGrant(grant *pb.Grant, mayFree func(*pb.Used) bool) bool {
 	// A key below the floor may have been issued without this log knowing, so it stays used.
 	if grant.From < l.row.Floor {
@@ -116,5 +118,8 @@ func (l *lengthState) freeGrant(grant *pb.Grant, mayFree func(*pb.Used) bool) bo
 	l.expect(added, run, "leased, and unused too")
 	l.rewindJumpStart(run)
 	l.countFreed(run)
+
+	toBurn, _ := foreign.Split(run, l.foreignRuns())
+	l.burnUnused(newUsed(l.tx, pb.Purpose_BLOCKED), toBurn...)
 	return true
 }

@@ -3,10 +3,12 @@ package membership
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/numtext"
@@ -38,8 +40,18 @@ func checkBurned(t *testing.T, n *cluster.Node, space string, keys []string) {
 	}
 }
 
+// buffer is the most keys that a leader buffers of millionKeys.
+const buffer = 10_000
+
+func checkBurnedAtMost(t *testing.T, n *cluster.Node, space string, most uint64) {
+	t.Helper()
+	if burned := statsOf(t, n, space).Burned; burned > most {
+		t.Errorf("%d keys of %s are burned, want at most %d", burned, space, most)
+	}
+}
+
 // startShop returns a cluster that has issued keys of "orders" and codes of "gifts". Its leaders
-// jump, so that a needless floor costs keys, and its logs are soon compacted.
+// jump, so that a floor would cost keys, and its logs are soon compacted.
 func startShop(t *testing.T) *harness.Cluster {
 	c := harness.Start(t, 3, func(cfg *cluster.Config) {
 		cfg.NoJumps = false
@@ -73,7 +85,7 @@ func recoverInHaste(t *testing.T, c *harness.Cluster, serve func(loser *cluster.
 	return winner
 }
 
-// yieldN3 starts n3, waits until it has yielded, and sends its floors.
+// yieldN3 starts n3, waits until it has yielded, and reports its keys.
 func yieldN3(t *testing.T, c *harness.Cluster) (burned string, err error) {
 	c.Run("n3")
 	c.WaitFatal(t, "n3", "a recovery has split")
@@ -116,6 +128,7 @@ func TestALoserBurnsOnlyTheKeySpacesThatItHasUsed(t *testing.T) {
 					}
 
 					checkBurned(t, winner, used, keys)
+					check.Equal(t, statsOf(t, winner, used).Burned, 5)
 					check.Equal(t, statsOf(t, winner, idle).Burned, 0)
 				})
 			})
@@ -123,8 +136,7 @@ func TestALoserBurnsOnlyTheKeySpacesThatItHasUsed(t *testing.T) {
 	}
 }
 
-// The winner continues right above a floor, and so has the rest of the loser's side.
-func TestALaggingLosersFloorCoversTheKeysThatItHasMissed(t *testing.T) {
+func TestEachLoserAddsTheKeysThatItKnowsOf(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		c := startShop(t)
@@ -137,31 +149,149 @@ func TestALaggingLosersFloorCoversTheKeysThatItHasMissed(t *testing.T) {
 		}
 
 		leader := c.TransferTo(t, "n4")
-		harness.MustTakeOf(t, leader, "orders", 5)
+		known, _ := harness.MustTakeOf(t, leader, "orders", 5)
 		c.WaitEqual(t)
 		c.Stop("n3")
 		missed, _ := harness.MustTakeOf(t, leader, "orders", 20_000)
 		stopAll(c)
 
 		winner := runSide(c, majority)
-		harness.MustTakeOf(t, winner, "orders", 5)
-		writeMore(t, winner)
-		writeMore(t, winner)
-		_, err := yieldN3(t, c)
-		check.NoError(t, err)
-
-		keys, _ := harness.MustTakeOf(t, winner, "orders", 100)
-		for _, key := range keys {
-			if slices.Contains(missed, key) {
-				t.Fatalf("both sides have issued %s", key)
-			}
+		for range 3 {
+			writeMore(t, winner)
 		}
+		cursor := lastLength(t, winner, "orders").Cursor
+
+		said, err := yieldN3(t, c)
+		check.NoError(t, err)
+		check.Contains(t, said, "must report too: n4, n5.")
+		checkBurned(t, winner, "orders", known)
+		checkBurnedAtMost(t, winner, "orders", 5+buffer)
+
+		var n4 cluster.Config
+		c.RunJoining("n4", func(cfg *cluster.Config) { n4 = *cfg })
+		c.WaitFatal(t, "n4", "a recovery has split")
+		c.Stop("n4")
+		check.NoError(t, cluster.SendFloors(t.Context(), n4))
+
 		checkBurned(t, winner, "orders", missed)
+		checkBurnedAtMost(t, winner, "orders", 20_005+2*buffer)
+		check.Equal(t, lastLength(t, winner, "orders").Cursor, cursor)
 		check.Equal(t, statsOf(t, winner, "gifts").Burned, 0)
 	})
 }
 
-func TestALosersFloorMayUseUpAKeySpace(t *testing.T) {
+func TestALostNodeDoesNotAskTheSurvivorToReport(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := startShop(t)
+		stopAll(c)
+		harness.Recover(t, c.Config("n1"))
+		writeMore(t, c.Run("n1"))
+
+		said, err := yieldN3(t, c)
+		check.NoError(t, err)
+		check.Contains(t, said, "none. Its side may have issued more, so these members must report too: n2.")
+	})
+}
+
+func TestAForcedRejoinBurnsAtMostABuffer(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := startShop(t)
+		c.WaitRegistered(t)
+		leader := c.TransferTo(t, "n1")
+		c.WaitEqual(t)
+		c.Stop("n3")
+
+		_, err := cluster.ForceRejoin(c.Config("n3"))
+		check.NoError(t, err)
+		_, err = cluster.Rejoin(t.Context(), c.Config("n3"))
+		check.NoError(t, err)
+
+		checkBurnedAtMost(t, leader, "orders", buffer)
+		check.Equal(t, statsOf(t, leader, "gifts").Burned, 0)
+	})
+}
+
+// Without jumps, both survivors lease the same keys.
+func TestTheWinnerTakesTheLosersKeysOutOfItsBuffer(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		var keys []string
+		c := recoverTwice(t, nil, func(loser *cluster.Node) { keys = harness.List(harness.MustTake(t, loser, 10)) })
+		winner := c.Node("n3")
+		state, err := winner.Machine().Key(fsm.DefaultKeyspace, keys[0])
+		check.NoError(t, err)
+		check.True(t, state.Row != nil && state.Row.Purpose == pb.Purpose_LEASE, "the winner has leased the key too")
+
+		check.NoError(t, cluster.SendFloors(t.Context(), c.Config("n2")))
+		checkBurned(t, winner, fsm.DefaultKeyspace, keys)
+	})
+}
+
+// The winner has missed a third of the keys. The lost node has issued a few more than the loser knows of.
+func TestASurvivorWithAnOlderLogAdoptsTheLosersMargin(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := startShop(t)
+		leader := c.TransferTo(t, "n1")
+		c.Stop("n2")
+		for range 4 {
+			harness.MustTakeOf(t, leader, "orders", 80_000)
+		}
+		c.WaitEqual(t)
+		next := lastLength(t, leader, "orders").LeasedTo + 100
+		stopAll(c)
+
+		harness.Recover(t, c.Config("n2"))
+		harness.Recover(t, c.Config("n3"))
+		winner := c.Run("n2")
+		for range 5 {
+			writeMore(t, winner)
+		}
+		_, err := yieldN3(t, c)
+		check.NoError(t, err)
+
+		perm, _, err := winner.Machine().Space("orders")
+		check.NoError(t, err)
+		checkBurned(t, winner, "orders", []string{string(perm.AppendKey(nil, next))})
+	})
+}
+
+// n2 has won against n1, and then loses to n3. Only n1 has had the key space.
+func TestALoserPassesOnWhatOthersHaveReportedToIt(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := startShop(t)
+		stopAll(c)
+		for _, id := range []string{"n1", "n2", "n3"} {
+			harness.Recover(t, c.Config(id))
+		}
+
+		first := c.Run("n1")
+		harness.MustCreateKeyspace(t, first, millionKeys("promo", "p-"))
+		keys, _ := harness.MustTakeOf(t, first, "promo", 5)
+		c.Stop("n1")
+
+		for i, pair := range [][2]string{{"n1", "n2"}, {"n2", "n3"}} {
+			loser, winner := pair[0], c.Run(pair[1])
+			for range 2 + 3*i {
+				writeMore(t, winner)
+			}
+			c.Run(loser)
+			c.WaitFatal(t, loser, "a recovery has split")
+			c.Stop(loser)
+			check.NoError(t, cluster.SendFloors(t.Context(), c.Config(loser)))
+			c.Stop(pair[1])
+		}
+
+		winner := c.Run("n3")
+		harness.MustCreateKeyspace(t, winner, millionKeys("promo", "p-"))
+		checkBurned(t, winner, "promo", keys)
+	})
+}
+
+func TestALosersKeysMayUseUpAKeySpace(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		c := startShop(t)
@@ -186,12 +316,20 @@ func TestARestoreDoesNotHideTheLosersKeys(t *testing.T) {
 		winner := recoverInHaste(t, c, func(loser *cluster.Node) {
 			backup := harness.MustBackup(t, loser)
 			keys, _ = harness.MustTakeOf(t, loser, "orders", 5)
+
+			// The restore drops this link, and burns its key.
+			perm, _, err := loser.Machine().Space("orders")
+			check.NoError(t, err)
+			harness.MustCreate(t, loser, harness.AliasTo(string(perm.AppendKey(nil, 900_000)), "http://example.com/"))
 			harness.MustRestore(t, loser, backup)
 		})
 
 		_, err := yieldN3(t, c)
 		check.NoError(t, err)
 		checkBurned(t, winner, "orders", keys)
+		if mark := lastLength(t, winner, "orders").HighWaterMark; mark > 900_000 {
+			t.Errorf("the winner has generated up to %d, want less than the position of the alias", mark)
+		}
 	})
 }
 
@@ -213,34 +351,33 @@ func TestTheWinnerBurnsABatchThatOnlyTheSurvivorHad(t *testing.T) {
 		_, err = yieldN3(t, c)
 		check.NoError(t, err)
 
-		if burned := statsOf(t, winner, "gifts").Burned; burned < 7 {
-			t.Errorf("the winner has burned %d codes, want at least 7", burned)
-		}
+		check.Equal(t, statsOf(t, winner, "gifts").Burned, 7)
 	})
 }
 
-func TestALosersFloorFollowsTheFormAndNotTheName(t *testing.T) {
+func TestALosersKeysFollowTheFormAndNotTheName(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		c := startShop(t)
-		var keys []string
+		var promo, sale []string
 		winner := recoverInHaste(t, c, func(loser *cluster.Node) {
-			promo := millionKeys("promo", "p-")
-			promo.Restricted = true
-			promo.RequireReceipt = true
-			harness.MustCreateKeyspace(t, loser, promo)
+			harness.MustCreateKeyspace(t, loser, millionKeys("promo", "p-"))
 			harness.MustCreateKeyspace(t, loser, millionKeys("sale", "s-"))
-			harness.MustTakeOf(t, loser, "promo", 5)
-			keys, _ = harness.MustTakeOf(t, loser, "sale", 5)
+			promo, _ = harness.MustTakeOf(t, loser, "promo", 7)
+			sale, _ = harness.MustTakeOf(t, loser, "sale", 5)
 		})
 		harness.MustCreateKeyspace(t, winner, millionKeys("promo", "x-"))
 		harness.MustCreateKeyspace(t, winner, millionKeys("summer", "s-"))
 
-		_, err := yieldN3(t, c)
-		check.Error(t, err, "kgs keyspace create promo --floor ")
-		check.Error(t, err, "--length 6 --prefix p- --restricted --require-receipt")
+		said, err := yieldN3(t, c)
+		check.NoError(t, err)
+		check.Contains(t, said, `5 of "summer", 7 of "promo" as soon as it has such keys`)
 		check.Equal(t, statsOf(t, winner, "promo").Burned, 0)
-		checkBurned(t, winner, "summer", keys)
+		checkBurned(t, winner, "summer", sale)
+
+		harness.MustCreateKeyspace(t, winner, millionKeys("autumn", "p-"))
+		checkBurned(t, winner, "autumn", promo)
+		check.Equal(t, statsOf(t, winner, "autumn").Burned, 7)
 	})
 }
 
@@ -259,14 +396,14 @@ func takeSevenDigits(t *testing.T, n *cluster.Node, name string, firstLength int
 	return keys
 }
 
-func TestALosersFloorReachesALengthToWhichOneSideHasGrown(t *testing.T) {
+func TestALosersKeysReachALengthToWhichOneSideHasGrown(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		loser, winner int // their first lengths
 		hasShorter    bool
-		refusal       string
+		waiting       string
 	}{
-		"the loser has grown":           {loser: 6, winner: 7, refusal: `floor 1000000 of key space "tickets" (it has no key space of that form`},
+		"the loser has grown":           {loser: 6, winner: 7, waiting: `1,000,000 of "tickets" as soon as`},
 		"the winner has grown":          {loser: 7, winner: 6},
 		"the winner has two key spaces": {loser: 6, winner: 7, hasShorter: true},
 	} {
@@ -292,11 +429,8 @@ func TestALosersFloorReachesALengthToWhichOneSideHasGrown(t *testing.T) {
 				takeSevenDigits(t, winner, "tickets", tt.winner)
 
 				burned, err := yieldN3(t, c)
-				if tt.refusal != "" {
-					check.Error(t, err, tt.refusal)
-				} else {
-					check.NoError(t, err)
-				}
+				check.NoError(t, err)
+				check.Contains(t, burned, tt.waiting)
 
 				checkBurned(t, winner, "tickets", keys)
 				if tt.hasShorter {
@@ -304,9 +438,10 @@ func TestALosersFloorReachesALengthToWhichOneSideHasGrown(t *testing.T) {
 					check.Equal(t, statsOf(t, winner, "short").Left, 0)
 				}
 
+
 				const buffer = 100_000
-				if floor := lastLength(t, winner, "tickets").Floor; floor > leasedTo+buffer {
-					t.Errorf("the winner has burned up to %d, but the loser has leased only up to %d", floor, leasedTo)
+				if end := lastLength(t, winner, "tickets").LeasedTo; end > leasedTo+buffer {
+					t.Errorf("the winner has burned up to %d, but the loser has leased only up to %d", end, leasedTo)
 				}
 			})
 		})
@@ -366,5 +501,26 @@ func TestASurvivorKnowsTheTimeOfItsLastWrite(t *testing.T) {
 		if got := harness.Recover(t, c.Config("n3")).LastWrite; got.Before(before) || got.After(after) {
 			t.Errorf("LastWrite = %v, want from %v to %v", got, before, after)
 		}
+	})
+}
+
+func TestALoneLostNodeSaysThatAnotherSideRuns(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		c.WaitEqual(t)
+		leader := c.TransferTo(t, "n1")
+		c.Stop("n3")
+		writeMore(t, leader)
+		stopAll(c)
+
+		harness.Recover(t, c.Config("n3"))
+		c.Run("n3")
+		lost := c.Run("n1")
+		check.AwaitTrue(t, "the check of the leader names n3", func() bool {
+			return slices.ContainsFunc(lost.Ready(), func(c cluster.Check) bool {
+				return !c.OK && strings.Contains(c.Detail, "another side of this cluster runs on n3")
+			})
+		})
 	})
 }

@@ -11,27 +11,28 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
-	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/numtext"
 )
 
 // Both sides of a split brain draw their keys from the same permutation, so the winner would reach
-// the loser's keys sooner or later. The loser therefore sends a floor for each key space in which
-// it may have issued keys that the winner does not know of (issued.go). It does so when it stops,
-// because an admin may then delete its data, and when it rejoins.
+// the loser's keys sooner or later. The loser therefore reports the positions that it may have
+// issued and that the winner does not know of (issued.go). It does so when it stops, because an
+// admin may then delete its data, and when it rejoins.
 
 // sendTimeout limits the wait for an answer. The winner may still have to elect a leader.
 const sendTimeout = 10 * time.Second
 
-// SendFloors has the winner of a split brain burn the keys that a stopped node has issued, and
+// Report has the winner of a split brain burn the keys that a stopped node has issued, and
 // says how many were burned. It does nothing unless the node has yielded. Any answer of the winner
 // is final: later calls only repeat it.
-func SendFloors(ctx context.Context, m Member) (burned string, err error) {
-	answer, err := settleFloors(ctx, m)
+func Report(ctx context.Context, m Member) (burned string, err error) {
+	answer, err := settle(ctx, m)
 	if err == nil && answer.Unburned != "" {
 		err = errors.New(answer.Unburned)
 	}
@@ -41,8 +42,8 @@ func SendFloors(ctx context.Context, m Member) (burned string, err error) {
 	return answer.Burned, nil
 }
 
-// settleFloors returns the winner's answer, and asks for it unless the directory has recorded it.
-func settleFloors(ctx context.Context, m Member) (answer identity.Answer, err error) {
+// settle returns the winner's answer, and asks for it unless the directory has recorded it.
+func settle(ctx context.Context, m Member) (answer identity.Answer, err error) {
 	if _, err := identity.Read(m.Dir.Files, m.Dir.Path); errors.Is(err, fs.ErrNotExist) {
 		return answer, nil
 	}
@@ -60,7 +61,7 @@ func settleFloors(ctx context.Context, m Member) (answer identity.Answer, err er
 		return fenced.Answer, nil
 	}
 
-	floors, err := readFloors(ctx, m, id, fenced)
+	request, side, err := readReport(ctx, m, id, fenced)
 	if err != nil {
 		return answer, err
 	}
@@ -68,22 +69,48 @@ func settleFloors(ctx context.Context, m Member) (answer identity.Answer, err er
 	// The node that has fenced this one comes first, because it is known to be on the other side.
 	others := slices.DeleteFunc(m.addresses(id), func(addr string) bool { return addr == fenced.By })
 	m.Join = append([]string{fenced.By}, others...)
-	response, err := askToBurn(ctx, m, id.Hello(), floors)
+	response, err := askToBurn(ctx, m, id.Hello(), request)
 	if err != nil {
 		return answer, fmt.Errorf("%w; that side may have no leader, or run an older release; "+
 			"keep this data directory, and let the node rejoin, which burns them too", err)
 	}
 
-	answer = describeAnswer(floors, response)
+	answer = describeAnswer(request, response)
+	if missing := m.notWithWinner(id.Hello(), side); len(missing) > 0 {
+		answer.Burned += fmt.Sprintf(". Its side may have issued more, so these members must report too: %s. "+
+			"Let each rejoin, unless it has already stopped with such a line", strings.Join(missing, ", "))
+	}
 	if err := id.RecordAnswer(answer); err != nil {
-		m.Dir.Log.Warn("the next start sends the floors again", "reason", err)
+		m.Dir.Log.Warn("the next start reports the keys again", "reason", err)
 	}
 	return answer, nil
 }
 
-// askToBurn sends the floors to the nodes in m.Join, until one has answered.
-func askToBurn(ctx context.Context, m Member, own identity.Hello, floors []*clusterpb.LoserFloor) (*clusterpb.BurnResponse, error) {
-	if len(floors) == 0 {
+// notWithWinner returns the other members of the loser's side, except those that run on another
+// side: they are the survivor of its recovery, or have rejoined.
+func (m Member) notWithWinner(own identity.Hello, side []raft.Server) (ids []string) {
+	port := m.port(identity.Hello{ClusterID: own.ClusterID, NodeID: own.NodeID, DiskID: own.DiskID, Damaged: true}, nil)
+	defer port.Close()
+
+	for _, member := range side {
+		if string(member.ID) == own.NodeID {
+			continue
+		}
+
+		h, _ := port.Probe(string(member.Address), port.DialTimeout())
+		isWithWinner := h.Peer.NodeID == string(member.ID) && h.Peer.HasLog() && !h.Peer.Lineage.Same(own.Lineage)
+		if !isWithWinner {
+			ids = append(ids, string(member.ID))
+		}
+	}
+
+	slices.Sort(ids)
+	return ids
+}
+
+// askToBurn sends the report to the nodes in m.Join, until one has answered.
+func askToBurn(ctx context.Context, m Member, own identity.Hello, request *clusterpb.BurnRequest) (*clusterpb.BurnResponse, error) {
+	if len(request.Keys) == 0 {
 		return &clusterpb.BurnResponse{Counted: true}, nil
 	}
 
@@ -98,7 +125,6 @@ func askToBurn(ctx context.Context, m Member, own identity.Hello, floors []*clus
 		Damaged:   true,
 		Yielded:   true,
 	}
-	request := &clusterpb.BurnRequest{Floors: withoutForms(floors), LoserFloors: floors}
 
 	var firstErr error
 	for ; ctx.Err() == nil; await.Sleep(ctx, rejoinRetry) {
@@ -114,44 +140,40 @@ func askToBurn(ctx context.Context, m Member, own identity.Hello, floors []*clus
 	return nil, cmp.Or(firstErr, ctx.Err())
 }
 
-// withoutForms returns the floors as builds before command set 15 read them.
-func withoutForms(floors []*clusterpb.LoserFloor) (plain []*pb.Floor) {
-	for _, floor := range floors {
-		plain = append(plain, &pb.Floor{Keyspace: floor.Keyspace.Name, Position: floor.Position})
-	}
-	return plain
-}
-
 // describeAnswer puts the winner's response into words. An older winner's response may be nil.
-func describeAnswer(floors []*clusterpb.LoserFloor, response *clusterpb.BurnResponse) (answer identity.Answer) {
+func describeAnswer(request *clusterpb.BurnRequest, response *clusterpb.BurnResponse) (answer identity.Answer) {
 	if refused := response.GetRefused(); len(refused) > 0 {
 		answer.Unburned = "it has refused " + strings.Join(refused, " and ")
 	}
 
 	var parts []string
-	if !response.GetCounted() {
-		for _, floor := range floors {
-			parts = append(parts, fmt.Sprintf("%s=%d", floor.Keyspace.Name, floor.Position))
+	if !response.GetCounted() && len(request.Floors) > 0 {
+		for _, floor := range request.Floors {
+			parts = append(parts, fmt.Sprintf("%s=%d", floor.Keyspace, floor.Position))
 		}
 		answer.Burned = "not counted by an older release, whose log says what became of the floors " + strings.Join(parts, ", ")
 		return answer
 	}
 
-	for _, name := range slices.Sorted(maps.Keys(response.Burned)) {
-		parts = append(parts, fmt.Sprintf("%s of %q", numtext.Grouped(response.Burned[name]), name))
+	addCounts := func(format string, counts map[string]uint64) {
+		for _, name := range slices.Sorted(maps.Keys(counts)) {
+			parts = append(parts, fmt.Sprintf(format, numtext.Grouped(counts[name]), name))
+		}
 	}
+	addCounts("%s of %q", response.GetBurned())
+	addCounts("%s of %q as soon as it has such keys", response.GetWaiting())
 	answer.Burned = cmp.Or(strings.Join(parts, ", "), "none")
 	return answer
 }
 
-// logAnswer logs the answer to the floors of a node that rejoins.
-func (m Member) logAnswer(floors []*clusterpb.LoserFloor, response *clusterpb.BurnResponse) {
-	if len(floors) == 0 {
+// logAnswer logs the answer to the report of a node that rejoins.
+func (m Member) logAnswer(request *clusterpb.BurnRequest, response *clusterpb.BurnResponse) {
+	if len(request.Keys) == 0 {
 		return
 	}
 
-	answer := describeAnswer(floors, response)
-	m.Dir.Log.Info("the cluster has answered the floors of this node", "burned", answer.Burned)
+	answer := describeAnswer(request, response)
+	m.Dir.Log.Info("this node has reported its keys to the cluster", "burned", answer.Burned)
 	if answer.Unburned != "" {
 		m.Dir.Log.Warn("the cluster can issue keys of this node again", "reason", answer.Unburned)
 	}

@@ -1,0 +1,142 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
+	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+)
+
+// Burn burns the keys that the loser of a split brain has issued. The handshake has checked that a
+// caller which says it has yielded shares this cluster's past.
+func (c *Client) Burn(ctx context.Context, from mux.Identity, r *clusterpb.BurnRequest) (*clusterpb.BurnResponse, error) {
+	if !from.Yielded {
+		return nil, fmt.Errorf("%w: %s has not yielded to this cluster", failure.ErrRefused, from.NodeID)
+	}
+	return c.answerReport(ctx, from, r)
+}
+
+// answerReport burns the keys that a node has issued apart from this cluster. After an error, the
+// loser retries.
+func (c *Client) answerReport(ctx context.Context, loser mux.Identity, r *clusterpb.BurnRequest) (*clusterpb.BurnResponse, error) {
+	response := &clusterpb.BurnResponse{Burned: map[string]uint64{}, Waiting: map[string]uint64{}, Counted: true}
+	if len(r.Keys) == 0 && len(r.Floors) == 0 {
+		return response, nil
+	}
+
+	if err := c.Reads.CatchUp(ctx); err != nil {
+		return nil, err
+	}
+	cfg := c.Local.cfg
+	isCopy := c.isCopyOfMember(ctx, loser)
+
+	var err error
+	if len(r.Keys) > 0 && !isCopy && cfg.Machine.Version() >= cmdset.ForeignKeys {
+		err = c.burnKeys(ctx, r.Keys, response)
+	} else {
+		err = c.raiseFloors(ctx, r.Floors, isCopy, response)
+	}
+
+	for _, refused := range response.Refused {
+		cfg.Log.Warn("keys of the other side of a recovery are not burned, and may be issued again", "node", loser.NodeID, "refused", refused)
+	}
+	if err == nil || len(response.Burned) > 0 {
+		cfg.Audit.Info("a node from the other side of a recovery has reported its keys",
+			"node", loser.NodeID, "burned", response.Burned, "waiting", response.Waiting)
+	}
+	return response, err
+}
+
+// burnKeys burns exactly these keys, and counts them in the response.
+func (c *Client) burnKeys(ctx context.Context, keys []*pb.ForeignKeys, response *clusterpb.BurnResponse) error {
+	result, err := c.Writes.WriteOne(ctx, &pb.Command{Op: &pb.Command_BurnKeys{BurnKeys: &pb.BurnKeys{Lengths: keys}}})
+	for _, length := range result.GetBurned() {
+		if length.Waiting {
+			response.Waiting[length.Keyspace] += length.Count
+		} else if length.Count > 0 {
+			response.Burned[length.Keyspace] += length.Count
+		}
+	}
+	return err
+}
+
+// isCopyOfMember reports whether a healthy member runs with the loser's disk. The loser then comes
+// from a drill, whose keys no real client has.
+func (c *Client) isCopyOfMember(ctx context.Context, loser mux.Identity) bool {
+	cfg := c.Local.cfg
+	row, err := cfg.Machine.Node(loser.NodeID)
+	if err != nil || row == nil || row.Removed || row.DiskId != loser.DiskID {
+		return false
+	}
+
+	member := cfg.Peers.Ask(ctx, raft.Server{ID: raft.ServerID(row.Id), Address: raft.ServerAddress(row.Cluster)})
+	return member.Fault() == nil && member.Status.Disk == loser.DiskID
+}
+
+// raiseFloors is burnKeys if one side is too old for that. It describes each floor that it does not
+// apply, which are all those of a copy, and goes on with the others.
+func (c *Client) raiseFloors(ctx context.Context, floors []*pb.Floor, isCopy bool, response *clusterpb.BurnResponse) error {
+	for _, floor := range floors {
+		refusal, err := c.raiseFloor(ctx, floor, isCopy, response)
+		if err != nil {
+			return err
+		}
+		if refusal != "" {
+			response.Refused = append(response.Refused, fmt.Sprintf("the floor %d of key space %q (%s)", floor.Position, floor.Keyspace, refusal))
+		}
+	}
+	return nil
+}
+
+// raiseFloor applies one floor and counts it in the response, or says why not and what an admin can do.
+func (c *Client) raiseFloor(ctx context.Context, floor *pb.Floor, isCopy bool, response *clusterpb.BurnResponse) (refusal string, err error) {
+	machine, name := c.Local.cfg.Machine, floor.Keyspace
+	lengths, err := machine.Lengths(name)
+	if errors.Is(err, fsm.ErrKeyspaceNotFound) {
+		return "it has no such key space; a new one needs this --floor", nil
+	}
+
+	var size, reached uint64
+	for _, length := range lengths {
+		size += fsm.SpaceOf(length).Size()
+		reached += length.Floor
+	}
+
+	// Each floor pauses the leader. So a request may time out before the last one, and its retry
+	// must continue there.
+	if err != nil || reached >= floor.Position {
+		return "", err
+	}
+	if isCopy {
+		return fmt.Sprintf("the sender is a copy of a healthy member; if real clients have its keys, run kgs keyspace update %s --floor %d", name, floor.Position), nil
+	}
+
+	// A floor beyond the end may be that of another key space with this name, and must not use it up.
+	isExact := machine.Version() >= cmdset.ExactFloors && floor.Position <= size
+	op := &pb.UpdateKeyspace{Keyspace: name, Floor: floor.Position, ExactFloor: isExact}
+	result, err := c.Writes.WriteOne(ctx, &pb.Command{Op: &pb.Command_UpdateKeyspace{UpdateKeyspace: op}})
+	if errors.Is(err, fsm.ErrInvalidKeyspace) || errors.Is(err, failure.ErrUpgrade) {
+		return fmt.Sprintf("%v; to repeat no key, run kgs keyspace update %s --retired", err, name), nil
+	}
+	if err != nil {
+		return "", err
+	}
+
+	// The state machine counts only for an exact floor.
+	if err := c.Reads.CatchUp(ctx); err != nil {
+		return "", err
+	}
+	after, err := machine.Lengths(name)
+	if err == nil {
+		response.Burned[name] += max(result.Count, after[0].Tally.GetBurned()-lengths[0].Tally.GetBurned())
+	}
+	return "", err
+}

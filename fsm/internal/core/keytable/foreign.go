@@ -1,0 +1,107 @@
+package keytable
+
+import (
+	"bytes"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/core/foreign"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// No lease grants a position in foreign_keys. Such a position is burned at the first of these:
+//
+//   - Its report finds it free or in quarantine.
+//   - Its length completes the search for aliases. Each new length searches before its first lease,
+//     whether a creation, a growth, a recovery or a restore has added it.
+//   - A release or a return ends the lease that it had when it was reported.
+
+// Burn adds the keys that the loser of a split brain has reported to foreign_keys, and burns them.
+// It moves no cursor. The leader of op.Term has emptied its buffers. In any other term the command
+// is refused, because another buffer may hold the keys.
+func (t *Tables) Burn(op *pb.BurnKeys) *pb.Result {
+	if op.Term != t.tx.Term {
+		return refusal.New(pb.Code_NOT_STOPPED, "the buffers were emptied in term %d, this is term %d", op.Term, t.tx.Term)
+	}
+	for _, keys := range op.Lengths {
+		if !foreign.IsValid(keys) {
+			return refusal.New(pb.Code_INVALID, "malformed runs of %.80q", keys.GetKeyspace())
+		}
+	}
+
+	result := &pb.Result{}
+	for _, keys := range op.Lengths {
+		row := proto.CloneOf(keys)
+		t.tx.Get(store.ForeignKeys, keys.Permutation, row)
+		foreign.Add(row, keys)
+		t.tx.Put(store.ForeignKeys, keys.Permutation, row)
+
+		result.Burned = append(result.Burned, t.burnReported(keys))
+	}
+	return result
+}
+
+// burnReported burns the keys of one report, unless they must wait for their length.
+func (t *Tables) burnReported(keys *pb.ForeignKeys) *pb.BurnedKeys {
+	for _, length := range t.all {
+		if bytes.Equal(length.foreignID, keys.Permutation) && !length.isClaimingAliases() {
+			return &pb.BurnedKeys{Keyspace: length.row.Name, Count: length.burnForeign()}
+		}
+	}
+	return &pb.BurnedKeys{Keyspace: keys.Keyspace, Count: schema.CountPositions(foreign.Runs(keys)), Waiting: true}
+}
+
+// foreignRuns returns the positions that the length has in foreign_keys, in ascending order.
+func (l *lengthState) foreignRuns() []keyspace.Run {
+	row := &pb.ForeignKeys{}
+	l.tx.Get(store.ForeignKeys, l.foreignID, row)
+
+	runs, _ := foreign.Split(keyspace.Run{To: l.perm.Size()}, foreign.Runs(row))
+	return runs
+}
+
+// burnForeign burns the foreign positions that are free or in quarantine, and returns their number.
+// It must not precede the search for aliases, which extends a floor at the high-water mark.
+func (l *lengthState) burnForeign() uint64 {
+	runs := l.foreignRuns()
+	if len(runs) == 0 {
+		return 0
+	}
+
+	// A restore expects only aliases above the high-water mark. So the mark rises, and the positions
+	// between the runs stay unused, as after a jump.
+	if end := runs[len(runs)-1].To; end > l.row.LeasedTo {
+		l.skipTo(end)
+	}
+
+	before := l.tally().Burned
+	burnedRow := newUsed(l.tx, pb.Purpose_BLOCKED)
+	l.burnQuarantine(burnedRow, runs...)
+	l.burnUnused(burnedRow, runs...)
+
+	spacerow.EndSeal(l.row)
+	l.dirty = true
+	return l.tally().Burned - before
+}
+
+// burnForeignReturns burns the foreign positions among leased ones that a caller returns. It
+// returns the others.
+func (l *lengthState) burnForeignReturns(returned []keyspace.Run) (others []keyspace.Run) {
+	foreignRuns := l.foreignRuns()
+	for _, run := range returned {
+		toBurn, rest := foreign.Split(run, foreignRuns)
+		others = append(others, rest...)
+
+		for _, part := range toBurn {
+			l.used().Cut(part, func(*pb.Used) bool { return true })
+			l.usedRows().Put(part, newUsed(l.tx, pb.Purpose_BLOCKED))
+			l.tally().Burned += part.Len()
+		}
+	}
+	return others
+}

@@ -1,0 +1,164 @@
+package refmodel
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// permutationID returns the name under which losers report the keys of a length.
+func (s *Space) permutationID() string {
+	row := s.Row
+	mac := hmac.New(sha256.New, row.PermutationKey)
+	fmt.Fprintf(mac, "%s %s %d %t %t", row.Alphabet, row.Prefix, row.Length, row.Check, row.NoLeadingZero)
+	return string(mac.Sum(nil)[:16])
+}
+
+func (m *Model) burnKeys(op *pb.BurnKeys) *pb.Result {
+	if op.Term != m.term {
+		return code(pb.Code_NOT_STOPPED)
+	}
+	for _, keys := range op.Lengths {
+		if len(keys.Permutation) != 16 || len(keys.Bounds)%2 == 1 || !slices.IsSorted(keys.Bounds) {
+			return code(pb.Code_INVALID)
+		}
+	}
+
+	r := &pb.Result{}
+	for _, keys := range op.Lengths {
+		m.addForeign(keys)
+
+		told := &pb.BurnedKeys{Keyspace: keys.Keyspace, Waiting: true}
+		for pair := range slices.Chunk(keys.Bounds, 2) {
+			told.Count += pair[1] - pair[0]
+		}
+
+		isReady := func(s *Space) bool { return s.permutationID() == string(keys.Permutation) && s.Row.ClaimFrom == "" }
+		if at := slices.IndexFunc(m.Spaces, isReady); at >= 0 {
+			told = &pb.BurnedKeys{Keyspace: m.Spaces[at].Row.Name, Count: m.burnForeign(m.Spaces[at])}
+		}
+		r.Burned = append(r.Burned, told)
+	}
+	return r
+}
+
+// addForeign adds positions to the row of their permutation. The row keeps its first name.
+func (m *Model) addForeign(keys *pb.ForeignKeys) {
+	old := m.foreign[string(keys.Permutation)]
+	row := &pb.ForeignKeys{Permutation: keys.Permutation, Keyspace: keys.Keyspace}
+	if old != nil {
+		row.Keyspace = old.Keyspace
+	}
+
+	// A run of the union can only begin or end where a run of one side does.
+	for _, pos := range slices.Sorted(slices.Values(slices.Concat(old.GetBounds(), keys.Bounds))) {
+		isInRun := len(row.Bounds)%2 == 1
+		if isInRun != (hasPosition(old, pos) || hasPosition(keys, pos)) {
+			row.Bounds = append(row.Bounds, pos)
+		}
+	}
+	m.foreign[string(keys.Permutation)] = row
+}
+
+func hasPosition(keys *pb.ForeignKeys, pos uint64) bool {
+	for pair := range slices.Chunk(keys.GetBounds(), 2) {
+		if pair[0] <= pos && pos < pair[1] {
+			return true
+		}
+	}
+	return false
+}
+
+// foreignAmong returns the foreign positions from one up to another, in ascending order.
+func (m *Model) foreignAmong(s *Space, from, to uint64) (positions []uint64) {
+	for pair := range slices.Chunk(m.foreign[s.permutationID()].GetBounds(), 2) {
+		for pos := max(from, pair[0]); pos < min(to, pair[1]); pos++ {
+			positions = append(positions, pos)
+		}
+	}
+	return positions
+}
+
+// burnForeign burns the foreign positions that are free or returned, and returns their number.
+func (m *Model) burnForeign(s *Space) (count uint64) {
+	positions := m.foreignAmong(s, 0, s.Perm.Size())
+	if len(positions) == 0 {
+		return 0
+	}
+
+	end := positions[len(positions)-1] + 1
+	s.generateUpTo(end)
+	s.rowOf.grow(end)
+	for ; s.Row.LeasedTo < end; s.Row.LeasedTo++ {
+		s.skipped = append(s.skipped, s.Row.LeasedTo)
+	}
+	s.skipped = slices.DeleteFunc(s.skipped, func(pos uint64) bool {
+		_, isForeign := slices.BinarySearch(positions, pos)
+		return isForeign
+	})
+	s.Row.Skipped = uint64(len(s.skipped))
+
+	m.newRow(s, pb.Purpose_BLOCKED)
+	for _, pos := range positions {
+		if u := s.Used(pos); u == nil || u.Purpose == pb.Purpose_RETURNED {
+			s.leaveQuarantine(pos)
+			s.set(pos)
+			count++
+		}
+	}
+
+	m.tallyOf(s).Burned += count
+	s.unseal()
+	return count
+}
+
+// burnPosition burns a position that is not in quarantine.
+func (m *Model) burnPosition(s *Space, pos uint64) {
+	m.newRow(s, pb.Purpose_BLOCKED)
+	s.set(pos)
+	m.tallyOf(s).Burned++
+}
+
+// leaveQuarantine cuts a position out of its returned run, if it has one.
+func (s *Space) leaveQuarantine(pos uint64) {
+	at := slices.IndexFunc(s.returned, func(run returnedRun) bool { return run.from <= pos && pos < run.to })
+	if at < 0 {
+		return
+	}
+
+	run := s.returned[at]
+	s.returned = slices.Delete(s.returned, at, at+1)
+	s.Row.Returned--
+	for _, rest := range []returnedRun{{run.until, run.from, pos}, {run.until, pos + 1, run.to}} {
+		if rest.from < rest.to {
+			s.returned = insert(s.returned, rest, returnedRun.compare)
+		}
+	}
+}
+
+// restoreForeign keeps the foreign keys of both sides. An adopted length that has some of the
+// cluster's searches for aliases again.
+func (m *Model) restoreForeign(b *backup, adopts bool) {
+	for _, s := range m.Spaces {
+		if adopts && m.foreign[s.permutationID()] != nil {
+			s.Row.ClaimFrom = claimStart(s.Row)
+		}
+	}
+	for _, keys := range b.foreign {
+		m.addForeign(keys)
+	}
+}
+
+func (l *loader) foreignKeys() error {
+	row := &pb.ForeignKeys{}
+	return each(l.rows, store.ForeignKeys, row, func(key, _ []byte) error {
+		l.foreign[string(key)] = proto.CloneOf(row)
+		return nil
+	})
+}
