@@ -120,7 +120,12 @@ func (a *admin) work(seed uint64) {
 
 func (a *admin) begin(name string) {
 	a.note("== %s, among %v", name, a.members)
-	a.locked(func() { a.result.Last = name })
+	a.locked(func() {
+		a.result.Last = name
+		for _, m := range a.machines {
+			m.leased = 0
+		}
+	})
 	a.count(name)
 }
 

@@ -1,6 +1,6 @@
 package mistakes
 
-// A contest is the time in which an admin runs two recoveries of one cluster, until one has yielded and sent its floors.
+// A contest is the time in which an admin runs two recoveries of one cluster, until one has yielded and reported its keys.
 //
 // Both continue at the same position, and only jumps keep their keys apart. The simulation turns
 // jumps off. So if the loser serves alone before they meet, the winner issues its keys again, and

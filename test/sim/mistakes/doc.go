@@ -12,7 +12,7 @@
 // The judge (judge.go) knows what the cluster owes each machine, and demands:
 //
 //	distinct keys   no key is issued twice, except by the winner of two recoveries before they meet (contest.go)
-//	burned keys     when two sides meet, a key space that the loser has not used keeps its keys (idle.go)
+//	burned keys     when two sides meet, the winner burns at most the loser's leases and lost buffers (burned.go)
 //	links           no acknowledged link is lost, except what the survivor of a recovery lacked, and a losing side's
 //	one cluster     nothing is acknowledged by another cluster, or without a majority of sound voters
 //	sound members   no process of a sound member ends

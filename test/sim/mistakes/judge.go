@@ -70,6 +70,7 @@ func (w *world) createLink(p *process, node *cluster.Node) error {
 		w.books.requests++
 		url = fmt.Sprint("https://example.org/", w.books.requests)
 	})
+	w.mayLease(p.machine, 1)
 	o := node.CreateLinks(ctx, []cluster.CreateRequest{{Create: &pb.CreateLink{Link: &pb.Link{Url: url}}}})[0]
 	if o.Err != nil {
 		return o.Err
@@ -87,6 +88,7 @@ func (w *world) createLink(p *process, node *cluster.Node) error {
 func (w *world) takeKeys(p *process, node *cluster.Node) {
 	ctx, cancel := context.WithTimeout(p.alive, requestTimeout)
 	defer cancel()
+	w.mayLease(p.machine, bufferKeys)
 	keys, err := node.TakeKeys(ctx, cluster.TakeRequest{Count: bufferKeys})
 	w.mu.Lock()
 	defer w.mu.Unlock()

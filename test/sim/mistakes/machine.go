@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/test/support/memnet"
 )
 
@@ -27,8 +28,12 @@ type machine struct {
 	ends     int       // of processes by themselves, since the admin started one
 	cut      bool      // from all other machines
 
-	// sentFloors is set if the last process that was refused has left no keys for the cluster to burn.
-	sentFloors bool
+	// reported is set if the last process that was refused has left no keys for the cluster to burn.
+	reported bool
+	// leased bounds the keys that its clients and its buffers have leased since the mistake began.
+	leased uint64
+	// recovered has the counts of each key space after its last recovery.
+	recovered map[string]fsm.KeyCounts
 }
 
 func (m *machine) id() string     { return m.cfg.NodeID }

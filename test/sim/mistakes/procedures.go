@@ -128,7 +128,7 @@ func (a *admin) hastyRecovery() {
 		a.grow(false)
 	}
 	others := without(a.members, m)
-	idle := a.idleLeft(a.members...)
+	before := a.stockOf(a.members...)
 	a.stop(a.members...)
 	shared, applied := a.links(), m.disk.applied
 	a.recover(m)
@@ -153,10 +153,10 @@ func (a *admin) hastyRecovery() {
 	a.start(a.shuffled(a.members)...)
 	a.awaitEnd(m)
 	a.judgeMajority()
-	a.judgeIdle(idle, others, m)
+	a.judgeBurned(before, others, m)
 	if !served || a.oneIn(2) {
 		a.rejoin(m)
-		a.judgeIdle(idle, others)
+		a.judgeBurned(before, others, m)
 		return
 	}
 	a.chooseSide(m)

@@ -29,7 +29,10 @@ func (a *admin) recoverWith(m *machine, floors cluster.Floors, isCopy bool) {
 		if isCopy || stopped.IsCopy() {
 			stopped.DeclareCopy()
 		}
-		err = errors.Join(stopped.Recover(floors), stopped.Close())
+		err = stopped.Recover(floors)
+		counts := stopped.KeyCounts()
+		a.locked(func() { m.recovered = counts })
+		err = errors.Join(err, stopped.Close())
 	}
 	if err != nil {
 		a.fail("repair", "%s cannot be recovered: %v", m, err)
@@ -62,7 +65,7 @@ func (a *admin) recoveries() {
 	back := a.some(0, lost)
 	a.kill(back...)
 	a.outwrite(a.members[0], back...)
-	idle := a.idleLeft(a.members...)
+	before := a.stockOf(a.members...)
 	a.stands(stale, back...)
 	for _, m := range back {
 		a.start(m)
@@ -71,7 +74,7 @@ func (a *admin) recoveries() {
 		}
 	}
 	a.awaitEnd(back...)
-	a.judgeIdle(idle, a.members, back...)
+	a.judgeBurned(before, a.members, back...)
 	a.linger()
 	a.kill(lost...)
 	for _, m := range a.some(0, lost) {
@@ -108,8 +111,9 @@ func (a *admin) giveUp() (lost []*machine) {
 	}
 
 	for _, loser := range without(recovered, left...) {
-		a.awaitFloors(loser)
+		a.awaitReport(loser)
 		a.locked(func() { a.endContest(left[0], loser) })
+		a.judgeBurned(stockAfterRecoveries(left[0], loser), left, loser)
 	}
 	lost = without(a.members, left...)
 	a.members = left
@@ -119,9 +123,9 @@ func (a *admin) giveUp() (lost []*machine) {
 	return lost
 }
 
-// awaitFloors demands that the winner of a contest burns the loser's keys as soon as the two have met.
-func (a *admin) awaitFloors(loser *machine) {
-	if !await(endsWithin, func() bool { return len(a.those([]*machine{loser}, hasSentFloors)) == 1 }) {
+// awaitReport demands that the winner of a contest burns the loser's keys as soon as the two have met.
+func (a *admin) awaitReport(loser *machine) {
+	if !await(endsWithin, func() bool { return len(a.those([]*machine{loser}, hasReported)) == 1 }) {
 		a.fail("distinct keys", "%s has yielded, and its keys are not burned within %s", loser, endsWithin)
 	}
 	time.Sleep(poll) // for the answers that were on their way to a client
@@ -148,7 +152,7 @@ func (a *admin) startRecovered(recovered []*machine) (leading *machine) {
 
 // needlessRecovery: a member is recovered while the others run and have a leader. It must yield.
 func (a *admin) needlessRecovery(m *machine) {
-	idle := a.idleLeft(a.members...)
+	before := a.stockOf(a.members...)
 	a.stop(m)
 	right := m.disk.copy()
 	a.stands(stale, m)
@@ -156,7 +160,7 @@ func (a *admin) needlessRecovery(m *machine) {
 	a.recover(m)
 	a.start(m)
 	a.awaitEnd(m)
-	a.judgeIdle(idle, without(a.members, m), m)
+	a.judgeBurned(before, without(a.members, m), m)
 	a.linger()
 	a.replace(m, right, true)
 }

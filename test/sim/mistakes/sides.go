@@ -45,14 +45,14 @@ func (a *admin) twoSides() {
 	a.start(old...)
 	a.awaitReady(old...)
 
-	idle := map[*machine]uint64{old[0]: a.idleLeft(old...), recovered[0]: a.idleLeft(recovered...)}
+	before := map[*machine]stock{old[0]: a.stockOf(old...), recovered[0]: a.stockOf(recovered...)}
 	expected := a.raceSides(old, recovered)
 	if floors.Auto {
 		expected = recovered
 	}
 	a.joinSides(old, recovered)
 	winners, losers := a.judgeSides(old, recovered, expected)
-	a.judgeIdle(idle[winners[0]], winners, losers...)
+	a.judgeBurned(before[winners[0]], winners, losers...)
 
 	a.kill(losers...)
 	a.locked(func() {

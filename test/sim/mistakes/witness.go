@@ -29,6 +29,7 @@ func (w *world) watch(ctx context.Context) {
 		var connected []*process
 		for _, m := range w.machines {
 			w.judgeStale(m)
+			countBuffers(m)
 			if node := m.node(); runsIntact(m) && isReady(node) {
 				m.process.past = append(m.process.past, sample{time.Now(), news{node.Machine().Applied(), m.disk.starts}})
 				connected = append(connected, m.process)

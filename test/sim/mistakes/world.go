@@ -41,8 +41,9 @@ type process struct {
 	kill    context.CancelFunc
 
 	// Guarded by world.mu.
-	node *cluster.Node // nil until it is open, and once it is being stopped
-	past []sample      // see watch
+	node  *cluster.Node // nil until it is open, and once it is being stopped
+	past  []sample      // see watch
+	leads bool          // when watch last looked
 }
 
 func (w *world) locked(do func()) {
@@ -76,7 +77,7 @@ func (w *world) start(machines ...*machine) {
 	for _, m := range machines {
 		if m.process == nil {
 			w.noteLocked("%s starts at %s, %s", m, m.addr(), m.standing)
-			m.ends, m.sentFloors = 0, false
+			m.ends, m.reported = 0, false
 			w.spawn(m)
 		}
 	}
@@ -97,6 +98,7 @@ func (w *world) newProcess(m *machine) (*process, cluster.Config) {
 func (w *world) spawn(m *machine) {
 	p, cfg := w.newProcess(m)
 	m.disk.starts++
+	m.leased += lostBuffer // it may lead too briefly for watch to see
 	hasClient := m.standing != apart
 	cfg.Fatal = func(err error) { go w.failed(p, err) }
 	w.tasks.Go(func() {
@@ -129,15 +131,15 @@ func (w *world) failed(p *process, err error) {
 	}
 	m.ends++
 	if errors.As(err, new(*cluster.RefusedError)) {
-		w.sendFloors(m)
+		w.report(m)
 	} else {
 		w.restartLater(m)
 	}
 }
 
-// sendFloors does what 'kgs serve' does before it exits with a refusal. That is a process of its
+// report does what 'kgs serve' does before it exits with a refusal. That is a process of its
 // own here, so it must do with what a crash leaves on the disk. The caller holds mu.
-func (w *world) sendFloors(m *machine) {
+func (w *world) report(m *machine) {
 	p, cfg := w.newProcess(m)
 	w.tasks.Go(func() {
 		err := cluster.SendFloors(p.alive, cfg)
@@ -150,7 +152,7 @@ func (w *world) sendFloors(m *machine) {
 		if err != nil {
 			w.noteLocked("%s warns: %v", m, err)
 		}
-		m.sentFloors = err == nil
+		m.reported = err == nil
 		w.end(p)
 		w.restartLater(m)
 	})
@@ -232,9 +234,9 @@ func (w *world) those(machines []*machine, so func(*machine) bool) []*machine {
 	return slices.DeleteFunc(slices.Clone(machines), func(m *machine) bool { return !so(m) })
 }
 
-func runsIntact(m *machine) bool    { return m.standing == sound && m.process != nil && !m.cut }
-func hasEnded(m *machine) bool      { return m.ends > 0 }
-func hasSentFloors(m *machine) bool { return m.sentFloors }
+func runsIntact(m *machine) bool  { return m.standing == sound && m.process != nil && !m.cut }
+func hasEnded(m *machine) bool    { return m.ends > 0 }
+func hasReported(m *machine) bool { return m.reported }
 
 // cutOff cuts or heals all links of a machine.
 func (w *world) cutOff(m *machine, cut bool) {
