@@ -14,8 +14,8 @@ groups:
           runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsnoleader
           summary: The cluster has no leader; redirects work, but all changes wait or fail
           description: >-
-            A majority of the voters must run and reach one another on the cluster port. Start what is down, then
-            look at GET /readyz?verbose of each node. If a majority's disks are permanently lost, continue
+            A majority of the voters must run and reach one another on the cluster port. Look at GET /readyz?verbose
+            of each node, and start what is down, unless one names another side of the cluster. If a majority's disks are permanently lost, continue
             with the newest survivor: 'kgs help cluster recover'.
 
       - alert: KgsDown

@@ -57,6 +57,19 @@ func TestErrorWithoutMajority(t *testing.T) {
 		one+", "+two+": connection refused; "+remote.AdviceNoMajority+"\n")
 }
 
+func TestANodeThatKnowsOfAnotherSideDoesNotAdviseStartingNodes(t *testing.T) {
+	const noLeader = `{"status":503,"code":"no_leader","title":"The cluster has no leader"}`
+	lost := clitest.API(t, map[string]http.HandlerFunc{
+		"/":           clitest.Answer(503, noLeader),
+		"GET /readyz": clitest.Answer(503, "[-]leader no leader is known, and another side of this cluster runs on n3 at h3:2\nnot ready\n"),
+	})
+
+	for _, line := range []string{"links get a", "health"} {
+		got := kgs.Run(t, "", append(strings.Fields(line), "--addr", lost)...)
+		clitest.CheckOneLine(t, got.Stderr, remote.AdviceOtherSide)
+	}
+}
+
 func TestHealthNamesAllFailures(t *testing.T) {
 	ready := clitest.API(t, map[string]http.HandlerFunc{"/": clitest.Answer(200, "ok")})
 	full := clitest.API(t, map[string]http.HandlerFunc{"/": clitest.Answer(503, "[+]node ok\n[-]disk 3 MiB left\n[+]leader ok\nnot ready")})

@@ -78,9 +78,10 @@ type Router interface {
 	Current() forward.Ref
 }
 
-// Lifecycle knows why the node has not joined; see lifecycle.Loop.
+// Lifecycle knows why the node has not joined, and whether it has met another side; see lifecycle.Loop.
 type Lifecycle interface {
 	JoinRefusal() string
+	OtherSide() string
 }
 
 // Monitor judges one node. It is safe for concurrent use.
@@ -119,12 +120,7 @@ func (m *Monitor) Ready() []Check {
 		m.checkDisk(),
 		{Name: "clock", OK: wrongClock == "", Detail: wrongClock, Remark: m.Clock.Remark(m.Machine)},
 		m.checkJoined(),
-		{
-			Name:       "leader",
-			OK:         leader != "",
-			Detail:     "no leader is known",
-			Leaderless: leader == "" && m.Reads.Silence() >= patience(m.Heartbeat),
-		},
+		m.checkLeader(leader),
 		m.checkCaughtUp(age),
 	}
 
@@ -152,6 +148,21 @@ func (m *Monitor) Leaderless() bool {
 
 // Lag returns how many committed entries are not applied.
 func (m *Monitor) Lag() int64 { return int64(m.Raft.CommitIndex()) - int64(m.Raft.AppliedIndex()) }
+
+// checkLeader names another side of a split brain, because the usual cure, starting the other
+// voters, could stop that side. The command line looks for the words "another side".
+func (m *Monitor) checkLeader(leader string) Check {
+	check := Check{
+		Name:       "leader",
+		OK:         leader != "",
+		Detail:     "no leader is known",
+		Leaderless: leader == "" && m.Reads.Silence() >= patience(m.Heartbeat),
+	}
+	if node := m.Lifecycle.OtherSide(); node != "" {
+		check.Detail += ", and another side of this cluster runs on " + node
+	}
+	return check
+}
 
 // checkDisk does not fail for a slow disk: the node still serves, and all others may be as slow.
 func (m *Monitor) checkDisk() Check {

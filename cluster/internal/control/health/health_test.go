@@ -39,6 +39,7 @@ func (f facts) LeftOut() bool               { return false }
 func (f facts) Current() forward.Ref        { return forward.Ref{ID: f.leader} }
 func (f facts) SlowestWrite() time.Duration { return 0 }
 func (f facts) JoinRefusal() string         { return "" }
+func (f facts) OtherSide() string           { return "" }
 
 func TestVerdicts(t *testing.T) {
 	const long = 4 * time.Second // three heartbeats and a second

@@ -30,9 +30,14 @@ func (l *List) checkLeader(status cluster.Status) {
 		return
 	}
 
+	advice := "a majority of the voters must run and reach one another"
+	if isLeaderlessSide(status) {
+		advice = "a recovery has split the cluster, so start no node until you have chosen a side"
+	}
+
 	l.add(inStatus, client.Warning{
 		Name:         noLeader,
-		Message:      "no leader is known, so writes wait: a majority of the voters must run and reach one another",
+		Message:      "no leader is known, so writes wait: " + advice,
 		Command:      watchCommand,
 		RequestsFail: true,
 	})

@@ -128,6 +128,12 @@ func TestMembers(t *testing.T) {
 	})
 }
 
+func TestALeaderlessSideIsNotToldThatItNeedsAMajority(t *testing.T) {
+	var l List
+	l.checkLeader(cluster.Status{Nodes: []cluster.NodeStatus{{ID: "n1", OtherSide: "n3 at h:1"}}})
+	check.Contains(t, l.For(admin)[0].Message, "start no node until you have chosen a side")
+}
+
 func TestALeaderlessSideIsNotToldToStartItsNodes(t *testing.T) {
 	for _, tt := range []struct{ leader, otherSide, want string }{
 		{"", "n3 at h:1", "choose a side before you start it"},

@@ -111,7 +111,7 @@ func clusterRemarks(status client.ClusterStatus, nodes []client.Node) []string {
 // could stop the side that serves the clients.
 func adviceWithoutMajority(nodes []client.Node) string {
 	if slices.ContainsFunc(nodes, func(n client.Node) bool { return n.OtherSide != "" }) {
-		return "a recovery has split the cluster: start no node until you have chosen a side; see 'kgs help cluster rejoin'"
+		return remote.AdviceOtherSide
 	}
 	return remote.AdviceNoMajority
 }

@@ -30,6 +30,18 @@ func TestLogWithoutLeader(t *testing.T) {
 	})
 }
 
+func TestLogWithoutLeaderInASplitBrain(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		var log clitest.Buffer
+		go warnWithoutLeader(t.Context(), func() []cluster.Check {
+			return []cluster.Check{{Name: "leader", Detail: "no leader is known, and another side of this cluster runs on n3 at h3:2"}}
+		}, hclog.New(&hclog.LoggerOptions{Output: &log}))
+
+		time.Sleep(35 * time.Second)
+		clitest.CheckOneLine(t, log.String(), "start no node until you have chosen a side")
+	})
+}
+
 func TestTheNoticeOfDroppedLinesFollowsTheFormatButNotTheLevel(t *testing.T) {
 	f := nodeFlags{logFormat: "json", logLevel: "error"}
 	clitest.CheckOneLine(t, string(f.droppedNotice(7)), `"@level":"warn"`, `"lines":7`)

@@ -21,8 +21,10 @@ func warnWithoutLeader(ctx context.Context, ready func() []cluster.Check, log hc
 	var since, warned time.Time
 	for interrupt.Sleep(ctx, leaderCheck) {
 		failed := map[string]bool{}
+		details := map[string]string{}
 		for _, check := range ready() {
 			failed[check.Name] = !check.OK
+			details[check.Name] = check.Detail
 		}
 
 		switch {
@@ -32,7 +34,8 @@ func warnWithoutLeader(ctx context.Context, ready func() []cluster.Check, log hc
 			since = time.Now()
 		case time.Since(warned) >= leaderReminder:
 			warned = time.Now()
-			log.Warn("no leader, so all changes fail: "+remote.AdviceNoMajority, "for_at_least", time.Since(since).Round(time.Second).String())
+			advice := remote.AdviceWithoutLeader(details["leader"])
+			log.Warn("no leader, so all changes fail: "+advice, "for_at_least", time.Since(since).Round(time.Second).String())
 		}
 	}
 }

@@ -24,6 +24,7 @@ import (
 const (
 	AdviceNotJoined  = "the node is not in a cluster yet: start all nodes of its initial cluster, or check the addresses that it should join; its log says what it is waiting for"
 	AdviceNoMajority = "start the missing nodes; if they are lost for good, see 'kgs help cluster recover'"
+	AdviceOtherSide  = "a recovery has split the cluster: start no node until you have chosen a side; see 'kgs help cluster rejoin'"
 )
 
 // netPrefixes matches what packages net and net/http prepend to errors: the URL, the addresses
@@ -138,9 +139,12 @@ func proxyVariable(scheme string) string {
 // state.
 func (f *Flags) explainNoLeader(cmd *cobra.Command, err error) error {
 	for _, addr := range f.Addrs {
-		if report := CheckReady(cmd.Context(), f.HTTPClient(), addr, ProbeTimeout); report != nil &&
-			nextStep(report.Error()) == AdviceNotJoined {
-			return fmt.Errorf("%w; %s: %s", err, settings.WithoutPassword(addr), AdviceNotJoined)
+		report := CheckReady(cmd.Context(), f.HTTPClient(), addr, ProbeTimeout)
+		if report == nil {
+			continue
+		}
+		if next := nextStep(report.Error()); next == AdviceNotJoined || next == AdviceOtherSide {
+			return fmt.Errorf("%w; %s: %s", err, settings.WithoutPassword(addr), next)
 		}
 	}
 	return fmt.Errorf("%w; %s", err, AdviceNoMajority)
@@ -152,9 +156,18 @@ func nextStep(report string) string {
 	case strings.Contains(report, "[-]cluster "):
 		return AdviceNotJoined
 	case strings.Contains(report, "[-]leader "):
-		return AdviceNoMajority
+		return AdviceWithoutLeader(report)
 	}
 	return ""
+}
+
+// AdviceWithoutLeader returns the advice for a member whose check "leader" has failed with this
+// text. In a split brain, starting the missing nodes could stop the side that serves the clients.
+func AdviceWithoutLeader(detail string) string {
+	if strings.Contains(detail, "another side") {
+		return AdviceOtherSide
+	}
+	return AdviceNoMajority
 }
 
 // ExplainNotReady adds advice to an error of CheckReady.
