@@ -35,7 +35,8 @@ The other side then burns the keys that this one has issued. To save this side's
 
   1. Let its nodes rejoin.
   2. Move damaged-TIME elsewhere, and run 'kgs cluster recover --copy --yes' on it.
-  3. Start that copy with addresses of its own, export its links, and import them.
+  3. Start that copy with addresses of its own, export its links, and run
+     'kgs links restore FILE --all' on the side that you keep.
 
 To keep a side that has stopped, and give up the other, see 'kgs help cluster recover'.`,
 		Example: `  kgs cluster rejoin --data-dir /var/lib/kgs`,
