@@ -128,3 +128,23 @@ func TestPreviewOfABatch(t *testing.T) {
 		n.send("GET", "/new", "").wantStatus(404)
 	})
 }
+
+// A link can be older than the domain to which it points, or than the check of its languages.
+func TestRestoreAcceptsWhatALinkCouldHaveBefore(t *testing.T) {
+	t.Parallel()
+	withListedNode(t, func(t *testing.T, n *listedNode) {
+		n.send("POST", "/v1/domains", `{"name":"go.example.com"}`).wantStatus(201)
+
+		for alias, fields := range map[string]string{
+			"target":   `"url":"https://go.example.com/old"`,
+			"rule":     `"url":"https://a.example/","rules":[{"device":"ios","url":"https://go.example.com/app"}]`,
+			"language": `"url":"https://a.example/","rules":[{"languages":["mul"],"url":"https://a.example/all"}]`,
+		} {
+			link := `{"alias":"` + alias + `",` + fields
+			n.send("POST", "/v1/links", link+`,"history":{"created_at":"1999-01-01"}}`).wantStatus(400)
+			n.send("POST", "/v1/links", link+`,"history":{"restore":true}}`).wantStatus(201)
+		}
+
+		n.send("POST", "/v1/links", `{"alias":"mail","url":"mailto:ann@a.example","history":{"restore":true}}`).wantStatus(400)
+	})
+}

@@ -229,7 +229,7 @@ func TestOpenAPIRequestsAreWhatIsDecoded(t *testing.T) {
 	for schema, functions := range map[string]string{
 		"TakeKeys": "keys.decodeTake", "ReturnKeys": "keys.decodeReturn", "NewKeyspace": "keys.decodeKeyspace", "KeyspaceChanges": "keys.decodeKeyspaceChange",
 		"NewLink": "linkjson.DecodeCreate linkjson.appendCommon", "LinkChanges": "linkjson.DecodeUpdate linkjson.appendCommon",
-		"Rule": "linkjson.decodeRule", "LinkHistory": "linkjson.addHistory", "LineExtras": "links.readBatch", "ImportOptions": "imports.decodeOptions",
+		"Rule": "linkjson.decodeRule", "LinkHistory": "linkjson.decodeHistory", "LineExtras": "links.readBatch", "ImportOptions": "imports.decodeOptions",
 		"BulkDelete": "links.decodeBulk links.decode", "BulkUpdate": "links.BulkUpdate links.decodeBulk links.decode",
 		"BulkRetarget": "links.Retarget links.decodeBulk links.decode", "SetRetention": "links.SetRetention",
 		"TagRename": "links.RenameTag links.decode", "TagDelete": "links.DeleteTag links.decode",

@@ -37,7 +37,8 @@ type Fields struct {
 	Alias, Domain          *string
 	FindIfExists           *bool
 	key, keyspace, receipt *string
-	history                json.RawMessage
+	rawHistory             json.RawMessage
+	history                *history
 
 	// Set by Check.
 	parsedLimits
@@ -132,11 +133,19 @@ func DecodeCreate(own *site.Site, by Creator, body []byte, r *http.Request, more
 		strictjson.String("domain", &f.Domain),
 		strictjson.String("keyspace", &f.keyspace),
 		strictjson.String("receipt", &f.receipt),
-		strictjson.Custom("history", &f.history, "an object"),
+		strictjson.Custom("history", &f.rawHistory, "an object"),
 		strictjson.Bool("find_if_exists", &f.FindIfExists)), more...)
 
-	if err := strictjson.Decode(body, strictjson.NullIsAbsent, fields...); err != nil {
+	err := strictjson.Decode(body, strictjson.NullIsAbsent, fields...)
+	if err == nil && f.rawHistory != nil {
+		f.history, err = by.decodeHistory(f.rawHistory)
+	}
+	if err != nil {
 		return nil, err
+	}
+
+	if f.isRestored() {
+		own = nil // the link may be older than the domain to which it points
 	}
 	if err := f.Check(own, r); err != nil {
 		return nil, err
@@ -149,6 +158,10 @@ func DecodeCreate(own *site.Site, by Creator, body []byte, r *http.Request, more
 	return create, err
 }
 
+// isRestored reports whether the link has existed before. It may then have values that kgs accepted
+// at that time, and refuses for a new link.
+func (f *Fields) isRestored() bool { return f.history != nil && f.history.Restore }
+
 // NewLink returns the new link. Everything but alias, key and key space must have been checked.
 func (f *Fields) NewLink(by Creator) (*pb.CreateLink, error) {
 	if f.URL == nil {
@@ -157,7 +170,7 @@ func (f *Fields) NewLink(by Creator) (*pb.CreateLink, error) {
 	if err := f.checkPlace(); err != nil {
 		return nil, err
 	}
-	if err := rules.CheckLanguages(f.rules, nil); err != nil {
+	if err := rules.CheckLanguages(f.rules, nil); err != nil && !f.isRestored() {
 		return nil, err
 	}
 	if strictjson.Value(f.FindIfExists) && f.Lifetime != nil {

@@ -27,49 +27,67 @@ type Creator struct {
 	Clock    interface{ Now() time.Time }
 }
 
-// addHistory decodes and checks the member history of a new link. If it has nothing but an
-// owner, the command gets no history, so that every version of the command set accepts it.
-func (by Creator) addHistory(create *pb.CreateLink, raw json.RawMessage) error {
+// history is the member history of a new link.
+type history struct {
+	pb.LinkHistory
+	owner, creator, updater *string // nil if absent
+}
+
+// decodeHistory decodes and checks the member history of a new link.
+func (by Creator) decodeHistory(raw json.RawMessage) (*history, error) {
 	if !by.IsEditor {
-		return problem.Forbidden.Errorf("history: only an editor or an admin can set the dates, the owner and the visits of a link").About("history")
+		return nil, problem.Forbidden.Errorf("history: only an editor or an admin can set the dates, the owner and the visits of a link").About("history")
 	}
 
-	var created, updated, owner, creator, updater *string
-	h := &pb.LinkHistory{}
+	var created, updated *string
+	h := &history{}
 	err := strictjson.Decode(raw, strictjson.NullIsAbsent,
 		strictjson.Time("created_at", &created),
 		strictjson.Time("updated_at", &updated),
-		strictjson.String("owner", &owner),
-		strictjson.String("created_by", &creator),
-		strictjson.String("updated_by", &updater),
+		strictjson.String("owner", &h.owner),
+		strictjson.String("created_by", &h.creator),
+		strictjson.String("updated_by", &h.updater),
 		strictjson.Custom("visits", &h.Visits, wantCount),
 		strictjson.Custom("total_visits", &h.TotalVisits, wantCount),
 		strictjson.Bool("generated", &h.Generated),
 		strictjson.Bool("restore", &h.Restore))
 	if h.Restore && !by.IsAdmin {
-		return problem.Forbidden.Errorf("history: only an admin can restore a link").About("history")
+		return nil, problem.Forbidden.Errorf("history: only an admin can restore a link").About("history")
 	}
 	if err == nil {
 		err = cmp.Or(by.parsePast("created_at", created, &h.CreatedAt), by.parsePast("updated_at", updated, &h.UpdatedAt),
-			access.CheckOwner("owner", strictjson.Value(owner)), access.CheckOwner("created_by", strictjson.Value(creator)),
-			access.CheckOwner("updated_by", strictjson.Value(updater)))
+			access.CheckOwner("owner", strictjson.Value(h.owner)), access.CheckOwner("created_by", strictjson.Value(h.creator)),
+			access.CheckOwner("updated_by", strictjson.Value(h.updater)))
 	}
 
-	if err == nil && strictjson.Value(updater) != "" && h.UpdatedAt == 0 {
+	if err == nil && strictjson.Value(h.updater) != "" && h.UpdatedAt == 0 {
 		err = problem.Invalidf("updated_by needs updated_at")
 	}
-	if err == nil && (h.CreatedAt|h.UpdatedAt != 0 || h.Visits|h.TotalVisits != 0 || h.Generated || h.Restore) {
-		create.History = h
-		err = checkHistory(create)
-	}
 	if err != nil {
-		return problem.Invalidf("history: %s", problem.From(err).Detail).About("history")
+		return nil, inHistory(err)
 	}
-	if owner != nil && *owner != by.Owner { // the token's limit is not that of the other owner
-		create.Link.Owner, create.MaxLinks = *owner, 0
+	return h, nil
+}
+
+// addHistory gives a new link its history. If that has nothing but an owner, the command gets no
+// history, so that every version of the command set accepts it.
+func (by Creator) addHistory(create *pb.CreateLink, h *history) error {
+	if h.CreatedAt|h.UpdatedAt != 0 || h.Visits|h.TotalVisits != 0 || h.Generated || h.Restore {
+		create.History = &h.LinkHistory
+		if err := checkHistory(create); err != nil {
+			return inHistory(err)
+		}
 	}
 
-	return by.attribute(create.Link, creator, updater)
+	if h.owner != nil && *h.owner != by.Owner { // the token's limit is not that of the other owner
+		create.Link.Owner, create.MaxLinks = *h.owner, 0
+	}
+	return by.attribute(create.Link, h.creator, h.updater)
+}
+
+// inHistory says that a problem is about the member history.
+func inHistory(err error) error {
+	return problem.Invalidf("history: %s", problem.From(err).Detail).About("history")
 }
 
 // attribute sets who has created and changed a link with a history. An editor cannot put a link

@@ -27,7 +27,7 @@ func (s *Site) CheckTarget(raw string, r *http.Request) error {
 	if err != nil {
 		return problem.InvalidURL.Errorf("%v", err)
 	}
-	if s == nil { // a check without a node, which has no addresses
+	if s == nil { // the caller has no node, or accepts its addresses
 		return nil
 	}
 
