@@ -129,6 +129,22 @@ func TestPreviewOfABatch(t *testing.T) {
 	})
 }
 
+func TestPreviewShowsTheLinkThatWouldBeCreated(t *testing.T) {
+	t.Parallel()
+	withListedNode(t, func(t *testing.T, n *listedNode) {
+		const history = `"history":{"created_at":"1998-01-02","updated_at":"1999-01-01","visits":2}`
+
+		for fields, want := range map[string]string{
+			`"ttl":"24h"`:                           `"expires_at":"2000-01-02T`,
+			`"ttl":"24h","not_before":"2001-01-01"`: `"code":"invalid_times"`,
+			`"max_visits":5,` + history:             `"updated_at":"1999-01-01T00:00:00.000Z","max_visits":5,"visits":2,"visits_left":3`,
+		} {
+			line := `{"url":"https://a.example/","alias":"new",` + fields + "}"
+			check.Contains(t, n.send("POST", "/v1/links/batch/preview", line).Body.String(), want)
+		}
+	})
+}
+
 // A link can be older than the domain to which it points, or than the check of its languages.
 func TestRestoreAcceptsWhatALinkCouldHaveBefore(t *testing.T) {
 	t.Parallel()

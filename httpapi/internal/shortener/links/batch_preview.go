@@ -59,6 +59,11 @@ func (h *Handler) previewNew(create *pb.CreateLink) cluster.Outcome {
 	link.Alias = true
 	link.WasGenerated = create.History.GetGenerated()
 	link.CreatedAt = cmp.Or(create.History.GetCreatedAt(), now)
+	link.UpdatedAt = create.History.GetUpdatedAt()
+	link.Visits = create.History.GetVisits()
+	if create.Ttl != 0 {
+		link.ExpiresAt = link.CreatedAt + create.Ttl
+	}
 
 	tooEarly := now
 	if create.History.GetCreatedAt() != 0 {
