@@ -114,7 +114,7 @@ func (c *Client) CreateLinks(ctx context.Context, links []NewLink, opts ...Optio
 
 // PreviewLinks answers like CreateLinks, but creates nothing. Each link needs an Alias. If that has
 // a link, the result has CodeAliasTaken, and Own if the two are the same. PreviewLinks does not
-// check whether an alias without a link is free.
+// check whether an alias without a link is free. At an older node, the error has CodeUpgradePending.
 func (c *Client) PreviewLinks(ctx context.Context, links []NewLink) ([]BatchResult, error) {
 	if len(links) == 0 {
 		return nil, nil
@@ -136,6 +136,9 @@ func (c *Client) PreviewLinks(ctx context.Context, links []NewLink) ([]BatchResu
 	post.setBody(body, batchType)
 
 	got, err := c.do(ctx, post)
+	if refusal, ok := errors.AsType[*Error](err); ok && refusal.Code == CodeNotFound {
+		refusal.needUpgrade("This node cannot preview links")
+	}
 	if err != nil {
 		return nil, err
 	}

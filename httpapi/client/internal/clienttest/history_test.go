@@ -9,6 +9,27 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
+func TestPreviewAtAnOldNode(t *testing.T) {
+	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("X-Kgs-Node", "n1")
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.WriteHeader(http.StatusNotFound)
+		io.WriteString(w, `{"status":404,"code":"not_found","title":"Not found"}`)
+	}))
+	defer old.Close()
+
+	c, err := client.New(client.Config{Addrs: []string{old.URL}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+
+	_, err = c.PreviewLinks(t.Context(), []client.NewLink{{URL: "https://a.example/", Alias: "jobs"}})
+	if !client.HasCode(err, client.CodeUpgradePending) {
+		t.Errorf("PreviewLinks = %v, want the code %s", err, client.CodeUpgradePending)
+	}
+}
+
 func TestHistoryAtAnOldNode(t *testing.T) {
 	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Kgs-Node", "n1")
