@@ -39,7 +39,7 @@ func VerifyBackup(r io.Reader) (Backup, error) { return backup.Verify(r) }
 //
 //	ID     string   // see LinkID
 //	Link   *pb.Link
-//	Visits uint64   // its total; those of the last seconds before the backup may be missing
+//	Visits uint64   // its total, without those that were still in the journal
 type BackupLink = backup.Link
 
 // BackupLinks reads the links of a backup in the order of their IDs. Its memory does not grow with
