@@ -92,6 +92,9 @@ var methods = map[string]func(context.Context, *client.Client) error{
 		links := slices.Repeat([]client.NewLink{{URL: "https://a.example/" + strings.Repeat("x", 1000)}}, 100)
 		return second(c.CreateLinks(ctx, links))
 	},
+	"PreviewLinks": func(ctx context.Context, c *client.Client) error {
+		return second(c.PreviewLinks(ctx, []client.NewLink{{URL: "https://a.example/", Alias: "mine"}}))
+	},
 	"UpdateLink": func(ctx context.Context, c *client.Client) error {
 		return second(c.UpdateLink(ctx, "mine", client.LinkChange{Title: new(string)}))
 	},
