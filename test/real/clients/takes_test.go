@@ -1,12 +1,15 @@
 package clients
 
 import (
+	"fmt"
 	"net/http"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // takes checks that codes are issued once and with their terms, and that ordinary keys do not pay for that.
@@ -34,21 +37,36 @@ func (s subject) takes(cases *group, front *proxy) {
 		}
 	})
 
+	// takeThrice takes keys three times with a new client. It counts the takes that went through the log, and those
+	// with an idempotency key.
+	takeThrice := func(t *testing.T, space string) (logged, keyed int64, visits []int) {
+		var indexes, keys atomic.Int64
+		script := front.script(func(w http.ResponseWriter, r *http.Request, forward func() response) {
+			got := forward()
+			indexes.Add(int64(len(got.header["X-Kgs-Index"])))
+			keys.Add(int64(len(r.Header["Idempotency-Key"])))
+			got.write(w)
+		})
+		for range 3 {
+			s.want(t, order{Op: "take", Keyspace: space, Count: 2, Addrs: script.addrs}, ok, "")
+		}
+		return indexes.Load(), keys.Load(), script.visits() // the visits last, so that they include all that was counted
+	}
+
 	cases.run("ordinary keys do not go through the log", func(t *testing.T) {
 		for _, space := range []string{"", create(t, "fast", false)} {
-			var logged, keyed atomic.Int64
-			script := front.script(func(w http.ResponseWriter, r *http.Request, forward func() response) {
-				got := forward()
-				logged.Add(int64(len(got.header["X-Kgs-Index"])))
-				keyed.Add(int64(len(r.Header["Idempotency-Key"])))
-				got.write(w)
+			// A stalled machine causes retries, which must go through the log. The number of visits does not show them,
+			// because the first attempt may never reach the proxy. But a retry goes to the next node.
+			var logged, keyed int64
+			check.Until(t, patience, func() (bool, string) {
+				var visits []int
+				logged, keyed, visits = takeThrice(t, space)
+				return slices.Equal(visits, []int{0, 0, 0}), fmt.Sprintf("the client asked the nodes %v", visits)
 			})
-			for range 3 {
-				s.want(t, order{Op: "take", Keyspace: space, Count: 2, Addrs: script.addrs}, ok, "")
-			}
-			// Older nodes log every take with a key. A stalled machine causes retries, which have one.
-			if len(script.visits()) == 3 && (logged.Load() > 0 || keyed.Load() > 1) {
-				t.Errorf("%q: %d of 3 takes were logged, and %d had an idempotency key", space, logged.Load(), keyed.Load())
+
+			// Older nodes log every take with a key.
+			if logged > 0 || keyed > 1 {
+				t.Errorf("%q: %d of 3 takes were logged, and %d had an idempotency key", space, logged, keyed)
 			}
 		}
 	})
