@@ -115,6 +115,8 @@ type bulkCommand struct {
 	details func(io.Writer) any
 	// describe, if set, tells a person what the action does to each link.
 	describe func(context.Context, *remote.Session) error
+	// confirmKeys, if set, asks a person before eachKey begins.
+	confirmKeys func(context.Context, *remote.Session, *cli.Question, []string) error
 
 	hasFilters, expired bool
 }

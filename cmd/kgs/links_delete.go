@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
@@ -19,11 +20,11 @@ func newLinksDelete(f *remote.Flags) *cobra.Command {
 		Long: `Delete links with their statistics. No new link gets their keys, but an admin can put them
 back from a backup or an export, with 'kgs links restore'. If one of several links does not
 exist or belongs to another owner, the others are still deleted, and the exit code is 2.
+On a terminal, the command asks first.
 
 With filters instead of keys, delete the links that match all filters, except those of
-other owners. On a terminal, the command counts them and asks first; elsewhere it needs
---yes. It deletes in small steps, so that other clients hardly notice. If it is
-interrupted, run it again.
+other owners. Outside a terminal, that needs --yes. The command deletes in small steps, so
+that other clients hardly notice. If it is interrupted, run it again.
 
 'kgs links pause' stops links too, but keeps their keys and statistics, and can be undone.`,
 		Example: `  kgs links delete golang
@@ -36,11 +37,36 @@ interrupted, run it again.
 		verb:   "delete",
 		done:   "deleted",
 		prompt: "Only 'kgs links restore' can put them back, from a backup or an export. Delete them?",
+
+		confirmKeys: confirmDeleteLinks,
 	}
 
 	return d.withKeysOrFilters(cmd, f, func(ctx context.Context, s *remote.Session, key string) error {
 		return s.DeleteLink(ctx, key)
 	})
+}
+
+// confirmDeleteLinks shows where the links lead, and asks unless none of the keys has a link.
+func confirmDeleteLinks(ctx context.Context, s *remote.Session, question *cli.Question, keys []string) error {
+	found := 0
+	for _, key := range keys {
+		link, err := s.GetLink(ctx, key)
+		if client.HasCode(err, client.CodeLinkNotFound) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+
+		fmt.Fprintf(s.Stderr, "%s leads to %s\n", link.Key, display.Printable(link.URL))
+		found++
+	}
+	if found == 0 {
+		return nil
+	}
+
+	fmt.Fprintln(s.Stderr, "Statistics are lost. Only 'kgs links restore' can put a link back, from a backup or an export.")
+	return question.Ask("Delete "+display.Plural(found, "link")+"?", "nothing was deleted")
 }
 
 // keyCall changes or deletes one link.
@@ -52,28 +78,33 @@ func (b *bulkCommand) withKeysOrFilters(cmd *cobra.Command, f *remote.Flags, one
 	cmd.Args = b.check
 	cmd.RunE = func(cmd *cobra.Command, keys []string) error {
 		if len(keys) > 0 {
-			return f.Run(eachKey(one, b.done))(cmd, keys)
+			return f.Run(b.eachKey(one))(cmd, keys)
 		}
 		return f.Run(b.run)(cmd, nil)
 	}
 	return cmd
 }
 
-// eachKey goes on after a key that has no link, or whose link belongs to another owner. verb is
-// a past participle.
-func eachKey(one keyCall, verb string) remote.Action {
+// eachKey goes on after a key that has no link, or whose link belongs to another owner.
+func (b *bulkCommand) eachKey(one keyCall) remote.Action {
 	done, failed := 0, 0 // a retry continues where the last attempt stopped
 	return func(ctx context.Context, s *remote.Session, keys []string) error {
+		if b.confirmKeys != nil && b.question.IsDue() {
+			if err := b.confirmKeys(ctx, s, b.question, keys[done:]); err != nil {
+				return err
+			}
+		}
+
 		for _, key := range keys[done:] {
 			err := one(ctx, s, key)
 			isRefused := client.HasCode(err, client.CodeLinkNotFound) || client.HasCode(err, client.CodeNotOwner)
 			switch {
 			case err == nil:
-				fmt.Fprintf(s.Stderr, "%s %s\n", verb, key)
+				fmt.Fprintf(s.Stderr, "%s %s\n", b.done, key)
 			case len(keys) == 1:
 				return err
 			case isRefused && !errors.Is(err, client.ErrOutcomeUnknown):
-				fmt.Fprintf(s.Stderr, "%s was not %s: %s\n", key, verb, display.OneLine(err))
+				fmt.Fprintf(s.Stderr, "%s was not %s: %s\n", key, b.done, display.OneLine(err))
 				failed++
 			default:
 				return fmt.Errorf("%s, after %s of %d: %w", key, display.Plural(done, "link"), len(keys), err)
@@ -83,7 +114,7 @@ func eachKey(one keyCall, verb string) remote.Action {
 		}
 
 		if failed > 0 {
-			return fmt.Errorf("%s of %d were not %s", display.Plural(failed, "link"), len(keys), verb)
+			return fmt.Errorf("%s of %d were not %s", display.Plural(failed, "link"), len(keys), b.done)
 		}
 		return nil
 	}

@@ -85,6 +85,23 @@ func TestP15_BulkActionsAsk(t *testing.T) {
 	check.Contains(t, declined(t, "links bulk-update --all --add-tag x --expires-at="), "expiry with: never")
 }
 
+func TestP15_DeletingLinksByKeyAsks(t *testing.T) {
+	t.Setenv("KGS_ADDR", oneNode(t))
+	kgs.CheckQuestion(t, clitest.Question{
+		Says: []string{"leads to https://a.example/", "leads to https://b.example/", "Delete 2 links?"},
+		Prepare: func(t *testing.T) ([]string, func() bool) {
+			a := runJSON[client.Link](t, "links create https://a.example/").Key
+			b := runJSON[client.Link](t, "links create https://b.example/").Key
+			return []string{"links", "delete", a, b}, prints(t, "links get "+a, "link_not_found")
+		},
+	})
+
+	wantRun(t, cli.ExitOK, "links create https://a.example/ --alias jobs")
+	check.Contains(t, declined(t, "links delete missing jobs"), "Delete 1 link?")
+	wantNoQuestion(t, cli.ExitServer, "links delete missing", "link_not_found")
+	wantNoQuestion(t, cli.ExitOK, "links pause jobs")
+}
+
 func TestP15_RevokingCodesAsks(t *testing.T) {
 	t.Setenv("KGS_ADDR", oneNode(t))
 	const in = " --keyspace gifts"
