@@ -24,8 +24,8 @@ func newLinksBulkUpdate(f *remote.Flags) *cobra.Command {
 		Use:   "bulk-update [KEY...]",
 		Short: "Change the tags, the owner or the expiry of many links",
 		Long: `Change up to 1,000 given links, or the links that match all filters, except those of other
-owners. With filters, the command counts the links, shows the change and asks first; outside
-a terminal it needs --yes. Concurrent edits are kept. If it is interrupted, run it again.` + expiryHelp,
+owners. On a terminal, the command counts the links, shows the change and asks first;
+elsewhere, filters need --yes. Concurrent edits are kept. If it is interrupted, run it again.` + expiryHelp,
 		Example: `  kgs links bulk-update golang go-doc --add-tag featured
   kgs links bulk-update --tag spring-sale --add-tag archive --ttl 720h --yes`,
 	}
@@ -183,12 +183,11 @@ func (b *bulkCommand) check(cmd *cobra.Command, keys []string) error {
 }
 
 func (b *bulkCommand) run(ctx context.Context, s *remote.Session, _ []string) error {
-	isConfirmed := b.question.IsConfirmed() || b.Keys != nil
-	if !b.DryRun && !isConfirmed && !b.question.IsDue() {
+	countsFirst := b.DryRun || b.question.IsDue()
+	if !countsFirst && !b.question.IsConfirmed() && b.Keys == nil {
 		return cli.Local(fmt.Errorf("nothing was %s: add --yes to %s the links, or --dry-run to count them", b.done, b.verb))
 	}
 
-	countsFirst := b.DryRun || !isConfirmed
 	if countsFirst {
 		found, err := b.send(ctx, s, true)
 		if err != nil {
@@ -219,7 +218,7 @@ func (b *bulkCommand) run(ctx context.Context, s *remote.Session, _ []string) er
 	}
 
 	full := b.printDetails(s, result)
-	if !countsFirst && b.Keys == nil {
+	if !countsFirst {
 		b.noteOtherDomains(ctx, s)
 	}
 	return b.print(s, result, full)
@@ -230,7 +229,7 @@ func (b *bulkCommand) confirm(ctx context.Context, s *remote.Session, found clie
 	if err := b.question.Ask(b.prompt, "nothing was "+b.done); err != nil {
 		return err
 	}
-	if !b.hasFilters {
+	if !b.hasFilters || b.Keys != nil {
 		return nil
 	}
 
@@ -272,6 +271,10 @@ func (b *bulkCommand) printDetails(s *remote.Session, r client.BulkResult) any {
 }
 
 func (b *bulkCommand) noteOtherDomains(ctx context.Context, s *remote.Session) {
+	if b.Keys != nil {
+		return
+	}
+
 	omission{unit: "link", count: func(ctx context.Context, c *client.Client, _ client.Domain) (int, error) {
 		found, err := b.call(c, ctx, client.Bulk{LinkFilter: b.LinkFilter, DryRun: true})
 		return found.Count, err

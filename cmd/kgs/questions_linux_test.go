@@ -102,6 +102,18 @@ func TestP15_DeletingLinksByKeyAsks(t *testing.T) {
 	wantNoQuestion(t, cli.ExitOK, "links pause jobs")
 }
 
+func TestP15_UpdatingLinksByKeyAsks(t *testing.T) {
+	t.Setenv("KGS_ADDR", oneNode(t))
+	kgs.CheckQuestion(t, clitest.Question{
+		Says: []string{"would change 1 link", "in 6 minutes"},
+		Prepare: func(t *testing.T) ([]string, func() bool) {
+			key := runJSON[client.Link](t, "links create https://a.example/").Key
+			return []string{"links", "bulk-update", key, "--ttl", "6m"}, prints(t, "links get "+key, "expires")
+		},
+	})
+	wantNoQuestion(t, cli.ExitOK, "links bulk-update missing --ttl 6m", "1 key had no link")
+}
+
 func TestP15_RevokingCodesAsks(t *testing.T) {
 	t.Setenv("KGS_ADDR", oneNode(t))
 	const in = " --keyspace gifts"
