@@ -8,6 +8,7 @@ import (
 	"math"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -39,16 +40,24 @@ func Confirm(ctx context.Context, s *remote.Session, question *cli.Question, k c
 	}
 
 	burned := min(uint64(math.Round(share*float64(k.Left))), k.Left)
-	if share == 0 && reach <= k.Size {
+	if share == 0 && k.Returned == 0 && reach <= k.Size {
 		return nil
 	}
 
 	fmt.Fprintf(s.Stderr, "The floor %d burns about %d of the %d keys that %s has left (%.1f%%). About %d remain.\n",
 		floor, burned, k.Left, k.Name, 100*share, k.Left-burned)
+	if k.Returned > 0 {
+		fmt.Fprintf(s.Stderr, "It also burns up to %s, which would come back later.\n", display.Plural(int(k.Returned), "returned key"))
+	}
+	printLongerKeys(s, k, reach)
+	return question.Ask("Burned keys never come back. Burn them?", "nothing was changed")
+}
+
+// printLongerKeys says how many keys a floor burns beyond the present size of a key space.
+func printLongerKeys(s *remote.Session, k client.Keyspace, reach uint64) {
 	if reach > k.Size {
 		fmt.Fprintf(s.Stderr, "It also burns the first %d longer keys, once the key space grows.\n", reach-k.Size)
 	}
-	return question.Ask("Burned keys never come back. Burn them?", "nothing was changed")
 }
 
 // shareBelow returns the share of a key space's free positions that lie below a position, which
@@ -108,5 +117,6 @@ func ConfirmCreation(ctx context.Context, s *remote.Session, question *cli.Quest
 
 	fmt.Fprintf(s.Stderr, "With the floor %d, %s begins with %d of its %d keys burned. %d remain.\n",
 		k.Floor, preview.Name, preview.Burned, preview.Size, preview.Left)
+	printLongerKeys(s, preview, k.Floor)
 	return question.Ask("Burned keys never come back. Create it?", "nothing was created")
 }
