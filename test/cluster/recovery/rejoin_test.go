@@ -214,7 +214,7 @@ func TestACopyOfAFormerMemberRejoinsAsItIsTold(t *testing.T) {
 		c.WaitEqual(t)
 		c.Stop(victim)
 
-		advice := "run kgs cluster replace " + victim + "; then run kgs cluster rejoin --data-dir "
+		advice := "only if " + victim + " is down and that directory is lost, run kgs cluster replace " + victim + "; then run kgs cluster rejoin --data-dir "
 		c.Run(victim)
 		c.WaitFatal(t, victim, advice)
 		c.Stop(victim)

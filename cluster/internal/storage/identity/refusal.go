@@ -162,7 +162,8 @@ func Bar(id string) *Refusal { return refuse(Barred, "kgs cluster replace %s", i
 // decide.
 func Superseded(id, cluster string, isFinal bool) *Refusal {
 	refusal := refuse(Removed, "%s was removed from cluster %s, and has joined again with another data directory; "+
-		"use that one, or if it is lost, run kgs cluster replace %[1]s; then %[3]s",
+		"keep using that one, wherever kgs status shows it; "+
+		"only if %[1]s is down and that directory is lost, run kgs cluster replace %[1]s; then %[3]s",
 		id, cluster, adviseRejoin)
 	refusal.Final = isFinal
 	return refusal
