@@ -70,8 +70,8 @@ hand it out, so restart the programs that use pools.
 
 Exit code 0 means that every value was a key, and that kgs will not issue it from now on. If
 lines are invalid or numbers seem rounded, the command excludes the other keys and fails,
-unless you add --skip-invalid. But a damaged key above the first intact one can pass for a
-header, so read the notes that name the headers.
+unless you add --skip-invalid. But at the top of the file, a key that is damaged or has other
+text beside it can pass for a header, so read the notes that name the headers.
 
 With --revoke-issued on a terminal, the command counts the codes to revoke and asks first.`,
 		Example: `  kgs keys exclude order-numbers.txt --keyspace orders --dry-run
