@@ -144,6 +144,34 @@ func TestASickLeaderHandsOver(t *testing.T) {
 	}
 }
 
+// checkNothingIsRefused sends a write four times a second, for the given time. Each must succeed, or
+// wait until its deadline.
+func checkNothingIsRefused(t *testing.T, n *cluster.Node, d time.Duration) {
+	var all sync.WaitGroup
+	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(time.Second / 4) {
+		all.Go(func() {
+			ctx := harness.Within(t, harness.ClientDeadline)
+			err := harness.Create(ctx, n, harness.LinkTo("http://example.com/"), nil).Err
+			if err != nil && ctx.Err() == nil {
+				t.Errorf("got %v before the deadline, want a link", err)
+			}
+		})
+	}
+	all.Wait()
+}
+
+// Its state seems older than the deadline of a request, but it applies each write in time.
+func TestASlowFollowerStillServes(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		c, disks := startApart(t, 0, 0)
+		defer cure(c, disks)
+
+		slow := c.Followers(c.WaitLeader())[0]
+		disks[slow].Slow(1400 * time.Millisecond)
+		checkNothingIsRefused(t, c.Node(slow), 30*time.Second)
+	})
+}
+
 func TestLeadershipStaysIfAMajorityIsSlow(t *testing.T) {
 	for _, slow := range [][]int{{0, 1, 2}, {0, 1}, {1, 2}} { // 0 is the leader
 		check.Bubble(t, func(t *testing.T) {

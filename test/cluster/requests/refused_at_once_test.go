@@ -156,7 +156,7 @@ func TestASickFollowerRefusesAtOnce(t *testing.T) {
 				requests := requestsAt(n, token.Text)
 
 				cure := a.strike(p)
-				p.writeFor(t, 10*time.Second)
+				p.writeFor(t, 15*time.Second)
 				for name, request := range requests {
 					ctx := harness.Within(t, defaultDeadline)
 					if err := request(ctx); !errors.Is(err, a.want) || ctx.Err() != nil {

@@ -67,7 +67,8 @@ func (m *Monitor) follows() bool {
 	return leader != "" && leader != m.Node
 }
 
-// lagsBeyond reports whether this node has been behind for longer than the request can wait.
+// lagsBeyond reports whether this node is further behind than the request can wait. The age of the
+// state is only an upper bound: on a node that lags steadily, it rises to about twice the lag.
 func (m *Monitor) lagsBeyond(ctx context.Context) bool {
 	lagged := time.Duration(m.lagged.Load())
 	if lagged < patience(m.Heartbeat) {
@@ -75,7 +76,7 @@ func (m *Monitor) lagsBeyond(ctx context.Context) bool {
 	}
 
 	age, _ := m.Reads.Age()
-	return min(lagged, age) >= max(patience(m.Heartbeat), time.Until(await.Deadline(ctx)))
+	return min(lagged, age)/2 >= max(patience(m.Heartbeat), time.Until(await.Deadline(ctx)))
 }
 
 // watchLag measures for how long this node has failed to catch up although it could have: while it
