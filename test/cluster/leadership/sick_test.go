@@ -172,6 +172,24 @@ func TestASlowFollowerStillServes(t *testing.T) {
 	})
 }
 
+func TestP9_FollowersHoldRequestsUntilAnUncallableLeaderHandsOver(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		c, disks := startApart(t, 0, 0)
+		defer cure(c, disks)
+
+		old := c.WaitLeader()
+		for _, other := range c.Followers(old) {
+			closedPort(c, disks, old, other)
+		}
+
+		var followers sync.WaitGroup
+		for _, other := range c.Followers(old) {
+			followers.Go(func() { checkNothingIsRefused(t, c.Node(other), 12*time.Second) })
+		}
+		followers.Wait()
+	})
+}
+
 func TestLeadershipStaysIfAMajorityIsSlow(t *testing.T) {
 	for _, slow := range [][]int{{0, 1, 2}, {0, 1}, {1, 2}} { // 0 is the leader
 		check.Bubble(t, func(t *testing.T) {

@@ -108,7 +108,7 @@ type Monitor struct {
 	stranded atomic.Bool  // see watchStart
 	leftOut  int          // for how many seconds; only Run uses it
 	lagged   atomic.Int64 // a time.Duration; see watchLag
-	cutOff   atomic.Bool  // Run has found that it cannot call the leader; spares requests a lock
+	cutOff   atomic.Int64 // a time.Duration; see watchCalls
 }
 
 // Ready lists what the node needs in order to serve, and what is missing.

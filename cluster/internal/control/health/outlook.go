@@ -16,13 +16,17 @@ import (
 //
 // A node that reaches no voter cannot tell whether the others work, so it still holds requests.
 
+// handOverTime is how long a leader takes to hand over once a majority has found that it cannot
+// call it. Until then, a follower that cannot call the leader may be as healthy as any other.
+const handOverTime = 5 * time.Second
+
 // CheckReach returns failure.ErrNoLeader if the cluster works without this node.
 func (m *Monitor) CheckReach(ctx context.Context) error {
 	leader := m.Router.Current().ID
 	if leader == "" && m.lagsBeyond(ctx) && m.Reachability.LeftOut() {
 		return fmt.Errorf("%w: the other voters do not reach %s, or do not accept it; see its log", failure.ErrNoLeader, m.Node)
 	}
-	if m.cutOff.Load() && m.Reachability.Broken()[leader] != nil {
+	if time.Duration(m.cutOff.Load()) > handOverTime && m.Reachability.Broken()[leader] != nil {
 		return fmt.Errorf("%w: %s cannot call %s; check the firewall", failure.ErrNoLeader, m.Node, leader)
 	}
 	return nil
@@ -89,5 +93,13 @@ func (m *Monitor) watchLag() {
 		lagged = min(age, time.Duration(m.lagged.Load())+watchInterval)
 	}
 	m.lagged.Store(int64(lagged))
-	m.cutOff.Store(m.Reachability.Broken()[m.Router.Current().ID] != nil)
+}
+
+// watchCalls measures for how long this node has known that it cannot call the leader.
+func (m *Monitor) watchCalls() {
+	if m.Reachability.Broken()[m.Router.Current().ID] != nil {
+		m.cutOff.Add(int64(watchInterval))
+	} else {
+		m.cutOff.Store(0)
+	}
 }

@@ -29,6 +29,7 @@ func (m *Monitor) Run(ctx context.Context, log hclog.Logger) {
 	for range pace.Ticks(ctx, watchInterval) {
 		m.watchCommits()
 		m.watchLag()
+		m.watchCalls()
 		if !m.Progress.EverCaughtUp() {
 			m.watchStart(log)
 			continue
