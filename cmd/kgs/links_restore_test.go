@@ -19,7 +19,7 @@ var everyField = `{"url":"https://a.example/generated","tags":["sale"]}
 {"url":"https://a.example/jobs","alias":"jobs","title":"=Jobs, \"all\"","tags":["hr","sale"],"redirect":307,"forward_query":true,"paused":true}
 {"url":"https://a.example/locked","alias":"locked","password":"secret","rules":[{"url":"https://a.example/de","languages":["de"],"from":"2030-01-01T00:00:00Z"}]}
 {"url":"https://a.example/once","alias":"once","max_visits":10,"visits":9,"total_visits":40,"created_at":"2020-01-02T03:04:05.678Z","updated_at":"2021-01-01T00:00:00Z","owner":"ann"}
-{"url":"https://a.example/later","alias":"later","not_before":"2098-01-01T00:00:00Z","expires_at":"2099-01-01T00:00:00Z"}
+{"url":"https://a.example/maps/@52.5,13.4,15z","alias":"later","not_before":"2098-01-01T00:00:00Z","expires_at":"2099-01-01T00:00:00Z"}
 {"url":"https://a.example/over","alias":"over","tags":["sale"],"created_at":"2020-01-02T00:00:00Z","expires_at":"` + time.Now().Add(-time.Hour).Format(time.RFC3339) + `"}
 `
 

@@ -338,3 +338,12 @@ func TestJSONOfScripts(t *testing.T) {
 			link, err)
 	}
 }
+
+func TestAQuotedURLMayHaveCommas(t *testing.T) {
+	for _, target := range []string{"https://maps.test/@52.5,13.4,15z", "https://a.test/?ids=1,2&from=a@b.test"} {
+		got := readAll(t, "url,title\n\""+target+"\",A\n", Options{})
+		if want := target + " |A||0\n"; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

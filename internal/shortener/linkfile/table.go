@@ -247,6 +247,9 @@ func (t *layout) otherCommaError() error {
 // isCut reports whether two cells are one URL that contains a comma, between coordinates or in
 // a parameter.
 func isCut(target, next string) bool {
+	if strings.Contains(target, ",") { // so it had quotes around it
+		return false
+	}
 	return (strings.Contains(next, "=") || strings.Contains(target, "@")) && cutURL.MatchString(target+","+next)
 }
 
