@@ -101,7 +101,7 @@ func TestRestoreChoosesLinks(t *testing.T) {
 	c.links("", "restore "+c.backup+" jobs typo", cli.ExitServer, "the file has no link typo")
 	c.links("", "export", cli.ExitOK, "exported 1 link")
 
-	for _, args := range []string{"", " jobs --all", " --tag hr --all", " go.example.com/jobs --domain default"} {
+	for _, args := range []string{"", " jobs --all", " --tag hr --all", " --tag hr --tag sale", " --tag=", " go.example.com/jobs --domain default"} {
 		c.links("", "restore "+c.backup+args, cli.ExitLocal, "")
 	}
 }

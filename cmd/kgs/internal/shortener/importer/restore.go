@@ -32,7 +32,7 @@ type Opener interface {
 type restorer struct {
 	options
 	files Opener
-	tag   string
+	tags  []string // at most one; a plain flag would drop all but the last
 	all   bool
 }
 
@@ -61,7 +61,7 @@ in FILE, and 3 if that is unknown. If it is interrupted, run it again.`,
 
 	r := &restorer{files: files}
 	flags := cmd.Flags()
-	flags.StringVar(&r.tag, "tag", "", "the links that have this `TAG` in FILE")
+	flags.StringArrayVar(&r.tags, "tag", nil, "the links that have this `TAG` in FILE")
 	flags.BoolVar(&r.all, "all", false, "all links in FILE")
 	flags.BoolVar(&r.overwrite, "overwrite", false, "give links that exist and differ the fields in FILE")
 	flags.BoolVar(&r.dryRun, "dry-run", false, "only show what would be restored")
@@ -85,8 +85,12 @@ func (r *restorer) checkArgs(cmd *cobra.Command, args []string) error {
 		return err
 	}
 
+	if len(r.tags) > 1 {
+		return cli.UsageError(cmd, "--tag can be given only once")
+	}
+
 	choices := 0
-	for _, isGiven := range []bool{len(args) > 1, r.tag != "", r.all} {
+	for _, isGiven := range []bool{len(args) > 1, len(r.tags) > 0, r.all} {
 		if isGiven {
 			choices++
 		}
@@ -164,7 +168,7 @@ func needUpgradedCluster(commands uint32, action string) error {
 
 // choose returns the links that the arguments and flags name.
 func (r *restorer) choose(ctx context.Context, s *remote.Session, keys []string) (c choice, err error) {
-	c = choice{tag: r.tag, domain: r.Domain}
+	c = choice{tag: cmp.Or(r.tags...), domain: r.Domain}
 	if c.domain != client.AllDomains {
 		if c.domain, err = s.DomainName(ctx, c.domain); err != nil {
 			return c, err
