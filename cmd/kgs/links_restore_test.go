@@ -195,3 +195,11 @@ func TestCorrectedImportOverwritesTheWrongOne(t *testing.T) {
 	links("url,alias\nhttps://a.example/,sale\nhttps://b.example/,sale\n", "import - --overwrite", cli.ExitServer, "line 2 has another link")
 	links("https://c.example/\n", "import - --overwrite", cli.ExitOK, "1 of them got new keys")
 }
+
+func TestOverwriteLowersALimitToTheVisitsThatAreLeft(t *testing.T) {
+	links := linksAt(t, oneNode(t))
+	links("url,alias,max_visits,visits\nhttps://a.example/,gift,10,5\n", "import -", cli.ExitOK, "")
+
+	links("url,alias,max_visits\nhttps://a.example/,gift,5\n", "import - --overwrite", cli.ExitOK, "1 of them existed with other values")
+	clitest.CheckContains(t, links("", "export", cli.ExitOK, ""), `"max_visits":5,`)
+}

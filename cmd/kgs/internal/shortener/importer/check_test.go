@@ -25,3 +25,13 @@ func TestEveryFieldIsComparedAndOverwritten(t *testing.T) {
 		}
 	}
 }
+
+func TestARowWithoutItsHistoryHasTheVisitsThatAreLeft(t *testing.T) {
+	link := client.Link{Redirect: 302, MaxVisits: 10, Visits: 3}
+	im := options{overwrite: true}.newImporter(previewStore{})
+
+	got := im.settle(t.Context(), link, client.NewLink{MaxVisits: 7}, client.BatchResult{})
+	if got.overwritten != nil {
+		t.Errorf("got the differences %q, want none", got.overwritten)
+	}
+}

@@ -23,6 +23,9 @@ func (e differsError) Error() string {
 
 // settle decides about a row whose key has a link already. taken is the cluster's answer to the row.
 func (im *importer) settle(ctx context.Context, link client.Link, want client.NewLink, taken client.BatchResult) rowResult {
+	if im.shrinksLimits && want.MaxVisits > 0 && want.MaxVisits == link.MaxVisits-link.Visits {
+		want.MaxVisits = link.MaxVisits
+	}
 	fields := differences(link, want)
 
 	// Only a node can compare hashes, and none compares a password with a hash.
@@ -114,16 +117,11 @@ func differences(link client.Link, want client.NewLink) (fields []string) {
 		}
 	}
 
-	// A row without its history has only the visits that were left, see linkfile.Options.KeepHistory.
-	hasVisitsLeft := want.History == client.LinkHistory{} &&
-		want.MaxVisits > 0 &&
-		want.MaxVisits == link.MaxVisits-link.Visits
-
 	compare("url", link.URL == want.URL)
 	compare("title", link.Title == want.Title)
 	compare("tags", tagname.Equal(link.Tags, want.Tags))
 	compare("redirect", link.Redirect == cmp.Or(want.Redirect, http.StatusFound))
-	compare("max_visits", link.MaxVisits == want.MaxVisits || hasVisitsLeft)
+	compare("max_visits", link.MaxVisits == want.MaxVisits)
 	compare("expires_at", link.ExpiresAt.Equal(want.ExpiresAt.Truncate(time.Millisecond)))
 	compare("not_before", link.NotBefore.Equal(want.NotBefore.Truncate(time.Millisecond)))
 	compare("forward_query", link.ForwardQuery == want.ForwardQuery)

@@ -60,6 +60,8 @@ in FILE, and 3 if that is unknown. If it is interrupted, run it again.`,
 	}
 
 	r := &restorer{files: files}
+	r.KeepHistory = true
+
 	flags := cmd.Flags()
 	flags.StringArrayVar(&r.tags, "tag", nil, "the links that have this `TAG` in FILE")
 	flags.BoolVar(&r.all, "all", false, "all links in FILE")

@@ -82,6 +82,8 @@ type importer struct {
 
 	overwrite bool       // links that exist get the values of their rows
 	aliases   *predictor // with overwrite; it keeps two rows of the file from overwriting each other
+
+	shrinksLimits bool // rows have only the visits that were left, see linkfile.Options.KeepHistory
 }
 
 // newImporter returns an importer that retries without a word.
@@ -94,6 +96,8 @@ func (o options) newImporter(api linkStore) *importer {
 		waiting:   func(error) {},
 		overwrite: o.overwrite,
 		aliases:   newPredictor(o.Now),
+
+		shrinksLimits: !o.KeepHistory,
 	}
 }
 
