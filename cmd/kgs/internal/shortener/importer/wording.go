@@ -72,7 +72,12 @@ func (importWording) refusalError(r *reporter) error {
 // restoreWording names rows by their keys, and prints only the links that change.
 type restoreWording struct{ dryRun bool }
 
-func (restoreWording) terms() (noun, participle string) { return "link", "restored" }
+func (w restoreWording) terms() (noun, participle string) {
+	if w.dryRun {
+		return "link", "checked"
+	}
+	return "link", "restored"
+}
 
 func (restoreWording) place(row linkfile.Row) string { return display.Printable(nameOf(row)) }
 
