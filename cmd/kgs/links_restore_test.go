@@ -203,3 +203,14 @@ func TestOverwriteLowersALimitToTheVisitsThatAreLeft(t *testing.T) {
 	links("url,alias,max_visits\nhttps://a.example/,gift,5\n", "import - --overwrite", cli.ExitOK, "1 of them existed with other values")
 	clitest.CheckContains(t, links("", "export", cli.ExitOK, ""), `"max_visits":5,`)
 }
+
+func TestOverwriteKeepsATargetThatIsOlderThanItsDomain(t *testing.T) {
+	c := savedCluster{addr: oneNode(t)}
+	links := linksAt(t, c.addr)
+	links(`{"url":"https://go.example.com/a","alias":"old","rules":[{"url":"https://go.example.com/b","device":"ios"}]}`, "import -", cli.ExitOK, "")
+	c.run(t, "domains add go.example.com")
+	export := links("", "export", cli.ExitOK, "")
+
+	links("", "bulk-update old --ttl 6m", cli.ExitOK, "")
+	links(export, "restore - --all --overwrite", cli.ExitOK, "overwrote 1")
+}

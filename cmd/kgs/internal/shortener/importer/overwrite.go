@@ -72,18 +72,16 @@ func (im *importer) overwriteLink(ctx context.Context, link client.Link, want cl
 	return rowResult{err: err}
 }
 
-// changeTo returns the change that gives a link the values of want. It sets the limits only if
-// they are among the differing fields: an update checks the times that it sets, and a visit limit
-// may have been reduced by its used part.
+// changeTo returns the change that gives a link the values of want. It sets targets and limits only
+// if they are among the differing fields: an update checks what it sets, and may refuse a time or a
+// URL that the link has had for long.
 func changeTo(want client.NewLink, fields []string) client.LinkChange {
 	change := client.LinkChange{
-		URL:          &want.URL,
 		Title:        &want.Title,
 		Tags:         &want.Tags,
 		Redirect:     new(cmp.Or(want.Redirect, http.StatusFound)),
 		ForwardQuery: &want.ForwardQuery,
 		Paused:       &want.Paused,
-		Rules:        &want.Rules,
 		AllowExpired: !want.History.CreatedAt.IsZero(),
 	}
 
@@ -95,6 +93,10 @@ func changeTo(want client.NewLink, fields []string) client.LinkChange {
 
 	for _, field := range fields {
 		switch field {
+		case "url":
+			change.URL = &want.URL
+		case "rules":
+			change.Rules = &want.Rules
 		case "expires_at":
 			change.ExpiresAt = new(timetext.Format(want.ExpiresAt, time.RFC3339Nano))
 		case "not_before":
