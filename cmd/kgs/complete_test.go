@@ -27,7 +27,7 @@ func TestComplete(t *testing.T) {
 	refusing := clitest.API(t, map[string]http.HandlerFunc{"/": clitest.Answer(401, `{"status":401,"code":"unauthorized","title":"t","detail":"d"}`)})
 	const none, anyFile, directory = ":4", ":0", ":16"
 	for args, want := range map[string]string{
-		"li":                            "links\tCreate, show, change, delete, import and export short links " + none,
+		"li":                            "links\tCreate, show, change, delete, import, export and restore short links " + none,
 		"cluster remove ":               "n2\tfollower, healthy n1\tleader, healthy n3\tfollower, unhealthy " + none,
 		"cluster transfer-leader ":      "n2\tfollower, healthy n1\tleader, healthy n3\tfollower, unhealthy " + none,
 		"cluster transfer-leader n1 ":   none,

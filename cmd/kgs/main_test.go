@@ -63,7 +63,7 @@ func TestGuessesLeadToCommands(t *testing.T) {
 		{"Voucher", "did you mean 'kgs codes'?"},
 		{"codes create -n 5", "did you mean 'kgs codes issue'?"},
 		{"cluster backup", "did you mean 'kgs snapshot save'?"},
-		{"restore", "did you mean 'kgs snapshot restore'?"},
+		{"restore", "did you mean 'kgs links restore' or 'kgs snapshot restore'?"},
 		{"take", "did you mean 'kgs keys take'?"},
 		{"pause", "did you mean 'kgs links pause' or 'kgs webhooks pause'?; see 'kgs help'"},
 		{"links add https://go.dev/ --alias go", "did you mean 'kgs links create'?"},
