@@ -3,13 +3,19 @@ package keybuf
 import (
 	"runtime"
 	"sync"
+	"sync/atomic"
 
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// keysPerWorker is how many keys one goroutine encodes at a time. That takes about half a
-// millisecond, so other requests do not wait long for a core.
-const keysPerWorker = 4096
+const (
+	// keysPerTurn is how many keys a worker takes from its batch at a time. A worker that loses its
+	// core to requests leaves its turns to the others, instead of making them wait.
+	keysPerTurn = 1024
+	// turnsPerWorker makes a batch last about two milliseconds. At its end the workers wait for each
+	// other, which leaves cores idle if it is much shorter.
+	turnsPerWorker = 16
+)
 
 // encoding says how a buffer computes the keys of a lease.
 type encoding struct {
@@ -19,7 +25,7 @@ type encoding struct {
 }
 
 // chooseEncoding returns the encoding for the present demand. While keys are in high demand, a
-// buffer uses lookup tables, or all cores if its keys are too long for tables. At other times it
+// buffer uses lookup tables, or several cores if its keys are too long for tables. At other times it
 // leaves the memory and the other cores to requests.
 func (b *Buffer) chooseEncoding(perm *keyspace.Permutation) encoding {
 	fast, isHot := b.fastest(perm)
@@ -30,28 +36,39 @@ func (b *Buffer) chooseEncoding(perm *keyspace.Permutation) encoding {
 		return encoding{perm: fast, batchSize: keyspace.PrecomputedBatch, workers: 1}
 	}
 
-	// If GOMAXPROCS exceeds the cores, the spare threads are for requests.
-	cores := uint64(min(runtime.GOMAXPROCS(0), runtime.NumCPU()))
-	return encoding{perm: perm, batchSize: cores * keysPerWorker, workers: cores}
+	// One of Go's threads stays free. While all are busy, Go polls the network only every 10 ms.
+	threads := max(runtime.GOMAXPROCS(0)-1, 1)
+	workers := uint64(min(threads, runtime.NumCPU()))
+	return encoding{perm: perm, batchSize: workers * turnsPerWorker * keysPerTurn, workers: workers}
 }
 
 // keys returns the keys of a run, without separators.
 func (e encoding) keys(run keyspace.Run) []byte {
 	length := uint64(e.perm.Space().KeyLength())
 	keys := make([]byte, run.Len()*length)
-	share := e.batchSize / e.workers
+	if e.workers == 1 {
+		return e.perm.AppendKeys(keys[:0], run.From, run.Len())
+	}
 
-	// encode appends in place, because keys has the capacity.
-	encode := func(first uint64) {
-		count := min(share, run.Len()-first)
-		e.perm.AppendKeys(keys[:first*length], run.From+first, count)
+	var taken atomic.Uint64
+	encode := func() {
+		for {
+			first := taken.Add(keysPerTurn) - keysPerTurn
+			if first >= run.Len() {
+				return
+			}
+
+			// This appends in place, because keys has the capacity.
+			count := min(keysPerTurn, run.Len()-first)
+			e.perm.AppendKeys(keys[:first*length], run.From+first, count)
+		}
 	}
 
 	var others sync.WaitGroup
-	for first := share; first < run.Len(); first += share {
-		others.Go(func() { encode(first) })
+	for range min(e.workers-1, run.Len()/keysPerTurn) {
+		others.Go(encode)
 	}
-	encode(0)
+	encode()
 	others.Wait()
 
 	return keys

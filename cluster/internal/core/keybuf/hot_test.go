@@ -16,7 +16,7 @@ func longKeys() *keyspace.Permutation {
 	return check.Must(keyspace.NewPermutation(space, make([]byte, keyspace.CipherKeySize)))
 }
 
-func TestOnlyABusyBufferUsesAllCores(t *testing.T) {
+func TestOnlyABusyBufferUsesSeveralCores(t *testing.T) {
 	perm := longKeys()
 	b := New(NewEncoder(1, perm, nil, nil), 10, 10, 100)
 	b.Open(1, time.Time{})
@@ -25,16 +25,21 @@ func TestOnlyABusyBufferUsesAllCores(t *testing.T) {
 	b.burst = hotKeys
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(runtime.NumCPU() + 2))
 	check.Equal(t, b.chooseEncoding(perm).workers, uint64(runtime.NumCPU()))
+
+	for _, threads := range []int{1, 2} { // one stays free for the network, if there are two
+		runtime.GOMAXPROCS(threads)
+		check.Equal(t, b.chooseEncoding(perm).workers, 1)
+	}
 }
 
 func TestWorkersEncodeTheSameKeys(t *testing.T) {
 	perm := longKeys()
-	how := encoding{perm: perm, batchSize: 30, workers: 3}
+	how := encoding{perm: perm, workers: 3}
 
-	for count := uint64(1); count <= how.batchSize; count++ {
+	for _, count := range []uint64{1, keysPerTurn - 1, keysPerTurn, keysPerTurn + 1, 2 * keysPerTurn, 7*keysPerTurn + 5} {
 		got := how.keys(run(1000, 1000+count))
 		if want := perm.AppendKeys(nil, 1000, count); !bytes.Equal(got, want) {
-			t.Fatalf("got %s, want %s", got, want)
+			t.Fatalf("%d keys: got %.100s, want %.100s", count, got, want)
 		}
 	}
 }
