@@ -50,6 +50,9 @@ const quickestPeriod = 2 * time.Second
 
 // Observe records how long a peer took to answer.
 func (r *RoundTrips) Observe(id raft.ServerID, took time.Duration) {
+	if r == nil {
+		return
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 

@@ -59,9 +59,22 @@ func newRemoteLeader(router *Router, id, addr string) *remoteLeader {
 	}
 
 	r.reads.Gap = r.gap
-	r.commands = newRPCQueue(ctx, r.gap, maxRPCCommands, maxRPCBytes, (*propose.Call).Size, r.sendCommands)
-	r.takes = newRPCQueue(ctx, r.gap, MaxTakes, maxRPCTakenKeys, (*takeCall).size, r.sendTakes)
+	commands := await.Limits{Count: maxRPCCommands, Bytes: maxRPCBytes, Gap: r.gap}
+	r.commands = newRPCQueue(ctx, commands, (*propose.Call).Size, r.sendCommands)
+
+	// The leader answers takes from memory. If it is near, a take loses little by waiting for the
+	// RPC before it, and then shares the next one with many others.
+	takes := await.Limits{Count: MaxTakes, Bytes: maxRPCTakenKeys, Gap: r.gap, OnlyFull: r.isNear}
+	r.takes = newRPCQueue(ctx, takes, (*takeCall).size, r.sendTakes)
 	return r
+}
+
+// nearRoundTrip is the longest round trip to a leader that counts as near.
+const nearRoundTrip = 250 * time.Microsecond
+
+func (r *remoteLeader) isNear() bool {
+	roundTrip := r.router.cfg.RoundTrips.To(raft.ServerID(r.id))
+	return 0 < roundTrip && roundTrip <= nearRoundTrip
 }
 
 // gap returns how soon an RPC may follow those in flight. It is twice pace.Gap, because a request
@@ -80,22 +93,18 @@ type rpcQueue[T any] struct {
 
 // newRPCQueue starts a queue that stops when ctx ends.
 //
-// size returns what a call adds to an RPC, and maxCount and maxBytes limit the sums. For requests
-// for keys, the "bytes" are keys. send makes the RPC, and returns once its calls are answered.
+// size returns what a call adds to an RPC, and limits.Count and limits.Bytes limit the sums. For
+// requests for keys, the "bytes" are keys. send makes the RPC, and returns once its calls are
+// answered.
 func newRPCQueue[T any](
 	ctx context.Context,
-	gap func() time.Duration,
-	maxCount, maxBytes int,
+	limits await.Limits,
 	size func(T) (count, bytes int),
 	send func(calls []T, wait issuer.WaitMode),
 ) rpcQueue[T] {
-	limits := await.Limits{
-		Queued:   propose.MaxQueuedCalls,
-		InFlight: maxRPCsInFlight,
-		Count:    maxCount,
-		Bytes:    maxBytes,
-		Gap:      gap,
-	}
+	limits.Queued = propose.MaxQueuedCalls
+	limits.InFlight = maxRPCsInFlight
+
 	sendShared := func(calls []T, done func()) {
 		go func() {
 			defer done()
@@ -106,7 +115,7 @@ func newRPCQueue[T any](
 
 	return rpcQueue[T]{
 		shared:  await.NewBatcher(ctx, limits, size, sendShared),
-		bySpace: newSpaceQueue(maxCount, maxBytes, size, sendForSpace),
+		bySpace: newSpaceQueue(limits.Count, limits.Bytes, size, sendForSpace),
 	}
 }
 

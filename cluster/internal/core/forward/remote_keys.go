@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
@@ -171,10 +173,15 @@ func mergeFirstCalls(calls []*takeCall, maxKeys int) (take *clusterpb.TakeOne, m
 // callTake sends the request to the leader, and returns one answer for each of its takes.
 func (r *remoteLeader) callTake(request *clusterpb.TakeRequest, deadlines *rpcDeadlines) ([]*clusterpb.TakeAnswer, error) {
 	response := &clusterpb.TakeResponse{}
+	sent := time.Now()
 	err := r.call(deadlines.last, deadlines.forLeader(), peers.MethodTake, request, response)
 	if err != nil {
 		return nil, err
 	}
+
+	// A follower has few other answers to time, and under load none of those may be quick.
+	r.router.cfg.RoundTrips.Observe(raft.ServerID(r.id), time.Since(sent))
+
 	if len(response.Answers) != len(request.Takes) {
 		return nil, fmt.Errorf("%w: %d answers to %d requests",
 			rpc.ErrNoAnswer, len(response.Answers), len(request.Takes))
