@@ -24,7 +24,7 @@ func BenchmarkExchange(b *testing.B) {
 			}
 			defer conn.Close()
 			for p.Next() {
-				if _, err := conn.Do(b.Context(), Request{Method: http.MethodPost, Path: "/v1/keys"}); err != nil {
+				if _, err := conn.Do(b.Context(), Request{Method: http.MethodPost, Path: "/v1/keys", OnlyLocation: true}); err != nil {
 					b.Error(err)
 				}
 			}

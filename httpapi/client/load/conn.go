@@ -2,14 +2,12 @@ package load
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
@@ -26,8 +24,6 @@ const (
 	// maxIdle is how long an idle connection is reused. The server might be closing an older
 	// one, and the next request would fail through no fault of the server.
 	maxIdle = 10 * time.Second
-	// maxAnswer is the maximum size of a response in memory.
-	maxAnswer = 64 << 20
 )
 
 // Error is the error of a failed request.
@@ -58,12 +54,11 @@ type Conn struct {
 	at       int // index in addrs
 	conn     net.Conn
 	unwatch  func() bool // stops watching the context
-	in       *bufio.Reader
 	out      []byte
-	body     bytes.Buffer
 	used     time.Time
 	deadline time.Time // as set on conn
-	asked    http.Request
+
+	responses responseReader
 }
 
 // Request is a request. Conn adds Host, Content-Length and its token.
@@ -74,6 +69,9 @@ type Request struct {
 	IdempotencyKey string
 	Header         string // further lines of the header, separated by CRLF
 	Body           []byte
+
+	// OnlyLocation leaves all other fields out of Response.Header, which saves CPU time.
+	OnlyLocation bool
 }
 
 // Response is valid until the next request on the same connection.
@@ -91,7 +89,10 @@ func Dial(ctx context.Context, addrs []string, token string, config *tls.Config,
 		token:   token,
 		tls:     &tls.Config{},
 		timeout: cmp.Or(timeout, DefaultTimeout),
-		in:      bufio.NewReaderSize(nil, 8<<10),
+		responses: responseReader{
+			in:     bufio.NewReaderSize(nil, 8<<10),
+			header: http.Header{},
+		},
 	}
 	if config != nil {
 		c.tls = config.Clone()
@@ -126,7 +127,7 @@ func (c *Conn) dial(ctx context.Context) error {
 		conn, err := dial(ctx, "tcp", addr.Host)
 		if err == nil {
 			c.conn, c.used, c.deadline = conn, time.Now(), time.Time{}
-			c.in.Reset(conn)
+			c.responses.in.Reset(conn)
 			c.unwatch = context.AfterFunc(ctx, func() { conn.Close() })
 			return nil
 		}
@@ -191,24 +192,11 @@ func (c *Conn) exchange(r Request, now time.Time) (Response, error) {
 		return Response{}, err
 	}
 
-	c.asked.Method = r.Method
-	answer, err := http.ReadResponse(c.in, &c.asked)
-	if err != nil {
-		return Response{}, err
-	}
-
-	c.body.Reset()
-	if _, err := c.body.ReadFrom(io.LimitReader(answer.Body, maxAnswer+1)); err != nil {
-		return Response{}, err
-	}
-	if c.body.Len() > maxAnswer {
-		return Response{}, fmt.Errorf("the response has more than %d bytes", maxAnswer)
-	}
-	if answer.Close {
+	answer, closes, err := c.responses.read(r)
+	if closes {
 		_ = c.Close() // as the server does
 	}
-
-	return Response{answer.StatusCode, answer.Header, c.body.Bytes()}, nil
+	return answer, err
 }
 
 // write encodes the request in c.out.

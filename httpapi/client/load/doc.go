@@ -14,9 +14,7 @@
 // # The HTTP client
 //
 // The generator often shares a machine with the servers, so its CPU time reduces their
-// throughput. A Conn writes a request in one system call and reads the response with
-// http.ReadResponse. For 64 clients with small POST requests to an echo server on the same two
-// cores, the generator needed 17.6 µs of CPU time per request with http.Client (32,000
-// requests/s), 8.3 µs with fasthttp's HostClient (56,000) and 9.1 µs with Conn (53,000). The
-// advantage of fasthttp is within the noise and not worth a dependency.
+// throughput. So a Conn writes a request in one system call, and reads the response with a
+// minimal parser, as the benchmark's client for Redis does. The workers still check every status
+// and body. BenchmarkExchange compares Conn with http.Client.
 package load

@@ -86,7 +86,7 @@ func (w *worker) Do(ctx context.Context) (Done, error) {
 		}
 	}
 
-	var r Request
+	r := Request{OnlyLocation: true}
 	w.operations[kind].request(&r)
 	if w.idempotency && r.Method != http.MethodGet {
 		r.IdempotencyKey = crand.Text()
@@ -148,10 +148,21 @@ func (o *takeKeys) check(answer Response) (int, error) {
 	if answer.Status != http.StatusCreated {
 		return 0, refusal(answer)
 	}
-	if lines := bytes.Count(answer.Body, []byte("\n")); o.accept != "" && lines != o.count {
-		return 0, wrongAnswer("%d lines for %d keys", lines, o.count)
+	if got := o.countKeys(answer.Body); got != o.count {
+		return 0, wrongAnswer("%d keys instead of %d", got, o.count)
 	}
 	return o.count, nil
+}
+
+// countKeys counts the lines, or the strings of the only array in JSON. Keys need no escapes.
+func (o *takeKeys) countKeys(body []byte) int {
+	if o.accept != "" {
+		return bytes.Count(body, []byte("\n"))
+	}
+
+	_, keys, _ := bytes.Cut(body, []byte("["))
+	keys, _, _ = bytes.Cut(keys, []byte("]"))
+	return bytes.Count(keys, []byte(`"`)) / 2
 }
 
 // CreateLinks creates one link per request.
@@ -175,6 +186,9 @@ func (o *createLink) request(r *Request) {
 func (o *createLink) check(answer Response) (int, error) {
 	if answer.Status != http.StatusCreated {
 		return 0, refusal(answer)
+	}
+	if _, err := createdKey(answer.Body); err != nil {
+		return 0, err
 	}
 	return 1, nil
 }
@@ -228,8 +242,8 @@ func (o *createBatch) check(answer Response) (int, error) {
 	return o.size, o.made(o.keys)
 }
 
-// createdKey returns the key in a line of a batch's response. It avoids parsing the JSON if the
-// key is its first member.
+// createdKey returns the key of a link in JSON. It avoids parsing that if the key is its first
+// member.
 func createdKey(line []byte) ([]byte, error) {
 	if rest, ok := bytes.CutPrefix(line, []byte(`{"key":"`)); ok {
 		if end := bytes.IndexByte(rest, '"'); end > 0 {

@@ -13,6 +13,7 @@ func TestOnlyReadsHaveVisitors(t *testing.T) {
 			http.Redirect(w, r, "/", http.StatusFound)
 		case "/v1/keys ":
 			w.WriteHeader(http.StatusCreated)
+			w.Write([]byte(`{"keys":["a"]}`))
 		}
 	}))
 	defer server.Close()

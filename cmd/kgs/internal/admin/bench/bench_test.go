@@ -99,7 +99,7 @@ func TestBenchFailures(t *testing.T) {
 			clitest.Answer(503, `{"code":"no_leader","title":"No leader"}`)(w, r)
 			return
 		}
-		clitest.Answer(201, `{}`)(w, r)
+		clitest.Answer(201, `{"keys":["a"]}`)(w, r)
 	}})
 	got := kgs.Run(t, "", "bench", "keys", "--addr", url, "--count", "10", "--clients", "1", "--warmup", "0s")
 	if want := "failed    5: no_leader 5\n"; got.Code != cli.ExitServer || !strings.Contains(got.Stdout, want) {
