@@ -46,7 +46,16 @@ var againstRows = []row{
 	{id: "create-1", what: "link creation, one client", kgs: "kgs/create/1", by: rate, unit: "links/s"},
 	{id: "create-64", what: "link creation, 64 clients", kgs: "kgs/create/64", by: rate, unit: "links/s"},
 	{id: "create-256", what: "link creation, 256 clients", kgs: "kgs/create/256", by: rate, unit: "links/s"},
-	{id: "batch", what: "links in batches of 1,000", kgs: "kgs/batch", by: items, unit: "links/s"},
+	{id: "batch", what: "links in batches of 1,000", kgs: "new/fill", by: items, unit: "links/s"},
+	medianOf("keys-beside-long", "a key beside batches of long keys", "kgs/latency/beside-long"),
+	medianOf("near-1ms-500", "a key through a follower, 1 ms away, 500/s", "new/near/1/500"),
+	medianOf("near-1ms-5000", "a key through a follower, 1 ms away, 5,000/s", "new/near/1/5000"),
+	medianOf("near-2ms-500", "a key through a follower, 2 ms away, 500/s", "new/near/2/500"),
+	medianOf("near-2ms-5000", "a key through a follower, 2 ms away, 5,000/s", "new/near/2/5000"),
+}
+
+func medianOf(id, what, cell string) row {
+	return row{id: id, what: "p50 of " + what, kgs: cell, by: p50, unit: "ms", atMost: true}
 }
 
 // TestAgainst implements make bench-against and make bench-check. A ratio to a rival also changes with the machine. This test
@@ -80,12 +89,16 @@ func TestAgainst(t *testing.T) {
 		r.kgs = thisTree
 		r.rival = commit
 		r.target = 1 - tolerance
+		if r.atMost {
+			r.target = 1 + tolerance
+		}
+
 		row := m.row(r)
 		row.Kgs, row.Rival = c.what, "kgs "+commit
 		if result.Rows = append(result.Rows, row); row.Skipped != "" {
 			t.Errorf("%s: %s", r.id, row.Skipped)
-		} else if row.Ratio < r.target {
-			t.Errorf("%s: %s times the rate of %s", r.id, figure(row.Ratio), commit)
+		} else if isAbove := row.Ratio > r.target; isAbove == r.atMost {
+			t.Errorf("%s: %s times the figure of %s", r.id, figure(row.Ratio), commit)
 		}
 	}
 	result.print(os.Stdout)
@@ -107,7 +120,9 @@ func buildOf(t *testing.T, commit string) (string, error) {
 func (o options) onNewCluster(t *testing.T, ctx context.Context, binary string, start starter) (s sample) {
 	t.Run("cluster", func(t *testing.T) {
 		b := newBench(t, ctx, seconds(o.seconds), o.links)
-		b.kgs, b.older = b.cluster("kgs", proc.Layout{Nodes: 3, Binary: binary}), binary != ""
+		b.layout.Binary = binary
+		b.older = binary != ""
+		b.isDisposable = true
 		measure, err := start(b)
 		if err != nil {
 			t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -35,6 +36,8 @@ const (
 
 	failed      metric = "failed"       // operations
 	serverCPU   metric = "server CPU"   // µs per key, link or redirect, of all nodes together
+	busiestCPU  metric = "busiest CPU"  // the same of the node that needs the most
+	deferred    metric = "deferred"     // percent of serverCPU that the servers needed after the last request
 	drain       metric = "drain"        // s from the last redirect until all visits are stored
 	redirects   metric = "redirects"    // their number
 	followerCPU metric = "follower CPU" // percent of a core
@@ -95,23 +98,55 @@ func realURLs(t *testing.T) *load.URLs {
 
 // load makes one closed-loop measurement.
 func (b *bench) load(clients int, connect connect) (sample, error) {
-	return b.run(load.Config{Clients: clients, Connect: connect})
+	return b.runToIdle(load.Config{Clients: clients, Connect: connect}, nil)
+}
+
+// runToIdle is run with the work that servers defer beyond their answers: kgs compacts its tables
+// and refills its buffer, and Postgres writes a checkpoint. The round gets longer by the time that
+// all cores need for that. finish tells a server to do it, and may be nil.
+func (b *bench) runToIdle(config load.Config, finish func() error) (sample, error) {
+	began := time.Now()
+	s, err := b.run(config)
+	if err != nil || len(b.measured) == 0 {
+		return s, err
+	}
+	elapsed := time.Since(began).Seconds() // with the warm-up, which has caused some of the work
+
+	meter := startServerMeter(b.measured...)
+	if finish != nil {
+		if err := finish(); err != nil {
+			return nil, err
+		}
+	}
+	settle(withChildren(b.measured)...)
+	total, busiest := meter.used()
+
+	perItem := func(cpu time.Duration) float64 { return 1e6 * cpu.Seconds() / (s[items] * elapsed) }
+	s[serverCPU] += perItem(total)
+	s[busiestCPU] += perItem(busiest)
+	s[deferred] = 100 * perItem(total) / s[serverCPU]
+
+	stretch := 1 + total.Seconds()/float64(runtime.NumCPU())/elapsed
+	s[rate] /= stretch
+	s[items] /= stretch
+	return s, nil
 }
 
 // run makes one measurement. It logs the number of failed operations, and returns an error if all have
-// failed.
+// failed. Unless config has a Count, the measurement has a warm-up and the usual duration.
 func (b *bench) run(config load.Config) (sample, error) {
-	config.Duration, config.Warmup = b.duration, b.warmup
+	if config.Count == 0 {
+		config.Duration, config.Warmup = b.duration, b.warmup
+	}
 	run, err := load.Start(b.ctx, config)
 	if err != nil {
 		return nil, err
 	}
-	began, pids := time.Now().Add(b.warmup), withChildren(b.measured)
-	time.Sleep(time.Until(began))
-	meter, from := startCPUMeter(pids...), time.Now()
-	time.Sleep(time.Until(began.Add(b.duration * 9 / 10))) // PostgreSQL's backends end with the run
-	cores := meter.used().Seconds() / time.Since(from).Seconds()
+
+	time.Sleep(config.Warmup)
+	meter := startServerMeter(b.measured...)
 	sum := run.Wait()
+	total, busiest := meter.used()
 	if b.ctx.Err() != nil {
 		return nil, b.ctx.Err()
 	}
@@ -122,7 +157,8 @@ func (b *bench) run(config load.Config) (sample, error) {
 		b.t.Logf("%d of %d operations failed, the first one with: %s", sum.Failed, sum.Failed+sum.Operations, sum.FirstError)
 	}
 	s := newSample(sum)
-	s[serverCPU] = 1e6 * cores / sum.ItemRate
+	s[serverCPU] = 1e6 * total.Seconds() / float64(sum.Items)
+	s[busiestCPU] = 1e6 * busiest.Seconds() / float64(sum.Items)
 	return s, nil
 }
 
@@ -138,8 +174,13 @@ func takeKeys(count int, text bool) func(*bench) func() load.Operation {
 	return func(*bench) func() load.Operation { return load.TakeKeys(count, text) }
 }
 
-// takeLongKeys takes keys of the manual's example, such as V-7K3M9QXA2BD.
 func takeLongKeys(b *bench) (measure, error) {
+	take, err := b.longKeys()
+	return func() (sample, error) { return b.load(16, b.leader().Connect(take)) }, err
+}
+
+// longKeys returns the operation that takes 1,000 keys of the manual's example, such as V-7K3M9QXA2BD.
+func (b *bench) longKeys() (func() load.Operation, error) {
 	_, err := b.client(b.kgs().URLs()).CreateKeyspace(b.ctx, client.NewKeyspace{
 		Name:     "orders",
 		Alphabet: "crockford32",
@@ -147,8 +188,7 @@ func takeLongKeys(b *bench) (measure, error) {
 		Prefix:   "V-",
 		Check:    true,
 	})
-	take := load.TakeKeysOf("orders", 1000, true)
-	return func() (sample, error) { return b.load(16, b.leader().Connect(take)) }, err
+	return load.TakeKeysOf("orders", 1000, true), err
 }
 
 func createLinks(b *bench) func() load.Operation { return load.CreateLinks(b.urls) }

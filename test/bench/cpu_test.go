@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -47,6 +48,54 @@ func (m cpuMeter) used() (total time.Duration) {
 		total += max(0, cpuTime(pid)-before)
 	}
 	return total
+}
+
+// serverMeter holds the CPU time that each of some servers had used at one moment. Unlike a
+// cpuMeter, it includes their children, also those that start or end later.
+type serverMeter map[int]time.Duration
+
+func startServerMeter(pids ...int) serverMeter {
+	m := serverMeter{}
+	for _, pid := range pids {
+		m[pid] = familyCPUTime(pid)
+	}
+	return m
+}
+
+// used returns the CPU time since then: of all servers, and of the one that has used the most.
+func (m serverMeter) used() (total, busiest time.Duration) {
+	for pid, before := range m {
+		used := max(0, familyCPUTime(pid)-before)
+		total += used
+		busiest = max(busiest, used)
+	}
+	return total, busiest
+}
+
+// familyCPUTime returns the CPU time of a process with that of its children.
+func familyCPUTime(pid int) (total time.Duration) {
+	for _, member := range withChildren([]int{pid}) {
+		total += cpuTime(member)
+	}
+	return total + reapedCPUTime(pid)
+}
+
+// reapedCPUTime returns the CPU time of a process's children that have ended: cutime and cstime in
+// proc_pid_stat(5).
+func reapedCPUTime(pid int) time.Duration {
+	const cutime, cstime = 16, 17 // the numbers of the fields; the first after the name is 3
+	const tick = 10 * time.Millisecond
+
+	data, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid)) // empty if the process has ended
+	_, rest, _ := strings.Cut(string(data), ") ")
+	fields := strings.Fields(rest)
+	if len(fields) <= cstime-3 {
+		return 0
+	}
+
+	user, _ := strconv.Atoi(fields[cutime-3])
+	system, _ := strconv.Atoi(fields[cstime-3])
+	return time.Duration(user+system) * tick
 }
 
 // cpuTime reads a process's CPU clock, which unlike /proc is precise enough for an idle process.

@@ -13,7 +13,7 @@
 // Every cluster of kgs maintains the lists of the web page. Redirects come from browsers for at least 30 seconds.
 // Their time includes storing the visits, and all of these must be counted.
 //
-// Except in the latency- rows, the mixed cell and on trios, clients are closed loops, so a latency is that of a server
+// Except in the latency- and near- rows, the mixed cell and on trios, clients are closed loops, so a latency is that of a server
 // with this many requests in flight, not that at a given rate.
 //
 // A cell is one measurement, and a row compares two of them. Each round measures all cells, in alternating
@@ -22,6 +22,7 @@
 // need per key, link or redirect. A round in which the rival fails a request does not count for its row.
 //
 // docs/benchmarks.md has the method of the main rows. Of the others:
+//   - In the near- rows of make bench-against, a relay puts the nodes 1 or 2 ms apart, and keys are due at a fixed rate.
 //   - In the slow- rows, strace delays each sync by 2 ms, as a cloud disk would.
 //   - In mixed, all nodes together get 5,000 requests per second, 90 % of them redirects. A request that is due but not
 //     sent when the round ends counts as an error.

@@ -3,6 +3,7 @@ package bench
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client/load"
 )
@@ -38,7 +39,9 @@ func medianAndTail(id, what, kgs, rival string, target float64) (pair []row) {
 // latency measures requests that arrive at random times. The time of a request starts when it
 // needs a connection, so a stall counts for all that wait. load.Config.Rate would also count the
 // delay of the generator's timer, which is longer than a whole request to an idle server.
-func (b *bench) latency(connect connect) (sample, error) {
+func (b *bench) latency(connect connect) (sample, error) { return b.latencyAt(latencyRate, connect) }
+
+func (b *bench) latencyAt(perSecond float64, connect connect) (sample, error) {
 	idle := make(chan load.Worker, latencyClients)
 	for client := range latencyClients {
 		worker, err := connect(b.ctx, client)
@@ -54,10 +57,10 @@ func (b *bench) latency(connect connect) (sample, error) {
 		defer func() { idle <- worker }()
 		return worker.Do(b.ctx) // a worker expects the context of the whole run
 	}
-	arrive(b.ctx, latencyRate, b.warmup, request)
+	arrive(b.ctx, perSecond, b.warmup, request)
 
 	var ms []float64
-	for _, a := range arrive(b.ctx, latencyRate, b.duration, request) {
+	for _, a := range arrive(b.ctx, perSecond, b.duration, request) {
 		if a.err != nil {
 			return nil, a.err
 		}
@@ -76,6 +79,31 @@ func keyLatency(at func(*bench) load.Target) starter {
 		at(b)
 		return func() (sample, error) { return b.latency(at(b).Connect(takeKeysOp)) }, nil
 	}
+}
+
+// keyLatencyBesideLongKeys takes single keys while the leader encodes long ones as fast as it can.
+func keyLatencyBesideLongKeys(b *bench) (measure, error) {
+	take, err := b.longKeys()
+	return func() (sample, error) {
+		batches, err := load.Start(b.ctx, load.Config{Clients: 16, Duration: time.Hour, Connect: b.leader().Connect(take)})
+		if err != nil {
+			return nil, err
+		}
+		defer batches.Wait()
+		defer batches.Stop()
+
+		return b.latency(b.leader().Connect(takeKeysOp))
+	}, err
+}
+
+// nearFollower returns a cell that takes single keys from a follower, in a cluster whose nodes are a
+// round trip apart.
+func nearFollower(roundTrip time.Duration, perSecond float64) starter {
+	return onItsOwnCluster(func(b *bench) (measure, error) {
+		b.layout.Advertise = (&network{t: b.t, roundTrip: roundTrip}).expose
+		follower := b.follower()
+		return func() (sample, error) { return b.latencyAt(perSecond, follower.Connect(takeKeysOp)) }, nil
+	})
 }
 
 func redisLatency(b *bench) (measure, error) {

@@ -131,14 +131,19 @@ func onPostgres(server func(*bench) (string, error), clients int, query pgQuery)
 	return func(b *bench) (measure, error) {
 		at, err := server(b)
 		return func() (sample, error) {
-			s, err := b.load(clients, b.connectPostgres(at, query))
+			s, err := b.runToIdle(load.Config{Clients: clients, Connect: b.connectPostgres(at, query)}, b.checkpoint(at))
 			if err != nil {
 				return nil, err
 			}
-			// Return the keys, and do the background work now instead of while others are measured.
+			// Return the keys, and clean up now instead of while others are measured.
 			return s, pgExec(b.ctx, at, `INSERT INTO unused_keys SELECT key FROM used_keys`, `TRUNCATE used_keys`, `VACUUM`, `CHECKPOINT`)
 		}, err
 	}
+}
+
+// checkpoint returns a function that makes a server write the pages that it has changed.
+func (b *bench) checkpoint(at string) func() error {
+	return func() error { return pgExec(b.ctx, at, `CHECKPOINT`) }
 }
 
 // connectPostgres returns workers that repeat a query.

@@ -72,7 +72,7 @@ func redeemKgs(b *bench) (measure, error) {
 			if err != nil {
 				return nil, err
 			}
-			request := load.Request{Method: http.MethodPost, Path: "/v1/codes/redeem", ContentType: "application/json"}
+			request := load.Request{Method: http.MethodPost, Path: "/v1/codes/redeem", ContentType: "application/json", OnlyLocation: true}
 			return redeemer{all, func(ctx context.Context, code, reference string) error {
 				request.Body = fmt.Appendf(request.Body[:0], `{"keyspace":"vouchers","code":"%s","reference":"%s"}`, code, reference)
 				answer, err := conn.Do(ctx, request)
@@ -95,13 +95,15 @@ func redeemPostgres(b *bench) (measure, error) {
 		if err != nil {
 			return nil, err
 		}
-		s, err := b.load(64, func(ctx context.Context, _ int) (load.Worker, error) {
+		connect := func(ctx context.Context, _ int) (load.Worker, error) {
 			db, err := dialPostgres(ctx, at)
 			return redeemer{all, func(ctx context.Context, code, reference string) error {
 				const redeem = `UPDATE vouchers SET redeemed = true, reference = $2, redeemed_at = now() WHERE code = $1 AND NOT redeemed RETURNING code`
 				return db.QueryRow(ctx, redeem, code, reference).Scan(new(string)) // an error if there is no row
 			}, func() error { return db.Close(context.Background()) }}, err
-		})
+		}
+
+		s, err := b.runToIdle(load.Config{Clients: 64, Connect: connect}, b.checkpoint(at))
 		if err != nil {
 			return nil, err
 		}

@@ -104,6 +104,8 @@ func (v visitor) Do(ctx context.Context) (load.Done, error) {
 		Method: http.MethodGet,
 		Path:   v.paths[rand.IntN(len(v.paths))],
 		Header: audience().headers[rand.IntN(audienceSize)],
+
+		OnlyLocation: true,
 	})
 	if err == nil && answer.Status != http.StatusFound {
 		err = fmt.Errorf("status %d instead of a redirect", answer.Status)

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/kgs-cluster/kgs/test/support/ports"
 )
 
@@ -67,7 +69,15 @@ func (n *network) carry(dst, src net.Conn) {
 		}
 	}()
 	for s := range transit {
-		time.Sleep(n.roundTrip/2 - time.Since(s.read))
+		sleepExactly(n.roundTrip/2 - time.Since(s.read))
 		_, _ = dst.Write(s.data) // if dst is gone, the other direction closes src
+	}
+}
+
+// sleepExactly is time.Sleep for less than a millisecond, to which an idle Go program rounds up.
+func sleepExactly(d time.Duration) {
+	for end := time.Now().Add(d); time.Now().Before(end); {
+		left := unix.NsecToTimespec(int64(time.Until(end)))
+		_ = unix.Nanosleep(&left, nil) // a signal ends it early
 	}
 }

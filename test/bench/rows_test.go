@@ -61,8 +61,8 @@ var cells = []cell{
 	{"postgres-3/create/64", "Postgres with two standbys, INSERT ... ON CONFLICT DO NOTHING, 64 clients", onPostgres(threePostgres, 64, pgWorker.create)},
 	{"nats/create/64", "NATS JetStream, three replicas, sync always, 64 clients", createNATS},
 	{"raft/apply/64", "bare raft.Apply, 64 at once", applyRaft(64)},
-	{"kgs/batch", "POST /v1/links/batch, 1,000 links, 8 clients", onKgs(8, (*bench).leader, createBatches)},
-	{"postgres-3/batch", "Postgres with two standbys, INSERT of 1,000 rows, 8 clients", onPostgres(threePostgres, 8, pgWorker.createBatch)},
+	{"new/fill", "POST /v1/links/batch, two million links in batches of 1,000, 8 clients", onItsOwnCluster(fillKgs)},
+	{"postgres-3/fill", "Postgres with two standbys, the same in INSERTs of 1,000 rows", fillPostgres},
 	{"etcd/batch", "etcd, 128 links per transaction, 64 clients", createEtcd(plainEtcd, 64, etcdBatch)},
 	{"new/batch", "150,000 links in batches of 1,000 on a new cluster, 8 clients", costOfLinks("")},
 	{"reference/batch", "kgs " + reference, costOfLinks(reference)},
@@ -88,6 +88,11 @@ var cells = []cell{
 	{"kgs/elections", "elections during all of the above", countElections},
 	{"kgs/kill", "kill -9 of the leader, until the first success through another node", failLeader(syscall.SIGKILL)},
 	{"kgs/freeze", "SIGSTOP of the leader, until the first success through another node", failLeader(syscall.SIGSTOP)},
+	{"kgs/latency/beside-long", "POST /v1/keys to the leader beside batches of long keys, 500/s", keyLatencyBesideLongKeys},
+	{"new/near/1/500", "POST /v1/keys to a follower", nearFollower(time.Millisecond, 500)},
+	{"new/near/1/5000", "POST /v1/keys to a follower", nearFollower(time.Millisecond, 5000)},
+	{"new/near/2/500", "POST /v1/keys to a follower", nearFollower(2*time.Millisecond, 500)},
+	{"new/near/2/5000", "POST /v1/keys to a follower", nearFollower(2*time.Millisecond, 5000)},
 	{"trio/kgs/far", "200 requests/s at random times", onTrio(kgsTrio, 40*time.Millisecond, farRequests)},
 	{"trio/etcd/far", "etcd", onTrio(etcdTrio, 40*time.Millisecond, farRequests)},
 	{"trio/kgs/kill/10", "POST /v1/links through a follower", onTrio(kgsTrio, 10*time.Millisecond, killedLeader)},
@@ -107,6 +112,13 @@ var takeKeysOp = takeKeys(1, false)(nil)
 // rows are the rows of the table.
 var rows = slices.Concat(
 	singleRows,
+	[]row{
+		cpuPerLink("create-nats", "kgs/create/64", "nats/create/64"),
+		cpuPerLink("create-postgres", "kgs/create/64", "postgres-3/create/64"),
+		cpuPerLink("create-64", "kgs/create/64", "etcd/create/64"),
+		cpuPerLink("batch-postgres", "new/fill", "postgres-3/fill"),
+		cpuPerLink("batch-etcd", "new/fill", "etcd/batch"),
+	},
 	medianAndTail("redis", "one key at the leader", "kgs/latency", "redis/latency", 0),
 	medianAndTail("nextval", "one key at the leader", "kgs/latency", "postgres/latency", 0),
 	medianAndTail("follower", "one key through a follower", "kgs/latency/follower", "postgres/latency", 0),
@@ -115,6 +127,21 @@ var rows = slices.Concat(
 	medianAndTail("import-keys", "one key during an import", "new/keys/own", "new/keys/other", importFactor),
 	medianAndTail("import-redirect", "a redirect during an import", "new/redirect/own", "new/redirect/other", importFactor),
 )
+
+// cpuPerLink returns the companion of a row with a rate of links. On one machine, a rate depends on
+// the CPU time of all servers. With a machine for each, it depends on the busiest.
+func cpuPerLink(id, kgs, rival string) row {
+	return row{
+		id:     id + "-cpu",
+		what:   "CPU of the busiest server per link",
+		kgs:    kgs,
+		rival:  rival,
+		by:     busiestCPU,
+		unit:   "µs",
+		limit:  true,
+		atMost: true,
+	}
+}
 
 var singleRows = []row{
 	{
@@ -318,8 +345,8 @@ var singleRows = []row{
 	{
 		id:     "batch-postgres",
 		what:   "links in batches of 1,000",
-		kgs:    "kgs/batch",
-		rival:  "postgres-3/batch",
+		kgs:    "new/fill",
+		rival:  "postgres-3/fill",
 		by:     items,
 		unit:   "links/s",
 		target: 1,
@@ -327,7 +354,7 @@ var singleRows = []row{
 	{
 		id:    "batch-etcd",
 		what:  "links in batches of 1,000",
-		kgs:   "kgs/batch",
+		kgs:   "new/fill",
 		rival: "etcd/batch",
 		by:    items,
 		unit:  "links/s",

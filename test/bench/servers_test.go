@@ -26,6 +26,9 @@ type bench struct {
 	links            int           // number of links among which redirects choose
 	urls             *load.URLs    // shared by all cells
 	older            bool          // kgs is the build of another commit
+	isDisposable     bool          // kgs serves only one measurement
+
+	layout proc.Layout // of kgs; it can change until that starts
 
 	kgs, slowKgs, secureKgs func() *proc.Cluster
 	read                    func() (*load.Keys, error)
@@ -50,7 +53,8 @@ func newBench(t *testing.T, ctx context.Context, duration time.Duration, links i
 		urls:      realURLs(t),
 		processes: map[string]func() []int{},
 	}
-	b.kgs = b.cluster("kgs", proc.Layout{Nodes: 3})
+	b.layout = proc.Layout{Nodes: 3}
+	b.kgs = sync.OnceValue(func() *proc.Cluster { return b.cluster("kgs", b.layout)() })
 	b.slowKgs = b.cluster("kgs-2ms", proc.Layout{Nodes: 3, Prefix: slowSyncs})
 	b.secureKgs = b.cluster("kgs-tls", proc.Layout{Nodes: 3, TLS: true, Args: []string{"--auth", "on"}})
 	b.read = sync.OnceValues(b.fill)

@@ -24,6 +24,10 @@ var summaryRows = []struct{ id, what, rival string }{
 	{"create-postgres", "New links", "Postgres"},
 	{"create-64", "New links", "etcd"},
 	{"batch-postgres", "1,000 new links per request", "Postgres"},
+	{"create-nats-cpu", "New links: CPU of the busiest server", "NATS"},
+	{"create-postgres-cpu", "New links: CPU of the busiest server", "Postgres"},
+	{"create-64-cpu", "New links: CPU of the busiest server", "etcd"},
+	{"batch-postgres-cpu", "In batches: CPU of the busiest server", "Postgres"},
 	{"redeem-postgres", "Redeemed vouchers", "Postgres"},
 	{"redirect", "Redirects, mostly of popular links", "empty handler"},
 	{"redirect-uniform", "Redirects, evenly of all links", "empty handler"},
@@ -80,7 +84,7 @@ func rounded(n float64, digits int) float64 {
 }
 
 func summaryTable(rows []Row) string {
-	table := "| what | kgs | compared with | its figure | ratio |\n|---|---|---|---|---|\n"
+	table := "| what | kgs | compared with | its figure | ratio (range) |\n|---|---|---|---|---|\n"
 	for _, r := range rows {
 		rival := ""
 		if r.Rival != "" {
@@ -92,9 +96,17 @@ func summaryTable(rows []Row) string {
 		if r.Discarded > 0 {
 			r.What += " (" + r.DiscardedText() + ")"
 		}
-		table += fmt.Sprintf("| %s | %s %s | %s | %s | %s |\n", r.What, figure(r.KgsFigure), r.Unit, r.Rival, rival, r.RatioText())
+		table += fmt.Sprintf("| %s | %s %s | %s | %s | %s |\n", r.What, figure(r.KgsFigure), r.Unit, r.Rival, rival, r.RatioText()+r.rangeText())
 	}
 	return table
+}
+
+// rangeText returns the lowest and the highest ratio of the rounds, or "" if there is only one.
+func (r Row) rangeText() string {
+	if len(r.Ratios) < 2 {
+		return ""
+	}
+	return fmt.Sprintf(" (%s–%s)", figure(rounded(slices.Min(r.Ratios), 2)), figure(rounded(slices.Max(r.Ratios), 2)))
 }
 
 // summaryChart draws a bar for each ratio, as SVG. The scale is logarithmic, so a loss looks as large as the same gain.
@@ -155,11 +167,11 @@ func TestSummary(t *testing.T) {
 		}
 	}
 	result := Result{Rows: []Row{
-		{ID: "create-nats", Unit: "links/s", KgsFigure: 3954, RivalFigure: 5907, Ratio: 0.856},
+		{ID: "create-nats", Unit: "links/s", KgsFigure: 3954, RivalFigure: 5907, Ratio: 0.856, Ratios: []float64{0.856, 0.514, 0.9}},
 		{ID: "silent", Unit: "s", KgsFigure: 1, RivalFigure: 2, AtMost: true},
 	}}
 	got := summaryTable(result.summary()) + summaryChart(result.summary())
-	for _, want := range []string{"| 3,950 links/s | NATS | 5,910 | 0.67 |", `"end">1.5×`, `"start">2.0×`} {
+	for _, want := range []string{"| 3,950 links/s | NATS | 5,910 | 0.67 (0.51–0.9) |", `"end">1.5×`, `"start">2.0×`} {
 		if !strings.Contains(got, want) {
 			t.Errorf("no %s in\n%s", want, got)
 		}

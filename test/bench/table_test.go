@@ -27,7 +27,7 @@ func TestTable(t *testing.T) {
 	b := newBench(t, interruptible(t), seconds(o.seconds), o.links)
 	result := o.run(b)
 	result.print(os.Stdout)
-	if summary {
+	if summary || o.only.String() == "" {
 		result.saveSummary(t)
 	}
 	fmt.Printf("\nsaved as %s.md, .json and .html\n", result.save(t, "bench"))
@@ -231,7 +231,8 @@ func (s sample) String() string {
 	if v, ok := s[value]; ok {
 		return figure(v)
 	}
-	return fmt.Sprintf("%9s/s  p50 %s ms  p99 %s ms  CPU %s µs", figure(s[items]), figure(s[p50]), figure(s[p99]), figure(s[serverCPU]))
+	return fmt.Sprintf("%9s/s  p50 %s ms  p99 %s ms  CPU %s µs, %.0f %% of it deferred",
+		figure(s[items]), figure(s[p50]), figure(s[p99]), figure(s[serverCPU]), s[deferred])
 }
 
 // median returns the median of numbers, or NaN if there are none.

@@ -1,0 +1,50 @@
+package bench
+
+import (
+	"github.com/kgs-cluster/kgs/httpapi/client/load"
+)
+
+// fillLinks is how many links a round of batches creates. Each product starts empty and stores the
+// same number, so every round has the same flushes and compactions. Whether a round of a few
+// seconds meets one is a matter of luck, which can double its rate.
+const fillLinks = 2_000_000
+
+func fillConfig(connect connect) load.Config {
+	return load.Config{Clients: 8, Count: fillLinks / batchSize, Connect: connect}
+}
+
+// fillKgs needs an empty cluster.
+func fillKgs(b *bench) (measure, error) {
+	leader := b.leader()
+	return func() (sample, error) { return b.runToIdle(fillConfig(leader.Connect(createBatches(b))), nil) }, nil
+}
+
+// onItsOwnCluster returns a cell that starts a cluster for each measurement.
+func onItsOwnCluster(start starter) starter {
+	return func(b *bench) (measure, error) {
+		if b.isDisposable {
+			return start(b)
+		}
+		o := options{seconds: b.duration.Seconds()}
+		return func() (sample, error) { return o.onNewCluster(b.t, b.ctx, "", start), nil }, nil
+	}
+}
+
+func fillPostgres(b *bench) (measure, error) {
+	at, err := b.postgresTrio()
+	empty := func() error {
+		defer settle(withChildren(b.measured)...)
+		return pgExec(b.ctx, at, `TRUNCATE links`, `CHECKPOINT`)
+	}
+
+	return func() (sample, error) {
+		if err := empty(); err != nil {
+			return nil, err
+		}
+		s, err := b.runToIdle(fillConfig(b.connectPostgres(at, pgWorker.createBatch)), b.checkpoint(at))
+		if err != nil {
+			return nil, err
+		}
+		return s, empty()
+	}, err
+}
