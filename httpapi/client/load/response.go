@@ -69,7 +69,7 @@ func (r *responseReader) readHead(onlyLocation bool) (head, error) {
 	}
 
 	version, rest, _ := bytes.Cut(line, []byte(" "))
-	code, _, _ := bytes.Cut(rest, []byte(" "))
+	code, _, _ := bytes.Cut(bytes.TrimSpace(rest), []byte(" "))
 	status, err := strconv.Atoi(string(code))
 	if err != nil || status < 100 || status > 999 || !bytes.HasPrefix(version, []byte("HTTP/1.")) {
 		return head{}, fmt.Errorf("malformed status line %.80q", line)
@@ -77,10 +77,20 @@ func (r *responseReader) readHead(onlyLocation bool) (head, error) {
 
 	h := head{status: status, length: -1, closes: string(version) == "HTTP/1.0"}
 	clear(r.header)
+	var kept string // the name of the previous field, if r.header has it
 	for {
 		line, err := r.readLine()
 		if err != nil || len(line) == 0 {
 			return h, err
+		}
+
+		// An indented line continues a field. Proxies send one if a value in their settings has a
+		// line break.
+		if line[0] == ' ' || line[0] == '\t' {
+			if values := r.header.Values(kept); len(values) > 0 {
+				values[len(values)-1] += " " + string(bytes.TrimSpace(line))
+			}
+			continue
 		}
 
 		name, value, isField := bytes.Cut(line, []byte(":"))
@@ -88,8 +98,11 @@ func (r *responseReader) readHead(onlyLocation bool) (head, error) {
 		if !isField || !h.note(name, value) {
 			return h, fmt.Errorf("malformed header field %.80q", line)
 		}
+
+		kept = ""
 		if !onlyLocation || equalFold(name, "Location") {
-			r.header.Add(string(name), string(value))
+			kept = string(name)
+			r.header.Add(kept, string(value))
 		}
 	}
 }
@@ -100,11 +113,14 @@ func (h *head) note(name, value []byte) bool {
 	switch {
 	case equalFold(name, "Content-Length"):
 		length, err := strconv.Atoi(string(value))
+		contradicts := h.length >= 0 && h.length != length
 		h.length = length
-		return err == nil && length >= 0
+		return err == nil && length >= 0 && !contradicts
 	case equalFold(name, "Transfer-Encoding"):
 		h.isChunked = equalFold(value, "chunked")
 		return h.isChunked
+	case equalFold(name, "Connection") && equalFold(value, "keep-alive"):
+		h.closes = false // which only HTTP/1.0 needs to say
 	case equalFold(name, "Connection"):
 		h.closes = h.closes || bytes.Contains(bytes.ToLower(value), []byte("close"))
 	}

@@ -27,6 +27,8 @@ func TestResponsesAreReadAsNetHTTPReadsThem(t *testing.T) {
 		{"HEAD", "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n" + next},
 		{"GET", "HTTP/1.1 503 Busy\r\nConnection: Close\r\nContent-Length: 1\r\n\r\na"},
 		{"GET", "HTTP/1.0 200 OK\n\nuntil the end"},
+		{"GET", "HTTP/1.0  200 OK\r\nConnection: Keep-Alive\r\nContent-Length: 0\r\n\r\n" + next},
+		{"GET", "HTTP/1.1 302 Found\r\nLocation: /\r\nX-Kgs-Node: a\n  b\r\n\tc: d\r\nContent-Length: 0\r\n\r\n" + next},
 	} {
 		want, err := http.ReadResponse(bufio.NewReader(strings.NewReader(tt.text)), &http.Request{Method: tt.method})
 		check.NoError(t, err)
@@ -62,6 +64,7 @@ func TestBrokenResponsesAreErrors(t *testing.T) {
 		ok + "Content-Length: 2\r\n",
 		ok + "Content-Length: 2\r\n\r\na",
 		ok + "Content-Length: -1\r\n\r\n",
+		ok + "Content-Length: 2\r\nContent-Length: 1\r\n\r\nab",
 		ok + "Content-Length: 99999999999\r\n\r\n",
 		ok + "Transfer-Encoding: gzip\r\n\r\n",
 		ok + "Transfer-Encoding: chunked\r\n\r\n5\r\nab",
