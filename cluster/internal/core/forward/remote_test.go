@@ -1,10 +1,23 @@
 package forward
 
 import (
+	"context"
+	"net"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/rpc"
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
+	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -19,4 +32,65 @@ func TestOnlyALeaderThatHasAnsweredQuicklyIsNear(t *testing.T) {
 
 	roundTrips.Observe("n1", 100*time.Microsecond)
 	check.Equal(t, leader.isNear(), true)
+}
+
+// routerTo returns a router whose leader, n1, answers requests for keys with take.
+func routerTo(t *testing.T, take rpc.Handler) *Router {
+	own, other := net.Pipe()
+	conns := make(chan net.Conn, 1)
+	conns <- other
+	close(conns)
+	accept := func() (net.Conn, mux.Identity, error) {
+		if conn, ok := <-conns; ok {
+			return conn, mux.Identity{}, nil
+		}
+		return nil, mux.Identity{}, net.ErrClosed
+	}
+
+	server := rpc.NewServer(accept, map[rpc.Method]rpc.Handler{peers.MethodTake: take}, failure.Encode, hclog.NewNullLogger())
+	client := rpc.NewClient(func(context.Context, string) (net.Conn, error) { return own, nil }, failure.Decode)
+	t.Cleanup(func() {
+		client.Close()
+		server.Close()
+	})
+
+	router := &Router{ctx: t.Context(), cfg: Config{Client: client, RoundTrips: &pace.RoundTrips{}}}
+	router.set("n1", "n1:1", 1)
+	return router
+}
+
+func TestATakeThatIsHeldBackIsNotSentToADeposedLeader(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		// The leader answers one RPC quickly, and then falls silent.
+		var rpcs atomic.Int32
+		router := routerTo(t, func(ctx context.Context, _ mux.Identity, _ []byte) ([]byte, error) {
+			if rpcs.Add(1) > 1 {
+				<-ctx.Done()
+			}
+			time.Sleep(nearRoundTrip)
+			answer := &clusterpb.TakeAnswer{Grants: []*pb.Grant{{Count: 1}}, Keys: []byte("key")}
+			return proto.Marshal(&clusterpb.TakeResponse{Answers: []*clusterpb.TakeAnswer{answer}})
+		})
+
+		leader := router.Current()
+		take := func() <-chan error {
+			result := make(chan error, 1)
+			go func() {
+				_, err := leader.TakeKeys(t.Context(), "", 1)
+				result <- err
+			}()
+			synctest.Wait()
+			return result
+		}
+
+		check.NoError(t, <-take())
+		sent := take()
+		heldBack := take()
+		check.Equal(t, rpcs.Load(), 2)
+
+		router.set("", "", 2)
+		check.Equal(t, failure.MaybeDone(<-sent), true)
+		check.Equal(t, <-heldBack, failure.ErrNotLeader)
+		check.Equal(t, router.Unanswered(), 1)
+	})
 }
