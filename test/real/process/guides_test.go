@@ -14,8 +14,11 @@ import (
 func TestReadme(t *testing.T) {
 	t.Parallel()
 	guide{
-		page:    "README.md",
-		varies:  []string{`(?m)^[0-9A-Za-z]{6}$`},
+		page: "README.md",
+		varies: []string{
+			`(?m)^[0-9A-Za-z]{6}$`, `\["[0-9A-Za-z]{6}"\]`,
+			`"(receipt|created_at|cluster_id)":"[^"]+"`, `"leader":"n\d","term":\d+`,
+		},
 		prelude: patientAdmin + "export PATH=$PWD/bin:$PATH",
 		replace: []string{
 			"LEADER_PID", "$(sed -n 's/^ *kill -9 //p' .dev.log)",
