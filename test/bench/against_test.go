@@ -25,6 +25,7 @@ var againstRows = []row{
 		unit: "requests/s",
 	},
 	{id: "keys-1000", what: "keys in batches of 1,000", kgs: "kgs/keys/1000", by: items, unit: "keys/s"},
+	{id: "keys-1000-follower", what: "the same through a follower", kgs: "kgs/keys/follower/1000", by: items, unit: "keys/s"},
 	{id: "keys-long", what: "keys of 13 characters in batches of 1,000", kgs: "kgs/keys/long", by: items, unit: "keys/s"},
 	{id: "keys-pool", what: "keys through the Go client's Pool", kgs: "kgs/keys/pool", by: items, unit: "keys/s"},
 	{
@@ -48,6 +49,8 @@ var againstRows = []row{
 	{id: "create-256", what: "link creation, 256 clients", kgs: "kgs/create/256", by: rate, unit: "links/s"},
 	{id: "batch", what: "links in batches of 1,000", kgs: "new/fill", by: items, unit: "links/s"},
 	medianOf("keys-beside-long", "a key beside batches of long keys", "kgs/latency/beside-long"),
+	medianOf("keys-beside-long-follower", "the same through a follower", "kgs/latency/follower/beside-long"),
+	medianOf("near-0.1ms-5000", "a key through a follower, 0.1 ms away, 5,000/s", "new/near/0/5000"),
 	medianOf("near-1ms-500", "a key through a follower, 1 ms away, 500/s", "new/near/1/500"),
 	medianOf("near-1ms-5000", "a key through a follower, 1 ms away, 5,000/s", "new/near/1/5000"),
 	medianOf("near-2ms-500", "a key through a follower, 2 ms away, 500/s", "new/near/2/500"),

@@ -73,11 +73,19 @@ func (m serverMeter) used() (total, busiest time.Duration) {
 }
 
 // familyCPUTime returns the CPU time of a process with that of its children.
-func familyCPUTime(pid int) (total time.Duration) {
-	for _, member := range withChildren([]int{pid}) {
-		total += cpuTime(member)
+func familyCPUTime(pid int) time.Duration {
+	for {
+		reaped := reapedCPUTime(pid)
+		total := reaped
+		for _, member := range withChildren([]int{pid}) {
+			total += cpuTime(member)
+		}
+
+		// A child that has ended meanwhile may be missing from the total.
+		if reapedCPUTime(pid) == reaped {
+			return total
+		}
 	}
-	return total + reapedCPUTime(pid)
 }
 
 // reapedCPUTime returns the CPU time of a process's children that have ended: cutime and cstime in

@@ -22,7 +22,8 @@
 // need per key, link or redirect. A round in which the rival fails a request does not count for its row.
 //
 // docs/benchmarks.md has the method of the main rows. Of the others:
-//   - In the near- rows of make bench-against, a relay puts the nodes 1 or 2 ms apart, and keys are due at a fixed rate.
+//   - In the near- rows of make bench-against, a relay puts the nodes up to 2 ms apart, and keys are due at a fixed rate.
+//   - In batch-etcd, etcd only runs for a round's seconds, while kgs creates two million links.
 //   - In the slow- rows, strace delays each sync by 2 ms, as a cloud disk would.
 //   - In mixed, all nodes together get 5,000 requests per second, 90 % of them redirects. A request that is due but not
 //     sent when the round ends counts as an error.

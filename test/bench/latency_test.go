@@ -81,19 +81,25 @@ func keyLatency(at func(*bench) load.Target) starter {
 	}
 }
 
-// keyLatencyBesideLongKeys takes single keys while the leader encodes long ones as fast as it can.
-func keyLatencyBesideLongKeys(b *bench) (measure, error) {
-	take, err := b.longKeys()
-	return func() (sample, error) {
-		batches, err := load.Start(b.ctx, load.Config{Clients: 16, Duration: time.Hour, Connect: b.leader().Connect(take)})
-		if err != nil {
-			return nil, err
-		}
-		defer batches.Wait()
-		defer batches.Stop()
+// keyLatencyBesideLongKeys takes single keys from a node, while 16 clients take batches of long ones
+// there as fast as they can.
+func keyLatencyBesideLongKeys(at func(*bench) load.Target) starter {
+	return func(b *bench) (measure, error) {
+		take, err := b.longKeys()
+		return func() (sample, error) {
+			batches, err := load.Start(b.ctx, load.Config{Clients: 16, Duration: time.Hour, Connect: at(b).Connect(take)})
+			if err != nil {
+				return nil, err
+			}
 
-		return b.latency(b.leader().Connect(takeKeysOp))
-	}, err
+			s, err := b.latency(at(b).Connect(takeKeysOp))
+			batches.Stop()
+			if sum := batches.Wait(); sum.Failed > 0 {
+				return nil, fmt.Errorf("%d batches failed, the first one with: %s", sum.Failed, sum.FirstError)
+			}
+			return s, err
+		}, err
+	}
 }
 
 // nearFollower returns a cell that takes single keys from a follower, in a cluster whose nodes are a

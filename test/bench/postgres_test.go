@@ -141,9 +141,17 @@ func onPostgres(server func(*bench) (string, error), clients int, query pgQuery)
 	}
 }
 
-// checkpoint returns a function that makes a server write the pages that it has changed.
+// checkpoint returns a function that makes a server and its standbys write the pages that they
+// have changed.
 func (b *bench) checkpoint(at string) func() error {
-	return func() error { return pgExec(b.ctx, at, `CHECKPOINT`) }
+	return func() error {
+		err := pgExec(b.ctx, at, `CHECKPOINT`)
+		for _, standby := range standbysOf[at] {
+			settle(withChildren(b.measured)...) // it must have replayed the primary's checkpoint
+			err = errors.Join(err, pgExec(b.ctx, standby, `CHECKPOINT`))
+		}
+		return err
+	}
 }
 
 // connectPostgres returns workers that repeat a query.

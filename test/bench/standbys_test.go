@@ -8,6 +8,9 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
+// standbysOf holds the connection strings of the standbys, by that of their primary.
+var standbysOf = map[string][]string{}
+
 // startPostgresTrio starts a primary and two standbys. A commit waits until one standby has synced it, so it
 // is on two of three disks, like a link in kgs.
 func startPostgresTrio(t *testing.T) (string, error) {
@@ -16,9 +19,11 @@ func startPostgresTrio(t *testing.T) (string, error) {
 		return "", err
 	}
 	for range 2 {
-		if _, err := runPostgres(t, "pg_basebackup", "--dbname", at, "--write-recovery-conf", "--checkpoint", "fast"); err != nil {
+		standby, err := runPostgres(t, "pg_basebackup", "--dbname", at, "--write-recovery-conf", "--checkpoint", "fast")
+		if err != nil {
 			return "", err
 		}
+		standbysOf[at] = append(standbysOf[at], standby)
 	}
 	if err := pgExec(t.Context(), at, `ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 (*)'`, `SELECT pg_reload_conf()`); err != nil {
 		return "", err
