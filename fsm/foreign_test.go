@@ -51,12 +51,12 @@ func TestAReportBurnsItsKeysAndNoOthers(t *testing.T) {
 	w.both(lease(digits, 10))
 
 	r := w.report(foreignKeys(w.lastLength(digits), 5, 15, 500_000, 500_100))
-	check.Equal(t, r.Burned[0].Count, 105)
+	check.Equal(t, r.Burned[digits], 105)
 	w.checkStates(digits, map[uint64]string{9: "LEASE", 10: "BLOCKED", 14: "BLOCKED", 15: "unused"})
 	w.checkSpared(digits)
 
 	check.Equal(t, w.both(lease(digits, 1)).Grants[0].From, 15)
-	check.Equal(t, w.report(foreignKeys(w.lastLength(digits), 5, 15)).Burned[0].Count, 0)
+	check.Equal(t, w.report(foreignKeys(w.lastLength(digits), 5, 15)).Burned[digits], 0)
 }
 
 func TestTheOrderOfReportsDoesNotMatter(t *testing.T) {
@@ -73,18 +73,22 @@ func TestTheOrderOfReportsDoesNotMatter(t *testing.T) {
 	}
 }
 
-func TestAReportIsRefusedInAnotherTermOrIfMalformed(t *testing.T) {
+func TestAReportIsRefusedInAnotherTerm(t *testing.T) {
 	w, _ := twoSides(t)
-	valid := foreignKeys(w.lastLength(digits), 0, 10)
-
-	late := cmd(&pb.BurnKeys{Lengths: []*pb.ForeignKeys{valid}, Term: w.term})
+	late := cmd(&pb.BurnKeys{Lengths: []*pb.ForeignKeys{foreignKeys(w.lastLength(digits), 0, 10)}, Term: w.term})
 	w.elect()
-	check.Equal(t, w.both(late).Code, pb.Code_NOT_STOPPED)
 
-	for _, malformed := range []*pb.ForeignKeys{{}, foreignKeys(w.lastLength(digits), 5), foreignKeys(w.lastLength(digits), 5, 4)} {
-		check.Equal(t, w.report(valid, malformed).Code, pb.Code_INVALID)
-	}
+	check.Equal(t, w.both(late).Code, pb.Code_NOT_STOPPED)
 	check.Equal(t, w.lastLength(digits).Used, 0)
+}
+
+func TestMalformedRunsBurnNothing(t *testing.T) {
+	w, _ := twoSides(t)
+	length := w.lastLength(digits)
+	w.report(&pb.ForeignKeys{}, foreignKeys(length, 5), foreignKeys(length, 5, 4), foreignKeys(length, 30, 40, 0, 10, 5, 12, 99))
+
+	check.Equal(t, w.lastLength(digits).Used, 22)
+	w.checkStates(digits, map[uint64]string{11: "BLOCKED", 12: "unused", 39: "BLOCKED", 99: "ungenerated"})
 }
 
 func TestAReportBurnsOnlyTheReturnedKeysInItsRuns(t *testing.T) {
@@ -94,7 +98,7 @@ func TestAReportBurnsOnlyTheReturnedKeysInItsRuns(t *testing.T) {
 	keys := w.keysOf(digits, leased)
 	w.both(returnKeys(w.receiptOf(digits, leased), keys...))
 
-	check.Equal(t, w.report(foreignKeys(w.lastLength(digits), 2, 4, 6, 7)).Burned[0].Count, 3)
+	check.Equal(t, w.report(foreignKeys(w.lastLength(digits), 2, 4, 6, 7)).Burned[digits], 3)
 	w.checkStates(digits, map[uint64]string{1: "RETURNED", 2: "BLOCKED", 4: "RETURNED", 6: "BLOCKED", 7: "RETURNED"})
 
 	w.now += Quarantine.Milliseconds()
@@ -122,7 +126,7 @@ func TestReportedKeysAreBurnedWhenTheirLeaseEnds(t *testing.T) {
 			w, _ := twoSides(t)
 			w.both(generate(digits, 10))
 			leased := w.both(lease(digits, 10))
-			check.Equal(t, w.report(foreignKeys(w.lastLength(digits), 3, 6)).Burned[0].Count, 0)
+			check.Equal(t, w.report(foreignKeys(w.lastLength(digits), 3, 6)).Burned[digits], 0)
 
 			check.Equal(t, tt.end(w, leased).Count, 10)
 			w.checkStates(digits, map[uint64]string{2: tt.others, 3: "BLOCKED", 5: "BLOCKED", 6: tt.others})
@@ -156,8 +160,8 @@ func TestReportedKeysWaitForTheirLength(t *testing.T) {
 			w, _ := twoSides(t)
 			w.both(createKeyspace(tickets))
 
-			told := w.report(foreignKeys(grownLength(w.lastLength(tickets.Name)), 1_500_000, 1_500_100)).Burned[0]
-			check.True(t, proto.Equal(told, &pb.BurnedKeys{Keyspace: tickets.Name, Count: 100, Waiting: true}), "the keys wait")
+			r := w.report(foreignKeys(grownLength(w.lastLength(tickets.Name)), 1_500_000, 1_500_100))
+			check.Equal(t, r.Waiting[tickets.Name], 100)
 
 			add(w)
 			w.both(generate(tickets.Name, 10))
@@ -249,7 +253,7 @@ func TestReportedKeysWaitForTheSearchForAliases(t *testing.T) {
 	}
 
 	w.both(cmd(&pb.CreateKeyspace{Keyspace: tickets, Floor: floor}))
-	check.True(t, w.report(foreignKeys(length, 500_000, 500_100)).Burned[0].Waiting, "the keys wait")
+	check.Equal(t, w.report(foreignKeys(length, 500_000, 500_100)).Waiting[tickets.Name], 100)
 	check.Equal(t, w.both(lease(tickets.Name, 1)).Code, pb.Code_NOT_ENOUGH_UNUSED)
 
 	w.checkSpared(tickets.Name)

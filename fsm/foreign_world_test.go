@@ -85,8 +85,9 @@ func (p *promises) grantsForeign(space string, g *pb.Grant) string {
 	id := foreign.ID(lengths[at].row)
 
 	for _, keys := range p.foreign {
-		for run := range slices.Chunk(keys.Bounds, 2) {
-			if from := max(run[0], g.From); slices.Equal(keys.Permutation, id) && from < min(run[1], g.From+g.Count) {
+		for i := 1; i < len(keys.Bounds); i += 2 {
+			from, to := max(keys.Bounds[i-1], g.From), min(keys.Bounds[i], g.From+g.Count)
+			if from < to && slices.Equal(keys.Permutation, id) {
 				return fmt.Sprintf("a loser has reported position %d", from)
 			}
 		}

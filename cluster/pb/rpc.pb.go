@@ -1617,7 +1617,7 @@ type BurnResponse struct {
 	Refused []string `protobuf:"bytes,1,rep,name=refused,proto3" json:"refused,omitempty"`
 	// The number of keys that the cluster has burned, by key space.
 	Burned map[string]uint64 `protobuf:"bytes,2,rep,name=burned,proto3" json:"burned,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	// Builds before command set 15 set neither this nor burned.
+	// Set if burned is complete. Builds before command set 15 set neither.
 	Counted bool `protobuf:"varint,3,opt,name=counted,proto3" json:"counted,omitempty"`
 	// The number of keys that wait for their length, by the loser's name for the key space.
 	Waiting       map[string]uint64 `protobuf:"bytes,4,rep,name=waiting,proto3" json:"waiting,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`

@@ -1,5 +1,10 @@
 package keyspace
 
+import (
+	"cmp"
+	"slices"
+)
+
 // Run is the half-open range of positions [From, To). It is empty unless From is less than To;
 // [Set] and [Table] reject empty runs. No run contains the position math.MaxUint64. Spaces are
 // much smaller than that.
@@ -22,3 +27,22 @@ func (r Run) covers(other Run) bool { return r.From <= other.From && other.To <=
 
 // intersect returns the positions that are in both runs.
 func (r Run) intersect(other Run) Run { return Run{max(r.From, other.From), min(r.To, other.To)} }
+
+// AppendRun appends r, or extends the last run if r starts in it or at its end. It ignores an empty r.
+func AppendRun(runs []Run, r Run) []Run {
+	if last := len(runs) - 1; last >= 0 && runs[last].From <= r.From && r.From <= runs[last].To {
+		runs[last].To = max(runs[last].To, r.To)
+	} else if !r.empty() {
+		runs = append(runs, r)
+	}
+	return runs
+}
+
+// Union sorts the runs in place, and returns their positions in as few runs as possible.
+func Union(runs []Run) (union []Run) {
+	slices.SortFunc(runs, func(a, b Run) int { return cmp.Compare(a.From, b.From) })
+	for _, r := range runs {
+		union = AppendRun(union, r)
+	}
+	return union
+}

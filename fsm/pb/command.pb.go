@@ -4353,68 +4353,6 @@ func (x *BurnKeys) GetTerm() uint64 {
 	return 0
 }
 
-// BurnedKeys is what BurnKeys has done for one length.
-type BurnedKeys struct {
-	state    protoimpl.MessageState `protogen:"open.v1"`
-	Keyspace string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
-	Count    uint64                 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
-	// The cluster lacks the length, or still searches it for aliases. It burns the keys before the first lease.
-	Waiting       bool `protobuf:"varint,3,opt,name=waiting,proto3" json:"waiting,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *BurnedKeys) Reset() {
-	*x = BurnedKeys{}
-	mi := &file_fsm_pb_command_proto_msgTypes[43]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *BurnedKeys) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*BurnedKeys) ProtoMessage() {}
-
-func (x *BurnedKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[43]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use BurnedKeys.ProtoReflect.Descriptor instead.
-func (*BurnedKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{43}
-}
-
-func (x *BurnedKeys) GetKeyspace() string {
-	if x != nil {
-		return x.Keyspace
-	}
-	return ""
-}
-
-func (x *BurnedKeys) GetCount() uint64 {
-	if x != nil {
-		return x.Count
-	}
-	return 0
-}
-
-func (x *BurnedKeys) GetWaiting() bool {
-	if x != nil {
-		return x.Waiting
-	}
-	return false
-}
-
 // Grant is a run [from, from+count) of positions of one lease.
 type Grant struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4429,7 +4367,7 @@ type Grant struct {
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_fsm_pb_command_proto_msgTypes[44]
+	mi := &file_fsm_pb_command_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4441,7 +4379,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[44]
+	mi := &file_fsm_pb_command_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4454,7 +4392,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{44}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Grant) GetLease() uint64 {
@@ -4522,8 +4460,9 @@ type Result struct {
 	ExpiresAt int64     `protobuf:"varint,122,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
 	NotBefore int64     `protobuf:"varint,123,opt,name=not_before,json=notBefore,proto3" json:"not_before,omitempty"`
 	Excluded  *Excluded `protobuf:"bytes,41,opt,name=excluded,proto3" json:"excluded,omitempty"`
-	// BurnKeys: one for each of its lengths.
-	Burned []*BurnedKeys `protobuf:"bytes,44,rep,name=burned,proto3" json:"burned,omitempty"`
+	// BurnKeys: the number of keys that it has burned, and of those that wait for their length, by key space.
+	Burned  map[string]uint64 `protobuf:"bytes,44,rep,name=burned,proto3" json:"burned,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	Waiting map[string]uint64 `protobuf:"bytes,45,rep,name=waiting,proto3" json:"waiting,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// CreateLink: the link already existed.
 	Found bool `protobuf:"varint,30,opt,name=found,proto3" json:"found,omitempty"`
 	// SetClock: the value of from for the next command, or "" if the work is done.
@@ -4536,7 +4475,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_command_proto_msgTypes[45]
+	mi := &file_fsm_pb_command_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4548,7 +4487,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[45]
+	mi := &file_fsm_pb_command_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4561,7 +4500,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{45}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Result) GetCode() Code {
@@ -4697,9 +4636,16 @@ func (x *Result) GetExcluded() *Excluded {
 	return nil
 }
 
-func (x *Result) GetBurned() []*BurnedKeys {
+func (x *Result) GetBurned() map[string]uint64 {
 	if x != nil {
 		return x.Burned
+	}
+	return nil
+}
+
+func (x *Result) GetWaiting() map[string]uint64 {
+	if x != nil {
+		return x.Waiting
 	}
 	return nil
 }
@@ -4740,7 +4686,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_fsm_pb_command_proto_msgTypes[46]
+	mi := &file_fsm_pb_command_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4752,7 +4698,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[46]
+	mi := &file_fsm_pb_command_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4765,7 +4711,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{46}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Restored) GetAdopted() bool {
@@ -4816,7 +4762,7 @@ type RestoredKeyspace struct {
 
 func (x *RestoredKeyspace) Reset() {
 	*x = RestoredKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[47]
+	mi := &file_fsm_pb_command_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4828,7 +4774,7 @@ func (x *RestoredKeyspace) String() string {
 func (*RestoredKeyspace) ProtoMessage() {}
 
 func (x *RestoredKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[47]
+	mi := &file_fsm_pb_command_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4841,7 +4787,7 @@ func (x *RestoredKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoredKeyspace.ProtoReflect.Descriptor instead.
 func (*RestoredKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{47}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *RestoredKeyspace) GetName() string {
@@ -5262,17 +5208,12 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\b_retired\"Q\n" +
 	"\bBurnKeys\x121\n" +
 	"\alengths\x18\x01 \x03(\v2\x17.kgs.fsm.v1.ForeignKeysR\alengths\x12\x12\n" +
-	"\x04term\x18\x02 \x01(\x04R\x04term\"X\n" +
-	"\n" +
-	"BurnedKeys\x12\x1a\n" +
-	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\x04R\x05count\x12\x18\n" +
-	"\awaiting\x18\x03 \x01(\bR\awaiting\"]\n" +
+	"\x04term\x18\x02 \x01(\x04R\x04term\"]\n" +
 	"\x05Grant\x12\x14\n" +
 	"\x05lease\x18\x01 \x01(\x04R\x05lease\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\x04R\x04from\x12\x14\n" +
 	"\x05count\x18\x03 \x01(\x04R\x05count\x12\x14\n" +
-	"\x05space\x18\x04 \x01(\rR\x05space\"\x9e\x06\n" +
+	"\x05space\x18\x04 \x01(\rR\x05space\"\xd8\a\n" +
 	"\x06Result\x12$\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x10.kgs.fsm.v1.CodeR\x04code\x12\x16\n" +
 	"\x06detail\x18\x02 \x01(\tR\x06detail\x12\x14\n" +
@@ -5296,11 +5237,18 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"expires_at\x18z \x01(\x03R\texpiresAt\x12\x1d\n" +
 	"\n" +
 	"not_before\x18{ \x01(\x03R\tnotBefore\x120\n" +
-	"\bexcluded\x18) \x01(\v2\x14.kgs.fsm.v1.ExcludedR\bexcluded\x12.\n" +
-	"\x06burned\x18, \x03(\v2\x16.kgs.fsm.v1.BurnedKeysR\x06burned\x12\x14\n" +
+	"\bexcluded\x18) \x01(\v2\x14.kgs.fsm.v1.ExcludedR\bexcluded\x126\n" +
+	"\x06burned\x18, \x03(\v2\x1e.kgs.fsm.v1.Result.BurnedEntryR\x06burned\x129\n" +
+	"\awaiting\x18- \x03(\v2\x1f.kgs.fsm.v1.Result.WaitingEntryR\awaiting\x12\x14\n" +
 	"\x05found\x18\x1e \x01(\bR\x05found\x12\x12\n" +
 	"\x04next\x182 \x01(\tR\x04next\x12-\n" +
-	"\awebhook\x18n \x01(\v2\x13.kgs.fsm.v1.WebhookR\awebhook\"\x95\x01\n" +
+	"\awebhook\x18n \x01(\v2\x13.kgs.fsm.v1.WebhookR\awebhook\x1a9\n" +
+	"\vBurnedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a:\n" +
+	"\fWaitingEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\x95\x01\n" +
 	"\bRestored\x12\x18\n" +
 	"\aadopted\x18\x01 \x01(\bR\aadopted\x12\x14\n" +
 	"\x05links\x18\x02 \x01(\x04R\x05links\x12\x1d\n" +
@@ -5401,7 +5349,7 @@ func file_fsm_pb_command_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_command_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_fsm_pb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
+var file_fsm_pb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
 var file_fsm_pb_command_proto_goTypes = []any{
 	(Code)(0),                  // 0: kgs.fsm.v1.Code
 	(RestoreJob_Failure)(0),    // 1: kgs.fsm.v1.RestoreJob.Failure
@@ -5448,35 +5396,36 @@ var file_fsm_pb_command_proto_goTypes = []any{
 	(*GrowKeyspace)(nil),       // 42: kgs.fsm.v1.GrowKeyspace
 	(*UpdateKeyspace)(nil),     // 43: kgs.fsm.v1.UpdateKeyspace
 	(*BurnKeys)(nil),           // 44: kgs.fsm.v1.BurnKeys
-	(*BurnedKeys)(nil),         // 45: kgs.fsm.v1.BurnedKeys
-	(*Grant)(nil),              // 46: kgs.fsm.v1.Grant
-	(*Result)(nil),             // 47: kgs.fsm.v1.Result
-	(*Restored)(nil),           // 48: kgs.fsm.v1.Restored
-	(*RestoredKeyspace)(nil),   // 49: kgs.fsm.v1.RestoredKeyspace
-	(*RecordVisits)(nil),       // 50: kgs.fsm.v1.RecordVisits
-	(*FoldVisits)(nil),         // 51: kgs.fsm.v1.FoldVisits
-	(*SetRetention)(nil),       // 52: kgs.fsm.v1.SetRetention
-	(*TakeCodes)(nil),          // 53: kgs.fsm.v1.TakeCodes
-	(*ChangeCode)(nil),         // 54: kgs.fsm.v1.ChangeCode
-	(*RevokeTake)(nil),         // 55: kgs.fsm.v1.RevokeTake
-	(*UpdateTake)(nil),         // 56: kgs.fsm.v1.UpdateTake
-	(*ChangeCertificates)(nil), // 57: kgs.fsm.v1.ChangeCertificates
-	(*PutWebhook)(nil),         // 58: kgs.fsm.v1.PutWebhook
-	(*DeleteWebhook)(nil),      // 59: kgs.fsm.v1.DeleteWebhook
-	(*RecordDelivery)(nil),     // 60: kgs.fsm.v1.RecordDelivery
-	(*SweepWebhook)(nil),       // 61: kgs.fsm.v1.SweepWebhook
-	(*Keyspace)(nil),           // 62: kgs.fsm.v1.Keyspace
-	(*Node)(nil),               // 63: kgs.fsm.v1.Node
-	(*Link)(nil),               // 64: kgs.fsm.v1.Link
-	(*Rule)(nil),               // 65: kgs.fsm.v1.Rule
-	(*Visits)(nil),             // 66: kgs.fsm.v1.Visits
-	(*BackupHeader)(nil),       // 67: kgs.fsm.v1.BackupHeader
-	(Role)(0),                  // 68: kgs.fsm.v1.Role
-	(*ForeignKeys)(nil),        // 69: kgs.fsm.v1.ForeignKeys
-	(*Token)(nil),              // 70: kgs.fsm.v1.Token
-	(*Domain)(nil),             // 71: kgs.fsm.v1.Domain
-	(*CodeChange)(nil),         // 72: kgs.fsm.v1.CodeChange
-	(*Webhook)(nil),            // 73: kgs.fsm.v1.Webhook
+	(*Grant)(nil),              // 45: kgs.fsm.v1.Grant
+	(*Result)(nil),             // 46: kgs.fsm.v1.Result
+	(*Restored)(nil),           // 47: kgs.fsm.v1.Restored
+	(*RestoredKeyspace)(nil),   // 48: kgs.fsm.v1.RestoredKeyspace
+	nil,                        // 49: kgs.fsm.v1.Result.BurnedEntry
+	nil,                        // 50: kgs.fsm.v1.Result.WaitingEntry
+	(*RecordVisits)(nil),       // 51: kgs.fsm.v1.RecordVisits
+	(*FoldVisits)(nil),         // 52: kgs.fsm.v1.FoldVisits
+	(*SetRetention)(nil),       // 53: kgs.fsm.v1.SetRetention
+	(*TakeCodes)(nil),          // 54: kgs.fsm.v1.TakeCodes
+	(*ChangeCode)(nil),         // 55: kgs.fsm.v1.ChangeCode
+	(*RevokeTake)(nil),         // 56: kgs.fsm.v1.RevokeTake
+	(*UpdateTake)(nil),         // 57: kgs.fsm.v1.UpdateTake
+	(*ChangeCertificates)(nil), // 58: kgs.fsm.v1.ChangeCertificates
+	(*PutWebhook)(nil),         // 59: kgs.fsm.v1.PutWebhook
+	(*DeleteWebhook)(nil),      // 60: kgs.fsm.v1.DeleteWebhook
+	(*RecordDelivery)(nil),     // 61: kgs.fsm.v1.RecordDelivery
+	(*SweepWebhook)(nil),       // 62: kgs.fsm.v1.SweepWebhook
+	(*Keyspace)(nil),           // 63: kgs.fsm.v1.Keyspace
+	(*Node)(nil),               // 64: kgs.fsm.v1.Node
+	(*Link)(nil),               // 65: kgs.fsm.v1.Link
+	(*Rule)(nil),               // 66: kgs.fsm.v1.Rule
+	(*Visits)(nil),             // 67: kgs.fsm.v1.Visits
+	(*BackupHeader)(nil),       // 68: kgs.fsm.v1.BackupHeader
+	(Role)(0),                  // 69: kgs.fsm.v1.Role
+	(*ForeignKeys)(nil),        // 70: kgs.fsm.v1.ForeignKeys
+	(*Token)(nil),              // 71: kgs.fsm.v1.Token
+	(*Domain)(nil),             // 72: kgs.fsm.v1.Domain
+	(*CodeChange)(nil),         // 73: kgs.fsm.v1.CodeChange
+	(*Webhook)(nil),            // 74: kgs.fsm.v1.Webhook
 }
 var file_fsm_pb_command_proto_depIdxs = []int32{
 	3,  // 0: kgs.fsm.v1.Entry.commands:type_name -> kgs.fsm.v1.Command
@@ -5507,66 +5456,67 @@ var file_fsm_pb_command_proto_depIdxs = []int32{
 	20, // 25: kgs.fsm.v1.Command.visit_link:type_name -> kgs.fsm.v1.VisitLink
 	21, // 26: kgs.fsm.v1.Command.add_visits:type_name -> kgs.fsm.v1.AddVisits
 	22, // 27: kgs.fsm.v1.Command.delete_visits:type_name -> kgs.fsm.v1.DeleteVisits
-	50, // 28: kgs.fsm.v1.Command.record_visits:type_name -> kgs.fsm.v1.RecordVisits
-	51, // 29: kgs.fsm.v1.Command.fold_visits:type_name -> kgs.fsm.v1.FoldVisits
+	51, // 28: kgs.fsm.v1.Command.record_visits:type_name -> kgs.fsm.v1.RecordVisits
+	52, // 29: kgs.fsm.v1.Command.fold_visits:type_name -> kgs.fsm.v1.FoldVisits
 	39, // 30: kgs.fsm.v1.Command.raise_version:type_name -> kgs.fsm.v1.RaiseVersion
 	41, // 31: kgs.fsm.v1.Command.set_clock:type_name -> kgs.fsm.v1.SetClock
 	40, // 32: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
 	9,  // 33: kgs.fsm.v1.Command.readmit_node:type_name -> kgs.fsm.v1.ReadmitNode
-	52, // 34: kgs.fsm.v1.Command.set_retention:type_name -> kgs.fsm.v1.SetRetention
-	53, // 35: kgs.fsm.v1.Command.take_codes:type_name -> kgs.fsm.v1.TakeCodes
-	54, // 36: kgs.fsm.v1.Command.change_code:type_name -> kgs.fsm.v1.ChangeCode
-	55, // 37: kgs.fsm.v1.Command.revoke_take:type_name -> kgs.fsm.v1.RevokeTake
-	56, // 38: kgs.fsm.v1.Command.update_take:type_name -> kgs.fsm.v1.UpdateTake
+	53, // 34: kgs.fsm.v1.Command.set_retention:type_name -> kgs.fsm.v1.SetRetention
+	54, // 35: kgs.fsm.v1.Command.take_codes:type_name -> kgs.fsm.v1.TakeCodes
+	55, // 36: kgs.fsm.v1.Command.change_code:type_name -> kgs.fsm.v1.ChangeCode
+	56, // 37: kgs.fsm.v1.Command.revoke_take:type_name -> kgs.fsm.v1.RevokeTake
+	57, // 38: kgs.fsm.v1.Command.update_take:type_name -> kgs.fsm.v1.UpdateTake
 	26, // 39: kgs.fsm.v1.Command.put_domain:type_name -> kgs.fsm.v1.PutDomain
 	27, // 40: kgs.fsm.v1.Command.delete_domain:type_name -> kgs.fsm.v1.DeleteDomain
-	57, // 41: kgs.fsm.v1.Command.change_certificates:type_name -> kgs.fsm.v1.ChangeCertificates
+	58, // 41: kgs.fsm.v1.Command.change_certificates:type_name -> kgs.fsm.v1.ChangeCertificates
 	25, // 42: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
-	58, // 43: kgs.fsm.v1.Command.put_webhook:type_name -> kgs.fsm.v1.PutWebhook
-	59, // 44: kgs.fsm.v1.Command.delete_webhook:type_name -> kgs.fsm.v1.DeleteWebhook
-	60, // 45: kgs.fsm.v1.Command.record_delivery:type_name -> kgs.fsm.v1.RecordDelivery
-	61, // 46: kgs.fsm.v1.Command.sweep_webhook:type_name -> kgs.fsm.v1.SweepWebhook
-	62, // 47: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
-	63, // 48: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
-	46, // 49: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
+	59, // 43: kgs.fsm.v1.Command.put_webhook:type_name -> kgs.fsm.v1.PutWebhook
+	60, // 44: kgs.fsm.v1.Command.delete_webhook:type_name -> kgs.fsm.v1.DeleteWebhook
+	61, // 45: kgs.fsm.v1.Command.record_delivery:type_name -> kgs.fsm.v1.RecordDelivery
+	62, // 46: kgs.fsm.v1.Command.sweep_webhook:type_name -> kgs.fsm.v1.SweepWebhook
+	63, // 47: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
+	64, // 48: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
+	45, // 49: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
 	18, // 50: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
-	64, // 51: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
+	65, // 51: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
 	17, // 52: kgs.fsm.v1.CreateLink.history:type_name -> kgs.fsm.v1.LinkHistory
-	65, // 53: kgs.fsm.v1.UpdateLink.rules:type_name -> kgs.fsm.v1.Rule
+	66, // 53: kgs.fsm.v1.UpdateLink.rules:type_name -> kgs.fsm.v1.Rule
 	23, // 54: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
 	23, // 55: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
-	66, // 56: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
-	67, // 57: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
+	67, // 56: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
+	68, // 57: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
 	34, // 58: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
 	1,  // 59: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
 	32, // 60: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
 	29, // 61: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
 	5,  // 62: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
-	48, // 63: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
+	47, // 63: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
 	1,  // 64: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
 	34, // 65: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
-	68, // 66: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
-	63, // 67: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
+	69, // 66: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
+	64, // 67: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
 	34, // 68: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
-	62, // 69: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	69, // 70: kgs.fsm.v1.BurnKeys.lengths:type_name -> kgs.fsm.v1.ForeignKeys
+	63, // 69: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	70, // 70: kgs.fsm.v1.BurnKeys.lengths:type_name -> kgs.fsm.v1.ForeignKeys
 	0,  // 71: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
-	64, // 72: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
-	46, // 73: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
-	48, // 74: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
-	70, // 75: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
-	71, // 76: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
-	62, // 77: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	72, // 78: kgs.fsm.v1.Result.code_change:type_name -> kgs.fsm.v1.CodeChange
+	65, // 72: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
+	45, // 73: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
+	47, // 74: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
+	71, // 75: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
+	72, // 76: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
+	63, // 77: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	73, // 78: kgs.fsm.v1.Result.code_change:type_name -> kgs.fsm.v1.CodeChange
 	15, // 79: kgs.fsm.v1.Result.excluded:type_name -> kgs.fsm.v1.Excluded
-	45, // 80: kgs.fsm.v1.Result.burned:type_name -> kgs.fsm.v1.BurnedKeys
-	73, // 81: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
-	49, // 82: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
-	83, // [83:83] is the sub-list for method output_type
-	83, // [83:83] is the sub-list for method input_type
-	83, // [83:83] is the sub-list for extension type_name
-	83, // [83:83] is the sub-list for extension extendee
-	0,  // [0:83] is the sub-list for field type_name
+	49, // 80: kgs.fsm.v1.Result.burned:type_name -> kgs.fsm.v1.Result.BurnedEntry
+	50, // 81: kgs.fsm.v1.Result.waiting:type_name -> kgs.fsm.v1.Result.WaitingEntry
+	74, // 82: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
+	48, // 83: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
+	84, // [84:84] is the sub-list for method output_type
+	84, // [84:84] is the sub-list for method input_type
+	84, // [84:84] is the sub-list for extension type_name
+	84, // [84:84] is the sub-list for extension extendee
+	0,  // [0:84] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_command_proto_init() }
@@ -5636,7 +5586,7 @@ func file_fsm_pb_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_command_proto_rawDesc), len(file_fsm_pb_command_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   48,
+			NumMessages:   49,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -24,26 +24,24 @@ func (m *Model) burnKeys(op *pb.BurnKeys) *pb.Result {
 	if op.Term != m.term {
 		return code(pb.Code_NOT_STOPPED)
 	}
-	for _, keys := range op.Lengths {
-		if len(keys.Permutation) != 16 || len(keys.Bounds)%2 == 1 || !slices.IsSorted(keys.Bounds) {
-			return code(pb.Code_INVALID)
-		}
-	}
 
-	r := &pb.Result{}
+	r := &pb.Result{Burned: map[string]uint64{}, Waiting: map[string]uint64{}}
 	for _, keys := range op.Lengths {
 		m.addForeign(keys)
 
-		told := &pb.BurnedKeys{Keyspace: keys.Keyspace, Waiting: true}
-		for pair := range slices.Chunk(keys.Bounds, 2) {
-			told.Count += pair[1] - pair[0]
+		at := slices.IndexFunc(m.Spaces, func(s *Space) bool { return s.permutationID() == string(keys.Permutation) })
+		if at >= 0 && m.Spaces[at].Row.ClaimFrom == "" {
+			if burned := m.burnForeign(m.Spaces[at]); burned > 0 {
+				r.Burned[m.Spaces[at].Row.Name] += burned
+			}
+			continue
 		}
 
-		isReady := func(s *Space) bool { return s.permutationID() == string(keys.Permutation) && s.Row.ClaimFrom == "" }
-		if at := slices.IndexFunc(m.Spaces, isReady); at >= 0 {
-			told = &pb.BurnedKeys{Keyspace: m.Spaces[at].Row.Name, Count: m.burnForeign(m.Spaces[at])}
+		var count uint64
+		for pair := range slices.Chunk(unionOf(keys, nil), 2) {
+			count += pair[1] - pair[0]
 		}
-		r.Burned = append(r.Burned, told)
+		r.Waiting[keys.Keyspace] += count
 	}
 	return r
 }
@@ -51,24 +49,28 @@ func (m *Model) burnKeys(op *pb.BurnKeys) *pb.Result {
 // addForeign adds positions to the row of their permutation. The row keeps its first name.
 func (m *Model) addForeign(keys *pb.ForeignKeys) {
 	old := m.foreign[string(keys.Permutation)]
-	row := &pb.ForeignKeys{Permutation: keys.Permutation, Keyspace: keys.Keyspace}
+	row := &pb.ForeignKeys{Permutation: keys.Permutation, Keyspace: keys.Keyspace, Bounds: unionOf(old, keys)}
 	if old != nil {
 		row.Keyspace = old.Keyspace
-	}
-
-	// A run of the union can only begin or end where a run of one side does.
-	for _, pos := range slices.Sorted(slices.Values(slices.Concat(old.GetBounds(), keys.Bounds))) {
-		isInRun := len(row.Bounds)%2 == 1
-		if isInRun != (hasPosition(old, pos) || hasPosition(keys, pos)) {
-			row.Bounds = append(row.Bounds, pos)
-		}
 	}
 	m.foreign[string(keys.Permutation)] = row
 }
 
+// unionOf returns the bounds of the positions that either row has. A run of the union can only begin
+// or end where a run of one row does.
+func unionOf(a, b *pb.ForeignKeys) (bounds []uint64) {
+	for _, pos := range slices.Sorted(slices.Values(slices.Concat(a.GetBounds(), b.GetBounds()))) {
+		isInRun := len(bounds)%2 == 1
+		if isInRun != (hasPosition(a, pos) || hasPosition(b, pos)) {
+			bounds = append(bounds, pos)
+		}
+	}
+	return bounds
+}
+
 func hasPosition(keys *pb.ForeignKeys, pos uint64) bool {
 	for pair := range slices.Chunk(keys.GetBounds(), 2) {
-		if pair[0] <= pos && pos < pair[1] {
+		if len(pair) == 2 && pair[0] <= pos && pos < pair[1] {
 			return true
 		}
 	}

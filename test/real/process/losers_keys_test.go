@@ -51,6 +51,6 @@ func TestTheLoserOfASplitBrainReportsItsKeys(t *testing.T) {
 	t.Log(last)
 	proc.Until(t, 30*time.Second, func() (bool, string) {
 		log := winner.Output.String()
-		return strings.Contains(log, "a node from the other side of a recovery has reported its keys"), log
+		return strings.Contains(log, "keys of the other side of a recovery are burned"), log
 	})
 }

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -45,97 +46,59 @@ func readReport(ctx context.Context, m Member, id *identity.File, why *identity.
 	if err != nil {
 		return nil, nil, err
 	}
-	stopped := &Stopped{dir: d, logEnd: logEnd}
+	stopped := &Stopped{dir: d, logEnd: logEnd, http: map[string]string{}}
+	_ = stopped.readLog() // only for the members; a damaged log must not hold back the keys
 
-	issued := newIssuedKeys(identity.SplitOf(id.Hello(), why))
+	split := identity.SplitOf(id.Hello(), why)
+	issued := map[uint32][]keyspace.Run{} // by the id of the length
 	lengths, err := d.Machine.UsedKeysAfter(stopped.unapplied(), func(length *pb.Keyspace, row fsm.KeyRow) error {
-		issued.add(length, row)
+		if mustReport(split, length, row) {
+			issued[length.Id] = keyspace.AppendRun(issued[length.Id], row.Run)
+		}
 		return ctx.Err()
 	})
-	if err != nil {
-		return nil, nil, err
-	}
 
 	// This side may have won against a third one.
-	reported, err := d.Machine.ForeignKeys()
-	request := issued.report(lengths)
-	request.Keys = append(request.Keys, reported...)
-
-	side := &Stopped{dir: d, http: map[string]string{}}
-	_ = side.readLog() // a damaged log must not hold back the keys, and yields the members up to the damage
-	return request, side.members.Servers, err
+	ofOthers, othersErr := d.Machine.ForeignKeys()
+	request := newReport(lengths, issued)
+	request.Keys = append(request.Keys, ofOthers...)
+	return request, stopped.members.Servers, cmp.Or(err, othersErr)
 }
 
-// issuedKeys sorts a loser's rows of used_keys. Its maps have the ids of lengths as keys.
-type issuedKeys struct {
-	split     identity.Split
-	sinceFork map[uint32][]keyspace.Run
-	margins   map[uint32][]keyspace.Run
-}
-
-func newIssuedKeys(split identity.Split) *issuedKeys {
-	return &issuedKeys{
-		split:     split,
-		sinceFork: map[uint32][]keyspace.Run{},
-		margins:   map[uint32][]keyspace.Run{},
+// mustReport reports whether a row of the loser's used_keys may have keys that somebody has, and
+// that the winner takes for free.
+func mustReport(split identity.Split, length *pb.Keyspace, row fsm.KeyRow) bool {
+	used := row.Used
+	isAlias := used.Purpose == pb.Purpose_ALIAS || row.From >= length.HighWaterMark // even if a restore has burned it
+	if isAlias || used.Purpose == pb.Purpose_RETURNED || isMargin(split, length, row) {
+		return false
 	}
-}
 
-// add takes the rows of each length in ascending order.
-func (k *issuedKeys) add(length *pb.Keyspace, row fsm.KeyRow) {
-	used, id := row.Used, length.Id
-	switch {
-	case used.Purpose == pb.Purpose_ALIAS, row.From >= length.HighWaterMark:
-		// A user has chosen this key. Its row says burned if a restore has dropped the link.
-	case used.Purpose == pb.Purpose_RETURNED:
-		// Nobody has these keys.
-	case k.isMargin(length, row):
-		k.margins[id] = appendRun(k.margins[id], row.Run)
-	case k.split.IsAfterFork(raftlog.Position{Index: used.Index, Term: used.Term}):
-		// Burned rows count too. A restore overwrites leases with them, and a second recovery burns
-		// the keys of leases that this side has lost.
-		k.sinceFork[id] = appendRun(k.sinceFork[id], row.Run)
-	case length.Redeemable && k.split.RecoveredFrom > 0:
-		// Only the recovery may have committed this batch. Nobody receives the keys of other such
-		// leases, but an admin can list codes. A batch that the winner has costs it nothing.
-		k.sinceFork[id] = appendRun(k.sinceFork[id], row.Run)
-	}
+	// Burned rows count too, because a restore overwrites leases with them. So do all batches of
+	// codes: only the recovery may have committed one, and those that the winner has cost nothing.
+	return split.IsAfterFork(raftlog.Position{Index: used.Index, Term: used.Term}) || length.Redeemable
 }
 
 // isMargin reports whether a row was burned as a mere precaution: by the recovery that has split
 // the cluster, or at the start of a length that was added since.
-func (k *issuedKeys) isMargin(length *pb.Keyspace, row fsm.KeyRow) bool {
-	used, from := row.Used, k.split.RecoveredFrom
-	if from == 0 || used.Purpose != pb.Purpose_BLOCKED || used.Lease != 0 {
-		return false
-	}
-
-	isOfRecovery := used.Index == from+recoveryOffset
-	isOfStart := row.From == 0 && used.Time == length.CreatedAt
-	return isOfRecovery || isOfStart
+func isMargin(split identity.Split, length *pb.Keyspace, row fsm.KeyRow) bool {
+	wasNeverLeased := row.Used.Purpose == pb.Purpose_BLOCKED && row.Used.Lease == 0
+	isOfRecovery := row.Used.Index == split.RecoveredFrom+recoveryOffset
+	isOfStart := row.From == 0 && row.Used.Time == length.CreatedAt
+	return split.RecoveredFrom > 0 && wasNeverLeased && (isOfRecovery || isOfStart)
 }
 
-// appendRun appends a run, or extends the last one if the two touch. A side may have millions of
-// leases, and most are adjacent.
-func appendRun(runs []keyspace.Run, run keyspace.Run) []keyspace.Run {
-	if n := len(runs); n > 0 && runs[n-1].To == run.From {
-		runs[n-1].To = run.To
-		return runs
-	}
-	return append(runs, run)
-}
-
-// report returns the request for the winner, given the rows of all lengths.
-func (k *issuedKeys) report(lengths []*pb.Keyspace) *clusterpb.BurnRequest {
+// newReport returns the request for the issued runs of all lengths. For an older winner, it adds
+// a floor above the runs of each key space, which counts through its lengths.
+func newReport(lengths []*pb.Keyspace, issued map[uint32][]keyspace.Run) *clusterpb.BurnRequest {
 	request := &clusterpb.BurnRequest{}
-	maxRuns := min(maxRunsPerLength, maxRunsPerReport/max(len(lengths), 1))
-
-	// A floor counts through all lengths of a key space.
 	floors := map[string]uint64{}
 	inShorterLengths := map[string]uint64{}
 	for _, length := range lengths {
-		if runs := k.runsOf(length); len(runs) > 0 {
-			keys := fsm.ForeignKeysOf(length, runs, maxRuns)
+		// An admin's floor stands for issued keys, even where the margin has burned them first.
+		runs := keyspace.AppendRun(issued[length.Id], keyspace.Run{To: length.Floor})
+		if len(runs) > 0 {
+			keys := fsm.ForeignKeysOf(length, runs, min(maxRunsPerLength, maxRunsPerReport/len(lengths)))
 			request.Keys = append(request.Keys, keys)
 			floors[length.Name] = inShorterLengths[length.Name] + slices.Max(keys.Bounds)
 		}
@@ -146,21 +109,4 @@ func (k *issuedKeys) report(lengths []*pb.Keyspace) *clusterpb.BurnRequest {
 		request.Floors = append(request.Floors, &pb.Floor{Keyspace: name, Position: floors[name]})
 	}
 	return request
-}
-
-// runsOf returns the positions of a length that the winner must burn.
-func (k *issuedKeys) runsOf(length *pb.Keyspace) []keyspace.Run {
-	runs := k.sinceFork[length.Id]
-
-	// Both margins stand for the keys of the lost nodes. If this log has more leases than the
-	// winner's, the winner's margin may end too early.
-	if len(runs) > 0 && k.split.WinnerIsRecovered {
-		runs = append(runs, k.margins[length.Id]...)
-	}
-
-	// An admin's floor stands for issued keys, even where a margin has burned them first.
-	if length.Floor > 0 {
-		runs = append(runs, keyspace.Run{To: length.Floor})
-	}
-	return runs
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
+const keysAreBurned = "keys of the other side of a recovery are burned"
+
 // Burn burns the keys that the loser of a split brain has issued. The handshake has checked that a
 // caller which says it has yielded shares this cluster's past.
 func (c *Client) Burn(ctx context.Context, from mux.Identity, r *clusterpb.BurnRequest) (*clusterpb.BurnResponse, error) {
@@ -27,9 +29,8 @@ func (c *Client) Burn(ctx context.Context, from mux.Identity, r *clusterpb.BurnR
 // answerReport burns the keys that a node has issued apart from this cluster. After an error, the
 // loser retries.
 func (c *Client) answerReport(ctx context.Context, loser mux.Identity, r *clusterpb.BurnRequest) (*clusterpb.BurnResponse, error) {
-	response := &clusterpb.BurnResponse{Burned: map[string]uint64{}, Waiting: map[string]uint64{}, Counted: true}
 	if len(r.Keys) == 0 && len(r.Floors) == 0 {
-		return response, nil
+		return &clusterpb.BurnResponse{Counted: true}, nil
 	}
 
 	if err := c.Reads.CatchUp(ctx); err != nil {
@@ -38,34 +39,17 @@ func (c *Client) answerReport(ctx context.Context, loser mux.Identity, r *cluste
 	cfg := c.Local.cfg
 	isCopy := c.isCopyOfMember(ctx, loser)
 
-	var err error
-	if len(r.Keys) > 0 && !isCopy && cfg.Machine.Version() >= cmdset.ForeignKeys {
-		err = c.burnKeys(ctx, r.Keys, response)
-	} else {
-		err = c.raiseFloors(ctx, r.Floors, isCopy, response)
+	if len(r.Keys) == 0 || isCopy || cfg.Machine.Version() < cmdset.ForeignKeys {
+		return c.answerFloors(ctx, loser, r.Floors, isCopy)
 	}
 
-	for _, refused := range response.Refused {
-		cfg.Log.Warn("keys of the other side of a recovery are not burned, and may be issued again", "node", loser.NodeID, "refused", refused)
+	result, err := c.Writes.WriteOne(ctx, &pb.Command{Op: &pb.Command_BurnKeys{BurnKeys: &pb.BurnKeys{Lengths: r.Keys}}})
+	if err != nil {
+		return nil, err
 	}
-	if err == nil || len(response.Burned) > 0 {
-		cfg.Audit.Info("a node from the other side of a recovery has reported its keys",
-			"node", loser.NodeID, "burned", response.Burned, "waiting", response.Waiting)
-	}
-	return response, err
-}
 
-// burnKeys burns exactly these keys, and counts them in the response.
-func (c *Client) burnKeys(ctx context.Context, keys []*pb.ForeignKeys, response *clusterpb.BurnResponse) error {
-	result, err := c.Writes.WriteOne(ctx, &pb.Command{Op: &pb.Command_BurnKeys{BurnKeys: &pb.BurnKeys{Lengths: keys}}})
-	for _, length := range result.GetBurned() {
-		if length.Waiting {
-			response.Waiting[length.Keyspace] += length.Count
-		} else if length.Count > 0 {
-			response.Burned[length.Keyspace] += length.Count
-		}
-	}
-	return err
+	cfg.Audit.Info(keysAreBurned, "node", loser.NodeID, "burned", result.Burned, "waiting", result.Waiting)
+	return &clusterpb.BurnResponse{Burned: result.Burned, Waiting: result.Waiting, Counted: true}, nil
 }
 
 // isCopyOfMember reports whether a healthy member runs with the loser's disk. The loser then comes
@@ -81,19 +65,23 @@ func (c *Client) isCopyOfMember(ctx context.Context, loser mux.Identity) bool {
 	return member.Fault() == nil && member.Status.Disk == loser.DiskID
 }
 
-// raiseFloors is burnKeys if one side is too old for that. It describes each floor that it does not
-// apply, which are all those of a copy, and goes on with the others.
-func (c *Client) raiseFloors(ctx context.Context, floors []*pb.Floor, isCopy bool, response *clusterpb.BurnResponse) error {
+// answerFloors burns by floors, if one side is too old for runs. It describes each floor that it
+// does not apply, such as those of a copy, and goes on with the others.
+func (c *Client) answerFloors(ctx context.Context, loser mux.Identity, floors []*pb.Floor, isCopy bool) (*clusterpb.BurnResponse, error) {
+	response := &clusterpb.BurnResponse{Burned: map[string]uint64{}, Counted: true}
 	for _, floor := range floors {
-		refusal, err := c.raiseFloor(ctx, floor, isCopy, response)
-		if err != nil {
-			return err
-		}
-		if refusal != "" {
+		what := []any{"node", loser.NodeID, "keyspace", floor.Keyspace, "floor", floor.Position}
+		switch refusal, err := c.raiseFloor(ctx, floor, isCopy, response); {
+		case err != nil:
+			return nil, err
+		case refusal == "":
+			c.Local.cfg.Audit.Info(keysAreBurned, what...)
+		default:
+			c.Local.cfg.Log.Warn("keys of the other side of a recovery are not burned, and may be issued again", append(what, "reason", refusal)...)
 			response.Refused = append(response.Refused, fmt.Sprintf("the floor %d of key space %q (%s)", floor.Position, floor.Keyspace, refusal))
 		}
 	}
-	return nil
+	return response, nil
 }
 
 // raiseFloor applies one floor and counts it in the response, or says why not and what an admin can do.
@@ -126,17 +114,8 @@ func (c *Client) raiseFloor(ctx context.Context, floor *pb.Floor, isCopy bool, r
 	if errors.Is(err, fsm.ErrInvalidKeyspace) || errors.Is(err, failure.ErrUpgrade) {
 		return fmt.Sprintf("%v; to repeat no key, run kgs keyspace update %s --retired", err, name), nil
 	}
-	if err != nil {
-		return "", err
-	}
 
-	// The state machine counts only for an exact floor.
-	if err := c.Reads.CatchUp(ctx); err != nil {
-		return "", err
-	}
-	after, err := machine.Lengths(name)
-	if err == nil {
-		response.Burned[name] += max(result.Count, after[0].Tally.GetBurned()-lengths[0].Tally.GetBurned())
-	}
+	response.Burned[name] += result.GetCount()
+	response.Counted = response.Counted && isExact // only the result of an exact floor has a count
 	return "", err
 }

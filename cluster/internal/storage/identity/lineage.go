@@ -91,10 +91,9 @@ type Split struct {
 	// Fork is the last entry that the two logs can share.
 	Fork raftlog.Position
 	// RecoveredFrom is the index after which a recovery has parted the loser from the winner. It is
-	// 0 if there was no such recovery, or if it had a floor, which stands for issued keys.
+	// 0 if there was no such recovery, or if its margin may stand for keys that the winner lacks: it
+	// had a floor, or the winner is a survivor too, whose log may be older.
 	RecoveredFrom uint64
-	// WinnerIsRecovered is set if the winner has had a recovery that the loser lacks.
-	WinnerIsRecovered bool
 }
 
 // SplitOf returns how a node has parted from the winner that why names. why may be nil.
@@ -111,9 +110,10 @@ func SplitOf(self Hello, why *Refusal) Split {
 	if self.Lineage.Chosen > shared.Chosen {
 		return Split{}
 	}
-	split := Split{
-		RecoveredFrom:     self.recovery(shared.Count + 1).From.Index,
-		WinnerIsRecovered: winner.Lineage.Count > shared.Count,
+
+	var split Split
+	if winner.Lineage.Count == shared.Count {
+		split.RecoveredFrom = self.recovery(shared.Count + 1).From.Index
 	}
 	if winner.Lineage.Chosen == shared.Chosen {
 		split.Fork = forkPoint(self, winner)

@@ -11,7 +11,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/codes"
-	"github.com/kgs-cluster/kgs/fsm/internal/core/foreign"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/tally"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
@@ -56,7 +55,7 @@ func (c *checker) row(t store.Table, key, value []byte) error {
 	case store.ExcludedKeys:
 		err = c.excludedKey(key, value)
 	case store.ForeignKeys:
-		err = checkForeignKeys(key, value)
+		err = proto.Unmarshal(value, &pb.ForeignKeys{})
 	case store.Links:
 		err = c.link(key, value)
 	case store.Domains:
@@ -176,14 +175,6 @@ func (c *checker) excludedKey(key, value []byte) error {
 	id, nth, _ := schema.SplitExcludedKey(key)
 	if s := c.space(id); s == nil || tally.Exclusions(s.row.Tally, nth) == nil {
 		return errors.New("its key space counts no such row")
-	}
-	return nil
-}
-
-func checkForeignKeys(key, value []byte) error {
-	row := &pb.ForeignKeys{}
-	if proto.Unmarshal(value, row) != nil || !foreign.IsValid(row) || !bytes.Equal(key, row.Permutation) {
-		return errors.New("a malformed row")
 	}
 	return nil
 }

@@ -190,9 +190,7 @@ func (l *lengthState) claimExistingAliases() {
 	}
 
 	l.row.ClaimFrom = search.resumeAt
-	if !l.isClaimingAliases() {
-		l.burnForeign()
-	}
+	l.burnForeign()
 }
 
 // linkSearch is one command's share of the search for links whose keys belong to a length.

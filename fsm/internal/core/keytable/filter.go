@@ -46,13 +46,13 @@ func (l *lengthState) moveFiltered(count uint64, row *pb.Used) leasedRuns {
 		removed := l.unused().Remove(run)
 		l.expect(removed, run, "leased, but were not unused")
 		skipped = append(skipped, l.recordTaken(run)...)
-		taken = appendRun(taken, run)
+		taken = keyspace.AppendRun(taken, run)
 	}
 
 	leased := leasedRuns{
-		all:         joinRuns(taken),
-		notExcluded: joinRuns(filter.notExcluded),
-		granted:     joinRuns(filter.granted),
+		all:         keyspace.Union(taken),
+		notExcluded: keyspace.Union(filter.notExcluded),
+		granted:     keyspace.Union(filter.granted),
 		skipped:     skipped,
 	}
 	for _, run := range leased.all {
@@ -171,7 +171,7 @@ func (f *keyFilter) scanWords(run keyspace.Run) (next uint64) {
 				f.blocked++
 				// notExcluded includes the blocked keys, so it has far fewer runs than granted.
 				// That is why a batch of codes stores it (see LeaseCodes).
-				f.notExcluded = appendRun(f.notExcluded, runAt(next))
+				f.notExcluded = keyspace.AppendRun(f.notExcluded, runAt(next))
 			} else {
 				f.grant(next, 1)
 			}
@@ -184,7 +184,7 @@ func (f *keyFilter) scanWords(run keyspace.Run) (next uint64) {
 // grant records that count positions may be issued, starting at from.
 func (f *keyFilter) grant(from, count uint64) {
 	run := keyspace.Run{From: from, To: from + count}
-	f.granted = appendRun(f.granted, run)
-	f.notExcluded = appendRun(f.notExcluded, run)
+	f.granted = keyspace.AppendRun(f.granted, run)
+	f.notExcluded = keyspace.AppendRun(f.notExcluded, run)
 	f.missing -= count
 }

@@ -2,6 +2,7 @@ package keytable
 
 import (
 	"bytes"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -28,32 +29,22 @@ func (t *Tables) Burn(op *pb.BurnKeys) *pb.Result {
 	if op.Term != t.tx.Term {
 		return refusal.New(pb.Code_NOT_STOPPED, "the buffers were emptied in term %d, this is term %d", op.Term, t.tx.Term)
 	}
-	for _, keys := range op.Lengths {
-		if !foreign.IsValid(keys) {
-			return refusal.New(pb.Code_INVALID, "malformed runs of %.80q", keys.GetKeyspace())
-		}
-	}
 
-	result := &pb.Result{}
+	result := &pb.Result{Burned: map[string]uint64{}, Waiting: map[string]uint64{}}
 	for _, keys := range op.Lengths {
 		row := proto.CloneOf(keys)
 		t.tx.Get(store.ForeignKeys, keys.Permutation, row)
 		foreign.Add(row, keys)
 		t.tx.Put(store.ForeignKeys, keys.Permutation, row)
 
-		result.Burned = append(result.Burned, t.burnReported(keys))
-	}
-	return result
-}
-
-// burnReported burns the keys of one report, unless they must wait for their length.
-func (t *Tables) burnReported(keys *pb.ForeignKeys) *pb.BurnedKeys {
-	for _, length := range t.all {
-		if bytes.Equal(length.foreignID, keys.Permutation) && !length.isClaimingAliases() {
-			return &pb.BurnedKeys{Keyspace: length.row.Name, Count: length.burnForeign()}
+		at := slices.IndexFunc(t.all, func(l *lengthState) bool { return bytes.Equal(l.foreignID, keys.Permutation) })
+		if at < 0 || t.all[at].isClaimingAliases() {
+			result.Waiting[keys.Keyspace] += schema.CountPositions(foreign.Runs(keys))
+		} else if burned := t.all[at].burnForeign(); burned > 0 {
+			result.Burned[t.all[at].row.Name] += burned
 		}
 	}
-	return &pb.BurnedKeys{Keyspace: keys.Keyspace, Count: schema.CountPositions(foreign.Runs(keys)), Waiting: true}
+	return result
 }
 
 // foreignRuns returns the positions that the length has in foreign_keys, in ascending order.
@@ -66,10 +57,10 @@ func (l *lengthState) foreignRuns() []keyspace.Run {
 }
 
 // burnForeign burns the foreign positions that are free or in quarantine, and returns their number.
-// It must not precede the search for aliases, which extends a floor at the high-water mark.
+// It waits for the search for aliases, which extends a floor at the high-water mark.
 func (l *lengthState) burnForeign() uint64 {
 	runs := l.foreignRuns()
-	if len(runs) == 0 {
+	if len(runs) == 0 || l.isClaimingAliases() {
 		return 0
 	}
 

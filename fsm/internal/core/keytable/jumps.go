@@ -1,9 +1,7 @@
 package keytable
 
 import (
-	"cmp"
 	"math"
-	"slices"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/jump"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
@@ -147,22 +145,4 @@ func (l *lengthState) removeSkipped(run keyspace.Run) []keyspace.Run {
 	removed := l.skipped().TakeIn(run, math.MaxUint64, math.MaxInt)
 	l.row.Skipped -= schema.CountPositions(removed)
 	return removed
-}
-
-// joinRuns sorts disjoint runs and merges those that touch.
-func joinRuns(runs []keyspace.Run) (joined []keyspace.Run) {
-	slices.SortFunc(runs, func(a, b keyspace.Run) int { return cmp.Compare(a.From, b.From) })
-	for _, run := range runs {
-		joined = appendRun(joined, run)
-	}
-	return joined
-}
-
-// appendRun appends a run, or extends the last one if the two touch.
-func appendRun(runs []keyspace.Run, run keyspace.Run) []keyspace.Run {
-	if n := len(runs); n > 0 && runs[n-1].To == run.From {
-		runs[n-1].To = run.To
-		return runs
-	}
-	return append(runs, run)
 }

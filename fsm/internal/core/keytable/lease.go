@@ -122,7 +122,7 @@ func (l *lengthState) takeUnused(count uint64) (runs, skipped []keyspace.Run) {
 		l.wrapCursor()
 		l.takeFromCursor(&taken)
 	}
-	return joinRuns(taken.runs), taken.skipped
+	return keyspace.Union(taken.runs), taken.skipped
 }
 
 // takenRuns is the progress of takeUnused.

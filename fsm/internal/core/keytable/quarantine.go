@@ -103,7 +103,7 @@ func (l *lengthState) runsToReturn(positions []uint64) ([]keyspace.Run, *pb.Resu
 			return nil, refusal.New(pb.Code_NOT_RETURNABLE,
 				"%s is named twice", l.perm.AppendKey(nil, pos))
 		}
-		runs = appendRun(runs, runAt(pos))
+		runs = keyspace.AppendRun(runs, runAt(pos))
 	}
 	return runs, nil
 }
