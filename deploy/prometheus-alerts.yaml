@@ -38,7 +38,8 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           description: >-
             Start it again; its log says why it exited. Until then, a cluster of three cannot lose another node. If its disk is
-            gone, run 'kgs cluster replace ID', and start it with an empty data directory and --join.
+            gone, run 'kgs cluster replace ID', and start it with an empty data directory and --join. If a recovery has
+            left it behind, first see 'kgs help cluster rejoin'.
 
       - alert: KgsNodeNotReady
         expr: kgs_ready{job="kgs"} == 0
@@ -100,8 +101,9 @@ groups:
           runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgstoofewvoters
           summary: The cluster has fewer than three voters, so one failure stops all writes
           description: >-
-            Start the missing nodes; the log of each says why it does not join. If you want a single node, name only
-            that node in its initial-cluster.
+            Add the missing nodes; the log of each says why it does not join. Before you start a node that a recovery
+            has left behind, see 'kgs help cluster rejoin'. If you want a single node, name only that node in its
+            initial-cluster.
 
       - alert: KgsLagging
         # Nodes are scraped at different times. So each is compared with what the others had a whole interval earlier.

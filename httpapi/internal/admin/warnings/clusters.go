@@ -31,15 +31,21 @@ func (l *List) checkVoters(f Facts) {
 		return n.Role == cluster.RoleNonvoter
 	})
 
-	w := client.Warning{Name: tooFewVoters, Command: watchCommand}
+	var problem, advice string
 	switch {
 	case len(voters) == 2:
 		a, b := voters[0].ID, voters[1].ID
-		w.Message = fmt.Sprintf("%s and %s are the only voters, so one failure stops all writes: let a third node join", min(a, b), max(a, b))
+		problem = fmt.Sprintf("%s and %s are the only voters, so one failure stops all writes", min(a, b), max(a, b))
+		advice = "let a third node join"
 	case len(voters) == 1 && voters[0].ExpectsVoters:
-		w.Message = voters[0].ID + " is the only voter, but its settings name other nodes: let them join, or take them out of initial-cluster or join"
+		problem = voters[0].ID + " is the only voter, but its settings name other nodes"
+		advice = "let them join, or take them out of initial-cluster or join"
 	default:
 		return
 	}
-	l.add(inStatus, w)
+
+	if slices.ContainsFunc(voters, hasMetOtherSide) {
+		advice = adviceOtherSide
+	}
+	l.add(inStatus, client.Warning{Name: tooFewVoters, Message: problem + ": " + advice, Command: watchCommand})
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestClusters(t *testing.T) {
@@ -24,4 +25,12 @@ func TestClusters(t *testing.T) {
 			}
 		}, ""},
 	})
+}
+
+func TestASurvivorBesideAnotherSideIsNotToldToAddItsOldNodes(t *testing.T) {
+	survivor := cluster.NodeStatus{ID: "n3", ExpectsVoters: true, OtherSide: "n1 at h:1"}
+
+	var l List
+	l.checkVoters(Facts{Status: cluster.Status{Leader: "n3", Nodes: []cluster.NodeStatus{survivor}}})
+	check.Contains(t, l.For(admin)[0].Message, "start no node until you have chosen a side")
 }

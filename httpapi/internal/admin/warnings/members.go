@@ -23,6 +23,9 @@ func (l *List) checkMembers(f Facts) {
 	l.checkVersions(f.Status.Nodes)
 }
 
+// adviceOtherSide replaces the advice to start nodes, because an old majority can stop the recovered side.
+const adviceOtherSide = "a recovery has split the cluster, so start no node until you have chosen a side"
+
 // checkLeader ignores a short election, in which the nodes stay healthy.
 func (l *List) checkLeader(status cluster.Status) {
 	isHealthy := func(n cluster.NodeStatus) bool { return n.Healthy }
@@ -32,7 +35,7 @@ func (l *List) checkLeader(status cluster.Status) {
 
 	advice := "a majority of the voters must run and reach one another"
 	if isLeaderlessSide(status) {
-		advice = "a recovery has split the cluster, so start no node until you have chosen a side"
+		advice = adviceOtherSide
 	}
 
 	l.add(inStatus, client.Warning{
@@ -77,9 +80,10 @@ func (l *List) checkHealth(n cluster.NodeStatus, status cluster.Status) {
 
 // isLeaderlessSide reports whether the nodes are one side of a split brain, and have no leader.
 func isLeaderlessSide(status cluster.Status) bool {
-	hasMetOtherSide := func(n cluster.NodeStatus) bool { return n.OtherSide != "" }
 	return status.Leader == "" && slices.ContainsFunc(status.Nodes, hasMetOtherSide)
 }
+
+func hasMetOtherSide(n cluster.NodeStatus) bool { return n.OtherSide != "" }
 
 // checkOtherSides adds a warning for each node of another side that the members have met.
 func (l *List) checkOtherSides(nodes []cluster.NodeStatus) {
