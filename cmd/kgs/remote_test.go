@@ -38,7 +38,7 @@ func TestServerErrors(t *testing.T) {
 
 // The load has a transport of its own, which must trust --ca too.
 func TestBenchTrustsTheCA(t *testing.T) {
-	server := httptest.NewUnstartedServer(clitest.Answer(201, "{}"))
+	server := httptest.NewUnstartedServer(clitest.Answer(201, `{"keys":["aaaaaa"]}`))
 	server.EnableHTTP2 = true // like a node
 	server.StartTLS()
 	defer server.Close()
