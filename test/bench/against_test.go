@@ -49,7 +49,7 @@ var againstRows = []row{
 	{id: "create-256", what: "link creation, 256 clients", kgs: "kgs/create/256", by: rate, unit: "links/s"},
 	{id: "batch", what: "links in batches of 1,000", kgs: "new/fill", by: items, unit: "links/s"},
 	medianOf("keys-beside-long", "a key beside batches of long keys", "kgs/latency/beside-long"),
-	medianOf("keys-beside-long-follower", "the same through a follower", "kgs/latency/follower/beside-long"),
+	medianOf("keys-beside-long-follower", "a key through a follower beside 200 such batches/s", "kgs/latency/follower/beside-long"),
 	medianOf("near-0.1ms-5000", "a key through a follower, 0.1 ms away, 5,000/s", "new/near/0/5000"),
 	medianOf("near-1ms-500", "a key through a follower, 1 ms away, 500/s", "new/near/1/500"),
 	medianOf("near-1ms-5000", "a key through a follower, 1 ms away, 5,000/s", "new/near/1/5000"),

@@ -82,12 +82,13 @@ func keyLatency(at func(*bench) load.Target) starter {
 }
 
 // keyLatencyBesideLongKeys takes single keys from a node, while 16 clients take batches of long ones
-// there as fast as they can.
-func keyLatencyBesideLongKeys(at func(*bench) load.Target) starter {
+// there. Without a number of batches per second, they do so as fast as they can.
+func keyLatencyBesideLongKeys(at func(*bench) load.Target, perSecond float64) starter {
 	return func(b *bench) (measure, error) {
 		take, err := b.longKeys()
 		return func() (sample, error) {
-			batches, err := load.Start(b.ctx, load.Config{Clients: 16, Duration: time.Hour, Connect: at(b).Connect(take)})
+			config := load.Config{Clients: 16, Rate: perSecond, Duration: time.Hour, Connect: at(b).Connect(take)}
+			batches, err := load.Start(b.ctx, config)
 			if err != nil {
 				return nil, err
 			}

@@ -2,6 +2,7 @@ package forward
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -44,6 +45,8 @@ type remoteLeader struct {
 	takes    rpcQueue[*takeCall]
 	reads    await.Rounds
 	stop     context.CancelFunc // stops the queues
+
+	largeTakes atomic.Int32 // pending requests for more than maxMergedKeys
 }
 
 // newRemoteLeader starts the queues of requests to a node. They run until stop is called, or
@@ -62,9 +65,7 @@ func newRemoteLeader(router *Router, id, addr string) *remoteLeader {
 	commands := await.Limits{Count: maxRPCCommands, Bytes: maxRPCBytes, Gap: r.gap}
 	r.commands = newRPCQueue(ctx, commands, (*propose.Call).Size, r.sendCommands)
 
-	// The leader answers takes from memory. If it is near, a take loses little by waiting for the
-	// RPC before it, and then shares the next one with many others.
-	takes := await.Limits{Count: MaxTakes, Bytes: maxRPCTakenKeys, Gap: r.gap, OnlyFull: r.isNear}
+	takes := await.Limits{Count: MaxTakes, Bytes: maxRPCTakenKeys, Gap: r.gap, OnlyFull: r.takesAreQuick}
 	r.takes = newRPCQueue(ctx, takes, (*takeCall).size, r.sendTakes)
 	return r
 }
@@ -72,9 +73,11 @@ func newRemoteLeader(router *Router, id, addr string) *remoteLeader {
 // nearRoundTrip is the longest round trip to a leader that counts as near.
 const nearRoundTrip = 250 * time.Microsecond
 
-func (r *remoteLeader) isNear() bool {
+// takesAreQuick reports whether the leader is near, and nobody wants many keys of it. Then a take
+// loses little by waiting for the RPC before it, and shares the next one with many others.
+func (r *remoteLeader) takesAreQuick() bool {
 	roundTrip := r.router.cfg.RoundTrips.To(raft.ServerID(r.id))
-	return 0 < roundTrip && roundTrip <= nearRoundTrip
+	return 0 < roundTrip && roundTrip <= nearRoundTrip && r.largeTakes.Load() == 0
 }
 
 // gap returns how soon an RPC may follow those in flight. It is twice pace.Gap, because a request

@@ -55,6 +55,11 @@ func (r *remoteLeader) TakeKeys(ctx context.Context, space string, count int) ([
 	ctx, endSpan := r.router.traceForward(ctx, r.id)
 	defer endSpan()
 
+	if count > maxMergedKeys {
+		r.largeTakes.Add(1)
+		defer r.largeTakes.Add(-1)
+	}
+
 	call := &takeCall{
 		space:    space,
 		count:    count,

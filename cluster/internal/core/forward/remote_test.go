@@ -25,13 +25,13 @@ import (
 func TestOnlyALeaderThatHasAnsweredQuicklyIsNear(t *testing.T) {
 	var roundTrips pace.RoundTrips
 	leader := &remoteLeader{id: "n1", router: &Router{cfg: Config{RoundTrips: &roundTrips}}}
-	check.Equal(t, leader.isNear(), false)
+	check.Equal(t, leader.takesAreQuick(), false)
 
 	roundTrips.Observe("n1", time.Millisecond)
-	check.Equal(t, leader.isNear(), false)
+	check.Equal(t, leader.takesAreQuick(), false)
 
 	roundTrips.Observe("n1", 100*time.Microsecond)
-	check.Equal(t, leader.isNear(), true)
+	check.Equal(t, leader.takesAreQuick(), true)
 }
 
 // routerTo returns a router whose leader, n1, answers requests for keys with take.
@@ -92,5 +92,23 @@ func TestATakeThatIsHeldBackIsNotSentToADeposedLeader(t *testing.T) {
 		check.Equal(t, failure.MaybeDone(<-sent), true)
 		check.Equal(t, <-heldBack, failure.ErrNotLeader)
 		check.Equal(t, router.Unanswered(), 1)
+	})
+}
+
+func TestNoTakeWaitsBehindALargeOne(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		var rpcs atomic.Int32
+		router := routerTo(t, func(ctx context.Context, _ mux.Identity, _ []byte) ([]byte, error) {
+			rpcs.Add(1)
+			<-ctx.Done()
+			return nil, ctx.Err()
+		})
+		router.cfg.RoundTrips.Observe("n1", nearRoundTrip)
+
+		for _, count := range []int{maxMergedKeys + 1, 1} {
+			go router.Current().TakeKeys(t.Context(), "", count)
+			synctest.Wait()
+		}
+		check.Equal(t, rpcs.Load(), 2)
 	})
 }

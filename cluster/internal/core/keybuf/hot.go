@@ -12,9 +12,9 @@ const (
 	// keysPerTurn is how many keys a worker takes from its batch at a time. A worker that loses its
 	// core to requests leaves its turns to the others, instead of making them wait.
 	keysPerTurn = 1024
-	// turnsPerWorker makes a batch last about two milliseconds. At its end the workers wait for each
-	// other, which leaves cores idle if it is much shorter.
-	turnsPerWorker = 16
+	// turnsPerWorker makes a batch last a few milliseconds. At its end the workers wait for each
+	// other, so shorter batches leave cores idle, and longer ones make requests wait for a core.
+	turnsPerWorker = 8
 )
 
 // encoding says how a buffer computes the keys of a lease.
