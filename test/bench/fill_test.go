@@ -16,7 +16,15 @@ func fillConfig(connect connect) load.Config {
 // fillKgs needs an empty cluster.
 func fillKgs(b *bench) (measure, error) {
 	leader := b.leader()
-	return func() (sample, error) { return b.runToIdle(fillConfig(leader.Connect(createBatches(b))), nil) }, nil
+	return func() (s sample, err error) {
+		fill := func() { s, err = b.runToIdle(fillConfig(leader.Connect(createBatches(b))), nil) }
+		if profiling() {
+			b.profile("new/fill", b.kgs(), fill) // the cluster is gone after the rounds
+		} else {
+			fill()
+		}
+		return s, err
+	}, nil
 }
 
 // onItsOwnCluster returns a cell that starts a cluster for each measurement.
