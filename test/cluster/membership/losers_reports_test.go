@@ -438,7 +438,6 @@ func TestALosersKeysReachALengthToWhichOneSideHasGrown(t *testing.T) {
 					check.Equal(t, statsOf(t, winner, "short").Left, 0)
 				}
 
-
 				const buffer = 100_000
 				if end := lastLength(t, winner, "tickets").LeasedTo; end > leasedTo+buffer {
 					t.Errorf("the winner has burned up to %d, but the loser has leased only up to %d", end, leasedTo)
