@@ -402,20 +402,3 @@ func TestAHandlerLearnsThatItsCallerIsGone(t *testing.T) {
 		}
 	})
 }
-
-func BenchmarkRPC(b *testing.B) {
-	p := newPair(b, muxtest.TCP{}, "127.0.0.1:0")
-	payload := make([]byte, 64)
-	b.SetParallelism(32) // times GOMAXPROCS: 64 callers on two cores
-	b.ReportAllocs()
-	b.RunParallel(func(pb *testing.PB) {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-		defer cancel()
-		for pb.Next() {
-			if _, err := p.client.Call(ctx, p.addr, mEcho, payload); err != nil {
-				b.Fatal(err)
-			}
-		}
-	})
-	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "calls/s")
-}
