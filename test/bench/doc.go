@@ -19,7 +19,8 @@
 // A cell is one measurement, and a row compares two of them. Each round measures all cells, in alternating
 // order. The results are the medians of the ratios of all rounds, because noise on the machine affects both
 // sides of a ratio. A target within the range of the rounds is "undecided". CPU is the time that all servers together
-// need per key, link or redirect. A round in which the rival fails a request does not count for its row.
+// need per key, link or redirect. A round in which the rival fails a request does not count for its row,
+// which has no result unless most rounds count.
 //
 // docs/benchmarks.md has the method of the main rows. Of the others:
 //   - In the near- rows of make bench-against, a relay puts the nodes up to 2 ms apart, and keys are due at a fixed rate.
@@ -28,5 +29,6 @@
 //   - In mixed, all nodes together get 5,000 requests per second, 90 % of them redirects. A request that is due but not
 //     sent when the round ends counts as an error.
 //   - Idle nodes wake for raft's heartbeats, five to ten times per --heartbeat.
-//   - The target of redirect-uniform is meant for ten million links.
+//   - In the latency-import- rows, the other figure comes from an import into another cluster on the same cores.
+//     They measure like kgs bench --rate 500, which includes the delay of the generator's timer.
 package bench
