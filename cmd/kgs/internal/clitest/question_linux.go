@@ -55,6 +55,7 @@ func OnTerminal(t *testing.T, answer string, args ...string) Dialog {
 	})
 	terminal.Type(answer)
 	check.AwaitTrue(t, "the command exits", hasExited)
+	<-exited // only a receive makes ProcessState safe to read
 
 	d := Dialog{Code: cmd.ProcessState.ExitCode(), Rest: terminal.Close()}
 	if status := cmd.ProcessState.Sys().(syscall.WaitStatus); status.Signaled() {
