@@ -189,7 +189,8 @@ func TestUndoingARedemptionThatIsNotListed(t *testing.T) {
 	node := single(t)
 	kgs := func(line string) string { return command(t, node, "", strings.Fields(line)...) }
 	kgs("keyspace create gifts --alphabet crockford32 --length 12 --redeemable")
-	code := strings.TrimSpace(kgs("codes issue --keyspace gifts --uses 500"))
+	words := strings.Fields(kgs("codes issue --keyspace gifts --uses 500"))
+	code := words[len(words)-1] // after the note about the batch
 
 	p := open(t, 360, node.URL+"/ui/#vouchers")
 	p.shows("#code-list", "500 uses")
