@@ -78,7 +78,7 @@ func encryptedHeader(block cipher.Block, radix uint64, u, length int) (high, low
 // on each other, but the rounds of different keys do not, so the processor overlaps their AES
 // blocks: 8 million base62^6 keys/s instead of 3 million, on one core of an EPYC. More lanes
 // are hardly faster.
-const lanes = 32
+const lanes = 64
 
 // scratch is the working memory of one call. It is pooled because arguments of cipher.Block, an
 // interface, escape to the heap.
@@ -95,18 +95,27 @@ func (f *feistel) encrypt(work *scratch, count int) {
 	a, b, block := work.a[:count], work.b[:count], work.block[:count]
 	for round := range rounds {
 		modulus := f.moduli[round%2]
+		low := f.low[round]
 
 		// There are three passes, so that the processor can overlap the AES blocks of all lanes.
-		for lane := range block {
-			f.load(&block[lane], f.low[round]^b[lane])
+		for lane, half := range b[:count] {
+			f.load(&block[lane], low^half)
 		}
-		for lane := range block {
-			f.aes.Encrypt(block[lane][:], block[lane][:]) // step 6ii
-		}
+		encryptBlocks(f.aes, block)
 		f.addOutputs(a, block, modulus)
 
 		// Steps 6viii and 6ix. After an even number of rounds, the halves are back in their arrays.
 		a, b = b, a
+	}
+}
+
+// encryptBlocks encrypts each block in place (step 6ii). If it were inlined, its loop would reload
+// all of the caller's variables after each block, and fewer blocks would overlap.
+//
+//go:noinline
+func encryptBlocks(c cipher.Block, blocks [][aes.BlockSize]byte) {
+	for i := range blocks {
+		c.Encrypt(blocks[i][:], blocks[i][:])
 	}
 }
 

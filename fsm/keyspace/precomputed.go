@@ -56,9 +56,7 @@ func (f *feistel) roundTable(round int) []uint32 {
 		for lane := range blocks {
 			f.load(&blocks[lane], f.low[round]^uint64(from+lane))
 		}
-		for lane := range blocks {
-			f.aes.Encrypt(blocks[lane][:], blocks[lane][:])
-		}
+		encryptBlocks(f.aes, blocks)
 		for lane := range blocks {
 			table[from+lane] = uint32(f.output(&blocks[lane], modulus))
 		}
