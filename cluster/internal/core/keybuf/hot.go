@@ -9,12 +9,12 @@ import (
 )
 
 const (
-	// keysPerTurn is how many keys a worker takes from its batch at a time. A worker that loses its
-	// core to requests leaves its turns to the others, instead of making them wait.
+	// keysPerTurn is how many keys a worker takes from its batch at a time. After each turn, it
+	// offers its core to requests. If it loses the core, the other workers take its turns.
 	keysPerTurn = 1024
-	// turnsPerWorker makes a batch last a few milliseconds. At its end the workers wait for each
-	// other, so shorter batches leave cores idle, and longer ones make requests wait for a core.
-	turnsPerWorker = 8
+	// turnsPerWorker makes a batch last about 20 ms. At its end the workers wait for each other, so
+	// shorter batches leave cores idle, and longer ones make callers wait at an empty buffer.
+	turnsPerWorker = 64
 )
 
 // encoding says how a buffer computes the keys of a lease.
@@ -61,6 +61,7 @@ func (e encoding) keys(run keyspace.Run) []byte {
 			// This appends in place, because keys has the capacity.
 			count := min(keysPerTurn, run.Len()-first)
 			e.perm.AppendKeys(keys[:first*length], run.From+first, count)
+			yieldCore()
 		}
 	}
 
