@@ -89,7 +89,14 @@ func (s *Server) serve(conn net.Conn, from mux.Identity) {
 	}
 
 	wg.Go(func() { end(writeFrames(conn, queue, ctx.Done())) })
-	slots := make(chan struct{}, maxHandlers)
+	handlers := newWorkers(maxHandlers, func(request frame) {
+		answer := s.answer(ctx, from, request)
+		select {
+		case queue <- answer:
+		case <-ctx.Done():
+		}
+	})
+
 	r := bufio.NewReaderSize(conn, bufferSize)
 	for {
 		request, err := readFrame(r)
@@ -101,22 +108,10 @@ func (s *Server) serve(conn net.Conn, from mux.Identity) {
 			break
 		}
 
-		select {
-		case slots <- struct{}{}:
-		case <-ctx.Done():
-			continue // the next read fails
-		}
-
-		wg.Go(func() {
-			answer := s.answer(ctx, from, request)
-			<-slots
-			select {
-			case queue <- answer:
-			case <-ctx.Done():
-			}
-		})
+		handlers.submit(ctx, request) // if ctx ends, the next read fails
 	}
 
+	handlers.close()
 	wg.Wait()
 }
 
