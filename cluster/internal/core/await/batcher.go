@@ -31,10 +31,10 @@ type Limits struct {
 	Count    int // commands, or requests for keys, in one batch
 	Bytes    int // size of one batch
 
-	// OnlyFull reports whether to hold back a partial batch while others are in flight. Otherwise
-	// many small batches take the place of a few large ones, although the cost of a batch hardly
-	// depends on its size. nil means never.
-	OnlyFull func() bool
+	// OnlyFull holds back a partial batch while others are in flight. Otherwise many small
+	// batches take the place of a few large ones, although the cost of a batch hardly depends
+	// on its size.
+	OnlyFull bool
 
 	// Gap returns how soon a batch may overlap those in flight. If nodes are far apart, up to
 	// pace.MaxOverlap extra batches do so; see pace.Gap. It may be nil.
@@ -158,13 +158,12 @@ func (b *Batcher[T]) awaitFirstItem(ctx context.Context, overflow *T) (item T, o
 // fill moves items from the queue into the batch, and returns when the batch should be sent. That
 // is when it is full, or when the queue is empty and shouldHoldBack gives no reason to wait.
 func (b *Batcher[T]) fill(ctx context.Context, batch *draft[T]) {
-	if b.inFlight.Load() == 0 || b.limits.OnlyFull == nil || !b.limits.OnlyFull() {
-		b.drainQueue(batch)
-		return
+	// If nodes are far apart, a partial batch is only held back until Limits.Gap has passed.
+	var gapPassed <-chan time.Time
+	if b.limits.OnlyFull && b.inFlight.Load() > 0 {
+		gapPassed = b.afterGap()
 	}
 
-	// If nodes are far apart, a partial batch is only held back until Limits.Gap has passed.
-	gapPassed := b.afterGap()
 	for b.drainQueue(batch) && b.shouldHoldBack(batch) {
 		select {
 		case item := <-b.queue:
@@ -198,7 +197,7 @@ func (b *Batcher[T]) drainQueue(batch *draft[T]) bool {
 // partial batch waits while others are in flight, because a small batch costs about as much as a
 // large one.
 func (b *Batcher[T]) shouldHoldBack(batch *draft[T]) bool {
-	if batch.mayOverlap {
+	if !b.limits.OnlyFull || batch.mayOverlap {
 		return false
 	}
 	isFull := batch.count >= b.limits.Count || batch.bytes >= b.limits.Bytes

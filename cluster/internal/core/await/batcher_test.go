@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -114,29 +113,9 @@ func TestBatcherKeepsItsBoundsAndTheOrder(t *testing.T) {
 	}
 }
 
-func TestBatcherAsksForEachBatchWhetherToHoldItBack(t *testing.T) {
-	check.Bubble(t, func(t *testing.T) {
-		var onlyFull atomic.Bool
-		g, groups, _ := startBatcher(t, Limits{Queued: 100, InFlight: 10, Count: 3, Bytes: 9, OnlyFull: onlyFull.Load})
-
-		addAll(t, g, "a")
-		endA := next(t, groups, "a")
-		addAll(t, g, "b")
-		endB := next(t, groups, "b")
-
-		onlyFull.Store(true)
-		addAll(t, g, "c")
-		none(t, groups)
-
-		endA()
-		endB()
-		next(t, groups, "c")()
-	})
-}
-
 func TestBatcherSendsOnlyFullGroupsBehindOthers(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
-		g, groups, stop := startBatcher(t, Limits{Queued: 100, InFlight: 10, Count: 3, Bytes: 9, OnlyFull: func() bool { return true }})
+		g, groups, stop := startBatcher(t, Limits{Queued: 100, InFlight: 10, Count: 3, Bytes: 9, OnlyFull: true})
 		addAll(t, g, "a")
 		ends := []func(){next(t, groups, "a")}
 		addAll(t, g, "b", "c")

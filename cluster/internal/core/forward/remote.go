@@ -63,10 +63,11 @@ func newRemoteLeader(router *Router, id, addr string) *remoteLeader {
 
 	r.reads.Gap = r.gap
 	commands := await.Limits{Count: maxRPCCommands, Bytes: maxRPCBytes, Gap: r.gap}
-	r.commands = newRPCQueue(ctx, commands, (*propose.Call).Size, r.sendCommands)
+	never := func() bool { return false }
+	r.commands = newRPCQueue(ctx, commands, (*propose.Call).Size, r.sendCommands, never)
 
-	takes := await.Limits{Count: MaxTakes, Bytes: maxRPCTakenKeys, Gap: r.gap, OnlyFull: r.takesAreQuick}
-	r.takes = newRPCQueue(ctx, takes, (*takeCall).size, r.sendTakes)
+	takes := await.Limits{Count: MaxTakes, Bytes: maxRPCTakenKeys, Gap: r.gap}
+	r.takes = newRPCQueue(ctx, takes, (*takeCall).size, r.sendTakes, r.takesAreQuick)
 	return r
 }
 
@@ -98,21 +99,28 @@ type rpcQueue[T any] struct {
 //
 // size returns what a call adds to an RPC, and limits.Count and limits.Bytes limit the sums. For
 // requests for keys, the "bytes" are keys. send makes the RPC, and returns once its calls are
-// answered.
+// answered. While isQuick reports true, each RPC waits for the one before it.
 func newRPCQueue[T any](
 	ctx context.Context,
 	limits await.Limits,
 	size func(T) (count, bytes int),
 	send func(calls []T, wait issuer.WaitMode),
+	isQuick func() bool,
 ) rpcQueue[T] {
 	limits.Queued = propose.MaxQueuedCalls
 	limits.InFlight = maxRPCsInFlight
 
 	sendShared := func(calls []T, done func()) {
-		go func() {
+		call := func() {
 			defer done()
 			send(calls, issuer.NoWait)
-		}()
+		}
+
+		if isQuick() {
+			call() // the batcher forms no other batch meanwhile
+		} else {
+			go call()
+		}
 	}
 	sendForSpace := func(calls []T) { send(calls, issuer.MayWait) }
 

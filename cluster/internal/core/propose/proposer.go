@@ -106,7 +106,7 @@ func New(ctx context.Context, cfg Config) *Proposer {
 	limits := await.Limits{
 		Queued:   MaxQueuedCalls,
 		InFlight: maxEntriesInFlight,
-		OnlyFull: func() bool { return true },
+		OnlyFull: true,
 		Count:    MaxEntryCommands,
 		Bytes:    MaxEntryBytes,
 	}
