@@ -1,11 +1,11 @@
 package bench
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/test/support/proc"
@@ -61,11 +61,22 @@ func medianOf(id, what, cell string) row {
 	return row{id: id, what: "p50 of " + what, kgs: cell, by: p50, unit: "ms", atMost: true}
 }
 
+// turnsOf returns how often each build measures a row in one round.
+func turnsOf(r row) int {
+	switch {
+	case strings.HasPrefix(r.id, "redirect"):
+		return 1 // it must be sustained
+	case r.id == "batch":
+		return 20 // they share the round's links
+	}
+	return 8
+}
+
 // TestAgainst implements make bench-against and make bench-check. A ratio to a rival also changes with the machine. This test
 // shows what the code has changed, because both builds run on the same machine within seconds.
 func TestAgainst(t *testing.T) {
 	setting(t, "KGS_BENCH_AGAINST")
-	o := options{rounds: 6, seconds: 2, links: 100_000}
+	o := options{rounds: 4, seconds: 1, links: 100_000}
 	o.read(t)
 	chosen := slices.DeleteFunc(slices.Clone(againstRows), func(r row) bool { return !o.only.MatchString(r.id) })
 	if len(chosen) == 0 {
@@ -82,8 +93,9 @@ func TestAgainst(t *testing.T) {
 		c := cells[slices.IndexFunc(cells, func(c cell) bool { return c.name == r.kgs })]
 		m, builds := newTaken(nil), []string{thisTree, commit}
 		for range o.rounds {
-			for _, build := range builds {
-				s := o.onNewCluster(t, ctx, binaries[build], c.start)
+			samples := o.inTurns(t, ctx, c.start, turnsOf(r), binaries[builds[0]], binaries[builds[1]])
+			for i, build := range builds {
+				s := samples[i]
 				fmt.Printf("%-22s %-10s %s\n", c.name, build, s)
 				m.samples[build] = append(m.samples[build], s)
 			}
@@ -116,28 +128,4 @@ func buildOf(t *testing.T, commit string) (string, error) {
 		return "", fmt.Errorf("git does not know %s: %w: %s", commit, err, out)
 	}
 	return proc.BinaryOf(t, commit), nil
-}
-
-// onNewCluster measures a cell on a cluster that runs only meanwhile. So both builds start from the same
-// state, and neither takes CPU time from the other. binary is "" for this tree.
-func (o options) onNewCluster(t *testing.T, ctx context.Context, binary string, start starter) (s sample) {
-	t.Run("cluster", func(t *testing.T) {
-		b := newBench(t, ctx, seconds(o.seconds), o.links)
-		b.layout.Binary = binary
-		b.older = binary != ""
-		b.isDisposable = true
-		measure, err := start(b)
-		if err != nil {
-			t.Fatal(err)
-		}
-		b.measured = pidsOf(b.kgs())
-		flushDisks()
-		if s, err = measure(); err != nil {
-			t.Fatal(err)
-		}
-	})
-	if s == nil {
-		t.FailNow()
-	}
-	return s
 }

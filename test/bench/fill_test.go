@@ -9,15 +9,16 @@ import (
 // seconds meets one is a matter of luck, which can double its rate.
 const fillLinks = 2_000_000
 
-func fillConfig(connect connect) load.Config {
-	return load.Config{Clients: 8, Count: fillLinks / batchSize, Connect: connect}
+// fillConfig creates the links of one turn.
+func fillConfig(connect connect, turns int) load.Config {
+	return load.Config{Clients: 8, Count: int64(fillLinks / batchSize / turns), Connect: connect}
 }
 
 // fillKgs needs an empty cluster.
 func fillKgs(b *bench) (measure, error) {
 	leader := b.leader()
 	return func() (s sample, err error) {
-		fill := func() { s, err = b.runToIdle(fillConfig(leader.Connect(createBatches(b))), nil) }
+		fill := func() { s, err = b.runToIdle(fillConfig(leader.Connect(createBatches(b)), b.turns), nil) }
 		if profiling() {
 			b.profile("new/fill", b.kgs(), fill) // the cluster is gone after the rounds
 		} else {
@@ -49,7 +50,7 @@ func fillPostgres(b *bench) (measure, error) {
 		if err := empty(); err != nil {
 			return nil, err
 		}
-		s, err := b.runToIdle(fillConfig(b.connectPostgres(at, pgWorker.createBatch)), b.checkpoint(at))
+		s, err := b.runToIdle(fillConfig(b.connectPostgres(at, pgWorker.createBatch), 1), b.checkpoint(at))
 		if err != nil {
 			return nil, err
 		}

@@ -26,7 +26,8 @@ type bench struct {
 	links            int           // number of links among which redirects choose
 	urls             *load.URLs    // shared by all cells
 	older            bool          // kgs is the build of another commit
-	isDisposable     bool          // kgs serves only one measurement
+	isDisposable     bool          // kgs serves only one round of one cell
+	turns            int           // how many measurements that round has
 
 	layout proc.Layout // of kgs; it can change until that starts
 
