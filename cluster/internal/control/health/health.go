@@ -150,7 +150,7 @@ func (m *Monitor) Leaderless() bool {
 func (m *Monitor) Lag() int64 { return int64(m.Raft.CommitIndex()) - int64(m.Raft.AppliedIndex()) }
 
 // checkLeader names another side of a split brain, because the usual cure, starting the other
-// voters, could stop that side. The command line looks for the words "another side".
+// voters, could stop that side. The command line looks for the words "and another side".
 func (m *Monitor) checkLeader(leader string) Check {
 	check := Check{
 		Name:       "leader",

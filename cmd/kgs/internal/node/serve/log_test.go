@@ -19,7 +19,7 @@ func TestLogWithoutLeader(t *testing.T) {
 		var log clitest.Buffer
 		var led atomic.Bool
 		go warnWithoutLeader(t.Context(), func() []cluster.Check {
-			return []cluster.Check{{Name: "leader", OK: led.Load()}}
+			return []cluster.Check{{Name: "cluster", OK: true}, {Name: "leader", OK: led.Load()}}
 		}, hclog.New(&hclog.LoggerOptions{Output: &log}))
 		time.Sleep(95 * time.Second)
 		led.Store(true)
@@ -34,7 +34,7 @@ func TestLogWithoutLeaderInASplitBrain(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		var log clitest.Buffer
 		go warnWithoutLeader(t.Context(), func() []cluster.Check {
-			return []cluster.Check{{Name: "leader", Detail: "no leader is known, and another side of this cluster runs on n3 at h3:2"}}
+			return []cluster.Check{{Name: "cluster", OK: true}, {Name: "leader", Detail: "no leader is known, and another side of this cluster runs on n3 at h3:2"}}
 		}, hclog.New(&hclog.LoggerOptions{Output: &log}))
 
 		time.Sleep(35 * time.Second)

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -20,21 +21,19 @@ const (
 func warnWithoutLeader(ctx context.Context, ready func() []cluster.Check, log hclog.Logger) {
 	var since, warned time.Time
 	for interrupt.Sleep(ctx, leaderCheck) {
-		failed := map[string]bool{}
-		details := map[string]string{}
+		checks := map[string]cluster.Check{}
 		for _, check := range ready() {
-			failed[check.Name] = !check.OK
-			details[check.Name] = check.Detail
+			checks[check.Name] = check
 		}
 
 		switch {
-		case !failed["leader"] || failed["cluster"]: // a node that has not joined logs its own reason
+		case checks["leader"].OK || !checks["cluster"].OK: // a node that has not joined logs its own reason
 			since = time.Time{}
 		case since.IsZero():
 			since = time.Now()
 		case time.Since(warned) >= leaderReminder:
 			warned = time.Now()
-			advice := remote.AdviceWithoutLeader(details["leader"])
+			advice := cmp.Or(remote.NextStep(checks["leader"].Detail), remote.AdviceNoMajority)
 			log.Warn("no leader, so all changes fail: "+advice, "for_at_least", time.Since(since).Round(time.Second).String())
 		}
 	}

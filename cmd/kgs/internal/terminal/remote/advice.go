@@ -143,36 +143,29 @@ func (f *Flags) explainNoLeader(cmd *cobra.Command, err error) error {
 		if report == nil {
 			continue
 		}
-		if next := nextStep(report.Error()); next == AdviceNotJoined || next == AdviceOtherSide {
+		if next := NextStep(report.Error()); next == AdviceNotJoined || next == AdviceOtherSide {
 			return fmt.Errorf("%w; %s: %s", err, settings.WithoutPassword(addr), next)
 		}
 	}
 	return fmt.Errorf("%w; %s", err, AdviceNoMajority)
 }
 
-// nextStep returns the advice for a report of /readyz?verbose, or "".
-func nextStep(report string) string {
+// NextStep returns the advice for a report of /readyz?verbose or the detail of a check, or "".
+func NextStep(report string) string {
 	switch {
 	case strings.Contains(report, "[-]cluster "):
 		return AdviceNotJoined
+	case strings.Contains(report, "and another side"):
+		return AdviceOtherSide // starting the missing nodes could stop that side
 	case strings.Contains(report, "[-]leader "):
-		return AdviceWithoutLeader(report)
+		return AdviceNoMajority
 	}
 	return ""
 }
 
-// AdviceWithoutLeader returns the advice for a member whose check "leader" has failed with this
-// text. In a split brain, starting the missing nodes could stop the side that serves the clients.
-func AdviceWithoutLeader(detail string) string {
-	if strings.Contains(detail, "another side") {
-		return AdviceOtherSide
-	}
-	return AdviceNoMajority
-}
-
 // ExplainNotReady adds advice to an error of CheckReady.
 func ExplainNotReady(err error) error {
-	if next := cmp.Or(nextStep(err.Error()), connectionAdvice(err)); next != "" {
+	if next := cmp.Or(NextStep(err.Error()), connectionAdvice(err)); next != "" {
 		return fmt.Errorf("%w; %s", err, next)
 	}
 	return err
