@@ -60,10 +60,7 @@ func (m *Machine) KeyspacesAfter(entries iter.Seq[LogEntry]) (rows []*pb.Keyspac
 	batch := m.db.NewBatch() // it is never committed
 	defer batch.Close()
 
-	if err := m.tryEntries(batch, entries); err != nil {
-		return nil, err
-	}
-	return keyspacesIn(batch)
+	return m.tryEntries(batch, entries)
 }
 
 // UsedKeysAfter is like KeyspacesAfter, but also calls visit for each row of used_keys, with the
@@ -73,15 +70,13 @@ func (m *Machine) UsedKeysAfter(entries iter.Seq[LogEntry], visit func(length *p
 	batch := m.db.NewBatch() // it is never committed
 	defer batch.Close()
 
-	if err := m.tryEntries(batch, entries); err != nil && !errors.Is(err, ErrDiverged) {
-		return nil, err
-	}
-	lengths, err := keyspacesIn(batch)
-	if err != nil {
+	lengths, err := m.tryEntries(batch, entries)
+	if err != nil && !errors.Is(err, ErrDiverged) {
 		return nil, err
 	}
 
 	for _, length := range lengths {
+		var err error
 		batch.Scan(store.UsedKeys, schema.SpaceKey(length.Id), schema.SpaceKey(length.Id+1), func(key, value []byte) bool {
 			run, used, _ := schema.UsedRow(key, value, true)
 			err = visit(length, KeyRow{Run: run, Used: used})
@@ -94,11 +89,12 @@ func (m *Machine) UsedKeysAfter(entries iter.Seq[LogEntry], visit func(length *p
 	return lengths, batch.Err()
 }
 
-// tryEntries applies entries to a batch, on a machine of its own. It stops before a restore.
-func (m *Machine) tryEntries(batch *store.Batch, entries iter.Seq[LogEntry]) error {
+// tryEntries applies entries to a batch, on a machine of its own. It stops before a restore. It
+// returns the key spaces that it has reached, also with a DivergedError.
+func (m *Machine) tryEntries(batch *store.Batch, entries iter.Seq[LogEntry]) ([]*pb.Keyspace, error) {
 	trial, err := New(m.db)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	trial.tx.Batch = batch
 
@@ -108,30 +104,17 @@ func (m *Machine) tryEntries(batch *store.Batch, entries iter.Seq[LogEntry]) err
 			break
 		}
 		if err := trial.compareChains(&entry); err != nil {
-			return fmt.Errorf("log entry %d: %w", e.Index, err)
+			return trial.keys.Rows(), fmt.Errorf("log entry %d: %w", e.Index, err)
 		}
 		if completesRestore(&entry) { // that would replace the state on disk
 			break
 		}
 
 		if _, err := trial.applyEntry(e); err != nil {
-			return fmt.Errorf("log entry %d: %w", e.Index, err)
+			return nil, fmt.Errorf("log entry %d: %w", e.Index, err)
 		}
 	}
-	return nil
-}
-
-func keyspacesIn(batch *store.Batch) (rows []*pb.Keyspace, err error) {
-	batch.Scan(store.Keyspaces, nil, nil, func(_, value []byte) bool {
-		row := &pb.Keyspace{}
-		err = proto.Unmarshal(value, row)
-		rows = append(rows, row)
-		return err == nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	return rows, batch.Err()
+	return trial.keys.Rows(), batch.Err()
 }
 
 func completesRestore(entry *pb.Entry) bool {

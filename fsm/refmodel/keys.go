@@ -448,14 +448,6 @@ func (m *Model) returnKeys(op *pb.ReturnKeys) *pb.Result {
 		positions[pos] = true
 	}
 
-	count := uint64(len(positions))
-	for pos := range positions {
-		if len(m.foreignAmong(s, pos, pos+1)) > 0 {
-			m.burnPosition(s, pos)
-			delete(positions, pos)
-		}
-	}
-
 	m.newRow(s, pb.Purpose_RETURNED)
 	for pos := range positions {
 		s.set(pos)
@@ -468,7 +460,15 @@ func (m *Model) returnKeys(op *pb.ReturnKeys) *pb.Result {
 		}
 	}
 
-	s.Row.Returned += uint64(len(positions))
+	count := uint64(len(positions))
+	s.Row.Returned += count
+	for pos := range positions {
+		if len(m.foreignAmong(s, pos, pos+1)) > 0 {
+			s.leaveQuarantine(pos)
+			m.burnPosition(s, pos)
+		}
+	}
+
 	if m.State.Version >= 3 {
 		m.endQuarantine(s)
 	}

@@ -1,7 +1,6 @@
 package keytable
 
 import (
-	"github.com/kgs-cluster/kgs/fsm/internal/core/foreign"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
@@ -118,8 +117,6 @@ func (l *lengthState) freeGrant(grant *pb.Grant, mayFree func(*pb.Used) bool) bo
 	l.expect(added, run, "leased, and unused too")
 	l.rewindJumpStart(run)
 	l.countFreed(run)
-
-	toBurn, _ := foreign.Split(run, l.foreignRuns())
-	l.burnUnused(newUsed(l.tx, pb.Purpose_BLOCKED), toBurn...)
+	l.burnUnused(l.foreignAmong(run)...)
 	return true
 }

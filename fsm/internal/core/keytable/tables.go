@@ -78,6 +78,9 @@ func (t *Tables) EndEntry() {
 	}
 }
 
+// Rows returns the rows of all lengths, with the changes of the current batch. They are not copies.
+func (t *Tables) Rows() []*pb.Keyspace { return rowsOf(t.all) }
+
 // Folding returns the case-insensitive key spaces, including those that the current batch has
 // added.
 func (t *Tables) Folding() spacerow.Folding { return t.folding }
