@@ -34,6 +34,7 @@ const (
 	p99   metric = "p99"   // ms
 	value metric = "value" // result of a cell that is not a load test; its row defines the unit
 
+	succeeded   metric = "succeeded"    // operations
 	failed      metric = "failed"       // operations
 	serverCPU   metric = "server CPU"   // µs per key, link or redirect, of all nodes together
 	busiestCPU  metric = "busiest CPU"  // the same of the node that needs the most
@@ -46,11 +47,12 @@ const (
 
 func newSample(s load.Summary) sample {
 	return sample{
-		rate:   s.Rate,
-		items:  s.ItemRate,
-		p50:    s.Latency.P50,
-		p99:    s.Latency.P99,
-		failed: float64(s.Failed + s.Unsent),
+		rate:      s.Rate,
+		items:     s.ItemRate,
+		p50:       s.Latency.P50,
+		p99:       s.Latency.P99,
+		succeeded: float64(s.Operations),
+		failed:    float64(s.Failed + s.Unsent),
 	}
 }
 

@@ -23,7 +23,9 @@
 // which has no result unless most rounds count.
 //
 // docs/benchmarks.md has the method of the main rows. Of the others:
-//   - In make bench-against, both builds have a cluster during a round, and take several turns of SECONDS each.
+//   - In make bench-against, both builds have a cluster during a round, and take eight turns of SECONDS each.
+//     Redirects take one turn. Batches take twenty, and finish their compactions after each, so only make bench shows
+//     a backlog.
 //   - In the near- rows of make bench-against, a relay puts the nodes up to 2 ms apart, and keys are due at a fixed rate.
 //   - In batch-etcd, etcd only runs for a round's seconds, while kgs creates two million links.
 //   - In the slow- rows, strace delays each sync by 2 ms, as a cloud disk would.

@@ -14,12 +14,12 @@ func fillConfig(connect connect, turns int) load.Config {
 	return load.Config{Clients: 8, Count: int64(fillLinks / batchSize / turns), Connect: connect}
 }
 
-// fillKgs needs an empty cluster.
+// fillKgs needs a cluster that is empty at its first turn.
 func fillKgs(b *bench) (measure, error) {
 	leader := b.leader()
 	return func() (s sample, err error) {
 		fill := func() { s, err = b.runToIdle(fillConfig(leader.Connect(createBatches(b)), b.turns), nil) }
-		if profiling() {
+		if profiling() && b.turns == 1 {
 			b.profile("new/fill", b.kgs(), fill) // the cluster is gone after the rounds
 		} else {
 			fill()

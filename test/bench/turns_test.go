@@ -73,26 +73,25 @@ func alternate(measures []measure, turns int) (averages []sample, err error) {
 	return averages, nil
 }
 
-// average combines the turns of a round. Failures add up. Rates get the harmonic mean, so that a
-// turn with a compaction counts with all of its time.
+// average combines the turns of a round. Counts add up, and a rate is that of all turns together.
 func average(turns []sample) sample {
-	count := float64(len(turns))
 	result := sample{}
-
 	for m := range turns[0] {
-		var sum, inverses float64
+		var sum, work, elapsed float64
 		for _, s := range turns {
+			operations := max(s[succeeded], 1) // the cells for latency do not count them
 			sum += s[m]
-			inverses += 1 / s[m]
+			work += operations
+			elapsed += operations / s[m]
 		}
 
 		switch m {
-		case failed:
+		case succeeded, failed:
 			result[m] = sum
 		case rate, items:
-			result[m] = count / inverses
+			result[m] = work / elapsed
 		default:
-			result[m] = sum / count
+			result[m] = sum / float64(len(turns))
 		}
 	}
 	return result
@@ -112,7 +111,10 @@ func TestTurnsCancelASlowingHost(t *testing.T) {
 	check.DeepEqual(t, got, []sample{{p50: 4.5}, {p50: 9}})
 }
 
-func TestASlowTurnCountsInFull(t *testing.T) {
-	got := average([]sample{{items: 8, failed: 1}, {items: 8}, {items: 2, failed: 2}})
-	check.DeepEqual(t, got, sample{items: 4, failed: 3})
+func TestARateIsThatOfAllTurnsTogether(t *testing.T) {
+	sameWork := []sample{{rate: 8, succeeded: 8}, {rate: 8, succeeded: 8}, {rate: 2, succeeded: 8}}
+	check.DeepEqual(t, average(sameWork), sample{rate: 4, succeeded: 24})
+
+	sameTime := []sample{{rate: 8, succeeded: 8, failed: 1}, {rate: 8, succeeded: 8}, {rate: 2, succeeded: 2, failed: 2}}
+	check.DeepEqual(t, average(sameTime), sample{rate: 6, succeeded: 18, failed: 3})
 }
