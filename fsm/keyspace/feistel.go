@@ -76,8 +76,7 @@ func encryptedHeader(block cipher.Block, radix uint64, u, length int) (high, low
 
 // lanes is the number of keys that are encrypted side by side. The ten rounds of one key depend
 // on each other, but the rounds of different keys do not, so the processor overlaps their AES
-// blocks: 8 million base62^6 keys/s instead of 3 million, on one core of an EPYC. More lanes
-// are hardly faster.
+// blocks. More lanes are hardly faster.
 const lanes = 64
 
 // scratch is the working memory of one call. It is pooled because arguments of cipher.Block, an

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// keysPerTurn is how many keys a worker takes from its batch at a time. After each turn, it
-	// offers its core to requests. If it loses the core, the other workers take its turns.
+	// keysPerTurn is how many keys one of several workers takes from a batch at a time. After each
+	// turn, it offers its core to requests. If it loses the core, the others take its turns.
 	keysPerTurn = 1024
 	// turnsPerWorker makes a batch last about 20 ms. At its end the workers wait for each other, so
 	// shorter batches leave cores idle, and longer ones make callers wait at an empty buffer.
@@ -28,18 +28,17 @@ type encoding struct {
 // buffer uses lookup tables, or several cores if its keys are too long for tables. At other times it
 // leaves the memory and the other cores to requests.
 func (b *Buffer) chooseEncoding(perm *keyspace.Permutation) encoding {
+	// One of Go's threads stays free. While all are busy, Go polls the network only every 10 ms.
+	workers := uint64(min(runtime.GOMAXPROCS(0)-1, runtime.NumCPU()))
+
 	fast, isHot := b.fastest(perm)
 	switch {
-	case !isHot:
-		return encoding{perm: perm, batchSize: ChunkKeys, workers: 1}
 	case fast != perm:
 		return encoding{perm: fast, batchSize: keyspace.PrecomputedBatch, workers: 1}
+	case isHot && workers > 1:
+		return encoding{perm: perm, batchSize: workers * turnsPerWorker * keysPerTurn, workers: workers}
 	}
-
-	// One of Go's threads stays free. While all are busy, Go polls the network only every 10 ms.
-	threads := max(runtime.GOMAXPROCS(0)-1, 1)
-	workers := uint64(min(threads, runtime.NumCPU()))
-	return encoding{perm: perm, batchSize: workers * turnsPerWorker * keysPerTurn, workers: workers}
+	return encoding{perm: perm, batchSize: ChunkKeys, workers: 1}
 }
 
 // keys returns the keys of a run, without separators.

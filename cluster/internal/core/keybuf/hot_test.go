@@ -28,7 +28,7 @@ func TestOnlyABusyBufferUsesSeveralCores(t *testing.T) {
 
 	for _, threads := range []int{1, 2} { // one stays free for the network, if there are two
 		runtime.GOMAXPROCS(threads)
-		check.Equal(t, b.chooseEncoding(perm).workers, 1)
+		check.Equal(t, b.chooseEncoding(perm), encoding{perm: perm, batchSize: ChunkKeys, workers: 1})
 	}
 }
 

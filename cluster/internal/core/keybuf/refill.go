@@ -12,7 +12,7 @@ const (
 	targetSeconds = 10
 	// measureSeconds is the least time over which the buffer measures the demand.
 	measureSeconds = 0.1
-	// ChunkKeys is how many keys are encoded before callers can take them.
+	// ChunkKeys is how many keys are encoded before callers can take them, unless the demand is high.
 	ChunkKeys = 8192
 	// firstChunkKeys is the size of the first of several chunks. Callers wait for it after an
 	// election, and a full chunk takes milliseconds.
@@ -147,7 +147,7 @@ func (b *Buffer) Unreport(handedOut uint64) {
 func (b *Buffer) requestRefill() { pace.Wake(b.RefillDue) }
 
 // Add adds the keys of a lease. encoder must be for the key length of the lease. It leaves out the
-// keys that are a reserved word or contain a blocked one. Add makes each chunk available as soon
+// keys that are a reserved word or contain a blocked one. Add makes each batch available as soon
 // as it is encoded. It reports false if the term of the lease has ended: then the remaining keys
 // are abandoned.
 func (b *Buffer) Add(term uint64, encoder Encoder, lease uint64, runs ...keyspace.Run) bool {
