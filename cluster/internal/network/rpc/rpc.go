@@ -41,7 +41,7 @@ const (
 // Method identifies the handler of a request.
 type Method byte
 
-// Handler answers requests of one method on its own goroutine. ctx ends at the caller's
+// Handler answers requests of one method and may run concurrently. ctx ends at the caller's
 // deadline, when the connection closes, and at Close. The handler may retain the payload.
 type Handler func(ctx context.Context, from mux.Identity, payload []byte) ([]byte, error)
 

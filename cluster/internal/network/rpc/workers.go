@@ -5,19 +5,22 @@ import (
 	"sync"
 )
 
+// keptWorkers is how many workers outlast a burst of requests.
+const keptWorkers = 8
+
 // workers handle the requests of one connection. They are reused, because a new goroutine would
 // have to grow its stack, which is an eighth of the leader's work for a request for keys.
 //
 // Only the connection's reader calls the methods.
 type workers struct {
-	handle    func(request frame)
-	requests  chan frame // unbuffered, so that no request waits for a busy worker
-	unstarted int        // how many more workers may start
-	running   sync.WaitGroup
+	handle   func(request frame)
+	requests chan frame    // unbuffered, so that no request waits for a busy worker
+	slots    chan struct{} // has a value for each worker
+	running  sync.WaitGroup
 }
 
 func newWorkers(limit int, handle func(request frame)) *workers {
-	return &workers{handle: handle, requests: make(chan frame), unstarted: limit}
+	return &workers{handle: handle, requests: make(chan frame), slots: make(chan struct{}, limit)}
 }
 
 // submit passes the request to an idle worker, or else to a new one. At the limit, it waits for a
@@ -29,18 +32,25 @@ func (w *workers) submit(ctx context.Context, request frame) {
 	default:
 	}
 
-	if w.unstarted > 0 {
-		w.unstarted--
-		w.running.Go(w.work)
-	}
-
 	select {
 	case w.requests <- request:
+	case w.slots <- struct{}{}:
+		w.running.Add(1)
+		go w.work(request)
 	case <-ctx.Done():
 	}
 }
 
-func (w *workers) work() {
+// work handles a request, and then waits for further ones, unless there are enough other workers.
+func (w *workers) work(first frame) {
+	defer w.running.Done()
+	defer func() { <-w.slots }()
+
+	w.handle(first)
+	if len(w.slots) > keptWorkers {
+		return
+	}
+
 	for request := range w.requests {
 		w.handle(request)
 	}

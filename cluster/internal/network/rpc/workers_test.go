@@ -21,7 +21,7 @@ func TestAnIdleWorkerIsReused(t *testing.T) {
 			synctest.Wait()
 		}
 		check.Equal(t, handled.Load(), 10)
-		check.Equal(t, w.unstarted, 2)
+		check.Equal(t, len(w.slots), 1)
 	})
 }
 
@@ -41,5 +41,21 @@ func TestBusyWorkersHoldUpRequestsOnlyAtTheLimit(t *testing.T) {
 
 		w.close()
 		check.Equal(t, handled.Load(), 3)
+	})
+}
+
+func TestFewWorkersOutlastABurst(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		w := newWorkers(maxHandlers, func(frame) { time.Sleep(time.Minute) })
+		defer w.close()
+
+		for range maxHandlers {
+			w.submit(t.Context(), frame{})
+			time.Sleep(time.Millisecond)
+		}
+		check.Equal(t, len(w.slots), maxHandlers)
+
+		time.Sleep(time.Minute)
+		check.Equal(t, len(w.slots), keptWorkers)
 	})
 }
