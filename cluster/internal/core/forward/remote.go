@@ -117,7 +117,7 @@ func newRPCQueue[T any](
 		}
 
 		if isQuick() {
-			call() // the batcher forms no other batch meanwhile
+			call() // the batcher forms no other batch meanwhile, not even for a large take
 		} else {
 			go call()
 		}

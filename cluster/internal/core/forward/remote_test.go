@@ -34,8 +34,8 @@ func TestOnlyALeaderThatHasAnsweredQuicklyIsNear(t *testing.T) {
 	check.Equal(t, leader.takesAreQuick(), true)
 }
 
-// routerTo returns a router whose leader, n1, answers requests for keys with take.
-func routerTo(t *testing.T, take rpc.Handler) *Router {
+// routerTo returns a router whose leader, n1, answers requests for keys and commands with handle.
+func routerTo(t *testing.T, handle rpc.Handler) *Router {
 	own, other := net.Pipe()
 	conns := make(chan net.Conn, 1)
 	conns <- other
@@ -47,7 +47,8 @@ func routerTo(t *testing.T, take rpc.Handler) *Router {
 		return nil, mux.Identity{}, net.ErrClosed
 	}
 
-	server := rpc.NewServer(accept, map[rpc.Method]rpc.Handler{peers.MethodTake: take}, failure.Encode, hclog.NewNullLogger())
+	handlers := map[rpc.Method]rpc.Handler{peers.MethodTake: handle, peers.MethodPropose: handle}
+	server := rpc.NewServer(accept, handlers, failure.Encode, hclog.NewNullLogger())
 	client := rpc.NewClient(func(context.Context, string) (net.Conn, error) { return own, nil }, failure.Decode)
 	t.Cleanup(func() {
 		client.Close()
@@ -110,5 +111,42 @@ func TestNoTakeWaitsBehindALargeOne(t *testing.T) {
 			synctest.Wait()
 		}
 		check.Equal(t, rpcs.Load(), 2)
+	})
+}
+
+func TestAnsweredTakesHoldUpNoOthers(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		router := routerTo(t, func(context.Context, mux.Identity, []byte) ([]byte, error) {
+			return nil, failure.ErrRefused
+		})
+		router.cfg.RoundTrips.Observe("n1", nearRoundTrip)
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		for range maxRPCsInFlight {
+			for _, count := range []int{1, maxMergedKeys + 1} {
+				_, err := router.Current().TakeKeys(ctx, "", count)
+				check.ErrorIs(t, err, failure.ErrRefused)
+			}
+		}
+		check.Equal(t, router.remote.takesAreQuick(), true)
+	})
+}
+
+func TestWritesOverlapAtANearLeader(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		var rpcs atomic.Int32
+		router := routerTo(t, func(ctx context.Context, _ mux.Identity, _ []byte) ([]byte, error) {
+			rpcs.Add(1)
+			<-ctx.Done()
+			return nil, ctx.Err()
+		})
+		router.cfg.RoundTrips.Observe("n1", nearRoundTrip)
+
+		for range maxRPCsInFlight {
+			go router.Current().Propose(t.Context(), []*pb.Command{{}})
+			synctest.Wait()
+		}
+		check.Equal(t, rpcs.Load(), maxRPCsInFlight)
 	})
 }
