@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/kgs-cluster/kgs/fsm/internal/core/jump"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -94,6 +96,25 @@ func TestKeyspacesAfterChangesNothing(t *testing.T) {
 	check.Equal(t, rows[len(rows)-1].Name, vouchers.Name)
 	check.Equal(t, d.digest(), before)
 	check.Equal(t, d.keyspace(digits).HighWaterMark, uint64(0))
+}
+
+func TestUsedKeysAfterHasTheLeasesBeforeADivergence(t *testing.T) {
+	d := newDriver(t)
+	entries := []LogEntry{d.entry(generate(digits, 500), lease(digits, 7)), d.entry(lease(digits, 100))}
+
+	var diverging pb.Entry
+	check.NoError(t, proto.Unmarshal(entries[1].Data, &diverging))
+	diverging.CheckIndex = d.m.Applied()
+	diverging.CheckChain = 1
+	entries[1].Data = check.Must(proto.Marshal(&diverging))
+
+	var used uint64
+	_, err := d.m.UsedKeysAfter(slices.Values(entries), func(_ *pb.Keyspace, row KeyRow) error {
+		used += row.Len()
+		return nil
+	})
+	check.NoError(t, err)
+	check.Equal(t, used, 7)
 }
 
 // burnedPercent returns the share of a key space that an event burns. Before it, the leader has issued a key. If

@@ -135,6 +135,17 @@ func TestReportedKeysAreBurnedWhenTheirLeaseEnds(t *testing.T) {
 	}
 }
 
+func TestAScatteredReturnBurnsAllItsReportedKeys(t *testing.T) {
+	w, _ := twoSides(t)
+	w.both(generate(digits, 10))
+	leased := w.both(lease(digits, 10))
+	w.report(foreignKeys(w.lastLength(digits), 3, 6))
+
+	keys := w.keysOf(digits, leased)
+	w.both(returnKeys(w.receiptOf(digits, leased), keys[5], keys[0], keys[3], keys[8]))
+	w.checkStates(digits, map[uint64]string{0: "RETURNED", 3: "BLOCKED", 5: "BLOCKED", 8: "RETURNED"})
+}
+
 func TestReportedKeysWaitForTheirLength(t *testing.T) {
 	t.Parallel()
 	wholeLength := Floors{Named: []*pb.Floor{{Keyspace: tickets.Name, Position: size}}}
