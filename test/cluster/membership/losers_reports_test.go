@@ -523,3 +523,22 @@ func TestALoneLostNodeSaysThatAnotherSideRuns(t *testing.T) {
 		})
 	})
 }
+
+// Its batches of codes are from before the fork, so the winner has them.
+func TestAnIdleOldNodeNeedsNoAnswerOfTheWinner(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		c := startShop(t)
+		stopAll(c)
+		harness.Recover(t, c.Config("n1"))
+		writeMore(t, c.Run("n1"))
+
+		c.Run("n3")
+		c.WaitFatal(t, "n3", "a recovery has split")
+		c.Stop("n3")
+		c.Stop("n1")
+
+		burned, err := cluster.SettleFloors(t.Context(), c.Config("n3"))
+		check.NoError(t, err)
+		check.Contains(t, burned, "none", "must report too")
+	})
+}
