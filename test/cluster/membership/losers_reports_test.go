@@ -539,6 +539,6 @@ func TestAnIdleOldNodeNeedsNoAnswerOfTheWinner(t *testing.T) {
 
 		burned, err := cluster.SettleFloors(t.Context(), c.Config("n3"))
 		check.NoError(t, err)
-		check.Contains(t, burned, "none", "must report too")
+		check.Contains(t, burned, "none", "must report too: n2.")
 	})
 }

@@ -19,12 +19,12 @@ func TestSplitOf(t *testing.T) {
 		want          Split
 	}{
 		"a lost node":                    {Hello{}, once, Split{Fork: first.From}},
-		"a hasty recovery":               {once, Hello{}, Split{Fork: first.From, RecoveredFrom: 10}},
-		"after a shared recovery":        {twice, once, Split{Fork: second.From, RecoveredFrom: 50}},
-		"two recoveries of the loser":    {twice, Hello{}, Split{Fork: first.From, RecoveredFrom: 10}},
+		"a hasty recovery":               {once, Hello{}, Split{Fork: first.From, RecoveredFrom: 10, IsSurvivor: true}},
+		"after a shared recovery":        {twice, once, Split{Fork: second.From, RecoveredFrom: 50, IsSurvivor: true}},
+		"two recoveries of the loser":    {twice, Hello{}, Split{Fork: first.From, RecoveredFrom: 10, IsSurvivor: true}},
 		"two recoveries of the winner":   {Hello{}, twice, Split{Fork: first.From}},
 		"the winner's past is unknown":   {Hello{}, Hello{Lineage: second}, Split{}},
-		"two survivors":                  {once, Hello{Lineage: Lineage{Count: 1, ID: 4, From: first.From}}, Split{Fork: first.From}},
+		"two survivors":                  {once, Hello{Lineage: Lineage{Count: 1, ID: 4, From: first.From}}, Split{Fork: first.From, IsSurvivor: true}},
 		"the winner may be a rollback":   {Hello{}, chosen, Split{}},
 		"the loser's margin has a floor": {chosen, Hello{}, Split{}},
 	} {
