@@ -3,6 +3,7 @@ package cluster_test
 import (
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -45,6 +46,7 @@ func TestLinearizableReadsNeverGoBackInTime(t *testing.T) {
 		for read(follower, cluster.Local) != url {
 			<-time.After(time.Millisecond)
 		}
+		synctest.Wait() // the link is visible a moment before Applied counts its entry
 		if leader.Machine().Applied() >= follower.Machine().Applied() {
 			t.Fatal("the follower is not ahead: this test shows nothing")
 		}
