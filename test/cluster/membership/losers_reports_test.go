@@ -542,3 +542,26 @@ func TestAnIdleOldNodeNeedsNoAnswerOfTheWinner(t *testing.T) {
 		check.Contains(t, burned, "none", "must report too: n2.")
 	})
 }
+
+// The survivor has the address of a lost member, whose disk may still know of more keys.
+func TestAMemberMustReportAlthoughTheWinnerHasItsAddress(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		c := startShop(t)
+		stopAll(c)
+
+		moved := c.Config("n1")
+		moved.ClusterAddr = harness.Addr("n2")
+		moved.Network = c.Net.Node("n2")
+		harness.Recover(t, moved)
+		c.Net.Up("n2")
+		writeMore(t, c.RunWith(moved))
+
+		c.Run("n3")
+		c.WaitFatal(t, "n3", "a recovery has split")
+		c.Stop("n3")
+
+		burned, err := cluster.SettleFloors(t.Context(), c.Config("n3"))
+		check.NoError(t, err)
+		check.Contains(t, burned, "must report too: n1, n2.") // the survivor could be a copy of n1
+	})
+}

@@ -76,7 +76,7 @@ func settle(ctx context.Context, m Member) (answer identity.Answer, err error) {
 	}
 
 	answer = describeAnswer(request, response)
-	if missing := m.notWithWinner(id.Hello(), side, fenced.By); len(missing) > 0 {
+	if missing := m.notWithWinner(id.Hello(), side, fenced); len(missing) > 0 {
 		answer.Burned += fmt.Sprintf(". Its side may have issued more, so these members must report too: %s. "+
 			"Let each rejoin, unless it has already stopped with such a line", strings.Join(missing, ", "))
 	}
@@ -88,12 +88,13 @@ func settle(ctx context.Context, m Member) (answer identity.Answer, err error) {
 
 // notWithWinner returns the other members of the loser's side, except those that run on another
 // side: they are the survivor of its recovery, or have rejoined.
-func (m Member) notWithWinner(own identity.Hello, side []raft.Server, winnerAddr string) (ids []string) {
+func (m Member) notWithWinner(own identity.Hello, side []raft.Server, fenced *identity.Refusal) (ids []string) {
 	port := m.port(identity.Hello{ClusterID: own.ClusterID, NodeID: own.NodeID, DiskID: own.DiskID, Damaged: true}, nil)
 	defer port.Close()
 
 	for _, member := range side {
-		if string(member.ID) == own.NodeID || string(member.Address) == winnerAddr {
+		isWinner := string(member.ID) == fenced.ByNode && string(member.Address) == fenced.By // even if it is down now
+		if isWinner || string(member.ID) == own.NodeID {
 			continue
 		}
 

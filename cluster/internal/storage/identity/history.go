@@ -129,6 +129,7 @@ func (f *File) Fence(why *Refusal, by Hello) {
 			Reason:          why.Reason,
 			Text:            why.Text,
 			By:              by.Address,
+			ByNode:          by.NodeID,
 			Winner:          why.Winner,
 			WinnerAncestors: why.WinnerAncestors,
 			Cluster:         why.Cluster,

@@ -55,6 +55,8 @@ type Refusal struct {
 	Text string `json:"text"`
 	// By is the address of the peer whose handshake has fenced this node.
 	By string `json:"by,omitempty"`
+	// ByNode is that peer's id. Builds before command set 16 store none.
+	ByNode string `json:"by_node,omitempty"`
 
 	// Winner is set if this node has lost a split brain. It is the lineage that goes on.
 	Winner *Lineage `json:"winner,omitempty"`
