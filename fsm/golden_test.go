@@ -133,8 +133,12 @@ var golden = map[string]struct {
 		check.Equal(t, d.m.Version(), uint32(14))
 	}},
 	// Random commands of version 15.
-	"testdata/v15.drawn.entries": {writeDrawn, func(t *testing.T, d *driver) {
+	"testdata/v15.drawn.entries": {nil, func(t *testing.T, d *driver) {
 		check.Equal(t, d.m.Version(), uint32(15))
+	}},
+	// Random commands of version 16.
+	"testdata/v16.drawn.entries": {writeDrawn, func(t *testing.T, d *driver) {
+		check.Equal(t, d.m.Version(), uint32(16))
 	}},
 }
 

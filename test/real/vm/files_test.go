@@ -18,7 +18,7 @@ import (
 )
 
 // released is the commit of the newest release, whose package the guest upgrades.
-const released = "c9145418"
+const released = "f613d5f7"
 
 //go:embed debian.sh
 var debianScript string
