@@ -64,8 +64,14 @@ func (m *Machine) loadLink(key string, link *pb.Link, version uint64) error {
 	}
 
 	// The caller has its link. If the store finds damage in other rows, it reports that itself.
-	_ = m.cache.ReadAhead(m.scanLinks)
+	_ = m.cache.ReadAhead(m.countLinks, m.scanLinks)
 	return nil
+}
+
+// countLinks is a linkcache.Count.
+func (m *Machine) countLinks() (uint64, error) {
+	state, err := m.State()
+	return state.Links, err
 }
 
 // scanLinks is a linkcache.Scan.

@@ -32,6 +32,11 @@ func (a *readAhead) stop() {
 	}
 }
 
+// pause makes the next step wait for idleMisses.
+func (a *readAhead) pause() {
+	a.misses.Store(stepMisses - idleMisses)
+}
+
 func (a *readAhead) resume() {
 	a.misses.Store(0)
 	a.stopped.Store(false)
@@ -41,20 +46,30 @@ func (a *readAhead) resume() {
 // row of a key whose link no longer exists is nil.
 type Scan func(from []byte, visit func(key, row []byte) bool) error
 
-// ReadAhead counts a miss of an existing link. While the cache has room, every few misses load
-// the next links in the order of their keys. So links that are followed only once, like those
-// of a mailing, are soon hits as well, and a node without visitors loads nothing.
-func (c *Cache) ReadAhead(scan Scan) error {
+// Count returns the number of existing links.
+type Count func() (uint64, error)
+
+// ReadAhead counts a miss of an existing link. If all links fit into the cache, every few misses
+// load the next links in the order of their keys. So links that are followed only once, like those
+// of a mailing, are soon hits as well, and a node without visitors loads nothing. If they do not
+// fit, too few of the loaded links would be followed to repay the scan.
+func (c *Cache) ReadAhead(count Count, scan Scan) error {
 	a := &c.ahead
 	if a.stopped.Load() || a.misses.Add(1) < stepMisses || !a.stepping.TryLock() {
 		return nil
 	}
 	defer a.stepping.Unlock()
 
+	links, err := count()
+	if err != nil || !c.canHold(links) {
+		a.pause() // links may be deleted, and later misses improve the estimate
+		return err
+	}
+
 	version, from := c.version.Load(), a.from
 	a.from = nil // after the last link comes the first
 	read, added := 0, 0
-	err := scan(from, func(key, row []byte) bool {
+	err = scan(from, func(key, row []byte) bool {
 		read++
 		if read > stepRows || a.stopped.Load() || c.version.Load() != version {
 			a.from = bytes.Clone(key)
@@ -66,10 +81,25 @@ func (c *Cache) ReadAhead(scan Scan) error {
 		return true
 	})
 	if added < usefulRows {
-		a.misses.Store(stepMisses - idleMisses)
+		a.pause()
 	} else { // the misses during this step count towards the next one
 		a.misses.Store(min(a.misses.Load()-stepMisses, stepMisses))
 	}
 
 	return err
+}
+
+// canHold reports whether so many links fit, if they are as large as the cached ones on average.
+func (c *Cache) canHold(links uint64) bool {
+	var entries, used int64
+	for i := range c.shards {
+		s := &c.shards[i]
+		s.mu.Lock()
+		entries += int64(len(s.at))
+		used += s.used
+		s.mu.Unlock()
+	}
+
+	bytesPerLink := used/max(entries, 1) + indexCost
+	return links <= uint64(c.shardLimit()*shardCount/bytesPerLink)
 }

@@ -12,13 +12,16 @@ import (
 
 // table is a store in which the links 0 to links-1 have the same row.
 type table struct {
-	links   int
-	row     []byte
-	scanned int
-	onRow   func() // may be nil
+	links     int
+	row       []byte
+	scanned   int
+	uncounted int    // links that count leaves out, so that the cache underestimates their size
+	onRow     func() // may be nil
 }
 
 func keyOf(link int) string { return fmt.Sprintf("%06d", link) }
+
+func (tb *table) count() (uint64, error) { return uint64(tb.links - tb.uncounted), nil }
 
 func (tb *table) scan(from []byte, visit func(key, row []byte) bool) error {
 	for link, _ := strconv.Atoi(string(from)); link < tb.links; link++ { // 0 for the first step
@@ -36,7 +39,7 @@ func (tb *table) scan(from []byte, visit func(key, row []byte) bool) error {
 func (tb *table) follow(t *testing.T, c *Cache, link int) {
 	if ok, version, _ := c.Get(keyOf(link), &pb.Link{}); !ok {
 		c.Put([]byte(keyOf(link)), tb.row, version)
-		check.NoError(t, c.ReadAhead(tb.scan))
+		check.NoError(t, c.ReadAhead(tb.count, tb.scan))
 	}
 }
 
@@ -56,10 +59,41 @@ func TestLinksThatAreFollowedOnceAreHits(t *testing.T) {
 	}
 }
 
+func TestReadAheadOnlyIfTheLinksFit(t *testing.T) {
+	for _, test := range []struct {
+		links, urlBytes int
+		fit             bool
+	}{
+		{300_000, 60, true},
+		{400_000, 60, false},
+		{30_000, 1000, true},
+		{35_000, 1000, false},
+	} {
+		t.Run(fmt.Sprint(test), func(t *testing.T) {
+			c, tb := &Cache{}, &table{links: test.links, row: rowOf(t, test.urlBytes, 1)}
+			for link := range 2 * idleMisses {
+				tb.follow(t, c, link)
+			}
+			check.Equal(t, tb.scanned > 0, test.fit)
+		})
+	}
+}
+
+func TestReadAheadBeginsOnceEnoughLinksAreDeleted(t *testing.T) {
+	c, tb := &Cache{}, &table{links: 900_000, row: rowOf(t, 60, 1)}
+	for link := range stepMisses {
+		tb.follow(t, c, link)
+	}
+
+	tb.links = 2000
+	tb.mail(t, c)
+	check.NotEqual(t, tb.scanned, 0)
+}
+
 // A full cache reads no further, until a restore has emptied it.
 func TestReadAheadStopsAtTheLimit(t *testing.T) {
 	const limit = 4 * chunkSize * shardCount
-	c, tb := &Cache{}, &table{links: 10_000, row: rowOf(t, 1000, 1)}
+	c, tb := &Cache{}, &table{links: 10_000, uncounted: 9000, row: rowOf(t, 1000, 1)}
 	c.SetLimit(limit)
 	for range 2 {
 		tb.scanned = 0
