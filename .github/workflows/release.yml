@@ -74,7 +74,9 @@ jobs:
           path: bin/release
       - run: sha256sum --check SHA256SUMS
         working-directory: bin/release
+      # A private repository can store attestations only with GitHub Enterprise Cloud.
       - uses: actions/attest-build-provenance@v3
+        if: ${{ !github.event.repository.private }}
         with:
           subject-path: bin/release/*
       - name: Push the image and publish the files
