@@ -251,26 +251,47 @@ func TestTableNames(t *testing.T) {
 		}
 		seen[table.String()] = true
 	}
-	if UnusedKeys.String() != "unused_keys" ||
-		UsedKeys.String() != "used_keys" ||
-		Meta != 12 ||
-		Staging != 13 ||
-		Tokens != 14 ||
-		LinkURLs != 15 ||
-		LinkExpiry != 16 ||
-		LinkVisits != 17 ||
-		Owners != 18 ||
-		LinkLists != 19 ||
-		Domains != 20 ||
-		VisitSums != 21 ||
-		Webhooks != 22 ||
-		SkippedKeys != 23 ||
-		VisitJournal != 24 ||
-		VisitArchive != 27 ||
-		HeldKeys != 28 ||
-		ExcludedKeys != 29 ||
-		ForeignKeys != 30 {
-		t.Error("table numbers have changed")
+	check.Equal(t, UnusedKeys.String(), "unused_keys")
+	check.Equal(t, UsedKeys.String(), "used_keys")
+}
+
+func TestTablesKeepTheirNumbers(t *testing.T) {
+	numbers := map[Table]byte{
+		Keyspaces:         1,
+		UnusedKeys:        2,
+		UsedKeys:          3,
+		Links:             4,
+		LinkTags:          5,
+		Nodes:             6,
+		Sessions:          7,
+		Requests:          8,
+		Idempotency:       9,
+		IdempotencyExpiry: 10,
+		Quarantine:        11,
+		Meta:              12,
+		Staging:           13,
+		Tokens:            14,
+		LinkURLs:          15,
+		LinkExpiry:        16,
+		LinkVisits:        17,
+		Owners:            18,
+		LinkLists:         19,
+		Domains:           20,
+		VisitSums:         21,
+		Webhooks:          22,
+		SkippedKeys:       23,
+		VisitJournal:      24,
+		Certificates:      25,
+		Codes:             26,
+		VisitArchive:      27,
+		HeldKeys:          28,
+		ExcludedKeys:      29,
+		ForeignKeys:       30,
+	}
+	for table, want := range numbers {
+		if got := byte(table); got != want {
+			t.Errorf("the table %s has the number %d, but existing data has it under %d", table, got, want)
+		}
 	}
 	check.Equal(t, (lastTable + 1).String(), "table(31)")
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -14,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // numberLines returns the lines 000000, 000001 and so on.
@@ -115,9 +115,9 @@ func TestP11_ExcludeRevokesIssuedCodesOnlyIfAsked(t *testing.T) {
 
 	var result client.Exclusion
 	err := json.Unmarshal([]byte(exclude("json").Stdout), &result)
-	if err != nil || !slices.Equal(result.MaybeIssued, strings.Fields(codes)) || !slices.Equal(result.LeftAlone, result.MaybeIssued) {
-		t.Errorf("got %+v, %v; want the codes %q", result, err, codes)
-	}
+	check.NoError(t, err)
+	check.DeepEqual(t, result.MaybeIssued, strings.Fields(codes))
+	check.DeepEqual(t, result.LeftAlone, result.MaybeIssued)
 
 	verify := "codes verify --keyspace gifts " + strings.Fields(codes)[0]
 	revoke := "keys exclude --keyspace gifts --revoke-issued " + clitest.WriteFile(t, codes)

@@ -129,9 +129,10 @@ func TestP4_AWholeKeySpaceWithAliasesAmongIt(t *testing.T) {
 		}
 		claimers.Wait()
 		s := harness.Stats(t, c.Node("n3"))
-		if s.Used != size || s.Unused != 0 || s.Lost != 0 || uint64(len(seen))+s.Buffered != size {
-			t.Errorf("%d different keys; %+v", len(seen), s)
-		}
+		check.Equal(t, s.Used, size)
+		check.Equal(t, s.Unused, 0)
+		check.Equal(t, s.Lost, 0)
+		check.Equal(t, uint64(len(seen))+s.Buffered, size)
 		c.WaitEqual(t)
 	})
 }

@@ -71,9 +71,9 @@ func TestP14_EveryKindOfTakeGetsTheLastKey(t *testing.T) {
 				wantSameKeys(t, "issued", append(got, harness.List(rest)...), all)
 
 				s := statsOfOrders(t, n)
-				if s.Issued != uint64(len(all)) || s.Left+s.BlockedKeys != kind.left-s.Issued || s.Exhausted == 0 {
-					t.Errorf("%+v, want %d issued keys, only blocked ones besides, and an end in sight", s, len(all))
-				}
+				check.Equal(t, s.Issued, uint64(len(all)))
+				check.Equal(t, s.Left+s.BlockedKeys, kind.left-s.Issued)
+				check.NotEqual(t, s.Exhausted, 0)
 			})
 		})
 	}

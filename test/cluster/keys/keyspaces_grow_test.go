@@ -83,13 +83,9 @@ func TestP1_AKeySpaceGrows(t *testing.T) {
 				mu.Unlock()
 				if k%3 == 0 {
 					o := n.ReturnKeys(harness.Within(t, harness.ClientDeadline), "", keys.Receipt, all[:1], nil)
-					if o.Err != nil &&
-						!errors.Is(o.Err, fsm.ErrOutcomeUnknown) &&
-						!errors.Is(o.Err, cluster.ErrNoLeader) &&
-						!errors.Is(o.Err, fsm.ErrNotReturnable) &&
-						!errors.Is(o.Err, cluster.ErrStopped) {
-						t.Errorf("return of %s: got %v, want no error or ErrOutcomeUnknown or ErrNoLeader or ErrNotReturnable or ErrStopped",
-							all[0], o.Err)
+					allowed := []error{nil, fsm.ErrOutcomeUnknown, fsm.ErrNotReturnable, cluster.ErrNoLeader, cluster.ErrStopped}
+					if !slices.ContainsFunc(allowed, func(err error) bool { return errors.Is(o.Err, err) }) {
+						t.Errorf("return of %s: got %v, want no error or one of %q", all[0], o.Err, allowed[1:])
 					}
 				}
 				if o := harness.Create(harness.Within(t, harness.ClientDeadline), n, harness.LinkTo("http://example.com/"), nil); o.Err == nil {
@@ -125,14 +121,11 @@ func TestP1_AKeySpaceGrows(t *testing.T) {
 		clients.Wait()
 		for _, id := range c.Up() {
 			s := harness.Stats(t, c.Node(id))
-			if s.Length != 7 ||
-				len(s.Lengths) != 2 ||
-				s.Lengths[0].Size != 1_000_000 ||
-				!s.Grows ||
-				s.Size != 11_000_000 {
-				t.Errorf("%s says %+v; want Length = 7, 2 lengths, Lengths[0].Size = 1_000_000, Grows = true and Size = 11_000_000",
-					id, s)
-			}
+			check.Equal(t, s.Length, 7)
+			check.Equal(t, len(s.Lengths), 2)
+			check.Equal(t, s.Lengths[0].Size, 1_000_000)
+			check.True(t, s.Grows, "the key space grows on "+id)
+			check.Equal(t, s.Size, 11_000_000)
 			for _, v := range oracle.Conserved(c.Node(id).Machine(), 1_000_000) {
 				t.Error(id, v)
 			}
@@ -145,10 +138,11 @@ func TestP1_AKeySpaceGrows(t *testing.T) {
 			}
 		}
 		rows, err := c.Node("n1").KeyRows(harness.Patient(t), cluster.Linearizable, true, "", cluster.KeyPlace{}, 100_000)
-		if err != nil || rows[0].Length != 6 || rows[len(rows)-1].Length != 7 ||
-			!slices.IsSortedFunc(rows, func(a, b cluster.KeyRow) int { return a.Length - b.Length }) {
-			t.Errorf("got %d rows, %v; want them sorted by length, from 6 to 7", len(rows), err)
-		}
+		check.NoError(t, err)
+		check.Equal(t, rows[0].Length, 6)
+		check.Equal(t, rows[len(rows)-1].Length, 7)
+		byLength := func(a, b cluster.KeyRow) int { return a.Length - b.Length }
+		check.True(t, slices.IsSortedFunc(rows, byLength), "the rows are sorted by length")
 		c.WaitEqual(t)
 
 		harness.MustRestore(t, c.Node("n3"), harness.MustBackup(t, c.Node("n2")))

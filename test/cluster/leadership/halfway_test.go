@@ -165,10 +165,10 @@ func TestP7_AnIdleLeaderWithAVerySlowDiskHandsOver(t *testing.T) {
 		err := old.Transfer(harness.Within(t, harness.ClientDeadline), to)
 		cure(c, disks)
 		time.Sleep(20 * time.Second)
-		if lost := harness.Stats(t, c.Node(to)).Lost; err != nil || c.Leader() != to || lost > 0 {
-			t.Errorf("from %s to %s: %s leads, %d keys are lost: %v; want %s, 0 and no error",
-				old.ID(), to, c.Leader(), lost, err, to)
-		}
+
+		check.NoError(t, err)
+		check.Equal(t, c.Leader(), to)
+		check.Equal(t, harness.Stats(t, c.Node(to)).Lost, 0)
 	})
 }
 

@@ -79,12 +79,19 @@ func TestP13_NobodyCountsOnASickFollower(t *testing.T) {
 				sick, sound := c.Followers(leader.ID())[0], c.Followers(leader.ID())[1]
 				strike(c, disks, sick, leader.ID())
 				keepWriting(t, leader, 8*time.Second)
-				mustBeUnready := cause != "disk too slow" // a slow node still serves
-				if found := problems(t, c.Node(sound)); len(found) != 1 ||
-					!strings.Contains(found[sick], cause) ||
-					mustBeUnready && harness.IsReady(c.Node(sick)) {
-					t.Errorf("%s is sick; the status says %v, and the node %+v", sick, found, c.Node(sick).Ready())
+
+				found := problems(t, c.Node(sound))
+				if len(found) != 1 {
+					t.Errorf("the status finds %v, want only a problem of %s", found, sick)
 				}
+				if !strings.Contains(found[sick], cause) {
+					t.Errorf("the problem of %s is %q, want %q", sick, found[sick], cause)
+				}
+				mustBeUnready := cause != "disk too slow" // a slow node still serves
+				if mustBeUnready && harness.IsReady(c.Node(sick)) {
+					t.Errorf("%s is ready despite %q", sick, cause)
+				}
+
 				if err := leader.Transfer(harness.Patient(t), sick); !errors.Is(err, cluster.ErrRefused) {
 					t.Errorf("a transfer: %v", err)
 				}
@@ -278,11 +285,9 @@ func TestP9_ASurvivorDoesNotKeepVisitorsWaiting(t *testing.T) {
 		_, _, known := n.Link(harness.Patient(t), cluster.Local, "known")
 		_, _, unknown := n.Link(harness.Patient(t), cluster.Local, "unknown")
 		counted := n.VisitLink(harness.Patient(t), "known").Err
-		if known != nil ||
-			!errors.Is(unknown, cluster.ErrNoLeader) ||
-			!errors.Is(counted, cluster.ErrNoLeader) ||
-			time.Since(start) > 0 {
-			t.Errorf("after %s: %v, %v, %v", time.Since(start), known, unknown, counted)
-		}
+		check.NoError(t, known)
+		check.ErrorIs(t, unknown, cluster.ErrNoLeader)
+		check.ErrorIs(t, counted, cluster.ErrNoLeader)
+		check.Equal(t, time.Since(start), 0)
 	})
 }

@@ -158,9 +158,11 @@ func TestP13_SharedStallsMakeNoNodeUnready(t *testing.T) {
 		untilWritten(t, leader)
 		time.Sleep(100 * time.Millisecond)
 		status := c.Status(t)
-		if slices.ContainsFunc(status.Nodes, isSlow) || len(problems(t, leader)) > 0 || status.Term != term {
-			t.Errorf("after one quick write the status is %+v, want healthy nodes in term %d", status, term)
+		check.False(t, slices.ContainsFunc(status.Nodes, isSlow), "a node counts as slow after a quick write")
+		if found := problems(t, leader); len(found) > 0 {
+			t.Errorf("after a quick write the status finds %v, want all nodes healthy", found)
 		}
+		check.Equal(t, status.Term, term)
 	})
 }
 

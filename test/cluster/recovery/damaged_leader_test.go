@@ -55,9 +55,10 @@ func TestP3_AFollowerOfADamagedLeaderIsRecovered(t *testing.T) {
 
 		check.Equal(t, survivor(t, c.Config(damaged)).Outvoted, true)
 		for _, id := range []string{intact, other} {
-			if found := survivor(t, c.Config(id)); found.Outvoted || found.Damage == nil || found.Damage.DivergedFrom != damaged {
-				t.Fatalf("%s: got %+v with the damage %+v, want a divergence from %s", id, found, found.Damage, damaged)
-			}
+			found := survivor(t, c.Config(id))
+			check.False(t, found.Outvoted, id+" is outvoted")
+			check.NotEqual(t, found.Damage, nil)
+			check.Equal(t, found.Damage.DivergedFrom, damaged)
 		}
 
 		harness.Recover(t, c.Config(intact))

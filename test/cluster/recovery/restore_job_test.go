@@ -154,13 +154,13 @@ func TestP1_RestoreJobOutlivesItsNode(t *testing.T) {
 		r.Restart(leader)
 		gone(t, r.Cluster, meanwhile...)
 		keys.Add("afterwards", harness.List(harness.MustTake(t, r.Node(leader), 1000))...)
-		if again := r.start(leader).Result; again == nil ||
-			!again.Replayed ||
-			again.Index != job.EndIndex ||
-			again.Restored.LinksLost != 4 {
-			t.Errorf("a repeated request after %v got %v; want Replayed = true, Index = %d and Restored.LinksLost = 4",
-				job, again, job.EndIndex)
-		}
+
+		again := r.start(leader).Result
+		check.NotEqual(t, again, nil)
+		check.True(t, again.Replayed, "the retry is replayed")
+		check.Equal(t, again.Index, job.EndIndex)
+		check.Equal(t, again.Restored.LinksLost, 4)
+
 		if _, err := r.Node(other).CancelRestore(harness.Patient(t), id); !errors.Is(err, cluster.ErrRefused) {
 			t.Errorf("canceled too late: got %v, want ErrRefused", err)
 		}

@@ -115,10 +115,10 @@ func TestP1_RestoreNeverReissues(t *testing.T) {
 
 		for round, through := range []string{follower, leader} {
 			told := harness.MustRestore(t, c.Node(through), file)
-			if told.Links != 6 || told.LinksLost != []uint64{7, 3*23 + 2}[round] || told.Keyspaces[0].Burned == 0 {
-				t.Errorf("the restore reported %v; want Links = 6, LinksLost = %d and Keyspaces[0].Burned != 0",
-					told, []uint64{7, 3*23 + 2}[round])
-			}
+			check.Equal(t, told.Links, 6)
+			check.Equal(t, told.LinksLost, []uint64{7, 3*23 + 2}[round])
+			check.Greater(t, told.Keyspaces[0].Burned, 0)
+
 			for _, id := range c.Up() {
 				keys.Add(id, allWays(t, c.Node(id), told.Keyspaces[0].HighWaterMark, fmt.Sprint(id, round))...)
 			}

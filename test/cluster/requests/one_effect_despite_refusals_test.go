@@ -49,13 +49,13 @@ func TestP5_ARepeatIsAnsweredWhenNoKeyIsLeft(t *testing.T) {
 			if !errors.Is(got[0].Err, fsm.ErrKeyspaceExhausted) || !errors.Is(got[2].Err, fsm.ErrIdempotencyMismatch) {
 				t.Errorf("new requests through %s: %v; %v", id, got[0].Err, got[2].Err)
 			}
-			if o := got[1]; o.Err != nil ||
-				!o.Replayed ||
-				o.Key != first.Key ||
-				o.Link.Url != link.Link.Url ||
-				o.Link.CreatedAt != first.Link.CreatedAt {
-				t.Errorf("through %s: %+v, want %+v", id, o, first)
-			}
+
+			retry := got[1]
+			check.NoError(t, retry.Err)
+			check.True(t, retry.Replayed, "the retry through "+id+" is replayed")
+			check.Equal(t, retry.Key, first.Key)
+			check.Equal(t, retry.Link.Url, link.Link.Url)
+			check.Equal(t, retry.Link.CreatedAt, first.Link.CreatedAt)
 		}
 	})
 }

@@ -69,10 +69,10 @@ func TestP5_AnotherRequestUnderTheSameKeyIsRefused(t *testing.T) {
 			t.Fatalf("got %+v, want Replayed = false and no error", first)
 		}
 		again := harness.Create(harness.Patient(t), c.Node("n2"), harness.LinkTo("http://example.com/"), harness.Idem("same"))
-		if again.Err != nil || !again.Replayed || again.Key != first.Key {
-			t.Errorf("repeat: %+v, first: %+v; want Replayed = true, Key = %q and no error",
-				again, first, first.Key)
-		}
+		check.NoError(t, again.Err)
+		check.True(t, again.Replayed, "the retry is replayed")
+		check.Equal(t, again.Key, first.Key)
+
 		other := harness.Create(harness.Patient(t), c.Node("n3"), harness.LinkTo("http://example.org/"),
 			&cluster.Idempotency{Key: "same", Fingerprint: []byte("another body")})
 		if !errors.Is(other.Err, fsm.ErrIdempotencyMismatch) {

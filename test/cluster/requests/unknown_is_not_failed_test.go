@@ -29,10 +29,11 @@ func TestP10_AnIsolatedLeaderSaysThatItDoesNotKnow(t *testing.T) {
 			synctest.Wait() // behind an entry that cannot commit, the request would never be proposed
 			c.Isolate(leader)
 			o := harness.Create(harness.Within(t, 600*time.Millisecond), n, harness.AliasTo(alias, "http://example.com/"), harness.Idem(alias))
-			var unknown *cluster.UnknownOutcomeError
-			if !errors.As(o.Err, &unknown) || !errors.Is(o.Err, fsm.ErrOutcomeUnknown) || unknown.Request == "" {
-				t.Fatalf("%+v: want an unknown outcome", o)
-			}
+			check.ErrorIs(t, o.Err, fsm.ErrOutcomeUnknown)
+			unknown, ok := errors.AsType[*cluster.UnknownOutcomeError](o.Err)
+			check.True(t, ok, "the error is an UnknownOutcomeError")
+			check.NotEqual(t, unknown.Request, "")
+
 			c.Heal()
 			again := harness.Create(harness.Patient(t), n, harness.AliasTo(alias, "http://example.com/"), harness.Idem(alias))
 			if again.Err != nil {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -56,12 +55,9 @@ func TestP8_DivergedProcessEnds(t *testing.T) {
 		return !liar.Running(), "the node is still running"
 	})
 	said := liar.Output.String()
-	if code := liar.WaitExit(time.Second); code != 1 ||
-		!strings.Contains(said, "differs from the leader's") ||
-		!strings.Contains(said, "kgs cluster rejoin") {
-		t.Errorf("exit code %d; want 1, %q and %q in said:\n%s",
-			code, "differs from the leader's", "kgs cluster rejoin", said)
-	}
+	check.Contains(t, said, "differs from the leader's", "kgs cluster rejoin")
+	check.Equal(t, liar.WaitExit(time.Second), 1)
+
 	proc.Until(t, patience, func() (bool, string) {
 		a, errA := api.ClusterStatus(ctx)
 		b, errB := connect(t, other.URL).ClusterStatus(ctx)

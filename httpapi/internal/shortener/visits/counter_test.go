@@ -167,8 +167,12 @@ func TestP12_AllVisitsAreWrittenWithinASecond(t *testing.T) {
 		f.visit(3 * batchElements)
 		f.wantAfter(time.Second, rounds*links+3*batchElements, 0, 0)
 		for _, batch := range f.log.written {
-			if n := elementsOf(batch.Links); n > batchElements || batch.Direct && n > directElements {
-				t.Errorf("a batch has %d links; direct: %v", n, batch.Direct)
+			n := elementsOf(batch.Links)
+			if n > batchElements {
+				t.Errorf("a batch has %d elements, want at most %d", n, batchElements)
+			}
+			if batch.Direct && n > directElements {
+				t.Errorf("a direct batch has %d elements, want at most %d", n, directElements)
 			}
 		}
 	})
