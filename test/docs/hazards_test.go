@@ -11,7 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// Every test that docs/testing/hazards.md names must exist.
+// Every test that docs/testing/hazards.md or the table of raft's internals names must exist.
 func TestHazardsHaveTheirTests(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		page, err := os.ReadFile("../../docs/testing/hazards.md")
@@ -22,6 +22,11 @@ func TestHazardsHaveTheirTests(t *testing.T) {
 		if len(named) < 40 {
 			t.Errorf("the page names only %d tests, want at least 40", len(named))
 		}
+
+		internals, err := os.ReadFile("../../cluster/internal/network/raftnet/doc.go")
+		check.NoError(t, err)
+		named = append(named, regexp.MustCompile(`\b(Test\w+)`).FindAllStringSubmatch(string(internals), -1)...)
+
 		there := map[string]bool{}
 		function := regexp.MustCompile(`(?m)^func ((?:Test|Benchmark)\w+)\(`)
 		err = filepath.WalkDir("../..", func(path string, _ fs.DirEntry, err error) error {
@@ -39,7 +44,7 @@ func TestHazardsHaveTheirTests(t *testing.T) {
 		}
 		for _, name := range named {
 			if !there[name[1]] {
-				t.Errorf("the page names %s, which does not exist", name[1])
+				t.Errorf("hazards.md or raftnet/doc.go names %s, which does not exist", name[1])
 			}
 		}
 	})

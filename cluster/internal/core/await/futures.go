@@ -52,7 +52,8 @@ func (f *Futures) Await(request func() raft.Future) error {
 func (f *Futures) Bind(future raft.Future) { failOn(future, f.abandoned) }
 
 // failOn makes the future fail with raft.ErrRaftShutdown once abort is closed. Raft has an
-// exported field for this, but in an unexported type (future.go), so it takes reflection.
+// exported field for this, but in an unexported type (future.go), so it takes reflection. The
+// comment of package raftnet lists all such internals.
 func failOn(future raft.Future, abort chan struct{}) {
 	field := reflect.Indirect(reflect.ValueOf(future)).FieldByName("ShutdownCh")
 	if field.CanSet() {

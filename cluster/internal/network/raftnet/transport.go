@@ -1,12 +1,3 @@
-// Package raftnet is raft's network transport. It works around faults in hashicorp/raft
-// (docs/testing/hazards.md), pipelines entries to followers while the leader writes them, and
-// sends snapshots without slowing down clients.
-//
-// Raft's fast path for heartbeats is off. While nobody writes, a follower gets one message per
-// heartbeat. Large appends are split and small ones extended, entries for an unreachable peer
-// wait until it is back, and the log that the receiver of a snapshot needs next is retained.
-// The transport also knows whether a majority still follows this leader, which linearizable
-// reads rely on.
 package raftnet
 
 import (

@@ -1,0 +1,69 @@
+// Package raftnet is raft's network transport. It works around faults in hashicorp/raft
+// (docs/testing/hazards.md), pipelines entries to followers while the leader writes them, and
+// sends snapshots without slowing down clients.
+//
+// Raft's fast path for heartbeats is off. While nobody writes, a follower gets one message per
+// heartbeat. Large appends are split and small ones extended, entries for an unreachable peer
+// wait until it is back, and the log that the receiver of a snapshot needs next is retained.
+// The transport also knows whether a majority still follows this leader, which linearizable
+// reads rely on.
+//
+// # Internals of raft
+//
+// kgs relies on the following behavior of hashicorp/raft v1.7.3, which its API does not promise.
+// Before you change that version, compare raft's changes with this table, and run the tests of
+// this package and of package await. Add a row if you come to rely on more.
+//
+//	WHAT RAFT DOES                      WHY KGS NEEDS IT                    TEST THAT FAILS IF IT CHANGES
+//
+//	Without a handler, heartbeats       Only raft's main loop may change    TestTransportHeartbeatsTakeTheConsumer
+//	arrive like other requests.         the term (transport.go).
+//
+//	A heartbeat has no previous entry   A parked append is sent in its      TestRaftSendsHeartbeatsWithoutIndexes
+//	and no commit index.                place (idle.go).
+//
+//	The leader does not read Addr in    It carries the follower's           TestIdleFollowersGetOneAppendPerHeartbeat
+//	the answer to an append.            heartbeat timeout (idle.go).
+//
+//	A follower does not read Leader if  It marks an append whose commit     TestRaftIgnoresTheLeaderField
+//	the header has Addr.                index is partial (commit.go).
+//
+//	After an append, raft reads from    Appends are shortened and extended  TestRaftCountsOnlyTheEntriesLeftInARequest
+//	the request what was sent.          in place (parts.go).
+//
+//	A full append has 64 entries.       Only full appends are extended      TestADistantPeerCatchesUpInFewRoundTrips
+//	                                    (parts.go).
+//
+//	A follower compares no previous     Entries that follow a snapshot      TestRaftComparesNoPreviousEntryAtIndexZero
+//	entry if its index is 0.            must be accepted (truncate.go).
+//
+//	Raft admits a candidate by its ID,  A new voter gets the id of a known  TestRaftAdmitsByIDAndVotesByAddress
+//	but stores the vote by its Addr.    one (candidates.go).
+//
+//	A follower decodes a member list    The entry is altered in between,    TestRaftAdoptsMembersAfterStoringThem
+//	after it has stored the entry.      to hide an old vote (joiners.go).
+//
+//	Raft obeys a heartbeat and a        They start an election at once      TestACandidateStartsAnElectionWhenAsked
+//	TimeoutNow without a sender.        (elect.go).
+//
+//	A heartbeat or a pre-vote of term   They wait for the main loop, and    TestRaftIgnoresTermZero
+//	0 changes nothing.                  open a connection (elect.go).
+//
+//	Raft publishes a term before it     Heartbeats are answered in raft's   TestRaftStoresAVoteInThreeSteps
+//	stores a vote in it.                place while it writes (elect.go).
+//
+//	A vote is three writes, with known  Package raftlog combines them, so   TestRaftStoresAVoteInThreeSteps
+//	keys and in a known order.          that no crash splits a vote.
+//
+//	Raft releases its snapshot only     A received snapshot waits for that  TestRaftReleasesASnapshotLast
+//	after it has recorded it.           (exclusive.go).
+//
+//	Raft fills a snapshot's sink        The sink takes over a file that     TestRaftFillsASinkThroughReadFrom
+//	through ReadFrom.                   has arrived before (receive.go).
+//
+//	A snapshot's stream is a            A refused snapshot is not read to   TestSnapshotsOnTheirWayIn
+//	LimitedReader on a bufio.Reader.    its end (receive.go).
+//
+//	A future has the field ShutdownCh.  Package await sets it by            TestCloseEndsTheRequestsThatRaftNeverAnswers
+//	                                    reflection, to end a wait.
+package raftnet
