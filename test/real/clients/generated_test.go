@@ -32,7 +32,8 @@ func TestGeneratedGoClient(t *testing.T) {
 	run(t, dir, "go", "tool", "oapi-codegen", "-generate", "types,client", "-package", "main", "-o", "api.go", "openapi.json")
 
 	// The client has over 100,000 lines, which are not worth optimizing.
-	check.Contains(t, run(t, dir, "go", "run", "-gcflags=-N -l", ".", url),
+	run(t, dir, "go", "build", "-buildvcs=false", "-gcflags=-N -l", "-o", "client", ".")
+	check.Contains(t, run(t, dir, "./client", url),
 		"length of a key: 6\n",
 		"size: int64(56800235584)\n",
 		"uses left: 0\n",

@@ -48,8 +48,17 @@ func needNode(t *testing.T) {
 	}
 }
 
+// compileTime is the limit for a go command. With an empty build cache, a busy machine compiles for
+// much longer than any program here may run.
+const compileTime = 20 * time.Minute
+
 func attempt(t *testing.T, dir string, line ...string) (output string, err error) {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	limit := patience
+	if line[0] == "go" {
+		limit = compileTime
+	}
+
+	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
 	cmd.Dir, cmd.WaitDelay = dir, time.Second

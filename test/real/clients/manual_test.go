@@ -15,7 +15,9 @@ func (s subject) manual(t *testing.T) {
 	case "go":
 		source := t.TempDir()
 		write(t, source, "main.go", s.manualProgram(t, "go", "Token:", "Timeout: 120e9"))
-		line = append(line, "go", "run", filepath.Join(source, "main.go"))
+		program := filepath.Join(source, "manual")
+		run(t, dir, "go", "build", "-o", program, filepath.Join(source, "main.go"))
+		line = append(line, program)
 	case "typescript":
 		in := installTypeScript(t)
 		write(t, in.dir, "manual.mts", s.manualProgram(t, "ts", "token:", "timeout: 120_000"))
