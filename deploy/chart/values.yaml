@@ -53,6 +53,7 @@ service:
   publishNotReadyAddresses: false
 
 # The controller must talk HTTPS to the Service. Also set base-url and trusted-proxies in settings.
+# The annotation below is for ingress-nginx. For Traefik, see docs/guides/kubernetes.md.
 ingress:
   enabled: false
   className: "" # the default class

@@ -50,6 +50,9 @@ func TestBehindHAProxy(t *testing.T) {
 		config := p.printed("haproxy", 0, "bind :443", "bind "+p.addr, "bind :80", "bind "+ports.Reserve(p.t))
 		if p.nodesHaveTLS {
 			config = p.replaced(config, "server n1", p.printed("haproxy", 1)+"server n1")
+
+			// From 3.3 on, HAProxy sends the visitor's host as SNI by default. This makes older ones do so too.
+			config = "defaults\ndefault-server sni req.hdr(host),field(1,:)\n" + config
 		}
 
 		// Without maxconn, HAProxy sizes its tables for the machine's limit of open files.
@@ -75,6 +78,24 @@ func TestBehindCaddy(t *testing.T) {
 		if _, err := p.web.Get("https://stranger.example/livez"); err == nil {
 			p.t.Error("a name that is no domain has a certificate")
 		}
+	})
+}
+
+func TestBehindTraefik(t *testing.T) {
+	testProxy(t, "traefik", func(p *proxy) {
+		site := p.printed("yaml", 2)
+		if p.nodesHaveTLS {
+			site = p.replaced(site, "http://", "https://") + p.printed("yaml", 3)
+		}
+
+		config := p.printed("yaml", 1,
+			":443", p.addr,
+			":80", ports.Reserve(p.t),
+			"/etc/traefik/kgs.yml", p.save("site.yml", site))
+
+		// Traefik must not call its makers.
+		config += "global: {checkNewVersion: false, sendAnonymousUsage: false}\n"
+		p.start("--configFile", p.save("traefik.yml", config))
 	})
 }
 
@@ -108,7 +129,7 @@ const proxiedSite, proxiedVisitor = "https://s.example.com", "127.0.0.2"
 
 func newProxy(t *testing.T, program string, nodesHaveTLS bool) *proxy {
 	if _, err := exec.LookPath(program); err != nil {
-		t.Skipf("%s is not installed (Debian: %[1]s)", program)
+		t.Skipf("%s is not installed (.ci/run shows where to get it)", program)
 	}
 	probe, err := net.Listen("tcp", proxiedVisitor+":0")
 	if err != nil {
