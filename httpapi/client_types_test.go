@@ -36,7 +36,10 @@ func TestClientTypesAreInStep(t *testing.T) {
 		{"tokens.tokenJSON", "client.Token", nil},
 		{"webhooks.webhookJSON", "client.Webhook", nil},
 		{"webhooks.webhookTestJSON", "client.WebhookTest", nil},
-		{"problem.Body", "client.Error", []string{"type", "link", "invalidElements", "shortCode", "customSlug", "domain"}},
+		{"problem.Body", "client.Error", []string{
+			"type", "link", "invalidElements", "shortCode", "customSlug", "domain",
+			"field", "hint", "rule", "reserved", "due", "more_due", // for forms
+		}},
 	} {
 		written, read := jsonShape(t, pair.server).(map[string]any), jsonShape(t, pair.client)
 		for _, name := range pair.unread {

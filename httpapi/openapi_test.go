@@ -170,7 +170,7 @@ func TestOpenAPISchemasAreTheTypes(t *testing.T) {
 	for name, goType := range map[string]string{
 		"Problem": "problem.Body", "Link": "linkjson.Link", "Rule": "linkjson.ruleJSON",
 		"Replay": "links.replayJSON", "LinkPage": "links.linkPage", "BulkStep": "links.BulkResult",
-		"ImportColumn": "imports.columnJSON", "ImportField": "imports.fieldJSON", "ImportRow": "imports.rowJSON",
+		"ImportColumn": "imports.columnJSON", "ImportField": "imports.fieldJSON", "ImportRow": "imports.rowJSON", "ImportStop": "imports.stopJSON",
 		"KeyState": "keys.keyJSON", "Lease": "keys.leaseJSON", "Row": "keys.rowJSON", "RowPage": "keys.rowPage",
 		"Keyspace": "client.Keyspace", "Keyspaces": "keys.SpacesJSON", "KeyHistory": "keys.historyJSON", "KeyPeriod": "keys.periodJSON",
 		"VisitReport": "client.VisitReport", "PeriodVisits": "client.PeriodVisits", "VisitTotals": "client.VisitTotals",

@@ -47,6 +47,22 @@ func TestHealth(t *testing.T) {
 	}
 }
 
+func TestAdviceInASplitBrainNeedsNoParticularWords(t *testing.T) {
+	url := clitest.API(t, map[string]http.HandlerFunc{
+		"GET /v1/cluster": clitest.Answer(409, `{"status":409,"code":"no_leader","title":"T"}`), // a 503 would be retried
+		"GET /readyz": func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("X-Kgs-Other-Side", "true")
+			clitest.Answer(503, "[-]leader in other words")(w, r)
+		},
+	})
+	for _, command := range []string{"status", "health"} {
+		clitest.CheckOneLine(t, kgs.Run(t, "", command, "--addr", url).Stderr, remote.AdviceOtherSide)
+	}
+
+	unaware := clitest.API(t, map[string]http.HandlerFunc{"GET /readyz": clitest.Answer(503, "[-]leader none")})
+	clitest.CheckOneLine(t, kgs.Run(t, "", "health", "--addr", unaware+","+url).Stderr, remote.AdviceOtherSide)
+}
+
 // Without a leader, commands say what to do, and status does not refer to itself.
 func TestAdviceWithoutLeader(t *testing.T) {
 	for report, want := range map[string]string{

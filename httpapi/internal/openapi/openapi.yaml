@@ -1653,7 +1653,7 @@ paths:
       tags: [health]
       operationId: readyz
       summary: Check that the node can serve requests
-      x-headers: [X-Kgs-Cluster, X-Kgs-Voters]
+      x-headers: [X-Kgs-Cluster, X-Kgs-Voters, X-Kgs-Other-Side]
       parameters: [Verbose]
       responses:
         '200':
@@ -2056,6 +2056,7 @@ components:
   headers:
     X-Kgs-Node: {description: The answering node., required: true, schema: NodeName, example: n1}
     X-Kgs-Cluster: {description: 'The id of the cluster, once the node has one.', schema: {type: string}, example: c65064f829aa5668}
+    X-Kgs-Other-Side: {description: 'Present if the node has no leader, and knows that another side of a split brain runs. Start no further node then.', schema: {type: string}, example: 'true'}
     X-Kgs-Voters: {description: 'The ids of the voters that the node knows, separated by commas.', schema: {type: string}, example: 'n1,n2,n3'}
     X-Kgs-Index: {description: 'The log index of the change or of its refusal. For a list, the log index up to which it is complete.', schema: {type: integer, format: int64}, example: 12}
     X-Kgs-Age: {description: 'Sent by nodes that are not the leader: how old their state can be, in milliseconds.', schema: {type: integer, format: int64}, example: 42}
@@ -2106,11 +2107,17 @@ components:
         line: {type: integer, format: int64, minimum: 1, description: 'In a batch, the number of the line.'}
         progress: {type: integer, format: int64, minimum: 0, maximum: 99, description: 'With `index_building`, how much is done, in percent.'}
         returned: {type: integer, format: int64, minimum: 1, description: 'How many keys a return has taken back despite the error. With `outcome_unknown`, at least so many.'}
+        field: {type: string, description: 'The member or parameter that is refused, if the problem is about one.'}
+        hint: {type: string, description: 'What is wrong with `field`, without its name, for a form to show beside it. Its wording can change.'}
+        rule: {type: integer, format: int64, minimum: 1, description: 'The number of the redirect rule that is refused. `field` is then a member of that rule.'}
+        reserved: {type: boolean, description: 'With `alias_taken`: the alias belongs to a deleted link, which an admin can restore.'}
+        due: {type: integer, format: int64, minimum: 1, description: 'With `links_due`, how many links would be deleted.'}
+        more_due: {type: boolean, description: 'Counting has stopped at `due`, so there may be more.'}
         link: {$ref: '#/components/schemas/Link', description: 'In a batch, with `alias_taken`: the link that has the alias, if it is exactly what the line asks for, for example because an earlier request created it.'}
         invalidElements: {type: array, items: {type: string}, description: 'In the Shlink API, the invalid fields.'}
         shortCode: {type: string, description: 'In the Shlink API, the short code that was not found.'}
         customSlug: {type: string, description: 'In the Shlink API, the slug that is taken.'}
-        domain: {type: string, description: 'In the Shlink API, the domain of `shortCode` or `customSlug`, unless it is the default one.'}
+        domain: {type: string, description: 'With `domain_not_found` or `domain_exists`, the domain that is missing or was added before. In the Shlink API, the domain of `shortCode` or `customSlug`, unless it is the default one.'}
       examples:
         - {type: "urn:kgs:problem:alias_taken", title: The alias is already in use, status: 409, detail: "the alias is already in use: go-doc", code: alias_taken}
 
@@ -2414,6 +2421,7 @@ components:
         columns: {type: array, items: ImportColumn}
         fields: {type: array, items: ImportField, description: What `map` can make of a column.}
         notes: {type: array, items: {type: string}, description: What is not imported or was changed. For people.}
+        note_kinds: {type: array, items: {type: string}, description: 'For each of `notes`, its kind for programs: `ignored_columns`, `new_keys`, `no_history`, `no_authors` or `other`. More may be added.'}
         guessed: {type: boolean, description: 'No known product defines the columns, so a person should check them before the import.'}
         fault: {type: string, description: 'Set if the column with the URLs is not known, or with `keep_codes` that with the short codes. There are no rows until `map` names it.'}
         missing: {type: string, enum: [url, code], description: 'With `fault`: the field that needs a column.'}
@@ -2442,6 +2450,15 @@ components:
         link: {type: object, additionalProperties: true, description: 'A line for a batch: a NewLink, with an `idempotency_key` unless it has an alias.'}
         problem: {$ref: '#/components/schemas/Problem', description: 'With which a batch is expected to refuse `link`. Only the batch finds aliases that are in use.'}
         reason: {type: string, description: Why the row cannot become a link.}
+        stops: {type: array, items: ImportStop, description: 'The columns that `reason` names, if the row is refused until `map` or `ignore` names them.'}
+    ImportStop:
+      type: object
+      description: A column whose value may matter, so that kgs does not drop it without being told to.
+      required: [column, may_be]
+      properties:
+        column: {type: string, description: 'Its name, which is shortened if it is long.'}
+        may_be: {type: string, description: 'What it may mean, for people, such as "the status of the link".'}
+        field: {type: string, description: 'The field that it probably holds, if kgs has one.'}
     Replay:
       type: object
       description: An additional member of a Link in a batch, if an earlier request created the link. The other members show the link as it was created.

@@ -27,8 +27,8 @@ type draft struct {
 	locked  bool
 	targets map[string][]client.Rule // for devices and countries, by field
 	foreign []int                    // the columns whose cell has nothing to do with their field
-	stops   []string                 // the reasons
-	notes   []string                 // which count only if the row is not refused
+	stops   []Stop
+	notes   []string // which count only if the row is not refused
 }
 
 var errNoURL = errors.New("the row has no URL")
@@ -119,7 +119,7 @@ func (d *draft) fill() error {
 
 	d.judge()
 	if d.stops != nil {
-		return errors.New(strings.Join(d.stops, "; "))
+		return &StopError{Stops: d.stops}
 	}
 	return fault
 }

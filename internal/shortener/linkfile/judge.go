@@ -14,6 +14,27 @@ import (
 // maxStops limits the columns that the reason for a row names.
 const maxStops = 10
 
+// Stop is a column that is not imported, although its value may matter.
+type Stop struct {
+	Column string // its name, shortened for a message
+	MayBe  string // what it may mean, such as "the status of the link"
+	Field  string // the field that it probably holds, or ""
+
+	name string // in full
+}
+
+// StopError is the fault of a row until Options.Map or Options.Ignore names some columns.
+type StopError struct{ Stops []Stop }
+
+func (e *StopError) Error() string {
+	var reasons []string
+	for _, s := range e.Stops {
+		flags := mapFlag(s.name, cmp.Or(s.Field, "FIELD")) + " or " + ignoreFlag(s.name)
+		reasons = append(reasons, fmt.Sprintf("%q may be %s: use %s", s.Column, s.MayBe, flags))
+	}
+	return strings.Join(reasons, "; ")
+}
+
 // judge looks at the values of a row that are not imported. Each is harmless, or stops the row.
 func (d *draft) judge() {
 	for i, cell := range d.cells {
@@ -47,12 +68,12 @@ func (d *draft) stop(column int, r *risk) {
 	if d.c.fields[column] == "" {
 		t.Field, t.Use = "", Stops
 	}
-	field := cmp.Or(r.field, "FIELD")
+	field := r.field
 	if r == riskTarget && !d.c.typed {
 		field = fieldURL
 	}
 	if len(d.stops) < maxStops {
-		d.stops = append(d.stops, fmt.Sprintf("%q may be %s: use %s or %s", clip(t.Name), r.what, mapFlag(t.Name, field), ignoreFlag(t.Name)))
+		d.stops = append(d.stops, Stop{Column: clip(t.Name), MayBe: r.what, Field: field, name: t.Name})
 	}
 }
 

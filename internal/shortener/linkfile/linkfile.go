@@ -167,7 +167,16 @@ var errLongLink = fmt.Errorf("the link has more than %d bytes", MaxLine)
 
 // Notes returns messages for the user: what Open has found out about the file, and what Next
 // has changed or left out. It returns each message once.
-func (f *File) Notes() []string { return f.m.takeNotes(f.rows > 0) }
+func (f *File) Notes() []string {
+	var texts []string
+	for _, note := range f.NotesWithKinds() {
+		texts = append(texts, note.Text)
+	}
+	return texts
+}
+
+// NotesWithKinds is Notes for a front end that has to tell the messages apart.
+func (f *File) NotesWithKinds() []Note { return f.m.takeNotes(f.rows > 0) }
 
 // HasNames reports whether the file has shown all columns that Options.Map and Options.Ignore name.
 func (f *File) HasNames() bool { return len(f.m.missing) == 0 }

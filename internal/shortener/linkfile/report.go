@@ -1,6 +1,7 @@
 package linkfile
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -133,9 +134,24 @@ func (r *report) count(line int, text string) {
 	}
 }
 
+// Note is a message about a file. The HTTP API shows its kind, so kinds are never renamed.
+type Note struct {
+	Text string
+	Kind string
+}
+
+// noteKinds has the kinds of the fixed notes that a front end may hide or reword.
+var noteKinds = map[string]string{
+	noteNewKeys:   "new_keys",
+	noteNoHistory: "no_history",
+	noteNoAuthors: "no_authors",
+}
+
+const otherNote = "other"
+
 // takeNotes returns the notes since its last call. It lists ignored columns only once there are
 // rows, whose values decide that.
-func (m *mapping) takeNotes(hasRows bool) []string {
+func (m *mapping) takeNotes(hasRows bool) []Note {
 	var ignored []string
 	for _, t := range m.tallies {
 		if hasRows && t.Use == Ignored && !t.listed {
@@ -143,16 +159,19 @@ func (m *mapping) takeNotes(hasRows bool) []string {
 		}
 	}
 
-	notes := m.notes
+	var notes []Note
+	for _, text := range m.notes {
+		notes = append(notes, Note{text, cmp.Or(noteKinds[text], otherNote)})
+	}
 	if len(ignored) > 0 {
-		notes = append(notes, fmt.Sprintf("format %s; ignored columns: %s", m.last.format(), joinNames(ignored)))
+		notes = append(notes, Note{fmt.Sprintf("format %s; ignored columns: %s", m.last.format(), joinNames(ignored)), "ignored_columns"})
 	}
 
 	for _, c := range m.counts {
 		if c.rows == 1 {
-			notes = append(notes, fmt.Sprintf("in line %d, %s", c.first, c.text))
+			notes = append(notes, Note{fmt.Sprintf("in line %d, %s", c.first, c.text), otherNote})
 		} else {
-			notes = append(notes, fmt.Sprintf("in %d rows from line %d on, %s", c.rows, c.first, c.text))
+			notes = append(notes, Note{fmt.Sprintf("in %d rows from line %d on, %s", c.rows, c.first, c.text), otherNote})
 		}
 	}
 

@@ -45,7 +45,7 @@ func TestALoneLostNodeSaysThatAnotherSideRuns(t *testing.T) {
 		lost := c.Run("n1")
 		check.AwaitTrue(t, "the check of the leader names n3", func() bool {
 			return slices.ContainsFunc(lost.Ready(), func(c cluster.Check) bool {
-				return !c.OK && strings.Contains(c.Detail, "another side of this cluster runs on n3")
+				return !c.OK && c.OtherSide && strings.Contains(c.Detail, "and another side of this cluster runs on n3")
 			})
 		})
 	})

@@ -38,6 +38,7 @@ type Check struct {
 	Starting   bool // not OK because this node still waits to catch up with its cluster after its start
 	Leaderless bool // not OK for longer than an election takes: it is no use waiting for a leader
 	Failed     bool // not OK until a restart: the node cannot go on, and has called Config.Fatal
+	OtherSide  bool // not OK while another side of a split brain runs, which starting more voters could stop
 }
 
 // Dir is the data directory. Package datadir documents the methods.
@@ -150,7 +151,7 @@ func (m *Monitor) Leaderless() bool {
 func (m *Monitor) Lag() int64 { return int64(m.Raft.CommitIndex()) - int64(m.Raft.AppliedIndex()) }
 
 // checkLeader names another side of a split brain, because the usual cure, starting the other
-// voters, could stop that side. The command line looks for the words "and another side".
+// voters, could stop that side. Commands up to 0.8.0 look for the words "and another side".
 func (m *Monitor) checkLeader(leader string) Check {
 	check := Check{
 		Name:       "leader",
@@ -160,6 +161,7 @@ func (m *Monitor) checkLeader(leader string) Check {
 	}
 	if node := m.Lifecycle.OtherSide(); node != "" {
 		check.Detail += ", and another side of this cluster runs on " + node
+		check.OtherSide = !check.OK
 	}
 	return check
 }

@@ -71,18 +71,18 @@ func (h *Handler) Join(ctx context.Context, c echo.Context) error {
 
 func checkJoin(join cluster.JoinRequest) error {
 	if !isNodeID(join.ID) {
-		return problem.Invalidf("id %.80q: want 1 to 64 characters of A-Z a-z 0-9 . _ -", join.ID)
+		return problem.Field("id").Value("%.80q", join.ID).Invalidf("want 1 to 64 characters of A-Z a-z 0-9 . _ -")
 	}
 	if max(len(join.DiskID), len(join.Cluster), len(join.HTTP)) > request.MaxValue {
 		return problem.Invalidf("disk_id, cluster and http: at most %d bytes each", request.MaxValue)
 	}
 	if host, port, err := net.SplitHostPort(join.Cluster); err != nil || host == "" || port == "" {
-		return problem.Invalidf("cluster %.80q: want host:port", join.Cluster)
+		return problem.Field("cluster").Value("%.80q", join.Cluster).Invalidf("want host:port")
 	}
 
 	if join.HTTP != "" {
 		if u, err := url.Parse(join.HTTP); err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" {
-			return problem.Invalidf("http %.80q: want a URL", join.HTTP)
+			return problem.Field("http").Value("%.80q", join.HTTP).Invalidf("want a URL")
 		}
 	}
 	return nil
@@ -113,7 +113,7 @@ func (h *Handler) Remove(ctx context.Context, c echo.Context) error {
 	}
 	force := c.QueryParam("force")
 	if force != "" && force != "true" && force != "false" {
-		return problem.Invalidf("force %.40q: want true or false", force)
+		return problem.Field("force").Value("%.40q", force).Invalidf("want true or false")
 	}
 	if err := h.node.Remove(ctx, id, force == "true"); err != nil {
 		return err
@@ -176,7 +176,7 @@ func (h *Handler) SetClock(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	if *now == 0 {
-		return problem.Invalidf("field \"time\": want the current time")
+		return problem.Field("time").Quoted().Invalidf("want the current time")
 	}
 
 	from, err := request.DecodeCursor(cursor)

@@ -141,7 +141,7 @@ func checkDomain(domain *string, role pb.Role) error {
 		return nil
 	}
 	if *domain == "" {
-		return problem.Invalidf("domain: want a domain, or leave the field out for a token that can use all")
+		return problem.Field("domain").Invalidf("want a domain, or leave the field out for a token that can use all")
 	}
 	if role == pb.Role_ADMIN {
 		return problem.Invalidf("an admin token cannot be limited to a domain: use the role editor")
@@ -155,7 +155,7 @@ func checkKeyspace(keyspace *string, role pb.Role) error {
 		return nil
 	}
 	if *keyspace == "" || len(*keyspace) > fsm.MaxKeyspaceName {
-		return problem.Invalidf("keyspace: want a key space, or leave the field out for a token that can use all").About("keyspace")
+		return problem.Field("keyspace").Invalidf("want a key space, or leave the field out for a token that can use all")
 	}
 	if role != pb.Role_READ && role != pb.Role_KEYS {
 		return problem.Invalidf("a token that is limited to a key space cannot use links: use the role read or keys").About("role")
@@ -171,7 +171,7 @@ func parseTTL(text string) (time.Duration, error) {
 
 	ttl, err := timetext.ParseDuration(text)
 	if err != nil || ttl < minTokenTTL || ttl > fsm.MaxTokenTTL {
-		return 0, problem.Invalidf("ttl %.40q: want %s to %s, such as 30d", text, minTokenTTL, fsm.MaxTokenTTL)
+		return 0, problem.Field("ttl").Value("%.40q", text).Invalidf("want %s to %s, such as 30d", minTokenTTL, fsm.MaxTokenTTL)
 	}
 	return ttl, nil
 }

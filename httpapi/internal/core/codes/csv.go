@@ -30,10 +30,10 @@ func wantsCSV(c echo.Context) (bool, error) {
 	}
 
 	if format != "csv" {
-		return false, problem.Invalidf("format %.40q: want json or csv", format).About("format")
+		return false, problem.Field("format").Value("%.40q", format).Invalidf("want json or csv")
 	}
 	if c.QueryParam("limit") != "" {
-		return false, problem.Invalidf("limit: a CSV file has all redemptions").About("limit")
+		return false, problem.Field("limit").Invalidf("a CSV file has all redemptions")
 	}
 	return true, nil
 }

@@ -19,12 +19,12 @@ import (
 const maxTyped = 1024
 
 var (
-	errNoKeyspace = problem.Invalidf(
-		"keyspace: want the name of a redeemable key space").About("keyspace")
-	errNoCode = problem.Invalidf(
-		"code: want the code as it was typed").About("code")
-	errNoReference = problem.Invalidf(
-		"reference: want a name for the redemption, such as the id of an order").About("reference")
+	errNoKeyspace = problem.Field("keyspace").Invalidf(
+		"want the name of a redeemable key space")
+	errNoCode = problem.Field("code").Invalidf(
+		"want the code as it was typed")
+	errNoReference = problem.Field("reference").Invalidf(
+		"want a name for the redemption, such as the id of an order")
 )
 
 // codeRequest is a request about a code.

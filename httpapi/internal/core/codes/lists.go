@@ -92,7 +92,7 @@ func parseListQuery(params url.Values) (fsm.CodeQuery, error) {
 
 	order := params.Get("order")
 	if order != "" && order != "oldest" && order != "newest" {
-		return fsm.CodeQuery{}, problem.Invalidf("order: want oldest or newest").About("order")
+		return fsm.CodeQuery{}, problem.Field("order").Invalidf("want oldest or newest")
 	}
 
 	return fsm.CodeQuery{

@@ -151,7 +151,7 @@ func decodeTake(body []byte, wanted *cluster.TakeRequest) error {
 		return err
 	}
 	if wanted.Count < 1 || wanted.Count > maxTake {
-		return problem.Invalidf("count %d: want 1 to %d", wanted.Count, maxTake)
+		return problem.Field("count").Value("%d", wanted.Count).Invalidf("want 1 to %d", maxTake)
 	}
 	return CheckSpaceName(wanted.Keyspace)
 }

@@ -22,7 +22,7 @@ import (
 func (h *Handler) ListSpaces(ctx context.Context, c echo.Context) error {
 	all := c.QueryParam("all")
 	if all != "" && all != "true" && all != "false" {
-		return problem.Invalidf("all %.100q: want true or false", all)
+		return problem.Field("all").Value("%.100q", all).Invalidf("want true or false")
 	}
 
 	spaces, err := h.Node.Keyspaces(ctx, request.Level(c))
@@ -98,8 +98,8 @@ func decodeKeyspaceChange(c echo.Context) (change cluster.KeyspaceChange, body [
 		return change, nil, err
 	}
 	if change.Name == fsm.DefaultKeyspace && strictjson.Value(change.Restricted) {
-		const detail = "restricted: links need the key space default; create another one to restrict"
-		return change, nil, problem.Invalidf(detail).About("restricted")
+		const hint = "links need the key space default; create another one to restrict"
+		return change, nil, problem.Field("restricted").Invalidf(hint)
 	}
 	return change, body, nil
 }

@@ -28,7 +28,7 @@ type termFields struct {
 func (f termFields) parse() (cluster.CodeTerms, error) {
 	var none cluster.CodeTerms
 	if f.uses != nil && (*f.uses < 1 || *f.uses > fsm.MaxUses) {
-		return none, problem.Invalidf("uses %d: want 1 to %d", *f.uses, fsm.MaxUses).About("uses")
+		return none, problem.Field("uses").Value("%d", *f.uses).Invalidf("want 1 to %d", fsm.MaxUses)
 	}
 	if f.expiresAt != nil && f.ttl != nil {
 		return none, problem.Invalidf("give either expires_at or ttl, not both")
@@ -71,8 +71,7 @@ func refuseTimes(terms cluster.CodeTerms) error {
 // CheckText refuses a free-text field, such as a label, that is too long or has control characters.
 func CheckText(field, text string, maxBytes int) error {
 	if len(text) > maxBytes || strings.ContainsFunc(text, unicode.IsControl) {
-		const format = "%s: want at most %d bytes and no control characters"
-		return problem.Invalidf(format, field, maxBytes).About(field)
+		return problem.Field(field).Invalidf("want at most %d bytes and no control characters", maxBytes)
 	}
 	return nil
 }

@@ -175,10 +175,10 @@ func (h *Handler) Put(ctx context.Context, c echo.Context, put *pb.PutDomain, ta
 			continue
 		}
 		if err := h.Site.CheckTarget(target, r); err != nil {
-			return nil, problem.InvalidURL.Errorf("%s: %s", f.Name, problem.From(err).Detail).About(f.Name)
+			return nil, problem.Field(f.Name).InvalidURLf("%s", problem.From(err).Detail)
 		}
 		if at, _ := weburl.ParseTarget(target); at.Host == name {
-			return nil, problem.InvalidURL.Errorf("%s: the URL points to the domain itself", f.Name).About(f.Name)
+			return nil, problem.Field(f.Name).InvalidURLf("the URL points to the domain itself")
 		}
 	}
 

@@ -22,7 +22,7 @@ func (h *Handler) Rejects(ctx context.Context, c echo.Context) error {
 
 		for i := range u.refused {
 			if i < 0 || i >= s.rows {
-				return problem.Invalidf("refused: row %d: want 0 to %d", i, s.rows-1)
+				return problem.Field("refused").Invalidf("row %d: want 0 to %d", i, s.rows-1)
 			}
 		}
 

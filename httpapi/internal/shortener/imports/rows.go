@@ -3,6 +3,7 @@ package imports
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 
 	"github.com/labstack/echo/v4"
@@ -21,6 +22,27 @@ type rowJSON struct {
 	Link    *client.NewLink `json:"link,omitempty"`
 	Problem *problem.Body   `json:"problem,omitempty"` // with which a batch is expected to refuse Link
 	Reason  string          `json:"reason,omitempty"`
+	Stops   []stopJSON      `json:"stops,omitempty"` // the columns that Reason names
+}
+
+type stopJSON struct {
+	Column string `json:"column"`
+	MayBe  string `json:"may_be"`
+	Field  string `json:"field,omitempty"`
+}
+
+// stopsOf returns the columns that have caused the fault of a row, if it is of that kind.
+func stopsOf(fault error) []stopJSON {
+	stopped, ok := errors.AsType[*linkfile.StopError](fault)
+	if !ok {
+		return nil
+	}
+
+	var stops []stopJSON
+	for _, s := range stopped.Stops {
+		stops = append(stops, stopJSON{Column: s.Column, MayBe: s.MayBe, Field: s.Field})
+	}
+	return stops
 }
 
 // Rows is POST /v1/imports/rows.
@@ -63,6 +85,7 @@ func (h *Handler) writeRows(c echo.Context, u *upload, w io.Writer) error {
 		out := rowJSON{Line: row.Line}
 		if row.Fault != nil {
 			out.Reason = row.Fault.Error()
+			out.Stops = stopsOf(row.Fault)
 		} else {
 			if err := h.check(c, row.Link); err != nil {
 				out.Problem = new(problem.From(err).Body())
@@ -95,7 +118,7 @@ func (h *Handler) check(c echo.Context, link client.NewLink) error {
 
 	domain, err := h.Access.DomainOfNew(c, create.Domain)
 	if err == nil && domain != "" && h.Node.DomainSet().Get(domain) == nil {
-		return problem.DomainNotFound.Errorf("%s; an admin can add it with 'kgs domains add'", domain)
+		return problem.NoDomain(domain, "an admin can add it with 'kgs domains add'")
 	}
 	return err
 }

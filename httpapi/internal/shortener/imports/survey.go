@@ -15,9 +15,10 @@ type summary struct {
 	Columns []columnJSON `json:"columns"`
 	Fields  []fieldJSON  `json:"fields"`
 	Notes   []string     `json:"notes"`
-	Guessed bool         `json:"guessed,omitempty"` // no known product defines the columns
-	Fault   string       `json:"fault,omitempty"`   // why there are no rows until the options name a column
-	Missing string       `json:"missing,omitempty"` // the field of that column
+	Kinds   []string     `json:"note_kinds,omitempty"` // of Notes
+	Guessed bool         `json:"guessed,omitempty"`    // no known product defines the columns
+	Fault   string       `json:"fault,omitempty"`      // why there are no rows until the options name a column
+	Missing string       `json:"missing,omitempty"`    // the field of that column
 
 	rows int
 }
@@ -90,7 +91,12 @@ func (s *summary) read(ctx context.Context, u *upload) ([]linkfile.Column, error
 		err = first // no line of JSON had a URL
 	}
 
-	s.Format, s.Notes = f.Format(), append(s.Notes, f.Notes()...)
+	for _, note := range f.NotesWithKinds() {
+		s.Notes = append(s.Notes, note.Text)
+		s.Kinds = append(s.Kinds, note.Kind)
+	}
+
+	s.Format = f.Format()
 	s.Guessed = f.IsGuessed()
 	if err == nil {
 		err = f.CheckCodes()

@@ -33,15 +33,15 @@ func checkRedirect(status int) error {
 	case 301, 302, 307, 308:
 		return nil
 	}
-	return problem.Invalidf("redirect %d: want 301, 302, 307 or 308", status)
+	return problem.Field("redirect").Value("%d", status).Invalidf("want 301, 302, 307 or 308")
 }
 
 func checkTitle(title string) error {
 	if utf8.RuneCountInString(title) > MaxTitle {
-		return problem.Invalidf("title: at most %d characters", MaxTitle).About("title")
+		return problem.Field("title").Invalidf("at most %d characters", MaxTitle)
 	}
 	if strings.ContainsFunc(title, unicode.IsControl) {
-		return problem.Invalidf("title: no control characters").About("title")
+		return problem.Field("title").Invalidf("no control characters")
 	}
 	return nil
 }
@@ -59,11 +59,11 @@ func (f *Fields) checkPassword() error {
 	case f.password != nil && f.hash != nil:
 		return problem.Invalidf("give either password or password_hash, not both")
 	case hash != "" && !password.IsHash(hash):
-		return problem.Invalidf("password_hash: want %s", password.Formats)
+		return problem.Field("password_hash").Invalidf("want %s", password.Formats)
 	case utf8.RuneCountInString(text) > maxPassword:
-		return problem.Invalidf("password: at most %d characters", maxPassword)
+		return problem.Field("password").Invalidf("at most %d characters", maxPassword)
 	case strings.ContainsFunc(text, unicode.IsControl):
-		return problem.Invalidf("password: no control characters")
+		return problem.Field("password").Invalidf("no control characters")
 	case strictjson.Value(f.FindIfExists) && (text != "" || hash != ""):
 		return problem.Invalidf("find_if_exists cannot be combined with a password: use an Idempotency-Key to create the link only once")
 	case text != "":
@@ -106,7 +106,7 @@ func CheckMaxVisits(name string, n *int) (*uint64, error) {
 		return nil, nil
 	}
 	if *n < 0 || *n > maxVisits {
-		return nil, problem.Invalidf("%s: want 1 to %d, or 0 for no limit", name, maxVisits).About(name)
+		return nil, problem.Field(name).Invalidf("want 1 to %d, or 0 for no limit", maxVisits)
 	}
 	return new(uint64(*n)), nil
 }

@@ -87,7 +87,7 @@ func (by Creator) addHistory(create *pb.CreateLink, h *history) error {
 
 // inHistory says that a problem is about the member history.
 func inHistory(err error) error {
-	return problem.Invalidf("history: %s", problem.From(err).Detail).About("history")
+	return problem.Field("history").Invalidf("%s", problem.From(err).Detail)
 }
 
 // attribute sets who has created and changed a link with a history. An editor cannot put a link
@@ -131,11 +131,11 @@ func checkHistory(create *pb.CreateLink) error {
 	case h.CreatedAt != 0 && create.Ttl != 0:
 		return problem.Invalidf("created_at cannot be combined with ttl: use expires_at")
 	case h.Visits > maxVisits:
-		return problem.Invalidf("visits: want at most %d", maxVisits)
+		return problem.Field("visits").Invalidf("want at most %d", maxVisits)
 	case h.Visits != 0 && create.Link.MaxVisits == 0:
 		return problem.Invalidf("visits is the used part of max_visits, and needs it; for all visits so far, use total_visits")
 	case h.TotalVisits > maxTotalVisits:
-		return problem.Invalidf("total_visits: want at most %d", uint64(maxTotalVisits))
+		return problem.Field("total_visits").Invalidf("want at most %d", uint64(maxTotalVisits))
 	case h.Generated && create.Alias == "":
 		return problem.Invalidf("generated needs the field alias")
 	case h.Restore && create.Alias == "":

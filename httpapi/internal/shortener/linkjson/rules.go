@@ -66,7 +66,7 @@ func decodeRule(raw json.RawMessage) (*pb.Rule, error) {
 // DecodeRules decodes and checks the rules of a link.
 func DecodeRules(raw []json.RawMessage, decode func(json.RawMessage) (*pb.Rule, error), own *site.Site, r *http.Request) (list []*pb.Rule, err error) {
 	if len(raw) > fsm.MaxRules {
-		return nil, problem.Invalidf("rules: at most %d", fsm.MaxRules)
+		return nil, problem.Field("rules").Invalidf("at most %d", fsm.MaxRules)
 	}
 
 	for i := range raw {
@@ -75,13 +75,13 @@ func DecodeRules(raw []json.RawMessage, decode func(json.RawMessage) (*pb.Rule, 
 			return nil, inRule(i, err)
 		}
 		if err := own.CheckTarget(rule.Url, r); err != nil {
-			return nil, problem.InvalidURL.Errorf("rule %d: URL: %s", i+1, problem.From(err).Detail)
+			return nil, inRule(i, invalidTarget(err))
 		}
 		list = append(list, rule)
 	}
 
 	if values, _ := fsm.MeasureRules(list); values > fsm.MaxRuleValues {
-		return nil, problem.Invalidf("rules: at most %d languages, countries and query parameters in all rules together, not %d", fsm.MaxRuleValues, values)
+		return nil, problem.Field("rules").Invalidf("at most %d languages, countries and query parameters in all rules together, not %d", fsm.MaxRuleValues, values)
 	}
 
 	for i, rule := range list {
@@ -91,14 +91,21 @@ func DecodeRules(raw []json.RawMessage, decode func(json.RawMessage) (*pb.Rule, 
 	}
 
 	if _, bytes := fsm.MeasureRules(list); bytes > fsm.MaxRuleBytes {
-		return nil, problem.Invalidf("rules: at most %d bytes together, not %d: use fewer rules or shorter URLs", fsm.MaxRuleBytes, bytes)
+		return nil, problem.Field("rules").Invalidf("at most %d bytes together, not %d: use fewer rules or shorter URLs", fsm.MaxRuleBytes, bytes)
 	}
 	return list, nil
+}
+
+// invalidTarget returns the problem for the URL of a rule.
+func invalidTarget(err error) error {
+	hint := problem.From(err).Detail
+	return &problem.Error{Kind: problem.InvalidURL, Detail: "URL: " + hint, Hint: hint}
 }
 
 // inRule adds the number of a rule to its problem.
 func inRule(i int, err error) error {
 	p := *problem.From(err)
 	p.Detail = fmt.Sprintf("rule %d: %s", i+1, p.Detail)
+	p.Rule = i + 1
 	return &p
 }

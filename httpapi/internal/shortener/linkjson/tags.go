@@ -25,7 +25,7 @@ func FilterTags(tags []string) ([]string, error) {
 
 func checkTags(tags []string, spell func(string) string) (checked []string, err error) {
 	if len(tags) > MaxTags {
-		return nil, problem.Invalidf("tags: at most %d", MaxTags).About("tags")
+		return nil, problem.Field("tags").Invalidf("at most %d", MaxTags)
 	}
 
 	for _, typed := range tags {

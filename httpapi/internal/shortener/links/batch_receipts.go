@@ -31,7 +31,7 @@ func (rs receiptLines) share(line int, create *pb.CreateLink, from *int) error {
 		case create.TakenKey == "" || create.Receipt != nil:
 			return problem.Invalidf("receipt_line needs the field key, and replaces the field receipt")
 		case !ok:
-			return problem.Invalidf("receipt_line %d: want the number of an earlier line with a receipt", *from)
+			return problem.Field("receipt_line").Value("%d", *from).Invalidf("want the number of an earlier line with a receipt")
 		case r.err != nil:
 			return r.err
 		}

@@ -79,7 +79,7 @@ func (h *Handler) decodeBulk(c echo.Context, r bulkRequest, more ...strictjson.F
 	case err != nil:
 		return r, err
 	case f.tags != nil && len(f.tags) == 0:
-		return r, problem.Invalidf("tags: want at least one, or leave the field out")
+		return r, problem.Field("tags").Invalidf("want at least one, or leave the field out")
 	case expired != nil && f.state != nil:
 		return r, problem.Invalidf("give either state or expired, not both")
 	case tag != nil:
@@ -121,7 +121,7 @@ func (h *Handler) selectKeys(c echo.Context, r *bulkRequest, keys []string) (err
 	case keys == nil:
 		return nil
 	case len(keys) == 0:
-		return problem.Invalidf("keys: want 1 to %d, or leave the field out", request.MaxPage)
+		return problem.Field("keys").Invalidf("want 1 to %d, or leave the field out", request.MaxPage)
 	case r.filter.Keys != nil:
 		return problem.Invalidf("give either keys or a search for short URLs, not both")
 	}

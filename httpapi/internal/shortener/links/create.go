@@ -59,17 +59,23 @@ const howToRestore = "; an admin can put its link back from a backup or an expor
 // explainAlias returns the refusal of an alias, with the reason if no link has it.
 func explainAlias(m *fsm.Machine, id string, refusal error) error {
 	var why string
-	switch _, _, err := m.Find(id); {
+	_, _, err := m.Find(id)
+	isReserved := true
+	switch {
 	case errors.Is(err, fsm.ErrLinkDeleted):
 		why = "was deleted, and stays reserved" + howToRestore
 	case errors.Is(err, fsm.ErrLinkExpired):
 		why = "was deleted after it expired, and stays reserved" + howToRestore
 	case errors.Is(err, fsm.ErrLinkNotFound):
 		why = "has no link, but is a key that a key space has handed out or set aside"
+		isReserved = false
 	default:
 		return refusal
 	}
-	return errors.Join(problem.AliasTaken.Errorf("%s %s", fsm.LinkName(id), why).Titled("The alias is not available"), refusal)
+
+	p := problem.AliasTaken.Errorf("%s %s", fsm.LinkName(id), why).Titled("The alias is not available")
+	p.Reserved = isReserved
+	return errors.Join(p, refusal)
 }
 
 // keyspaceFaults are the refusals that another key space would avoid.

@@ -195,7 +195,7 @@ func (h *Handler) Delete(ctx context.Context, c echo.Context) error {
 	if !c.QueryParams().Has("if_version") {
 		outcome = h.Node.DeleteLink(ctx, access.Actor(c), key, idem)
 	} else if version, err := strconv.ParseUint(condition, 10, 64); err != nil {
-		return problem.Invalidf("if_version %.40q: want %s", condition, linkjson.WantVersion)
+		return problem.Field("if_version").Value("%.40q", condition).Invalidf("want %s", linkjson.WantVersion)
 	} else {
 		outcome = h.Node.ChangeLinks(ctx, []cluster.LinkChange{{Delete: &pb.DeleteLink{
 			Key:       key,

@@ -74,7 +74,7 @@ func (h *Handler) readListQuery(r *http.Request) (q fsm.ListQuery, err error) {
 	var known bool
 	q.Order, known = listOrders[query.Get("order")]
 	if !known && query.Has("order") {
-		return q, problem.Invalidf("order %.40q: want key, newest, updated, visits or people", query.Get("order"))
+		return q, problem.Field("order").Value("%.40q", query.Get("order")).Invalidf("want key, newest, updated, visits or people")
 	}
 	if q.Limit, err = request.PageLimit(query); err != nil {
 		return q, err
@@ -91,7 +91,7 @@ func (h *Handler) readListQuery(r *http.Request) (q fsm.ListQuery, err error) {
 			q.WithVisits = true
 		case part == "password_hashes": // see List
 		case query.Has("include"):
-			return q, problem.Invalidf("include %.40q: want total, visits, people or password_hashes, or several with commas", part)
+			return q, problem.Field("include").Value("%.40q", part).Invalidf("want total, visits, people or password_hashes, or several with commas")
 		}
 	}
 
@@ -115,7 +115,7 @@ func decodeListCursor(order fsm.Order, cursor string) (string, error) {
 	case err != nil || len(next) == 0 || order == fsm.ByKey && next[0] > byte(fsm.ByPeople):
 		return request.DecodeCursor(cursor)
 	case next[0] != byte(order):
-		return "", problem.Invalidf("cursor: it belongs to a list in another order")
+		return "", problem.Field("cursor").Invalidf("it belongs to a list in another order")
 	case len(next) <= head || !request.FitsKey(next[head:]):
 		return "", request.ErrCursor
 	}
@@ -185,7 +185,7 @@ func (h *Handler) linkFilter(in filterFields, r *http.Request) (f fsm.LinkFilter
 
 	f.State = linkStates[strictjson.Value(in.state)]
 	if f.State == 0 && in.state != nil {
-		return f, problem.Invalidf("state %.40q: want active, scheduled, paused, expired or used_up", *in.state)
+		return f, problem.Field("state").Value("%.40q", *in.state).Invalidf("want active, scheduled, paused, expired or used_up")
 	}
 	if in.text != nil {
 		f.Texts = []string{*in.text}
@@ -193,7 +193,7 @@ func (h *Handler) linkFilter(in filterFields, r *http.Request) (f fsm.LinkFilter
 
 	words := slices.Compact(slices.Sorted(strings.FieldsSeq(strictjson.Value(in.search))))
 	if len(words) == 0 && in.search != nil {
-		return f, problem.Invalidf("search: want at least one word, or leave it out")
+		return f, problem.Field("search").Invalidf("want at least one word, or leave it out")
 	}
 
 	for _, word := range words {
@@ -211,7 +211,7 @@ func (h *Handler) linkFilter(in filterFields, r *http.Request) (f fsm.LinkFilter
 
 func checkCondition(name string, text *string) error {
 	if text != nil && (*text == "" || len(*text) > request.MaxFilter) {
-		return problem.Invalidf("%s: want 1 to %d bytes, or leave it out", name, request.MaxFilter)
+		return problem.Field(name).Invalidf("want 1 to %d bytes, or leave it out", request.MaxFilter)
 	}
 	return nil
 }
@@ -220,7 +220,7 @@ func readCreated(name string, text *string, into *int64) error {
 	at, err := strictjson.ParseTime(name, text)
 	*into = strictjson.Value(at)
 	if err != nil || text != nil && *text == "" {
-		return problem.Invalidf(`%s: want a time like "2027-01-31T12:00:00Z" or a date like "2027-01-31"`, name)
+		return problem.Field(name).Invalidf(`want a time like "2027-01-31T12:00:00Z" or a date like "2027-01-31"`)
 	}
 	return nil
 }

@@ -80,7 +80,7 @@ func (b *batch) notePassword(link *pb.Link, line []byte) error {
 		return nil
 	}
 	if len(b.passwords) == client.MaxBatchPasswords {
-		return problem.Invalidf("password: at most %d in a batch; send this link in another one", client.MaxBatchPasswords)
+		return problem.Field("password").Invalidf("at most %d in a batch; send this link in another one", client.MaxBatchPasswords)
 	}
 	b.passwords = append(b.passwords, passwordLine{len(b.requests), bytes.Clone(line)})
 	return nil

@@ -43,7 +43,7 @@ func (h *Handler) Retarget(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	if err := t.check(to); err != nil {
-		return problem.InvalidURL.Errorf("to: %s", problem.From(err).Detail).About("to")
+		return problem.Field("to").InvalidURLf("%s", problem.From(err).Detail)
 	}
 	if t.result.BulkResult, err = h.bulkResult(ctx, c, req, t.action); err != nil {
 		return err

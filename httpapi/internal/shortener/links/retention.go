@@ -72,8 +72,8 @@ func parseRetention(text string) (fsm.Retention, error) {
 	d, err := timetext.ParseDuration(text)
 	kept := fsm.Retention(d.Milliseconds())
 	if err != nil || d%day != 0 || !kept.IsValid() {
-		return 0, problem.Invalidf("keep_expired %.40q: want whole days from %s to %s, or %s",
-			text, formatRetention(fsm.DefaultRetention), formatRetention(fsm.LongestRetention), forever).About("keep_expired")
+		return 0, problem.Field("keep_expired").Value("%.40q", text).Invalidf("want whole days from %s to %s, or %s",
+			formatRetention(fsm.DefaultRetention), formatRetention(fsm.LongestRetention), forever)
 	}
 	return kept, nil
 }

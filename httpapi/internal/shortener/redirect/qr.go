@@ -105,14 +105,14 @@ func qrQuery(query url.Values) (draw qrDraw, contentType []string, size int, err
 	case format == "svg":
 		draw, contentType = drawSVG, []string{"image/svg+xml"}
 	default:
-		return nil, nil, 0, problem.Invalidf("format: want png or svg")
+		return nil, nil, 0, problem.Field("format").Invalidf("want png or svg")
 	}
 
 	size = defaultQR
 	if query.Has("size") {
 		size, err = strconv.Atoi(query.Get("size"))
 		if err != nil || size < minQR || size > maxQR {
-			return nil, nil, 0, problem.Invalidf("size: want %d to %d pixels", minQR, maxQR)
+			return nil, nil, 0, problem.Field("size").Invalidf("want %d to %d pixels", minQR, maxQR)
 		}
 	}
 	return draw, contentType, size, nil

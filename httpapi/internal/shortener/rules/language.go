@@ -207,7 +207,9 @@ func CheckLanguages(list []*pb.Rule, stored func() ([]*pb.Rule, error)) error {
 				}
 			}
 
-			return problem.Invalidf("rule %d: language %q: it would never match, because %s; want a code such as de, pt-BR or zh-Hant", i+1, tag, why)
+			p := problem.Invalidf("rule %d: language %q: it would never match, because %s; want a code such as de, pt-BR or zh-Hant", i+1, tag, why)
+			p.Rule = i + 1
+			return p
 		}
 	}
 

@@ -70,7 +70,7 @@ func (e slugTaken) Unwrap() error { return e.error }
 // Problem returns the body of a problem in Shlink's format. err is the error that p came from.
 func Problem(c echo.Context, p *problem.Error, err error) problem.Body {
 	theirs := cmp.Or(shlinkProblems[p], Kind(p.Kind))
-	answer := p.Body()
+	answer := p.PlainBody()
 	ours := answer.Title
 	answer.Type = theirs.URI
 	answer.Title = theirs.Title

@@ -73,7 +73,7 @@ func readVisitQuery(c echo.Context, now time.Time, bots string) (q visitQuery, e
 	query := c.QueryParams()
 	for _, choice := range choices {
 		if text := query.Get(choice[0]); query.Has(choice[0]) && !slices.Contains(choice[1:], text) {
-			return q, problem.Invalidf("%s %.40q: want %s", choice[0], text, strings.Join(choice[1:], " or "))
+			return q, problem.Field(choice[0]).Value("%.40q", text).Invalidf("want %s", strings.Join(choice[1:], " or "))
 		}
 	}
 
@@ -91,7 +91,7 @@ func readVisitQuery(c echo.Context, now time.Time, bots string) (q visitQuery, e
 	zone := time.UTC
 	if query.Has("tz") {
 		if zone, err = timezone.Load(query.Get("tz")); err != nil {
-			return q, problem.Invalidf("tz %.40q: %v; write + as %%2B", query.Get("tz"), err)
+			return q, problem.Field("tz").Value("%.40q", query.Get("tz")).Invalidf("%v; write + as %%2B", err)
 		}
 	}
 
@@ -149,7 +149,7 @@ func (i *visitInterval) readLast(query url.Values) (int, error) {
 	case !query.Has("last"):
 		return i.usual, nil
 	case err != nil || periods < 1 || periods > i.kept:
-		return 0, problem.Invalidf("last %.40q: want 1 to %d %ss", query.Get("last"), i.kept, i.name)
+		return 0, problem.Field("last").Value("%.40q", query.Get("last")).Invalidf("want 1 to %d %ss", i.kept, i.name)
 	default:
 		return periods, nil
 	}
@@ -162,7 +162,7 @@ func readMoment(query url.Values, name string, absent time.Time) (time.Time, err
 	}
 	at, err := timezone.ParseTime(query.Get(name), absent.Location())
 	if err != nil {
-		return at, problem.Invalidf("%s %.40q: %v", name, query.Get(name), err)
+		return at, problem.Field(name).Value("%.40q", query.Get(name)).Invalidf("%v", err)
 	}
 	return at.In(absent.Location()), nil
 }

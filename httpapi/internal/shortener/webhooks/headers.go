@@ -27,7 +27,7 @@ var ownHeaders = strings.Fields(`Connection Content-Encoding Content-Length Cont
 // invalid name, which may contain the value.
 func parseHeaders(given map[string]string) (*pb.WebhookHeaders, error) {
 	if len(given) > maxHeaders {
-		return nil, problem.Invalidf("headers: want at most %d", maxHeaders)
+		return nil, problem.Field("headers").Invalidf("want at most %d", maxHeaders)
 	}
 
 	headers, size := &pb.WebhookHeaders{}, 0
@@ -36,17 +36,17 @@ func parseHeaders(given map[string]string) (*pb.WebhookHeaders, error) {
 		size += len(name) + len(value)
 		switch {
 		case size > maxHeaderBytes:
-			return nil, problem.Invalidf("headers: want at most %d bytes together", maxHeaderBytes)
+			return nil, problem.Field("headers").Invalidf("want at most %d bytes together", maxHeaderBytes)
 		case !httpguts.ValidHeaderFieldName(name):
-			return nil, problem.Invalidf("headers: want a name such as Authorization, without spaces or a colon")
+			return nil, problem.Field("headers").Invalidf("want a name such as Authorization, without spaces or a colon")
 		case slices.Contains(ownHeaders, http.CanonicalHeaderKey(name)):
-			return nil, problem.Invalidf("headers: %s is reserved; want a name such as Authorization", name)
+			return nil, problem.Field("headers").Invalidf("%s is reserved; want a name such as Authorization", name)
 		case slices.ContainsFunc(headers.List, func(h *pb.WebhookHeader) bool {
 			return strings.EqualFold(h.Name, name)
 		}):
-			return nil, problem.Invalidf("headers: %s is given twice", name)
+			return nil, problem.Field("headers").Invalidf("%s is given twice", name)
 		case value == "" || strings.ContainsFunc(value, func(r rune) bool { return r < ' ' || r > '~' }):
-			return nil, problem.Invalidf("headers: want a value for %s, in one line of printable ASCII", name)
+			return nil, problem.Field("headers").Invalidf("want a value for %s, in one line of printable ASCII", name)
 		}
 
 		headers.List = append(headers.List, &pb.WebhookHeader{Name: name, Value: value})
@@ -68,7 +68,7 @@ func checkMove(h *pb.Webhook, to string) error {
 	if len(h.Headers) == 0 || strings.EqualFold(origin(h.Url), origin(to)) {
 		return nil
 	}
-	return problem.Invalidf("headers: the URL has another scheme, host or port, so give %s again, or remove the headers", strings.Join(headerNames(h), " and "))
+	return problem.Field("headers").Invalidf("the URL has another scheme, host or port, so give %s again, or remove the headers", strings.Join(headerNames(h), " and "))
 }
 
 func origin(raw string) string {

@@ -119,12 +119,12 @@ func parseSubscribed(names []string) (*uint32, error) {
 	var types uint32
 	for _, name := range names {
 		if !slices.Contains(offered, name) {
-			return nil, problem.Invalidf("events %.40q: want %s", name, strings.Join(offered, ", "))
+			return nil, problem.Field("events").Value("%.40q", name).Invalidf("want %s", strings.Join(offered, ", "))
 		}
 		types |= 1 << slices.Index(eventTypes, name)
 	}
 	if types == 0 {
-		return nil, problem.Invalidf("events: want at least one of %s", strings.Join(offered, ", "))
+		return nil, problem.Field("events").Invalidf("want at least one of %s", strings.Join(offered, ", "))
 	}
 	return &types, nil
 }
@@ -157,10 +157,10 @@ func (h *Handler) decodeWebhook(ctx context.Context, c echo.Context, null strict
 
 	if name := op.GetName(); utf8.RuneCountInString(name) > maxWebhookName ||
 		strings.ContainsFunc(name, unicode.IsControl) {
-		return nil, nil, problem.Invalidf("name: want at most %d characters and no control characters", maxWebhookName)
+		return nil, nil, problem.Field("name").Invalidf("want at most %d characters and no control characters", maxWebhookName)
 	}
 	if op.BatchSize != nil && (*op.BatchSize < 1 || *op.BatchSize > fsm.MaxWebhookBatch) {
-		return nil, nil, problem.Invalidf("batch_size: want 1 to %d", fsm.MaxWebhookBatch)
+		return nil, nil, problem.Field("batch_size").Invalidf("want 1 to %d", fsm.MaxWebhookBatch)
 	}
 
 	if events != nil {
@@ -206,7 +206,7 @@ func (h *Handler) checkReceiver(raw string) error {
 func secondsBetween(name, text string, least, most time.Duration) (int64, error) {
 	d, err := timetext.ParseDuration(text)
 	if err != nil || d < least || d > most || d%time.Second != 0 {
-		return 0, problem.Invalidf("%s %.40q: want %s to %s, in whole seconds", name, text, briefDuration(least), briefDuration(most))
+		return 0, problem.Field(name).Value("%.40q", text).Invalidf("want %s to %s, in whole seconds", briefDuration(least), briefDuration(most))
 	}
 	return d.Milliseconds(), nil
 }
@@ -221,7 +221,7 @@ func webhookSecret(text *string) ([]byte, error) {
 	encoded, ok := strings.CutPrefix(*text, secretPrefix)
 	secret, err := base64.StdEncoding.DecodeString(encoded)
 	if !ok || err != nil || len(secret) < minSecret || len(secret) > maxSecret {
-		return nil, problem.Invalidf("secret: want %s and %d to %d random bytes in base64, or leave it out to get one", secretPrefix, minSecret, maxSecret)
+		return nil, problem.Field("secret").Invalidf("want %s and %d to %d random bytes in base64, or leave it out to get one", secretPrefix, minSecret, maxSecret)
 	}
 	return secret, nil
 }

@@ -1,5 +1,6 @@
 // Asking a node what a file holds. It reads the file with the parser of `kgs links import`; the page has none.
 import { call, json, pause } from "./api.js";
+import { kindOfNote } from "./older-nodes.js";
 
 const mostBytes = 32 * 2 ** 20; // of a file
 const mostReasonBytes = 15 * 2 ** 20; // of all reasons in a request
@@ -11,8 +12,11 @@ export async function load(file) {
   return new Blob([await file.arrayBuffer()]);
 }
 
-// readRows returns the format, columns, notes and rows of a file.
-export const readRows = (file, options, signal) => post("rows", file, options, json.read, signal);
+// readRows returns the format, columns, notes and rows of a file. Each note has a text and a kind.
+export async function readRows(file, options, signal) {
+  const read = await post("rows", file, options, json.read, signal);
+  return { ...read, notes: read.notes.map((text, i) => ({ text, kind: read.note_kinds?.[i] ?? kindOfNote(text) })) };
+}
 
 // readRejects returns the name and content of a file with the rows that the parser refuses, and with those in reasons,
 // a map by the index of the row.

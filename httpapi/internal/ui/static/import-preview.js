@@ -2,14 +2,14 @@
 import { button, h, icon } from "./dom.js";
 import { hostNamed } from "./domain-names.js";
 import { bare, count, plural, tint, when } from "./format.js";
-import { fieldLabel, inPageWords } from "./import-words.js";
+import { fieldLabel, historyNotes, inPageWords, stopWords } from "./import-words.js";
 
 const mostShown = 5; // links, and rejected rows
 
 // notes leaves out the one that lists the ignored columns, because the dialog shows these.
 export function notes({ notes: list, options }) {
-  const shown = list.filter((note) => !/^format \S+; ignored columns:/.test(note))
-    .map((note) => (options.keep_history === false ? note.replace(/: that needs an (editor or )?admin token.*/, "") : note));
+  const shown = list.filter((note) => note.kind !== "ignored_columns")
+    .map(({ text, kind }) => (options.keep_history === false ? historyNotes[kind] ?? text : text));
   return shown.length > 0 && h("ul", { className: "notice import-notes" }, shown.map((note) => h("li", {}, inPageWords(note))));
 }
 
@@ -59,7 +59,7 @@ export function rejections(title, rows, save) {
   const hidden = groups.slice(mostShown).flat().length;
   return rows.length > 0 && part(title, button({ className: "small", onclick: save }, icon("download"), "Download"),
     h("ul", { className: "rejected" },
-      groups.slice(0, mostShown).map(([{ line, reason }, ...more]) =>
-        h("li", {}, h("strong", {}, `Line ${line}${more.length ? ` and ${count(more.length)} more` : ""}. `), inPageWords(reason)))),
+      groups.slice(0, mostShown).map(([{ line, reason, stops }, ...more]) =>
+        h("li", {}, h("strong", {}, `Line ${line}${more.length ? ` and ${count(more.length)} more` : ""}. `), stops ? stopWords(stops) : inPageWords(reason)))),
     h("small", {}, hidden > 0 && `${plural(hidden, "more row")}. `, "The download has each row with its reason. Correct it, and import it with the same choices."));
 }

@@ -4,6 +4,7 @@ import { call, get, jsonLines, pause, randomKey, retries } from "./api.js";
 import { linkPath } from "./domain-names.js";
 import { choiceLabels } from "./import-words.js";
 import { same } from "./link-fields.js";
+import { withMembers } from "./older-nodes.js";
 import { problem } from "./problem.js";
 
 const most = { rows: 500, characters: 2 ** 19, passwords: 16 }; // of a batch
@@ -16,7 +17,7 @@ export function reasonOf(answer, link) {
     return "It expired longer ago than links are kept; an admin can keep them longer under Cluster";
   }
   if (answer.code === "alias_taken") {
-    return `The short code ${link.alias} ${answer.detail.includes("stays reserved") ? "belongs to a deleted link, and stays reserved" : "is or was in use"}`;
+    return `The short code ${link.alias} ${withMembers(answer).reserved ? "belongs to a deleted link, and stays reserved" : "is or was in use"}`;
   }
   return problem(answer).message;
 }

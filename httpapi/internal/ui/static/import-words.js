@@ -24,6 +24,17 @@ export const fieldLabel = (name) => fieldLabels[name] ?? capital(name.replace("u
 
 export const noCodes = `the links get new keys; if a column has their short codes, import it as ${fieldLabels.code}`;
 
+// historyNotes are for a user who has turned the history off. The parser's notes would blame the token.
+export const historyNotes = {
+  no_history: "creation dates, owners and visit totals are not kept",
+  no_authors: "who created and changed the links is not kept",
+};
+
+// stopWords says what to do about the columns that stop a row.
+export const stopWords = (stops) => stops
+  .map(({ column, may_be: meaning, field }) => `“${column}” may be ${meaning}: import “${column}” as ${field ? fieldLabel(field) : "the right field"}, or ignore it`)
+  .join("; ");
+
 // A flag's argument is quoted for a shell if it needs that.
 const word = String.raw`('(?:[^']|'\\'')*'|[^\s,;]*[^\s,;:])`;
 const unquoted = (text) => text.replace(/^'(.*)'$/s, "$1").replaceAll(String.raw`'\''`, "'");
@@ -41,6 +52,8 @@ function choice(flag, name) {
 // sentence leaves the name of a column at the start as it is. A quoted value follows it.
 const sentence = (text) => (/^[^:,"]+ "|^\w+_/.test(text) && !/^(the|in) /.test(text) ? text : capital(text));
 
+// inPageWords replaces the flags in a message, whose names never change. It also adapts the verbs that it knows, and leaves
+// others as they are. The first two replacements are for nodes up to 0.8.0, which send no stops.
 export const inPageWords = (text) => sentence(text
   .replace(/(?<=^|; )"([^"]*)"(?= may be )/g, "“$1”")
   .replace(new RegExp(`use --map ${word} or --ignore ${word}`, "g"), (all, pair) => `import ${mapped(pair)}, or ignore it`)

@@ -124,7 +124,7 @@ class ImportView {
     if (read.missing !== "code") return read;
 
     const plain = await readWith({ ...options, keep_codes: false });
-    return { ...plain, notes: [noCodes, ...plain.notes.filter((note) => !note.includes("--keep-codes"))] };
+    return { ...plain, notes: [{ text: noCodes }, ...plain.notes.filter((note) => note.kind !== "new_keys")] };
   }
 
   #fault(error) { fault(this.el.closest("form"), error && new Error(inPageWords(error.message))); }
@@ -155,7 +155,7 @@ class ImportView {
   // #rejections shows the rows that the parser refuses, and those in reasons.
   #rejections(title, reasons) {
     const { file, options, rows } = this.#read;
-    const rejected = rows.flatMap(({ line, reason }, i) => (reason || reasons.has(i) ? [{ line, reason: reason ?? reasons.get(i) }] : []));
+    const rejected = rows.flatMap(({ line, reason, stops }, i) => (reason || reasons.has(i) ? [{ line, stops, reason: reason ?? reasons.get(i) }] : []));
     return show.rejections(title, rejected, async () => {
       this.#fault(null);
       await readRejects(file, options, reasons).then(({ name, content }) => download(name, [content]), (error) => this.#fault(error));

@@ -1,4 +1,5 @@
 // Errors, in the words of the page instead of those of the API.
+import { withMembers } from "./older-nodes.js";
 
 export const labels = {
   url: "Long URL", alias: "Alias", title: "Title", tags: "Tags", redirect: "Redirect", not_before: "Active from",
@@ -14,38 +15,41 @@ export const labels = {
 // mistake returns an error about a field of a form.
 export const mistake = (field, text) => Object.assign(new Error(`${labels[field]}: ${text}`), { field });
 
+// advice and urlAdvice only polish a hint. One with other words is shown as it is.
 const advice = (detail) => detail.replace(/\bwant /, "use ").replace("h0m0s", "h");
 
 const urlAdvice = (text) => (text.startsWith("want http") ? "enter a web address such as example.com/page" : advice(text));
 
+const urlControls = { from: "from_url", to: "to_url" };
+
+// byCode takes its facts from the members of a problem, because the wording of the detail can change.
 const byCode = {
-  invalid_url(detail) {
-    const [, rule, reason] = /^rule (\d+): URL: (.*)/s.exec(detail) ?? [];
-    if (rule) return new Error(`Rule ${rule}: Redirect to: ${urlAdvice(reason)}`);
-    const [, field = "url", text] = /^(?:(\w+_url): )?(.*)/s.exec(detail.replace(/^(from|to):/, "$1_url:"));
-    return mistake(field, urlAdvice(text));
+  invalid_url({ rule, field, hint }) {
+    if (rule) return new Error(`Rule ${rule}: Redirect to: ${urlAdvice(hint)}`);
+    return mistake(urlControls[field] ?? field, urlAdvice(hint));
   },
-  domain_not_found: (detail) => mistake("domain", `${detail.split(";")[0]} does not exist; an admin can add it under Domains`),
-  domain_exists: (detail) => mistake("domain", detail.includes(" ") ? detail : `${detail} exists already`),
-  invalid_alias: (detail) => mistake("alias", advice(detail)),
-  alias_taken: (detail) => mistake("alias", `${detail.includes("stays reserved") ? "its link was deleted, and it stays reserved for “kgs links restore”" : "it is or was in use"}; choose another one`),
+  domain_not_found: ({ domain }) => mistake("domain", `${domain} does not exist; an admin can add it under Domains`),
+  domain_exists: ({ domain, detail }) => mistake("domain", domain ? `${domain} exists already` : detail),
+  invalid_alias: ({ detail }) => mistake("alias", advice(detail)),
+  alias_taken: ({ reserved }) => mistake("alias", `${reserved ? "its link was deleted, and it stays reserved for “kgs links restore”" : "it is or was in use"}; choose another one`),
   invalid_times: () => mistake("expires_at", `choose a time in the future, and after “${labels.not_before}”`),
-  links_due: (detail) => new Error(`This deletes ${/\d+( or more)?/.exec(detail)[0]} of the expired links at once, with their statistics.`),
+  links_due: ({ due, more_due: more }) => new Error(`This deletes ${due}${more ? " or more" : ""} of the expired links at once, with their statistics.`),
   link_not_found: () => new Error("This link does not exist. It may have been deleted."),
   redemptions_lost: () => new Error("This key space redeems nothing until an admin accepts that redemptions may have been lost."),
   upgrade_pending: () => new Error("This works once all nodes are upgraded."),
   outcome_unknown: () => new Error("The cluster did not confirm the change in time. It may or may not have taken effect."),
-  invalid_request(detail) {
-    const [, field, text] = /^(?:field )?"?(\w+)"?(?: ".*?")?: (.*)/.exec(detail) ?? [];
-    if (Object.hasOwn(labels, field)) return mistake(field, advice(text));
-    return Object.assign(new Error(advice(detail).replace(/^./, (c) => c.toUpperCase())), field === "tag" && { field: "tags" });
+  invalid_request({ rule, field, hint, detail }) {
+    const isInForm = !rule && Object.hasOwn(labels, field);
+    if (isInForm && hint) return mistake(field, advice(hint));
+    return Object.assign(new Error(advice(detail).replace(/^./, (c) => c.toUpperCase())), isInForm && { field });
   },
 };
 
 // problem converts a problem document of the API to an error with its status, code and progress.
-export function problem({ status, code = "", title = `Error ${status}`, detail = "", progress }) {
+export function problem(answer) {
+  const { status, code = "", title = `Error ${status}`, detail = "", progress } = answer;
   const said = detail.toLowerCase().startsWith(title.toLowerCase()) ? [detail] : [title, detail]; // the detail may repeat the title
-  const error = byCode[code]?.(detail) ?? new Error(said.filter(Boolean).join(": "));
+  const error = byCode[code]?.(withMembers({ ...answer, detail })) ?? new Error(said.filter(Boolean).join(": "));
   return Object.assign(error, { status, code, progress });
 }
 

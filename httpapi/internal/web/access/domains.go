@@ -66,7 +66,7 @@ func (a *Checker) EnterDomain(ctx context.Context, c echo.Context, reach Reach) 
 		return err
 	}
 	if query.Get("domain") == allDomains && reach < AnyDomains && limit == "" {
-		return problem.Invalidf("domain: this request needs one domain, not %s", allDomains).About("domain")
+		return problem.Field("domain").Invalidf("this request needs one domain, not %s", allDomains)
 	}
 	err = a.ChooseDomain(ctx, c, query.Get("domain"))
 	if err != nil && reach == Batch && a.hasDomains && problem.From(err).Kind == problem.DomainNotFound {
@@ -111,7 +111,7 @@ func (a *Checker) AllowedDomain(c echo.Context, text string) (string, error) {
 		err = problem.WrongDomain.Errorf("it can use %s, not %s", limit, name)
 	}
 	if !a.hasDomains && err == nil && name != fsm.DefaultDomain { // it would ignore the domain
-		err = problem.DomainNotFound.Errorf("%s; this node has only the default domain", name)
+		err = problem.NoDomain(name, "this node has only the default domain")
 	}
 	return name, err
 }
@@ -136,7 +136,7 @@ func (a *Checker) LinkID(c echo.Context, name string) (id string, err error) {
 		domain, key = Domain(c), name
 	}
 	if !paths.IsKey(key) {
-		return "", problem.Invalidf("keys: no link can have the key %.80q", name)
+		return "", problem.Field("keys").Invalidf("no link can have the key %.80q", name)
 	}
 	if named {
 		domain, err = a.AllowedDomain(c, domain)
@@ -144,7 +144,7 @@ func (a *Checker) LinkID(c echo.Context, name string) (id string, err error) {
 
 	id = fsm.LinkID(domain, key)
 	if err == nil && !fsm.InDomain(id, Domain(c)) {
-		err = problem.Invalidf("keys: no link can have the key %.80q in the domain %s; for several domains, set domain to %s", name, Domain(c), allDomains)
+		err = problem.Field("keys").Invalidf("no link can have the key %.80q in the domain %s; for several domains, set domain to %s", name, Domain(c), allDomains)
 	}
 
 	return id, err
@@ -184,7 +184,7 @@ func (a *Checker) FindDomain(ctx context.Context, level cluster.Level, name stri
 	rows, err := a.node.Domains(ctx, level)
 	at := slices.IndexFunc(rows, func(row *pb.Domain) bool { return row.Name == name })
 	if err != nil || at < 0 {
-		return nil, cmp.Or[error](err, problem.DomainNotFound.Errorf("%s; an admin can add it with 'kgs domains add'", name))
+		return nil, cmp.Or[error](err, problem.NoDomain(name, "an admin can add it with 'kgs domains add'"))
 	}
 	return rows[at], nil
 }

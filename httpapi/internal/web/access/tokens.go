@@ -35,7 +35,7 @@ func RoleName(role pb.Role) string { return roleNames[role] }
 func ParseRole(name string) (pb.Role, error) {
 	role := pb.Role(slices.Index(roleNames, name))
 	if role <= pb.Role_NO_ROLE {
-		return role, problem.Invalidf("role %.40q: want read, keys, write, editor, admin", name)
+		return role, problem.Field("role").Value("%.40q", name).Invalidf("want read, keys, write, editor, admin")
 	}
 	return role, nil
 }
@@ -45,7 +45,7 @@ const maxOwner = 64 // characters
 // CheckOwner checks a field that names an owner, such as the name of a token.
 func CheckOwner(field, owner string) error {
 	if utf8.RuneCountInString(owner) > maxOwner || strings.ContainsFunc(owner, unicode.IsControl) {
-		return problem.Invalidf("%s: want at most %d characters and no control characters", field, maxOwner)
+		return problem.Field(field).Invalidf("want at most %d characters and no control characters", maxOwner)
 	}
 	if strings.TrimSpace(owner) != owner { // "alice " looks like "alice" but would be another owner
 		return problem.Invalidf("%s %.40q starts or ends with a space", field, owner)

@@ -57,6 +57,9 @@ func (h *Handler) Ready(_ context.Context, c echo.Context) error {
 			continue
 		}
 		status, summary = http.StatusServiceUnavailable, "not ready"
+		if check.OtherSide {
+			c.Response().Header().Set("X-Kgs-Other-Side", "true")
+		}
 		verbose = fmt.Appendf(verbose, "[-]%s %s\n", check.Name, check.Detail)
 	}
 	if !c.Request().URL.Query().Has("verbose") {

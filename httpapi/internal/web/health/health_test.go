@@ -38,6 +38,15 @@ func TestReadyNamesTheVoters(t *testing.T) {
 	api.Send("GET", "/readyz", "").WantStatus(503).WantHeader("X-Kgs-Voters", "n1,n2")
 }
 
+func TestReadyMarksASplitBrain(t *testing.T) {
+	node := &fakenode.Node{Checks: []cluster.Check{{Name: "leader"}}}
+	api := serve(t, node, conns.NewDrain())
+	api.Send("GET", "/readyz", "").WantHeader("X-Kgs-Other-Side", "")
+
+	node.Checks[0].OtherSide = true
+	api.Send("GET", "/readyz", "").WantHeader("X-Kgs-Other-Side", "true")
+}
+
 // A load balancer drops a node only while it is starting or stopping, or if it cannot go on.
 func TestRedirectsReady(t *testing.T) {
 	node := &fakenode.Node{Checks: []cluster.Check{{Name: "caught-up", Starting: true}}}

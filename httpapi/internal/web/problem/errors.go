@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strconv"
 	"strings"
 
 	"github.com/labstack/echo/v4"
@@ -75,6 +76,25 @@ func (r errorRow) detail(err error) string {
 	return strings.TrimPrefix(err.Error(), general+": ")
 }
 
+// problem returns the problem for an error that matches the row.
+//
+// A refusal of the state machine has only a code and a text, so its facts must come from the text.
+// That text is replicated, and unlike the sentences of handlers, it cannot be reworded freely.
+func (r errorRow) problem(err error) *Error {
+	p := &Error{Kind: r.kind, Detail: r.detail(err)}
+	_, stored, _ := strings.Cut(err.Error(), r.err.Error()+": ")
+	fact, _, _ := strings.Cut(stored, ";") // advice may follow
+
+	switch r.kind {
+	case DomainNotFound, DomainExists:
+		p.Domain = fact
+	case LinksDue:
+		fact, p.moreDue = strings.CutSuffix(fact, " or more")
+		p.due, _ = strconv.Atoi(fact) // 0 leaves the member out
+	}
+	return p
+}
+
 // From returns the problem for err. Its kind is Internal if the error is unknown.
 func From(err error) *Error {
 	if p, ok := errors.AsType[*Error](err); ok {
@@ -100,7 +120,7 @@ func From(err error) *Error {
 
 	for _, row := range errorTable {
 		if errors.Is(err, row.err) {
-			return &Error{Kind: row.kind, Detail: row.detail(err)}
+			return row.problem(err)
 		}
 	}
 	return &Error{Kind: Internal, Detail: "see the node's log"}

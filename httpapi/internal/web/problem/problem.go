@@ -2,7 +2,8 @@
 //
 // A [Kind] has the status and the code that clients rely on. Handlers refuse a request with
 // [Kind.Errorf], and return the errors of the node as they are; [From] finds the kind of those
-// in one table. docs/CONTRIBUTING.md has the steps for a new kind.
+// in one table. A problem with one field begins with [Field]. docs/CONTRIBUTING.md has the steps
+// for a new kind.
 package problem
 
 import (
@@ -21,6 +22,14 @@ type Error struct {
 	request string // id of a request with an unknown outcome
 	Wait    int    // seconds until the client may retry; 0: unknown
 	percent *int   // of an index that is being built
+
+	// These repeat parts of Detail, so that no front end has to parse it.
+	Hint     string // what is wrong with the field, without its name and value
+	Rule     int    // the invalid redirect rule, from 1
+	Domain   string // the domain that is missing, or exists already
+	Reserved bool   // the alias belongs to a deleted link
+	due      int    // the expired links that would be deleted
+	moreDue  bool   // counting has stopped at due
 
 	title    string // replaces that of the kind
 	returned int    // keys that a failed return has taken back
@@ -48,6 +57,24 @@ func (p Error) WithReturned(keys int) *Error {
 
 // Body returns the body of the response.
 func (p *Error) Body() Body {
+	body := p.PlainBody()
+	body.Field = Truncate(p.Member)
+	body.Hint = p.Hint
+	body.Rule = p.Rule
+	body.Domain = p.Domain
+	body.Reserved = p.Reserved
+	body.Due = p.due
+	body.MoreDue = p.moreDue
+
+	if field, ok := usualFields[p.Kind]; ok && p.Member == "" {
+		body.Field = field
+		body.Hint = cmp.Or(p.Hint, p.Detail)
+	}
+	return body
+}
+
+// PlainBody is Body without the members that repeat parts of the detail. Shlink's API has its own.
+func (p *Error) PlainBody() Body {
 	return Body{
 		Type:     p.Kind.URI,
 		Title:    cmp.Or(p.title, p.Kind.Title),
@@ -84,6 +111,13 @@ func (k *Kind) Errorf(format string, args ...any) *Error {
 	return &Error{Kind: k, Detail: fmt.Sprintf(format, args...)}
 }
 
+// NoDomain returns the problem for a domain that does not exist.
+func NoDomain(name, advice string) *Error {
+	p := DomainNotFound.Errorf("%s; %s", name, advice)
+	p.Domain = name
+	return p
+}
+
 // RateLimited returns the problem for a client that must wait for this many seconds.
 func RateLimited(wait int, format string, args ...any) *Error {
 	p := TooManyRequests.Errorf(format, args...)
@@ -105,8 +139,15 @@ type Body struct {
 
 	Returned int `json:"returned,omitempty"`
 
+	Field    string `json:"field,omitempty"`
+	Hint     string `json:"hint,omitempty"`
+	Rule     int    `json:"rule,omitempty"`
+	Reserved bool   `json:"reserved,omitempty"`
+	Due      int    `json:"due,omitempty"`
+	MoreDue  bool   `json:"more_due,omitempty"`
+
 	Link            any      `json:"link,omitempty"`            // in a batch, the existing link with this alias
-	InvalidElements []string `json:"invalidElements,omitempty"` // this and the following only in Shlink's API
+	InvalidElements []string `json:"invalidElements,omitempty"` // this and the next two only in Shlink's API
 	ShortCode       string   `json:"shortCode,omitempty"`
 	CustomSlug      string   `json:"customSlug,omitempty"`
 	Domain          string   `json:"domain,omitempty"`

@@ -39,7 +39,7 @@ func ParseLevel(r *http.Request) (cluster.Level, error) {
 	case level == "local":
 		return cluster.Local, nil
 	default:
-		return 0, problem.Invalidf("consistency %.100q: want linearizable or local", level)
+		return 0, problem.Field("consistency").Value("%.100q", level).Invalidf("want linearizable or local")
 	}
 }
 
@@ -50,7 +50,7 @@ func PageLimit(query url.Values) (int, error) {
 	}
 	limit, err := strconv.Atoi(query.Get("limit"))
 	if err != nil || limit < 1 || limit > MaxPage {
-		return 0, problem.Invalidf("limit %.100q: want 1 to %d", query.Get("limit"), MaxPage)
+		return 0, problem.Field("limit").Value("%.100q", query.Get("limit")).Invalidf("want 1 to %d", MaxPage)
 	}
 	return limit, nil
 }
@@ -80,7 +80,7 @@ func FitsKey(id []byte) bool {
 }
 
 // ErrCursor refuses a cursor that no page has returned.
-var ErrCursor = problem.Invalidf("cursor: want the unchanged next_cursor of the previous page")
+var ErrCursor = problem.Field("cursor").Invalidf("want the unchanged next_cursor of the previous page")
 
 // PathParam returns an unescaped parameter of the path.
 func PathParam(c echo.Context, name string) string {

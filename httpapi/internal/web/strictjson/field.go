@@ -28,7 +28,7 @@ func (f Field) AtMost(elements int) Field {
 func (f Field) Set(raw json.RawMessage, null Nulls) error {
 	if (raw[0] == '[' || raw[0] == '{') && len(raw) > 2*f.most {
 		if n, _ := Count(raw); n > f.most {
-			return problem.Invalidf("%s: at most %d elements, not %d", f.Name, f.most, n).About(f.Name)
+			return problem.Field(f.Name).Invalidf("at most %d elements, not %d", f.most, n)
 		}
 	}
 
@@ -39,7 +39,7 @@ func (f Field) Set(raw json.RawMessage, null Nulls) error {
 	case isNull && null == NullClears && f.clear():
 		return nil
 	case isNull || hasNullElement(raw) || json.Unmarshal(raw, f.Into) != nil:
-		return problem.Invalidf("field %q: want %s", f.Name, f.want).About(f.Name)
+		return problem.Field(f.Name).Quoted().Invalidf("want %s", f.want)
 	}
 
 	return nil

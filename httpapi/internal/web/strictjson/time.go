@@ -27,7 +27,7 @@ func ParseTime(name string, text *string) (*int64, error) {
 
 	at, err := timetext.ParseTime(*text)
 	if err != nil || at.Year() < 1970 || at.Year() > 9999 {
-		return nil, problem.Invalidf("field %q: want %s", name, wantTime).About(name)
+		return nil, problem.Field(name).Quoted().Invalidf("want %s", wantTime)
 	}
 
 	ms = min(max(at.UnixMilli(), 1), LastTime) // 0 would mean no limit; the year may differ in UTC
@@ -43,10 +43,10 @@ func ParseTTL(text *string) (time.Duration, error) {
 	}
 	ttl, err := timetext.ParseDuration(*text)
 	if err != nil {
-		return 0, problem.Invalidf(`field "ttl": want %s`, wantDuration)
+		return 0, problem.Field("ttl").Quoted().Invalidf("want %s", wantDuration)
 	}
 	if ttl < time.Millisecond || ttl > maxTTL {
-		return 0, problem.Invalidf("ttl: want 1 millisecond to 100 years")
+		return 0, problem.Field("ttl").Invalidf("want 1 millisecond to 100 years")
 	}
 	return ttl, nil
 }

@@ -80,13 +80,13 @@ func endsInSeparator(rest string) bool {
 // from and to.
 func NewMove(from, to string) (m Move, err error) {
 	if m.from, err = parsePrefix(from); err != nil {
-		return m, problem.InvalidURL.Errorf("from: %v", err).About("from")
+		return m, problem.Field("from").InvalidURLf("%v", err)
 	}
 	if m.to, err = parsePrefix(to); err != nil {
-		return m, problem.InvalidURL.Errorf("to: %v", err).About("to")
+		return m, problem.Field("to").InvalidURLf("%v", err)
 	}
 	if m.from.site == m.to.site && strings.TrimSuffix(m.from.rest, "/") == strings.TrimSuffix(m.to.rest, "/") {
-		return m, problem.InvalidURL.Errorf("to: it is the same as the old beginning").About("to")
+		return m, problem.Field("to").InvalidURLf("it is the same as the old beginning")
 	}
 	_, m.nested = m.from.cut(m.to)
 	return m, nil

@@ -267,7 +267,7 @@ func DomainName(text string) (string, error) {
 		!fsm.IsDomainName(name) ||
 		endsInNumber(name) ||
 		name == "localhost" {
-		return "", problem.Invalidf("domain %.80q: want a host name such as go.example.com, without a scheme or path, of at most %d characters", text, fsm.MaxDomainName).About("domain")
+		return "", problem.Field("domain").Value("%.80q", text).Invalidf("want a host name such as go.example.com, without a scheme or path, of at most %d characters", fsm.MaxDomainName)
 	}
 	return name, nil
 }

@@ -34,7 +34,7 @@ func TestLogWithoutLeaderInASplitBrain(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		var log clitest.Buffer
 		go warnWithoutLeader(t.Context(), func() []cluster.Check {
-			return []cluster.Check{{Name: "cluster", OK: true}, {Name: "leader", Detail: "no leader is known, and another side of this cluster runs on n3 at h3:2"}}
+			return []cluster.Check{{Name: "cluster", OK: true}, {Name: "leader", OtherSide: true}}
 		}, hclog.New(&hclog.LoggerOptions{Output: &log}))
 
 		time.Sleep(35 * time.Second)

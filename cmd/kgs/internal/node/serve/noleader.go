@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -33,7 +32,10 @@ func warnWithoutLeader(ctx context.Context, ready func() []cluster.Check, log hc
 			since = time.Now()
 		case time.Since(warned) >= leaderReminder:
 			warned = time.Now()
-			advice := cmp.Or(remote.NextStep(checks["leader"].Detail), remote.AdviceNoMajority)
+			advice := remote.AdviceNoMajority
+			if checks["leader"].OtherSide {
+				advice = remote.AdviceOtherSide
+			}
 			log.Warn("no leader, so all changes fail: "+advice, "for_at_least", time.Since(since).Round(time.Second).String())
 		}
 	}

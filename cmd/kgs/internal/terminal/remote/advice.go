@@ -143,19 +143,21 @@ func (f *Flags) explainNoLeader(cmd *cobra.Command, err error) error {
 		if report == nil {
 			continue
 		}
-		if next := NextStep(report.Error()); next == AdviceNotJoined || next == AdviceOtherSide {
+		if next := nextStep(report); next == AdviceNotJoined || next == AdviceOtherSide {
 			return fmt.Errorf("%w; %s: %s", err, settings.WithoutPassword(addr), next)
 		}
 	}
 	return fmt.Errorf("%w; %s", err, AdviceNoMajority)
 }
 
-// NextStep returns the advice for a report of /readyz?verbose or the detail of a check, or "".
-func NextStep(report string) string {
+// nextStep returns the advice for an error of CheckReady or NotReady, or "". The marks and names of
+// checks are part of the format of /readyz?verbose, but the words after them can change.
+func nextStep(err error) string {
+	report := err.Error()
 	switch {
 	case strings.Contains(report, "[-]cluster "):
 		return AdviceNotJoined
-	case strings.Contains(report, "and another side"):
+	case errors.As(err, new(otherSideError)), strings.Contains(report, "and another side"): // 0.8.0 sends only the words
 		return AdviceOtherSide // starting the missing nodes could stop that side
 	case strings.Contains(report, "[-]leader "):
 		return AdviceNoMajority
@@ -165,7 +167,7 @@ func NextStep(report string) string {
 
 // ExplainNotReady adds advice to an error of CheckReady.
 func ExplainNotReady(err error) error {
-	if next := cmp.Or(NextStep(err.Error()), connectionAdvice(err)); next != "" {
+	if next := cmp.Or(nextStep(err), connectionAdvice(err)); next != "" {
 		return fmt.Errorf("%w; %s", err, next)
 	}
 	return err

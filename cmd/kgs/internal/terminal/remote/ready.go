@@ -44,9 +44,15 @@ func ProbeHeader(ctx context.Context, web *http.Client, url, page string, within
 	report, err := io.ReadAll(io.LimitReader(response.Body, 4096))
 	if err == nil && response.StatusCode != http.StatusOK {
 		err = errors.New(describeReport(response, report))
+		if response.Header.Get("X-Kgs-Other-Side") != "" {
+			err = otherSideError{err}
+		}
 	}
 	return response.Header, err
 }
+
+// otherSideError is the report of a node that knows of another side of a split brain.
+type otherSideError struct{ error }
 
 // describeReport returns a page of /readyz in one line. Something other than a node may have sent
 // another kind of page.
