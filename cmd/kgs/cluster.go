@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/drill"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/status"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
@@ -17,7 +18,8 @@ import (
 func newCluster() *cobra.Command {
 	f := &remote.Flags{}
 	return f.Register(cli.NewGroup("cluster", "Show the state of the cluster, and manage its members",
-		status.NewCommand(f), status.NewCheckCommand(f), newClusterJoin(f), newClusterRemove(f), newClusterReplace(f), newClusterReadmit(f), newClusterTransfer(f),
+		status.NewCommand(f), status.NewCheckCommand(f), newClusterDrill(f),
+		newClusterJoin(f), newClusterRemove(f), newClusterReplace(f), newClusterReadmit(f), newClusterTransfer(f),
 		status.NewClockCommand(f), newClusterRetention(f), newClusterRejoin(f), newClusterRecover(f)))
 }
 
@@ -27,6 +29,12 @@ func newStatus() *cobra.Command {
 	cmd := status.NewCommand(f)
 	cmd.Short, cmd.Example = "The same as 'kgs cluster status'", "  kgs status\n  kgs status --check"
 	return f.Register(cmd)
+}
+
+func newClusterDrill(f *remote.Flags) *cobra.Command {
+	cmd := drill.NewCommand(f)
+	cli.CompleteFlag(cmd, "keyspace", f.Complete(completeKeyspaces))
+	return cmd
 }
 
 func newClusterJoin(f *remote.Flags) *cobra.Command {

@@ -98,7 +98,7 @@ var printing = map[string]struct{ args, route string }{
 // elsewhere are commands with tests of their own: two run until they are stopped, and the others need a
 // data directory, three nodes, codes or a saved link.
 var elsewhere = []string{
-	"kgs dev", "kgs links watch", "kgs links restore", "kgs cluster recover", "kgs token recover", "kgs cluster check",
+	"kgs dev", "kgs links watch", "kgs links restore", "kgs cluster recover", "kgs token recover", "kgs cluster check", "kgs cluster drill",
 	"kgs codes verify", "kgs codes takes", "kgs codes labels", "kgs codes redemptions",
 }
 

@@ -11,6 +11,7 @@
 //	exclude   'kgs keys exclude'
 //	floor     the question before a floor burns keys
 //	status    'kgs cluster status' and 'kgs cluster clock'
+//	drill     'kgs cluster drill'
 //	bench     load for a running cluster
 //	autotls   a node's certificates from an ACME CA
 //
@@ -29,6 +30,7 @@ package main
 
 import (
 	"os"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -40,14 +42,17 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
 )
 
+// endedBySignal are the commands for which a signal is a regular end, so they keep their exit code.
+var endedBySignal = []string{"kgs serve", "kgs dev", "kgs cluster drill"}
+
 func main() {
 	root := newRoot()
 	cmd, _, _ := root.Find(os.Args[1:]) // cli.Run reports errors
-	isNode, isCluster := cmd.CommandPath() == "kgs serve", cmd.CommandPath() == "kgs dev"
+	isNode := cmd.CommandPath() == "kgs serve"
 	ctx := interrupt.Catch(!isNode) // a node reloads its settings at SIGHUP
 	err := cli.Run(ctx, root, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
 	serve.RestartIfNeeded(ctx, err)
-	if !isNode && !isCluster { // for these, a signal is the regular end
+	if !slices.Contains(endedBySignal, cmd.CommandPath()) {
 		interrupt.Reraise(ctx)
 	}
 	os.Exit(cli.ExitCode(err))

@@ -44,7 +44,9 @@ latency is measured from the scheduled time, so that a stall counts for every re
 that had to wait. Percentiles include successful requests only. If --addr has several
 addresses, the clients are distributed over them.
 
-If a request fails, the exit code is 2, and the results are still printed.`
+If a request fails, the exit code is 2, and the results are still printed. A benchmark
+neither retries requests nor checks keys and links, so test a failover with
+'kgs cluster drill' instead.`
 
 	group.Example = `  kgs bench keys
   kgs bench create --rate 2000 --duration 1m

@@ -57,7 +57,7 @@ func measure(ctx context.Context, s *remote.Session, config load.Config, unit st
 		return errors.New("no request was answered after the warm-up: the cluster does not respond, or needs longer than --duration; a smaller --timeout shows the errors")
 	}
 	if sum.Failed > 0 {
-		return fmt.Errorf("%d of %d requests failed, the first one: %s", sum.Failed, sum.Failed+sum.Operations, sum.FirstError)
+		return fmt.Errorf("%d of %d requests failed, the first one: %s; to test a failover, use 'kgs cluster drill'", sum.Failed, sum.Failed+sum.Operations, sum.FirstError)
 	}
 
 	return nil

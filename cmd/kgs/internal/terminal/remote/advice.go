@@ -29,7 +29,7 @@ const (
 
 // netPrefixes matches what packages net and net/http prepend to errors: the URL, the addresses
 // and the system call.
-var netPrefixes = regexp.MustCompile(`(Get|Post|Patch|Put|Delete) "[^"]*": |(dial|read|write) tcp( \S+)?: ((connect|read|write): )?`)
+var netPrefixes = regexp.MustCompile(`(Get|Head|Post|Patch|Put|Delete) "[^"]*": |(dial|read|write) tcp( \S+)?: ((connect|read|write): )?`)
 
 // Reason returns the cause of a failed HTTP request in one line, without the address.
 func Reason(err error) string {
