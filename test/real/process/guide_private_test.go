@@ -24,6 +24,13 @@ systemctl() {
 		until rm exited 2>/dev/null; do sleep 0.1; done
 		startNode
 		;;
+	kill)
+		kill -s "$3" "$(cat data/kgs.pid)"
+		until rm exited 2>/dev/null; do sleep 0.1; done
+		awaitDrill 'The new leader is'
+		startNode
+		kgs status >/dev/null
+		;;
 	esac
 }
 startNode() { (kgs serve --data-dir data --config etc/kgs/kgs.yaml >>log 2>&1 || cat log; touch exited) & }
@@ -81,7 +88,7 @@ func TestGuidePrivateCluster(t *testing.T) {
 	guide{
 		page:    "docs/guides/private-cluster.md",
 		omit:    missingLanguages(t, root, python),
-		prelude: variables + privateMachines + clientTools,
+		prelude: variables + privateMachines + clientTools + patientDrill,
 		leaves:  []string{"root@127.0.0.11", "root@127.0.0.12", "root@127.0.0.13"},
 		varies: []string{
 			`\d{4}-\d\d-\d\d \d\d:\d\d:\d\d`,
@@ -93,6 +100,7 @@ func TestGuidePrivateCluster(t *testing.T) {
 			`leader n\d +term \d+`,
 			`(leader|follower) +https`,
 			`(?m)yes +\d+ .*$`,
+			drillVaries,
 			`log index \d+`,
 			`[1-9]\d* keys used, generated up to position \d+`,
 		},
@@ -107,6 +115,10 @@ func TestGuidePrivateCluster(t *testing.T) {
 			"cd ../kgs/httpapi/typescript", "true",
 			"python3 -m venv .venv && .venv/bin/pip install", "true",
 			".venv/bin/python", "venvPython",
+
+			"kgs cluster drill", "startDrill",
+			"sleep 5", "awaitLoad",
+			"wait $!", "endDrill",
 
 			// A busy machine needs longer than the clients wait by default.
 			"Token: strings", "Timeout: 120e9, Token: strings",

@@ -84,7 +84,7 @@ func (g guide) run(t *testing.T) {
 		case language == "console":
 			printed := prompted.Split(code, -1)[1:]
 			for i, command := range prompted.FindAllStringSubmatch(code, -1) {
-				add(command[1], strings.TrimSuffix(printed[i], "...\n"))
+				add(command[1], strings.TrimPrefix(strings.TrimSuffix(printed[i], "...\n"), "...\n"))
 			}
 		case language == "text" && len(commands) > 0:
 			expected[len(commands)-1] += code

@@ -17,11 +17,15 @@ func TestReadme(t *testing.T) {
 		page: "README.md",
 		varies: []string{
 			`(?m)^[0-9A-Za-z]{6}$`, `\["[0-9A-Za-z]{6}"\]`,
-			`"(receipt|created_at|cluster_id)":"[^"]+"`, `"leader":"n\d","term":\d+`,
+			`"(receipt|created_at)":"[^"]+"`, drillVaries,
 		},
-		prelude: patientAdmin + "export PATH=$PWD/bin:$PATH",
+		prelude: patientAdmin + patientDrill + "export PATH=$PWD/bin:$PATH",
 		replace: []string{
 			"LEADER_PID", "$(sed -n 's/^ *kill -9 //p' .dev.log)",
+			"bin/kgs cluster drill", "startDrill",
+			// On a busy machine, n2 may have lost its leadership already, and its death would change nothing.
+			"sleep 2", "awaitLoad; drillSays 'The leader is n2' || kgs cluster transfer-leader n2",
+			"wait $!", "endDrill",
 			"bin/kgs cluster", "kgs cluster",
 			"```sh\ngo install", "```\ngo install", // tested in ../install
 		},

@@ -53,6 +53,7 @@ func TestKube(t *testing.T) {
 		name string
 		run  func(*kube)
 	}{
+		{"drill", testDrill},
 		{"token", testLostToken},
 		{"backup", testBackup},
 		{"mesh", testServiceMesh},
@@ -270,6 +271,14 @@ func testRollingUpgrade(k *kube) {
 }
 
 // 'kubectl drain' evicts pods in this way.
+func testDrill(k *kube) {
+	// The emulated guest is too slow for the default rate.
+	block := blocksOf(k.t, "sh")["Test the failover"][0]
+	out := k.admin(strings.Replace(block, "cluster drill", "cluster drill --rate 10", 1))
+	check.Contains(k.t, out, "passed:")
+	k.check(3)
+}
+
 func testEviction(k *kube) {
 	evict := func(pod string) string {
 		const eviction = `{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": %q}}`
