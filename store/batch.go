@@ -30,7 +30,8 @@ type Batch struct {
 	added     pebbleBatch // not indexed, see Add; committed before pb
 	addedIn   [lastTable + 1]bool
 	addedKeys keyHashes
-	changedIn [lastTable + 1]bool // the tables of Put and Delete
+	changedIn [lastTable + 1]bool // the tables of Put, Delete and Clear
+	cleared   bool                // Clear has been called
 	indexed   bool                // the added rows have been moved to pb
 
 	applied    Applied
@@ -150,6 +151,23 @@ func (b *Batch) Delete(t Table, key []byte) {
 	b.changedIn[t] = true
 }
 
+// Clear removes all rows of a table. Unlike deleting them one by one, it takes neither time nor
+// disk space, and files that hold only such rows are soon removed. It makes a Tracker lose track.
+func (b *Batch) Clear(t Table) {
+	if !b.isWritable(t) {
+		return
+	}
+
+	from := b.pb.Len()
+	if b.fail(asBatch(b.pb).DeleteRange([]byte{byte(t)}, []byte{byte(t) + 1}, nil)) {
+		return
+	}
+
+	b.count(b.pb, from, &b.puts)
+	b.changedIn[t] = true
+	b.cleared = true
+}
+
 // EndEntry closes the current log entry, which owns all writes since the last EndEntry, and
 // extends the chain. index must be greater than the previous one. Gaps are allowed: raft has
 // entries of its own.
@@ -198,7 +216,7 @@ func (b *Batch) Commit() error {
 	if b.fail(b.s.gaps.beforeCommit(all)) {
 		return b.err
 	}
-	if b.fail(b.db.commit(b.s, all)) {
+	if b.fail(b.db.commit(b.s, all, b.cleared)) {
 		b.added = nil // Pebble may still be reading it
 		return b.err
 	}

@@ -68,6 +68,15 @@ func (m *batchMachine) del(t *rapid.T) {
 	m.ops++
 }
 
+func (m *batchMachine) clear(t *rapid.T) {
+	table := drawTable.Draw(t, "table")
+	m.batch().Clear(table)
+	for _, row := range m.open.rows(table, nil, nil) {
+		delete(m.open, row)
+	}
+	m.ops++
+}
+
 func (m *batchMachine) get(t *rapid.T) {
 	table, k := drawTable.Draw(t, "table"), drawKey.Draw(t, "key")
 	b := m.batch()
@@ -237,7 +246,7 @@ func TestBatchAgainstModel(t *testing.T) {
 			"put": m.put, "add": m.add, "delete": m.del, "get": m.get, "get2": m.get,
 			"floor and ceil": m.floorAndCeil, "scan": m.scan, "end entry": m.endEntry,
 			"commit": m.commit, "drop": m.drop, "reopen": m.reopen, "flush": m.flush,
-			"restore": m.restoreOwn, "": m.check,
+			"clear": m.clear, "restore": m.restoreOwn, "": m.check,
 		})
 	})
 }

@@ -57,7 +57,7 @@ type rowWrite struct {
 // search from the top.
 func (b *Batch) merge() error {
 	count := int(b.added.Count() + b.pb.Count())
-	if count < sortFrom || count > sortIndexMask {
+	if count < sortFrom || count > sortIndexMask || b.cleared { // a Clear must keep its place among the writes
 		return asBatch(b.added).Apply(asBatch(b.pb), nil)
 	}
 

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"time"
+
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -112,6 +114,7 @@ func pebbleOptions(o Options, cache pebbleCache) *pebble.Options {
 		L0CompactionThreshold:       l0Compaction,
 		LBaseMaxBytes:               lBaseBytes,
 		L0StopWritesThreshold:       l0StopWrites,
+		FlushDelayDeleteRange:       time.Second, // Batch.Clear frees space only after a flush, also if no writes follow
 		MaxOpenFiles:                512,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
 	}

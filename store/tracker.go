@@ -4,6 +4,8 @@ import (
 	"errors"
 	"maps"
 	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
 )
 
 // ErrLostTrack means that a Tracker does not know which rows have changed.
@@ -37,17 +39,18 @@ func (c Changes) Len() (n int) {
 // add adds the rows that b writes to the tables of c.
 func (c Changes) add(b pebbleBatch) error {
 	for r := b.Reader(); ; {
-		_, key, _, ok, err := r.Next()
+		kind, key, _, ok, err := r.Next()
 		if !ok {
 			return err
 		}
-		if keys := c[Table(key[0])]; keys != nil {
+		if keys := c[Table(key[0])]; keys != nil && kind != pebble.InternalKeyKindRangeDelete {
 			keys[string(key[1:])] = struct{}{}
 		}
 	}
 }
 
-// Changes returns the rows of the tables that the batch has written so far.
+// Changes returns the rows of the tables that the batch has written so far, without those that
+// Clear has removed.
 func (b *Batch) Changes(tables ...Table) (Changes, error) {
 	c := newChanges(tables)
 	return c, b.addChanges(c)
@@ -101,6 +104,10 @@ func (t *Tracker) Next() (*View, Changes, error) {
 // UpTo returns the rows that have changed between the last View and what the open batch reads.
 // Afterwards the Tracker can only be closed.
 func (t *Tracker) UpTo(b *Batch) (Changes, error) {
+	if b.cleared {
+		return nil, ErrLostTrack
+	}
+
 	view, changes, err := t.Next()
 	if err != nil {
 		return nil, err
@@ -118,10 +125,10 @@ func (t *Tracker) Close() {
 }
 
 // commit applies b to the state. For a Tracker, this is atomic with recording the rows.
-func (db *DB) commit(s *state, b pebbleBatch) error {
+func (db *DB) commit(s *state, b pebbleBatch, clearsTable bool) error {
 	db.committing.lock()
 	defer db.committing.unlock()
-	if t := db.tracker; t != nil && (t.changes.add(b) != nil || t.changes.Len() > maxTracked) {
+	if t := db.tracker; t != nil && (clearsTable || t.changes.add(b) != nil || t.changes.Len() > maxTracked) {
 		db.tracker, t.changes = nil, nil
 	}
 	return s.apply(b)
