@@ -48,6 +48,7 @@ func (n *Node) leaderTasks() []func(context.Context) {
 		n.upkeep.BuildIndexes,
 		n.upkeep.SweepWebhooks,
 		n.upkeep.FoldVisits,
+		n.upkeep.ExpireRecords,
 		n.members.Promote,
 		n.members.RemoveStrays,
 	}

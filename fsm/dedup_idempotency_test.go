@@ -93,8 +93,8 @@ func TestIdempotencyExpiryIsBounded(t *testing.T) {
 	}
 }
 
-func TestIdempotencyRecordsAreBounded(t *testing.T) {
-	d := newDriver(t)
+func TestIdempotencyRecordsAreBoundedInVersion16(t *testing.T) {
+	d := driverOf(t, 16)
 	d.ok(idempotent(generate(digits, 1), "old"))
 	d.m.tx.State.IdempotencyRecords = MaxIdempotencyRecords
 	d.refused(pb.Code_TOO_MANY_RECORDS, idempotent(generate(digits, 1), "new"))

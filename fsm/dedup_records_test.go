@@ -83,7 +83,7 @@ func (d *driver) wantNoDeletedRowsPassed(t store.Table) {
 // If no more idempotency keys can be stored, commands that need a record are refused, and creations of links
 // are refused first. Commands that delete something always run.
 func TestFullIdempotencyRecords(t *testing.T) {
-	d := newDriver(t)
+	d := driverOf(t, 16)
 	d.ok(createToken("AAAAAAAA", pb.Role_ADMIN, 0))
 	d.ok(createToken("BBBBBBBB", pb.Role_WRITE, 0))
 	d.ok(generate(digits, 100))
@@ -121,7 +121,7 @@ func TestFullIdempotencyRecords(t *testing.T) {
 
 // Expired keys do not count towards the limit, no matter how many have not been swept yet.
 func TestExpiredIdempotencyKeysMakeRoom(t *testing.T) {
-	d := newDriver(t)
+	d := driverOf(t, 16)
 	var many []*pb.Command
 	for i := range 300 {
 		many = append(many, idempotent(alias(fmt.Sprint("a", i)), fmt.Sprint(i)))

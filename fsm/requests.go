@@ -14,7 +14,8 @@ const (
 	MaxSessionResults = dedup.MaxSessionResults
 	// IdempotencyKept is the minimum time for which a client's idempotency key is kept.
 	IdempotencyKept = dedup.RecordKept
-	// MaxIdempotencyRecords limits the number of stored idempotency keys.
+	// MaxIdempotencyRecords limits the number of stored idempotency keys up to version 16 of the
+	// command set. Later versions have no limit.
 	MaxIdempotencyRecords = dedup.MaxRecords
 )
 
@@ -23,4 +24,14 @@ const (
 // else by request id.
 func (m *Machine) Answered(commands []*pb.Command, now int64) ([]*pb.Result, error) {
 	return dedup.Answered(m.db, commands, now)
+}
+
+// RecordsNeedExpiry reports whether the command ExpireRecords has work to do at a time in Unix
+// milliseconds.
+func (m *Machine) RecordsNeedExpiry(now int64) (bool, error) {
+	state, err := m.State()
+	if err != nil {
+		return false, err
+	}
+	return dedup.NeedsExpiry(m.db, state, now)
 }

@@ -135,6 +135,8 @@ func Needs(cmd *pb.Command) uint32 {
 		return max(cmdset.Upgrades, op.RaiseVersion.GetVersion())
 	case *pb.Command_SetClock:
 		return cmdset.ClockCorrection
+	case *pb.Command_ExpireRecords:
+		return cmdset.RecordExpiry
 	case *pb.Command_PutNode:
 		return needs(cmdset.BarredNodes, op.PutNode.GetNode().GetBarred())
 	case *pb.Command_RemoveNode:

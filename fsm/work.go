@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/keytable"
+	"github.com/kgs-cluster/kgs/fsm/internal/dedup"
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/lists"
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/visittable"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -40,6 +41,8 @@ func Work(cmd *pb.Command) int {
 			}
 			return 1 + int(count)/40
 		}
+	case *pb.Command_ExpireRecords:
+		return 1 + int(min(op.ExpireRecords.GetLimit(), dedup.MaxExpire))/8
 	case *pb.Command_BuildIndex:
 		return lists.BuildStep / 8
 	case *pb.Command_ChangeCertificates: // copies a map of all certificates

@@ -27,6 +27,9 @@ func (w *world) operation() *pb.Command {
 	if w.model.State.Version >= 6 && w.chance(12, "visits in detail") {
 		return w.visitCommand()
 	}
+	if w.model.State.Version >= 17 && w.chance(25, "expiry of records") {
+		return expireRecords(pick(w, []uint32{0, 1, 2, math.MaxUint32}, "limit"))
+	}
 	switch w.draw(50, "operation") {
 	case 0:
 		if !w.chance(4, "initialize again") {

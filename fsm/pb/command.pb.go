@@ -343,7 +343,7 @@ func (x RestoreJob_Failure) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RestoreJob_Failure.Descriptor instead.
 func (RestoreJob_Failure) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{30, 0}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{31, 0}
 }
 
 // Entry is the data of one raft log entry. It contains all commands that arrived while the previous entry was
@@ -481,6 +481,7 @@ type Command struct {
 	//	*Command_SetClock
 	//	*Command_RequireTokens
 	//	*Command_ReadmitNode
+	//	*Command_ExpireRecords
 	//	*Command_SetRetention
 	//	*Command_TakeCodes
 	//	*Command_ChangeCode
@@ -836,6 +837,15 @@ func (x *Command) GetReadmitNode() *ReadmitNode {
 	return nil
 }
 
+func (x *Command) GetExpireRecords() *ExpireRecords {
+	if x != nil {
+		if x, ok := x.Op.(*Command_ExpireRecords); ok {
+			return x.ExpireRecords
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetSetRetention() *SetRetention {
 	if x != nil {
 		if x, ok := x.Op.(*Command_SetRetention); ok {
@@ -1081,6 +1091,10 @@ type Command_ReadmitNode struct {
 	ReadmitNode *ReadmitNode `protobuf:"bytes,53,opt,name=readmit_node,json=readmitNode,proto3,oneof"`
 }
 
+type Command_ExpireRecords struct {
+	ExpireRecords *ExpireRecords `protobuf:"bytes,54,opt,name=expire_records,json=expireRecords,proto3,oneof"`
+}
+
 type Command_SetRetention struct {
 	SetRetention *SetRetention `protobuf:"bytes,160,opt,name=set_retention,json=setRetention,proto3,oneof"`
 }
@@ -1194,6 +1208,8 @@ func (*Command_SetClock) isCommand_Op() {}
 func (*Command_RequireTokens) isCommand_Op() {}
 
 func (*Command_ReadmitNode) isCommand_Op() {}
+
+func (*Command_ExpireRecords) isCommand_Op() {}
 
 func (*Command_SetRetention) isCommand_Op() {}
 
@@ -1340,6 +1356,53 @@ func (x *IdempotencyKey) GetFingerprint() []byte {
 	return nil
 }
 
+// ExpireRecords deletes the idempotency records that are due, oldest first. Result.count is their number.
+type ExpireRecords struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How many to delete at most, up to 4,096. If all records are due, they are dropped together instead, whatever
+	// the limit. That needs no disk space.
+	Limit         uint32 `protobuf:"varint,1,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExpireRecords) Reset() {
+	*x = ExpireRecords{}
+	mi := &file_fsm_pb_command_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExpireRecords) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExpireRecords) ProtoMessage() {}
+
+func (x *ExpireRecords) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_command_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExpireRecords.ProtoReflect.Descriptor instead.
+func (*ExpireRecords) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *ExpireRecords) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
 // InitCluster is the first command of a cluster. Later ones have no effect.
 type InitCluster struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -1354,7 +1417,7 @@ type InitCluster struct {
 
 func (x *InitCluster) Reset() {
 	*x = InitCluster{}
-	mi := &file_fsm_pb_command_proto_msgTypes[4]
+	mi := &file_fsm_pb_command_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1366,7 +1429,7 @@ func (x *InitCluster) String() string {
 func (*InitCluster) ProtoMessage() {}
 
 func (x *InitCluster) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[4]
+	mi := &file_fsm_pb_command_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1379,7 +1442,7 @@ func (x *InitCluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InitCluster.ProtoReflect.Descriptor instead.
 func (*InitCluster) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{4}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *InitCluster) GetClusterId() string {
@@ -1412,7 +1475,7 @@ type PutNode struct {
 
 func (x *PutNode) Reset() {
 	*x = PutNode{}
-	mi := &file_fsm_pb_command_proto_msgTypes[5]
+	mi := &file_fsm_pb_command_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1424,7 +1487,7 @@ func (x *PutNode) String() string {
 func (*PutNode) ProtoMessage() {}
 
 func (x *PutNode) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[5]
+	mi := &file_fsm_pb_command_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1437,7 +1500,7 @@ func (x *PutNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNode.ProtoReflect.Descriptor instead.
 func (*PutNode) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{5}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PutNode) GetNode() *Node {
@@ -1458,7 +1521,7 @@ type RemoveNode struct {
 
 func (x *RemoveNode) Reset() {
 	*x = RemoveNode{}
-	mi := &file_fsm_pb_command_proto_msgTypes[6]
+	mi := &file_fsm_pb_command_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1470,7 +1533,7 @@ func (x *RemoveNode) String() string {
 func (*RemoveNode) ProtoMessage() {}
 
 func (x *RemoveNode) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[6]
+	mi := &file_fsm_pb_command_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1483,7 +1546,7 @@ func (x *RemoveNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNode.ProtoReflect.Descriptor instead.
 func (*RemoveNode) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{6}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *RemoveNode) GetId() string {
@@ -1510,7 +1573,7 @@ type ReadmitNode struct {
 
 func (x *ReadmitNode) Reset() {
 	*x = ReadmitNode{}
-	mi := &file_fsm_pb_command_proto_msgTypes[7]
+	mi := &file_fsm_pb_command_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1522,7 +1585,7 @@ func (x *ReadmitNode) String() string {
 func (*ReadmitNode) ProtoMessage() {}
 
 func (x *ReadmitNode) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[7]
+	mi := &file_fsm_pb_command_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1535,7 +1598,7 @@ func (x *ReadmitNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadmitNode.ProtoReflect.Descriptor instead.
 func (*ReadmitNode) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{7}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ReadmitNode) GetId() string {
@@ -1558,7 +1621,7 @@ type Generate struct {
 
 func (x *Generate) Reset() {
 	*x = Generate{}
-	mi := &file_fsm_pb_command_proto_msgTypes[8]
+	mi := &file_fsm_pb_command_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1570,7 +1633,7 @@ func (x *Generate) String() string {
 func (*Generate) ProtoMessage() {}
 
 func (x *Generate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[8]
+	mi := &file_fsm_pb_command_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1583,7 +1646,7 @@ func (x *Generate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Generate.ProtoReflect.Descriptor instead.
 func (*Generate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{8}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Generate) GetKeyspace() string {
@@ -1629,7 +1692,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_fsm_pb_command_proto_msgTypes[9]
+	mi := &file_fsm_pb_command_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1641,7 +1704,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[9]
+	mi := &file_fsm_pb_command_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1654,7 +1717,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{9}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Lease) GetKeyspace() string {
@@ -1730,7 +1793,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_fsm_pb_command_proto_msgTypes[10]
+	mi := &file_fsm_pb_command_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1742,7 +1805,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[10]
+	mi := &file_fsm_pb_command_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1755,7 +1818,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{10}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Release) GetKeyspace() string {
@@ -1809,7 +1872,7 @@ type ReturnKeys struct {
 
 func (x *ReturnKeys) Reset() {
 	*x = ReturnKeys{}
-	mi := &file_fsm_pb_command_proto_msgTypes[11]
+	mi := &file_fsm_pb_command_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1821,7 +1884,7 @@ func (x *ReturnKeys) String() string {
 func (*ReturnKeys) ProtoMessage() {}
 
 func (x *ReturnKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[11]
+	mi := &file_fsm_pb_command_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1834,7 +1897,7 @@ func (x *ReturnKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReturnKeys.ProtoReflect.Descriptor instead.
 func (*ReturnKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{11}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ReturnKeys) GetReceipt() []byte {
@@ -1883,7 +1946,7 @@ type ExcludeKeys struct {
 
 func (x *ExcludeKeys) Reset() {
 	*x = ExcludeKeys{}
-	mi := &file_fsm_pb_command_proto_msgTypes[12]
+	mi := &file_fsm_pb_command_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1895,7 +1958,7 @@ func (x *ExcludeKeys) String() string {
 func (*ExcludeKeys) ProtoMessage() {}
 
 func (x *ExcludeKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[12]
+	mi := &file_fsm_pb_command_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1908,7 +1971,7 @@ func (x *ExcludeKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExcludeKeys.ProtoReflect.Descriptor instead.
 func (*ExcludeKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{12}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ExcludeKeys) GetKeyspace() string {
@@ -1967,7 +2030,7 @@ type Excluded struct {
 
 func (x *Excluded) Reset() {
 	*x = Excluded{}
-	mi := &file_fsm_pb_command_proto_msgTypes[13]
+	mi := &file_fsm_pb_command_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1979,7 +2042,7 @@ func (x *Excluded) String() string {
 func (*Excluded) ProtoMessage() {}
 
 func (x *Excluded) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[13]
+	mi := &file_fsm_pb_command_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1992,7 +2055,7 @@ func (x *Excluded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Excluded.ProtoReflect.Descriptor instead.
 func (*Excluded) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{13}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Excluded) GetAdded() uint64 {
@@ -2078,7 +2141,7 @@ type CreateLink struct {
 
 func (x *CreateLink) Reset() {
 	*x = CreateLink{}
-	mi := &file_fsm_pb_command_proto_msgTypes[14]
+	mi := &file_fsm_pb_command_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2090,7 +2153,7 @@ func (x *CreateLink) String() string {
 func (*CreateLink) ProtoMessage() {}
 
 func (x *CreateLink) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[14]
+	mi := &file_fsm_pb_command_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2103,7 +2166,7 @@ func (x *CreateLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateLink.ProtoReflect.Descriptor instead.
 func (*CreateLink) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{14}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *CreateLink) GetAlias() string {
@@ -2211,7 +2274,7 @@ type LinkHistory struct {
 
 func (x *LinkHistory) Reset() {
 	*x = LinkHistory{}
-	mi := &file_fsm_pb_command_proto_msgTypes[15]
+	mi := &file_fsm_pb_command_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2223,7 +2286,7 @@ func (x *LinkHistory) String() string {
 func (*LinkHistory) ProtoMessage() {}
 
 func (x *LinkHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[15]
+	mi := &file_fsm_pb_command_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2236,7 +2299,7 @@ func (x *LinkHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkHistory.ProtoReflect.Descriptor instead.
 func (*LinkHistory) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{15}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *LinkHistory) GetCreatedAt() int64 {
@@ -2293,7 +2356,7 @@ type GeneratedKey struct {
 
 func (x *GeneratedKey) Reset() {
 	*x = GeneratedKey{}
-	mi := &file_fsm_pb_command_proto_msgTypes[16]
+	mi := &file_fsm_pb_command_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2305,7 +2368,7 @@ func (x *GeneratedKey) String() string {
 func (*GeneratedKey) ProtoMessage() {}
 
 func (x *GeneratedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[16]
+	mi := &file_fsm_pb_command_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2318,7 +2381,7 @@ func (x *GeneratedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GeneratedKey.ProtoReflect.Descriptor instead.
 func (*GeneratedKey) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{16}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *GeneratedKey) GetKey() string {
@@ -2382,7 +2445,7 @@ type UpdateLink struct {
 
 func (x *UpdateLink) Reset() {
 	*x = UpdateLink{}
-	mi := &file_fsm_pb_command_proto_msgTypes[17]
+	mi := &file_fsm_pb_command_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2394,7 +2457,7 @@ func (x *UpdateLink) String() string {
 func (*UpdateLink) ProtoMessage() {}
 
 func (x *UpdateLink) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[17]
+	mi := &file_fsm_pb_command_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2407,7 +2470,7 @@ func (x *UpdateLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateLink.ProtoReflect.Descriptor instead.
 func (*UpdateLink) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{17}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *UpdateLink) GetKey() string {
@@ -2563,7 +2626,7 @@ type VisitLink struct {
 
 func (x *VisitLink) Reset() {
 	*x = VisitLink{}
-	mi := &file_fsm_pb_command_proto_msgTypes[18]
+	mi := &file_fsm_pb_command_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2575,7 +2638,7 @@ func (x *VisitLink) String() string {
 func (*VisitLink) ProtoMessage() {}
 
 func (x *VisitLink) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[18]
+	mi := &file_fsm_pb_command_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2588,7 +2651,7 @@ func (x *VisitLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VisitLink.ProtoReflect.Descriptor instead.
 func (*VisitLink) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{18}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *VisitLink) GetKey() string {
@@ -2620,7 +2683,7 @@ type AddVisits struct {
 
 func (x *AddVisits) Reset() {
 	*x = AddVisits{}
-	mi := &file_fsm_pb_command_proto_msgTypes[19]
+	mi := &file_fsm_pb_command_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2632,7 +2695,7 @@ func (x *AddVisits) String() string {
 func (*AddVisits) ProtoMessage() {}
 
 func (x *AddVisits) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[19]
+	mi := &file_fsm_pb_command_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2645,7 +2708,7 @@ func (x *AddVisits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddVisits.ProtoReflect.Descriptor instead.
 func (*AddVisits) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{19}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *AddVisits) GetLinks() []*LinkVisits {
@@ -2683,7 +2746,7 @@ type DeleteVisits struct {
 
 func (x *DeleteVisits) Reset() {
 	*x = DeleteVisits{}
-	mi := &file_fsm_pb_command_proto_msgTypes[20]
+	mi := &file_fsm_pb_command_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2695,7 +2758,7 @@ func (x *DeleteVisits) String() string {
 func (*DeleteVisits) ProtoMessage() {}
 
 func (x *DeleteVisits) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[20]
+	mi := &file_fsm_pb_command_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2708,7 +2771,7 @@ func (x *DeleteVisits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteVisits.ProtoReflect.Descriptor instead.
 func (*DeleteVisits) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{20}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *DeleteVisits) GetKey() string {
@@ -2742,7 +2805,7 @@ type LinkVisits struct {
 
 func (x *LinkVisits) Reset() {
 	*x = LinkVisits{}
-	mi := &file_fsm_pb_command_proto_msgTypes[21]
+	mi := &file_fsm_pb_command_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2754,7 +2817,7 @@ func (x *LinkVisits) String() string {
 func (*LinkVisits) ProtoMessage() {}
 
 func (x *LinkVisits) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[21]
+	mi := &file_fsm_pb_command_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2767,7 +2830,7 @@ func (x *LinkVisits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkVisits.ProtoReflect.Descriptor instead.
 func (*LinkVisits) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{21}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *LinkVisits) GetKey() string {
@@ -2796,7 +2859,7 @@ type DeleteLink struct {
 
 func (x *DeleteLink) Reset() {
 	*x = DeleteLink{}
-	mi := &file_fsm_pb_command_proto_msgTypes[22]
+	mi := &file_fsm_pb_command_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2808,7 +2871,7 @@ func (x *DeleteLink) String() string {
 func (*DeleteLink) ProtoMessage() {}
 
 func (x *DeleteLink) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[22]
+	mi := &file_fsm_pb_command_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2821,7 +2884,7 @@ func (x *DeleteLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteLink.ProtoReflect.Descriptor instead.
 func (*DeleteLink) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{22}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DeleteLink) GetKey() string {
@@ -2856,7 +2919,7 @@ type BuildIndex struct {
 
 func (x *BuildIndex) Reset() {
 	*x = BuildIndex{}
-	mi := &file_fsm_pb_command_proto_msgTypes[23]
+	mi := &file_fsm_pb_command_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2868,7 +2931,7 @@ func (x *BuildIndex) String() string {
 func (*BuildIndex) ProtoMessage() {}
 
 func (x *BuildIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[23]
+	mi := &file_fsm_pb_command_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2881,7 +2944,7 @@ func (x *BuildIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BuildIndex.ProtoReflect.Descriptor instead.
 func (*BuildIndex) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{23}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *BuildIndex) GetIndex() uint32 {
@@ -2911,7 +2974,7 @@ type PutDomain struct {
 
 func (x *PutDomain) Reset() {
 	*x = PutDomain{}
-	mi := &file_fsm_pb_command_proto_msgTypes[24]
+	mi := &file_fsm_pb_command_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2923,7 +2986,7 @@ func (x *PutDomain) String() string {
 func (*PutDomain) ProtoMessage() {}
 
 func (x *PutDomain) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[24]
+	mi := &file_fsm_pb_command_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2936,7 +2999,7 @@ func (x *PutDomain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDomain.ProtoReflect.Descriptor instead.
 func (*PutDomain) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{24}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *PutDomain) GetName() string {
@@ -3012,7 +3075,7 @@ type DeleteDomain struct {
 
 func (x *DeleteDomain) Reset() {
 	*x = DeleteDomain{}
-	mi := &file_fsm_pb_command_proto_msgTypes[25]
+	mi := &file_fsm_pb_command_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3024,7 +3087,7 @@ func (x *DeleteDomain) String() string {
 func (*DeleteDomain) ProtoMessage() {}
 
 func (x *DeleteDomain) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[25]
+	mi := &file_fsm_pb_command_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3037,7 +3100,7 @@ func (x *DeleteDomain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteDomain.ProtoReflect.Descriptor instead.
 func (*DeleteDomain) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{25}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *DeleteDomain) GetName() string {
@@ -3063,7 +3126,7 @@ type StageBackup struct {
 
 func (x *StageBackup) Reset() {
 	*x = StageBackup{}
-	mi := &file_fsm_pb_command_proto_msgTypes[26]
+	mi := &file_fsm_pb_command_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3075,7 +3138,7 @@ func (x *StageBackup) String() string {
 func (*StageBackup) ProtoMessage() {}
 
 func (x *StageBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[26]
+	mi := &file_fsm_pb_command_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3088,7 +3151,7 @@ func (x *StageBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StageBackup.ProtoReflect.Descriptor instead.
 func (*StageBackup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{26}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *StageBackup) GetRestore() string {
@@ -3149,7 +3212,7 @@ type BeginRestore struct {
 
 func (x *BeginRestore) Reset() {
 	*x = BeginRestore{}
-	mi := &file_fsm_pb_command_proto_msgTypes[27]
+	mi := &file_fsm_pb_command_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3161,7 +3224,7 @@ func (x *BeginRestore) String() string {
 func (*BeginRestore) ProtoMessage() {}
 
 func (x *BeginRestore) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[27]
+	mi := &file_fsm_pb_command_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3174,7 +3237,7 @@ func (x *BeginRestore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginRestore.ProtoReflect.Descriptor instead.
 func (*BeginRestore) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{27}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *BeginRestore) GetRestore() string {
@@ -3266,7 +3329,7 @@ type AbortRestore struct {
 
 func (x *AbortRestore) Reset() {
 	*x = AbortRestore{}
-	mi := &file_fsm_pb_command_proto_msgTypes[28]
+	mi := &file_fsm_pb_command_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3278,7 +3341,7 @@ func (x *AbortRestore) String() string {
 func (*AbortRestore) ProtoMessage() {}
 
 func (x *AbortRestore) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[28]
+	mi := &file_fsm_pb_command_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3291,7 +3354,7 @@ func (x *AbortRestore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbortRestore.ProtoReflect.Descriptor instead.
 func (*AbortRestore) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{28}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *AbortRestore) GetRestore() string {
@@ -3325,7 +3388,7 @@ type RestoreJobs struct {
 
 func (x *RestoreJobs) Reset() {
 	*x = RestoreJobs{}
-	mi := &file_fsm_pb_command_proto_msgTypes[29]
+	mi := &file_fsm_pb_command_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3337,7 +3400,7 @@ func (x *RestoreJobs) String() string {
 func (*RestoreJobs) ProtoMessage() {}
 
 func (x *RestoreJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[29]
+	mi := &file_fsm_pb_command_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3350,7 +3413,7 @@ func (x *RestoreJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreJobs.ProtoReflect.Descriptor instead.
 func (*RestoreJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{29}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RestoreJobs) GetJobs() []*RestoreJob {
@@ -3385,7 +3448,7 @@ type RestoreJob struct {
 
 func (x *RestoreJob) Reset() {
 	*x = RestoreJob{}
-	mi := &file_fsm_pb_command_proto_msgTypes[30]
+	mi := &file_fsm_pb_command_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3397,7 +3460,7 @@ func (x *RestoreJob) String() string {
 func (*RestoreJob) ProtoMessage() {}
 
 func (x *RestoreJob) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[30]
+	mi := &file_fsm_pb_command_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3410,7 +3473,7 @@ func (x *RestoreJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreJob.ProtoReflect.Descriptor instead.
 func (*RestoreJob) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{30}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RestoreJob) GetRequest() *BeginRestore {
@@ -3523,7 +3586,7 @@ type RestoreBackup struct {
 
 func (x *RestoreBackup) Reset() {
 	*x = RestoreBackup{}
-	mi := &file_fsm_pb_command_proto_msgTypes[31]
+	mi := &file_fsm_pb_command_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3535,7 +3598,7 @@ func (x *RestoreBackup) String() string {
 func (*RestoreBackup) ProtoMessage() {}
 
 func (x *RestoreBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[31]
+	mi := &file_fsm_pb_command_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3548,7 +3611,7 @@ func (x *RestoreBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreBackup.ProtoReflect.Descriptor instead.
 func (*RestoreBackup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{31}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RestoreBackup) GetRestore() string {
@@ -3619,7 +3682,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_command_proto_msgTypes[32]
+	mi := &file_fsm_pb_command_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3631,7 +3694,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[32]
+	mi := &file_fsm_pb_command_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3644,7 +3707,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{32}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Floor) GetKeyspace() string {
@@ -3686,7 +3749,7 @@ type CreateToken struct {
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_fsm_pb_command_proto_msgTypes[33]
+	mi := &file_fsm_pb_command_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3698,7 +3761,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[33]
+	mi := &file_fsm_pb_command_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3711,7 +3774,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{33}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CreateToken) GetId() string {
@@ -3793,7 +3856,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_fsm_pb_command_proto_msgTypes[34]
+	mi := &file_fsm_pb_command_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3805,7 +3868,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[34]
+	mi := &file_fsm_pb_command_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3818,7 +3881,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{34}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RevokeToken) GetId() string {
@@ -3851,7 +3914,7 @@ type RecoverCluster struct {
 
 func (x *RecoverCluster) Reset() {
 	*x = RecoverCluster{}
-	mi := &file_fsm_pb_command_proto_msgTypes[35]
+	mi := &file_fsm_pb_command_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3863,7 +3926,7 @@ func (x *RecoverCluster) String() string {
 func (*RecoverCluster) ProtoMessage() {}
 
 func (x *RecoverCluster) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[35]
+	mi := &file_fsm_pb_command_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3876,7 +3939,7 @@ func (x *RecoverCluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCluster.ProtoReflect.Descriptor instead.
 func (*RecoverCluster) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{35}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RecoverCluster) GetNode() *Node {
@@ -3949,7 +4012,7 @@ type CreateKeyspace struct {
 
 func (x *CreateKeyspace) Reset() {
 	*x = CreateKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[36]
+	mi := &file_fsm_pb_command_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3961,7 +4024,7 @@ func (x *CreateKeyspace) String() string {
 func (*CreateKeyspace) ProtoMessage() {}
 
 func (x *CreateKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[36]
+	mi := &file_fsm_pb_command_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3974,7 +4037,7 @@ func (x *CreateKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateKeyspace.ProtoReflect.Descriptor instead.
 func (*CreateKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{36}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *CreateKeyspace) GetKeyspace() *Keyspace {
@@ -4002,7 +4065,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_fsm_pb_command_proto_msgTypes[37]
+	mi := &file_fsm_pb_command_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4014,7 +4077,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[37]
+	mi := &file_fsm_pb_command_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4027,7 +4090,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{37}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -4047,7 +4110,7 @@ type RequireTokens struct {
 
 func (x *RequireTokens) Reset() {
 	*x = RequireTokens{}
-	mi := &file_fsm_pb_command_proto_msgTypes[38]
+	mi := &file_fsm_pb_command_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4059,7 +4122,7 @@ func (x *RequireTokens) String() string {
 func (*RequireTokens) ProtoMessage() {}
 
 func (x *RequireTokens) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[38]
+	mi := &file_fsm_pb_command_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4072,7 +4135,7 @@ func (x *RequireTokens) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequireTokens.ProtoReflect.Descriptor instead.
 func (*RequireTokens) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{38}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RequireTokens) GetRequired() bool {
@@ -4098,7 +4161,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_fsm_pb_command_proto_msgTypes[39]
+	mi := &file_fsm_pb_command_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4110,7 +4173,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[39]
+	mi := &file_fsm_pb_command_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4123,7 +4186,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{39}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SetClock) GetTime() int64 {
@@ -4152,7 +4215,7 @@ type GrowKeyspace struct {
 
 func (x *GrowKeyspace) Reset() {
 	*x = GrowKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[40]
+	mi := &file_fsm_pb_command_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4164,7 +4227,7 @@ func (x *GrowKeyspace) String() string {
 func (*GrowKeyspace) ProtoMessage() {}
 
 func (x *GrowKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[40]
+	mi := &file_fsm_pb_command_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4177,7 +4240,7 @@ func (x *GrowKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrowKeyspace.ProtoReflect.Descriptor instead.
 func (*GrowKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{40}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *GrowKeyspace) GetKeyspace() string {
@@ -4215,7 +4278,7 @@ type UpdateKeyspace struct {
 
 func (x *UpdateKeyspace) Reset() {
 	*x = UpdateKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[41]
+	mi := &file_fsm_pb_command_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4227,7 +4290,7 @@ func (x *UpdateKeyspace) String() string {
 func (*UpdateKeyspace) ProtoMessage() {}
 
 func (x *UpdateKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[41]
+	mi := &file_fsm_pb_command_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4240,7 +4303,7 @@ func (x *UpdateKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateKeyspace.ProtoReflect.Descriptor instead.
 func (*UpdateKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{41}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *UpdateKeyspace) GetKeyspace() string {
@@ -4311,7 +4374,7 @@ type BurnKeys struct {
 
 func (x *BurnKeys) Reset() {
 	*x = BurnKeys{}
-	mi := &file_fsm_pb_command_proto_msgTypes[42]
+	mi := &file_fsm_pb_command_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4323,7 +4386,7 @@ func (x *BurnKeys) String() string {
 func (*BurnKeys) ProtoMessage() {}
 
 func (x *BurnKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[42]
+	mi := &file_fsm_pb_command_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4336,7 +4399,7 @@ func (x *BurnKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BurnKeys.ProtoReflect.Descriptor instead.
 func (*BurnKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{42}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *BurnKeys) GetLengths() []*ForeignKeys {
@@ -4367,7 +4430,7 @@ type Grant struct {
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_fsm_pb_command_proto_msgTypes[43]
+	mi := &file_fsm_pb_command_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4379,7 +4442,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[43]
+	mi := &file_fsm_pb_command_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4392,7 +4455,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{43}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Grant) GetLease() uint64 {
@@ -4475,7 +4538,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_command_proto_msgTypes[44]
+	mi := &file_fsm_pb_command_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4487,7 +4550,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[44]
+	mi := &file_fsm_pb_command_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4500,7 +4563,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{44}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Result) GetCode() Code {
@@ -4686,7 +4749,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_fsm_pb_command_proto_msgTypes[45]
+	mi := &file_fsm_pb_command_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4698,7 +4761,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[45]
+	mi := &file_fsm_pb_command_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4711,7 +4774,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{45}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Restored) GetAdopted() bool {
@@ -4762,7 +4825,7 @@ type RestoredKeyspace struct {
 
 func (x *RestoredKeyspace) Reset() {
 	*x = RestoredKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[46]
+	mi := &file_fsm_pb_command_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4774,7 +4837,7 @@ func (x *RestoredKeyspace) String() string {
 func (*RestoredKeyspace) ProtoMessage() {}
 
 func (x *RestoredKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[46]
+	mi := &file_fsm_pb_command_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4787,7 +4850,7 @@ func (x *RestoredKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoredKeyspace.ProtoReflect.Descriptor instead.
 func (*RestoredKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{46}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RestoredKeyspace) GetName() string {
@@ -4846,7 +4909,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\vcheck_index\x18\x05 \x01(\x06R\n" +
 	"checkIndex\x12\x1f\n" +
 	"\vcheck_chain\x18\x06 \x01(\x06R\n" +
-	"checkChain\"\xa3\x16\n" +
+	"checkChain\"\xe7\x16\n" +
 	"\aCommand\x12/\n" +
 	"\arequest\x18\x01 \x01(\v2\x15.kgs.fsm.v1.RequestIDR\arequest\x12<\n" +
 	"\vidempotency\x18\x02 \x01(\v2\x1a.kgs.fsm.v1.IdempotencyKeyR\vidempotency\x12\x14\n" +
@@ -4890,7 +4953,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\rraise_version\x182 \x01(\v2\x18.kgs.fsm.v1.RaiseVersionH\x00R\fraiseVersion\x123\n" +
 	"\tset_clock\x183 \x01(\v2\x14.kgs.fsm.v1.SetClockH\x00R\bsetClock\x12B\n" +
 	"\x0erequire_tokens\x184 \x01(\v2\x19.kgs.fsm.v1.RequireTokensH\x00R\rrequireTokens\x12<\n" +
-	"\freadmit_node\x185 \x01(\v2\x17.kgs.fsm.v1.ReadmitNodeH\x00R\vreadmitNode\x12@\n" +
+	"\freadmit_node\x185 \x01(\v2\x17.kgs.fsm.v1.ReadmitNodeH\x00R\vreadmitNode\x12B\n" +
+	"\x0eexpire_records\x186 \x01(\v2\x19.kgs.fsm.v1.ExpireRecordsH\x00R\rexpireRecords\x12@\n" +
 	"\rset_retention\x18\xa0\x01 \x01(\v2\x18.kgs.fsm.v1.SetRetentionH\x00R\fsetRetention\x126\n" +
 	"\n" +
 	"take_codes\x18x \x01(\v2\x15.kgs.fsm.v1.TakeCodesH\x00R\ttakeCodes\x129\n" +
@@ -4918,7 +4982,9 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\banswered\x18\x03 \x01(\x04R\banswered\"D\n" +
 	"\x0eIdempotencyKey\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12 \n" +
-	"\vfingerprint\x18\x02 \x01(\fR\vfingerprint\"\x87\x01\n" +
+	"\vfingerprint\x18\x02 \x01(\fR\vfingerprint\"%\n" +
+	"\rExpireRecords\x12\x14\n" +
+	"\x05limit\x18\x01 \x01(\rR\x05limit\"\x87\x01\n" +
 	"\vInitCluster\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12%\n" +
@@ -5349,7 +5415,7 @@ func file_fsm_pb_command_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_command_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_fsm_pb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
+var file_fsm_pb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
 var file_fsm_pb_command_proto_goTypes = []any{
 	(Code)(0),                  // 0: kgs.fsm.v1.Code
 	(RestoreJob_Failure)(0),    // 1: kgs.fsm.v1.RestoreJob.Failure
@@ -5357,166 +5423,168 @@ var file_fsm_pb_command_proto_goTypes = []any{
 	(*Command)(nil),            // 3: kgs.fsm.v1.Command
 	(*RequestID)(nil),          // 4: kgs.fsm.v1.RequestID
 	(*IdempotencyKey)(nil),     // 5: kgs.fsm.v1.IdempotencyKey
-	(*InitCluster)(nil),        // 6: kgs.fsm.v1.InitCluster
-	(*PutNode)(nil),            // 7: kgs.fsm.v1.PutNode
-	(*RemoveNode)(nil),         // 8: kgs.fsm.v1.RemoveNode
-	(*ReadmitNode)(nil),        // 9: kgs.fsm.v1.ReadmitNode
-	(*Generate)(nil),           // 10: kgs.fsm.v1.Generate
-	(*Lease)(nil),              // 11: kgs.fsm.v1.Lease
-	(*Release)(nil),            // 12: kgs.fsm.v1.Release
-	(*ReturnKeys)(nil),         // 13: kgs.fsm.v1.ReturnKeys
-	(*ExcludeKeys)(nil),        // 14: kgs.fsm.v1.ExcludeKeys
-	(*Excluded)(nil),           // 15: kgs.fsm.v1.Excluded
-	(*CreateLink)(nil),         // 16: kgs.fsm.v1.CreateLink
-	(*LinkHistory)(nil),        // 17: kgs.fsm.v1.LinkHistory
-	(*GeneratedKey)(nil),       // 18: kgs.fsm.v1.GeneratedKey
-	(*UpdateLink)(nil),         // 19: kgs.fsm.v1.UpdateLink
-	(*VisitLink)(nil),          // 20: kgs.fsm.v1.VisitLink
-	(*AddVisits)(nil),          // 21: kgs.fsm.v1.AddVisits
-	(*DeleteVisits)(nil),       // 22: kgs.fsm.v1.DeleteVisits
-	(*LinkVisits)(nil),         // 23: kgs.fsm.v1.LinkVisits
-	(*DeleteLink)(nil),         // 24: kgs.fsm.v1.DeleteLink
-	(*BuildIndex)(nil),         // 25: kgs.fsm.v1.BuildIndex
-	(*PutDomain)(nil),          // 26: kgs.fsm.v1.PutDomain
-	(*DeleteDomain)(nil),       // 27: kgs.fsm.v1.DeleteDomain
-	(*StageBackup)(nil),        // 28: kgs.fsm.v1.StageBackup
-	(*BeginRestore)(nil),       // 29: kgs.fsm.v1.BeginRestore
-	(*AbortRestore)(nil),       // 30: kgs.fsm.v1.AbortRestore
-	(*RestoreJobs)(nil),        // 31: kgs.fsm.v1.RestoreJobs
-	(*RestoreJob)(nil),         // 32: kgs.fsm.v1.RestoreJob
-	(*RestoreBackup)(nil),      // 33: kgs.fsm.v1.RestoreBackup
-	(*Floor)(nil),              // 34: kgs.fsm.v1.Floor
-	(*CreateToken)(nil),        // 35: kgs.fsm.v1.CreateToken
-	(*RevokeToken)(nil),        // 36: kgs.fsm.v1.RevokeToken
-	(*RecoverCluster)(nil),     // 37: kgs.fsm.v1.RecoverCluster
-	(*CreateKeyspace)(nil),     // 38: kgs.fsm.v1.CreateKeyspace
-	(*RaiseVersion)(nil),       // 39: kgs.fsm.v1.RaiseVersion
-	(*RequireTokens)(nil),      // 40: kgs.fsm.v1.RequireTokens
-	(*SetClock)(nil),           // 41: kgs.fsm.v1.SetClock
-	(*GrowKeyspace)(nil),       // 42: kgs.fsm.v1.GrowKeyspace
-	(*UpdateKeyspace)(nil),     // 43: kgs.fsm.v1.UpdateKeyspace
-	(*BurnKeys)(nil),           // 44: kgs.fsm.v1.BurnKeys
-	(*Grant)(nil),              // 45: kgs.fsm.v1.Grant
-	(*Result)(nil),             // 46: kgs.fsm.v1.Result
-	(*Restored)(nil),           // 47: kgs.fsm.v1.Restored
-	(*RestoredKeyspace)(nil),   // 48: kgs.fsm.v1.RestoredKeyspace
-	nil,                        // 49: kgs.fsm.v1.Result.BurnedEntry
-	nil,                        // 50: kgs.fsm.v1.Result.WaitingEntry
-	(*RecordVisits)(nil),       // 51: kgs.fsm.v1.RecordVisits
-	(*FoldVisits)(nil),         // 52: kgs.fsm.v1.FoldVisits
-	(*SetRetention)(nil),       // 53: kgs.fsm.v1.SetRetention
-	(*TakeCodes)(nil),          // 54: kgs.fsm.v1.TakeCodes
-	(*ChangeCode)(nil),         // 55: kgs.fsm.v1.ChangeCode
-	(*RevokeTake)(nil),         // 56: kgs.fsm.v1.RevokeTake
-	(*UpdateTake)(nil),         // 57: kgs.fsm.v1.UpdateTake
-	(*ChangeCertificates)(nil), // 58: kgs.fsm.v1.ChangeCertificates
-	(*PutWebhook)(nil),         // 59: kgs.fsm.v1.PutWebhook
-	(*DeleteWebhook)(nil),      // 60: kgs.fsm.v1.DeleteWebhook
-	(*RecordDelivery)(nil),     // 61: kgs.fsm.v1.RecordDelivery
-	(*SweepWebhook)(nil),       // 62: kgs.fsm.v1.SweepWebhook
-	(*Keyspace)(nil),           // 63: kgs.fsm.v1.Keyspace
-	(*Node)(nil),               // 64: kgs.fsm.v1.Node
-	(*Link)(nil),               // 65: kgs.fsm.v1.Link
-	(*Rule)(nil),               // 66: kgs.fsm.v1.Rule
-	(*Visits)(nil),             // 67: kgs.fsm.v1.Visits
-	(*BackupHeader)(nil),       // 68: kgs.fsm.v1.BackupHeader
-	(Role)(0),                  // 69: kgs.fsm.v1.Role
-	(*ForeignKeys)(nil),        // 70: kgs.fsm.v1.ForeignKeys
-	(*Token)(nil),              // 71: kgs.fsm.v1.Token
-	(*Domain)(nil),             // 72: kgs.fsm.v1.Domain
-	(*CodeChange)(nil),         // 73: kgs.fsm.v1.CodeChange
-	(*Webhook)(nil),            // 74: kgs.fsm.v1.Webhook
+	(*ExpireRecords)(nil),      // 6: kgs.fsm.v1.ExpireRecords
+	(*InitCluster)(nil),        // 7: kgs.fsm.v1.InitCluster
+	(*PutNode)(nil),            // 8: kgs.fsm.v1.PutNode
+	(*RemoveNode)(nil),         // 9: kgs.fsm.v1.RemoveNode
+	(*ReadmitNode)(nil),        // 10: kgs.fsm.v1.ReadmitNode
+	(*Generate)(nil),           // 11: kgs.fsm.v1.Generate
+	(*Lease)(nil),              // 12: kgs.fsm.v1.Lease
+	(*Release)(nil),            // 13: kgs.fsm.v1.Release
+	(*ReturnKeys)(nil),         // 14: kgs.fsm.v1.ReturnKeys
+	(*ExcludeKeys)(nil),        // 15: kgs.fsm.v1.ExcludeKeys
+	(*Excluded)(nil),           // 16: kgs.fsm.v1.Excluded
+	(*CreateLink)(nil),         // 17: kgs.fsm.v1.CreateLink
+	(*LinkHistory)(nil),        // 18: kgs.fsm.v1.LinkHistory
+	(*GeneratedKey)(nil),       // 19: kgs.fsm.v1.GeneratedKey
+	(*UpdateLink)(nil),         // 20: kgs.fsm.v1.UpdateLink
+	(*VisitLink)(nil),          // 21: kgs.fsm.v1.VisitLink
+	(*AddVisits)(nil),          // 22: kgs.fsm.v1.AddVisits
+	(*DeleteVisits)(nil),       // 23: kgs.fsm.v1.DeleteVisits
+	(*LinkVisits)(nil),         // 24: kgs.fsm.v1.LinkVisits
+	(*DeleteLink)(nil),         // 25: kgs.fsm.v1.DeleteLink
+	(*BuildIndex)(nil),         // 26: kgs.fsm.v1.BuildIndex
+	(*PutDomain)(nil),          // 27: kgs.fsm.v1.PutDomain
+	(*DeleteDomain)(nil),       // 28: kgs.fsm.v1.DeleteDomain
+	(*StageBackup)(nil),        // 29: kgs.fsm.v1.StageBackup
+	(*BeginRestore)(nil),       // 30: kgs.fsm.v1.BeginRestore
+	(*AbortRestore)(nil),       // 31: kgs.fsm.v1.AbortRestore
+	(*RestoreJobs)(nil),        // 32: kgs.fsm.v1.RestoreJobs
+	(*RestoreJob)(nil),         // 33: kgs.fsm.v1.RestoreJob
+	(*RestoreBackup)(nil),      // 34: kgs.fsm.v1.RestoreBackup
+	(*Floor)(nil),              // 35: kgs.fsm.v1.Floor
+	(*CreateToken)(nil),        // 36: kgs.fsm.v1.CreateToken
+	(*RevokeToken)(nil),        // 37: kgs.fsm.v1.RevokeToken
+	(*RecoverCluster)(nil),     // 38: kgs.fsm.v1.RecoverCluster
+	(*CreateKeyspace)(nil),     // 39: kgs.fsm.v1.CreateKeyspace
+	(*RaiseVersion)(nil),       // 40: kgs.fsm.v1.RaiseVersion
+	(*RequireTokens)(nil),      // 41: kgs.fsm.v1.RequireTokens
+	(*SetClock)(nil),           // 42: kgs.fsm.v1.SetClock
+	(*GrowKeyspace)(nil),       // 43: kgs.fsm.v1.GrowKeyspace
+	(*UpdateKeyspace)(nil),     // 44: kgs.fsm.v1.UpdateKeyspace
+	(*BurnKeys)(nil),           // 45: kgs.fsm.v1.BurnKeys
+	(*Grant)(nil),              // 46: kgs.fsm.v1.Grant
+	(*Result)(nil),             // 47: kgs.fsm.v1.Result
+	(*Restored)(nil),           // 48: kgs.fsm.v1.Restored
+	(*RestoredKeyspace)(nil),   // 49: kgs.fsm.v1.RestoredKeyspace
+	nil,                        // 50: kgs.fsm.v1.Result.BurnedEntry
+	nil,                        // 51: kgs.fsm.v1.Result.WaitingEntry
+	(*RecordVisits)(nil),       // 52: kgs.fsm.v1.RecordVisits
+	(*FoldVisits)(nil),         // 53: kgs.fsm.v1.FoldVisits
+	(*SetRetention)(nil),       // 54: kgs.fsm.v1.SetRetention
+	(*TakeCodes)(nil),          // 55: kgs.fsm.v1.TakeCodes
+	(*ChangeCode)(nil),         // 56: kgs.fsm.v1.ChangeCode
+	(*RevokeTake)(nil),         // 57: kgs.fsm.v1.RevokeTake
+	(*UpdateTake)(nil),         // 58: kgs.fsm.v1.UpdateTake
+	(*ChangeCertificates)(nil), // 59: kgs.fsm.v1.ChangeCertificates
+	(*PutWebhook)(nil),         // 60: kgs.fsm.v1.PutWebhook
+	(*DeleteWebhook)(nil),      // 61: kgs.fsm.v1.DeleteWebhook
+	(*RecordDelivery)(nil),     // 62: kgs.fsm.v1.RecordDelivery
+	(*SweepWebhook)(nil),       // 63: kgs.fsm.v1.SweepWebhook
+	(*Keyspace)(nil),           // 64: kgs.fsm.v1.Keyspace
+	(*Node)(nil),               // 65: kgs.fsm.v1.Node
+	(*Link)(nil),               // 66: kgs.fsm.v1.Link
+	(*Rule)(nil),               // 67: kgs.fsm.v1.Rule
+	(*Visits)(nil),             // 68: kgs.fsm.v1.Visits
+	(*BackupHeader)(nil),       // 69: kgs.fsm.v1.BackupHeader
+	(Role)(0),                  // 70: kgs.fsm.v1.Role
+	(*ForeignKeys)(nil),        // 71: kgs.fsm.v1.ForeignKeys
+	(*Token)(nil),              // 72: kgs.fsm.v1.Token
+	(*Domain)(nil),             // 73: kgs.fsm.v1.Domain
+	(*CodeChange)(nil),         // 74: kgs.fsm.v1.CodeChange
+	(*Webhook)(nil),            // 75: kgs.fsm.v1.Webhook
 }
 var file_fsm_pb_command_proto_depIdxs = []int32{
 	3,  // 0: kgs.fsm.v1.Entry.commands:type_name -> kgs.fsm.v1.Command
 	4,  // 1: kgs.fsm.v1.Command.request:type_name -> kgs.fsm.v1.RequestID
 	5,  // 2: kgs.fsm.v1.Command.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
-	6,  // 3: kgs.fsm.v1.Command.init_cluster:type_name -> kgs.fsm.v1.InitCluster
-	7,  // 4: kgs.fsm.v1.Command.put_node:type_name -> kgs.fsm.v1.PutNode
-	8,  // 5: kgs.fsm.v1.Command.remove_node:type_name -> kgs.fsm.v1.RemoveNode
-	10, // 6: kgs.fsm.v1.Command.generate:type_name -> kgs.fsm.v1.Generate
-	11, // 7: kgs.fsm.v1.Command.lease:type_name -> kgs.fsm.v1.Lease
-	12, // 8: kgs.fsm.v1.Command.release:type_name -> kgs.fsm.v1.Release
-	13, // 9: kgs.fsm.v1.Command.return_keys:type_name -> kgs.fsm.v1.ReturnKeys
-	16, // 10: kgs.fsm.v1.Command.create_link:type_name -> kgs.fsm.v1.CreateLink
-	19, // 11: kgs.fsm.v1.Command.update_link:type_name -> kgs.fsm.v1.UpdateLink
-	24, // 12: kgs.fsm.v1.Command.delete_link:type_name -> kgs.fsm.v1.DeleteLink
-	28, // 13: kgs.fsm.v1.Command.stage_backup:type_name -> kgs.fsm.v1.StageBackup
-	33, // 14: kgs.fsm.v1.Command.restore_backup:type_name -> kgs.fsm.v1.RestoreBackup
-	29, // 15: kgs.fsm.v1.Command.begin_restore:type_name -> kgs.fsm.v1.BeginRestore
-	30, // 16: kgs.fsm.v1.Command.abort_restore:type_name -> kgs.fsm.v1.AbortRestore
-	35, // 17: kgs.fsm.v1.Command.create_token:type_name -> kgs.fsm.v1.CreateToken
-	36, // 18: kgs.fsm.v1.Command.revoke_token:type_name -> kgs.fsm.v1.RevokeToken
-	37, // 19: kgs.fsm.v1.Command.recover_cluster:type_name -> kgs.fsm.v1.RecoverCluster
-	38, // 20: kgs.fsm.v1.Command.create_keyspace:type_name -> kgs.fsm.v1.CreateKeyspace
-	42, // 21: kgs.fsm.v1.Command.grow_keyspace:type_name -> kgs.fsm.v1.GrowKeyspace
-	43, // 22: kgs.fsm.v1.Command.update_keyspace:type_name -> kgs.fsm.v1.UpdateKeyspace
-	14, // 23: kgs.fsm.v1.Command.exclude_keys:type_name -> kgs.fsm.v1.ExcludeKeys
-	44, // 24: kgs.fsm.v1.Command.burn_keys:type_name -> kgs.fsm.v1.BurnKeys
-	20, // 25: kgs.fsm.v1.Command.visit_link:type_name -> kgs.fsm.v1.VisitLink
-	21, // 26: kgs.fsm.v1.Command.add_visits:type_name -> kgs.fsm.v1.AddVisits
-	22, // 27: kgs.fsm.v1.Command.delete_visits:type_name -> kgs.fsm.v1.DeleteVisits
-	51, // 28: kgs.fsm.v1.Command.record_visits:type_name -> kgs.fsm.v1.RecordVisits
-	52, // 29: kgs.fsm.v1.Command.fold_visits:type_name -> kgs.fsm.v1.FoldVisits
-	39, // 30: kgs.fsm.v1.Command.raise_version:type_name -> kgs.fsm.v1.RaiseVersion
-	41, // 31: kgs.fsm.v1.Command.set_clock:type_name -> kgs.fsm.v1.SetClock
-	40, // 32: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
-	9,  // 33: kgs.fsm.v1.Command.readmit_node:type_name -> kgs.fsm.v1.ReadmitNode
-	53, // 34: kgs.fsm.v1.Command.set_retention:type_name -> kgs.fsm.v1.SetRetention
-	54, // 35: kgs.fsm.v1.Command.take_codes:type_name -> kgs.fsm.v1.TakeCodes
-	55, // 36: kgs.fsm.v1.Command.change_code:type_name -> kgs.fsm.v1.ChangeCode
-	56, // 37: kgs.fsm.v1.Command.revoke_take:type_name -> kgs.fsm.v1.RevokeTake
-	57, // 38: kgs.fsm.v1.Command.update_take:type_name -> kgs.fsm.v1.UpdateTake
-	26, // 39: kgs.fsm.v1.Command.put_domain:type_name -> kgs.fsm.v1.PutDomain
-	27, // 40: kgs.fsm.v1.Command.delete_domain:type_name -> kgs.fsm.v1.DeleteDomain
-	58, // 41: kgs.fsm.v1.Command.change_certificates:type_name -> kgs.fsm.v1.ChangeCertificates
-	25, // 42: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
-	59, // 43: kgs.fsm.v1.Command.put_webhook:type_name -> kgs.fsm.v1.PutWebhook
-	60, // 44: kgs.fsm.v1.Command.delete_webhook:type_name -> kgs.fsm.v1.DeleteWebhook
-	61, // 45: kgs.fsm.v1.Command.record_delivery:type_name -> kgs.fsm.v1.RecordDelivery
-	62, // 46: kgs.fsm.v1.Command.sweep_webhook:type_name -> kgs.fsm.v1.SweepWebhook
-	63, // 47: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
-	64, // 48: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
-	45, // 49: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
-	18, // 50: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
-	65, // 51: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
-	17, // 52: kgs.fsm.v1.CreateLink.history:type_name -> kgs.fsm.v1.LinkHistory
-	66, // 53: kgs.fsm.v1.UpdateLink.rules:type_name -> kgs.fsm.v1.Rule
-	23, // 54: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
-	23, // 55: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
-	67, // 56: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
-	68, // 57: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
-	34, // 58: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
-	1,  // 59: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	32, // 60: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
-	29, // 61: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
-	5,  // 62: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
-	47, // 63: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
-	1,  // 64: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	34, // 65: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
-	69, // 66: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
-	64, // 67: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
-	34, // 68: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
-	63, // 69: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	70, // 70: kgs.fsm.v1.BurnKeys.lengths:type_name -> kgs.fsm.v1.ForeignKeys
-	0,  // 71: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
-	65, // 72: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
-	45, // 73: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
-	47, // 74: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
-	71, // 75: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
-	72, // 76: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
-	63, // 77: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	73, // 78: kgs.fsm.v1.Result.code_change:type_name -> kgs.fsm.v1.CodeChange
-	15, // 79: kgs.fsm.v1.Result.excluded:type_name -> kgs.fsm.v1.Excluded
-	49, // 80: kgs.fsm.v1.Result.burned:type_name -> kgs.fsm.v1.Result.BurnedEntry
-	50, // 81: kgs.fsm.v1.Result.waiting:type_name -> kgs.fsm.v1.Result.WaitingEntry
-	74, // 82: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
-	48, // 83: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
-	84, // [84:84] is the sub-list for method output_type
-	84, // [84:84] is the sub-list for method input_type
-	84, // [84:84] is the sub-list for extension type_name
-	84, // [84:84] is the sub-list for extension extendee
-	0,  // [0:84] is the sub-list for field type_name
+	7,  // 3: kgs.fsm.v1.Command.init_cluster:type_name -> kgs.fsm.v1.InitCluster
+	8,  // 4: kgs.fsm.v1.Command.put_node:type_name -> kgs.fsm.v1.PutNode
+	9,  // 5: kgs.fsm.v1.Command.remove_node:type_name -> kgs.fsm.v1.RemoveNode
+	11, // 6: kgs.fsm.v1.Command.generate:type_name -> kgs.fsm.v1.Generate
+	12, // 7: kgs.fsm.v1.Command.lease:type_name -> kgs.fsm.v1.Lease
+	13, // 8: kgs.fsm.v1.Command.release:type_name -> kgs.fsm.v1.Release
+	14, // 9: kgs.fsm.v1.Command.return_keys:type_name -> kgs.fsm.v1.ReturnKeys
+	17, // 10: kgs.fsm.v1.Command.create_link:type_name -> kgs.fsm.v1.CreateLink
+	20, // 11: kgs.fsm.v1.Command.update_link:type_name -> kgs.fsm.v1.UpdateLink
+	25, // 12: kgs.fsm.v1.Command.delete_link:type_name -> kgs.fsm.v1.DeleteLink
+	29, // 13: kgs.fsm.v1.Command.stage_backup:type_name -> kgs.fsm.v1.StageBackup
+	34, // 14: kgs.fsm.v1.Command.restore_backup:type_name -> kgs.fsm.v1.RestoreBackup
+	30, // 15: kgs.fsm.v1.Command.begin_restore:type_name -> kgs.fsm.v1.BeginRestore
+	31, // 16: kgs.fsm.v1.Command.abort_restore:type_name -> kgs.fsm.v1.AbortRestore
+	36, // 17: kgs.fsm.v1.Command.create_token:type_name -> kgs.fsm.v1.CreateToken
+	37, // 18: kgs.fsm.v1.Command.revoke_token:type_name -> kgs.fsm.v1.RevokeToken
+	38, // 19: kgs.fsm.v1.Command.recover_cluster:type_name -> kgs.fsm.v1.RecoverCluster
+	39, // 20: kgs.fsm.v1.Command.create_keyspace:type_name -> kgs.fsm.v1.CreateKeyspace
+	43, // 21: kgs.fsm.v1.Command.grow_keyspace:type_name -> kgs.fsm.v1.GrowKeyspace
+	44, // 22: kgs.fsm.v1.Command.update_keyspace:type_name -> kgs.fsm.v1.UpdateKeyspace
+	15, // 23: kgs.fsm.v1.Command.exclude_keys:type_name -> kgs.fsm.v1.ExcludeKeys
+	45, // 24: kgs.fsm.v1.Command.burn_keys:type_name -> kgs.fsm.v1.BurnKeys
+	21, // 25: kgs.fsm.v1.Command.visit_link:type_name -> kgs.fsm.v1.VisitLink
+	22, // 26: kgs.fsm.v1.Command.add_visits:type_name -> kgs.fsm.v1.AddVisits
+	23, // 27: kgs.fsm.v1.Command.delete_visits:type_name -> kgs.fsm.v1.DeleteVisits
+	52, // 28: kgs.fsm.v1.Command.record_visits:type_name -> kgs.fsm.v1.RecordVisits
+	53, // 29: kgs.fsm.v1.Command.fold_visits:type_name -> kgs.fsm.v1.FoldVisits
+	40, // 30: kgs.fsm.v1.Command.raise_version:type_name -> kgs.fsm.v1.RaiseVersion
+	42, // 31: kgs.fsm.v1.Command.set_clock:type_name -> kgs.fsm.v1.SetClock
+	41, // 32: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
+	10, // 33: kgs.fsm.v1.Command.readmit_node:type_name -> kgs.fsm.v1.ReadmitNode
+	6,  // 34: kgs.fsm.v1.Command.expire_records:type_name -> kgs.fsm.v1.ExpireRecords
+	54, // 35: kgs.fsm.v1.Command.set_retention:type_name -> kgs.fsm.v1.SetRetention
+	55, // 36: kgs.fsm.v1.Command.take_codes:type_name -> kgs.fsm.v1.TakeCodes
+	56, // 37: kgs.fsm.v1.Command.change_code:type_name -> kgs.fsm.v1.ChangeCode
+	57, // 38: kgs.fsm.v1.Command.revoke_take:type_name -> kgs.fsm.v1.RevokeTake
+	58, // 39: kgs.fsm.v1.Command.update_take:type_name -> kgs.fsm.v1.UpdateTake
+	27, // 40: kgs.fsm.v1.Command.put_domain:type_name -> kgs.fsm.v1.PutDomain
+	28, // 41: kgs.fsm.v1.Command.delete_domain:type_name -> kgs.fsm.v1.DeleteDomain
+	59, // 42: kgs.fsm.v1.Command.change_certificates:type_name -> kgs.fsm.v1.ChangeCertificates
+	26, // 43: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
+	60, // 44: kgs.fsm.v1.Command.put_webhook:type_name -> kgs.fsm.v1.PutWebhook
+	61, // 45: kgs.fsm.v1.Command.delete_webhook:type_name -> kgs.fsm.v1.DeleteWebhook
+	62, // 46: kgs.fsm.v1.Command.record_delivery:type_name -> kgs.fsm.v1.RecordDelivery
+	63, // 47: kgs.fsm.v1.Command.sweep_webhook:type_name -> kgs.fsm.v1.SweepWebhook
+	64, // 48: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
+	65, // 49: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
+	46, // 50: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
+	19, // 51: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
+	66, // 52: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
+	18, // 53: kgs.fsm.v1.CreateLink.history:type_name -> kgs.fsm.v1.LinkHistory
+	67, // 54: kgs.fsm.v1.UpdateLink.rules:type_name -> kgs.fsm.v1.Rule
+	24, // 55: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
+	24, // 56: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
+	68, // 57: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
+	69, // 58: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
+	35, // 59: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
+	1,  // 60: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	33, // 61: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
+	30, // 62: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
+	5,  // 63: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
+	48, // 64: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
+	1,  // 65: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	35, // 66: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
+	70, // 67: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
+	65, // 68: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
+	35, // 69: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
+	64, // 70: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	71, // 71: kgs.fsm.v1.BurnKeys.lengths:type_name -> kgs.fsm.v1.ForeignKeys
+	0,  // 72: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
+	66, // 73: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
+	46, // 74: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
+	48, // 75: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
+	72, // 76: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
+	73, // 77: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
+	64, // 78: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	74, // 79: kgs.fsm.v1.Result.code_change:type_name -> kgs.fsm.v1.CodeChange
+	16, // 80: kgs.fsm.v1.Result.excluded:type_name -> kgs.fsm.v1.Excluded
+	50, // 81: kgs.fsm.v1.Result.burned:type_name -> kgs.fsm.v1.Result.BurnedEntry
+	51, // 82: kgs.fsm.v1.Result.waiting:type_name -> kgs.fsm.v1.Result.WaitingEntry
+	75, // 83: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
+	49, // 84: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
+	85, // [85:85] is the sub-list for method output_type
+	85, // [85:85] is the sub-list for method input_type
+	85, // [85:85] is the sub-list for extension type_name
+	85, // [85:85] is the sub-list for extension extendee
+	0,  // [0:85] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_command_proto_init() }
@@ -5562,6 +5630,7 @@ func file_fsm_pb_command_proto_init() {
 		(*Command_SetClock)(nil),
 		(*Command_RequireTokens)(nil),
 		(*Command_ReadmitNode)(nil),
+		(*Command_ExpireRecords)(nil),
 		(*Command_SetRetention)(nil),
 		(*Command_TakeCodes)(nil),
 		(*Command_ChangeCode)(nil),
@@ -5576,17 +5645,17 @@ func file_fsm_pb_command_proto_init() {
 		(*Command_RecordDelivery)(nil),
 		(*Command_SweepWebhook)(nil),
 	}
-	file_fsm_pb_command_proto_msgTypes[17].OneofWrappers = []any{}
-	file_fsm_pb_command_proto_msgTypes[22].OneofWrappers = []any{}
-	file_fsm_pb_command_proto_msgTypes[24].OneofWrappers = []any{}
-	file_fsm_pb_command_proto_msgTypes[41].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[18].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[23].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[25].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[42].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_command_proto_rawDesc), len(file_fsm_pb_command_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   49,
+			NumMessages:   50,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

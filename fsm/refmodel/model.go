@@ -169,6 +169,8 @@ func (m *Model) dispatch(c *pb.Command) *pb.Result {
 		return m.setRetention(op.SetRetention)
 	case *pb.Command_SetClock:
 		return m.setClock(op.SetClock)
+	case *pb.Command_ExpireRecords:
+		return m.expireRecords(op.ExpireRecords)
 	case *pb.Command_RequireTokens:
 		m.State.TokensRequired = op.RequireTokens.Required
 		return code(pb.Code_OK)

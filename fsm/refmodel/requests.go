@@ -231,7 +231,7 @@ func (m *Model) full(c *pb.Command) bool {
 	switch {
 	case m.State.Version < 3:
 		return len(m.Records) >= maxRecords2
-	case c.GetRestoreBackup() != nil:
+	case m.since(17), c.GetRestoreBackup() != nil:
 		return false
 	case c.GetCreateLink() != nil:
 		limit = maxCreations
@@ -259,6 +259,20 @@ func (m *Model) sweepRecords(by int64, limit int) {
 		delete(m.Records, m.expiring[0].key)
 		m.expiring = m.expiring[1:]
 	}
+}
+
+// expireRecords deletes due records up to a limit, which does not apply if all are due.
+func (m *Model) expireRecords(op *pb.ExpireRecords) *pb.Result {
+	by := m.dueBy()
+	before := len(m.expiring)
+
+	limit := int(min(op.Limit, 4096))
+	if before > 0 && m.expiring[before-1].at <= by {
+		limit = before
+	}
+
+	m.sweepRecords(by, limit)
+	return &pb.Result{Count: uint64(before - len(m.expiring))}
 }
 
 // sweepSessions removes sessions that were found idle twice. It runs at most once a minute.

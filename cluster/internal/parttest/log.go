@@ -31,6 +31,7 @@ type Log struct {
 	intercept Interceptor
 
 	submissions atomic.Uint64
+	skipped     atomic.Int64 // a time.Duration
 }
 
 // An Interceptor answers a call whose first command is cmd. It may apply the call, and may block.
@@ -177,7 +178,7 @@ func (l *Log) apply(step uint64, commands []*pb.Command) ([][]*pb.Result, error)
 	for _, cmd := range commands {
 		version = max(version, fsm.Needs(cmd))
 	}
-	data, err := proto.Marshal(&pb.Entry{Version: version, Time: time.Now().UnixMilli(), Commands: commands})
+	data, err := proto.Marshal(&pb.Entry{Version: version, Time: l.Now().UnixMilli(), Commands: commands})
 	if err != nil {
 		return nil, err
 	}
@@ -195,3 +196,9 @@ func (l *Log) append(commands []*pb.Command) []propose.Answer {
 	}
 	return answers
 }
+
+// Now returns the time that the next entry would get.
+func (l *Log) Now() time.Time { return time.Now().Add(time.Duration(l.skipped.Load())) }
+
+// Skip moves Now forward. Sleeping for hours is slow even in virtual time, because the store has timers.
+func (l *Log) Skip(d time.Duration) { l.skipped.Add(int64(d)) }

@@ -17,11 +17,12 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
+// RecordKept is the minimum time for which a client's idempotency key is kept.
+const RecordKept = 24 * time.Hour
+
+// The limits before [cmdset.UnlimitedRecords].
 const (
-	// RecordKept is the minimum time for which a client's idempotency key is kept.
-	RecordKept = 24 * time.Hour
-	// MaxRecords limits the number of stored idempotency keys. Each takes about 100 bytes on disk
-	// and adds 10 us to a restore.
+	// MaxRecords limits the number of stored idempotency keys.
 	MaxRecords = 11_000_000
 	// maxCreations is the limit above which no link can be created with another idempotency
 	// key. The difference to MaxRecords is reserved for other changes during an import.
@@ -152,6 +153,10 @@ func (f *Filter) roomFor(cmd *pb.Command) (remembered bool, refused *pb.Result) 
 		return false, nil
 	}
 
+	if f.tx.Uses(cmdset.UnlimitedRecords) { // the guard of the disk bounds them, as it bounds links
+		return true, nil
+	}
+
 	if !f.tx.Uses(cmdset.RecordLimits) {
 		if f.tx.State.IdempotencyRecords >= oldMaxRecords {
 			refused = refusal.New(pb.Code_TOO_MANY_RECORDS, "%d keys; they are kept for %s", f.tx.State.IdempotencyRecords, RecordKept)
@@ -210,13 +215,6 @@ func recordedAnswer(cmd *pb.Command, record *pb.IdempotencyRecord) (*pb.Result, 
 	// A retry by the front end itself, for example after an election, is not a replay.
 	result.Replayed = cmd.Request == nil || record.Session != cmd.Request.Session || record.Seq != cmd.Request.Seq
 	return result, nil
-}
-
-// SweepRecords removes up to limit records that had expired at a time.
-func (f *Filter) SweepRecords(by int64, limit int) {
-	for _, key := range f.tx.DueRows(store.IdempotencyExpiry, by, limit) {
-		f.forgetRecord(key)
-	}
 }
 
 // forgetRecord deletes the idempotency record that belongs to a row of idempotency_expiry.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -19,10 +20,15 @@ func (tx *Txn) DueBy() int64 {
 	if !tx.Uses(cmdset.ClockCorrection) {
 		return s.Clock
 	}
-	if s.Clock >= s.DueNext+dueAfter.Milliseconds() {
+	if AdvancesDueBy(s, s.Clock) {
 		s.DueBy, s.DueNext = s.DueNext, s.Clock
 	}
 	return s.DueBy
+}
+
+// AdvancesDueBy reports whether an entry at a time would move DueBy forward.
+func AdvancesDueBy(state *pb.ClusterState, now int64) bool {
+	return now >= state.DueNext+dueAfter.Milliseconds()
 }
 
 // SweepBy returns the time that decides which expired tokens and idempotency records are deleted.

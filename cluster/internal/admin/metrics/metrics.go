@@ -145,6 +145,13 @@ func (s Sources) gauges() []prometheus.Collector {
 		}
 		return float64(state.Links)
 	})
+	gauge("idempotency_records", "Stored answers to requests with an idempotency key, including expired ones that are not yet deleted.", func() float64 {
+		state, err := s.Dir.Machine.State()
+		if err != nil {
+			return -1
+		}
+		return float64(state.IdempotencyRecords)
+	})
 
 	journal := func(value func(*pb.VisitJournal) float64) func() float64 {
 		return func() float64 {

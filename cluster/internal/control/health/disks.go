@@ -102,10 +102,10 @@ func (d *Disks) CheckSpace() error {
 	return nil
 }
 
-// Admit returns an error if a call must not be written to the log. Returning keys and aborting
-// a restore are allowed as long as there is any space.
+// Admit returns an error if a call must not be written to the log. Returning keys, aborting a
+// restore and dropping expired records are allowed as long as there is any space.
 func (d *Disks) Admit(c *propose.Call) error {
-	if err := d.CheckSpace(); err != nil || c.ReturnsKeys() || c.AbortsRestore() {
+	if err := d.CheckSpace(); err != nil || c.ReturnsKeys() || c.AbortsRestore() || c.DropsRecords() {
 		return err
 	}
 	return d.Refusal()

@@ -31,7 +31,7 @@ func withLeader(t *testing.T, test func(*testing.T, *leader)) {
 			Leadership: parttest.LeaderIn(1),
 			Proposer:   l.Log,
 			Machine:    l.Machine,
-			Now:        time.Now,
+			Now:        l.Now,
 		}
 		test(t, l)
 	})

@@ -94,6 +94,15 @@ func (c *Call) AbortsRestore() bool {
 	return len(c.Commands) == 1 && c.Commands[0].GetAbortRestore() != nil
 }
 
+// DropsRecords reports whether the call only drops all idempotency records, if all are due.
+func (c *Call) DropsRecords() bool {
+	if len(c.Commands) != 1 {
+		return false
+	}
+	op := c.Commands[0].GetExpireRecords()
+	return op != nil && op.Limit == 0
+}
+
 // DropUnencodable fails the calls with a command that protobuf cannot encode because of invalid
 // UTF-8, and returns the others. It is used after an entry or an RPC has failed to encode, so that
 // one bad command does not fail the calls that share it.

@@ -58,7 +58,7 @@ func (a *Checker) Replacements(idem *cluster.Idempotency, deleted string) int {
 	return used + sort.Search(free-used-1, func(i int) bool { return !isUsed(used + i + 1) })
 }
 
-// maxReplacements bounds the search. The cluster remembers fewer keys.
+// maxReplacements bounds the search. No link is deleted and imported again that often in a day.
 const maxReplacements = 1 << 24
 
 const ownerSeparator = "\x01"

@@ -1,0 +1,64 @@
+package upkeep
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+const (
+	// expiryTick is how often the leader looks for expired records.
+	expiryTick = time.Minute
+	// expiryStep is the number of records in one command. Deleting them takes about as long as a
+	// sync of the log, so a write that has to wait for a step hardly notices.
+	expiryStep = 256
+
+	// Nobody waits for this task, so it pauses for expiryPauses times as long as a step took.
+	expiryPauses   = 4
+	minExpiryPause = 5 * time.Millisecond
+)
+
+// ExpireRecords deletes the expired idempotency records that other writes are too few to sweep.
+func (t *Tasks) ExpireRecords(ctx context.Context) {
+	for range pace.NowAndTicks(ctx, expiryTick) {
+		for ctx.Err() == nil && t.shouldExpire() {
+			start := time.Now()
+			if !t.expireStep(ctx) {
+				break
+			}
+			await.Sleep(ctx, max(expiryPauses*time.Since(start), minExpiryPause))
+		}
+	}
+}
+
+func (t *Tasks) shouldExpire() bool {
+	// A restore keeps the key of each changed row in memory, and starts over if they are too many.
+	if job, _ := t.Machine.RunningRestore(); job.Running() || t.Leadership.Paused() {
+		return false
+	}
+
+	needed, err := t.Machine.RecordsNeedExpiry(t.Now().UnixMilli())
+	return err == nil && needed
+}
+
+// expireStep proposes one step, and reports whether another should follow.
+func (t *Tasks) expireStep(ctx context.Context) (more bool) {
+	result, err := t.Proposer.SubmitOwn(ctx, expireCommand(expiryStep))
+
+	// Deleting single rows takes space before it frees any. But a full disk gets no new records, so
+	// within a day all are due, and dropping them together takes none.
+	if errors.Is(err, failure.ErrDiskFull) {
+		result, err = t.Proposer.SubmitOwn(ctx, expireCommand(0))
+	}
+
+	return err == nil && result.Count > 0
+}
+
+func expireCommand(limit uint32) *pb.Command {
+	return &pb.Command{Op: &pb.Command_ExpireRecords{ExpireRecords: &pb.ExpireRecords{Limit: limit}}}
+}
