@@ -25,7 +25,7 @@ export GOFLAGS    += -trimpath
 REAL := github.com/kgs-cluster/kgs/test/real/
 
 .DEFAULT_GOAL := help
-.PHONY: help run build package release test test-quick test-real test-arm64 test-vm test-kube lint lint-clients vulncheck api-check race microbench bench bench-growth bench-aged bench-mailing bench-check bench-against sim soak chaos shops mutants fuzz report reference screenshots proto mutants-sim clean
+.PHONY: help run build package release test test-quick test-real test-arm64 test-vm test-kube lint lint-clients vulncheck api-check race microbench bench bench-growth bench-aged bench-mailing bench-records bench-check bench-against sim soak chaos shops mutants fuzz report reference screenshots proto mutants-sim clean
 
 help:
 	@awk -F ':.*## ' '/^##@ / { print gap substr($$0, 5); gap = "\n" } /^[a-z0-9-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -142,6 +142,9 @@ bench-aged: ## the tables of docs/scale.md: LINKS (1000000) links with DAYS (365
 
 bench-mailing: ## redirects to a quarter of LINKS (1800000) links, then a stop or a crash; fails if visits are lost
 	export KGS_BENCH_MAILING=1; $(BENCH) -run TestMailing
+
+bench-records: ## memory with the idempotency records of LINKS (15000000) links, and writes while they expire, for up to SECONDS; ONLY=memory or expiry
+	export KGS_BENCH_RECORDS=1; $(BENCH) -run TestRecords
 
 bench-check: bench-against ## the same as bench-against
 
