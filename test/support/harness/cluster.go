@@ -37,8 +37,9 @@ type Cluster struct {
 	tune    func(*cluster.Config)
 	root    string
 
-	mu    sync.Mutex
-	nodes map[string]*member
+	mu       sync.Mutex
+	nodes    map[string]*member
+	failures []string // why nodes have stopped, including those that were started again
 }
 
 // member is a node that has been started at least once.
@@ -288,6 +289,7 @@ func (c *Cluster) failed(id string, err error) {
 	defer c.mu.Unlock()
 	if m := c.nodes[id]; m != nil && m.fatal == nil {
 		m.fatal = err
+		c.failures = append(c.failures, fmt.Sprintf("%s has stopped: %v", id, err))
 	}
 }
 
@@ -303,6 +305,10 @@ func (c *Cluster) Fatal(id string) error {
 
 // close stops all running nodes concurrently and waits for the killed ones.
 func (c *Cluster) close() {
+	if c.T.Failed() {
+		c.logFailures() // first, because a broken node may never close
+	}
+
 	c.Net.HealAll()
 	for _, id := range c.Up() {
 		c.Net.Down(id)
@@ -314,5 +320,18 @@ func (c *Cluster) close() {
 	c.mu.Unlock() // a node may fail while it closes
 	for _, m := range members {
 		<-m.closed
+	}
+}
+
+// logFailures says why nodes have stopped by themselves. The test often sees only a timeout.
+func (c *Cluster) logFailures() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	for _, failure := range c.failures {
+		c.T.Log(failure)
+	}
+	if os.Getenv("KGS_TEST_LOG") == "" {
+		c.T.Log("run the test with KGS_TEST_LOG=info to see the logs of the nodes")
 	}
 }

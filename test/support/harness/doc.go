@@ -8,4 +8,7 @@
 //
 // Two things are not simulated: the dying node may still write entries that were queued, and none of its
 // writes are lost or torn. Package sim and the tests with real processes cover these.
+//
+// If a test fails, the harness prints why nodes have stopped by themselves. The nodes log nothing unless the
+// environment variable KGS_TEST_LOG names a level, such as info or debug.
 package harness

@@ -2,6 +2,8 @@ package harness_test
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -41,4 +43,26 @@ func TestAnIsolatedLeaderStepsDown(t *testing.T) {
 	check.AwaitTrue(t, "only one leader", func() bool { return c.Leader() != "" && c.Leader() != old })
 	c.Heal()
 	c.WaitEqual(t)
+}
+
+// failedTest pretends to have failed, and records what is logged.
+type failedTest struct {
+	testing.TB
+	logged string
+}
+
+func (f *failedTest) Failed() bool    { return true }
+func (f *failedTest) Log(args ...any) { f.logged += fmt.Sprintln(args...) }
+
+func TestAFailedTestLearnsWhyANodeHasStopped(t *testing.T) {
+	failed := &failedTest{}
+	check.Bubble(t, func(t *testing.T) {
+		failed.TB = t
+		c := harness.Start(failed, 1, nil)
+		c.Config("n1").Fatal(errors.New("its state differs"))
+		c.Stop("n1")
+		c.Restart("n1")
+	})
+
+	check.Contains(t, failed.logged, "n1 has stopped: its state differs")
 }

@@ -70,6 +70,21 @@ func (m MemDisks) Tune(cfg *cluster.Config) {
 	cfg.Disk = m[cfg.NodeID]
 }
 
+// unequalWrites is how long the disks of Unequal take for a write. An election takes six writes in a row, which
+// must fit into Heartbeat.
+var unequalWrites = map[string]time.Duration{
+	"n1": 12 * time.Millisecond,
+	"n3": time.Millisecond,
+	"n4": 5 * time.Millisecond,
+}
+
+// Unequal is Tune with disks of different speeds. With equal ones, all nodes learn of a new term or member at the
+// same virtual instant, which hides races. n1, which leads first, has the slowest disk.
+func (m MemDisks) Unequal(cfg *cluster.Config) {
+	m.Tune(cfg)
+	m[cfg.NodeID].Slow(unequalWrites[cfg.NodeID])
+}
+
 type memLog struct {
 	*raft.InmemStore
 	disk *MemDisk
