@@ -161,6 +161,7 @@ func (n *Node) assembleRouting(leaderLease time.Duration) {
 		Local:         localLeader{n},
 		Client:        n.client,
 		Tracer:        n.cfg.Tracer,
+		Log:           n.log,
 		RoundTrips:    &n.transport.RoundTrips,
 		KeyspaceOfNew: n.machine.KeyspaceOfNew,
 		CheckReach:    func(ctx context.Context) error { return n.health.CheckReach(ctx) },

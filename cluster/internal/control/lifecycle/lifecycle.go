@@ -66,6 +66,8 @@ type Loop struct {
 	keptOutSince time.Time
 	// incarnationMembers lists the members for which the latest incarnation began.
 	incarnationMembers string
+	// membershipLogged is set once the log says that this node is a member.
+	membershipLogged bool
 	// addressRecorded is set once raft's configuration has had this node's address.
 	addressRecorded bool
 	lastSync        time.Time

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -19,9 +20,21 @@ func (l *Loop) stepMember(f Facts) {
 		return
 	}
 
+	l.logMembership(f)
 	l.File.Retain(f.Members)
 	l.checkOwnAddress(f)
 	l.renewIncarnation(f)
+}
+
+// logMembership says once after each start that the node no longer waits for its cluster.
+func (l *Loop) logMembership(f Facts) {
+	if l.membershipLogged || f.Members[l.id] == "" {
+		return
+	}
+	l.membershipLogged = true
+
+	members := strings.Join(slices.Sorted(maps.Keys(f.Members)), ",")
+	l.Log.Info("this node is a member, and has caught up", "cluster", l.File.Name().Cluster, "members", members)
 }
 
 // checkOwnAddress warns if the cluster fails to record this node's new address.

@@ -22,6 +22,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"go.opentelemetry.io/otel/trace"
 
@@ -40,6 +41,7 @@ type Config struct {
 	Client     *rpc.Client
 	RoundTrips *pace.RoundTrips // may be nil
 	Tracer     trace.Tracer     // may be nil
+	Log        hclog.Logger     // may be nil
 
 	// KeyspaceOfNew returns the key space in which a new link will probably wait for its key.
 	// It may be nil.
@@ -134,6 +136,18 @@ func (r *Router) set(id, addr string, term uint64) {
 	previous := r.current.Swap(ref)
 	if previous != nil {
 		previous.cancel()
+	}
+
+	if previous == nil || previous.ID != id {
+		r.logLeader(ref)
+	}
+}
+
+// logLeader logs that another node leads. A leader logs that itself, once it serves.
+func (r *Router) logLeader(ref *Ref) {
+	follows := ref.ID != "" && ref.ID != r.cfg.Node
+	if follows && r.cfg.Log != nil {
+		r.cfg.Log.Info("following", "leader", ref.ID, "term", ref.Term)
 	}
 }
 
