@@ -97,7 +97,9 @@ and --join. Its usual --initial-cluster works too, if that lists other members.
 This is refused if the remaining healthy nodes would not be a majority; --force overrides
 that. A node that still has its data directory needs only 'kgs cluster rejoin', unless
 you have removed it from a cluster that requires tokens: then run this command first.
-If the member runs and is healthy, the command asks on a terminal.`,
+If the member runs and is healthy, the command asks on a terminal.
+
+This needs a leader. If a majority is lost for good, see 'kgs help cluster recover'.`,
 		Example:           `  kgs cluster replace n3`,
 		Args:              cli.Args("ID"),
 		ValidArgsFunction: f.CompleteFirst(completeNodes),

@@ -51,8 +51,22 @@ func TestCluster(t *testing.T) {
 	command(t, own, "", "links", "create", "https://go.dev/", "--alias", "kept")
 	others[1].Kill()
 	p.shows("#health[data-state=bad]", "No majority")
+	p.shows("#warnings li:first-child", "kgs help cluster recover")
+	p.run(`scrollTo(0, 0)`)
+	p.accessible("no-majority")
 	p.part("links")
 	p.shows("#link-list", "/kept")
+	p.shows("#banner", "Most links still redirect")
+
+	// Shorten gives up after one attempt, and says why.
+	p.run(`window.posts = 0;
+		const realFetch = fetch;
+		window.fetch = (url, request) => { posts += request.method === "POST"; return realFetch(url, request); };
+		$("#create [name=url]").value = "https://go.dev/doc"`)
+	p.click("#create .primary")
+	p.shows("#create .fault", "The cluster has no majority, so this does not work right now")
+	p.until(`posts === 1`)
+	p.accessible("shorten-without-majority")
 
 	p.part("cluster")
 	own.Kill()

@@ -26,24 +26,58 @@ func (l *List) checkMembers(f Facts) {
 // adviceOtherSide replaces the advice to start nodes, because an old majority can stop the recovered side.
 const adviceOtherSide = "a recovery has split the cluster, so start no node until you have chosen a side"
 
-// checkLeader ignores a short election, in which the nodes stay healthy.
+// checkLeader says what still works without a leader, and how to get one.
 func (l *List) checkLeader(status cluster.Status) {
-	isHealthy := func(n cluster.NodeStatus) bool { return n.Healthy }
-	if status.Leader != "" || slices.ContainsFunc(status.Nodes, isHealthy) {
+	if !staysLeaderless(status) {
 		return
 	}
 
-	advice := "a majority of the voters must run and reach one another"
-	if isLeaderlessSide(status) {
-		advice = adviceOtherSide
+	const verdict = "no leader is known, so writes wait, but most links still redirect: "
+	w := client.Warning{Name: noLeader, Command: watchCommand, RequestsFail: true}
+
+	switch missing := missingMajority(status); {
+	case isLeaderlessSide(status):
+		w.Message = verdict + adviceOtherSide
+	case len(missing) > 0:
+		w.Message = verdict + "start or reconnect the missing nodes (" + strings.Join(missing, ", ") + "); " +
+			"only if they are lost for good, recover the cluster"
+		w.Command = "kgs help cluster recover"
+	default:
+		w.Message = "no leader is known, so writes wait: a majority of the voters must run and reach one another"
+	}
+	l.add(inStatus, w)
+}
+
+// staysLeaderless reports whether there is no leader. It ignores a short election, in which a
+// majority answers and the nodes stay healthy.
+func staysLeaderless(status cluster.Status) bool {
+	if status.Leader != "" {
+		return false
 	}
 
-	l.add(inStatus, client.Warning{
-		Name:         noLeader,
-		Message:      "no leader is known, so writes wait: " + advice,
-		Command:      watchCommand,
-		RequestsFail: true,
-	})
+	isHealthy := func(n cluster.NodeStatus) bool { return n.Healthy }
+	return len(missingMajority(status)) > 0 || !slices.ContainsFunc(status.Nodes, isHealthy)
+}
+
+// missingMajority returns the sorted ids of the silent voters, or nil if the others are a majority.
+func missingMajority(status cluster.Status) []string {
+	var silent []string
+	answering := 0
+	for _, n := range status.Nodes {
+		switch {
+		case n.Role == cluster.RoleNonvoter:
+		case n.Silent:
+			silent = append(silent, n.ID)
+		default:
+			answering++
+		}
+	}
+
+	if answering > len(silent) {
+		return nil
+	}
+	slices.Sort(silent)
+	return silent
 }
 
 // checkHealth adds at most one warning about a node. Its Problem has the details.
@@ -67,7 +101,10 @@ func (l *List) checkHealth(n cluster.NodeStatus, status cluster.Status) {
 	case n.Silent:
 		w.Name = nodeDown
 		w.Message = n.ID + " does not answer: read the end of its log on its machine or in its container, and start it; " +
-			"if it runs, open the way to " + n.Cluster + "; if its data is gone, see 'kgs help cluster replace'"
+			"if it runs, open the way to " + n.Cluster
+		if !staysLeaderless(status) { // only a leader can replace a node
+			w.Message += "; if its data is gone, see 'kgs help cluster replace'"
+		}
 		w.Command = "journalctl -u kgs -n 20"
 	case n.Report != nil && n.Report.DiskFull:
 		return // checkDisks names the cause

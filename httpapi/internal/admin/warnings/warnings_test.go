@@ -102,6 +102,35 @@ func checkCases(t *testing.T, cases []findCase) {
 	}
 }
 
+func TestAdviceWithoutAMajority(t *testing.T) {
+	w := newWorld()
+	replica := *w.n1
+	replica.ID = "r1"
+	replica.Role = cluster.RoleNonvoter
+
+	// A leader can replace one node.
+	silence(w.n3)
+	check.Contains(t, Find(w.Facts).For(admin)[0].Message, "cluster replace")
+
+	// A majority that runs needs no recovery.
+	w.Status.Leader = ""
+	w.n1.Healthy = false
+	w.n2.Healthy = false
+	check.Equal(t, Find(w.Facts).For(admin)[0].Command, watchCommand)
+
+	// Healthy replicas do not make up for voters.
+	silence(w.n2)
+	w.Status.Nodes = append(w.Status.Nodes, replica, replica)
+	warnings := Find(w.Facts).For(admin)
+	check.Contains(t, warnings[0].Message, "links still redirect: start or reconnect the missing nodes (n2, n3)")
+	check.Equal(t, warnings[0].Command, "kgs help cluster recover")
+	for _, warning := range warnings {
+		if strings.Contains(warning.Message, "replace") {
+			t.Errorf("%q advises a command that needs a leader", warning.Message)
+		}
+	}
+}
+
 func TestMembers(t *testing.T) {
 	checkCases(t, []findCase{
 		{"all is well", func(*world) {}, ""},

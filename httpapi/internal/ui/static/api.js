@@ -1,4 +1,5 @@
 // Requests to the node's API.
+import { isMajorityLost, lacksMajority, majorityMessage } from "./majority.js";
 import { problem, problemOf } from "./problem.js";
 import { token } from "./token.js";
 
@@ -41,14 +42,24 @@ export async function call(method, path, body, { signal, once = true, harmless =
   if (slow) request.headers["X-Kgs-Timeout"] = "20s";
   const changes = method !== "GET" && !harmless;
   if (changes && once) request.headers["Idempotency-Key"] = idempotencyKey(identity);
+
+  // The change is still sent, because the majority may be back, or a load balancer may choose a node that has one.
+  if (changes && !slow && isMajorityLost()) request.headers["X-Kgs-Timeout"] = "1s";
+
+  const attempt = () => send(path, request, { format, signal, changes }).catch((error) => {
+    if (changes && [0, 502, 504].includes(error.status)) doubtful.add(identity);
+    throw error;
+  });
+
   if (!background) wait(+1);
   try {
-    const answer = await retry(() => send(path, request, { format, signal, changes }), once ? retries : []);
-    unanswered.delete(identity);
+    const answer = await retry(attempt, once ? retries : []);
+    settle(identity);
     return answer;
   } catch (error) {
-    if (error.status < 500 && error.status !== 401 && !temporary(error)) unanswered.delete(identity); // 401 says nothing of earlier attempts
+    if (error.status < 500 && error.status !== 401 && !temporary(error)) settle(identity); // 401 says nothing of earlier attempts
     if (error.status === 401 && secret === undefined) document.dispatchEvent(new Event("kgs-unauthorized"));
+    if (lacksMajority(error)) error.message = majorityMessage(doubtful.has(identity));
     throw error;
   } finally {
     if (!background) wait(-1);
@@ -76,7 +87,7 @@ async function retry(attempt, pauses) {
     try {
       return await attempt();
     } catch (error) {
-      if (!temporary(error)) throw error;
+      if (!temporary(error) || lacksMajority(error)) throw error; // no election will end that
     }
     await pause(ms);
   }
@@ -107,6 +118,12 @@ function noAnswer({ headers }, changes) {
 // Requests with an unknown outcome keep their Idempotency-Key, so that a repeat by the
 // user or by this page takes effect once.
 const unanswered = new Map();
+const doubtful = new Set(); // the changes of which an attempt may have reached a leader
+
+function settle(identity) {
+  unanswered.delete(identity);
+  doubtful.delete(identity);
+}
 
 function idempotencyKey(identity) {
   if (!unanswered.has(identity)) unanswered.set(identity, randomKey());

@@ -1,7 +1,8 @@
-// The health indicator in the header, and the banner about a lost connection.
+// The health indicator in the header, and the banner about a lost connection or majority.
 import { isLed, note, spare } from "./cluster.js";
 import { $, h, put, render } from "./dom.js";
 import { clock, plural } from "./format.js";
+import { isMajorityLost, updateMajority, wayOut } from "./majority.js";
 import { refresh } from "./router.js";
 
 const known = { connection: "", error: null, cluster: null, node: "" };
@@ -33,8 +34,10 @@ export function updateHealth(news) {
   const back = lostAt && !lost;
   lostAt = lost ? (lostAt ?? new Date()) : null;
   document.body.classList.toggle("stale", lost);
-  $("banner").hidden = !lost;
-  if (lost) drawBanner(known);
+  updateMajority(known.connection === "live" ? known.cluster : null);
+  $("banner").hidden = !lost && !isMajorityLost();
+  if (lost) drawLostConnection(known);
+  if (isMajorityLost()) drawLostMajority();
   if (back) note("connected to the cluster again");
   if (back || before !== noMajority() || couldPause !== canPause()) refresh();
 }
@@ -55,7 +58,11 @@ function assess({ connection, cluster }) {
   return ["good", "Healthy"];
 }
 
-function drawBanner({ cluster, node, error }) {
+function drawLostMajority() {
+  render($("banner"), h("strong", {}, "No majority."), ` Most links still redirect, but nothing can be changed. ${wayOut()}`);
+}
+
+function drawLostConnection({ cluster, node, error }) {
   const others = (cluster?.nodes ?? []).filter((n) => n.id !== node && /^https?:\/\//.test(n.http));
   render($("banner"),
     h("strong", {}, "Reconnecting."), ` No contact with ${node || "this node"} since ${clock(lostAt)}. The page shows an older state. `,
