@@ -134,7 +134,10 @@ func (n *Node) HandOver(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
 	defer cancel()
 
-	err = n.transferToAny(ctx)
+	// A leader that has handed over for its removal may get here before it has stopped serving.
+	if n.leadership.IsElected(term) {
+		err = n.transferToAny(ctx)
+	}
 	if err != nil && !errors.Is(err, transfer.ErrOnlyVoter) {
 		n.log.Warn("stopping as the leader", "reason", err)
 	}

@@ -248,7 +248,7 @@ func (s *Server) buildAdmin(parts shared) {
 		s.config.SignIn, s.config.Logger, s.config.AuditLogger)
 
 	knowsCountries := s.config.Country != nil
-	s.members = members.New(parts.node, parts.streams, s.config.Certificates, knowsCountries)
+	s.members = members.New(parts.node, parts.streams, s.drain, s.config.Certificates, knowsCountries)
 
 	s.backup = &backup.Handler{
 		Node:      parts.node,

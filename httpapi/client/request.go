@@ -18,9 +18,9 @@ const (
 	tryTimeout = 5 * time.Second
 	// batchTimeout is tryTimeout for a batch, and for the first byte of a backup.
 	batchTimeout = 30 * time.Second
-	// removeTimeout is tryTimeout for the removal of a node. The cluster waits 3 s for that
+	// removeTimeout is tryTimeout for the removal of a node. The cluster waits up to 12 s for that
 	// node to drain its requests, and up to three times 1 s for members that hang.
-	removeTimeout = 10 * time.Second
+	removeTimeout = 20 * time.Second
 	// maxHedged is the largest body that is sent to a second node while the first one is
 	// silent. Larger ones would compete for a slow connection.
 	maxHedged = 64 << 10

@@ -19,7 +19,7 @@ func TestTwoRemovalsAtOnce(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
-		c := harness.Start(t, 4, disks.Tune)
+		c := harness.Start(t, 4, disks.Unequal)
 		c.WaitRegistered(t)
 		leader := c.WaitLeader()
 		others := c.Followers(leader)
@@ -57,7 +57,7 @@ func TestANodeIsRemovedWhileItIsPromoted(t *testing.T) {
 	t.Parallel()
 	for after := time.Duration(0); after < 1500*time.Millisecond; after += 50 * time.Millisecond { // twice in each round trip
 		check.Bubble(t, func(t *testing.T) {
-			c := harness.Start(t, 1, harness.MemDisks{}.Tune)
+			c := harness.Start(t, 1, harness.MemDisks{}.Unequal)
 			harness.MustCreate(t, c.Node("n1"), harness.LinkTo("http://example.com/"))
 			c.Net.Delay("n1", "n2", 50*time.Millisecond)
 			c.Net.Delay("n2", "n1", 50*time.Millisecond)
@@ -165,7 +165,7 @@ func TestALeaderWithoutAMajorityOfDisksStops(t *testing.T) {
 func TestAJoinAtAnothersAddress(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		c := harness.Start(t, 3, nil)
+		c := harness.Start(t, 3, harness.MemDisks{}.Unequal)
 		c.WaitRegistered(t)
 		leader := c.WaitLeader()
 		other := c.Followers(leader)[0]
@@ -199,7 +199,7 @@ func TestAJoinAtAnothersAddress(t *testing.T) {
 func TestAMemberDoesNotMoveToWhereItIsNot(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		c := harness.Start(t, 3, nil)
+		c := harness.Start(t, 3, harness.MemDisks{}.Unequal)
 		c.WaitRegistered(t)
 		leader := c.WaitLeader()
 		row, err := c.Node(leader).Machine().Node(c.Followers(leader)[0])
@@ -227,7 +227,7 @@ func TestAMemberDoesNotMoveToWhereItIsNot(t *testing.T) {
 // An admin repeats the join of a member with only the required arguments.
 func TestARepeatedJoinChangesNothing(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
-		c := harness.Start(t, 3, nil)
+		c := harness.Start(t, 3, harness.MemDisks{}.Unequal)
 		c.RunJoining("n4", func(cfg *cluster.Config) { cfg.NonVoter = true })
 		c.WaitRole(t, "n4", harness.Nonvoter)
 		c.WaitRegistered(t)
@@ -247,7 +247,7 @@ func TestARepeatedJoinChangesNothing(t *testing.T) {
 // An admin mistypes the id of the node to remove, and the leader dies before it can answer.
 func TestANodeThatNeverWasIsNotRemoved(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
-		c := harness.Start(t, 3, harness.MemDisks{}.Tune)
+		c := harness.Start(t, 3, harness.MemDisks{}.Unequal)
 		c.WaitRegistered(t)
 		leader := c.WaitLeader()
 		through := c.Followers(leader)[0]

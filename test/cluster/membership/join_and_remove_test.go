@@ -15,7 +15,7 @@ import (
 func TestAFourthNodeJoinsAndIsPromoted(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		c := harness.Start(t, 3, nil)
+		c := harness.Start(t, 3, harness.MemDisks{}.Unequal)
 		key := harness.MustCreate(t, c.Node("n1"), harness.LinkTo("http://example.com/old"))
 		c.RunJoining("n4", nil)
 		c.WaitRole(t, "n4", harness.Voter)
@@ -35,7 +35,7 @@ func TestAFourthNodeJoinsAndIsPromoted(t *testing.T) {
 func TestAnUnreachableNodeIsNotPromoted(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		c := harness.Start(t, 1, nil)
+		c := harness.Start(t, 1, harness.MemDisks{}.Unequal)
 		leader := c.Node("n1")
 		err := leader.Join(harness.Patient(t), cluster.JoinRequest{ID: "n2", DiskID: "unknown", Cluster: "nowhere:1"})
 		if err != nil {
@@ -52,7 +52,7 @@ func TestAnUnreachableNodeIsNotPromoted(t *testing.T) {
 func TestANonVoterStaysOneAcrossARestart(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		c := harness.Start(t, 3, nil)
+		c := harness.Start(t, 3, harness.MemDisks{}.Unequal)
 		c.RunJoining("n4", func(cfg *cluster.Config) { cfg.NonVoter = true })
 		c.WaitRole(t, "n4", harness.Nonvoter)
 		c.CheckWrites(t)
@@ -73,7 +73,7 @@ func TestANonVoterStaysOneAcrossARestart(t *testing.T) {
 func TestTheLeaderCanBeRemoved(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		c := harness.Start(t, 3, nil)
+		c := harness.Start(t, 3, harness.MemDisks{}.Unequal)
 		keys := harness.NewKeyring(t)
 		for range 2 {
 			leader := c.WaitLeader()
@@ -99,7 +99,7 @@ func TestTheLeaderCanBeRemoved(t *testing.T) {
 func TestARemovalThatCostsTheMajorityIsRefused(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		c := harness.Start(t, 3, nil)
+		c := harness.Start(t, 3, harness.MemDisks{}.Unequal)
 		leader := c.WaitLeader()
 		others := c.Followers(leader)
 		c.Kill(others[0])
@@ -124,7 +124,7 @@ func TestARemovalThatCostsTheMajorityIsRefused(t *testing.T) {
 func TestARemovalByForce(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		c := harness.Start(t, 3, nil)
+		c := harness.Start(t, 3, harness.MemDisks{}.Unequal)
 		c.WaitRegistered(t)
 		leader := c.WaitLeader()
 		others := c.Followers(leader)
@@ -151,7 +151,8 @@ func TestARemovalByForce(t *testing.T) {
 func TestThreeTwoOneThree(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		c := harness.Start(t, 3, nil)
+		disks := harness.MemDisks{}
+		c := harness.Start(t, 3, disks.Unequal)
 		c.CheckWrites(t)
 		c.Remove(t, "n2")
 		c.CheckWrites(t)
@@ -159,6 +160,7 @@ func TestThreeTwoOneThree(t *testing.T) {
 		c.CheckWrites(t)
 		for _, id := range []string{"n2", "n3"} {
 			c.Wipe(id)
+			delete(disks, id)
 			c.RunJoining(id, nil)
 			c.WaitRole(t, id, harness.Voter)
 			c.CheckWrites(t)
@@ -172,7 +174,7 @@ func TestThreeTwoOneThree(t *testing.T) {
 func TestARemovedNodeEnds(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		c := harness.Start(t, 3, nil)
+		c := harness.Start(t, 3, harness.MemDisks{}.Unequal)
 		c.WaitRegistered(t)
 		gone := c.Followers(c.WaitLeader())[0]
 		if err := c.Node(c.WaitLeader()).Remove(harness.Patient(t), gone, false); err != nil {

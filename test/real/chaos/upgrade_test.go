@@ -57,7 +57,7 @@ func TestP9_ReplaceEveryNode(t *testing.T) {
 }
 
 // TestP9_GrowAndShrink grows a cluster from one node to three and five, and shrinks it back to one. Nodes are
-// removed while they are serving.
+// removed while they are serving, and have slower disks than those that stay.
 func TestP9_GrowAndShrink(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes half a minute")
@@ -80,6 +80,13 @@ func TestP9_GrowAndShrink(t *testing.T) {
 
 // retire removes a node while the rovers rush, and waits until its process has ended.
 func (r *run) retire(n *proc.Node) {
+	if reason := noTamper(r); reason != "" {
+		r.logf("%s keeps its fast disk: %s", n.ID, reason)
+	} else {
+		delay := r.between(5*time.Millisecond, 80*time.Millisecond)
+		defer r.tamper(n, fmt.Sprintf("delay_enter=%d", delay.Microseconds()))()
+	}
+
 	defer r.load.rush()()
 	r.load.detach(n)
 	began := time.Now()

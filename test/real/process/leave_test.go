@@ -62,3 +62,27 @@ func TestLeave(t *testing.T) {
 		t.Errorf(`the last line of the log is %s, want "was removed" in it`, last)
 	}
 }
+
+// The request for a node's removal is one of those that the node has in flight. It must not hold up the drain, or
+// the node would be removed before it has written its last visits.
+func TestLeaveThroughTheNodeItself(t *testing.T) {
+	c := proc.Start(t, 3)
+	gone := c.Leader()
+	api, err := client.New(client.Config{Addrs: []string{gone.URL}, Timeout: time.Minute})
+	check.NoError(t, err)
+	defer api.Close()
+
+	// A busy machine can make the others look unhealthy for a moment.
+	check.Until(t, time.Minute, func() (bool, string) {
+		err = api.Remove(t.Context(), gone.ID, false)
+		return !client.HasCode(err, client.CodeRefused), fmt.Sprint(err)
+	})
+	check.NoError(t, err)
+	check.Equal(t, gone.WaitExit(time.Minute), 1)
+
+	for _, n := range c.Nodes {
+		if log := n.Output.String(); strings.Contains(log, "without having ended its requests") {
+			t.Errorf("%s did not see the end of the drain:\n%s", n.ID, log)
+		}
+	}
+}

@@ -13,7 +13,6 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
-	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -105,7 +104,10 @@ func (m *Manager) checkRemoval(ctx context.Context, r removal) (member *raft.Ser
 // next removal or RemoveStrays completes it.
 func (m *Manager) removeMember(term uint64, r removal, member *raft.Server) error {
 	if member != nil {
-		m.askToLeave(m.ctx, *member)
+		if err := m.awaitDrained(m.ctx, *member); err != nil {
+			m.cfg.Log.Info("a member is removed without having ended its requests", "node", member.ID, "reason", err)
+		}
+
 		err := m.reconfigure(term, func() raft.IndexFuture {
 			return m.cfg.Raft.RemoveServer(member.ID, 0, changeTimeout)
 		})
@@ -176,19 +178,5 @@ func (m *Manager) awaitLevel(ctx context.Context, s raft.Server) peers.Member {
 		if member.Problem() == nil || member.Fault() != nil || ctx.Err() != nil || time.Since(start) >= storeWithin {
 			return member
 		}
-	}
-}
-
-// leaveTimeout is how long a member may take to drain its requests.
-const leaveTimeout = 3 * time.Second
-
-// askToLeave asks a member to drain its requests, which could not finish after its removal. The
-// removal proceeds even if the member does not answer.
-func (m *Manager) askToLeave(ctx context.Context, member raft.Server) {
-	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
-	defer cancel()
-	err := peers.Call(ctx, m.cfg.Client, peers.Target(member), peers.MethodLeave, &clusterpb.RemoveRequest{Id: string(member.ID)}, &clusterpb.RemoveResponse{})
-	if err != nil {
-		m.cfg.Log.Info("a member is removed without having ended its requests", "node", member.ID, "reason", err)
 	}
 }

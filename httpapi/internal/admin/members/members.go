@@ -14,6 +14,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/domains"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/conns"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/optional"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
@@ -36,15 +37,16 @@ type Node interface {
 type Handler struct {
 	node     Node
 	stream   *stream.Hub
+	drain    *conns.Drain
 	observer *observer
 	watch    *watch
 }
 
 // New returns a Handler. certificates may be nil. geoIP says whether this node knows the countries
 // of visitors.
-func New(node Node, stream *stream.Hub, certificates domains.Certificates, geoIP bool) *Handler {
+func New(node Node, stream *stream.Hub, drain *conns.Drain, certificates domains.Certificates, geoIP bool) *Handler {
 	observer := &observer{node: node, certificates: certificates, geoIP: geoIP}
-	return &Handler{node: node, stream: stream, observer: observer, watch: &watch{observer: observer}}
+	return &Handler{node: node, stream: stream, drain: drain, observer: observer, watch: &watch{observer: observer}}
 }
 
 // Join is POST /v1/cluster/nodes.
@@ -62,6 +64,8 @@ func (h *Handler) Join(ctx context.Context, c echo.Context) error {
 	if err := checkJoin(join); err != nil {
 		return err
 	}
+
+	defer h.drain.Exempt()() // see Remove
 	if err := h.node.Join(ctx, join); err != nil {
 		return err
 	}
@@ -115,6 +119,9 @@ func (h *Handler) Remove(ctx context.Context, c echo.Context) error {
 	if force != "" && force != "true" && force != "false" {
 		return problem.Field("force").Value("%.40q", force).Invalidf("want true or false")
 	}
+
+	// If this node is being removed, the leader changes no member until it has drained its requests.
+	defer h.drain.Exempt()()
 	if err := h.node.Remove(ctx, id, force == "true"); err != nil {
 		return err
 	}

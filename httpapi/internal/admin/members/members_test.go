@@ -25,7 +25,7 @@ func (withoutWebhooks) DomainSet() *fsm.DomainSet { return nil }
 
 func serve(t *testing.T, node *fakenode.Node) *apitest.API {
 	api := apitest.New(t, node)
-	h := New(withoutWebhooks{node}, nil, nil, false)
+	h := New(withoutWebhooks{node}, nil, nil, nil, false)
 	api.Handle("POST /v1/cluster/nodes", h.Join)
 	api.Handle("DELETE /v1/cluster/nodes/:id", h.Remove)
 	api.Handle("POST /v1/cluster/transfer", h.Transfer)

@@ -2,10 +2,12 @@ package conns
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 )
 
-// Drain tells long requests that the server is shutting down.
+// Drain tells long requests that the server is shutting down, and counts the requests that the
+// shutdown waits for.
 type Drain struct {
 	// Linger is how long a connection may go on once the shutdown has begun. Set it before the
 	// server runs.
@@ -13,6 +15,9 @@ type Drain struct {
 
 	begun context.Context
 	begin context.CancelFunc
+
+	awaited atomic.Int64 // running requests that are not exempt
+	exempt  atomic.Int64
 }
 
 // NewDrain returns a Drain that has not begun. Connections linger for a second, because a busy
@@ -43,6 +48,40 @@ func (d *Drain) OnBegin(hurry func()) (forget func()) {
 	return func() {
 		if !stop() {
 			<-hurried
+		}
+	}
+}
+
+// Enter counts a request until Exit.
+func (d *Drain) Enter() { d.awaited.Add(1) }
+
+// Exit undoes Enter.
+func (d *Drain) Exit() { d.awaited.Add(-1) }
+
+// Exempt is for a request that may itself be waiting for the drain. Await does not wait for it
+// until end is called.
+func (d *Drain) Exempt() (end func()) {
+	d.exempt.Add(1)
+	d.Exit()
+
+	return func() {
+		d.Enter()
+		d.exempt.Add(-1)
+	}
+}
+
+// Await waits until the server has closed its connections, or only exempt requests keep it from
+// doing so.
+func (d *Drain) Await(closed <-chan struct{}) {
+	for {
+		select {
+		case <-closed:
+			return
+		case <-time.After(lingerStep):
+		}
+
+		if d.exempt.Load() > 0 && d.awaited.Load() == 0 {
+			return
 		}
 	}
 }

@@ -250,19 +250,30 @@ func (p *process) runNode(ctx context.Context, listener net.Listener) error {
 	endBackups := p.flags.backups.Start(p.running, node, p.log, p.registry)
 	go warnWithoutLeader(p.running, node.Ready, p.log)
 	p.manager.serving()
-	err = p.serveHTTP(node, listener)
-	if context.Cause(p.running) == errLeaving && err == nil {
-		err = node.Left(ctx)
-		if err == nil && ctx.Err() == nil {
-			err = errNotRemoved
-		}
-	}
+
+	var removal error
+	err = p.serveHTTP(node, listener, func() { removal = p.awaitRemoval(ctx, node) })
+	err = cmp.Or(err, removal)
 
 	p.stop(nil)
 	defer reportSlowStop(p.running, p.log, "the disk, the other nodes or a backup")()
 
 	endBackups()
 	return p.shutDown(ctx, node, dataDir, err)
+}
+
+// awaitRemoval lets the leader remove a node that it has asked to leave, and returns the error
+// that says how that has ended. It returns nil if the node stops for another reason.
+func (p *process) awaitRemoval(ctx context.Context, node *cluster.Node) error {
+	if context.Cause(p.running) != errLeaving {
+		return nil
+	}
+
+	err := node.Left(ctx)
+	if err == nil && ctx.Err() == nil {
+		return errNotRemoved
+	}
+	return err
 }
 
 // shutDown closes a node whose server has ended with err. It returns a restartError if the node
@@ -311,8 +322,8 @@ func (p *process) fatal() error {
 	return nil
 }
 
-// serveHTTP serves requests until the node stops running.
-func (p *process) serveHTTP(node *cluster.Node, listener net.Listener) error {
+// serveHTTP serves requests until the node stops running, and calls drained when they have ended.
+func (p *process) serveHTTP(node *cluster.Node, listener net.Listener, drained func()) error {
 	f, config := p.flags, p.config
 	api := httpapi.Config{
 		Service:     node,
@@ -326,6 +337,7 @@ func (p *process) serveHTTP(node *cluster.Node, listener net.Listener) error {
 		Logger:      p.log.Named("http"),
 		AuditLogger: p.audit,
 		Registry:    p.registry,
+		Drained:     drained,
 		HandOver: func(drain context.Context) error {
 			if cause := p.fatal(); cause != nil {
 				return cause
