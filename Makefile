@@ -25,7 +25,7 @@ export GOFLAGS    += -trimpath
 REAL := github.com/kgs-cluster/kgs/test/real/
 
 .DEFAULT_GOAL := help
-.PHONY: help run build package release test test-quick test-real test-arm64 test-vm test-kube lint lint-clients vulncheck api-check race microbench bench bench-growth bench-aged bench-mailing bench-records bench-check bench-against sim soak chaos shops mutants fuzz report reference screenshots proto mutants-sim clean
+.PHONY: help run build package release test test-quick test-real test-arm64 test-vm test-kube lint lint-clients vulncheck api-check race microbench bench bench-growth bench-aged bench-large bench-mailing bench-records bench-check bench-against sim soak chaos shops mutants fuzz report reference screenshots proto mutants-sim clean
 
 help:
 	@awk -F ':.*## ' '/^##@ / { print gap substr($$0, 5); gap = "\n" } /^[a-z0-9-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -139,6 +139,9 @@ bench-growth: ## curves over links, nodes, clients, used keys, aliases, exclusio
 
 bench-aged: ## the tables of docs/scale.md: LINKS (1000000) links with DAYS (365) days of visits; some rows: ONLY=REGEXP
 	export KGS_BENCH_AGED=1 KGS_BENCH_DAYS='$(DAYS)'; $(BENCH) -run TestAged
+
+bench-large: ## joins, a failover and a restore with LINKS (50000000) links, which stay in bin/large; some steps: ONLY=REGEXP
+	export KGS_BENCH_LARGE=1; $(BENCH) -run '^TestLarge$$'
 
 bench-mailing: ## redirects to a quarter of LINKS (1800000) links, then a stop or a crash; fails if visits are lost
 	export KGS_BENCH_MAILING=1; $(BENCH) -run TestMailing

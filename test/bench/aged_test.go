@@ -99,7 +99,7 @@ func (k *tasks) awaitIndex(list pageList) {
 
 // administer measures what admins do, and what other clients notice of it.
 func (k *tasks) administer(o options) {
-	heading("task", "seconds", "CPU of all nodes, s", "p99 of redirects, ms", "p99 of creations, ms", "slowest, ms", "failed", "peak memory, MiB")
+	heading(taskColumns...)
 	if o.only.MatchString("idle") {
 		k.measure("None", func() { time.Sleep(10 * time.Second) })
 	}
@@ -147,9 +147,17 @@ func printRow(what string, figures ...float64) {
 	fmt.Printf("| %s |\n", what)
 }
 
-// measure runs a task while a steady client follows and creates links, and prints the task's row.
+// taskColumns are the figures of each task.
+var taskColumns = []string{"task", "seconds", "CPU of all nodes, s", "p99 of redirects, ms", "p99 of creations, ms", "slowest, ms", "failed", "peak memory, MiB"}
+
+// measure runs a task, and prints its row.
 func (k *tasks) measure(what string, task func()) {
 	settle(pidsOf(k.kgs())...)
+	printRow(what, k.besideClient(what, task)...)
+}
+
+// besideClient runs a task while a steady client follows and creates links. It returns the figures of taskColumns.
+func (k *tasks) besideClient(what string, task func()) []float64 {
 	for _, pid := range pidsOf(k.kgs()) {
 		k.must(os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0)) // resets the peak
 	}
@@ -171,14 +179,19 @@ func (k *tasks) measure(what string, task func()) {
 	}
 	used := meter.used()
 	steady.Stop()
-	sum, peak := steady.Wait(), 0.0
-	for _, pid := range pidsOf(k.kgs()) {
-		peak = max(peak, k.resident(pid, "VmHWM:"))
-	}
-	printRow(what, took.Seconds(), used.Seconds(), sum.Kinds[0].Latency.P99, sum.Kinds[1].Latency.P99, sum.Latency.Max, float64(sum.Failed), peak)
+	sum := steady.Wait()
 	if sum.Failed > 0 {
 		k.t.Errorf("%s: the steady client got: %s", what, sum.FirstError)
 	}
+	return []float64{took.Seconds(), used.Seconds(), sum.Kinds[0].Latency.P99, sum.Kinds[1].Latency.P99, sum.Latency.Max, float64(sum.Failed), k.peakMemory()}
+}
+
+// peakMemory returns the most memory that a node has had since the start of the last task, in MiB.
+func (k *tasks) peakMemory() (peak float64) {
+	for _, pid := range pidsOf(k.kgs()) {
+		peak = max(peak, k.resident(pid, "VmHWM:"))
+	}
+	return peak
 }
 
 // pages reads the first pages of a list.

@@ -3,6 +3,7 @@
 //	make bench          the table; ROUNDS, SECONDS and LINKS change its duration
 //	make bench-growth   curves over links, nodes, clients, aliases and used keys
 //	make bench-aged     redirects, reports and the tasks of admins on a large cluster with a year of visits
+//	make bench-large    joins, a failover, a backup and its restore with 50 million links
 //	make bench-against  compares this tree with the build of another commit; make bench-check is the same
 //
 // The package is a separate module, so that kgs does not depend on its rivals. All servers are processes on

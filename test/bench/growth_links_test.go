@@ -263,8 +263,14 @@ func (g *growth) resident(pid int, field string) float64 {
 }
 
 // bytes returns the size of a directory on disk. Its files may change during the call.
-func (g *growth) bytes(dir string) (total int64) {
-	err := filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
+func (g *growth) bytes(dir string) int64 {
+	total, err := sizeOf(dir)
+	g.must(err)
+	return total
+}
+
+func sizeOf(dir string) (total int64, err error) {
+	err = filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil
 		}
@@ -276,6 +282,5 @@ func (g *growth) bytes(dir string) (total int64) {
 		}
 		return nil
 	})
-	g.must(err)
-	return total
+	return total, err
 }
