@@ -84,7 +84,7 @@ var (
 	ErrLinkTimes      = newRefusal(pb.Code_LINK_TIMES, "expires_at must be in the future and after not_before")
 	ErrNotOwner       = newRefusal(pb.Code_NOT_OWNER, "the link belongs to another owner")
 	ErrTooManyLinks   = newRefusal(pb.Code_TOO_MANY_LINKS, "the owner has reached the token's link limit")
-	ErrURLsNotIndexed = newRefusal(pb.Code_URLS_NOT_INDEXED, "the index of all URLs is not complete yet: try again in a few seconds")
+	ErrURLsNotIndexed = newRefusal(pb.Code_URLS_NOT_INDEXED, "the index of all URLs is not complete yet: try again later")
 )
 
 // The refusals that concern domains and webhooks.

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/lists"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/urlindex"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
@@ -128,7 +129,18 @@ func (m *Machine) List(q ListQuery) (List, error) {
 // IncompleteIndexes returns the indexes that need more BuildIndex commands, the most urgent
 // first. Revision changes when one is added.
 func (m *Machine) IncompleteIndexes() (indexes []uint32, err error) {
-	return lists.Incomplete(m.db, m.Version())
+	state, err := m.State()
+	if err != nil {
+		return nil, err
+	}
+
+	// Writes wait for the URL index, so it comes first.
+	if urlindex.IsBuilding(state) && m.Version() >= cmdset.BackgroundURLIndex {
+		indexes = append(indexes, urlindex.ID)
+	}
+
+	ofLists, err := lists.Incomplete(m.db, m.Version())
+	return append(indexes, ofLists...), err
 }
 
 // Tags returns up to limit tags in alphabetical order, starting with the first one greater than

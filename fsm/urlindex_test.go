@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -14,9 +15,10 @@ import (
 )
 
 // manyLinks returns a machine with links to page 0, 1, and so on.
-func manyLinks(t *testing.T, count int) *driver {
-	d := newDriver(t)
-	d.ok(cmd(&pb.RaiseVersion{Version: 2}))
+func manyLinks(t *testing.T, count int) *driver { return manyLinksOf(t, Version, count) }
+
+func manyLinksOf(t *testing.T, version uint32, count int) *driver {
+	d := driverOf(t, version)
 	all := make([]*pb.Command, count)
 	for i := range all {
 		all[i] = cmd(&pb.CreateLink{Alias: fmt.Sprintf("l-%06d", i), Link: &pb.Link{Url: fmt.Sprint("page ", i)}})
@@ -95,6 +97,37 @@ func TestURLsAreIndexedOnceAsked(t *testing.T) {
 	d.consistent()
 	check.Equal(t, d.findURL("page 7").Code, pb.Code_URLS_NOT_INDEXED)
 	whole()
+}
+
+const urlIndex listIndex = 0x100
+
+func (d *driver) lacksURLIndex() bool {
+	return slices.Contains(check.Must(d.m.IncompleteIndexes()), uint32(urlIndex))
+}
+
+func TestBuildIndexContinuesTheURLIndexAfterTheUpgrade(t *testing.T) {
+	d := manyLinksOf(t, 16, 2*indexStep+10)
+	check.Equal(t, d.findURL("page 7").Code, pb.Code_URLS_NOT_INDEXED)
+	check.False(t, d.lacksURLIndex(), "the leader proposes a command that old nodes refuse")
+	check.Equal(t, Needs(buildIndex(urlIndex)), 17)
+
+	d.ok(raise(17))
+	for range 2 {
+		check.True(t, d.lacksURLIndex(), "the leader continues the index")
+		d.ok(buildIndex(urlIndex))
+	}
+
+	check.False(t, d.lacksURLIndex(), "the leader continues a complete index")
+	d.consistent()
+	check.Equal(t, d.findURL("page 10009").Key, "l-010009")
+}
+
+func TestBuildIndexDoesNotStartTheURLIndex(t *testing.T) {
+	d := manyLinks(t, 3)
+	check.False(t, d.lacksURLIndex(), "the leader builds an index that nobody has asked for")
+
+	d.ok(buildIndex(urlIndex))
+	check.Equal(t, d.count(store.LinkURLs), 0)
 }
 
 // A client that repeats a search finds its link, no matter how many links to the same URL belong to others,

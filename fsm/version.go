@@ -9,6 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/linktable"
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/lists"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/urlindex"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
@@ -104,6 +105,9 @@ func Needs(cmd *pb.Command) uint32 {
 	case *pb.Command_SetRetention:
 		return cmdset.KeptLinks
 	case *pb.Command_BuildIndex:
+		if op.BuildIndex.GetIndex() == urlindex.ID {
+			return cmdset.BackgroundURLIndex
+		}
 		return lists.Since(op.BuildIndex.GetIndex())
 	case *pb.Command_AddVisits:
 		return max(

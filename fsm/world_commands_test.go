@@ -19,6 +19,9 @@ func (w *world) operation() *pb.Command {
 		return pick(w, []*pb.Command{generate(space, 20), lease(space, 20)}, "generate or lease")
 	}
 	if w.model.State.Version >= 5 && w.chance(12, "index") {
+		if w.model.State.Version >= 17 && w.chance(8, "of URLs") {
+			return buildIndex(urlIndex)
+		}
 		return cmd(&pb.BuildIndex{Index: uint32(16*w.draw(4, "scope") + w.draw(4+int(min(1, w.model.State.Version/11)), "order") + 8*w.draw(2, "revised"))})
 	}
 	if w.model.State.Version >= 9 && w.chance(10, "journal of visits") {

@@ -2911,7 +2911,7 @@ func (x *DeleteLink) GetIfVersion() uint64 {
 // BuildIndex adds a limited number of links to an index of link_lists. The first one starts the index.
 type BuildIndex struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// See listIndex in package fsm.
+	// See index in package lists. urlindex.ID continues the URL index instead.
 	Index         uint32 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -16,8 +16,16 @@ import (
 // Flags of an index.
 const perDomain, revised = 0x40, 0x08
 
-// buildIndex changes nothing: the model has no indexes, and no result depends on them.
+const urlIndex = 0x100
+
+// buildIndex only follows the progress of the URL index. No result depends on the other indexes.
 func (m *Model) buildIndex(op *pb.BuildIndex) *pb.Result {
+	if op.Index == urlIndex && m.since(17) {
+		if m.State.UrlsIndexed {
+			m.urlsIndexed()
+		}
+		return code(pb.Code_OK)
+	}
 	if op.Index == visitSums && m.since(6) {
 		return code(pb.Code_OK)
 	}

@@ -32,7 +32,7 @@ func IndexCommand(index uint32) *pb.Command {
 }
 
 // BuildIndexes builds the indexes that an upgrade or a restore has left missing and those that
-// reads have started, under this leader or an earlier one. Then it drops those that an upgrade
+// requests have started, under this leader or an earlier one. Then it drops those that an upgrade
 // has replaced.
 func (t *Tasks) BuildIndexes(ctx context.Context) {
 	t.afterChanges(ctx, indexTick, t.buildAll)

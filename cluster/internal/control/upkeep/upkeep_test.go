@@ -114,6 +114,26 @@ func TestAStartedIndexIsCompleted(t *testing.T) {
 	})
 }
 
+// With millions of links, no client retries often enough to build the whole index.
+func TestTheURLIndexIsCompletedWithoutFurtherRequests(t *testing.T) {
+	withLeader(t, func(t *testing.T, l *leader) {
+		var links []*pb.Command
+		for i := range 5001 { // more than one entry indexes
+			links = append(links, createLink(fmt.Sprint("link-", i)))
+		}
+		l.Must(links...)
+
+		find := createLink("")
+		find.GetCreateLink().FindIfExists = true
+		check.ErrorIs(t, l.tasks.Propose(t.Context(), find), fsm.ErrURLsNotIndexed)
+
+		l.wantFinished(t, l.tasks.BuildIndexes, func() bool {
+			mayExist, err := l.Machine.HasURL("https://example.com/no-link")
+			return err == nil && !mayExist
+		})
+	})
+}
+
 func TestWhenAWebhookIsSwept(t *testing.T) {
 	const interval = 10_000
 	now := time.UnixMilli(1_000_000)

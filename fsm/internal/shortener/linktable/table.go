@@ -52,6 +52,9 @@ func (t *Table) StartEntry() { t.urls = urlindex.ForEntry(t.tx) }
 // EndEntry writes the rows of the owners that the entry has changed.
 func (t *Table) EndEntry() { t.owners.write(t.tx) }
 
+// BuildURLIndex adds the next links to the URL index.
+func (t *Table) BuildURLIndex() *pb.Result { return t.urls.Build() }
+
 // put writes a link's row or the tombstone that replaces it.
 func (t *Table) put(kind changelog.Kind, key string, row *pb.Link) {
 	var encoded []byte

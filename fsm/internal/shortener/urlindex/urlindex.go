@@ -14,6 +14,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
+// ID names the URL index in BuildIndex. The indexes of lists have numbers of one byte.
+const ID = 0x100
+
 const (
 	// maxFound limits the number of links that a find_if_exists compares.
 	maxFound = 100
@@ -43,6 +46,18 @@ func (x *Index) exists() bool {
 // IsComplete reports whether the URL index contains all links.
 func IsComplete(state *pb.ClusterState) bool {
 	return cmdset.Of(state) < cmdset.LazyURLIndex || state.UrlsIndexed && state.IndexUrlsFrom == ""
+}
+
+// IsBuilding reports whether a request has started the URL index, and some links are still missing.
+func IsBuilding(state *pb.ClusterState) bool { return state.UrlsIndexed && !IsComplete(state) }
+
+// Build applies BuildIndex. It does not start the index, because a restore may have dropped it
+// since the leader has looked.
+func (x *Index) Build() *pb.Result {
+	if IsBuilding(x.tx.State) {
+		x.addOlderLinks()
+	}
+	return &pb.Result{}
 }
 
 // addOlderLinks adds links that are older than the URL index to it, up to indexStep per entry.
