@@ -87,7 +87,25 @@ type LinkFilter = lists.LinkFilter
 //	MayScan    bool   // search all links if the index of each owner's keys is missing
 //	WithVisits bool   // fill in List.Visits and List.Bots
 //	WithTotal  bool   // fill in List.Total and List.Exact
+//
+//	Window ListWindow // only the links in this part of another order; List.Total ignores it
 type ListQuery = lists.Query
+
+// ListWindow narrows a list by key to the links between two positions of another order. If few
+// links match, sorting such a list is much faster than reading in that order. Its fields are:
+//
+//	Order  Order  // the other order; ByKey means no window
+//	After  string // a List.Next of that order, or one of List.Positions; "" for the start
+//	Before string // the same; "" for the end
+type ListWindow = lists.Window
+
+// ListProgress describes the work for a page that has skipped links and is not the last one. For
+// other pages, it is zero. Its fields are:
+//
+//	Read       uint64 // the links that were read for this page
+//	Candidates uint64 // about how many links all pages together read
+//	ScanAfter  uint64 // change to a ListWindow once the pages have read so many links; 0: do not
+type ListProgress = lists.Progress
 
 // List is a page of links. If few candidates match, a page can be short or empty although more
 // follow. Its fields are:
@@ -99,6 +117,9 @@ type ListQuery = lists.Query
 //	Bots   []uint64    // the bots among those visits
 //	Total  uint64      // the links on all pages; only with WithTotal
 //	Exact  bool        // whether Total is exact, and not an estimate
+//
+//	Positions []string     // of each link in the order of ListQuery.Window; they compare as strings
+//	Progress  ListProgress // the work for this page
 type List = lists.Page
 
 // ErrIndexBuilding means that a list needs an index that is not complete.

@@ -125,6 +125,55 @@ func (d *driver) compareList(model *refmodel.Model, q ListQuery) {
 	if !slices.Equal(got, want) || len(want) == 0 {
 		d.t.Fatalf("%+v:\n got %v\nwant %v", q, got, want)
 	}
+	if q.Order != ByKey {
+		d.compareWindows(q, want)
+	}
+}
+
+// compareWindows checks that a list by key can stand in for the list q, whose keys are want.
+func (d *driver) compareWindows(q ListQuery, want []string) {
+	sorted := func(after, before string) (keys, positions []string) {
+		window := ListWindow{Order: q.Order, After: after, Before: before}
+		list := d.listed(ListQuery{LinkFilter: q.LinkFilter, Limit: len(want), Window: window, MayScan: true})
+		positions = slices.Sorted(slices.Values(list.Positions))
+		for _, position := range positions {
+			keys = append(keys, list.Links[slices.Index(list.Positions, position)].Key)
+		}
+		return keys, positions
+	}
+
+	keys, positions := sorted("", "")
+	check.DeepEqual(d.t, keys, want)
+
+	if last := len(want) - 1; last > 1 {
+		q.Limit = 1
+		keys, _ = sorted(d.listed(q).Next, positions[last])
+		check.DeepEqual(d.t, keys, want[1:last])
+	}
+}
+
+func TestProgressOfLists(t *testing.T) {
+	t.Parallel()
+	const links = maxLookedUp + 100
+	d := driverOf(t, Version)
+	d.createListed(0, links)
+
+	rare, common := LinkFilter{Texts: []string{"nowhere"}}, LinkFilter{Texts: []string{"p1"}}
+	progress := func(f LinkFilter, order Order) ListProgress {
+		return d.listed(ListQuery{LinkFilter: f, Order: order, Limit: 10}).Progress
+	}
+	check.Equal(t, progress(rare, ByNewest), ListProgress{Read: maxLookedUp, Candidates: links, ScanAfter: 50_000})
+
+	// A scan does not help a full page, or among the links without visits.
+	check.Equal(t, progress(common, ByNewest).ScanAfter, 0)
+	check.Equal(t, progress(rare, ByVisits), ListProgress{Read: maxLookedUp, Candidates: links})
+
+	// The last page has no progress, and neither has one that skips nothing.
+	check.Equal(t, progress(rare, ByKey), ListProgress{})
+	check.Equal(t, progress(LinkFilter{}, ByNewest), ListProgress{})
+
+	common.Tags = []string{"t1"}
+	check.Equal(t, progress(common, ByNewest).Candidates, links/5)
 }
 
 // Links change on both sides of a build, and the node restarts. Afterwards, pages and totals do bounded work.

@@ -271,3 +271,51 @@ func (n *listedNode) reconfigure(change func(*Config)) {
 func trustProxies(c *Config) {
 	c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}
 }
+
+// names returns the names of the links on a page.
+func (n *listedNode) names(query string) string {
+	n.t.Helper()
+	var names []string
+	for _, link := range n.page(query).Links {
+		names = append(names, link.Name())
+	}
+	return strings.Join(names, " ")
+}
+
+func TestListBetweenCursors(t *testing.T) {
+	t.Parallel()
+	withListedNode(t, func(t *testing.T, n *listedNode) {
+		afterD := "after=" + n.page("order=newest&limit=1").NextCursor
+		check.Equal(t, n.names(afterD), "a b c")
+
+		cursors := n.page(afterD).Cursors
+		check.Equal(t, n.names(afterD+"&before="+cursors[0]), "b c")
+		check.Equal(t, n.names("order=newest&cursor="+cursors[2]), "b a")
+
+		for _, query := range []string{
+			"after=", "after=!", "after=AQ", "after=AAAAAAAAAAAAAAAA", "after=YWFhYWFhYWFhYWFh", "before=" + cursors[0],
+			afterD + "&order=newest", afterD + "&include=total", afterD + "&before=",
+			afterD + "&before=" + n.page("order=visits&limit=1").NextCursor,
+		} {
+			n.send("GET", "/v1/links?"+query, "").wantProblem(400, "invalid_request", "after")
+		}
+	})
+}
+
+func TestListByExactKey(t *testing.T) {
+	t.Parallel()
+	withListedNode(t, func(t *testing.T, n *listedNode) {
+		n.send("POST", "/v1/domains", `{"name":"go.example"}`).wantStatus(201)
+		n.send("POST", "/v1/links?domain=go.example", `{"url":"https://target.example/","alias":"a"}`).wantStatus(201)
+
+		check.Equal(t, n.names("key=a"), "a")
+		check.Equal(t, n.names("key=a&domain=go.example"), "go.example/a")
+		check.Equal(t, n.names("key=a&domain=*"), "a go.example/a")
+		check.Equal(t, n.names("key=a&domain=*&tag=x"), "a")
+		check.Equal(t, n.names("key=sale"), "")
+
+		for _, query := range []string{"key=", "key=go.example/a", "key=a&search=kgs.example/b"} {
+			n.send("GET", "/v1/links?"+query, "").wantProblem(400, "invalid_request", "key")
+		}
+	})
+}

@@ -36,7 +36,7 @@ const (
 var (
 	listParams = []string{
 		"limit", "cursor", "order", "tag", "q", "search", "owner",
-		"created_since", "created_before", "state", "include",
+		"created_since", "created_before", "state", "include", "key", "after", "before",
 	}
 
 	rangeParams       = []string{"interval", "since", "before", "last", "tz", "bots"}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/shortener/search"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
@@ -45,6 +46,10 @@ Only links in the state active redirect. The others are scheduled, paused, expir
 			if _, err := spanDomains(ctx, s); err != nil {
 				return err
 			}
+		}
+
+		if err := noteExactKey(ctx, s, query); err != nil {
+			return err
 		}
 
 		page, err := collectForOutput(ctx, s, query)
@@ -225,32 +230,30 @@ const maxPage = 1000
 
 // collectPages reads pages until it has query.Limit links or there are no more.
 func collectPages(ctx context.Context, s *remote.Session, query client.LinkQuery) (client.LinkPage, error) {
-	all := client.LinkPage{Links: []client.Link{}}
 	var bar display.Progress // only if one request is not enough
 	defer func() { bar.Clear() }()
 
-	for want, pages := query.Limit, int64(0); ; pages++ {
-		query.Limit = min(want-len(all.Links), maxPage)
-		if query.Limit < 1 {
-			return all, nil
-		}
+	var pages int64
+	return search.Collect(ctx, s, query, func(p search.Progress) {
+		pages++
 		if pages == 1 {
 			bar = display.NewProgress(s.Stderr, -1)
 		}
 
-		bar.Set(pages, fmt.Sprintf("searching: %s on %d pages", display.Plural(len(all.Links), "link"), pages))
-		page, err := s.ListLinks(ctx, query)
-		if err != nil {
-			return all, err
+		found := display.Plural(p.Found, "link")
+		if p.Candidates == 0 {
+			bar.Set(pages, fmt.Sprintf("searching: %s on %d pages", found, pages))
+		} else {
+			bar.Set(pages, fmt.Sprintf("searching: found %s, read %d of %d (%d%%)", found, p.Read, p.Candidates, 100*int64(p.Read)/int64(p.Candidates)))
 		}
-		if pages == 0 {
-			all.Total, all.TotalExact, query.WithTotal = page.Total, page.TotalExact, false
-		}
+	})
+}
 
-		all.Links = append(all.Links, page.Links...)
-		all.NextCursor, query.Cursor = page.NextCursor, page.NextCursor
-		if page.NextCursor == "" {
-			return all, nil
-		}
+// noteExactKey names the links whose key is the text of a search, which may take long to reach them.
+func noteExactKey(ctx context.Context, s *remote.Session, query client.LinkQuery) error {
+	links, err := search.Exact(ctx, s, query)
+	for _, link := range links {
+		fmt.Fprintf(s.Stderr, "exact key: %s leads to %s\n", display.Printable(link.Name()), display.Printable(link.URL))
 	}
+	return err
 }

@@ -235,6 +235,13 @@ type LinkQuery struct {
 	WithPeople bool // sets Link.PeopleVisits too
 	// WithPasswordHashes sets Link.PasswordHash for the links that the token may change.
 	WithPasswordHashes bool
+
+	// Nodes up to 0.8.0 refuse the remaining fields with CodeInvalidRequest.
+
+	Key string // only links with exactly this key; each domain can have one
+	// After and Before are cursors of another order. They narrow a list by key to the links between
+	// them, and set LinkPage.Cursors. Before is optional. See [ListProgress] for their use.
+	After, Before string
 }
 
 func (q LinkQuery) values() url.Values {
@@ -254,7 +261,8 @@ func (q LinkQuery) values() url.Values {
 	}
 
 	for name, value := range map[string]string{"tag": q.Tag, "q": q.Text, "order": q.Order, "search": q.Search,
-		"owner": q.Owner, "state": q.State, "include": strings.Join(include, ",")} {
+		"owner": q.Owner, "state": q.State, "key": q.Key, "after": q.After, "before": q.Before,
+		"include": strings.Join(include, ",")} {
 		setNonEmpty(query, name, value)
 	}
 
@@ -278,6 +286,21 @@ type LinkPage struct {
 
 	Total      *int `json:"total,omitempty"`       // the links on all pages; only with LinkQuery.WithTotal
 	TotalExact bool `json:"total_exact,omitempty"` // false if Total is an estimate
+
+	// Cursors has the cursor after each link, in the order of LinkQuery.After; only with that field.
+	// Decoded with base64.RawURLEncoding, they sort in that order.
+	Cursors  []string     `json:"cursors,omitempty"`
+	Progress ListProgress `json:"progress,omitzero"`
+}
+
+// ListProgress describes the work for a page that has skipped links. It is zero for the last page,
+// for a full one without LinkQuery.After, and from nodes up to 0.8.0.
+type ListProgress struct {
+	Read       int `json:"read"`       // the links that the node has read for this page
+	Candidates int `json:"candidates"` // about how many links all pages together read
+	// ScanAfter is advice, unless it is 0: once your pages have read so many links, it is faster to
+	// list the rest by key, with the NextCursor as LinkQuery.After, and to sort it.
+	ScanAfter int `json:"scan_after,omitempty"`
 }
 
 // WatchAfter returns the position from which a watch delivers all changes that the page may lack.

@@ -137,7 +137,7 @@ func (fallback) DeleteDomain(context.Context, string, *cluster.Idempotency) clus
 
 // List can only list links by key. It filters each page after reading it, so a page may be short.
 func (s fallback) List(ctx context.Context, level cluster.Level, q fsm.ListQuery) (fsm.List, error) {
-	if q.Order != fsm.ByKey || q.WithTotal || q.WithVisits {
+	if q.Order != fsm.ByKey || q.Window.Order != fsm.ByKey || q.WithTotal || q.WithVisits {
 		return fsm.List{}, errNoIndexes
 	}
 

@@ -335,7 +335,7 @@ paths:
         follow all links, keep the index of the first page, read all pages in the order `key`, then watch from that index (`GET /v1/watch?after=`). A page
         can be short or empty although more pages follow. On the last page, `next_cursor` is null.
       x-headers: [X-Kgs-Index]
-      parameters: [Order, Limit, PageCursor, Tag, Search, Text, Owner, CreatedSince, CreatedBefore, State, Include, Consistency]
+      parameters: [Order, Limit, PageCursor, Tag, Search, Text, Owner, CreatedSince, CreatedBefore, State, Include, ExactKey, AfterCursor, BeforeCursor, Consistency]
       x-codes: [index_building, upgrade_pending, disk_full, wrong_clock]
       responses:
         '200':
@@ -1975,6 +1975,9 @@ components:
     Tag: {name: tag, in: query, description: Only links with this tag. Repeat it for links that have several., schema: {type: array, maxItems: 16, items: {type: string, maxLength: 64}}}
     Order: {name: order, in: query, description: 'By key, or the latest creation, the latest edit or the most visits first; `people` leaves out bots. A cursor belongs to one order.', schema: {type: string, enum: [key, newest, updated, visits, people], default: key}}
     Search: {name: search, in: query, description: &search 'Words in any order, each in the key, URL, title or a tag, ignoring case, accents and escapes. A short URL finds its link.', schema: {type: string, maxLength: 256}}
+    ExactKey: {name: key, in: query, description: Only links with exactly this key. Each domain can have one., schema: {type: string, minLength: 1, maxLength: 64}}
+    AfterCursor: {name: after, in: query, description: 'In the order `key`: only links that follow this cursor of another order. The page then has `cursors`, and cannot have a total.', schema: {type: string}}
+    BeforeCursor: {name: before, in: query, description: 'With `after`: only links that precede this cursor of the same order.', schema: {type: string}}
     Owner: {name: owner, in: query, description: Only links of this owner., schema: {type: string, minLength: 1, maxLength: 256}}
     CreatedSince: {name: created_since, in: query, description: Only links created at or after this time., schema: Moment}
     CreatedBefore: {name: created_before, in: query, description: Only links created before this time., schema: Moment}
@@ -2640,7 +2643,17 @@ components:
         links: {type: array, items: Link}
         total: {type: integer, format: int64, description: The number of matching links on all pages. Only with `include=total`.}
         total_exact: {type: boolean, description: False if `total` is an estimate.}
+        cursors: {type: array, items: {type: string}, description: 'Only with `after`: the cursor after each link in that order. Decoded as base64url, their bytes sort in that order.'}
+        progress: {$ref: '#/components/schemas/ListProgress'}
         next_cursor: {$ref: '#/components/schemas/Cursor'}
+    ListProgress:
+      type: object
+      description: The work for a page that has skipped links. The last page lacks it, and so does a full one without `after`.
+      required: [read, candidates]
+      properties:
+        read: {type: integer, format: int64, description: The links that the node has read for this page.}
+        candidates: {type: integer, format: int64, description: About how many links all pages together read.}
+        scan_after: {type: integer, format: int64, description: 'Once your pages have read so many links, it is faster to list the rest in the order `key`, with `next_cursor` as `after`, and to sort it.'}
     Stats:
       type: object
       required: [key, visits, bots, days, referrers, browsers, systems]

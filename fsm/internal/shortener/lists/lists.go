@@ -42,6 +42,7 @@ type Query struct {
 	Limit int
 	// MayScan allows a search through all links if the index of each owner's keys is missing.
 	MayScan bool
+	Window  Window // Page.Total ignores it
 
 	WithVisits, WithTotal bool
 }
@@ -57,6 +58,9 @@ type Page struct {
 	Bots   []uint64 // among these
 	Total  uint64   // the links on all pages; only WithTotal
 	Exact  bool     // Total is not an estimate
+
+	Positions []string // of each link in the order of the Window; only with one
+	Progress  Progress
 }
 
 // listing is a running Read.
@@ -100,15 +104,26 @@ func (l *listing) fill(list *Page) error {
 		most = maxLookedUp
 	}
 
+	var read int
+	var failed error
 	list.Next, err = l.search(s, l.After, most, func(key []byte, link *pb.Link) bool {
 		if len(list.Links) == l.Limit {
 			return false
 		}
+		read++
 		if link != nil {
-			list.Links = append(list.Links, KeyedLink{string(key), link})
+			failed = l.add(list, string(key), link)
 		}
-		return true
+		return failed == nil
 	})
+	if err := cmp.Or(err, failed); err != nil {
+		return err
+	}
+
+	if list.Progress, err = l.progress(s, list, read); err != nil {
+		return err
+	}
+
 	if l.WithVisits {
 		list.Visits, list.Bots = make([]uint64, len(list.Links)), make([]uint64, len(list.Links))
 		for i := 0; i < len(list.Links) && err == nil; i++ {

@@ -28,6 +28,7 @@ import (
 // Node is what this package needs of a *cluster.Node.
 type Node interface {
 	Machine() *fsm.Machine // may be nil
+	DomainSet() *fsm.DomainSet
 	FindLinks(ctx context.Context, keys []string, found func(i int, at string, link *pb.Link)) error
 	Now() time.Time // the time by which links expire; this machine's clock may be wrong
 	List(ctx context.Context, l cluster.Level, q fsm.ListQuery) (fsm.List, error)

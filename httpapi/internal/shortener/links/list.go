@@ -25,21 +25,22 @@ var listOrders = map[string]fsm.Order{"key": fsm.ByKey, "newest": fsm.ByNewest, 
 
 // linkPage is a page of the list of links.
 type linkPage struct {
-	Links []linkjson.Link `json:"links"`
-	Total *uint64         `json:"total,omitempty"`
-	Exact *bool           `json:"total_exact,omitempty"`
-	Next  *string         `json:"next_cursor"` // null on the last page
+	Links    []linkjson.Link `json:"links"`
+	Total    *uint64         `json:"total,omitempty"`
+	Exact    *bool           `json:"total_exact,omitempty"`
+	Cursors  []string        `json:"cursors,omitempty"`
+	Progress *progressJSON   `json:"progress,omitempty"`
+	Next     *string         `json:"next_cursor"` // null on the last page
 }
 
 // List is GET /v1/links.
 func (h *Handler) List(ctx context.Context, c echo.Context) error {
 	r := c.Request()
-	q, err := h.readListQuery(r)
+	q, err := h.readListQuery(r, access.Domain(c))
 	if err != nil {
 		return err
 	}
 
-	q.Domain = access.Domain(c)
 	list, err := h.findLinks(ctx, request.Level(c), q)
 	if err != nil {
 		return err
@@ -61,6 +62,10 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 		}
 	}
 
+	for _, position := range list.Positions {
+		page.Cursors = append(page.Cursors, *newListCursor(q.Window.Order, position))
+	}
+	page.Progress = newProgressJSON(q, list)
 	if q.WithTotal {
 		page.Total, page.Exact = &list.Total, &list.Exact
 	}
@@ -69,7 +74,7 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 	return respond.JSON(c, http.StatusOK, page)
 }
 
-func (h *Handler) readListQuery(r *http.Request) (q fsm.ListQuery, err error) {
+func (h *Handler) readListQuery(r *http.Request, domain string) (q fsm.ListQuery, err error) {
 	query := r.URL.Query()
 	var known bool
 	q.Order, known = listOrders[query.Get("order")]
@@ -95,7 +100,12 @@ func (h *Handler) readListQuery(r *http.Request) (q fsm.ListQuery, err error) {
 		}
 	}
 
-	q.LinkFilter, err = h.linkFilter(filterParams(query), r)
+	if q.LinkFilter, err = h.linkFilter(filterParams(query), r); err != nil {
+		return q, err
+	}
+	q.Domain = domain
+
+	err = cmp.Or(h.readKey(query, &q), readWindow(query, &q))
 	return q, err
 }
 
@@ -139,6 +149,8 @@ func (h *Handler) findLinks(ctx context.Context, level cluster.Level, q fsm.List
 		list.Visits = more.Visits
 		list.Bots = more.Bots
 		list.Next = more.Next
+		list.Positions = more.Positions
+		list.Progress = addProgress(list.Progress, more)
 	}
 
 	list.Total = max(list.Total, uint64(len(list.Links)))

@@ -4,6 +4,7 @@ import { idOf, scope } from "./domain-names.js";
 import { readLevel } from "./health.js";
 
 export const pageSize = 50;
+const largestPage = 1000; // of the API
 
 // listPath returns the request for a filter and further parameters. It leaves out empty ones.
 export function listPath({ tags = [], ...filter }, more) {
@@ -23,18 +24,62 @@ export async function firstPage(filter, order, options) {
 }
 
 // readPage returns the page at a cursor. A search can get short or empty answers before the last one, so it
-// reads on, and passes what it has so far to partial.
+// reads on, and passes to partial the links so far and its progress, {read, candidates}. When the node advises it,
+// a scan finds the rest.
 export async function readPage(filter, order, cursor, { signal, partial }) {
   const found = new Map(); // by key, because a link can move between two requests
   const page = { order, next: cursor };
-  for (;;) {
-    const include = `${page.next ? "" : "total,"}${order === "visits" ? "visits" : "people"}`;
-    const answer = await get(listPath(filter, { order, include, limit: pageSize - found.size, cursor: page.next }), { signal });
-    if (!page.next) Object.assign(page, { total: answer.total, exact: answer.total_exact });
+  const visits = order === "visits" ? "visits" : "people";
+  const list = (params) => get(listPath(filter, { include: visits, ...params }), { signal });
+  const add = (answer) => {
     for (const link of answer.links) found.set(idOf(link), link);
     Object.assign(page, { links: [...found.values()], next: answer.next_cursor });
-    if (!page.next && !cursor) return { ...page, total: found.size, exact: true };
-    if (!page.next || found.size >= pageSize) return page;
-    partial(page.links);
+  };
+  const isComplete = () => !page.next || found.size >= pageSize;
+
+  let read = 0;
+  let mayScan = true;
+  const report = (links, scanned, candidates) => partial([...page.links, ...links], { read: Math.max(read, scanned), candidates });
+  do {
+    const answer = await list({ order, include: page.next ? visits : `total,${visits}`, limit: pageSize - found.size, cursor: page.next });
+    if (!page.next) Object.assign(page, { total: answer.total, exact: answer.total_exact });
+    add(answer);
+    if (isComplete()) break;
+
+    const { progress = { read: 0 } } = answer;
+    read += progress.read;
+    report([], 0, progress.candidates);
+    if (!mayScan || read < (progress.scan_after ?? Infinity)) continue;
+
+    try {
+      add(await scan(list, page.next, pageSize - found.size, report));
+    } catch (error) {
+      if (error.code !== "invalid_request") throw error;
+      mayScan = false; // the request has reached an older node
+    }
+  } while (!isComplete());
+
+  return page.next || cursor ? page : { ...page, total: found.size, exact: true };
+}
+
+// scan returns the first links after a cursor, in the form of an answer. It reads all links by key, which takes far
+// less time per link than any other order, and sorts the matches.
+async function scan(list, after, wanted, report) {
+  const params = { order: "key", limit: largestPage, after };
+  let first = []; // of {link, cursor, position}
+  let read = 0;
+  for (;;) {
+    const { links, cursors = [], progress, next_cursor: next } = await list(params);
+    const matches = cursors.map((cursor, i) => ({ link: links[i], cursor, position: positionOf(cursor) }));
+    first = [...first, ...matches].toSorted((a, b) => (a.position < b.position ? -1 : 1)).slice(0, wanted);
+    params.before = first[wanted - 1]?.cursor;
+    params.cursor = next;
+
+    const sorted = first.map(({ link }) => link);
+    if (!next) return { links: sorted, next_cursor: params.before ?? null };
+    read += progress?.read ?? links.length;
+    report(sorted, read, progress?.candidates);
   }
 }
+
+const positionOf = (cursor) => atob(cursor.replaceAll("-", "+").replaceAll("_", "/"));

@@ -6,6 +6,7 @@ import { exportLinks } from "./export.js";
 import { count, plural } from "./format.js";
 import { fault } from "./forms.js";
 import { importLinks } from "./import.js";
+import { drawExact, findExact } from "./link-exact.js";
 import { same } from "./link-fields.js";
 import { hashWithoutFilter, showFilter } from "./link-filter.js";
 import { firstPage, pageSize, readPage } from "./link-pages.js";
@@ -15,6 +16,8 @@ import { openMenu } from "./popup.js";
 import { refresh, replace } from "./router.js";
 import { may } from "./session.js";
 
+const exactDelay = 200; // ms; most searches have ended by then
+
 let query = null; // {filter, order}
 let cursors = []; // of the pages after the first, up to the current one
 let page = { links: [] }; // as firstPage returns it
@@ -22,6 +25,8 @@ let status = "loading"; // or "ready", or "failed"
 let rowsOf = null; // the query that the rows on the screen answer
 let pinned = []; // new links, which are at the top in any order until the list is read again
 let created = null; // the link that showNew passes to showLinks
+let exact = []; // the links whose key is the search
+let progress = null; // of a search that is loading: {read, candidates}
 const selection = new Selection(draw, restart);
 
 export async function showLinks({ params, signal }) {
@@ -33,11 +38,25 @@ export async function showLinks({ params, signal }) {
   }
   pinned = created ? [created, ...pinned].slice(0, pageSize) : [];
   created = null;
+  exact = [];
+  progress = null;
+  pointOutExact(signal);
   if (status !== "ready" || pinned.length) draw();
   do {
     await load(signal);
     await pause(1000);
   } while (!signal.aborted && page.obstacle?.code === "index_building" && !cursors.length);
+}
+
+async function pointOutExact(signal) {
+  await pause(exactDelay);
+  const showsAll = status === "ready" && !page.next;
+  if (signal.aborted || showsAll || cursors.length) return;
+
+  const links = await findExact(query.filter, signal);
+  if (signal.aborted || !links.length) return;
+  exact = links;
+  draw();
 }
 
 // createIn selects the domain of new links. Without a name, that is the first one.
@@ -73,9 +92,10 @@ async function load(signal) {
   drawAnswer();
 }
 
-function partial(links) {
+function partial(links, searched) {
   if (status === "ready") return;
   page.links = links;
+  if (searched.candidates) progress = searched;
   drawAnswer();
 }
 
@@ -121,6 +141,8 @@ function draw() {
   $("link-table").hidden = !links.length;
   $("link-table").ariaBusy = String(status === "loading");
   put($("link-count"), { ready: ready && total(), loading: filtered() ? "Searching…" : "Loading…", failed: "" }[status]);
+  put($("link-progress"), status === "loading" && progress ? progressText(progress) : "");
+  drawExact(exact);
   put($("links-notice"), notice());
   render($("no-links"), ready && !links.length && emptyList());
   drawPager(ready);
@@ -130,6 +152,8 @@ function total() {
   if (page.exact) return plural(page.total, "link");
   return `about ${plural(Math.max(page.total, cursors.length * pageSize + page.links.length), "link")}`;
 }
+
+const progressText = ({ read, candidates }) => `${count(Math.min(read, candidates))} of ${plural(candidates, "link")}`;
 
 function notice() {
   if (!page.obstacle) return "";

@@ -1,0 +1,166 @@
+// Package search collects the first links of a list, however few of all links match.
+//
+// It reads pages in the order of the list, which is fastest if many links match. When the node
+// advises it, it scans all links by key instead, and sorts the matches. The result is the same,
+// and it holds at most one page more than the wanted links. The web UI does the same in
+// link-pages.js.
+package search
+
+import (
+	"bytes"
+	"context"
+	"encoding/base64"
+	"fmt"
+	"slices"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+// maxPage is the maximum page size of the API.
+const maxPage = 1000
+
+// Lister is the part of a client that a search needs.
+type Lister interface {
+	ListLinks(ctx context.Context, q client.LinkQuery, opts ...client.Option) (client.LinkPage, error)
+}
+
+// Progress says how far a search has come.
+type Progress struct {
+	Found int
+	// The search has read about Read of Candidates links. Both are 0 until a node reports them.
+	Read, Candidates int
+}
+
+// search is a running Collect.
+type search struct {
+	lister Lister
+	query  client.LinkQuery
+	report func(Progress)
+
+	result   client.LinkPage // the links whose place is certain, and the cursor after them
+	progress Progress
+}
+
+// Collect returns up to q.Limit links as one page. The limit must be positive, and may exceed that
+// of the API. Collect calls report between two requests.
+func Collect(ctx context.Context, lister Lister, q client.LinkQuery, report func(Progress)) (client.LinkPage, error) {
+	s := &search{
+		lister: lister,
+		query:  q,
+		report: report,
+		result: client.LinkPage{Links: []client.Link{}, NextCursor: q.Cursor},
+	}
+
+	read, mayScan := 0, true
+	for {
+		work, err := s.readInOrder(ctx)
+		if err != nil || s.missing() <= 0 || s.result.NextCursor == "" {
+			return s.result, err
+		}
+
+		read += work.Read
+		s.advance(len(s.result.Links), read, work.Candidates)
+
+		if mayScan && work.ScanAfter > 0 && read >= work.ScanAfter {
+			err := s.scan(ctx)
+			if !client.HasCode(err, client.CodeInvalidRequest) {
+				return s.result, err
+			}
+			mayScan = false // the request has reached an older node
+		}
+	}
+}
+
+func (s *search) missing() int { return s.query.Limit - len(s.result.Links) }
+
+// advance reports the progress. It does not go back when a scan begins.
+func (s *search) advance(found, read, candidates int) {
+	s.progress.Found = found
+	if candidates > 0 {
+		s.progress.Read = min(max(s.progress.Read, read), candidates)
+		s.progress.Candidates = candidates
+	}
+	s.report(s.progress)
+}
+
+// readInOrder adds the next page to the result.
+func (s *search) readInOrder(ctx context.Context) (client.ListProgress, error) {
+	q := s.query
+	q.Cursor = s.result.NextCursor
+	q.Limit = min(s.missing(), maxPage)
+	page, err := s.lister.ListLinks(ctx, q)
+	if err != nil {
+		return client.ListProgress{}, err
+	}
+
+	if q.WithTotal {
+		s.result.Total, s.result.TotalExact = page.Total, page.TotalExact
+		s.query.WithTotal = false
+	}
+	s.result.Links = append(s.result.Links, page.Links...)
+	s.result.NextCursor = page.NextCursor
+	return page.Progress, nil
+}
+
+// scan completes the result from a list by key. After an error, the result is unchanged.
+func (s *search) scan(ctx context.Context) error {
+	q := s.query
+	q.Order = client.OrderKey
+	q.Cursor = ""
+	q.Limit = maxPage
+	q.After = s.result.NextCursor
+
+	var first []match
+	for read := 0; ; {
+		page, err := s.lister.ListLinks(ctx, q)
+		if err != nil {
+			return err
+		}
+		if first, err = merge(first, page); err != nil {
+			return err
+		}
+
+		if len(first) >= s.missing() {
+			first = slices.Delete(first, s.missing(), len(first))
+			q.Before = first[len(first)-1].cursor
+		}
+
+		q.Cursor = page.NextCursor
+		if q.Cursor == "" {
+			break
+		}
+		read += max(page.Progress.Read, len(page.Links))
+		s.advance(len(s.result.Links)+len(first), read, page.Progress.Candidates)
+	}
+
+	for _, m := range first {
+		s.result.Links = append(s.result.Links, *m.link)
+	}
+	s.result.NextCursor = q.Before
+	return nil
+}
+
+// match is a link that a scan has found.
+type match struct {
+	link     *client.Link
+	cursor   string
+	position []byte // the decoded cursor
+}
+
+// merge adds the links of a page to the matches, and sorts them.
+func merge(matches []match, page client.LinkPage) ([]match, error) {
+	if len(page.Cursors) != len(page.Links) {
+		return nil, fmt.Errorf("the node sent %d cursors for %d links", len(page.Cursors), len(page.Links))
+	}
+
+	for i, link := range page.Links {
+		position, err := base64.RawURLEncoding.DecodeString(page.Cursors[i])
+		if err != nil {
+			return nil, fmt.Errorf("the node sent an invalid cursor: %w", err)
+		}
+		matches = append(matches, match{&link, page.Cursors[i], position})
+	}
+
+	slices.SortFunc(matches, func(a, b match) int { return bytes.Compare(a.position, b.position) })
+	return matches, nil
+}

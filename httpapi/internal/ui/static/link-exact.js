@@ -1,0 +1,21 @@
+// The links whose key is the word in the search box. A search through many links can take a minute to reach them.
+import { get } from "./api.js";
+import { $, h, render } from "./dom.js";
+import { idOf } from "./domain-names.js";
+import { listPath } from "./link-pages.js";
+import { nameOf } from "./link-parts.js";
+
+const likeKey = /^[\w-]([\w.-]{0,62}[\w-])?$/;
+const mostShown = 5; // each domain can have one
+
+// findExact returns nothing after an error: older nodes refuse the request, and the search reports other errors itself.
+export async function findExact(filter, signal) {
+  if (!likeKey.test(filter.search ?? "")) return [];
+  const path = listPath(filter, { key: filter.search, limit: mostShown });
+  return get(path, { signal, background: true }).then((page) => page.links, () => []);
+}
+
+export function drawExact(links) {
+  render($("links-exact"), links.map((link) => h("p", { "data-key": idOf(link) },
+    "Exact key: ", h("a", { href: `#links/${idOf(link)}` }, idOf(link)), " ", h("bdi", { className: "dim" }, nameOf(link)))));
+}
