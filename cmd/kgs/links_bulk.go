@@ -183,7 +183,12 @@ func (b *bulkCommand) check(cmd *cobra.Command, keys []string) error {
 }
 
 func (b *bulkCommand) run(ctx context.Context, s *remote.Session, _ []string) error {
-	countsFirst := b.DryRun || b.question.IsDue()
+	asks := b.question.IsDueOnTerminal()
+	if b.Keys != nil { // a script that names its links needs no --yes
+		asks = b.question.IsDue()
+	}
+
+	countsFirst := b.DryRun || asks
 	if !countsFirst && !b.question.IsConfirmed() && b.Keys == nil {
 		return cli.Local(fmt.Errorf("nothing was %s: add --yes to %s the links, or --dry-run to count them", b.done, b.verb))
 	}

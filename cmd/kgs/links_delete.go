@@ -20,7 +20,7 @@ func newLinksDelete(f *remote.Flags) *cobra.Command {
 		Long: `Delete links with their statistics. No new link gets their keys, but an admin can put them
 back from a backup or an export, with 'kgs links restore'. If one of several links does not
 exist or belongs to another owner, the others are still deleted, and the exit code is 2.
-On a terminal, the command asks first.
+If you have typed the command, it asks first.
 
 With filters instead of keys, delete the links that match all filters, except those of
 other owners. Outside a terminal, that needs --yes. The command deletes in small steps, so

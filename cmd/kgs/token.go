@@ -154,7 +154,7 @@ func newTokenRevoke(f *remote.Flags) *cobra.Command {
 		Short: "Revoke a token or a session",
 		Long: `Revoke a token permanently, given its id or the whole token. Its links and keys stay with
 the owner, whose other tokens remain valid. The last valid admin token cannot be revoked.
-On a terminal, the command shows whose token it is and asks first.`,
+If you have typed the command, it shows whose token it is and asks first.`,
 		Example: `  kgs token list
   kgs token revoke ID`,
 		Args:              cli.Args("ID"),

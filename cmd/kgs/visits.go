@@ -229,7 +229,7 @@ func newVisitsDelete(f *remote.Flags) *cobra.Command {
 		Use:   "delete [KEY]",
 		Short: "Delete the counted visits of a link, or to unknown keys",
 		Long: `Delete the counted visits of a link, or to unknown keys. The link stays, and its visits still
-count towards its visit limit. On a terminal, the command counts them and asks first.`,
+count towards its visit limit. If you have typed the command, it counts them and asks first.`,
 		Example: "  kgs visits delete go-news\n  kgs visits delete --unknown",
 		Args: func(cmd *cobra.Command, keys []string) error {
 			if len(keys) > 1 || unknown == (len(keys) == 1) {

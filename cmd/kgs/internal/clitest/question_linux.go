@@ -36,12 +36,22 @@ type Dialog struct {
 // once the command asks. The process is the test binary, so TestMain must call Program.Main.
 func OnTerminal(t *testing.T, answer string, args ...string) Dialog {
 	t.Helper()
+	return OnTerminalBelow(t, nil, answer, args...)
+}
+
+// Script is a caller for OnTerminalBelow: a script that a person has started.
+var Script = []string{"sh", "-c", `"$@"; exit $?`, "script"}
+
+// OnTerminalBelow is OnTerminal for a command that another one starts, such as env or Script.
+func OnTerminalBelow(t *testing.T, caller []string, answer string, args ...string) Dialog {
+	t.Helper()
 	self, err := os.Executable()
 	check.NoError(t, err)
+	words := slices.Concat(caller, []string{self}, args)
 
 	terminal := NewTerminal(t, 200)
-	cmd := exec.CommandContext(t.Context(), self, args...)
-	cmd.Env = append(os.Environ(), AsKgs+"=1", "NO_COLOR=1", "GORACE=atexit_sleep_ms=0")
+	cmd := exec.CommandContext(t.Context(), words[0], words[1:]...)
+	cmd.Env = append(os.Environ(), AsKgs+"=1", "CI=", "KGS_NO_PROMPT=", "NO_COLOR=1", "GORACE=atexit_sleep_ms=0")
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = terminal.TTY, terminal.TTY, terminal.TTY
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true} // so that Ctrl-C becomes a signal
 	check.NoError(t, cmd.Start())
@@ -76,10 +86,12 @@ type Question struct {
 	Says []string
 	// NeedsYes is set if a script is refused unless it gives --yes.
 	NeedsYes bool
+	// AsksScripts is set if a script on a terminal is asked too. NeedsYes implies it.
+	AsksScripts bool
 }
 
 // CheckQuestion checks that a command asks on a terminal and obeys each answer, and that
-// it does not ask with --yes, with --json, or without a terminal. It uses OnTerminal.
+// it does not ask with --yes, with --json, in a script, or without a terminal. It uses OnTerminal.
 func (p Program) CheckQuestion(t *testing.T, q Question) {
 	t.Helper()
 	args, isDone := q.Prepare(t)
@@ -93,6 +105,11 @@ func (p Program) CheckQuestion(t *testing.T, q Question) {
 		}
 		CheckContains(t, got.Question, q.Says...)
 	}
+
+	args, isDone = q.Prepare(t)
+	scripted := OnTerminalBelow(t, Script, Yes, args...)
+	check.Equal(t, scripted.Question != "", q.AsksScripts || q.NeedsYes)
+	check.True(t, isDone(), "the script's command has taken effect")
 
 	for _, flag := range []string{"--yes", "--json"} {
 		args, isDone = q.Prepare(t)

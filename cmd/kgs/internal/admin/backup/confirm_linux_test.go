@@ -28,7 +28,8 @@ func TestRestoreAsks(t *testing.T) {
 		},
 	})
 	kgs.CheckQuestion(t, clitest.Question{
-		Says: []string{"has 1200000 links now"},
+		Says:        []string{"has 1200000 links now"},
+		AsksScripts: true,
 		Prepare: func(*testing.T) ([]string, func() bool) {
 			restored.Store(false)
 			return []string{"snapshot", "restore", goldenBackup, "--addr", url}, restored.Load

@@ -84,7 +84,7 @@ small key space; 'kgs snapshot inspect FILE --floor auto' shows what it costs.`,
 		defer stopLookup()
 
 		warnings := restoreWarnings(lookup, s, info.header, floors.Floors)
-		if question.IsDue() {
+		if question.IsDueOnTerminal() {
 			if err := confirmRestore(ctx, s, &f.Flags, question, info, warnings); err != nil {
 				return err
 			}

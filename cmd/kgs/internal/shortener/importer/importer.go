@@ -51,7 +51,7 @@ type options struct {
 }
 
 // mayAsk reports whether a person can answer a question.
-func (o options) mayAsk() bool { return !o.fromStdin && !o.dryRun && o.question.IsDue() }
+func (o options) mayAsk() bool { return !o.fromStdin && !o.dryRun && o.question.IsDueOnTerminal() }
 
 // NewCommand returns 'kgs links import'.
 func NewCommand(f *remote.Flags) *cobra.Command {
@@ -207,7 +207,7 @@ func sameFile(path string, stdin io.Reader, other string) bool {
 
 // importFile imports the rows of in. size is -1 if it is unknown.
 func importFile(ctx context.Context, s *remote.Session, in io.Reader, size int64, o options) error {
-	showsOverwrites := o.overwrite && (o.dryRun || o.mayAsk())
+	showsOverwrites := o.overwrite && (o.dryRun || o.mayAsk() && o.question.IsDue())
 	if size < 0 && (hasNames(o.Options) || showsOverwrites) {
 		file, length, err := spool(in)
 		if err != nil {

@@ -38,9 +38,14 @@ func NewQuestion(cmd *cobra.Command) *Question {
 // IsConfirmed reports whether the user has given --yes, or has answered yes.
 func (q *Question) IsConfirmed() bool { return q.yes }
 
-// IsDue reports whether a person runs the command, and has not confirmed yet. So a command that
-// is retried until --timeout asks only once.
-func (q *Question) IsDue() bool { return !q.yes && IsInteractive(q.cmd) }
+// IsDue reports whether a person has typed the command, and has not confirmed yet. So a command
+// that is retried until --timeout asks only once. A script is not asked even on a terminal,
+// because it may be older than the question.
+func (q *Question) IsDue() bool { return q.IsDueOnTerminal() && !isScripted(q.cmd.InOrStdin()) }
+
+// IsDueOnTerminal is IsDue, but is also true for a script on a terminal. It is only for the
+// questions of 0.7.0, on which such a script may rely.
+func (q *Question) IsDueOnTerminal() bool { return !q.yes && IsInteractive(q.cmd) }
 
 // Ask prints the question, and returns nil if the answer is yes. Any other answer, Ctrl-D and
 // Ctrl-C give a local error with the text declined, such as "nothing was deleted".
@@ -60,8 +65,8 @@ func (q *Question) Ask(question, declined string) error {
 	return nil
 }
 
-// IsInteractive reports whether a person runs a command. Any redirection, or JSON output,
-// indicates a script.
+// IsInteractive reports whether a command runs on a terminal, without any redirection or JSON
+// output.
 func IsInteractive(cmd *cobra.Command) bool {
 	if format := cmd.Flag("format"); format != nil && Format(format.Value.String()) == FormatJSON {
 		return false

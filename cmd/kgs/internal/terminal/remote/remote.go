@@ -113,7 +113,7 @@ func (s *Session) Confirm(err error, format string, args ...any) error {
 	return err
 }
 
-// Interactive reports whether a person runs the command.
+// Interactive reports whether the command runs on a terminal.
 func (s *Session) Interactive() bool { return cli.IsInteractive(s.Cmd) }
 
 // MaxTake is the maximum number of keys per request.

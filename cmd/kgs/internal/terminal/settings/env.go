@@ -40,7 +40,7 @@ func isQuoted(text string) bool {
 }
 
 // clientVariables configure client commands, which often run in the shell that started a node.
-var clientVariables = []string{"KGS_ADDR", "KGS_CA", "KGS_TOKEN", "KGS_TOKEN_FILE"}
+var clientVariables = []string{"KGS_ADDR", "KGS_CA", "KGS_NO_PROMPT", "KGS_TOKEN", "KGS_TOKEN_FILE"}
 
 // Misspelling is a variable that resembles a setting.
 type Misspelling struct {
