@@ -12,6 +12,9 @@ import (
 // ErrBackup means that the data is not a complete, undamaged backup of a known version.
 var ErrBackup = backup.ErrInvalid
 
+// ErrNewerBackup means that a newer release has written the backup. It is also an ErrBackup.
+var ErrNewerBackup = backup.ErrNewer
+
 // WriteBackup writes a backup of the state after the last applied entry. now is the time of the
 // backup in Unix milliseconds; the header records it. If WriteBackup fails, w contains an
 // incomplete file, which every reader rejects.

@@ -175,6 +175,9 @@ func TestBackupOfANewerVersion(t *testing.T) {
 	if _, err := InspectBackup(bytes.NewReader(source.backup())); !errors.Is(err, ErrBackup) {
 		t.Errorf("a backup of version %d: got %v, want ErrBackup", Version+1, err)
 	}
+
+	_, err := VerifyBackup(bytes.NewReader(source.backup()))
+	check.ErrorIs(t, err, ErrNewerBackup)
 }
 
 // Front ends of version 3 answer 404 for some keys without looking them up, so links with these keys wait until all

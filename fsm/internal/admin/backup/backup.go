@@ -24,6 +24,15 @@ import (
 // text is part of a replicated refusal, so it must not change.
 var ErrInvalid = errors.New("not a sound backup")
 
+// ErrNewer is the ErrInvalid of a backup that a newer release has written.
+var ErrNewer error = newerError{}
+
+type newerError struct{}
+
+func (newerError) Error() string { return "the backup is from a newer release" }
+
+func (newerError) Unwrap() error { return ErrInvalid }
+
 // The format of a backup file, version 1. Integers are big-endian.
 //
 //	head     magic "kgsbackp", u32 version, u32 size of the header, the header

@@ -47,8 +47,10 @@ func Open(r io.Reader) (*Reader, error) {
 	switch {
 	case string(head[:8]) != magic:
 		return nil, fmt.Errorf("%w: it does not start with %q", ErrInvalid, magic)
-	case version != formatVersion:
-		return nil, fmt.Errorf("%w: it has version %d, this program knows %d: use the version that wrote it, or a later one", ErrInvalid, version, formatVersion)
+	case version < formatVersion:
+		return nil, fmt.Errorf("%w: it has version %d", ErrInvalid, version)
+	case version > formatVersion:
+		return nil, fmt.Errorf("%w: it has version %d, this program knows %d: use the version that wrote it, or a later one", ErrNewer, version, formatVersion)
 	case size > maxHeader:
 		return nil, fmt.Errorf("%w: a header of %d bytes", ErrInvalid, size)
 	}
@@ -72,7 +74,7 @@ func Open(r io.Reader) (*Reader, error) {
 		return nil, fmt.Errorf("%w: header: %w", ErrInvalid, err)
 	}
 	if v := b.Header.Version; v > cmdset.Newest {
-		return nil, fmt.Errorf("%w: its cluster used commands of version %d, this program knows %d: use the version that wrote it, or a later one", ErrInvalid, v, cmdset.Newest)
+		return nil, fmt.Errorf("%w: its cluster used commands of version %d, this program knows %d: use the version that wrote it, or a later one", ErrNewer, v, cmdset.Newest)
 	}
 
 	b.check = newChecker(b.Header)

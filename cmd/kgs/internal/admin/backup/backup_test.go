@@ -16,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/ports"
 )
 
@@ -374,4 +375,15 @@ func TestMistypedBucket(t *testing.T) {
 			t.Error(err)
 		}
 	}
+}
+
+func TestABackupOfANewerReleaseIsNotCalledDamaged(t *testing.T) {
+	file := golden(t)
+	file[11]++ // the version of the format
+
+	_, err := writeToFile(filepath.Join(t.TempDir(), "backup"), func(w io.Writer) error {
+		_, err := w.Write(file)
+		return err
+	})
+	check.Error(t, err, "upgrade kgs on this machine", "from a newer release")
 }

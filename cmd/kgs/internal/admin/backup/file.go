@@ -15,6 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+	"github.com/kgs-cluster/kgs/fsm"
 )
 
 // fileInfo describes a backup file.
@@ -112,7 +113,7 @@ func writeToFile(path string, write func(io.Writer) error) (fileInfo, error) {
 
 	info, err := verify(temp)
 	if err != nil {
-		return fileInfo{}, fmt.Errorf("the received backup is damaged: %w", err)
+		return fileInfo{}, explainReceived(err)
 	}
 
 	info.File, info.Bytes = path, saved.size
@@ -123,6 +124,14 @@ func writeToFile(path string, write func(io.Writer) error) (fileInfo, error) {
 		return fileInfo{}, cli.Local(err)
 	}
 	return info, cli.Local(syncDir(filepath.Dir(path)))
+}
+
+// explainReceived returns the error for a new backup that has failed its verification.
+func explainReceived(err error) error {
+	if errors.Is(err, fsm.ErrNewerBackup) {
+		return fmt.Errorf("upgrade kgs on this machine, which cannot verify the cluster's backups: %w", err)
+	}
+	return fmt.Errorf("the received backup is damaged: %w", err)
 }
 
 // countingWriter counts the bytes and remembers its own errors, to tell them from those of the
@@ -173,7 +182,7 @@ func writeToStream(path string, to io.WriteCloser, write func(io.Writer) error) 
 	case err != nil && !errors.Is(err, errVerified):
 		return fileInfo{}, err
 	case damage != nil:
-		return fileInfo{}, fmt.Errorf("the received backup is damaged: %w", damage)
+		return fileInfo{}, explainReceived(damage)
 	}
 
 	info.File, info.Bytes = path, saved.size
