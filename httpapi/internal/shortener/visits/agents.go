@@ -97,9 +97,12 @@ func hasAny(text string, words []string) bool {
 	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(text, word) })
 }
 
+// samsungMessages is the Firefox of 2013 for which Samsung's messaging app passes itself off.
+const samsungMessages = "(x11; ubuntu; linux i686; rv:24.0) gecko/20100101 firefox/24.0"
+
 // The list of crawlers lacks these, which fetch a link as soon as somebody pastes it.
 var (
-	previewers = []string{"cardyb", "kakaotalk-scrap", "line-poker", "meta-external", "meta-webindexer", "steamchaturllookup", "url preview"}
+	previewers = []string{"cardyb", "fastmailua", "kakaotalk-scrap", "line-poker", "meta-external", "meta-webindexer", "steamchaturllookup", "url preview", samsungMessages}
 	// The apps of these services have browsers with the same names. Only their servers name no
 	// device.
 	chatServices = []string{"akkoma", "bluesky", "friendica", "gotosocial", "lemmy", "mastodon", "misskey", "pleroma", "snapchat",
