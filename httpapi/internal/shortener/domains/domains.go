@@ -170,10 +170,13 @@ func (h *Handler) Put(ctx context.Context, c echo.Context, put *pb.PutDomain, ta
 	}
 
 	for _, f := range targets {
-		target := strictjson.Value(*f.Into.(**string))
-		if target == "" {
+		field := *f.Into.(**string)
+		if strictjson.Value(field) == "" {
 			continue
 		}
+
+		target := weburl.TrimInvisible(*field)
+		*field = target
 		if err := h.Site.CheckTarget(target, r); err != nil {
 			return nil, problem.Field(f.Name).InvalidURLf("%s", problem.From(err).Detail)
 		}

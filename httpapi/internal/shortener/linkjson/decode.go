@@ -14,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/weburl"
 )
 
 // Fields are the fields of a link that clients can write; nil if absent. Other packages decode
@@ -73,6 +74,9 @@ func (f *Fields) appendCommon(to []strictjson.Field) []strictjson.Field {
 // Check checks and parses the fields that both POST and PATCH accept.
 func (f *Fields) Check(own *site.Site, r *http.Request) error {
 	if f.URL != nil {
+		if !f.isRestored() {
+			*f.URL = weburl.TrimInvisible(*f.URL)
+		}
 		if err := own.CheckTarget(*f.URL, r); err != nil {
 			return err
 		}

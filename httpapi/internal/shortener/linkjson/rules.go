@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/weburl"
 )
 
 const wantRules = `a list of rules like {"device": "ios", "url": "https://example.com/"}`
@@ -73,6 +74,10 @@ func DecodeRules(raw []json.RawMessage, decode func(json.RawMessage) (*pb.Rule, 
 		rule, err := decode(raw[i])
 		if err != nil {
 			return nil, inRule(i, err)
+		}
+
+		if own != nil { // a restored link has no site, and stays as it was
+			rule.Url = weburl.TrimInvisible(rule.Url)
 		}
 		if err := own.CheckTarget(rule.Url, r); err != nil {
 			return nil, inRule(i, invalidTarget(err))

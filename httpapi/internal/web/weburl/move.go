@@ -82,7 +82,7 @@ func NewMove(from, to string) (m Move, err error) {
 	if m.from, err = parsePrefix(from); err != nil {
 		return m, problem.Field("from").InvalidURLf("%v", err)
 	}
-	if m.to, err = parsePrefix(to); err != nil {
+	if m.to, err = parsePrefix(TrimInvisible(to)); err != nil {
 		return m, problem.Field("to").InvalidURLf("%v", err)
 	}
 	if m.from.site == m.to.site && strings.TrimSuffix(m.from.rest, "/") == strings.TrimSuffix(m.to.rest, "/") {

@@ -5,7 +5,7 @@
 // port 443. Numeric hosts in other forms than four decimal numbers (127.1, 0x7f000001) are
 // refused.
 //
-// URLs are stored byte for byte. Only [Location] encodes them, for a redirect.
+// After [TrimInvisible], URLs are stored byte for byte. Only [Location] encodes them, for a redirect.
 package weburl
 
 import (

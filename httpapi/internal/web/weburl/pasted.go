@@ -1,0 +1,37 @@
+package weburl
+
+import (
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// TrimInvisible removes the invisible characters that a chat or a page has put around a copied URL,
+// such as a zero-width space or a mark of direction. With one at its end, a URL looks right, but
+// leads to another page.
+func TrimInvisible(raw string) string {
+	raw = strings.TrimLeftFunc(raw, isInvisible)
+
+	visible := strings.TrimRightFunc(raw, isInvisible)
+	if last, _ := utf8.DecodeLastRuneInString(visible); last < utf8.RuneSelf {
+		return visible
+	}
+	return strings.TrimRightFunc(raw, func(r rune) bool { return isInvisible(r) && !isShaping(r) })
+}
+
+func isInvisible(r rune) bool {
+	const objectReplacement = '\ufffc'
+
+	if r < utf8.RuneSelf {
+		return false
+	}
+	return r == objectReplacement ||
+		unicode.In(r, unicode.Cf, unicode.Variation_Selector, unicode.Other_Default_Ignorable_Code_Point)
+}
+
+// isShaping reports whether an invisible character can be a part of the letter or emoji before it.
+func isShaping(r rune) bool {
+	const firstTag, lastTag = '\U000e0020', '\U000e007f' // they spell the region of a flag
+
+	return unicode.In(r, unicode.Join_Control, unicode.Variation_Selector) || firstTag <= r && r <= lastTag
+}
