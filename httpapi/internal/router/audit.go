@@ -44,7 +44,9 @@ func (rt *Router) audit(c echo.Context) {
 	if r.URL.RawQuery != "" { // has details such as force or floor
 		path += "?" + withoutSecrets(r.URL.RawQuery)
 	}
-	rt.AuditLog.Info("admin action", "token", who, "from", rt.Site.ClientName(r), "method", r.Method, "path", path, "status", status, "index", index)
+
+	line := []any{"token", who, "from", rt.Site.ClientName(r), "method", r.Method, "path", path, "status", status, "index", index}
+	rt.AuditLog.Info("admin action", append(line, access.AuditDetails(c)...)...)
 }
 
 // loggedPath is the request's path for a log: on one line, and without secrets, because users

@@ -82,6 +82,9 @@ func (rt *Router) wrap(method string, r Route) echo.HandlerFunc {
 		if err := rt.call(c, start, r); err != nil {
 			rt.writeProblem(c, err)
 		}
+		if access.AuditDetails(c) != nil {
+			rt.audit(c)
+		}
 		rt.finish(metrics, c, start)
 		return nil
 	}

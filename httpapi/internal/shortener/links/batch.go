@@ -38,7 +38,7 @@ type batch struct {
 }
 
 // batchAction answers the valid lines of a batch. Both results have an element for each.
-type batchAction func(context.Context, []cluster.CreateRequest) ([]cluster.Outcome, []existingLink, error)
+type batchAction func(context.Context, echo.Context, []cluster.CreateRequest) ([]cluster.Outcome, []existingLink, error)
 
 // CreateBatch is POST /v1/links/batch.
 func (h *Handler) CreateBatch(ctx context.Context, c echo.Context) error {
@@ -46,12 +46,12 @@ func (h *Handler) CreateBatch(ctx context.Context, c echo.Context) error {
 }
 
 // createAll is the batchAction that creates the links.
-func (h *Handler) createAll(ctx context.Context, requests []cluster.CreateRequest) ([]cluster.Outcome, []existingLink, error) {
+func (h *Handler) createAll(ctx context.Context, c echo.Context, requests []cluster.CreateRequest) ([]cluster.Outcome, []existingLink, error) {
 	if len(requests) == 0 {
 		return nil, nil, nil
 	}
 
-	outcomes := h.createLinks(ctx, requests)
+	outcomes := h.createLinks(ctx, c, requests)
 	if len(outcomes) != len(requests) {
 		return nil, nil, errOutcomes
 	}
@@ -90,7 +90,7 @@ func (h *Handler) serveBatch(ctx context.Context, c echo.Context, act batchActio
 		return err
 	}
 
-	outcomes, existing, err := act(ctx, b.requests)
+	outcomes, existing, err := act(ctx, c, b.requests)
 	if err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ func (h *Handler) PreviewBatch(ctx context.Context, c echo.Context) error {
 
 // previewAll is the batchAction that creates nothing. Only the log decides whether a key without a
 // link is free, so it assumes that.
-func (h *Handler) previewAll(ctx context.Context, requests []cluster.CreateRequest) ([]cluster.Outcome, []existingLink, error) {
+func (h *Handler) previewAll(ctx context.Context, _ echo.Context, requests []cluster.CreateRequest) ([]cluster.Outcome, []existingLink, error) {
 	ids := make([]string, len(requests))
 	for i, r := range requests {
 		ids[i] = fsm.LinkID(r.Create.Domain, r.Create.Alias)

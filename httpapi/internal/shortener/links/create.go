@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/labstack/echo/v4"
+
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -17,7 +19,7 @@ import (
 // createLinks is Node.CreateLinks for people: it reads taken keys as they were typed, and says
 // why an alias without a link, or a key space that the client did not name, is refused. The log
 // does none of that, because its effects and texts are replicated.
-func (h *Handler) createLinks(ctx context.Context, requests []cluster.CreateRequest) []cluster.Outcome {
+func (h *Handler) createLinks(ctx context.Context, c echo.Context, requests []cluster.CreateRequest) []cluster.Outcome {
 	m := h.Node.Machine()
 	for _, r := range requests {
 		if r.Create.TakenKey != "" {
@@ -26,7 +28,12 @@ func (h *Handler) createLinks(ctx context.Context, requests []cluster.CreateRequ
 	}
 
 	outcomes := h.Node.CreateLinks(ctx, requests)
-	if m == nil || len(outcomes) != len(requests) {
+	if len(outcomes) != len(requests) {
+		return outcomes
+	}
+
+	auditHistories(c, requests, outcomes)
+	if m == nil {
 		return outcomes
 	}
 
@@ -54,7 +61,15 @@ func (h *Handler) catchUpBriefly(ctx context.Context) error {
 	return optional.CatchUp(ctx, h.Node, cluster.Linearizable)
 }
 
-const howToRestore = "; an admin can put its link back from a backup or an export, with 'kgs links restore'"
+// howToRestore returns the command that gives a deleted key a link again, even without a backup.
+func howToRestore(id string) string {
+	domain, key := fsm.SplitID(id)
+	command := fmt.Sprintf(`echo '{"alias":%q,"url":"URL"}' | kgs links restore - --all`, key)
+	if domain != "" {
+		command += " --domain " + domain
+	}
+	return "; an admin can put its link back, even without a backup (" + command + ")"
+}
 
 // explainAlias returns the refusal of an alias, with the reason if no link has it.
 func explainAlias(m *fsm.Machine, id string, refusal error) error {
@@ -63,9 +78,9 @@ func explainAlias(m *fsm.Machine, id string, refusal error) error {
 	isReserved := true
 	switch {
 	case errors.Is(err, fsm.ErrLinkDeleted):
-		why = "was deleted, and stays reserved" + howToRestore
+		why = "was deleted, and stays reserved" + howToRestore(id)
 	case errors.Is(err, fsm.ErrLinkExpired):
-		why = "was deleted after it expired, and stays reserved" + howToRestore
+		why = "was deleted after it expired, and stays reserved" + howToRestore(id)
 	case errors.Is(err, fsm.ErrLinkNotFound):
 		why = "has no link, but is a key that a key space has handed out or set aside"
 		isReserved = false

@@ -58,7 +58,7 @@ func (h *Handler) CreateWith(ctx context.Context, c echo.Context, decode func([]
 		return cluster.Outcome{}, err
 	}
 
-	outcomes := h.createLinks(ctx, []cluster.CreateRequest{{Create: create, Idempotency: idem}})
+	outcomes := h.createLinks(ctx, c, []cluster.CreateRequest{{Create: create, Idempotency: idem}})
 	if len(outcomes) != 1 {
 		return cluster.Outcome{}, errOutcomes
 	}
