@@ -1,8 +1,8 @@
 package main
 
 import (
+	"bufio"
 	"context"
-	"encoding/csv"
 	"iter"
 	"slices"
 	"strconv"
@@ -161,15 +161,15 @@ func printEach(s *remote.Session, all iter.Seq2[client.Redemption, error], write
 // node if one fails.
 func exportRedemptions(s *remote.Session, all iter.Seq2[client.Redemption, error]) error {
 	stamp := func(t time.Time) string { return timetext.Format(t.UTC(), "2006-01-02T15:04:05.000Z") }
-	w := csv.NewWriter(s.Out.W)
-	w.Write([]string{"time", "code", "reference", "label", "take", "uses_left", "undone_at"}) // only into the buffer
+	w := bufio.NewWriter(s.Out.W)
+	w.Write(textfile.CSVLine(',', "time", "code", "reference", "label", "take", "uses_left", "undone_at")) // only into the buffer
 	err := printEach(s, all, func(r client.Redemption) error {
-		return w.Write([]string{stamp(r.Time), textfile.Inert(r.Code), textfile.Inert(r.Reference), textfile.Inert(r.Label),
-			r.Take, strconv.FormatUint(r.UsesLeft, 10), stamp(r.UndoneAt)})
+		_, err := w.Write(textfile.CSVLine(',', stamp(r.Time), textfile.Inert(r.Code), textfile.Inert(r.Reference), textfile.Inert(r.Label),
+			r.Take, strconv.FormatUint(r.UsesLeft, 10), stamp(r.UndoneAt)))
+		return err
 	})
 	if err != nil {
 		return err
 	}
-	w.Flush()
-	return cli.Local(w.Error())
+	return cli.Local(w.Flush())
 }

@@ -3,8 +3,6 @@ package main
 import (
 	"bufio"
 	"context"
-	"encoding/csv"
-	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -24,7 +22,8 @@ import (
 
 func newLinksExport(f *remote.Flags) *cobra.Command {
 	var to string
-	var asCSV, textKeys bool
+	var asCSV bool
+	var style csvStyle
 	cmd := &cobra.Command{
 		Use:   "export",
 		Short: "Export all links as JSON lines or CSV, ordered by key",
@@ -35,21 +34,23 @@ have used up a part of max_visits. In CSV, a text that a spreadsheet would treat
 starts with a ', which the import removes. Any --format but csv gives JSON lines. Without
 --domain, the export has the links of all domains.`,
 		Example: `  kgs links export > links.jsonl
-  kgs links export --csv > links.csv`,
+  kgs links export --csv > links.csv
+  kgs links export --spreadsheet > sheet.csv`,
 		Args: cli.Args(),
 	}
 
 	cmd.Flags().StringVar(&to, "to", "jsonl", "output format: jsonl or csv")
 	f.Format.RegisterCSV(cmd, &asCSV)
-	cmd.Flags().BoolVar(&textKeys, "text-keys", false, "with --csv: start each key with ', so that spreadsheets do not change keys such as 00123")
+	cmd.Flags().BoolVar(&style.textKeys, "text-keys", false, "with --csv: start each key with ', so that spreadsheets do not change keys such as 00123")
+	cmd.Flags().BoolVar(&style.spreadsheet, "spreadsheet", false, "CSV with --text-keys and a byte order mark, which tells Excel that the file is in UTF-8")
 	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
-		return exportLinks(ctx, s, to, textKeys)
+		return exportLinks(ctx, s, to, style)
 	})
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		if err := chooseExport(cmd, &to, asCSV, f.Format); err != nil {
+		if err := chooseExport(cmd, &to, asCSV || style.spreadsheet, f.Format); err != nil {
 			return err
 		}
-		if textKeys && to != "csv" {
+		if style.textKeys && to != "csv" {
 			return cli.UsageError(cmd, "--text-keys needs --csv")
 		}
 		return nil
@@ -71,16 +72,16 @@ func chooseExport(cmd *cobra.Command, to *string, asCSV bool, format cli.Format)
 	return nil
 }
 
-func exportLinks(ctx context.Context, s *remote.Session, to string, textKeys bool) error {
+func exportLinks(ctx context.Context, s *remote.Session, to string, style csvStyle) error {
 	withDomains, err := spanDomains(ctx, s)
 	if err != nil {
 		return err
 	}
 
 	out := bufio.NewWriterSize(s.Out.W, 256<<10) // about a page
-	write, flush := func(link client.Link) error { return cli.WriteJSON(out, link) }, out.Flush
+	write := func(link client.Link) error { return cli.WriteJSON(out, link) }
 	if to == "csv" {
-		write, flush = csvExport(out, textKeys, withDomains)
+		write = csvExport(out, style, withDomains)
 	}
 
 	bar, began := display.NewProgress(s.Stderr, -1), time.Now()
@@ -106,7 +107,7 @@ func exportLinks(ctx context.Context, s *remote.Session, to string, textKeys boo
 			}
 		}
 
-		if err := flush(); err != nil {
+		if err := out.Flush(); err != nil {
 			return cli.Local(err)
 		}
 
@@ -131,19 +132,26 @@ func exportLinks(ctx context.Context, s *remote.Session, to string, textKeys boo
 var exportColumns = []string{"key", "url", "short_url", "alias", "title", "tags", "redirect",
 	"created_at", "updated_at", "expires_at", "not_before", "max_visits", "visits", "owner", "forward_query", "rules", "has_password", "password_hash"}
 
-// csvExport writes the header and returns functions that write links.
-func csvExport(out *bufio.Writer, textKeys, withDomains bool) (write func(client.Link) error, flush func() error) {
-	w := csv.NewWriter(out)
+// csvStyle has the flags that adapt a CSV file to spreadsheets.
+type csvStyle struct{ textKeys, spreadsheet bool }
+
+// csvExport writes the header and returns a function that writes a link.
+func csvExport(out *bufio.Writer, style csvStyle, withDomains bool) func(client.Link) error {
+	if style.spreadsheet {
+		out.WriteString(textfile.ByteOrderMark)
+	}
+
 	row := func(domain, total string, cells []string, later ...string) error {
 		if withDomains { // earlier builds take a file with this column for one of Dub
 			cells = append(cells, domain)
 		}
-		return w.Write(append(append(cells, total), later...))
+		_, err := out.Write(textfile.CSVLine(',', slices.Concat(cells, []string{total}, later)...))
+		return err
 	}
 
-	_ = row("domain", "total_visits", exportColumns, "created_by", "updated_by", "paused") // flush returns the error
-	write = func(l client.Link) error {
-		if textKeys {
+	_ = row("domain", "total_visits", exportColumns, "created_by", "updated_by", "paused") // out.Flush returns the error
+	return func(l client.Link) error {
+		if style.textKeys || style.spreadsheet {
 			l.Key = "'" + l.Key
 		}
 		total := ""
@@ -154,12 +162,6 @@ func csvExport(out *bufio.Writer, textKeys, withDomains bool) (write func(client
 			cellTime(l.CreatedAt), cellTime(l.UpdatedAt), cellTime(l.ExpiresAt), cellTime(l.NotBefore), cellCount(l.MaxVisits), cellCount(l.Visits), textfile.Inert(l.Owner), cellFlag(l.ForwardQuery),
 			linkfile.RulesCell(l.Rules), cellFlag(l.HasPassword), l.PasswordHash}, textfile.Inert(l.CreatedBy), textfile.Inert(l.UpdatedBy), cellFlag(l.Paused))
 	}
-
-	flush = func() error {
-		w.Flush()
-		return errors.Join(w.Error(), out.Flush())
-	}
-	return write, flush
 }
 
 func cellFlag(set bool) string {

@@ -3,7 +3,7 @@
 // through it.
 //
 // It also escapes the cells of the CSV files that kgs writes, so that spreadsheets do not
-// evaluate them.
+// evaluate or split them.
 package textfile
 
 import (
@@ -20,7 +20,8 @@ import (
 	"golang.org/x/text/encoding/unicode/utf32"
 )
 
-const mark = "\ufeff"
+// ByteOrderMark at the start of a file tells Excel that it is in UTF-8.
+const ByteOrderMark = "\ufeff"
 
 // UTF8 returns the text of r in UTF-8, without a byte-order mark. It keeps the line ends. If r
 // is neither UTF-16 nor UTF-32, the result is r itself.
@@ -29,8 +30,8 @@ func UTF8(r *bufio.Reader) io.Reader {
 	if wide := wideEncoding(start); wide != nil {
 		return wide.NewDecoder().Reader(r)
 	}
-	if bytes.HasPrefix(start, []byte(mark)) {
-		r.Discard(len(mark))
+	if bytes.HasPrefix(start, []byte(ByteOrderMark)) {
+		r.Discard(len(ByteOrderMark))
 	}
 	return r
 }
@@ -74,7 +75,7 @@ func Decode(data []byte) []byte {
 	for line := range bytes.Lines(text) {
 		// Concatenated files, such as a chain of certificates, have a mark at the start of each
 		// part.
-		line, ended := bytes.CutSuffix(bytes.TrimPrefix(line, []byte(mark)), []byte("\n"))
+		line, ended := bytes.CutSuffix(bytes.TrimPrefix(line, []byte(ByteOrderMark)), []byte("\n"))
 		decoded = append(decoded, bytes.TrimRight(line, "\r")...)
 		if ended {
 			decoded = append(decoded, '\n')

@@ -4,8 +4,6 @@
 package visitcsv
 
 import (
-	"bytes"
-	"encoding/csv"
 	"strconv"
 	"time"
 
@@ -47,8 +45,9 @@ func Links(page client.VisitedLinks) []byte {
 	return encode(rows)
 }
 
-func encode(rows [][]string) []byte {
-	var file bytes.Buffer
-	_ = csv.NewWriter(&file).WriteAll(rows) // a buffer takes everything
-	return file.Bytes()
+func encode(rows [][]string) (file []byte) {
+	for _, row := range rows {
+		file = append(file, textfile.CSVLine(',', row...)...)
+	}
+	return file
 }

@@ -22,6 +22,9 @@ func TestImportAndExport(t *testing.T) {
 		if format == "csv" && !strings.Contains(file, `"'=1+1;'@x, ""é"""`) {
 			t.Errorf("a spreadsheet would evaluate the title:\n%s", file)
 		}
+		if marked := strings.HasPrefix(file, "\ufeff"); marked != (format == "csv") {
+			t.Errorf("%s has a byte order mark: %t", format, marked)
+		}
 		theirs := strings.Replace(command(t, node, "", "links", "export", "--to", format), "exported 1 links\n", "", 1)
 		p.importFile(theirs, "Imported 0 links. 1 existed before.")
 	}

@@ -3,7 +3,6 @@ package codes
 import (
 	"bytes"
 	"context"
-	"encoding/csv"
 	"net/http"
 	"strconv"
 	"time"
@@ -48,8 +47,7 @@ func (h *Handler) sendCSV(c echo.Context, query fsm.CodeQuery) error {
 
 	// Each page is collected in a buffer, where writes cannot fail.
 	var page bytes.Buffer
-	file := csv.NewWriter(&page)
-	_ = file.Write(csvHeader)
+	page.Write(textfile.CSVLine(',', csvHeader...))
 
 	for {
 		redemptions, next, err := h.readRedemptions(c.Request().Context(), space, query)
@@ -63,9 +61,8 @@ func (h *Handler) sendCSV(c echo.Context, query fsm.CodeQuery) error {
 		}
 
 		for _, redemption := range redemptions {
-			_ = file.Write(csvRow(redemption))
+			page.Write(textfile.CSVLine(',', csvRow(redemption)...))
 		}
-		file.Flush()
 
 		if !response.Committed {
 			respond.Attach(c, respond.TypeCSV, space+"-redemptions.csv")

@@ -1,6 +1,7 @@
 // Writing CSV, with the marks that `kgs links export` adds to keep spreadsheets from evaluating cells as formulas.
 
-export const csvLine = (cells) => `${cells.map((cell) => (/[",\r\n]|^\s/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)).join(",")}\n`;
+// LibreOffice also splits a row at semicolons and tabs, unless they are in quotes.
+export const csvLine = (cells) => `${cells.map((cell) => (/[",;\t\r\n]|^\s/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)).join(",")}\n`;
 
 // Spreadsheets in many locales start a new cell after each semicolon.
 export const markText = (text) => text.replace(/^(?='*[-=+@＝＋－＠])/, "'").replace(/;(?='*[ "]*[-=+@＝＋－＠])/g, ";'");

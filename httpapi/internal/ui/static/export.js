@@ -10,6 +10,7 @@ import { toast } from "./notify.js";
 import { download } from "./save.js";
 
 const mostLinks = 1_000_000; // the browser holds the file until it is complete
+const byteOrderMark = "\ufeff"; // without it, Excel reads a file in the code page of Windows
 
 export const exportColumns = ["key", "url", "short_url", "alias", "title", "tags", "redirect",
   "created_at", "updated_at", "expires_at", "not_before", "max_visits", "visits", "owner", "forward_query", "rules", "has_password", "password_hash"];
@@ -20,7 +21,7 @@ const cells = {
 };
 
 const formats = (columns) => ({
-  csv: { header: csvLine(columns), line: (link) => csvLine(columns.map((name) => (name in link ? (cells[name] ?? String)(link[name]) : ""))) },
+  csv: { header: byteOrderMark + csvLine(columns), line: (link) => csvLine(columns.map((name) => (name in link ? (cells[name] ?? String)(link[name]) : ""))) },
   jsonl: { header: "", line: (link) => `${JSON.stringify(Object.fromEntries(columns.map((name) => [name, link[name]])))}\n` },
 });
 

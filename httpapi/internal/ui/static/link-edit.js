@@ -75,7 +75,7 @@ export async function togglePause(link, done) {
   done();
 }
 
-export const restoreHint = () => h("p", {}, "Only an admin can put a link back, from a backup or an export, with ", h("code", {}, "kgs links restore"), ".");
+export const restoreHint = () => h("p", {}, "Only an admin can put a link back, with ", h("code", {}, "kgs links restore"), ".");
 
 export const pauseHint = () => h("p", {}, "A pause stops a link too, but keeps its key and its statistics, and you can undo it. A paused link still expires.");
 
