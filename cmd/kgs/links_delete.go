@@ -18,7 +18,7 @@ func newLinksDelete(f *remote.Flags) *cobra.Command {
 		Use:   "delete [KEY...]",
 		Short: "Delete links by key or by filter; no new link gets their keys",
 		Long: `Delete links with their statistics. No new link gets their keys, but an admin can put them
-back from a backup or an export, with 'kgs links restore'. If one of several links does not
+back from a backup or by their URLs, with 'kgs links restore'. If one of several links does not
 exist or belongs to another owner, the others are still deleted, and the exit code is 2.
 If you have typed the command, it asks first.
 
@@ -36,7 +36,7 @@ that other clients hardly notice. If it is interrupted, run it again.
 		call:   (*client.Client).DeleteLinks,
 		verb:   "delete",
 		done:   "deleted",
-		prompt: "Only 'kgs links restore' can put them back, from a backup or an export. Delete them?",
+		prompt: "Only 'kgs links restore' can put them back, and it needs an admin. Delete them?",
 
 		confirmKeys: confirmDeleteLinks,
 	}
@@ -65,7 +65,7 @@ func confirmDeleteLinks(ctx context.Context, s *remote.Session, question *cli.Qu
 		return nil
 	}
 
-	fmt.Fprintln(s.Stderr, "Statistics are lost. Only 'kgs links restore' can put a link back, from a backup or an export.")
+	fmt.Fprintln(s.Stderr, "Statistics are lost. Only 'kgs links restore' can put a link back, and it needs an admin.")
 	return question.Ask("Delete "+display.Plural(found, "link")+"?", "nothing was deleted")
 }
 

@@ -14,10 +14,10 @@ func TestP15_RestoringLinksAsks(t *testing.T) {
 	file := clitest.WriteFile(t, kgs.Run(t, "", "links", "export").Stdout)
 
 	kgs.CheckQuestion(t, clitest.Question{
-		Says: []string{"1 link would come back: jobs", "1 link would be overwritten: menu (url)", "deleted on purpose", "visit limit"},
+		Says: []string{"1 link would come back: jobs", "1 link would be overwritten: menu (url, max_visits)", "max_visits 1, url 1", "would lose a visit limit: menu", "deleted on purpose", "visit limit"},
 		Prepare: func(t *testing.T) ([]string, func() bool) {
 			wantRun(t, cli.ExitOK, "links delete jobs")
-			wantRun(t, cli.ExitOK, "links update menu --url https://b.example/")
+			wantRun(t, cli.ExitOK, "links update menu --url https://b.example/ --max-visits 3")
 			return []string{"links", "restore", file, "--all", "--overwrite"}, prints(t, "links list", "a.example")
 		},
 	})
@@ -29,9 +29,9 @@ func TestP15_AnImportAsksBeforeItOverwrites(t *testing.T) {
 	file := clitest.WriteFile(t, `{"url":"https://a.example/","alias":"menu"}`)
 
 	kgs.CheckQuestion(t, clitest.Question{
-		Says: []string{"1 link would be overwritten: menu (url)"},
+		Says: []string{"1 link would be overwritten: menu (url, max_visits)", "max_visits 1, url 1", "would lose a visit limit: menu"},
 		Prepare: func(t *testing.T) ([]string, func() bool) {
-			wantRun(t, cli.ExitOK, "links update menu --url https://b.example/")
+			wantRun(t, cli.ExitOK, "links update menu --url https://b.example/ --max-visits 3")
 			return []string{"links", "import", file, "--overwrite"}, prints(t, "links list", "a.example")
 		},
 	})

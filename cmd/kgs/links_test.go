@@ -45,3 +45,16 @@ func TestLinksCommands(t *testing.T) {
 			got, cli.ExitOK, want)
 	}
 }
+
+func TestPastedTargetsLoseTheirInvisibleEnd(t *testing.T) {
+	links := linksAt(t, oneNode(t))
+	const row = `{"alias":"menu","url":"https://a.example/a\u200e","rules":[{"device":"ios","url":"https://a.example/b\u200b"}]}`
+
+	links(row, "import -", cli.ExitOK, "")
+	clitest.CheckContains(t, links("", "export", cli.ExitOK, ""), `"https://a.example/a"`, `"https://a.example/b"`)
+
+	// An older link comes back as it was.
+	links("", "delete menu", cli.ExitOK, "")
+	links(row, "restore - menu", cli.ExitOK, "restored 1")
+	links(row, "restore - menu", cli.ExitOK, "unchanged 1")
+}

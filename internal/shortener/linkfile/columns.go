@@ -262,6 +262,11 @@ func (c *columns) fromInert(field, cell string) string {
 		return textfile.FromInertURL(cell)
 	}
 
+	// An export of kgs that is cut down to key, url and domain looks like one of Dub.
+	if field == fieldCode && c.product.fields[fieldKey] == fieldCode {
+		return strings.TrimPrefix(cell, "'")
+	}
+
 	// An export of kgs may have lost its keys.
 	isExport := c.exact || c.product == generic && c.has(fieldShort)
 	if isExport {

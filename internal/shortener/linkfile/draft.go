@@ -42,7 +42,7 @@ func (m *mapping) convert(c *columns, cells []string, row *Row) {
 	row.Fault = d.fill()
 	m.anyCode = m.anyCode || !d.codes.isEmpty() || c.namesCodes() && !c.ruleCode
 	if row.Fault != nil {
-		if c.export && d.link.Alias != "" {
+		if (c.export || m.Restore) && d.link.Alias != "" {
 			row.Link = client.NewLink{Domain: d.link.Domain, Alias: d.link.Alias, Tags: d.link.Tags}
 		}
 		return
@@ -53,6 +53,10 @@ func (m *mapping) convert(c *columns, cells []string, row *Row) {
 	}
 
 	row.Link, row.basis, row.Rest = d.link, d.basis, d.rest()
+	if m.Restore {
+		row.Untold = d.untold()
+	}
+
 	for _, code := range d.codes.further {
 		more := *row
 		more.Link.Alias = code.alias
@@ -106,13 +110,13 @@ func (d *draft) fill() error {
 	}
 
 	d.pauseByStatus()
-	if d.link.Paused && !d.c.export {
+	if d.link.Paused && !d.c.export && !d.m.Restore {
 		d.addNote(notePaused)
 	}
 
 	d.addTargets()
 	d.includeLastDay()
-	fault := cmp.Or(d.setCodes(), d.setHistory())
+	fault := cmp.Or(d.setCodes(), d.checkPlaces(), d.setHistory())
 	if d.locked && d.link.Password == "" && d.link.PasswordHash == "" {
 		fault = errLocked
 	}
@@ -275,7 +279,10 @@ func saysDisabled(cell string) bool {
 // tidyLink gives a link its default domain, and a title that the API accepts. It reports
 // whether it has shortened that.
 func (m *mapping) tidyLink(link *client.NewLink) (shortened bool) {
-	link.Domain = cmp.Or(link.Domain, m.Domain)
+	if !m.Restore { // see restoredDomain
+		link.Domain = cmp.Or(link.Domain, m.Domain)
+	}
+
 	link.Title = strings.Map(spaceForControl, link.Title)
 	shortened = utf8.RuneCountInString(link.Title) > maxTitle
 	if shortened {

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
 // linksOf returns the links that a cluster would create from a file, with all their fields.
@@ -189,14 +191,14 @@ func TestUntidyTableGivesTheSameLinks(t *testing.T) {
 			}
 			return cells
 		}
-		line := func(cell func(sheetColumn) string) string { return string(csvLine(comma, row(cell)...)) }
+		line := func(cell func(sheetColumn) string) string { return string(textfile.CSVLine(comma, row(cell)...)) }
 		blank := line(func(sheetColumn) string { return "" })
 
 		header := row(func(c sheetColumn) string { return pick(c.names) })
 		untidy := pick([]string{"", "\n", blank, "Links\n", "Our links" + blank + blank})
-		untidy += string(csvLine(comma, header...))
+		untidy += string(textfile.CSVLine(comma, header...))
 		header[urls] = "URL"
-		clean := string(csvLine(comma, header...))
+		clean := string(textfile.CSVLine(comma, header...))
 
 		for range rapid.IntRange(1, 7).Draw(t, "links") {
 			for range rapid.IntRange(0, 2).Draw(t, "other rows") {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
 // withValue returns files of two rows, of which the second has a value: as a table, as JSON lines, as a list, and nested.
@@ -17,7 +19,7 @@ func withValue(name, value string) []string {
 	const first, second = `{"url":"https://a.test/","alias":"a"}`, `{"url":"https://b.test/","alias":"b",`
 	member := fmt.Sprintf("%q:%s", name, raw)
 	return []string{
-		string(slices.Concat(csvLine(',', "long url", "alias", name), csvLine(',', "https://a.test/", "a", ""), csvLine(',', "https://b.test/", "b", value))),
+		string(slices.Concat(textfile.CSVLine(',', "long url", "alias", name), textfile.CSVLine(',', "https://a.test/", "a", ""), textfile.CSVLine(',', "https://b.test/", "b", value))),
 		first + "\n" + second + member + "}",
 		`{"links":[` + first + "," + second + member + "}]}",
 		`{"destination":"https://a.test/"}{"x":[{"y":{` + member + `}}],"destination":"https://b.test/","alias":"b"}`,

@@ -54,6 +54,16 @@ type Options struct {
 	KeepDomains bool   // use the domains of other products
 	Domain      string // of rows that have none
 
+	// DomainAt must be set if rows may change links that exist. Then a row is refused if its short
+	// URL is that of another link. It returns the name of the domain that the cluster serves at a
+	// host, which may be client.DefaultDomain, or "" if the cluster does not know the host.
+	DomainAt func(host string) string
+
+	// Restore reads the file as a record of the cluster's own links, and needs KeepCodes and
+	// DomainAt. Each row must have a key. A column of domains counts in any file, and Domain
+	// moves no link out of the domain that its row tells.
+	Restore bool
+
 	// Map gives columns the name of one of Fields, and Ignore lets rows pass without the values
 	// of columns. Both take a Column.Name, in any case. A name that the file lacks is an error:
 	// of Open for a table, and of the last Next for JSON.
@@ -74,8 +84,8 @@ type Options struct {
 }
 
 // Row is one row of a file. If it cannot become a link, Fault is the reason. Link is then empty,
-// except that it may have the domain, the key and the tags of an export's row. A row with several
-// short codes occurs once for each.
+// except that it may have the domain, the key and the tags that a restore chooses by. A row with
+// several short codes occurs once for each.
 type Row struct {
 	Line   int // the line on which it begins, from 1
 	Link   client.NewLink
@@ -84,6 +94,9 @@ type Row struct {
 	// Rest has the cells that tell rows with the same Basis apart, such as the name of a guest,
 	// as sorted NAME=VALUE.
 	Rest []string
+	// Untold names the fields of a link about which the file says nothing, as the API spells them.
+	// It is only set with Options.Restore.
+	Untold []string
 
 	basis *client.NewLink // nil: the same as Link
 }

@@ -137,8 +137,8 @@ func unwrap(text string) string {
 	}
 }
 
-func (urlList) Header() []byte { return csvLine(',', reasonColumn, "url") }
+func (urlList) Header() []byte { return textfile.CSVLine(',', reasonColumn, "url") }
 
 func (urlList) Reject(row Row, reason string) []byte {
-	return inertRow(csvLine(',', textfile.Inert(reason), string(row.Source)), ',', true)
+	return inertRow(textfile.CSVLine(',', textfile.Inert(reason), string(row.Source)), ',', true)
 }

@@ -18,15 +18,16 @@ type mapping struct {
 	ignored map[string]bool   // Options.Ignore by normal name
 	missing map[string]string // the names of both that the file has not shown yet, and how the user gave them
 
-	last      *columns         // those of the last row
-	risks     map[string]*risk // a cache of riskOf
-	sawCodes  bool             // some row had a column with keys or short codes
-	anyCode   bool             // the same, but a column that may have statuses counts only with a code
-	guessed   bool             // see File.IsGuessed
-	isRejects bool             // the file has rejected rows
-	lostCodes bool             // see File.DropsCodes
-	firstHost string           // of the short URLs
-	more      []Row            // further links of the last row
+	last        *columns         // those of the last row
+	risks       map[string]*risk // a cache of riskOf
+	sawCodes    bool             // some row had a column with keys or short codes
+	anyCode     bool             // the same, but a column that may have statuses counts only with a code
+	guessed     bool             // see File.IsGuessed
+	isRejects   bool             // the file has rejected rows
+	lostCodes   bool             // see File.DropsCodes
+	firstHost   string           // of the short URLs
+	defaultHost string           // of the first short URL that kgs has written for its default domain
+	more        []Row            // further links of the last row
 }
 
 func newMapping(o Options) (*mapping, error) {
@@ -127,9 +128,17 @@ func (m *mapping) checkNames() error {
 	return fmt.Errorf("%s: the file has no such column, only %s", flags, joinNames(names))
 }
 
+// garbledKey matches the first column of an export for spreadsheets, if a program has read its byte
+// order mark in a code page. It has then garbled all other text that is not ASCII, too.
+var garbledKey = regexp.MustCompile(`^(.».|Ôªø)key$`)
+
 // checkColumns is checkNames for the header of a table. It does not know yet which members the
-// cells have.
+// cells have. It also refuses a garbled export.
 func (m *mapping) checkColumns() error {
+	if len(m.tallies) > 0 && garbledKey.MatchString(m.tallies[0].Name) {
+		return fmt.Errorf("a spreadsheet has garbled the text, as in %q: open the export again, with the character set UTF-8", m.tallies[0].Name)
+	}
+
 	for name := range m.missing {
 		parent, _, isNested := strings.Cut(name, ".")
 		if !isNested || !m.ignored[name] || !slices.ContainsFunc(m.tallies, func(t *tally) bool {
@@ -179,7 +188,7 @@ func (m *mapping) bind(c *columns) {
 	}
 }
 
-func (m *mapping) keepsDomains(c *columns) bool { return c.export || m.KeepDomains }
+func (m *mapping) keepsDomains(c *columns) bool { return c.export || m.KeepDomains || m.Restore }
 
 var plainWord = regexp.MustCompile(`^[\pL\d_.=/:-]+$`)
 

@@ -65,3 +65,25 @@ func inertRow(record []byte, comma byte, marked bool) []byte {
 
 	return row
 }
+
+// quoteSeparators quotes the cells of a rejected row that a spreadsheet would split, see
+// textfile.CSVLine. It leaves a row of one cell alone, whose fault may be its separator.
+func quoteSeparators(record []byte, comma byte) []byte {
+	if fieldEnd(record, comma) == len(record) {
+		return record
+	}
+
+	var row []byte
+	for len(record) > 0 {
+		end := fieldEnd(record, comma)
+		cell := bytes.TrimSuffix(record[:end], []byte{comma})
+
+		if bytes.ContainsAny(cell, ",;\t") && !bytes.ContainsAny(cell, "\"\r") {
+			row = fmt.Appendf(row, `"%s"%s`, cell, record[len(cell):end])
+		} else {
+			row = append(row, record[:end]...)
+		}
+		record = record[end:]
+	}
+	return row
+}

@@ -29,6 +29,9 @@ var (
 	errManyCodes = fmt.Errorf("the row has more than %d short codes: split it", maxCodes)
 )
 
+// ErrNoKey is the fault of a row without a key or a short code, with Options.Restore.
+var ErrNoKey = errors.New("the row has no key")
+
 // rootCode is what Dub calls the root of a domain.
 const rootCode = "_root"
 
@@ -96,6 +99,8 @@ func (d *draft) setCodes() error {
 	case !d.m.KeepCodes:
 		d.dropCode(cmp.Or(short, code, strings.Join(s.custom, "")))
 		return nil
+	case d.m.Restore && d.c.export && d.link.Alias != "": // a column such as code is somebody's note
+		return nil
 	case len(s.custom) > 0:
 		return d.setCustom(host, cmp.Or(code, short))
 	}
@@ -150,6 +155,8 @@ func (d *draft) keepCode(code, short string) error {
 // an error.
 func (d *draft) noteMissingCode() error {
 	switch {
+	case d.m.Restore:
+		return ErrNoKey
 	case d.c.product != generic:
 		return errNoCode
 	case d.m.sawCodes:
@@ -185,7 +192,7 @@ func (d *draft) setDomain(host string) {
 		return
 	}
 
-	if c.exact || c.export {
+	if c.exact || c.export || !d.m.KeepDomains {
 		host = ""
 	}
 

@@ -63,13 +63,13 @@ func (s surroundings) check(m *mapping, row *Row) {
 	switch {
 	case s.off != "":
 		row.Fault = fmt.Errorf("the link may be disabled, because of %q around it: leave it out, or move it to another list", clip(s.off))
-	case s.domain != "" && m.KeepDomains && row.Link.Domain == "" && m.Domain == "":
-		row.Fault = fmt.Errorf("%q around the link may be its domain: import the links of each domain with --domain", clip(s.domain))
+	case s.domain != "" && (m.KeepDomains || m.Restore) && row.Link.Domain == "" && m.Domain == "":
+		row.Fault = fmt.Errorf("%q around the link may be its domain: put the links of each domain into a file of their own, and use --domain", clip(s.domain))
 	case s.paused && !row.Link.Paused:
 		m.count(row.Line, notePaused)
-		row.Link.Paused = true
+		row.pause()
 		for i := range m.more {
-			m.more[i].Link.Paused = true
+			m.more[i].pause()
 		}
 		return
 	default:

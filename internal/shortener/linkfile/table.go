@@ -328,18 +328,22 @@ var doubleQuotes = strings.NewReplacer(`\\`, `\`, `\"`, `""`)
 func (t *tableRows) Header() []byte {
 	header := t.headerRow
 	if header == nil {
-		header = bytes.TrimSuffix(csvLine(t.comma, t.names...), []byte("\n"))
+		header = bytes.TrimSuffix(textfile.CSVLine(t.comma, t.names...), []byte("\n"))
 	}
 	return t.prefixed(reasonColumn, header)
 }
 
 // Reject puts the reason into the first column, which exists in rows of any length.
 func (t *tableRows) Reject(row Row, reason string) []byte {
-	return t.prefixed(textfile.Inert(reason), inertRow(row.Source, t.comma, t.product.inert || t.reasons))
+	record := inertRow(row.Source, t.comma, t.product.inert || t.reasons)
+	if t.comma != '\t' { // between tabs, quotes may have no meaning
+		record = quoteSeparators(record, t.comma)
+	}
+	return t.prefixed(textfile.Inert(reason), record)
 }
 
 func (t *tableRows) prefixed(cell string, rest []byte) []byte {
-	line := csvLine(t.comma, cell, "")
+	line := textfile.CSVLine(t.comma, cell, "")
 	return append(append(line[:len(line)-1], rest...), '\n')
 }
 
@@ -351,16 +355,6 @@ func (t *tableRows) withoutReason(record []byte) []byte {
 		return record
 	}
 	return record[fieldEnd(record, t.comma):]
-}
-
-// csvLine returns the cells as a line of CSV.
-func csvLine(comma byte, cells ...string) []byte {
-	var line bytes.Buffer
-	w := csv.NewWriter(&line)
-	w.Comma = rune(comma)
-	w.Write(cells) // a Buffer returns no errors
-	w.Flush()
-	return line.Bytes()
 }
 
 // fieldEnd returns the offset at which the second cell of a record begins.

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
 var (
@@ -213,7 +215,7 @@ func (m *mapping) findURLs(t *layout, rows [][]byte) error {
 
 	names := slices.Clone(t.names)
 	names[at] = fieldURL // a file of rejected rows may not contain URLs that identify the column
-	t.headerRow = bytes.TrimSuffix(csvLine(t.comma, names...), []byte("\n"))
+	t.headerRow = bytes.TrimSuffix(textfile.CSVLine(t.comma, names...), []byte("\n"))
 	return m.columnError(t.columns, all, t.checkURLs(all))
 }
 

@@ -317,7 +317,7 @@ func TestImportAfterManyDeletions(t *testing.T) {
 		a.deleted = run
 		for _, a.counts = range []bool{run%2 == 0, run%2 == 1} { // the second time, the link exists
 			a.requests = 0
-			results, err := im.create(t.Context(), []client.NewLink{{URL: "http://a/", IdempotencyKey: "row"}})
+			results, err := im.create(t.Context(), []linkfile.Row{{Link: client.NewLink{URL: "http://a/", IdempotencyKey: "row"}}})
 			if err != nil ||
 				results[0].err != nil ||
 				results[0].link.Key != strconv.Itoa(run) ||

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
 )
 
 // errDeleted means that an earlier import created the row's link, which was deleted since.
@@ -37,22 +38,22 @@ func (e lookupError) Is(target error) bool { return target == client.ErrOutcomeU
 
 // checkAll turns answers into results, and fetches the links of ambiguous answers. If the
 // cluster stops responding, the remaining results are unresolved.
-func (im *importer) checkAll(ctx context.Context, links []client.NewLink, answers []client.BatchResult) []rowResult {
+func (im *importer) checkAll(ctx context.Context, rows []linkfile.Row, answers []client.BatchResult) []rowResult {
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
 
-	results := make([]rowResult, len(links))
+	results := make([]rowResult, len(rows))
 	var checks sync.WaitGroup
 	for i, a := range answers {
-		key := im.keyToFetch(links[i], a)
+		key := im.keyToFetch(rows[i].Link, a)
 		if key == "" {
-			results[i] = im.resultOf(links[i], a)
+			results[i] = im.resultOf(rows[i].Link, a)
 			continue
 		}
 		im.checks <- struct{}{}
 		checks.Go(func() {
 			defer func() { <-im.checks }()
-			results[i] = im.check(ctx, links[i], a, key)
+			results[i] = im.check(ctx, rows[i], a, key)
 			if results[i].unresolved && isRetryable(results[i].err) {
 				giveUp(errors.Unwrap(results[i].err))
 			}
@@ -70,12 +71,19 @@ func (im *importer) keyToFetch(want client.NewLink, a client.BatchResult) string
 	switch {
 	case a.Own != nil && !im.hasOtherOwner(*a.Own, want):
 		return ""
-	case a.Err != nil && a.Err.Code == "alias_taken":
+	case a.Err != nil && mayExist(want, a.Err):
 		return client.Link{Domain: want.Domain, Key: want.Alias}.Name()
 	case a.Err != nil, a.Replay == client.ReplayUnchanged, a.Replay == client.ReplayDeleted, im.isNew(want, a):
 		return ""
 	}
 	return a.Link.Name()
+}
+
+// mayExist reports whether a row may have been refused although, or because, its link exists. A node
+// refuses an expired link without a creation date before it looks at the key.
+func mayExist(want client.NewLink, refusal *client.Error) bool {
+	isUndated := want.History.Restore && want.History.CreatedAt.IsZero()
+	return refusal.Code == client.CodeAliasTaken || isUndated && refusal.Code == client.CodeInvalidTimes
 }
 
 // resultOf returns the result of an unambiguous answer.
@@ -109,14 +117,14 @@ func (im *importer) existing(link *client.Link, want client.NewLink) rowResult {
 // isNew reports whether the request has created the link of an answer. A node that accepts a
 // creation date marks all replays.
 func (im *importer) isNew(want client.NewLink, a client.BatchResult) bool {
-	return a.Replay == "" && (!want.History.CreatedAt.IsZero() || !im.predatesRun(a.Link))
+	return a.Replay == "" && (want.History.Restore || !want.History.CreatedAt.IsZero() || !im.predatesRun(a.Link))
 }
 
 func (im *importer) predatesRun(link *client.Link) bool { return !link.CreatedAt.After(im.began) }
 
 // check fetches the link of an ambiguous answer. If the alias was taken, settle compares that link
 // with the row.
-func (im *importer) check(ctx context.Context, want client.NewLink, a client.BatchResult, key string) rowResult {
+func (im *importer) check(ctx context.Context, row linkfile.Row, a client.BatchResult, key string) rowResult {
 	var link client.Link
 	err := context.Cause(ctx)
 	if err == nil {
@@ -130,10 +138,10 @@ func (im *importer) check(ctx context.Context, want client.NewLink, a client.Bat
 	switch {
 	case err != nil && !missing:
 		return rowResult{err: lookupError{key, cmp.Or(context.Cause(ctx), err)}, unresolved: true}
-	case a.Err != nil && (missing || !strings.EqualFold(link.Key, want.Alias)): // a lookup forgives typing errors
+	case a.Err != nil && (missing || !strings.EqualFold(link.Key, row.Link.Alias)): // a lookup forgives typing errors
 		return rowResult{err: a.Err}
 	case a.Err != nil:
-		return im.settle(ctx, link, want, a)
+		return im.settle(ctx, link, row, a)
 	case missing:
 		return rowResult{link: a.Link, err: errDeleted}
 	}

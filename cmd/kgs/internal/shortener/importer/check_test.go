@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -30,7 +31,7 @@ func TestARowWithoutItsHistoryHasTheVisitsThatAreLeft(t *testing.T) {
 	link := client.Link{Redirect: 302, MaxVisits: 10, Visits: 3}
 	im := options{overwrite: true}.newImporter(previewStore{})
 
-	got := im.settle(t.Context(), link, client.NewLink{MaxVisits: 7}, client.BatchResult{})
+	got := im.settle(t.Context(), link, linkfile.Row{Link: client.NewLink{MaxVisits: 7}}, client.BatchResult{})
 	if got.overwritten != nil {
 		t.Errorf("got the differences %q, want none", got.overwritten)
 	}

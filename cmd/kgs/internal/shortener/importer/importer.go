@@ -1,6 +1,6 @@
 // Package importer is 'kgs links import': it creates a link for each row of a file, and never a
 // second one if the import runs again. 'kgs links restore' is an import of chosen links from a
-// backup or an export, which may also use deleted keys.
+// backup or a file with keys, which may also use deleted keys.
 //
 // Package linkfile parses the rows. Each row without an alias gets an idempotency key that is
 // derived from its content, so the cluster recognizes it in a later run. A few batches are in
@@ -36,6 +36,7 @@ const (
 // options are the flags of an import.
 type options struct {
 	linkfile.Options
+	pairs    []string // of --map
 	dryRun   bool
 	rejects  string // path; "": none
 	anew     bool
@@ -101,7 +102,9 @@ if rows were refused, and 3 if it is unknown whether some were imported.
 
 With --overwrite, a link that has the key of a row gets that row's values, and loses those that
 the row lacks. It keeps its creation time and visits. So a corrected --map repairs a wrong
-import, if the rows have keys. On a terminal, the command counts these links, and asks.
+import, if the rows have keys. The command counts the changes by field, and names the links that
+lose a password, a pause or a limit. If you have typed it, it does so first, and asks. A row whose
+short URL is that of another link is refused.
 
 If an import is interrupted, run it again. Rows that were already imported in the last 24
 hours create no second link, even if their order has changed; rows with a key never do.
@@ -121,13 +124,9 @@ continue. The cluster remembers 10 million rows; more than that in 24 hours are 
 
 	var o options
 	flags := cmd.Flags()
-	flags.StringVar(&o.Format, "from", "", "format of FILE: "+strings.Join(linkfile.Formats, ", ")+" (default: detected)")
-	cli.CompleteFlag(cmd, "from", cobra.FixedCompletions(linkfile.Formats, cobra.ShellCompDirectiveNoFileComp))
+	o.registerColumns(cmd)
 	flags.BoolVar(&o.KeepCodes, "keep-codes", false, "use the short codes of another service as keys (default: ask on a terminal, otherwise no)")
 	flags.BoolVar(&o.KeepDomains, "keep-domains", false, "use the domains of another service's short links; add them first")
-	var pairs []string
-	flags.StringArrayVar(&pairs, "map", nil, "`THEIRS=OURS`: import the column THEIRS as the field OURS; can be repeated")
-	flags.StringArrayVar(&o.Ignore, "ignore", nil, "import the rows without this `COLUMN`; can be repeated")
 	flags.StringVar(&o.Owner, "owner", "", "`NAME` of the token that owns the links; needs the role editor (default: the owners in FILE, or you)")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show the columns, the first links and the invalid rows, and create nothing")
 	flags.BoolVar(&o.overwrite, "overwrite", false, "give links that have the key of a row, and differ from it, the row's values")
@@ -145,15 +144,12 @@ continue. The cluster remembers 10 million rows; more than that in 24 hours are 
 		return importFile(ctx, s, in, size, o)
 	})
 
-	cmd.PreRunE = func(cmd *cobra.Command, args []string) (err error) {
-		if o.Map, err = parseMap(pairs); err != nil {
-			return cli.UsageError(cmd, "%v", err)
+	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
+		if err := o.parseColumns(cmd); err != nil {
+			return err
 		}
 		if err := cli.RefuseEmpty(cmd, "owner"); err != nil {
 			return err
-		}
-		if o.Format != "" && !slices.Contains(linkfile.Formats, o.Format) {
-			return cli.UsageError(cmd, "--from: %s: want %s", o.Format, strings.Join(linkfile.Formats, ", "))
 		}
 		if sameFile(args[0], cmd.InOrStdin(), o.rejects) {
 			return cli.UsageError(cmd, "--rejects %s: this is the file to import", o.rejects)
@@ -174,6 +170,27 @@ continue. The cluster remembers 10 million rows; more than that in 24 hours are 
 	}
 
 	return cmd
+}
+
+// registerColumns adds the flags that say how to read a file. The errors of package linkfile advise
+// them.
+func (o *options) registerColumns(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.StringVar(&o.Format, "from", "", "format of FILE: "+strings.Join(linkfile.Formats, ", ")+" (default: detected)")
+	cli.CompleteFlag(cmd, "from", cobra.FixedCompletions(linkfile.Formats, cobra.ShellCompDirectiveNoFileComp))
+	flags.StringArrayVar(&o.pairs, "map", nil, "`THEIRS=OURS`: read the column THEIRS as the field OURS; can be repeated")
+	flags.StringArrayVar(&o.Ignore, "ignore", nil, "read the rows without this `COLUMN`; can be repeated")
+}
+
+// parseColumns checks the flags of registerColumns, and sets o.Map.
+func (o *options) parseColumns(cmd *cobra.Command) (err error) {
+	if o.Map, err = parseMap(o.pairs); err != nil {
+		return cli.UsageError(cmd, "%v", err)
+	}
+	if o.Format != "" && !slices.Contains(linkfile.Formats, o.Format) {
+		return cli.UsageError(cmd, "--from: %s: want %s", o.Format, strings.Join(linkfile.Formats, ", "))
+	}
+	return nil
 }
 
 // fieldList returns the names of the fields as an indented paragraph.
@@ -284,6 +301,12 @@ func settleOptions(ctx context.Context, s *remote.Session, input *rereader, o *o
 
 	if o.overwrite && o.commands != 0 {
 		if err := needUpgradedCluster(o.commands, "overwrite links"); err != nil {
+			return nil, err
+		}
+	}
+
+	if o.overwrite {
+		if o.DomainAt, err = s.DomainAt(ctx); err != nil {
 			return nil, err
 		}
 	}

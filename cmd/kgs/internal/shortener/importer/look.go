@@ -137,10 +137,14 @@ func (l *firstLook) confirm(s *remote.Session, o *options) error {
 // showChoices prints the columns of a file if err asks the user to name one.
 func showChoices(s *remote.Session, err error) {
 	if undecided, ok := errors.AsType[*linkfile.ColumnError](err); ok {
-		t := display.NewTable(s.Stderr)
-		showColumns(t, previewColumns(undecided.Columns))
-		t.Line("")
+		printColumns(s, undecided.Columns)
 	}
+}
+
+func printColumns(s *remote.Session, columns []linkfile.Column) {
+	t := display.NewTable(s.Stderr)
+	showColumns(t, previewColumns(columns))
+	t.Line("")
 }
 
 func previewColumns(columns []linkfile.Column) (list []previewColumn) {

@@ -10,42 +10,101 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
 	"github.com/kgs-cluster/kgs/internal/shortener/tagname"
 	"github.com/kgs-cluster/kgs/internal/timetext"
 )
 
 // differsError means that a link exists, and has other values than its row.
-type differsError struct{ fields []string }
+type differsError struct {
+	fields  []string
+	isNewer bool // the row has a later change than the link, as after a whole restore
+}
 
 func (e differsError) Error() string {
 	return "it exists, and differs in " + strings.Join(e.fields, ", ")
 }
 
 // settle decides about a row whose key has a link already. taken is the cluster's answer to the row.
-func (im *importer) settle(ctx context.Context, link client.Link, want client.NewLink, taken client.BatchResult) rowResult {
+func (im *importer) settle(ctx context.Context, link client.Link, row linkfile.Row, taken client.BatchResult) rowResult {
+	want := row.Link
 	if im.shrinksLimits && want.MaxVisits > 0 && want.MaxVisits == link.MaxVisits-link.Visits {
 		want.MaxVisits = link.MaxVisits
 	}
-	fields := differences(link, want)
+	fields := slices.DeleteFunc(differences(link, want), func(field string) bool {
+		return slices.Contains(row.Untold, field)
+	})
 
-	// Only a node can compare hashes, and none compares a password with a hash.
-	mayHaveOtherPassword := want.PasswordHash != "" && taken.Own == nil || want.Password != "" && im.overwrite
-	if fields == nil && mayHaveOtherPassword {
-		fields = []string{"password"}
+	if link.HasPassword && taken.Own == nil {
+		isOther, err := im.hasOtherPassword(ctx, link, want)
+		if err != nil {
+			return rowResult{err: fmt.Errorf("comparing the password of %s: %w", link.Name(), err), unresolved: true}
+		}
+		if isOther {
+			fields = append(fields, "password")
+		}
 	}
 	if im.hasOtherOwner(link, want) {
 		fields = append(fields, "owner")
 	}
 
 	switch {
-	case fields == nil:
+	case len(fields) == 0:
 		return im.existing(&link, want)
 	case im.overwrite:
 		return im.overwriteLink(ctx, link, want, fields)
 	case want.History.Restore:
-		return rowResult{err: differsError{fields}}
+		return rowResult{err: differsError{fields, want.History.UpdatedAt.After(link.UpdatedAt)}}
 	}
 	return rowResult{err: taken.Err}
+}
+
+// hasOtherPassword reports whether a row may replace the password of a link that has one.
+//
+// Only a node can compare hashes, and only as a part of a whole link. So this asks whether the link
+// as it is, but with the row's hash, exists. No node compares a password with a hash.
+func (im *importer) hasOtherPassword(ctx context.Context, link client.Link, want client.NewLink) (isOther bool, err error) {
+	if want.PasswordHash == "" {
+		return want.Password != "" && im.overwrite, nil
+	}
+	if !im.overwrite && !want.History.Restore {
+		return true, nil // the node has found some difference, and a plain import names none
+	}
+
+	probe := requestFor(link)
+	probe.PasswordHash = want.PasswordHash
+	probe.History.Restore = want.History.Restore
+	if !im.shrinksLimits {
+		probe.History.CreatedAt = link.CreatedAt // or an expired link would be refused
+	}
+
+	err = im.retry(ctx, func(ctx context.Context) error {
+		answers, err := im.api.PreviewLinks(ctx, []client.NewLink{probe})
+		if len(answers) == 0 {
+			return err
+		}
+		isOther = answers[0].Own == nil
+		return firstRetryable(answers)
+	})
+	return isOther, err
+}
+
+// requestFor returns the request that creates a link, without its password and its history.
+func requestFor(link client.Link) client.NewLink {
+	return client.NewLink{
+		URL:          link.URL,
+		Domain:       link.Domain,
+		Alias:        link.Key,
+		Redirect:     link.Redirect,
+		Tags:         link.Tags,
+		Title:        link.Title,
+		ExpiresAt:    link.ExpiresAt,
+		NotBefore:    link.NotBefore,
+		MaxVisits:    link.MaxVisits,
+		Paused:       link.Paused,
+		ForwardQuery: link.ForwardQuery,
+		Rules:        link.Rules,
+	}
 }
 
 // hasOtherOwner reports whether the row names another owner than the link has. A plain import
@@ -58,6 +117,8 @@ func (im *importer) hasOtherOwner(link client.Link, want client.NewLink) bool {
 // overwriteLink gives a link the values of its row. fields are those that differ.
 func (im *importer) overwriteLink(ctx context.Context, link client.Link, want client.NewLink, fields []string) rowResult {
 	name := link.Name()
+	lost := lossesOf(link, want, fields)
+
 	err := im.retry(ctx, func(ctx context.Context) (err error) {
 		link, err = im.api.UpdateLink(ctx, name, changeTo(want, fields))
 		return err
@@ -65,36 +126,36 @@ func (im *importer) overwriteLink(ctx context.Context, link client.Link, want cl
 
 	switch {
 	case err == nil:
-		return rowResult{link: &link, overwritten: fields}
+		return rowResult{link: &link, overwritten: fields, lost: lost}
 	case isRetryable(err):
 		return rowResult{err: fmt.Errorf("overwriting %s: %w", name, err), unresolved: true}
 	}
 	return rowResult{err: err}
 }
 
-// changeTo returns the change that gives a link the values of want. It sets targets and limits only
-// if they are among the differing fields: an update checks what it sets, and may refuse a time or a
-// URL that the link has had for long.
+// changeTo returns the change that gives these fields of a link the values of want.
 func changeTo(want client.NewLink, fields []string) client.LinkChange {
-	change := client.LinkChange{
-		Title:        &want.Title,
-		Tags:         &want.Tags,
-		Redirect:     new(cmp.Or(want.Redirect, http.StatusFound)),
-		ForwardQuery: &want.ForwardQuery,
-		Paused:       &want.Paused,
-		AllowExpired: !want.History.CreatedAt.IsZero(),
-	}
-
-	if want.PasswordHash != "" {
-		change.PasswordHash = &want.PasswordHash
-	} else {
-		change.Password = &want.Password
-	}
-
+	change := client.LinkChange{AllowExpired: !want.History.CreatedAt.IsZero()}
 	for _, field := range fields {
 		switch field {
 		case "url":
 			change.URL = &want.URL
+		case "title":
+			change.Title = &want.Title
+		case "tags":
+			change.Tags = &want.Tags
+		case "redirect":
+			change.Redirect = new(cmp.Or(want.Redirect, http.StatusFound))
+		case "forward_query":
+			change.ForwardQuery = &want.ForwardQuery
+		case "paused":
+			change.Paused = &want.Paused
+		case "password":
+			if want.PasswordHash != "" {
+				change.PasswordHash = &want.PasswordHash
+			} else {
+				change.Password = &want.Password
+			}
 		case "rules":
 			change.Rules = &want.Rules
 		case "expires_at":

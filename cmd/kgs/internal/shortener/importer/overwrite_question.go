@@ -26,9 +26,12 @@ func showOverwrites(ctx context.Context, s *remote.Session, input *rereader, siz
 
 	found.overwritten.print(s.Stderr, "would be overwritten")
 	if o.dryRun {
+		found.changes.print(s.Stderr, inDryRun)
 		return nil
 	}
-	fmt.Fprintln(s.Stderr, "They lose the values that the file lacks, such as tags or a password.")
+
+	fmt.Fprintln(s.Stderr, "They lose the values that the file lacks. 'kgs links restore --overwrite' keeps those without a column.")
+	found.changes.print(s.Stderr, inQuestion)
 	return o.question.Ask("Overwrite them?", "nothing was imported")
 }
 

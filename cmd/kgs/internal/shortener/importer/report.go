@@ -36,6 +36,8 @@ type reporter struct {
 	existed                   int      // imported links that existed before this run, and have not changed
 	overwritten               int      // imported links that existed with other values
 	differing                 int      // refused rows whose link a restore has left as it is
+	newer                     int      // differing rows that have a later change than their link
+	changes                   changes  // of the overwritten links
 	newKeys                   newKeys  // imported links that this run has created under generated keys
 	last                      string   // place of the last row reported
 	done                      string   // place up to which all rows are imported or refused
@@ -239,8 +241,11 @@ const maxShown = 20
 
 func (r *reporter) reportRefusal(row linkfile.Row, fault error) error {
 	r.refused++
-	if _, differs := fault.(differsError); differs {
+	if difference, differs := fault.(differsError); differs {
 		r.differing++
+		if difference.isNewer {
+			r.newer++
+		}
 	}
 
 	noun, _ := r.words.terms()
@@ -275,6 +280,7 @@ func (r *reporter) reportLink(row linkfile.Row, result rowResult) error {
 		r.existed++
 	case result.overwritten != nil:
 		r.overwritten++
+		r.changes.add(nameOf(row), result)
 	case row.Link.Alias == "":
 		r.newKeys.add(result.link.Name())
 	}

@@ -27,40 +27,48 @@ type Opener interface {
 	Open(ctx context.Context, s *remote.Session, location string) (file *io.SectionReader, done func() error, err error)
 }
 
-// restorer is 'kgs links restore'. It imports the chosen links of a backup or an export with
+// restorer is 'kgs links restore'. It imports the chosen links of a backup or another file with
 // LinkHistory.Restore.
 type restorer struct {
 	options
-	files Opener
-	tags  []string // at most one; a plain flag would drop all but the last
-	all   bool
+	files  Opener
+	tags   []string // at most one; a plain flag would drop all but the last
+	all    bool
+	domain string // of --domain, or client.AllDomains
 }
 
 // NewRestoreCommand returns 'kgs links restore'.
 func NewRestoreCommand(f *remote.Flags, files Opener) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore FILE [KEY...]",
-		Short: "Put lost or changed links back, from a backup or an export",
-		Long: `Put links back from a backup, or from the output of 'kgs links export'. FILE can also be
-s3://BUCKET/NAME, or - for standard input. Choose the links with KEY..., --tag or --all; the
-last two span all domains, unless --domain names one. This needs an admin token.
+		Short: "Put lost or changed links back, from a backup or any file with keys",
+		Long: `Put links back from a backup, an export, or any other file with keys and URLs that 'kgs links
+import' reads. FILE can also be s3://BUCKET/NAME, or - for standard input. Choose the links with
+KEY..., --tag or --all; the last two span all domains, unless --domain names one. Rows that tell
+no domain belong to --domain, or else to the default domain. This needs an admin token.
 
 A chosen link that does not exist comes back with its key, fields, owner, creation time and
 total of visits. So does one that was deleted on purpose, and a visit limit counts from the
 number in FILE. A link that exists and differs is named and left alone. With --overwrite, it
-gets the fields and the owner in FILE, and keeps its visits. No other link changes.
+gets the fields and the owner in FILE. It keeps its visits, and the fields for which FILE has no
+column. No other link changes: a row whose short URL is that of another link is refused.
 
-On a terminal, the command shows what it would do, and asks. It prints KEY<TAB>URL for each
-link that it restores or overwrites. The exit code is 0 if every chosen link now has the fields
-in FILE, and 3 if that is unknown. If it is interrupted, run it again.`,
+The command counts the changes by field, and names the links that lose a password, a pause or a
+limit. If you have typed it, it does so first, and asks. It prints KEY<TAB>URL for each link
+that it restores or overwrites. The exit code is 0 if every chosen link now has the fields in
+FILE, and 3 if that is unknown. If it is interrupted, run it again.`,
 		Example: `  kgs links restore night.backup jobs
   kgs links restore night.backup --tag spring-sale --overwrite
-  kgs links restore links.jsonl --all --dry-run`,
+  kgs links restore links.jsonl --all --dry-run
+  echo '{"alias":"menu","url":"https://example.com/menu"}' | kgs links restore - --all`,
 		ValidArgsFunction: cli.CompleteFile,
 	}
 
 	r := &restorer{files: files}
+	r.Restore = true
+	r.KeepCodes = true
 	r.KeepHistory = true
+	r.KeepAuthors = true
 
 	flags := cmd.Flags()
 	flags.StringArrayVar(&r.tags, "tag", nil, "the links that have this `TAG` in FILE")
@@ -69,14 +77,15 @@ in FILE, and 3 if that is unknown. If it is interrupted, run it again.`,
 	flags.BoolVar(&r.dryRun, "dry-run", false, "only show what would be restored")
 	r.question = cli.NewQuestion(cmd)
 	flags.DurationVar(&r.timeout, "timeout", defaultTimeout, "for each batch of 1,000 links, including retries")
+	r.registerColumns(cmd)
 	files.Register(flags)
 
 	cmd.Args = r.checkArgs
 	cmd.PreRunE = func(*cobra.Command, []string) error {
 		f.Timeout = r.timeout
 		f.Domain = cmp.Or(f.Domain, client.AllDomains)
-		r.Domain = f.Domain
-		return nil
+		r.domain = f.Domain
+		return r.parseColumns(cmd)
 	}
 	cmd.RunE = f.Run(r.run)
 	return cmd
@@ -112,15 +121,27 @@ func (r *restorer) run(ctx context.Context, s *remote.Session, args []string) er
 		return err
 	}
 
+	if choice.domain != client.AllDomains {
+		r.Domain = choice.domain
+	}
+	if r.DomainAt, err = s.DomainAt(ctx); err != nil {
+		return err
+	}
+
 	file, done, err := r.files.Open(ctx, s, args[0])
 	if err != nil {
 		return cli.Local(err)
 	}
 	defer done()
 
-	saved, err := checkSaved(ctx, file, r.Now)
+	saved, err := checkSaved(ctx, file, r.Options)
 	if err != nil {
+		showChoices(s, err)
 		return cli.Local(fmt.Errorf("%s: %w", args[0], err))
+	}
+
+	if saved.guessed != nil && (r.dryRun || r.question.IsDue()) {
+		printColumns(s, saved.guessed)
 	}
 
 	if !r.dryRun && r.question.IsDue() {
@@ -170,7 +191,7 @@ func needUpgradedCluster(commands uint32, action string) error {
 
 // choose returns the links that the arguments and flags name.
 func (r *restorer) choose(ctx context.Context, s *remote.Session, keys []string) (c choice, err error) {
-	c = choice{tag: cmp.Or(r.tags...), domain: r.Domain}
+	c = choice{tag: cmp.Or(r.tags...), domain: r.domain}
 	if c.domain != client.AllDomains {
 		if c.domain, err = s.DomainName(ctx, c.domain); err != nil {
 			return c, err
@@ -213,9 +234,10 @@ func (r *restorer) confirm(ctx context.Context, s *remote.Session, saved savedFi
 	}
 
 	fmt.Fprintln(s.Stderr, saved.description)
+	printNotes(s, rows.Notes())
 	found.created.print(s.Stderr, "would come back")
 	found.overwritten.print(s.Stderr, "would be overwritten")
-	found.differing.print(s.Stderr, "would stay different, without --overwrite")
+	found.differing.print(s.Stderr, "would stay different from the file")
 	found.refused.print(s.Stderr, "would be refused")
 	if found.unchanged > 0 {
 		fmt.Fprintf(s.Stderr, "%s would stay the same as in the file\n", display.Plural(found.unchanged, "link"))
@@ -227,6 +249,7 @@ func (r *restorer) confirm(ctx context.Context, s *remote.Session, saved savedFi
 	if found.created.count > 0 {
 		fmt.Fprintln(s.Stderr, "Links that were deleted on purpose come back too, and a visit limit counts from the file's number.")
 	}
+	found.changes.print(s.Stderr, inQuestion)
 	return r.question.Ask("Restore them?", "nothing was restored")
 }
 

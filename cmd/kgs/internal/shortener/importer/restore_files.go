@@ -13,10 +13,11 @@ import (
 	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
 )
 
-// savedFile is a backup or an export. A restore reads it twice if it asks first.
+// savedFile is a backup or a file of links. A restore reads it twice if it asks first.
 type savedFile struct {
-	description string // a sentence for the question
-	size        int64  // in the unit of savedRows.position
+	description string            // a sentence for the question
+	size        int64             // in the unit of savedRows.position
+	guessed     []linkfile.Column // nil unless their meaning is a guess
 	open        func() (savedRows, error)
 }
 
@@ -27,16 +28,20 @@ type savedRows interface {
 	Notes() []string
 }
 
-// checkSaved finds out whether a file is a backup or an export. It reads all of a backup, and
-// refuses a damaged one.
-func checkSaved(ctx context.Context, file *io.SectionReader, now time.Time) (savedFile, error) {
-	if fsm.IsBackup(fromStart(file)) {
-		return checkBackup(ctx, file)
+// checkSaved finds out how to read a file. It reads all of a backup, and refuses a damaged one.
+func checkSaved(ctx context.Context, file *io.SectionReader, o linkfile.Options) (savedFile, error) {
+	switch {
+	case !fsm.IsBackup(fromStart(file)):
+		return checkLinkFile(ctx, file, o)
+	case hasNames(o) || o.Format != "":
+		return savedFile{}, errors.New("a backup has no columns: leave out --map, --ignore and --from")
 	}
-	return checkExport(file, now)
+	return checkBackup(ctx, file)
 }
 
-func fromStart(file *io.SectionReader) io.Reader { return io.NewSectionReader(file, 0, file.Size()) }
+func fromStart(file *io.SectionReader) io.ReadSeeker {
+	return io.NewSectionReader(file, 0, file.Size())
+}
 
 func checkBackup(ctx context.Context, file *io.SectionReader) (savedFile, error) {
 	info, err := fsm.VerifyBackup(contextReader{ctx, fromStart(file)})
@@ -147,37 +152,61 @@ func timeOf(millis int64) time.Time {
 	return time.UnixMilli(millis).UTC()
 }
 
-var errNotSaved = errors.New("want a backup, or the output of 'kgs links export'; 'kgs links import' reads other files")
-
-// checkExport is checkSaved for any file that is no backup. A spreadsheet may have saved it again.
-func checkExport(file *io.SectionReader, now time.Time) (savedFile, error) {
-	open := func() (*exportRows, error) {
-		counted := &countingReader{r: fromStart(file)}
-		source, err := linkfile.Open(counted, linkfile.Options{KeepHistory: true, KeepAuthors: true, Now: now})
-		return &exportRows{source, counted}, err
+// checkLinkFile is checkSaved for any file that is no backup.
+func checkLinkFile(ctx context.Context, file *io.SectionReader, o linkfile.Options) (savedFile, error) {
+	open := func() (*fileRows, error) {
+		counted := &countingReader{r: contextReader{ctx, fromStart(file)}}
+		source, err := linkfile.Open(counted, o)
+		return &fileRows{source, counted}, err
 	}
 
 	rows, err := open()
 	if err != nil {
-		return savedFile{}, fmt.Errorf("%w; %w", err, errNotSaved)
+		return savedFile{}, err
 	}
-	for read := 0; err == nil && read < batchLines && !rows.IsExport(); read++ {
-		_, err = rows.Next()
+	if err := precheck(fromStart(file), o); err != nil {
+		return savedFile{}, err
 	}
-	if !rows.IsExport() {
-		return savedFile{}, errNotSaved
+	if err := findKey(rows); err != nil {
+		return savedFile{}, err
 	}
 
-	return savedFile{
-		description: "The file is an export.",
+	saved := savedFile{
+		description: fmt.Sprintf("The file has the format %s.", rows.Format()),
 		size:        file.Size(),
 		open:        func() (savedRows, error) { return open() },
-	}, linkfile.CheckEncoding(fromStart(file))
+	}
+	if rows.IsExport() {
+		saved.description = "The file is an export."
+	}
+	if rows.IsGuessed() {
+		saved.guessed = rows.Columns()
+	}
+	return saved, nil
 }
 
-type exportRows struct {
+var errNoKeys = errors.New("no row has a key: if a column has the keys, use --map COLUMN=key; 'kgs links import' creates links with new keys")
+
+// findKey reads up to the first row with a key, and refuses a file that has none. If all rows have
+// other faults, it leaves them to the restore, which gives the reasons.
+func findKey(rows rowSource) error {
+	var atEnd error
+	for {
+		row, err := rows.Next()
+		switch {
+		case err == io.EOF:
+			return atEnd
+		case err != nil, row.Link.Alias != "":
+			return err
+		case row.Fault == nil, errors.Is(row.Fault, linkfile.ErrNoKey):
+			atEnd = errNoKeys
+		}
+	}
+}
+
+type fileRows struct {
 	*linkfile.File
 	counted *countingReader
 }
 
-func (e *exportRows) position() int64 { return e.counted.count.Load() }
+func (f *fileRows) position() int64 { return f.counted.count.Load() }

@@ -35,20 +35,21 @@ type chosenRows struct {
 	choice
 	ctx context.Context // ends a long search
 
-	seen       map[string]bool // has an entry for each of the names
+	seen       map[string]bool     // has an entry for each of the names
+	namesakes  map[string][]string // for the key of each name, the links with that key in other domains
 	chosen     int
 	unreadable int // rows that were skipped, although their key is unknown
 }
 
 func (c choice) of(ctx context.Context, rows savedRows) *chosenRows {
 	seen := map[string]bool{}
+	namesakes := map[string][]string{}
 	for _, name := range c.names {
 		seen[name] = false
+		namesakes[keyOf(name)] = nil
 	}
-	return &chosenRows{savedRows: rows, choice: c, ctx: ctx, seen: seen}
+	return &chosenRows{savedRows: rows, choice: c, ctx: ctx, seen: seen, namesakes: namesakes}
 }
-
-var errNoKey = errors.New("the row has no key")
 
 func (r *chosenRows) Next() (linkfile.Row, error) {
 	for {
@@ -56,21 +57,23 @@ func (r *chosenRows) Next() (linkfile.Row, error) {
 		if err := cmp.Or(err, context.Cause(r.ctx)); err != nil {
 			return row, err
 		}
-		if !r.selects(row.Link) {
+		if !r.selects(row) {
 			continue
 		}
 
 		r.chosen++
 		row.Link.History.Restore = true
 		if row.Fault == nil && row.Link.Alias == "" {
-			row.Fault = errNoKey
+			row.Fault = linkfile.ErrNoKey
 		}
 		return row, nil
 	}
 }
 
-// selects reports whether the choice includes a link, and takes note of its name.
-func (r *chosenRows) selects(link client.NewLink) bool {
+// selects reports whether the choice includes a row.
+func (r *chosenRows) selects(row linkfile.Row) bool {
+	link := row.Link
+
 	// A row that cannot be read may have the tag, so it is reported. Whether it has one of the
 	// names only matters if no other row does.
 	if link.Alias == "" {
@@ -79,17 +82,30 @@ func (r *chosenRows) selects(link client.NewLink) bool {
 	}
 
 	if len(r.names) > 0 {
-		name := linkName(link.Domain, link.Alias)
-		_, isNamed := r.seen[name]
-		if isNamed {
-			r.seen[name] = true
-		}
-		return isNamed
+		other, hasOtherKey := errors.AsType[*linkfile.OtherKeyError](row.Fault)
+		return hasOtherKey && r.see(link.Domain, other.Key) || r.see(link.Domain, link.Alias)
 	}
 
 	inDomain := r.domain == client.AllDomains || r.domain == cmp.Or(link.Domain, client.DefaultDomain)
 	return inDomain && (r.tag == "" || tagname.IsIn(r.tag, link.Tags))
 }
+
+// see takes note of a link in the file, and reports whether it is one of the names.
+func (r *chosenRows) see(domain, key string) bool {
+	name := linkName(domain, key)
+	if _, isNamed := r.seen[name]; isNamed {
+		r.seen[name] = true
+		return true
+	}
+
+	if others, isWanted := r.namesakes[key]; isWanted && len(others) < sampleSize {
+		r.namesakes[key] = append(others, name)
+	}
+	return false
+}
+
+// keyOf returns the key in KEY or DOMAIN/KEY.
+func keyOf(name string) string { return name[strings.IndexByte(name, '/')+1:] }
 
 // missing returns an error if the file lacks what was chosen. Call it after the last row.
 func (r *chosenRows) missing() error {
@@ -112,6 +128,14 @@ func (r *chosenRows) missing() error {
 	}
 	if r.unreadable > 0 {
 		what += fmt.Sprintf(", unless in %s that cannot be read", display.Plural(r.unreadable, "row"))
+	}
+
+	var others []string
+	for _, name := range names {
+		others = append(others, r.namesakes[keyOf(name)]...)
+	}
+	if len(others) > 0 {
+		what += ", but it has " + display.Printable(strings.Join(others, ", "))
 	}
 	return fmt.Errorf("the file has no link %s", what)
 }

@@ -32,6 +32,7 @@ const (
 // linkStore is the part of the client that an import uses.
 type linkStore interface {
 	CreateLinks(ctx context.Context, links []client.NewLink, opts ...client.Option) ([]client.BatchResult, error)
+	PreviewLinks(ctx context.Context, links []client.NewLink) ([]client.BatchResult, error)
 	GetLink(ctx context.Context, key string, opts ...client.Option) (client.Link, error)
 	UpdateLink(ctx context.Context, key string, change client.LinkChange, opts ...client.Option) (client.Link, error)
 }
@@ -59,6 +60,7 @@ type rowResult struct {
 	existed bool // the link was there before this run, and has not changed
 	// overwritten has the fields in which a link differed from the row.
 	overwritten []string
+	lost        []loss // by the overwrite
 	err         error
 	// unresolved means that err is no refusal of the row, so another run may import it. If err is
 	// a client.ErrOutcomeUnknown, this run may have.
@@ -223,13 +225,13 @@ func (im *importer) send(ctx context.Context, b *batch) {
 	slices.SortStableFunc(order, func(i, j int) int {
 		return cmp.Compare(b.rows[i].Link.IdempotencyKey, b.rows[j].Link.IdempotencyKey)
 	})
-	links := make([]client.NewLink, len(order))
+	rows := make([]linkfile.Row, len(order))
 	for at, i := range order {
-		links[at] = b.rows[i].Link
+		rows[at] = b.rows[i]
 	}
 
 	var results []rowResult
-	results, b.err = im.create(ctx, links)
+	results, b.err = im.create(ctx, rows)
 	if results == nil {
 		return
 	}
@@ -242,13 +244,13 @@ func (im *importer) send(ctx context.Context, b *batch) {
 
 // create creates the links, or finds those that an earlier attempt or run created. A row whose
 // link was deleted since gets a new one. It returns either results or an error.
-func (im *importer) create(ctx context.Context, links []client.NewLink) (results []rowResult, err error) {
-	answers, err := im.submit(ctx, links)
+func (im *importer) create(ctx context.Context, rows []linkfile.Row) (results []rowResult, err error) {
+	answers, err := im.submit(ctx, rows)
 	if answers == nil {
 		return nil, err
 	}
 
-	results = im.checkAll(ctx, links, answers)
+	results = im.checkAll(ctx, rows, answers)
 	var open []replacement
 	for i, r := range results {
 		if r.err == errDeleted {
@@ -257,7 +259,7 @@ func (im *importer) create(ctx context.Context, links []client.NewLink) (results
 	}
 
 	for len(open) > 0 {
-		open = im.replace(ctx, links, results, open)
+		open = im.replace(ctx, rows, results, open)
 	}
 	return results, nil
 }
@@ -272,11 +274,11 @@ type replacement struct {
 
 // replace creates or finds the replacements, and updates the results of their rows. It returns
 // the successors of those that were deleted too.
-func (im *importer) replace(ctx context.Context, links []client.NewLink, results []rowResult, open []replacement) (next []replacement) {
-	again := make([]client.NewLink, len(open))
+func (im *importer) replace(ctx context.Context, rows []linkfile.Row, results []rowResult, open []replacement) (next []replacement) {
+	again := make([]linkfile.Row, len(open))
 	for i, r := range open {
-		again[i] = links[r.row]
-		again[i].IdempotencyKey = client.ReplacementKey(again[i].IdempotencyKey, r.first, r.n)
+		again[i] = rows[r.row]
+		again[i].Link.IdempotencyKey = client.ReplacementKey(again[i].Link.IdempotencyKey, r.first, r.n)
 	}
 
 	answers, err := im.submit(ctx, again)
@@ -300,7 +302,12 @@ func (im *importer) replace(ctx context.Context, links []client.NewLink, results
 // submit sends a batch, and retries all of it until every answer is final. The cluster replays
 // the answers for links that it has already created. If no attempt was answered, answers is
 // nil.
-func (im *importer) submit(ctx context.Context, links []client.NewLink) (answers []client.BatchResult, err error) {
+func (im *importer) submit(ctx context.Context, rows []linkfile.Row) (answers []client.BatchResult, err error) {
+	links := make([]client.NewLink, len(rows))
+	for i, row := range rows {
+		links[i] = row.Link
+	}
+
 	if slices.ContainsFunc(links, func(l client.NewLink) bool { return l.Password != "" }) {
 		im.hashing.Lock()
 		defer im.hashing.Unlock()

@@ -26,6 +26,7 @@ func (previewStore) UpdateLink(context.Context, string, client.LinkChange, ...cl
 type survey struct {
 	created, overwritten, differing, refused sample
 	unchanged                                int
+	changes                                  changes
 }
 
 // sample counts links, and keeps the names of the first ones.
@@ -101,6 +102,7 @@ func (s *survey) add(b *batch) error {
 			s.refused.add(nameOf(row))
 		case result.overwritten != nil:
 			s.overwritten.add(nameOf(row) + " (" + strings.Join(result.overwritten, ", ") + ")")
+			s.changes.add(nameOf(row), result)
 		case result.existed:
 			s.unchanged++
 		default:

@@ -1,9 +1,11 @@
 package importer
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
@@ -56,6 +58,7 @@ func (w importWording) printSummary(r *reporter) {
 	}
 	if r.overwritten > 0 {
 		fmt.Fprintf(r.notes, "%d of them existed with other values, and now have those of the file\n", r.overwritten)
+		r.changes.print(r.notes, inSummary)
 	}
 	if w.overwrite && r.newKeys.count > 0 {
 		fmt.Fprintf(r.notes, "%d of them got new keys: --overwrite only finds a link by the key in its row\n", r.newKeys.count)
@@ -102,19 +105,31 @@ func (restoreWording) printLink(r *reporter, row linkfile.Row, result rowResult)
 }
 
 func (w restoreWording) printSummary(r *reporter) {
+	when := inSummary
 	format := "restored %d, overwrote %d, unchanged %d, differing %d, refused %d\n"
 	if w.dryRun {
+		when = inDryRun
 		format = "dry run, nothing was changed: would restore %d, overwrite %d; unchanged %d, differing %d, refused %d\n"
 	}
 
+	r.changes.print(r.notes, when)
 	restored := r.imported - r.overwritten - r.existed
 	fmt.Fprintf(r.notes, format, restored, r.overwritten, r.existed, r.differing, r.refused-r.differing)
 }
 
 func (restoreWording) refusalError(r *reporter) error {
-	links := display.Plural(r.refused, "link")
-	if r.differing == 0 {
-		return fmt.Errorf("%s cannot be restored", links)
+	var parts []string
+	if refused := r.refused - r.differing; refused > 0 {
+		parts = append(parts, display.Plural(refused, "link")+" cannot be restored")
 	}
-	return fmt.Errorf("%s cannot be restored like this; --overwrite gives those that differ the fields of the file", links)
+
+	differs := "the file differs from " + display.Plural(r.differing, "link") + ", which this command leaves alone"
+	switch {
+	case r.newer > 0:
+		parts = append(parts, differs, "it has later changes than the cluster: if you have restored a backup to undo them, leave it at that; "+
+			"to take a change over, overwrite only that link, by its key")
+	case r.differing > 0:
+		parts = append(parts, differs, "if the file is from before the mistake, --overwrite puts its fields back")
+	}
+	return errors.New(strings.Join(parts, "; "))
 }

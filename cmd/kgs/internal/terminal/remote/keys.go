@@ -125,6 +125,13 @@ func (s *Session) DomainName(ctx context.Context, text string) (string, error) {
 	return linkSite{Domains: domains}.Domain(text), err
 }
 
+// DomainAt returns a function that names the domain which the cluster serves at a host. For a host
+// that the cluster does not know, the function returns "".
+func (s *Session) DomainAt(ctx context.Context) (func(host string) string, error) {
+	domains, err := s.KnownDomains(ctx)
+	return linkSite{Domains: domains}.domainAt, err
+}
+
 // KnownDomains returns the domains that the token may use. Nodes from before domains have none.
 func (s *Session) KnownDomains(ctx context.Context) ([]client.Domain, error) {
 	domains, err := s.Domains(ctx)

@@ -64,14 +64,21 @@ func (s linkSite) Parse(text string) (namedLink, error) {
 // Domain returns the name of the domain that a user means by a host, or the text itself if
 // there is none.
 func (s linkSite) Domain(text string) string {
-	u, err := parseURL(text)
+	return cmp.Or(s.domainAt(text), strings.ToLower(text))
+}
+
+// domainAt returns the name of the domain that is served at a host, or "".
+func (s linkSite) domainAt(host string) string {
+	u, err := parseURL(host)
 	if err != nil {
-		return text
+		return ""
 	}
-	if base, _ := s.base(); s.addedDomain(u) == "" && (sameHost(u, base) || s.isNode(u)) {
+
+	added := s.addedDomain(u)
+	if base, _ := s.base(); added == "" && (sameHost(u, base) || s.isNode(u)) {
 		return client.DefaultDomain
 	}
-	return cmp.Or(s.addedDomain(u), strings.ToLower(text))
+	return added
 }
 
 func isAttached(r rune) bool {

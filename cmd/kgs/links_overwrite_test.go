@@ -1,0 +1,168 @@
+package main
+
+import (
+	"encoding/csv"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/internal/textfile"
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+// onlyColumns returns a table with the columns for which keep is true.
+func onlyColumns(table string, keep func(name string) bool) string {
+	rows := check.Must(csv.NewReader(strings.NewReader(table)).ReadAll())
+
+	var cut []byte
+	for _, row := range rows {
+		var cells []string
+		for i, name := range rows[0] {
+			if keep(name) {
+				cells = append(cells, row[i])
+			}
+		}
+		cut = append(cut, textfile.CSVLine(',', cells...)...)
+	}
+	return string(cut)
+}
+
+func TestP15_AnOverwriteNamesTheLinksThatItOpens(t *testing.T) {
+	links := linksAt(t, oneNode(t))
+	cases := []struct{ key, saved, now, planned, done string }{
+		{"a", ``, `,"password":"new"`, "lose a password", "lost a password"},
+		{"b", `,"password":"old"`, `,"password":"new"`, "have a password replaced", "had a password replaced"},
+		{"c", ``, `,"paused":true`, "lose a pause", "lost a pause"},
+		{"d", ``, `,"max_visits":1`, "lose a visit limit", "lost a visit limit"},
+		{"e", `,"max_visits":2`, `,"max_visits":1`, "get a higher visit limit", "got a higher visit limit"},
+		{"f", ``, `,"expires_at":"2098-01-01"`, "lose an expiry", "lost an expiry"},
+		{"g", `,"expires_at":"2099-01-01"`, `,"expires_at":"2098-01-01"`, "get a later expiry", "got a later expiry"},
+		{"h", ``, `,"not_before":"2099-01-01"`, "lose a start time", "lost a start time"},
+		{"i", `,"not_before":"2098-01-01"`, `,"not_before":"2099-01-01"`, "get an earlier start", "got an earlier start"},
+	}
+
+	// The link "same" keeps its password, and gets a limit back. It must not be named.
+	saved := `{"alias":"same","url":"https://a.example/","password":"same","max_visits":1}` + "\n"
+	var now string
+	for _, c := range cases {
+		saved += fmt.Sprintf(`{"alias":%q,"url":"https://a.example/"%s}`+"\n", c.key, c.saved)
+		now += fmt.Sprintf(`{"alias":%q,"url":"https://b.example/"%s}`+"\n", c.key, c.now)
+	}
+	links(saved, "import -", cli.ExitOK, "")
+	export := links("", "export", cli.ExitOK, "")
+
+	const counts = "changes by field: expires_at 2, max_visits 3, not_before 2, password 2, paused 1, url 9\n"
+	planned, done := counts, counts
+	for _, i := range []int{6, 5, 8, 7, 4, 3, 2, 1, 0} { // the order of the report
+		planned += fmt.Sprintf("1 link would %s: %s\n", cases[i].planned, cases[i].key)
+		done += fmt.Sprintf("1 link %s: %s\n", cases[i].done, cases[i].key)
+	}
+
+	for _, command := range []string{"restore - --all --overwrite", "import - --overwrite"} {
+		links(now, "import - --overwrite", cli.ExitOK, "")
+		links("", "update same --max-visits 0", cli.ExitOK, "")
+
+		links(export, command+" --dry-run", cli.ExitOK, planned)
+		links(export, command, cli.ExitOK, done)
+		links(export, "restore - --all", cli.ExitOK, "unchanged 10")
+	}
+}
+
+func TestP15_ARestoreKeepsTheFieldsWithoutAColumn(t *testing.T) {
+	c := newSavedCluster(t)
+	table := c.links("", "export --csv --text-keys", cli.ExitOK, "")
+	const restore = "restore - --all --overwrite"
+
+	for _, gone := range []string{"title", "tags", "redirect", "expires_at", "not_before", "max_visits", "forward_query", "rules", "password", "paused", "owner", "created_at"} {
+		cut := onlyColumns(table, func(name string) bool { return !strings.Contains(name, gone) })
+		c.links(cut, restore, cli.ExitOK, "unchanged 12")
+	}
+
+	// New URLs change nothing else.
+	urls := onlyColumns(table, func(name string) bool { return slices.Contains([]string{"key", "url", "domain"}, name) })
+	c.links(strings.ReplaceAll(urls, "a.example", "b.example"), restore, cli.ExitOK, "changes by field: url 12\n")
+	c.links(c.export, restore, cli.ExitOK, "changes by field: url 12\n")
+
+	// Only a whole line of an export means that a missing member is empty.
+	c.links(`{"key":"locked","url":"https://a.example/locked","alias":true}`, restore, cli.ExitOK, "unchanged 1")
+	c.links("", "pause once", cli.ExitOK, "")
+	c.links(c.export, restore+" --ignore paused", cli.ExitOK, "unchanged 12")
+	c.links(c.export, restore, cli.ExitOK, "lost a pause: once")
+}
+
+func TestP15_ARowNeverChangesAnotherLink(t *testing.T) {
+	c := savedCluster{addr: oneNode(t)}
+	links := linksAt(t, c.addr)
+	c.run(t, "domains add go.example.com")
+	links("alias,url\njobs,https://a.example/\n1.1,https://a.example/\n", "import -", cli.ExitOK, "")
+	before := links("", "export", cli.ExitOK, "")
+
+	const header = "key,url,short_url\n"
+	const decimal = header + "1.1,https://b.example/,https://s.example/1.10\n"
+	const mixed = header + "1.1,https://a.example/,https://s.example/1.1\njobs,https://b.example/,https://go.example.com:8443/jobs\n"
+
+	for _, command := range []string{"restore - --all --overwrite", "import - --overwrite", "import - --overwrite --dry-run"} {
+		links(decimal, command, cli.ExitServer, `has the key "1.10", not "1.1"`)
+		links(mixed, command, cli.ExitServer, "use --domain go.example.com")
+		links(strings.ReplaceAll(mixed, "go.example.com", "gone.example"), command, cli.ExitServer, "belongs to the domain gone.example")
+	}
+	links(decimal, "restore - 1.10 --overwrite", cli.ExitServer, "a spreadsheet may have changed")
+	links("alias,url,domain\njobs,https://b.example/,go.example.com\n", "import - --overwrite", cli.ExitServer, "use --keep-domains")
+	check.Equal(t, links("", "export", cli.ExitOK, ""), before)
+
+	// The advice works, and leaves the rows of the default domain out.
+	check.Equal(t, links(mixed, "restore - --all --domain go.example.com", cli.ExitOK, ""), "go.example.com/jobs\thttps://b.example/\n")
+}
+
+func TestP15_AnyFileWithKeysCanBeRestored(t *testing.T) {
+	c := savedCluster{addr: oneNode(t)}
+	links := linksAt(t, c.addr)
+	c.run(t, "domains add go.example.com")
+
+	for _, tt := range []struct{ file, flags, domain string }{
+		{"alias,url\nmenu,https://a.example/\n", "", ""},
+		{"alias,url\nmenu,https://a.example/\n", "--domain go.example.com", "go.example.com/"},
+		{"alias,url,domain\nmenu,https://a.example/,Go.Example.com\n", "", "go.example.com/"},
+		{"Kurz;Ziel;PIN\nmenu;https://a.example/;1234\n", "--map Kurz=key --ignore PIN", ""},
+		{"Bitlink,Long URL\nbit.ly/menu,https://a.example/\n", "", ""},
+		{"shortCode,longUrl,domain\nmenu,https://a.example/,DEFAULT\n", "", ""},
+		{`{"menu":"https://a.example/"}`, "", ""},
+	} {
+		got := links(tt.file, "restore - --all "+tt.flags, cli.ExitOK, "restored 1,")
+		check.Equal(t, got, tt.domain+"menu\thttps://a.example/\n")
+		links("", "delete --domain * --query a.example --yes", cli.ExitOK, "deleted 1 link")
+	}
+
+	// The refusal of a deleted alias has a command that works.
+	refusal := kgs.Run(t, "", "links", "create", "https://a.example/", "--alias", "menu", "--domain", "go.example.com", "--addr", c.addr)
+	_, advice, _ := strings.Cut(refusal.Stderr, "echo '")
+	advice, _, _ = strings.Cut(advice, ")")
+	row, command, _ := strings.Cut(advice, "' | kgs links ")
+	got := links(strings.Replace(row, "URL", "https://a.example/", 1), command, cli.ExitOK, "")
+	check.Equal(t, got, "go.example.com/menu\thttps://a.example/\n")
+
+	links(links("", "export", cli.ExitOK, ""), "restore - menu", cli.ExitServer, "no link menu, but it has go.example.com/menu")
+}
+
+func TestRestoreDoesNotAdviseToRepeatAnUpdateThatWasUndone(t *testing.T) {
+	c := newSavedCluster(t)
+	c.links("", "update jobs --url https://wrong.example/", cli.ExitOK, "")
+	newer := c.links("", "export", cli.ExitOK, "")
+	c.links(c.export, "restore - --all", cli.ExitServer, "--overwrite puts its fields back")
+
+	c.run(t, "snapshot restore "+c.backup)
+	c.links(newer, "restore - --all", cli.ExitServer, "if you have restored a backup to undo them, leave it at that")
+}
+
+func TestSpreadsheetExportHasAByteOrderMark(t *testing.T) {
+	c := newSavedCluster(t)
+	sheet := c.links("", "export --spreadsheet", cli.ExitOK, "")
+
+	check.Equal(t, sheet, textfile.ByteOrderMark+c.links("", "export --csv --text-keys", cli.ExitOK, ""))
+	check.Contains(t, sheet, `,"hr;sale",`)
+	c.links(sheet, "restore - --all --overwrite", cli.ExitOK, "unchanged 12")
+	c.links(strings.Replace(sheet, textfile.ByteOrderMark, "ï»¿", 1), "restore - --all --overwrite", cli.ExitLocal, "garbled")
+	c.links("", "export --spreadsheet --json", cli.ExitLocal, "")
+}
