@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
-	"errors"
 	"io"
 	"strconv"
 	"strings"
@@ -131,7 +130,7 @@ func (k *rowCounter) repeats(row uint64) (int, error) {
 		if err != nil {
 			return 0, err
 		}
-		k.more = &countFile{file: file}
+		k.more = &countFile{file: file, slots: countSlots}
 	}
 	return k.more.add(row)
 }
@@ -143,22 +142,27 @@ func (k *rowCounter) close() {
 }
 
 // countFile counts 64-bit numbers in a temporary file, so that memory does not grow with the
-// rows of an import. It is a hash table with linear probing in a sparse file.
+// rows of an import. It is a hash table with linear probing in a sparse file. Once the table is
+// three quarters full, new numbers go to one of twice the size, which follows it in the file.
 type countFile struct {
-	file *tempfile.File
-	used int
+	file  *tempfile.File
+	first uint64 // number of slots before this table
+	slots uint64
+	used  uint64
+	next  *countFile // nil until this table is full
 }
 
 const (
-	countSlots = 1 << 24 // the cluster remembers 10 million rows
+	countSlots = 1 << 24 // in the first table
 	countSize  = 16      // of a slot: the number and its count
 )
 
 func (c *countFile) add(number uint64) (before int, err error) {
 	var slot [countSize]byte
-	for at := number % countSlots; ; at = (at + 1) % countSlots {
+	for at := number % c.slots; ; at = (at + 1) % c.slots {
+		offset := int64((c.first + at) * countSize)
 		clear(slot[:])
-		if _, err := c.file.ReadAt(slot[:], int64(at*countSize)); err != nil && err != io.EOF {
+		if _, err := c.file.ReadAt(slot[:], offset); err != nil && err != io.EOF {
 			return 0, err
 		}
 
@@ -168,15 +172,22 @@ func (c *countFile) add(number uint64) (before int, err error) {
 		}
 
 		if count == 0 {
-			c.used++
-			if c.used > countSlots/16*15 {
-				return 0, errors.New("the file has too many rows: split it")
+			if c.next != nil {
+				return c.next.add(number)
 			}
+			c.useSlot()
 		}
 
 		binary.LittleEndian.PutUint64(slot[:], number)
 		binary.LittleEndian.PutUint64(slot[8:], count+1)
-		_, err := c.file.WriteAt(slot[:], int64(at*countSize))
+		_, err := c.file.WriteAt(slot[:], offset)
 		return int(count), err
+	}
+}
+
+func (c *countFile) useSlot() {
+	c.used++
+	if c.used >= c.slots/4*3 {
+		c.next = &countFile{file: c.file, first: c.first + c.slots, slots: 2 * c.slots}
 	}
 }

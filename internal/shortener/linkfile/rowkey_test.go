@@ -1,6 +1,11 @@
 package linkfile
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/kgs-cluster/kgs/internal/tempfile"
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
 
 // Identical rows get different keys, also beyond the rows that are counted in memory.
 func TestRowKeys(t *testing.T) {
@@ -23,6 +28,17 @@ func TestRowKeys(t *testing.T) {
 	}
 	if keys.more == nil || len(keys.seen) != RowsInMemory {
 		t.Errorf("%d rows in memory", len(keys.seen))
+	}
+}
+
+func TestRowsAreCountedBeyondAFullTable(t *testing.T) {
+	counts := countFile{file: check.Must(tempfile.New("kgs-test-")), slots: 8}
+	defer counts.file.Close()
+
+	for want := range 3 {
+		for i := range uint64(200) {
+			check.Equal(t, check.Must(counts.add(i*i)), want)
+		}
 	}
 }
 

@@ -111,7 +111,7 @@ hours create no second link, even if their order has changed; rows with a key ne
 The summary says how many links existed before. Links without a key that were deleted
 since are created again; 'kgs links restore' puts back those of an export. --anew creates
 new links for all rows. If that is interrupted, it prints the --idempotency-key with which to
-continue. The cluster remembers 10 million rows; more than that in 24 hours are refused.`,
+continue. Millions of rows without a key need room in TMPDIR: about 4 GB for 50 million.`,
 		Example: `  kgs links import urls.txt > keys.tsv
   kgs links import --dry-run --map Ziel=url --map Kurz=alias --ignore Status links.csv
   kgs links import --from shlink --keep-codes --rejects rejects.csv short_urls.csv
