@@ -14,8 +14,8 @@ var (
 	// ErrNotLeader means that the node that was asked does not lead, or not yet. Nothing happened.
 	ErrNotLeader = failure.ErrNotLeader
 
-	// ErrBusy means that keys or queue space did not come before the deadline, or that this
-	// node is too far behind the leader. Nothing happened.
+	// ErrBusy means that keys, queue space or the answer of a live leader did not come before the
+	// deadline, or that this node is too far behind the leader. Nothing happened.
 	ErrBusy = failure.ErrBusy
 
 	// ErrDiskFull means that nodes that are needed have too little free space on their disks.

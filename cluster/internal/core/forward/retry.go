@@ -3,6 +3,8 @@ package forward
 import (
 	"context"
 	"errors"
+	"fmt"
+	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
@@ -60,6 +62,37 @@ func (r *Router) Retry(ctx context.Context, attempt func(ctx context.Context, le
 			return failure.ErrNoLeader
 		}
 	}
+}
+
+// Ask is Retry for a request that has simply failed if its answer is lost, such as a read. If the
+// time runs out at a leader that is alive, the error is ErrBusy.
+func (r *Router) Ask(ctx context.Context, attempt func(ctx context.Context, leader Ref) error) error {
+	began := time.Now()
+	var silent Ref // the last leader that has left an attempt without an answer
+	err := r.Retry(ctx, func(attemptCtx context.Context, leader Ref) error {
+		hadTime := ctx.Err() == nil
+		err := attempt(attemptCtx, leader)
+		if err != nil && hadTime && (failure.MaybeDone(err) || ctx.Err() != nil) {
+			silent = leader
+		}
+		return err
+	})
+
+	// An error that wraps one of these two already names its cause.
+	if err != fsm.ErrOutcomeUnknown && err != failure.ErrNoLeader {
+		return err
+	}
+
+	halfway := began.Add(time.Since(began) / 2)
+	if silent.ID != "" && r.isAlive(silent, halfway) {
+		return fmt.Errorf("%w: the leader %s has not answered in time", failure.ErrBusy, silent.ID)
+	}
+	return failure.ErrNoLeader
+}
+
+// isAlive reports whether another node still leads, and has sent a heartbeat after since.
+func (r *Router) isAlive(leader Ref, since time.Time) bool {
+	return leader.ID != r.cfg.Node && leader.ctx.Err() == nil && r.lastContact().After(since)
 }
 
 // Forward sends the commands to the leader, and fills in their answers. It retries those

@@ -58,6 +58,8 @@ type Router struct {
 	cfg   Config
 	timer await.SharedTimer
 
+	lastContact func() time.Time // when raft last heard from a leader
+
 	current     atomic.Pointer[Ref] // has no leader during an election
 	lastKnown   atomic.Pointer[Ref] // the newest reference that had a leader, or nil
 	refreshedAt atomic.Int64        // when refresh was last called, in Unix nanoseconds
@@ -70,7 +72,7 @@ type Router struct {
 
 // NewRouter returns the router of a node that closes with ctx. Run keeps it up to date.
 func NewRouter(ctx context.Context, cfg Config) *Router {
-	r := &Router{ctx: ctx, cfg: cfg}
+	r := &Router{ctx: ctx, cfg: cfg, lastContact: cfg.Raft.LastContact}
 	r.refresh()
 	return r
 }

@@ -73,6 +73,43 @@ func TestRetrySaysWhatIsKnown(t *testing.T) {
 	}
 }
 
+// A leader that sends heartbeats, but no answer, is busy.
+func TestAskNamesTheCause(t *testing.T) {
+	timesOut := func(err error) func(context.Context, Ref) error {
+		return func(ctx context.Context, _ Ref) error {
+			<-ctx.Done()
+			return err
+		}
+	}
+	unreachable := func(context.Context, Ref) error { return rpc.ErrNotSent }
+	never := func() time.Time { return time.Time{} }
+
+	for name, c := range map[string]struct {
+		leader      string
+		lastContact func() time.Time
+		attempt     func(context.Context, Ref) error
+		want        error
+	}{
+		"slow take":   {"n2", time.Now, timesOut(rpc.ErrNoAnswer), failure.ErrBusy},
+		"slow read":   {"n2", time.Now, timesOut(failure.ErrNoLeader), failure.ErrBusy},
+		"vanished":    {"n2", never, timesOut(rpc.ErrNoAnswer), failure.ErrNoLeader},
+		"unreachable": {"n2", time.Now, unreachable, failure.ErrNoLeader},
+		"election":    {"", time.Now, nil, failure.ErrNoLeader},
+	} {
+		t.Run(name, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
+				r, lead := retrying(t, fakeLeader{})
+				r.lastContact = c.lastContact
+				lead(c.leader, 1)
+
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+				defer cancel()
+				check.ErrorIs(t, r.Ask(ctx, c.attempt), c.want)
+			})
+		})
+	}
+}
+
 // A try at a leader that is one no more is given up at once, not at its deadline.
 func TestRetryGivesUpAnOldLeader(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {

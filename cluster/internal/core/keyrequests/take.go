@@ -16,10 +16,8 @@ package keyrequests
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
@@ -67,15 +65,11 @@ func (h *Handler) TakeFromBuffer(ctx context.Context, space string, count int) (
 		return grants, nil
 	}
 
-	err = h.Router.Retry(ctx, func(ctx context.Context, leader forward.Ref) error {
+	// Keys may be lost on the way, but for the caller the outcome is known: it has none.
+	err = h.Router.Ask(ctx, func(ctx context.Context, leader forward.Ref) error {
 		grants, err = leader.TakeKeys(ctx, space, count)
 		return err
 	})
-
-	// Keys may have been lost on the way, but for the caller the outcome is known: it has none.
-	if errors.Is(err, fsm.ErrOutcomeUnknown) {
-		err = failure.ErrNoLeader
-	}
 	return grants, err
 }
 

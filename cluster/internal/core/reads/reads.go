@@ -14,7 +14,6 @@ package reads
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -81,14 +80,10 @@ func New(ctx context.Context, cfg Config, age time.Duration) *Reader {
 // CatchUp waits until this node has applied everything that was acknowledged before the call.
 func (r *Reader) CatchUp(ctx context.Context) error {
 	var index uint64
-	err := r.cfg.Router.Retry(ctx, func(ctx context.Context, leader forward.Ref) (err error) {
+	err := r.cfg.Router.Ask(ctx, func(ctx context.Context, leader forward.Ref) (err error) {
 		index, err = leader.ReadIndex(ctx)
 		return err
 	})
-	if errors.Is(err, fsm.ErrOutcomeUnknown) {
-		// A read changes nothing, so a lost answer only means that no leader was reached.
-		return failure.ErrNoLeader
-	}
 	if err != nil {
 		return err
 	}
