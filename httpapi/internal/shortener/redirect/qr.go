@@ -5,9 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"image"
-	"image/color"
-	"image/png"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -29,7 +26,7 @@ const (
 )
 
 // qrDrawings is part of the ETag. Increase it whenever the image for the same link changes.
-const qrDrawings = 1
+const qrDrawings = 2
 
 // QRCode is GET /{key}/qr: the short URL as a QR code. The image never changes while the link
 // exists, so it may be cached as long as a permanent redirect. A scheduled or paused link has
@@ -116,22 +113,6 @@ func qrQuery(query url.Values) (draw qrDraw, contentType []string, size int, err
 		}
 	}
 	return draw, contentType, size, nil
-}
-
-// drawPNG draws the code in the center, with the largest modules of whole pixels that fit.
-func drawPNG(buf *bytes.Buffer, code *qr.Code, size int) error {
-	picture := image.NewPaletted(image.Rect(0, 0, size, size), color.Palette{color.White, color.Black}) // one bit per pixel
-	scale := size / (code.Size + 2*qrMargin)
-	from := (size - scale*code.Size) / 2
-	for y := range code.Size * scale {
-		row := picture.Pix[picture.PixOffset(from, from+y):]
-		for x := range code.Size * scale {
-			if code.Black(x/scale, y/scale) {
-				row[x] = 1
-			}
-		}
-	}
-	return (&png.Encoder{CompressionLevel: png.BestSpeed}).Encode(buf, picture)
 }
 
 // drawSVG draws all black modules as one path, with one rectangle per horizontal run.
