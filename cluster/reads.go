@@ -15,7 +15,23 @@ func (n *Node) CatchUp(ctx context.Context, level Level) error {
 	if level == Local {
 		return n.awaitLocal(ctx)
 	}
+	if ctx.Value(caughtUpKey{n}) != nil {
+		return nil
+	}
 	return n.reads.CatchUp(ctx)
+}
+
+// caughtUpKey marks the contexts that a node's CatchUpOnce has returned.
+type caughtUpKey struct{ node *Node }
+
+// CatchUpOnce is CatchUp at level Linearizable for a request that only reads. Lists and reports with
+// the returned context do not ask the leader again. They see every change that was acknowledged
+// before this call, so the context must not be used for a later request.
+func (n *Node) CatchUpOnce(ctx context.Context) (context.Context, error) {
+	if err := n.reads.CatchUp(ctx); err != nil {
+		return ctx, err
+	}
+	return context.WithValue(ctx, caughtUpKey{n}, true), nil
 }
 
 // awaitLocal waits until this node may answer from its own state. It only blocks just after the

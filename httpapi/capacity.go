@@ -1,48 +1,107 @@
 package httpapi
 
-import "github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
+import (
+	"runtime"
+	"runtime/debug"
 
-// How many expensive requests of each kind run at the same time; further ones wait.
-// The limit for batches of links is Config.MaxBatches.
-const (
-	maxReturns      = 4 // returns of many keys, each up to 16 MiB
-	maxBulks        = 2 // steps of bulk actions
-	maxFiles        = 2 // files of imports, each up to 32 MiB
-	maxWalks        = 2 // Shlink's lists of many links, each up to 150 MB
-	maxSnapshots    = 4 // backups and restores
-	maxWebhookTests = 8 // test deliveries
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/metrics"
 )
 
-// maxBytesSending limits the total size of batch responses that are still being sent. Below it, a
-// batch releases its slot before the client has read the response.
+// How many requests run at the same time, of the kinds that more cores would not speed up. They
+// wait for the log, the disk or another server.
+const (
+	maxReturns      = 4   // returns of many keys, each up to 16 MiB
+	maxBulks        = 2   // steps of bulk actions
+	maxSnapshots    = 4   // backups and restores
+	maxWebhookTests = 8   // test deliveries
+	maxSignIns      = 32  // requests to the identity provider
+	maxStatuses     = 128 // polls of all members, each of which may wait for one that hangs
+)
+
+// maxBytesSending limits the total size of the responses that are being sent without a slot.
 const maxBytesSending = 128 << 20
 
-// capacity is what the expensive requests of a server compete for.
+// memoryPerCore is about the most that requests of one kind need in the slots of one core.
+const memoryPerCore = 160 << 20
+
+// capacity is what the expensive requests of a server compete for. Each kind has slots of its own,
+// so that a crowd of one kind does not keep out the others.
 type capacity struct {
-	batches      *limits.Slots
+	qrCodes      *limits.Slots
+	lists        *limits.Slots
+	catalogs     *limits.Slots
+	shlinkLists  *limits.Slots // each up to 150 MB
+	reports      *limits.Slots
+	rankings     *limits.Slots
+	scrapes      *limits.Slots
+	takes        *limits.Slots
+	keyspaces    *limits.Slots
+	files        *limits.Slots // each up to 32 MiB
+	batches      *limits.Slots // each up to 16 MiB
 	returns      *limits.Slots
 	bulks        *limits.Slots
-	files        *limits.Slots
-	walks        *limits.Slots
 	snapshots    *limits.Slots
 	webhookTests *limits.Slots
+	statuses     *limits.Slots
+	signIns      *limits.Slots
 
 	bytesSending *limits.Budget  // see maxBytesSending
 	hashing      *limits.Hashing // limits the hashing of link passwords
+
+	byKind metrics.Slots
 }
 
-// newCapacity returns the limits of a new server. Each text names its kind of request in the error
-// for a client that has found no free slot.
-func newCapacity(maxBatches int) capacity {
-	return capacity{
-		batches:      limits.NewSlots(maxBatches, "batches"),
-		returns:      limits.NewSlots(maxReturns, "returns of many keys"),
-		bulks:        limits.NewSlots(maxBulks, "bulk actions"),
-		files:        limits.NewSlots(maxFiles, "files to import"),
-		walks:        limits.NewSlots(maxWalks, "requests that read many links; try another node"),
-		snapshots:    limits.NewSlots(maxSnapshots, "backups or restores"),
-		webhookTests: limits.NewSlots(maxWebhookTests, "test deliveries"),
-		bytesSending: limits.NewBudget(maxBytesSending),
-		hashing:      limits.NewHashing(),
+// newCapacity returns the limits of a new server.
+//
+// One client gets half of the slots, and may be a proxy for all users. So it takes two slots per
+// core to let it use the whole machine. Kinds that may wait for the leader in their slot get four,
+// and those that need much memory get one.
+func newCapacity(cores, maxBatches int) capacity {
+	hashing := limits.NewHashing()
+	byKind := metrics.Slots{"passwords": hashing.Slots()}
+
+	// kind names the requests in metrics, and what in the error for a client that gets no slot.
+	slots := func(kind string, n int, what string) *limits.Slots {
+		byKind[kind] = limits.NewSlots(n, what)
+		return byKind[kind]
 	}
+
+	return capacity{
+		qrCodes:      slots("qr_codes", 4*cores, "QR codes"),
+		lists:        slots("lists", 2*cores, "lists or searches"),
+		catalogs:     slots("catalogs", 2*cores, "lists of key spaces, domains or tokens"),
+		shlinkLists:  slots("shlink_lists", cores, "lists in Shlink's API"),
+		reports:      slots("reports", 2*cores, "reports of visits"),
+		rankings:     slots("rankings", 2*cores, "lists of visited links"),
+		scrapes:      slots("scrapes", 2*cores, "requests for metrics"),
+		takes:        slots("takes", 4*cores, "takes of many keys"),
+		keyspaces:    slots("keyspaces", 4*cores, "new key spaces or exclusions"),
+		files:        slots("files", cores, "files to import"),
+		batches:      slots("batches", maxBatches, "batches"),
+		returns:      slots("returns", maxReturns, "returns of many keys"),
+		bulks:        slots("bulk_actions", maxBulks, "bulk actions"),
+		snapshots:    slots("backups", maxSnapshots, "backups or restores"),
+		webhookTests: slots("webhook_tests", maxWebhookTests, "test deliveries"),
+		statuses:     slots("status", maxStatuses, "requests for the status"),
+		signIns:      slots("sign_ins", maxSignIns, "sign-ins"),
+
+		bytesSending: limits.NewBudget(maxBytesSending),
+		hashing:      hashing,
+		byKind:       byKind,
+	}
+}
+
+// usableCores returns the number of cores for which this process has slots.
+func usableCores() int {
+	cores := min(runtime.GOMAXPROCS(0), runtime.NumCPU())
+	memoryLimit := debug.SetMemoryLimit(-1) // a negative value only reads it
+	return coresWithin(cores, memoryLimit)
+}
+
+// coresWithin returns how many of the cores the memory suffices for, because a small container may
+// see all cores of a large host. The result is at least 2, so that no client gets all slots.
+func coresWithin(cores int, memoryLimit int64) int {
+	affordable := min(int64(cores), memoryLimit/memoryPerCore)
+	return max(int(affordable), 2)
 }

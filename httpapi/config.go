@@ -112,8 +112,8 @@ type Config struct {
 	MaxConns int
 
 	// MaxBatches is the maximum number of batches in memory, each up to 16 MiB. Further ones
-	// wait until their deadline and are then refused as busy. One client can have half of them.
-	// Default: 8.
+	// wait, and are refused as busy if their turn does not come in time. One client can have half of
+	// them. Default: one per core, and at least 8.
 	MaxBatches int
 
 	// HandOver is called at the start of a shutdown, while requests are still served. It should
@@ -196,7 +196,7 @@ func (c Config) withDefaults() Config {
 
 	c.Version = cmp.Or(c.Version, "dev")
 	c.MaxConns = cmp.Or(c.MaxConns, 16_384)
-	c.MaxBatches = cmp.Or(c.MaxBatches, 8)
+	c.MaxBatches = cmp.Or(c.MaxBatches, max(8, usableCores()))
 	c.DrainTimeout = cmp.Or(c.DrainTimeout, 10*time.Second)
 	c.BaseURL = strings.TrimRight(c.BaseURL, "/")
 	return c

@@ -39,7 +39,6 @@ const (
 	snapshotStall    = time.Minute
 	shlinkWalk       = 100_000
 	maxTagWalk       = 50_000
-	walkWriteTimeout = 30 * time.Second
 	shlinkErrors     = "https://shlink.io/api/error/"
 )
 

@@ -121,9 +121,7 @@ func TestReadImportRefuses(t *testing.T) {
 		} {
 			send(t, s, "POST", "/v1/imports/rows", body, "Content-Type: "+formType).wantProblem(400, "invalid_request", want)
 		}
-		if free := freeSlots(s.capacity.files); free != maxFiles {
-			t.Errorf("%d slots are free, want %d", free, maxFiles)
-		}
+		check.Equal(t, s.capacity.files.Load().Used, 0)
 		takeAll(s.capacity.files)
 		send(t, s, "POST", "/v1/imports/rows", form("file", url), "Content-Type: "+formType, "X-Kgs-Timeout: 1ms").wantProblem(503, "busy", "2 files")
 	})

@@ -29,7 +29,7 @@ func TestNoClientTakesAllSlots(t *testing.T) {
 		"backups":  {"GET", snapshotPath, "", func(s *Server) *limits.Slots { return s.capacity.snapshots }},
 		"restores": {"PUT", snapshotPath, "x", func(s *Server) *limits.Slots { return s.capacity.snapshots }},
 		"lists": {"GET", "/rest/v3/short-urls?orderBy=title&itemsPerPage=-1", "", func(s *Server) *limits.Slots {
-			return s.capacity.walks
+			return s.capacity.shlinkLists
 		}},
 	} {
 		if testing.Short() && len(row.body) > request.MaxBody { // slow to decode
@@ -44,6 +44,7 @@ func TestNoClientTakesAllSlots(t *testing.T) {
 					library.Hook = nil
 				}
 				s := serverOf(t, library)
+				s.capacity.bytesSending.Add(maxBytesSending) // so that an unread list keeps its slot
 				request := func(from, timeout string, w writerFunc) int {
 					r := httptest.NewRequest(row.method, row.path, strings.NewReader(row.body))
 					r.RemoteAddr = from + ":1234"

@@ -310,7 +310,7 @@ func TestBatchWithoutLeader(t *testing.T) {
 	})
 }
 
-// At most MaxBatches batches are in memory. The next one waits until its deadline.
+// At most MaxBatches batches are in memory. The next one waits for a while.
 func TestBatchesAreBounded(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {

@@ -58,20 +58,6 @@ func TestTimeoutReachesTheNode(t *testing.T) {
 	})
 }
 
-// Time spent waiting before the body is read does not count as reading, so it is not refunded.
-func TestAWaitBeforeTheBodyCounts(t *testing.T) {
-	t.Parallel()
-	check.Bubble(t, func(t *testing.T) {
-		s := newServer(t, hookedNode(t, func(ctx context.Context, _ string) { <-ctx.Done() }))
-		time.AfterFunc(defaultTimeout/2, takeAll(s.capacity.batches)[0])
-		start := time.Now()
-		send(t, s, "POST", "/v1/links/batch", `{"url":"https://a.example/"}`)
-		if waited := time.Since(start); waited != defaultTimeout {
-			t.Errorf("it waited %v, want %v", waited, defaultTimeout)
-		}
-	})
-}
-
 func TestBadTimeouts(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {

@@ -62,6 +62,6 @@ func TestSlowReturnsGiveTheirPlacesBack(t *testing.T) {
 		}
 		synctest.Wait()
 		many := `{"receipt":"` + receipt + `","keys":["` + keys[0] + `"` + strings.Repeat(" ", request.MaxBody) + `]}`
-		send(t, s, "POST", "/v1/keys/return", many, "X-Kgs-Timeout: 10s").wantStatus(200)
+		send(t, s, "POST", "/v1/keys/return", many, "X-Kgs-Timeout: 20s").wantStatus(200)
 	})
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/visits"
 	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/webhooks"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/admission"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/conns"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/health"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/metrics"
@@ -41,6 +42,7 @@ type Server struct {
 
 	drain    *conns.Drain
 	capacity capacity
+	gate     *admission.Gate
 	metrics  *metrics.Set
 	visits   *visits.Counter
 	router   *router.Router
@@ -74,7 +76,7 @@ func New(c Config) (*Server, error) {
 		config:   c,
 		nodeID:   []string{c.Service.ID()},
 		drain:    conns.NewDrain(),
-		capacity: newCapacity(c.MaxBatches),
+		capacity: newCapacity(usableCores(), c.MaxBatches),
 	}
 
 	if err := s.assemble(adapt(c.Service)); err != nil {
@@ -96,6 +98,12 @@ func (s *Server) assemble(n node) error {
 	parts, err := s.buildShared(n)
 	if err != nil {
 		return err
+	}
+
+	s.gate = &admission.Gate{
+		Node:    n,
+		Access:  parts.access,
+		Sending: s.capacity.bytesSending,
 	}
 
 	s.buildKeyService(parts)
@@ -136,6 +144,9 @@ func (s *Server) buildShared(n node) (shared, error) {
 	if err != nil {
 		return shared{}, err
 	}
+	if err := s.config.Registry.Register(s.capacity.byKind); err != nil {
+		return shared{}, fmt.Errorf("metrics: %w", err)
+	}
 	s.metrics.MaxConnections.Set(float64(s.config.MaxConns))
 	s.health = &health.Handler{Node: n, Drain: s.drain}
 
@@ -157,6 +168,8 @@ func (s *Server) buildKeyService(parts shared) {
 	s.keys = &keys.Handler{
 		Node:    parts.node,
 		Access:  parts.access,
+		Gate:    s.gate,
+		Takes:   s.capacity.takes,
 		Returns: s.capacity.returns,
 	}
 
@@ -181,7 +194,6 @@ func (s *Server) buildShortener(parts shared) (err error) {
 		Allow:     s.config.WebhookAllow,
 		Dial:      s.config.WebhookDial,
 		UserAgent: "kgs/" + s.config.Version,
-		Tests:     s.capacity.webhookTests,
 		Registry:  s.config.Registry,
 		Log:       s.config.Logger,
 	})
@@ -196,16 +208,12 @@ func (s *Server) buildLinks(parts shared) {
 		Access:  parts.access,
 		Stream:  parts.streams,
 		Log:     s.config.Logger,
-		Batches: s.capacity.batches,
-		Unread:  s.capacity.bytesSending,
-		Bulks:   s.capacity.bulks,
 		Hashing: s.capacity.hashing,
 	}
 	s.imports = &imports.Handler{
 		Node:    parts.node,
 		Site:    parts.site,
 		Access:  parts.access,
-		Files:   s.capacity.files,
 		Creator: s.links.Creator,
 	}
 	s.domains = &domains.Handler{
@@ -217,7 +225,7 @@ func (s *Server) buildLinks(parts shared) {
 
 	// Shlink's API is a translation on top of the other handlers.
 	s.shlink = shlink.New(parts.node, parts.site, parts.access,
-		s.links, s.domains, s.health, s.drain, s.capacity.walks)
+		s.links, s.domains, s.health, s.drain)
 }
 
 // buildVisits sets the parts that redirect visitors, count them and report the counts.
@@ -251,9 +259,7 @@ func (s *Server) buildAdmin(parts shared) {
 	s.members = members.New(parts.node, parts.streams, s.drain, s.config.Certificates, knowsCountries)
 
 	s.backup = &backup.Handler{
-		Node:      parts.node,
-		Access:    parts.access,
-		Snapshots: s.capacity.snapshots,
-		Log:       s.config.Logger,
+		Node: parts.node,
+		Log:  s.config.Logger,
 	}
 }

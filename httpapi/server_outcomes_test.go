@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -308,6 +309,7 @@ func (c change) try(t *testing.T, method, header string) {
 	whole(0, status, key && c.replayed)
 	conn := dial() // the response is lost
 	c.write(conn, method, header, len(c.body), 0)
+	synctest.Wait() // expensive work would not start for a client that has left
 	conn.Close()
 	time.Sleep(slowly)
 	if status != 400 {

@@ -2051,7 +2051,7 @@ components:
     X-Kgs-Timeout:
       name: X-Kgs-Timeout
       in: header
-      description: How long the request may wait after its body has arrived, through an election if necessary. A duration such as `750ms`, or a number of seconds. At most 30 s.
+      description: How long the request may wait after its body has arrived, through an election if necessary. A duration such as `750ms`, or a number of seconds. At most 30 s. An expensive request waits for its turn for half of this time at most, or for a further 5 s without this header.
       schema: {type: string, default: 5s}
       example: 10s
     If-None-Match: {name: If-None-Match, in: header, schema: {type: string}}

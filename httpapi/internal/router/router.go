@@ -8,7 +8,8 @@
 //  2. The request gets its id, its span and its deadline. Long paths and headers are refused.
 //  3. Package access checks its token, its role and the rate limit.
 //  4. Unknown and long parameters are refused, and package access determines the domain.
-//  5. The handler runs. Actions of admins go to the audit log.
+//  5. The handler runs, in a slot if it is expensive; see package admission. Actions
+//     of admins go to the audit log.
 //  6. An error or a panic becomes a problem: JSON, Shlink's JSON, or a page for browsers.
 //  7. Metrics and the debug log record the response.
 package router

@@ -17,7 +17,6 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/conns"
-	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
@@ -36,10 +35,8 @@ type Node interface {
 // Handler serves /v1/cluster/snapshot and /v1/cluster/restores. All fields must be set. It is
 // safe for concurrent use.
 type Handler struct {
-	Node      Node
-	Access    *access.Checker
-	Snapshots *limits.Slots // transfers
-	Log       hclog.Logger
+	Node Node
+	Log  hclog.Logger
 }
 
 // maxStall is how long a transfer may make no progress. The total time is unlimited, because
@@ -58,17 +55,12 @@ func (h *Handler) Save(ctx context.Context, c echo.Context) error {
 		return problem.Invalidf("only is %.40q; want header", only)
 	}
 
-	release, err := h.Snapshots.Take(ctx, h.Access.Client(c))
-	if err != nil {
-		return err
-	}
-	defer release()
 	w := &backupWriter{c: c, deadline: respond.DeadlineOf(c)}
 	if c.Request().Method == http.MethodHead {
 		w.begin()
 		return nil
 	}
-	err = write(ctx, w)
+	err := write(ctx, w)
 	w.deadline.Within(maxStall) // for what net/http has buffered
 	if !c.Response().Committed {
 		return err
@@ -127,17 +119,11 @@ func newBackupJSON(h *pb.BackupHeader) backupJSON {
 
 // Restore is PUT /v1/cluster/snapshot. X-Kgs-Timeout does not apply; the node limits the time
 // of each step.
-func (h *Handler) Restore(ctx context.Context, c echo.Context) error {
+func (h *Handler) Restore(_ context.Context, c echo.Context) error {
 	req, err := readRestore(c)
 	if err != nil {
 		return err
 	}
-
-	release, err := h.Snapshots.Take(ctx, h.Access.Client(c))
-	if err != nil {
-		return err
-	}
-	defer release()
 
 	body := &backupBody{body: c.Request().Body, control: http.NewResponseController(c.Response())}
 	answer := respond.DeadlineOf(c)

@@ -12,14 +12,13 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/apitest"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
-	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
 )
 
 const snapshotPath = "/v1/cluster/snapshot"
 
 func serve(t *testing.T, node *fakenode.Node) *apitest.API {
 	api := apitest.New(t, node)
-	h := &Handler{Node: node, Access: api.Access, Snapshots: limits.NewSlots(1, "backups"), Log: hclog.NewNullLogger()}
+	h := &Handler{Node: node, Log: hclog.NewNullLogger()}
 	api.Handle("PUT /v1/cluster/snapshot", h.Restore)
 	api.Handle("GET /v1/cluster/snapshot", h.Save)
 	return api

@@ -29,7 +29,6 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
-	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
@@ -45,7 +44,6 @@ type Node interface {
 }
 
 const (
-	maxRunning    = 32               // requests that wait for the provider
 	createTimeout = 10 * time.Second // outlasts an election, because the code is spent by then
 	maxCode       = 8 << 10          // bytes
 )
@@ -56,18 +54,16 @@ type Handler struct {
 	site     *site.Site
 	access   *access.Checker
 	audit    hclog.Logger
-	running  *limits.Slots
 	provider *provider // nil: nobody can sign in
 }
 
 // New returns a Handler. c must be valid, or nil if nobody can sign in.
 func New(node Node, own *site.Site, checker *access.Checker, c *Config, log, audit hclog.Logger) *Handler {
 	h := &Handler{
-		node:    node,
-		site:    own,
-		access:  checker,
-		audit:   audit,
-		running: limits.NewSlots(maxRunning, "sign-ins"),
+		node:   node,
+		site:   own,
+		access: checker,
+		audit:  audit,
 	}
 	if c == nil {
 		return h
@@ -100,7 +96,7 @@ func (h *Handler) Start(ctx context.Context, c echo.Context) error {
 		Verifier string `json:"verifier"`
 	}{State: rand.Text(), Verifier: oauth2.GenerateVerifier()}
 
-	err := h.ask(ctx, c, func(ctx context.Context) (err error) {
+	err := h.ask(c, func(ctx context.Context) (err error) {
 		answer.URL, err = h.provider.address(ctx, answer.State, answer.Verifier)
 		return err
 	})
@@ -114,21 +110,16 @@ func (h *Handler) Start(ctx context.Context, c echo.Context) error {
 
 // ask runs requests to the provider. Anybody can cause them, so the response has the provider's
 // reason for a refusal, and only the log says why anything else failed.
-func (h *Handler) ask(ctx context.Context, c echo.Context, requests func(context.Context) error) error {
+func (h *Handler) ask(c echo.Context, requests func(context.Context) error) error {
 	if h.provider == nil {
 		return problem.NotFound.Errorf("sign-in is not set up on node %s: start every node with --oidc-issuer", h.node.ID())
 	}
 
-	release, err := h.running.Take(ctx, h.access.Client(c))
-	if err != nil {
-		return err
-	}
-	defer release()
-
 	ctx, cancel := context.WithTimeout(c.Request().Context(), providerTimeout)
 	defer cancel()
 
-	if err = requests(ctx); err == nil {
+	err := requests(ctx)
+	if err == nil {
 		return nil
 	}
 	if c.Request().Context().Err() == nil {
@@ -156,7 +147,7 @@ func (h *Handler) Finish(ctx context.Context, c echo.Context) error {
 	}
 
 	var said claims
-	err = h.ask(ctx, c, func(ctx context.Context) (err error) {
+	err = h.ask(c, func(ctx context.Context) (err error) {
 		said, err = h.provider.redeem(ctx, code, verifier)
 		return err
 	})

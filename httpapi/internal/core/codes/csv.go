@@ -5,21 +5,18 @@ import (
 	"context"
 	"net/http"
 	"strconv"
-	"time"
 
 	"github.com/labstack/echo/v4"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/admission"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 	"github.com/kgs-cluster/kgs/internal/textfile"
 )
-
-// maxStall is how long a client may take to read one page of a CSV file.
-const maxStall = 30 * time.Second
 
 // wantsCSV validates the format that a query asks for, and reports whether it is CSV.
 func wantsCSV(c echo.Context) (bool, error) {
@@ -38,11 +35,10 @@ func wantsCSV(c echo.Context) (bool, error) {
 }
 
 // sendCSV sends all redemptions, page by page. A large file may take longer than the request's
-// deadline, so that deadline does not apply. Instead, the client has maxStall to read each page.
+// deadline, so that deadline does not apply. Instead, each page has its own limits.
 func (h *Handler) sendCSV(c echo.Context, query fsm.CodeQuery) error {
 	space := request.PathParam(c, "name")
 	response := c.Response()
-	deadline := respond.DeadlineOf(c)
 	query.Limit = request.MaxPage
 
 	// Each page is collected in a buffer, where writes cannot fail.
@@ -67,12 +63,12 @@ func (h *Handler) sendCSV(c echo.Context, query fsm.CodeQuery) error {
 		if !response.Committed {
 			respond.Attach(c, respond.TypeCSV, space+"-redemptions.csv")
 		}
-		deadline.Within(maxStall)
-		if _, err := response.Write(page.Bytes()); err != nil {
-			return err
+		more := next != "" && c.Request().Method != http.MethodHead
+		if err := admission.SendPage(c, page.Bytes(), more); err != nil {
+			panic(http.ErrAbortHandler)
 		}
 
-		if next == "" || c.Request().Method == http.MethodHead {
+		if !more {
 			return nil
 		}
 		query.From = next

@@ -14,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/admission"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
@@ -41,12 +42,18 @@ type Handler struct {
 	Node   Node
 	Access *access.Checker
 
-	// Returns limits how many large bodies of Return are in memory.
+	// Only large takes and returns need a slot.
+	Gate    *admission.Gate
+	Takes   *limits.Slots
 	Returns *limits.Slots
 }
 
-// maxTake is the most keys that one request can take or return.
-const maxTake = 100_000
+const (
+	// maxTake is the most keys that one request can take or return.
+	maxTake = 100_000
+	// maxSmallTake is the most keys that a request can take without a slot.
+	maxSmallTake = 1000
+)
 
 // Take is POST /v1/keys. It takes keys from the node, and sends them as JSON or as text.
 func (h *Handler) Take(ctx context.Context, c echo.Context) error {
@@ -60,6 +67,14 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 		if err := h.checkReceiptFitsHeader(ctx, wanted.Keyspace); err != nil {
 			return err
 		}
+	}
+
+	if wanted.Count > maxSmallTake {
+		leave, err := h.Gate.Enter(ctx, c, h.Takes)
+		if err != nil {
+			return err
+		}
+		defer leave()
 	}
 
 	taken, err := h.Node.TakeKeys(ctx, wanted)

@@ -15,13 +15,20 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/httpapi/internal/apitest"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/admission"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 )
 
 func serve(t *testing.T, node *fakenode.Node) *apitest.API {
 	api := apitest.New(t, node)
-	h := &Handler{Node: apitest.Complete(node), Access: api.Access, Returns: limits.NewSlots(1, "returns")}
+	h := &Handler{
+		Node:    apitest.Complete(node),
+		Access:  api.Access,
+		Gate:    &admission.Gate{Access: api.Access, Sending: limits.NewBudget(0)},
+		Takes:   limits.NewSlots(1, "takes"),
+		Returns: limits.NewSlots(1, "returns"),
+	}
 	api.Handle("POST /v1/keys", h.Take)
 	api.Handle("POST /v1/keys/return", h.Return)
 	api.Handle("POST /v1/keyspaces", h.CreateSpace)

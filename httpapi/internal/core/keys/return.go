@@ -22,6 +22,9 @@ import (
 // maxReturnBody fits maxTake keys of the maximum length, each from a different lease.
 const maxReturnBody = 16 << 20
 
+// maxSmallReturn is the largest body that needs no slot. It fits the keys of a few small takes.
+const maxSmallReturn = 32 << 10
+
 // Return is POST /v1/keys/return. It takes back keys that a client has not used. The receipt
 // that came with the keys proves that the client took them.
 func (h *Handler) Return(ctx context.Context, c echo.Context) error {
@@ -33,11 +36,11 @@ func (h *Handler) Return(ctx context.Context, c echo.Context) error {
 	// h.Returns limits how many large bodies are in memory at once. A slow client would keep others
 	// waiting, so PacedBody fails if the body arrives too slowly.
 	if mayBeLarge(c.Request()) {
-		release, err := h.Returns.Take(ctx, h.Access.Client(c))
+		leave, err := h.Gate.Enter(ctx, c, h.Returns)
 		if err != nil {
 			return err
 		}
-		defer release()
+		defer leave()
 		reader = request.PacedBody(c, reader)
 	}
 
@@ -48,9 +51,9 @@ func (h *Handler) Return(ctx context.Context, c echo.Context) error {
 	return h.returnKeys(ctx, c, body)
 }
 
-// mayBeLarge reports whether a body has an unknown length, or exceeds the limit of other routes.
+// mayBeLarge reports whether a body has an unknown length, or exceeds maxSmallReturn.
 func mayBeLarge(r *http.Request) bool {
-	return r.ContentLength < 0 || r.ContentLength > request.MaxBody
+	return r.ContentLength < 0 || r.ContentLength > maxSmallReturn
 }
 
 // returnKeys serves Return once the body has arrived.

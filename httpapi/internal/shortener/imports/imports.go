@@ -21,7 +21,6 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/linkjson"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
-	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
@@ -41,20 +40,13 @@ type Handler struct {
 	Node   Node
 	Site   *site.Site
 	Access *access.Checker
-	Files  *limits.Slots // held while a file is in memory
 
 	Creator func(echo.Context) linkjson.Creator // of the links in a batch
 }
 
 // serve receives a file and reads it once, so that a fault anywhere in it is refused before the
 // response starts.
-func (h *Handler) serve(ctx context.Context, c echo.Context, answer func(*upload, *summary) error) error {
-	release, err := h.Files.Take(ctx, h.Access.Client(c))
-	if err != nil {
-		return err
-	}
-	defer release()
-
+func (h *Handler) serve(c echo.Context, answer func(*upload, *summary) error) error {
 	u, err := receive(c)
 	if err != nil {
 		return err
@@ -106,23 +98,28 @@ const answerGrace = 30 * time.Second
 func stream(c echo.Context, contentType []string, write func(io.Writer) error) error {
 	c.Response().Header()["Content-Type"] = contentType
 	c.Response().WriteHeader(http.StatusOK)
-	w := bufio.NewWriterSize(&pacedWriter{c, time.Now().Add(answerGrace)}, 32<<10)
+	w := bufio.NewWriterSize(&pacedWriter{c, answerGrace}, 32<<10)
 	if err := errors.Join(write(w), w.Flush()); err != nil {
 		panic(http.ErrAbortHandler)
 	}
 	return nil
 }
 
-// pacedWriter fails if the client reads too slowly, because it occupies a slot.
+// pacedWriter fails if the client reads too slowly, because its file stays in memory meanwhile.
+// Only the time within Write counts, because the time between two calls is the node's own.
 type pacedWriter struct {
-	c   echo.Context
-	due time.Time
+	c      echo.Context
+	credit time.Duration
 }
 
 func (w *pacedWriter) Write(p []byte) (int, error) {
-	w.due = w.due.Add(time.Duration(len(p)) * time.Second / request.BodyRate)
-	respond.DeadlineOf(w.c).Within(time.Until(w.due))
-	return w.c.Response().Write(p)
+	w.credit += time.Duration(len(p)) * time.Second / request.BodyRate
+	respond.DeadlineOf(w.c).Within(w.credit)
+
+	began := time.Now()
+	n, err := w.c.Response().Write(p)
+	w.credit -= time.Since(began)
+	return n, err
 }
 
 // contextReader reads a file until ctx ends.

@@ -14,8 +14,8 @@ import (
 )
 
 // Rejects is POST /v1/imports/rejects.
-func (h *Handler) Rejects(ctx context.Context, c echo.Context) error {
-	return h.serve(ctx, c, func(u *upload, s *summary) error {
+func (h *Handler) Rejects(_ context.Context, c echo.Context) error {
+	return h.serve(c, func(u *upload, s *summary) error {
 		if s.Fault != "" {
 			return problem.Invalidf("%s", s.Fault)
 		}

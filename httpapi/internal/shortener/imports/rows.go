@@ -46,8 +46,8 @@ func stopsOf(fault error) []stopJSON {
 }
 
 // Rows is POST /v1/imports/rows.
-func (h *Handler) Rows(ctx context.Context, c echo.Context) error {
-	return h.serve(ctx, c, func(u *upload, s *summary) error {
+func (h *Handler) Rows(_ context.Context, c echo.Context) error {
+	return h.serve(c, func(u *upload, s *summary) error {
 		if len(u.refused) > 0 {
 			return problem.Invalidf("refused is only for /v1/imports/rejects")
 		}

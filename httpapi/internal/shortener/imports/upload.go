@@ -7,8 +7,6 @@ import (
 	"io"
 	"mime"
 	"mime/multipart"
-	"net/http"
-	"time"
 
 	"github.com/labstack/echo/v4"
 
@@ -54,7 +52,6 @@ func receive(c echo.Context) (*upload, error) {
 		return nil, request.BodyError(err)
 	}
 
-	_ = http.NewResponseController(c.Response()).SetReadDeadline(time.Time{}) // it would cancel the request's context
 	file, ok := parts["file"]
 	if !ok {
 		return nil, problem.Invalidf("the part file is missing")

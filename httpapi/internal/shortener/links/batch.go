@@ -16,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/linkjson"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/admission"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
@@ -24,10 +25,6 @@ import (
 	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
 	"github.com/kgs-cluster/kgs/internal/shortener/tagname"
 )
-
-// answerGrace is how long a client may wait before it reads the response to a batch. It must then
-// read at request.BodyRate.
-const answerGrace = time.Minute
 
 // batch is a decoded batch of links.
 type batch struct {
@@ -68,12 +65,6 @@ func (h *Handler) serveBatch(ctx context.Context, c echo.Context, act batchActio
 		return problem.UnsupportedMediaType.Errorf("want application/x-ndjson")
 	}
 
-	release, err := h.Batches.Take(ctx, h.Access.Client(c))
-	if err != nil {
-		return err
-	}
-	defer release()
-
 	b, err := h.readBatch(c)
 	isRepeat := func(r cluster.CreateRequest) bool { return h.Access.IsRepeat(r.Idempotency) }
 	if missing := access.MissingDomain(c); missing != nil &&
@@ -81,6 +72,10 @@ func (h *Handler) serveBatch(ctx context.Context, c echo.Context, act batchActio
 		return missing
 	}
 	if err != nil {
+		return err
+	}
+
+	if err := admission.CheckCaller(c); err != nil {
 		return err
 	}
 	if err := h.hashPasswords(ctx, c, b); err != nil {
@@ -102,15 +97,6 @@ func (h *Handler) serveBatch(ctx context.Context, c echo.Context, act batchActio
 	if err := h.writeBatch(buf, c.Request(), b, outcomes, existing); err != nil {
 		return err
 	}
-
-	size := int64(buf.Len())
-	defer h.Unread.Add(-size)
-
-	if h.Unread.Add(size) { // below the budget, a slow reader keeps no slot
-		release()
-	}
-
-	respond.DeadlineOf(c).Within(answerGrace + time.Duration(size)*time.Second/request.BodyRate)
 	return respond.Bytes(c, http.StatusOK, respond.TypeNDJSON, buf.Bytes())
 }
 

@@ -93,12 +93,6 @@ func (h *Handler) bulkResult(ctx context.Context, c echo.Context, req bulkReques
 
 // stepBulk runs one step.
 func (h *Handler) stepBulk(ctx context.Context, c echo.Context, req bulkRequest, action bulkAction) (*bulkStep, error) {
-	release, err := h.Bulks.Take(ctx, h.Access.Client(c))
-	if err != nil {
-		return nil, err
-	}
-	defer release()
-
 	req.filter.Domain = access.Domain(c)
 	deadline, _ := ctx.Deadline()
 	step := &bulkStep{
@@ -112,7 +106,8 @@ func (h *Handler) stepBulk(ctx context.Context, c echo.Context, req bulkRequest,
 
 	// An error would tell the client that nothing happened. So a step that has changed links
 	// reports its progress instead. If the cause persists, the next step reports it.
-	if err = step.run(ctx); err != nil {
+	err := step.run(ctx)
+	if err != nil {
 		if step.Count == 0 {
 			return nil, err
 		}

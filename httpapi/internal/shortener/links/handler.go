@@ -52,9 +52,6 @@ type Handler struct {
 	Site    *site.Site
 	Access  *access.Checker
 	Stream  *stream.Hub
-	Batches *limits.Slots   // batches in memory
-	Unread  *limits.Budget  // bytes of the responses to batches that are still being sent
-	Bulks   *limits.Slots   // steps of bulk actions
 	Hashing *limits.Hashing // passwords
 	Log     hclog.Logger
 }

@@ -108,8 +108,6 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 	}
 
 	w := h.newWalk(ctx, c, level)
-	defer w.end()
-
 	found, err := (&search{&f, h, w, p.page * p.size}).find()
 	if err != nil {
 		return err
@@ -134,6 +132,5 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 	data := respond.List(page, func(l countedLink) shortURLJSON {
 		return h.newShortURLJSON(r, l.Key, l.Link, l.visits)
 	})
-	w.beginResponse(len(data), c)
 	return respond.Member(c, "shortUrls", newList(p, data, total))
 }

@@ -11,7 +11,9 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/linkjson"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/links"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/admission"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
@@ -94,12 +96,26 @@ func (h *Handler) retag(ctx context.Context, c echo.Context, remove, add []strin
 		}
 	}
 
+	// Other bulk actions get their turn between two steps.
+	detached := context.WithoutCancel(ctx)
+	waiting, stopWaiting := context.WithDeadline(detached, end)
+	defer stopWaiting()
+	runStep := func(tag, after string) (links.BulkResult, string, error) {
+		if after != "" {
+			if err := admission.Yield(waiting, c); err != nil {
+				return links.BulkResult{}, "", err
+			}
+		}
+
+		ctx, cancel := context.WithTimeout(detached, timeout)
+		defer cancel()
+		return h.links.RetagStep(ctx, c, tag, after, remove, add)
+	}
+
 	var changed, skipped, failed int
 	for _, tag := range remove {
 		for after, more := "", true; more; more = after != "" {
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
-			step, next, err := h.links.RetagStep(ctx, c, tag, after, remove, add)
-			cancel()
+			step, next, err := runStep(tag, after)
 			if err != nil && changed == 0 {
 				return err
 			}

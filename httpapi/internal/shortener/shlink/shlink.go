@@ -22,7 +22,6 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/conns"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/health"
-	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
 )
 
@@ -53,12 +52,10 @@ type Handler struct {
 	domains *domains.Handler
 	health  *health.Handler
 	drain   *conns.Drain
-	walks   *limits.Slots
 }
 
-// New returns a Handler. A request that keeps more than one page of links in memory takes one
-// of the walks.
-func New(node Node, site *site.Site, access *access.Checker, links *links.Handler, domains *domains.Handler, health *health.Handler, drain *conns.Drain, walks *limits.Slots) *Handler {
+// New returns a Handler.
+func New(node Node, site *site.Site, access *access.Checker, links *links.Handler, domains *domains.Handler, health *health.Handler, drain *conns.Drain) *Handler {
 	return &Handler{
 		node:    node,
 		site:    site,
@@ -67,6 +64,5 @@ func New(node Node, site *site.Site, access *access.Checker, links *links.Handle
 		domains: domains,
 		health:  health,
 		drain:   drain,
-		walks:   walks,
 	}
 }

@@ -228,7 +228,6 @@ func (h *Handler) countTags(ctx context.Context, c echo.Context, tags []string) 
 
 func (h *Handler) walkTags(ctx context.Context, c echo.Context, tags []string) (data []tagStatsJSON, err error) {
 	w := h.newWalk(ctx, c, cluster.Local)
-	defer w.end()
 	data = make([]tagStatsJSON, len(tags))
 	for i, tag := range tags {
 		stats := &data[i]
@@ -288,7 +287,6 @@ func (h *Handler) Visits(ctx context.Context, c echo.Context) error {
 		return err
 	}, func() error {
 		w := h.newWalk(ctx, c, cluster.Local)
-		defer w.end()
 		_, err := h.sumVisits(w, "", &overview.NonOrphan)
 		return err
 	})

@@ -3,7 +3,6 @@ package shlink
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/labstack/echo/v4"
 
@@ -11,8 +10,6 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
-	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
-	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
 )
 
 // maxWalk is how many links one request may read. Shlink's lists have numbered pages, any order
@@ -26,9 +23,6 @@ const maxWalk = 100_000
 // count towards maxWalk. A page ends after 1,000 matches or 20,000 links, so this suffices for
 // 100,000 among two million.
 const maxSearches = 200
-
-// walkWriteTimeout is how long a client may take to receive a response that occupies a slot.
-const walkWriteTimeout = 30 * time.Second
 
 var errLongWalk = problem.NotSupported.Errorf("this request would read too many links: narrow it with tags[], or use GET /v1/links, which has cursors")
 
@@ -45,15 +39,11 @@ type walk struct {
 	left     int // links that may still be read
 	searches int // pages that may still be read with a text
 
-	take    func() (release func(), err error) // waits for a slot, for walks of more than one page
-	release func()                             // nil without a slot
-
 	counting bool // only counts links and keeps none
 }
 
 func (h *Handler) newWalk(ctx context.Context, c echo.Context, level cluster.Level) *walk {
 	w := &walk{ctx: ctx, level: level, domain: access.Domain(c)}
-	w.take = func() (func(), error) { return h.walks.Take(ctx, h.access.Client(c)) }
 	w.byKey = func(level cluster.Level, q fsm.LinkQuery) ([]countedLink, string, error) {
 		page, err := h.node.Links(ctx, level, q)
 		return withoutVisits(page.Links), page.Next, err
@@ -72,27 +62,9 @@ func withoutVisits(links []fsm.KeyedLink) []countedLink {
 
 // restart renews the limits for another way to the same answer.
 func (w *walk) restart(searches int) {
-	w.left = maxWalk + 1
+	w.left = maxWalk + 1 // one more link shows whether there are more
 	w.searches = searches
-	w.counting = false // one more link shows whether there are more
-}
-
-// end releases the slot.
-func (w *walk) end() {
-	if w.release != nil {
-		w.release()
-	}
-}
-
-// beginResponse is called before the response is written. For a response of up to
-// request.MaxPage links, it releases the slot. A larger response keeps the slot while it is in
-// memory, so the client must receive it within walkWriteTimeout.
-func (w *walk) beginResponse(links int, c echo.Context) {
-	if links <= request.MaxPage {
-		w.end()
-	} else {
-		respond.DeadlineOf(c).Within(walkWriteTimeout)
-	}
+	w.counting = false
 }
 
 // stream is a list that a walk reads page by page.
@@ -103,8 +75,7 @@ type stream struct {
 	done   bool
 }
 
-// fill reads pages until the stream has a link or is done. Before any but the first page whose
-// links are kept, it waits for a slot.
+// fill reads pages until the stream has a link or is done.
 func (w *walk) fill(s *stream, list lister) (err error) {
 	for len(s.links) == 0 && !s.done {
 		if err := w.ctx.Err(); err != nil {
@@ -112,12 +83,6 @@ func (w *walk) fill(s *stream, list lister) (err error) {
 		}
 		if w.left <= 0 || w.searches <= 0 {
 			return errLongWalk
-		}
-
-		if (s.query.After != "" || w.left <= maxWalk-request.MaxPage) && !w.counting && w.release == nil {
-			if w.release, err = w.take(); err != nil {
-				return err
-			}
 		}
 
 		if s.links, s.query.After, err = list(w.level, s.query); err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/admission"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/conns"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
@@ -22,7 +23,7 @@ import (
 
 const (
 	usualTop = 10
-	// maxStall limits how long one page of a file may take to be read or sent.
+	// maxStall limits how long one page of a file may take to be read.
 	maxStall = time.Minute
 )
 
@@ -84,10 +85,12 @@ func (h *Handler) VisitedLinks(ctx context.Context, c echo.Context) error {
 // to that one.
 func (h *Handler) writeLinks(c echo.Context, q visitQuery, links fsm.VisitedQuery, page fsm.VisitedLinks) error {
 	for lines := []byte(visitcsv.LinksHeader); ; lines = nil {
-		respond.DeadlineOf(c).Within(maxStall)
-		if _, err := c.Response().Write(append(lines, visitcsv.Links(h.linksJSON(c, q, page))...)); err != nil || page.Next == "" {
+		lines = append(lines, visitcsv.Links(h.linksJSON(c, q, page))...)
+		more := page.Next != ""
+		if err := admission.SendPage(c, lines, more); err != nil || !more {
 			return err
 		}
+
 		links.After = page.Next
 		ctx, cancel := context.WithTimeout(c.Request().Context(), maxStall)
 		var err error

@@ -17,7 +17,6 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
-	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
@@ -41,7 +40,6 @@ type Config struct {
 	Allow     []netip.Prefix                                                       // networks that webhooks may reach although they are not public
 	Dial      func(ctx context.Context, network, address string) (net.Conn, error) // nil: TCP, checked by Allow
 	UserAgent string
-	Tests     *limits.Slots // test deliveries in flight
 	Registry  prometheus.Registerer
 	Log       hclog.Logger
 }
@@ -53,12 +51,11 @@ type Handler struct {
 	access *access.Checker
 	guard  guard
 	sender *sender
-	tests  *limits.Slots
 }
 
 // New returns a Handler, and registers the metrics of the webhooks.
 func New(node Node, site *site.Site, access *access.Checker, c Config) (*Handler, error) {
-	h := &Handler{node: node, site: site, access: access, guard: c.Allow, tests: c.Tests}
+	h := &Handler{node: node, site: site, access: access, guard: c.Allow}
 	h.sender = &sender{
 		node:      node,
 		transport: newTransport(c.Allow),
@@ -244,12 +241,6 @@ func (h *Handler) Test(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-
-	release, err := h.tests.Take(ctx, h.access.Client(c))
-	if err != nil {
-		return err
-	}
-	defer release()
 
 	if len(c.Request().Header["X-Kgs-Timeout"]) == 0 { // the receiver gets as much time as for a real event
 		ctx = c.Request().Context()

@@ -32,6 +32,9 @@ func NewHashing() *Hashing {
 	return &Hashing{slots: NewSlots(min(max(cores/2, 1), maxHashing), "passwords"), of: map[Client]int{}}
 }
 
+// Slots returns the slots in which hashes run, for metrics.
+func (h *Hashing) Slots() *Slots { return h.slots }
+
 var errHashingBusy = problem.Busy.Errorf("this node is checking too many passwords; try again in a moment")
 
 // Run calls hash when it is the client's turn. It returns errHashingBusy if the queue is full
@@ -58,6 +61,7 @@ func (h *Hashing) enter(client Client) bool {
 		limit *= 2
 	}
 	if h.queued >= limit || h.of[client] == maxHashesPerUser {
+		h.slots.refused.Add(1)
 		return false
 	}
 	h.queued++

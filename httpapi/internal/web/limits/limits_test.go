@@ -149,3 +149,22 @@ func TestRequestsAtOnce(t *testing.T) {
 		}
 	})
 }
+
+// A client that fills its half of the queue is refused at once, and another one still goes next.
+func TestOneClientCannotFillTheQueue(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		s := NewSlots(1, "batches")
+		release, err := s.Take(t.Context(), Client{Token: "crowd"})
+		check.NoError(t, err)
+
+		for range minQueue - 1 {
+			go s.Take(t.Context(), Client{Token: "crowd"})
+		}
+		synctest.Wait()
+		check.Equal(t, s.Load(), Load{Limit: 1, Used: 1, Waiting: minQueue/2 - 1, Refused: minQueue / 2})
+
+		time.AfterFunc(time.Second, release)
+		_, err = s.Take(t.Context(), Client{Token: "other"})
+		check.NoError(t, err)
+	})
+}

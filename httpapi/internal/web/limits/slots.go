@@ -2,21 +2,30 @@ package limits
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 )
 
-// Slots limits how many requests of a kind run at the same time. One client can have half of
-// the slots, so that its slow requests never keep out all others.
-type Slots struct {
-	all   chan struct{} // one element per taken slot
-	share int           // of one client
-	what  string
+// The queue of a kind holds the requests that have a slot or wait for one.
+const (
+	queuePerSlot = 128
+	minQueue     = 512
+)
 
-	mu sync.Mutex
-	of map[Client]*clientSlots // the clients that have a slot or wait for one
+// Slots limits how many requests of a kind run at the same time. The others wait in a queue. One
+// client can have half of the slots and half of the queue, so that it never keeps out all others.
+type Slots struct {
+	all     chan struct{} // one element per taken slot
+	share   int           // of one client
+	what    string
+	refused atomic.Uint64
+
+	mu       sync.Mutex
+	requests int                     // that have a slot or wait for one
+	of       map[Client]*clientSlots // the clients of these requests
 }
 
 type clientSlots struct {
@@ -29,18 +38,35 @@ func NewSlots(n int, what string) *Slots {
 	return &Slots{what: what, all: make(chan struct{}, n), share: max(1, n/2), of: map[Client]*clientSlots{}}
 }
 
-// Take waits for a slot. If ctx ends first, it returns a problem of the kind Busy. release can
-// be called more than once.
+// Take waits for a slot. If the queue is full or ctx ends first, it returns a problem of the kind
+// Busy. release can be called more than once.
 func (s *Slots) Take(ctx context.Context, client Client) (release func(), err error) {
-	own := s.enter(client)
+	own, isFull := s.enter(client)
+	if isFull {
+		s.refuse(ctx, client)
+		return nil, problem.Busy.Errorf("too many %s are waiting at this node", s.what)
+	}
+	return s.await(ctx, client, own)
+}
+
+// Retake is Take for a request that has had a slot, and must finish its work. It may exceed the
+// limit of the queue.
+func (s *Slots) Retake(ctx context.Context, client Client) (release func(), err error) {
+	own, _ := s.enter(client)
+	return s.await(ctx, client, own)
+}
+
+// await takes one of the client's share, and then a slot. So only that share of its requests can be
+// ahead of another client's.
+func (s *Slots) await(ctx context.Context, client Client, own *clientSlots) (release func(), err error) {
 	if !occupy(ctx, own.taken) {
-		s.leave(client)
+		s.refuse(ctx, client)
 		return nil, problem.Busy.Errorf("this node is already processing %d %s of this client", s.share, s.what)
 	}
 
 	if !occupy(ctx, s.all) {
 		<-own.taken
-		s.leave(client)
+		s.refuse(ctx, client)
 		return nil, problem.Busy.Errorf("this node is already processing %d %s", cap(s.all), s.what)
 	}
 
@@ -67,24 +93,61 @@ func occupy(ctx context.Context, taken chan<- struct{}) bool {
 	}
 }
 
-func (s *Slots) enter(client Client) *clientSlots {
+// enter adds a request to the queue, even if that is full.
+func (s *Slots) enter(client Client) (own *clientSlots, isFull bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	own := s.of[client]
+
+	own = s.of[client]
 	if own == nil {
 		own = &clientSlots{taken: make(chan struct{}, s.share)}
 		s.of[client] = own
 	}
+
 	own.requests++
-	return own
+	s.requests++
+	queue := max(minQueue, queuePerSlot*cap(s.all))
+	return own, own.requests > queue/2 || s.requests > queue
+}
+
+// refuse removes a request from the queue. It counts a refusal unless the caller has left.
+func (s *Slots) refuse(ctx context.Context, client Client) {
+	s.leave(client)
+	if !errors.Is(ctx.Err(), context.Canceled) {
+		s.refused.Add(1)
+	}
 }
 
 func (s *Slots) leave(client Client) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
+	s.requests--
 	s.of[client].requests--
 	if s.of[client].requests == 0 {
 		delete(s.of, client)
+	}
+}
+
+// Load describes the use of slots.
+type Load struct {
+	Limit   int
+	Used    int
+	Waiting int
+	Refused uint64 // since the start
+}
+
+// Load returns the current load.
+func (s *Slots) Load() Load {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	used := len(s.all)
+	return Load{
+		Limit:   cap(s.all),
+		Used:    used,
+		Waiting: s.requests - used,
+		Refused: s.refused.Load(),
 	}
 }
 

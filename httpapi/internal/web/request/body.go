@@ -28,6 +28,10 @@ const (
 	// after bodyGrace, the body must arrive at BodyRate at least.
 	bodyGrace = 5 * time.Second
 	BodyRate  = 256 << 10 // bytes per second
+
+	// maxPause is how long a handler may pause between two reads of such a body. If it stops reading
+	// for good, net/http waits that long for the rest.
+	maxPause = 30 * time.Second
 )
 
 // ReadJSON reads an optional JSON body; it returns nil without one.
@@ -40,6 +44,29 @@ func ReadJSON(c echo.Context) ([]byte, error) {
 		return nil, err
 	}
 	return ReadJSONFrom(c, body)
+}
+
+// ReadAhead receives the body of a mutation, up to MaxBody, so that ReadJSON will not have to wait
+// for the client.
+func ReadAhead(c echo.Context) error {
+	r := c.Request()
+	if r.ContentLength == 0 || !IsMutation(r) {
+		return nil
+	}
+	body, err := BoundedBody(c, MaxBody)
+	if err != nil {
+		return err
+	}
+
+	began := time.Now()
+	data, err := io.ReadAll(body)
+	if err != nil {
+		return BodyError(err)
+	}
+
+	BodyRead(c, began)
+	r.Body = io.NopCloser(bytes.NewReader(data))
+	return nil
 }
 
 // ReadJSONFrom is ReadJSON with another reader for the body.
@@ -85,25 +112,36 @@ func BoundedBody(c echo.Context, limit int64) (io.Reader, error) {
 	return http.MaxBytesReader(c.Response().Writer, r.Body, limit), nil
 }
 
-// pacedBody fails if the client sends too slowly.
+// pacedBody fails if the client sends too slowly. Only the time within Read counts, because the
+// time between two calls is the node's own.
 type pacedBody struct {
 	body    io.Reader
 	control *http.ResponseController
-	due     time.Time // deadline for the next bytes
+	credit  time.Duration // how long the next bytes may take
 }
 
 // PacedBody returns a body that fails if it arrives more slowly than BodyRate.
 func PacedBody(c echo.Context, body io.Reader) io.Reader {
-	return &pacedBody{body, http.NewResponseController(c.Response()), time.Now().Add(bodyGrace)}
+	return &pacedBody{body, http.NewResponseController(c.Response()), bodyGrace}
 }
 
 func (b *pacedBody) Read(p []byte) (int, error) {
-	_ = b.control.SetReadDeadline(b.due) // some ResponseWriters do not support deadlines
+	began := time.Now()
+	_ = b.control.SetReadDeadline(began.Add(b.credit)) // some ResponseWriters do not support deadlines
 	n, err := b.body.Read(p)
-	b.due = b.due.Add(time.Duration(n) * time.Second / BodyRate)
+	b.credit += time.Duration(n)*time.Second/BodyRate - time.Since(began)
+
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return n, problem.BodyTooSlow.Errorf("want at least %d bytes per second", BodyRate)
 	}
+
+	// A deadline also takes effect between two calls: it ends an HTTP/2 stream, and after the body it
+	// cancels the request's context.
+	next := time.Now().Add(maxPause)
+	if err == io.EOF {
+		next = time.Time{}
+	}
+	_ = b.control.SetReadDeadline(next)
 	return n, err
 }
 

@@ -70,6 +70,43 @@ func BodyWasLate(c echo.Context) bool {
 	return ok && d.restarted
 }
 
+// Queue calls wait, which waits for a slot, and makes sure that the request keeps enough time for
+// its work. Otherwise each request in a long queue would start just before its deadline, and fail.
+//
+// A client that has sent X-Kgs-Timeout gives up soon after that time, so the wait may take half of
+// what is left. For other clients it may take all of it, and does not count.
+func Queue(ctx context.Context, c echo.Context, wait func(context.Context) error) error {
+	d, ok := ctx.Value(selfKey{}).(*Context)
+	if !ok {
+		return wait(ctx)
+	}
+
+	began := time.Now()
+	deadline, _ := d.Deadline()
+	patience := deadline.Sub(began)
+	isFixed := len(c.Request().Header["X-Kgs-Timeout"]) > 0
+	if isFixed {
+		patience /= 2
+	}
+
+	waiting := withLazyDeadline(d.Context, began.Add(patience))
+	defer waiting.Release()
+	if err := wait(waiting); err != nil {
+		return err
+	}
+
+	waited := time.Since(began)
+	if isFixed {
+		d.timeout -= waited // or BodyRead would give the time back
+	} else {
+		d.moveTo(deadline.Add(waited))
+	}
+	return nil
+}
+
+// selfKey finds a Context among the parents of another context.
+type selfKey struct{}
+
 // Context is a context.WithDeadline that creates its timer only when someone waits for it. Most
 // requests are answered from memory and never wait.
 type Context struct {
@@ -96,17 +133,21 @@ func atMost(parent context.Context, deadline time.Time) time.Time {
 	return deadline
 }
 
-// restart moves the deadline to the full timeout from now. No one may be waiting yet: Done
-// returns a new channel afterwards.
+// restart moves the deadline to the full timeout from now.
 func (d *Context) restart() {
+	d.moveTo(time.Now().Add(d.timeout))
+	d.restarted = true
+}
+
+// moveTo changes the deadline. No one may be waiting yet: Done returns a new channel afterwards.
+func (d *Context) moveTo(deadline time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.cancel != nil {
 		d.cancel()
 	}
 	d.timed, d.cancel = nil, nil
-	d.deadline = atMost(d.Context, time.Now().Add(d.timeout))
-	d.restarted = true
+	d.deadline = atMost(d.Context, deadline)
 }
 
 // Release cancels the context.
@@ -152,6 +193,10 @@ func (d *Context) Err() error {
 }
 
 func (d *Context) Value(key any) any {
+	if _, ok := key.(selfKey); ok {
+		return d
+	}
+
 	d.mu.Lock()
 	timed := d.timed
 	d.mu.Unlock()
