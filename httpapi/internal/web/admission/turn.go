@@ -40,7 +40,13 @@ type turn struct {
 
 // take waits for the request's first slot.
 func (t *turn) take(ctx context.Context) (err error) {
-	t.release, err = t.slots.Take(ctx, t.client)
+	// An unread body waits in the kernel with HTTP/1, but in this process with HTTP/2.
+	take := t.slots.Take
+	if r := t.c.Request(); r.ProtoMajor > 1 && r.ContentLength != 0 {
+		take = t.slots.TakeBulky
+	}
+
+	t.release, err = take(ctx, t.client)
 	if err != nil {
 		return err
 	}

@@ -157,11 +157,11 @@ func TestOneClientCannotFillTheQueue(t *testing.T) {
 		release, err := s.Take(t.Context(), Client{Token: "crowd"})
 		check.NoError(t, err)
 
-		for range minQueue - 1 {
+		for range maxQueue - 1 {
 			go s.Take(t.Context(), Client{Token: "crowd"})
 		}
 		synctest.Wait()
-		check.Equal(t, s.Load(), Load{Limit: 1, Used: 1, Waiting: minQueue/2 - 1, Refused: minQueue / 2})
+		check.Equal(t, s.Load(), Load{Limit: 1, Used: 1, Waiting: maxQueue/2 - 1, Refused: maxQueue / 2})
 
 		time.AfterFunc(time.Second, release)
 		_, err = s.Take(t.Context(), Client{Token: "other"})

@@ -3,16 +3,18 @@ package limits
 import (
 	"context"
 	"errors"
+	"math"
 	"sync"
 	"sync/atomic"
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 )
 
-// The queue of a kind holds the requests that have a slot or wait for one.
+// The queue of a kind holds the requests that have a slot or wait for one. It is long, because a
+// waiting request costs no CPU time, while a refused one soon comes back.
 const (
-	queuePerSlot = 128
-	minQueue     = 512
+	maxQueue      = 4096
+	maxBulkyQueue = 512 // for a request that needs much memory while it waits
 )
 
 // Slots limits how many requests of a kind run at the same time. The others wait in a queue. One
@@ -41,24 +43,28 @@ func NewSlots(n int, what string) *Slots {
 // Take waits for a slot. If the queue is full or ctx ends first, it returns a problem of the kind
 // Busy. release can be called more than once.
 func (s *Slots) Take(ctx context.Context, client Client) (release func(), err error) {
-	own, isFull := s.enter(client)
+	return s.take(ctx, client, maxQueue)
+}
+
+// TakeBulky is Take for a request that needs much memory while it waits. It only joins a short queue.
+func (s *Slots) TakeBulky(ctx context.Context, client Client) (release func(), err error) {
+	return s.take(ctx, client, maxBulkyQueue)
+}
+
+// Retake is Take for a request that has had a slot, and must finish its work. It joins any queue.
+func (s *Slots) Retake(ctx context.Context, client Client) (release func(), err error) {
+	return s.take(ctx, client, math.MaxInt)
+}
+
+// take waits for one of the client's share, and then for a slot. So only that share of its requests
+// can be ahead of another client's.
+func (s *Slots) take(ctx context.Context, client Client, queue int) (release func(), err error) {
+	own, isFull := s.enter(client, queue)
 	if isFull {
 		s.refuse(ctx, client)
 		return nil, problem.Busy.Errorf("too many %s are waiting at this node", s.what)
 	}
-	return s.await(ctx, client, own)
-}
 
-// Retake is Take for a request that has had a slot, and must finish its work. It may exceed the
-// limit of the queue.
-func (s *Slots) Retake(ctx context.Context, client Client) (release func(), err error) {
-	own, _ := s.enter(client)
-	return s.await(ctx, client, own)
-}
-
-// await takes one of the client's share, and then a slot. So only that share of its requests can be
-// ahead of another client's.
-func (s *Slots) await(ctx context.Context, client Client, own *clientSlots) (release func(), err error) {
 	if !occupy(ctx, own.taken) {
 		s.refuse(ctx, client)
 		return nil, problem.Busy.Errorf("this node is already processing %d %s of this client", s.share, s.what)
@@ -93,8 +99,9 @@ func occupy(ctx context.Context, taken chan<- struct{}) bool {
 	}
 }
 
-// enter adds a request to the queue, even if that is full.
-func (s *Slots) enter(client Client) (own *clientSlots, isFull bool) {
+// enter adds a request to the queue, even if that is full. There is always room for as many
+// requests of a client as it may have slots.
+func (s *Slots) enter(client Client, queue int) (own *clientSlots, isFull bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -106,8 +113,7 @@ func (s *Slots) enter(client Client) (own *clientSlots, isFull bool) {
 
 	own.requests++
 	s.requests++
-	queue := max(minQueue, queuePerSlot*cap(s.all))
-	return own, own.requests > queue/2 || s.requests > queue
+	return own, own.requests > queue/2 || s.requests > queue && own.requests > s.share
 }
 
 // refuse removes a request from the queue. It counts a refusal unless the caller has left.
