@@ -25,7 +25,7 @@ export GOFLAGS    += -trimpath
 REAL := github.com/kgs-cluster/kgs/test/real/
 
 .DEFAULT_GOAL := help
-.PHONY: help run build package release test test-quick test-real test-arm64 test-vm test-kube lint lint-clients vulncheck api-check race microbench bench bench-growth bench-aged bench-large bench-mailing bench-records bench-check bench-against sim soak chaos shops mutants fuzz report reference screenshots proto mutants-sim clean
+.PHONY: help run build package release test test-quick test-real test-arm64 test-vm test-kube lint lint-clients vulncheck api-check race microbench bench bench-growth bench-aged bench-large bench-mailing bench-records bench-overload bench-check bench-against sim soak chaos shops mutants fuzz report reference screenshots proto mutants-sim clean
 
 help:
 	@awk -F ':.*## ' '/^##@ / { print gap substr($$0, 5); gap = "\n" } /^[a-z0-9-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -148,6 +148,9 @@ bench-mailing: ## redirects to a quarter of LINKS (1800000) links, then a stop o
 
 bench-records: ## memory with the idempotency records of LINKS (15000000) links, and writes while they expire, for up to SECONDS; ONLY=memory or expiry
 	export KGS_BENCH_RECORDS=1; $(BENCH) -run TestRecords
+
+bench-overload: ## up to ten times the capacity, for SECONDS (7) at each load; fails if a node does worse than slow down; some rows: ONLY=REGEXP
+	export KGS_BENCH_OVERLOAD=1; $(BENCH) -run TestOverload
 
 bench-check: bench-against ## the same as bench-against
 

@@ -5,6 +5,7 @@
 //	make bench-aged     redirects, reports and the tasks of admins on a large cluster with a year of visits
 //	make bench-large    joins, a failover, a backup and its restore with 50 million links
 //	make bench-against  compares this tree with the build of another commit; make bench-check is the same
+//	make bench-overload one, three and ten times the capacity of each kind of request
 //
 // The package is a separate module, so that kgs does not depend on its rivals. All servers are processes on
 // loopback with their data on a real disk: kgs as built by make build; etcd, NATS, the echo server and the bare raft
