@@ -80,29 +80,41 @@ func (d *drill) begin(ctx context.Context, c *client.Client, views []view) error
 		return d.abort(ctx, fmt.Errorf("the drill cannot create a link: %w", err))
 	}
 
-	// The views are old if the survey has waited for a silent address, and a change of the leader
-	// before the load must not count.
 	var answering []int
 	for _, v := range views {
 		answering = append(answering, v.at)
 	}
+	d.warnOfOthers(answering)
+
+	// The views are old if the survey has waited for a silent address, and a change of the leader
+	// before the load must not count.
 	first := newest(d.clients.survey(ctx, answering))
 	if first.Leader == "" {
 		return d.abort(ctx, cmp.Or(context.Cause(ctx), errNoLeader))
 	}
 	d.leaders = newLeaders(first, d.progress)
 
-	fmt.Fprintf(d.progress, "The leader is %s. %s\n", describeLeader(first), d.advice(first))
+	fmt.Fprintf(d.progress, "The leader is %s. %s\n", describeLeader(first), d.advice(first, answering))
 	return nil
 }
 
+// warnOfOthers names the addresses that have not answered. In the report, a mistyped one looks
+// like the node that the admin has stopped.
+func (d *drill) warnOfOthers(answering []int) {
+	for _, at := range d.clients.all() {
+		if !slices.Contains(answering, at) {
+			fmt.Fprintf(d.progress, "%s does not work even before the fault: check --addr.\n", d.clients.name(at))
+		}
+	}
+}
+
 // advice says what the admin should do to the leader.
-func (d *drill) advice(first client.ClusterStatus) string {
+func (d *drill) advice(first client.ClusterStatus, answering []int) string {
 	switch {
 	case status.Spare(first.Nodes) < 1:
 		return "Do not stop it yet: the cluster cannot lose a node; see 'kgs status'."
-	case d.clients.count() == 1 && d.clients.name(0) == leaderAddress(first):
-		return "That is the drill's only address, so requests will fail while it is down: list all nodes in --addr."
+	case len(answering) == 1 && d.clients.name(answering[0]) == leaderAddress(first):
+		return "That is the drill's only working address, so requests will fail while it is down: list all nodes in --addr."
 	}
 	return "Kill it, freeze it or cut it off now."
 }

@@ -119,3 +119,18 @@ func TestLeaderAsTheOnlyAddressGetsAWarning(t *testing.T) {
 		check.Contains(t, c.drill().progress, "list all nodes in --addr")
 	})
 }
+
+func TestAddressThatNeverWorksIsNamedBeforeTheFault(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *fakeCluster) {
+		c.addrs = []string{"http://n1", "http://typo"}
+		c.reach = func(r *request) error {
+			if r.node == "typo" {
+				return c.refuse(0, forever)
+			}
+			return nil
+		}
+
+		got := c.drill()
+		check.Contains(t, got.progress, "http://typo does not work", "list all nodes in --addr")
+	})
+}
