@@ -179,7 +179,7 @@ func (d *drill) finish(ctx context.Context) *report {
 		Addresses:      addresses,
 		NodesDown:      d.leaders.nodesDown(),
 	}
-	r.judge(d.maxPause, deleteErr)
+	r.judge(d.maxPause, status.Spare(d.leaders.latest.Nodes), deleteErr)
 	return r
 }
 

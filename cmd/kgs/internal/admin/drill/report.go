@@ -49,8 +49,9 @@ func (f *findings) add(evidence string) {
 	}
 }
 
-// judge sets the verdict. It lists the gravest failures first.
-func (r *report) judge(maxPause time.Duration, deleteErr error) {
+// judge sets the verdict. It lists the gravest failures first. spare is how many more nodes the
+// cluster can lose.
+func (r *report) judge(maxPause time.Duration, spare int, deleteErr error) {
 	r.Failures = []failure{}
 
 	if n := r.RepeatedKeys.Count; n > 0 {
@@ -69,6 +70,8 @@ func (r *report) judge(maxPause time.Duration, deleteErr error) {
 	case len(r.Leaders) > 1:
 	case r.LongestPause.UntilEnd:
 		r.fail("no_leader_change", "writes stopped, and the drill saw no other node take over")
+	case spare < 1:
+		r.fail("no_leader_change", "the leader did not change, and the cluster cannot lose a node: see 'kgs status'")
 	default:
 		r.fail("no_leader_change", "the leader did not change, so no failover was tested: stop %s while the drill runs", r.Leaders[0].ID)
 	}

@@ -359,3 +359,18 @@ func TestBadLuckAfterTheLoadIsNoFailure(t *testing.T) {
 		})
 	}
 }
+
+func TestVerdictDoesNotAdviseAnOutage(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *fakeCluster) {
+		c.lie = func(r *request, honest any) any {
+			if r.route == "GET /v1/cluster" {
+				return statusOf("n1", 2, "n3")
+			}
+			return honest
+		}
+
+		got := c.drill()
+		check.Equal(t, got.codes(), "no_leader_change")
+		check.Error(t, got.err, "the cluster cannot lose a node")
+	})
+}
