@@ -225,10 +225,15 @@ func (p *proxy) awaitAllNodes() {
 	seen := map[string]bool{}
 	proc.Until(p.t, patience, func() (bool, string) {
 		response, err := p.web.Get(proxiedSite + "/livez")
-		if err == nil && p.read(response) == "ok" {
-			seen[response.Header.Get("X-Kgs-Node")] = true
+		if err != nil {
+			return false, err.Error()
 		}
-		return len(seen) == len(p.cluster.Nodes), fmt.Sprintf("answers from %v, and the error %v", seen, err)
+		if body := p.read(response); body != "ok" {
+			return false, fmt.Sprintf("the proxy answers %s: %.200s", response.Status, body)
+		}
+
+		seen[response.Header.Get("X-Kgs-Node")] = true
+		return len(seen) == len(p.cluster.Nodes), fmt.Sprintf("answers only from %v", seen)
 	})
 }
 
