@@ -314,4 +314,5 @@ type JoinRequest struct {
 //	Starting    bool    not OK because the node has yet to catch up after its start
 //	Leaderless  bool    not OK for longer than an election takes, so waiting is no use
 //	Failed      bool    not OK until a restart: the node has called Config.Fatal
+//	OtherSide   bool    not OK while another side of a split brain runs, so start no further node
 type Check = health.Check
