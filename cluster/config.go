@@ -15,6 +15,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
@@ -96,6 +97,9 @@ type Config struct {
 	// TrailingLogs is the number of log entries that are retained after a snapshot, for followers
 	// that lag. The default depends on their size.
 	TrailingLogs uint64
+	// CatchUpRate is how many bytes per second this node as the leader sends of its state, to all
+	// nodes together that are new or were away for long; at least 1 MiB, default 24 MiB.
+	CatchUpRate int64
 
 	Version  string                // the version of the program, shown in the status
 	Logger   hclog.Logger          // gets the node's log; with nil, it logs nothing
@@ -135,11 +139,12 @@ type Config struct {
 	// answer was lost.
 	Issued func(keyspace string, keys *pb.Grant)
 
-	// Only tests set these: wrapFSM and wrapLog slow the state machine and the log down, and
-	// commands replaces fsm.Version to simulate an older build.
-	wrapFSM  func(raft.BatchingFSM) raft.BatchingFSM
-	wrapLog  func(raft.LogStore) raft.LogStore
-	commands uint32
+	// Only tests set these: the wrappers slow down the state machine, the log and the snapshots,
+	// and commands replaces fsm.Version to simulate an older build.
+	wrapFSM       func(raft.BatchingFSM) raft.BatchingFSM
+	wrapLog       func(raft.LogStore) raft.LogStore
+	wrapSnapshots func(raft.SnapshotStore) raft.SnapshotStore
+	commands      uint32
 }
 
 // ValidNodeID reports whether id is a valid node id. Valid ids are safe as file names.
@@ -163,6 +168,7 @@ func (c Config) withDefaults() Config {
 	c.Heartbeat = cmp.Or(c.Heartbeat, min(DefaultHeartbeat, election))
 	c.Election = cmp.Or(c.Election, max(DefaultHeartbeat, c.Heartbeat))
 	c.SnapshotInterval = cmp.Or(c.SnapshotInterval, 10*time.Second)
+	c.CatchUpRate = cmp.Or(c.CatchUpRate, raftnet.DefaultSendRate)
 
 	c.Version = cmp.Or(c.Version, "dev")
 	c.commands = cmp.Or(c.commands, fsm.Version)
@@ -194,6 +200,7 @@ func (c Config) Validate() error {
 	c.checkHowToJoin(&faults)
 	c.checkKeys(&faults)
 	c.checkTimeouts(&faults)
+	c.checkCatchUpRate(&faults)
 	return errors.Join(faults...)
 }
 
@@ -302,6 +309,12 @@ func (c Config) checkTimeouts(faults *faultList) {
 	if c.RemoveDeadAfter != 0 && c.RemoveDeadAfter < time.Minute {
 		faults.addf("dead nodes removed after %s: choose 1m or more, "+
 			"so that a node has time to restart, or 0 for never", c.RemoveDeadAfter)
+	}
+}
+
+func (c Config) checkCatchUpRate(faults *faultList) {
+	if c.CatchUpRate < raftnet.MinSendRate {
+		faults.addf("catch-up rate of %d bytes per second: choose 1 MiB or more", c.CatchUpRate)
 	}
 }
 

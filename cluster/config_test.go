@@ -66,6 +66,7 @@ func TestConfigValidate(t *testing.T) {
 			c.Heartbeat, c.Election = time.Second, 500*time.Millisecond
 		}, []string{"shorter"}},
 		{"no time to restart", func(c *Config) { c.RemoveDeadAfter = 59 * time.Second }, []string{"59s", "1m"}},
+		{"catch-up rate in MiB", func(c *Config) { c.CatchUpRate = 24 }, []string{"24 bytes", "1 MiB"}},
 		{"dead before it stops", func(c *Config) { c.RemoveDeadAfter = -time.Minute }, []string{"-1m"}},
 		{"dead after a minute", func(c *Config) { c.RemoveDeadAfter = time.Minute }, nil},
 		{"a small key space", func(c *Config) {

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/snapshots"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -54,6 +55,69 @@ func (f slowRestorer) Restore(stream io.ReadCloser) error {
 	f.wait()
 	return f.BatchingFSM.Restore(stream)
 }
+
+// SlowScans makes each scan for the size of a snapshot take so long. It calls began first.
+func (c *Config) SlowScans(takes time.Duration, began func()) {
+	c.wrapSnapshots = func(inner raft.SnapshotStore) raft.SnapshotStore { return slowSnapshots{inner, takes, began} }
+}
+
+type slowSnapshots struct {
+	raft.SnapshotStore
+	takes time.Duration
+	began func()
+}
+
+func (s slowSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	meta, stream, err := s.SnapshotStore.Open(id)
+	if state, ok := stream.(snapshots.Unmeasured); ok {
+		stream = slowScan{state, s}
+	}
+	return meta, stream, err
+}
+
+type slowScan struct {
+	snapshots.Unmeasured
+	of slowSnapshots
+}
+
+func (s slowScan) Measure(progress func(int64) error) (int64, error) {
+	s.of.began()
+	for second := range int64(s.of.takes / time.Second) {
+		time.Sleep(time.Second)
+		if err := progress(second); err != nil {
+			return 0, err
+		}
+	}
+	return s.Unmeasured.Measure(progress)
+}
+
+// ThrottleRestores makes the node restore a snapshot at so many bytes per second.
+func (c *Config) ThrottleRestores(rate int) {
+	c.wrapFSM = func(inner raft.BatchingFSM) raft.BatchingFSM { return throttledRestorer{inner, rate} }
+}
+
+type throttledRestorer struct {
+	raft.BatchingFSM
+	rate int
+}
+
+func (f throttledRestorer) Restore(stream io.ReadCloser) error {
+	return f.BatchingFSM.Restore(throttledStream{stream, f.rate})
+}
+
+type throttledStream struct {
+	io.ReadCloser
+	rate int
+}
+
+func (s throttledStream) Read(p []byte) (int, error) {
+	n, err := s.ReadCloser.Read(p)
+	time.Sleep(time.Duration(n) * time.Second / time.Duration(s.rate))
+	return n, err
+}
+
+// LogEntries returns the number of entries in raft's log.
+func (n *Node) LogEntries() uint64 { return n.dir.LogEntries() }
 
 // HoldLeases has the buffer of a key space get no keys until release is called. The
 // node leads.

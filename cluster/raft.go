@@ -25,6 +25,7 @@ func (n *Node) startRaft() error {
 	config := n.raftConfig()
 	n.leadership.Observe(config)
 	n.transport = raftnet.New(n.mux.RaftLayer(), config.Logger)
+	n.transport.SendSnapshots(n.cfg.CatchUpRate, n.dir.Disk.RoomFor, n.log)
 
 	// A crash may have interrupted the installation of a snapshot.
 	if err := n.finishSnapshotRestore(); err != nil {
@@ -55,7 +56,7 @@ func (n *Node) startRaft() error {
 	// The transport answers heartbeats while raft waits for the disk to store a term or a vote.
 	stable := n.transport.Stable(n.dir.Stable)
 	transport := n.delays.Transport(n.transport)
-	n.raft, err = newRaft(config, timedFSM, log, stable, n.dir.Snapshots, transport)
+	n.raft, err = newRaft(config, timedFSM, log, stable, n.raftSnapshots(), transport)
 	if err != nil {
 		return fmt.Errorf("raft: %w", err)
 	}
@@ -142,6 +143,14 @@ func (n *Node) raftLog() (raft.LogStore, *health.TimedLog) {
 	return log, timed
 }
 
+// raftSnapshots returns the snapshots as raft sees them.
+func (n *Node) raftSnapshots() raft.SnapshotStore {
+	if n.cfg.wrapSnapshots != nil {
+		return n.cfg.wrapSnapshots(n.dir.Snapshots)
+	}
+	return n.dir.Snapshots
+}
+
 // supportsCandidate reports whether this node may vote for a candidate whose log ends at
 // lastIndex. It may not if the candidate lacks entries that this node has applied, or if this node
 // has joined under an id that its state still lists with another disk.
@@ -214,6 +223,7 @@ func (n *Node) assembleHealth(timedFSM *health.TimedFSM, timedLog *health.TimedL
 		Applies:      timedFSM,
 		Reads:        n.reads,
 		Progress:     n.progress,
+		Transport:    n.transport,
 		Lifecycle:    n.lifecycle,
 		Stopping:     n.stopping.Load,
 		Writes:       timedLog,

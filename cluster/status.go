@@ -112,7 +112,7 @@ func (n *Node) replicationProblem(id raft.ServerID) error {
 	}
 
 	if n.transport.SendsSnapshot(id) {
-		return errors.New("it is being sent the whole state")
+		return peers.ErrSentState
 	}
 	if n.transport.IsAway(id, n.raft.CurrentTerm()) {
 		return errors.New("its raft does not answer")

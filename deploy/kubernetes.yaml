@@ -138,11 +138,11 @@ spec:
           ports:
             - {name: http, containerPort: 8080}
             - {name: cluster, containerPort: 9080}
-          # A start may have to replay much of the log.
+          # A start may have to replay much of the log, or install a state that it has received.
           startupProbe:
             httpGet: {path: /livez, port: http, scheme: HTTPS}
             periodSeconds: 5
-            failureThreshold: 120
+            failureThreshold: 720
           # A restart does not help a node that waits for the others, so /livez
           # only checks that the process answers.
           livenessProbe:

@@ -12,12 +12,19 @@ import (
 // StreamSize returns the exact number of bytes that WriteTo will write. It makes one pass over
 // the keys.
 func (v *View) StreamSize() (int64, error) {
+	return v.MeasureStream(func(int64) error { return nil })
+}
+
+// MeasureStream is StreamSize for a large state. It calls progress with the size so far, about
+// every 64 KiB. If progress returns an error, MeasureStream stops and returns it.
+func (v *View) MeasureStream(progress func(bytes int64) error) (int64, error) {
 	size, payload := int64(headerSize+trailerSize), 0
 	err := v.rows(everyRow, func(key []byte, value pebble.LazyValue) error {
 		payload += rowSize(len(key), value.Len())
 		if payload >= blockTarget {
 			size += int64(blockHeadSize + payload + checksumSize)
 			payload = 0
+			return progress(size)
 		}
 		return nil
 	})

@@ -1,7 +1,10 @@
 // Package numtext formats numbers for people.
 package numtext
 
-import "strconv"
+import (
+	"fmt"
+	"strconv"
+)
 
 // Grouped returns a number with thousands separators, such as "204,105".
 func Grouped(n uint64) string {
@@ -10,4 +13,17 @@ func Grouped(n uint64) string {
 		text = text[:i] + "," + text[i:]
 	}
 	return text
+}
+
+// Bytes returns a size in decimal units, such as "6.5 GB".
+func Bytes(n int64) string {
+	switch {
+	case n >= 1e9:
+		return fmt.Sprintf("%.1f GB", float64(n)/1e9)
+	case n >= 1e6:
+		return fmt.Sprintf("%d MB", n/1e6)
+	case n >= 1e3:
+		return fmt.Sprintf("%d kB", n/1e3)
+	}
+	return fmt.Sprintf("%d bytes", n)
 }

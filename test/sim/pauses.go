@@ -51,12 +51,13 @@ func (g *gate) pass() {
 	}
 }
 
-// addGates puts the gates of a process into its node. Each batch of entries takes up to applies:
+// addGates puts the gates of a process into its node. Each batch of entries takes some time:
 // else all nodes would apply an entry in the moment that they hear of it, the leader first.
-func (p *process) addGates(cfg *cluster.Config, applies time.Duration) {
+func (p *process) addGates(cfg *cluster.Config, w *world) {
 	setHook(cfg, "wrapFSM", func(inner raft.BatchingFSM) raft.BatchingFSM {
-		return gatedMachine{inner, &p.applying, applies}
+		return gatedMachine{slowRestorer{inner, w, p}, &p.applying, w.plan.applies}
 	})
+	setHook(cfg, "wrapSnapshots", func(inner raft.SnapshotStore) raft.SnapshotStore { return slowScans{inner, w} })
 	setHook(cfg, "wrapLog", func(inner raft.LogStore) raft.LogStore { return gatedLog{inner, &p.reading} })
 }
 

@@ -104,7 +104,7 @@ var profiles = []profile{
 	{
 		name:   "one failure at a time",
 		busy:   true,
-		faults: []weighted{{absence, 4}, {vanishing, 6}, {stuckLeader, 1}, {crashLoop, 1}, {slowReturn, 1}},
+		faults: []weighted{{absence, 4}, {vanishing, 6}, {stuckLeader, 1}, {crashLoop, 1}, {slowReturn, 1}, {slowComeback, 1}, {slowJoin, 1}},
 	},
 	{
 		name:   "half failures",

@@ -37,6 +37,8 @@ type world struct {
 	counts  *counts
 	log     func(id string) hclog.Logger
 
+	slowSnapshots atomic.Bool // see snapshotStep
+
 	recoveries atomic.Int32 // that have begun
 
 	// buffersTurn keeps a retirement, which empties and refills all buffers of the leader, from
@@ -125,6 +127,7 @@ type process struct {
 	running  atomic.Int64 // requests under way
 	reading  gate         // raft, from its log
 	applying gate
+	restores atomic.Int64 // of snapshots
 	contact  contact
 
 	// Set once, before up is closed.
@@ -272,7 +275,7 @@ func (w *world) run(p *process) {
 	cfg.Network, cfg.Disk = p.host, p.disk
 	cfg.Issued = w.issued.by(p)
 	cfg.Fatal = func(err error) { go w.fatal(p, err) }
-	p.addGates(&cfg, w.plan.applies)
+	p.addGates(&cfg, w)
 	node, err := cluster.Open(cfg)
 	if err != nil {
 		w.failed(p, fmt.Errorf("start: %w", err))

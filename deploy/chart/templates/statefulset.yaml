@@ -89,11 +89,11 @@ spec:
             - {name: public, containerPort: 8443}
             - {name: redirect, containerPort: 8081}
             {{- end }}
-          # A start may have to replay much of the log.
+          # A start may have to replay much of the log, or install a state that it has received.
           startupProbe:
             httpGet: {path: /livez, port: http, scheme: HTTPS}
             periodSeconds: 5
-            failureThreshold: 120
+            failureThreshold: 720
           # A restart does not help a node that waits for the others, so /livez
           # only checks that the process answers.
           livenessProbe:

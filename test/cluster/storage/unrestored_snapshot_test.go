@@ -117,3 +117,15 @@ func TestP8_ASnapshotThatWasNotRestoredDoesNotCount(t *testing.T) {
 		})
 	}
 }
+
+func TestP13_TheStatusSaysWhyASnapshotFails(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		c := startStuckVoter(t)
+		for _, n := range c.Status(t).Nodes {
+			if n.ID == c.stuck {
+				check.Contains(t, n.Problem, "the last attempt has failed: ")
+				check.Contains(t, n.Problem, syscall.EDQUOT.Error())
+			}
+		}
+	})
+}

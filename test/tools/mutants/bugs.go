@@ -392,9 +392,12 @@ var assorted = []bug{
 		profile: "lulls",
 	},
 	{
-		name:    "own-snapshot-forgotten",
-		words:   "a follower does not know its own snapshot's last entry any more",
-		edits:   []edit{{"cluster/raft.go", "n.dir.Snapshots.Took = n.transport.SetSnapshot\n", "\n"}},
+		name:  "own-snapshot-forgotten",
+		words: "a follower does not know its own snapshot's last entry any more",
+		edits: []edit{
+			{"cluster/raft.go", "n.dir.Snapshots.Took = n.transport.SetSnapshot\n", "\n"},
+			{"cluster/internal/network/raftnet/retention.go", "		last = min(last, newest.Index-1)\n", ""},
+		},
 		pkg:     "./test/cluster/storage",
 		run:     "TestADeposedLeaderGoesOnFromItsOwnSnapshot",
 		profile: "lulls",

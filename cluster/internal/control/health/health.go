@@ -15,11 +15,14 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/control/clocks"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -74,6 +77,12 @@ type Network interface {
 	SlowestWrite() time.Duration
 }
 
+// Transport knows of a snapshot that this node is being sent; see raftnet.Transport.
+type Transport interface {
+	Incoming() raftnet.Progress
+	IncomingFailure() error
+}
+
 // Router knows who leads; see forward.Router.
 type Router interface {
 	Current() forward.Ref
@@ -100,6 +109,7 @@ type Monitor struct {
 	Clock        *clocks.Clock
 	Reads        Freshness
 	Progress     Progress
+	Transport    Transport
 
 	Router    Router
 	Lifecycle Lifecycle
@@ -224,7 +234,27 @@ func (m *Monitor) checkJoined() Check {
 	if reason := m.Lifecycle.JoinRefusal(); reason != "" {
 		c.Detail = "not joined yet: " + reason
 	}
+	c.Detail = cmp.Or(m.describeTransfer(), c.Detail)
 	return c
+}
+
+// describeTransfer returns the progress of a snapshot for this node, or "" if there is none. The
+// command line and the web UI look for these words.
+func (m *Monitor) describeTransfer() string {
+	var facts []string
+	if progress := m.Transport.Incoming(); progress.Phase != raftnet.NoTransfer {
+		facts = append(facts, progress.String())
+	}
+	if err := m.Transport.IncomingFailure(); err != nil && m.follows() {
+		// A detail is one line, and protobuf encodes only UTF-8.
+		cause, _, _ := strings.Cut(strings.ToValidUTF8(err.Error(), "?"), "\n")
+		facts = append(facts, "the last attempt has failed: "+cause)
+	}
+
+	if len(facts) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%v: %s", peers.ErrSentState, strings.Join(facts, "; "))
 }
 
 // checkCaughtUp checks that the node has applied everything acknowledged before its start, and
@@ -250,6 +280,9 @@ func (m *Monitor) checkCaughtUp(age time.Duration) Check {
 		c.OK, c.Detail = false, fmt.Sprintf("its state may be %s old, because log entries arrive or are applied late; check its network and disk", age.Round(time.Millisecond))
 	}
 
+	if m.Applies.Stall() == nil {
+		c.Detail = cmp.Or(m.describeTransfer(), c.Detail)
+	}
 	return c
 }
 

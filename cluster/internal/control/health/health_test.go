@@ -8,6 +8,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/control/clocks"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
 	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -39,6 +40,8 @@ func (f facts) LeftOut() bool               { return false }
 func (f facts) Current() forward.Ref        { return forward.Ref{ID: f.leader} }
 func (f facts) SlowestWrite() time.Duration { return 0 }
 func (f facts) JoinRefusal() string         { return "" }
+func (f facts) Incoming() raftnet.Progress  { return raftnet.Progress{} }
+func (f facts) IncomingFailure() error      { return nil }
 func (f facts) OtherSide() string           { return "" }
 
 func TestVerdicts(t *testing.T) {
@@ -89,6 +92,7 @@ func TestVerdicts(t *testing.T) {
 					Raft:         c.facts,
 					Reachability: c.facts,
 					Writes:       &TimedLog{},
+					Transport:    c.facts,
 					Lifecycle:    c.facts,
 					Stopping:     func() bool { return c.stopping },
 				}

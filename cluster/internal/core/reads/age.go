@@ -153,6 +153,11 @@ func (r *Reader) Silence() time.Duration {
 		return 0
 	}
 
+	// While raft installs a snapshot, only the transport hears the leader.
+	if r.cfg.Transport.Installs() {
+		return min(r.cfg.Transport.Silence(), time.Since(r.cfg.Started))
+	}
+
 	lastContact := r.cfg.Raft.LastContact()
 	if lastContact.IsZero() {
 		return time.Since(r.cfg.Started)

@@ -1,11 +1,11 @@
 package peers
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net"
 	"regexp"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -25,11 +25,19 @@ type Member struct {
 	Asked, Answered time.Time
 }
 
+// ErrSentState is the problem of a member that needs a snapshot.
+var ErrSentState = errors.New("it is being sent the whole state")
+
 // Problem returns nil if the member is healthy: it has no fault, and makes progress. Package
 // health defines both.
 func (m Member) Problem() error {
-	if err := cmp.Or(m.Fault(), m.Unreplicated); err != nil {
+	if err := m.Fault(); err != nil {
 		return err
+	}
+
+	// The member may say the same as the leader, and add its progress.
+	if m.Unreplicated != nil && !strings.HasPrefix(m.Status.Stall, m.Unreplicated.Error()) {
+		return m.Unreplicated
 	}
 	if m.Status.Stall != "" {
 		return errors.New(m.Status.Stall)

@@ -38,7 +38,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		return t.appendNext(id, target, part, resp)
 	})
 	if err == nil && resp.Success {
-		t.retention.acknowledged(id, args.Entries)
+		t.accepted(id, args)
 	}
 	return err
 }

@@ -41,7 +41,7 @@ func (t *Transport) Attach(r *raft.Raft, log raft.LogStore, snaps *snapshots.Sto
 	t.entry.Store(new(n.entry))
 	t.unreachable.wanted.Store(new(n.replicatesTo))
 	t.votersID.Store(new(n.votersID))
-	t.receiver.Store(&receiver{snaps: snaps, applied: r.AppliedIndex, log: logger})
+	t.receiver.Store(newReceiver(snaps, r.AppliedIndex, logger))
 	t.avoidsLeadership.Store(&h.AvoidsLeadership)
 }
 
@@ -136,16 +136,12 @@ func (t *Transport) FollowedUntil(self raft.ServerID, servers []raft.Server, ter
 // SendCommit sends the commit index to a peer that waits for an entry.
 func (t *Transport) SendCommit(to raft.ServerID) { t.pipelines.tell(to) }
 
-// SendsSnapshot reports whether a snapshot is being sent to the node. Meanwhile raft sends it
-// nothing else, and a second transfer of leadership to it would never end.
-func (t *Transport) SendsSnapshot(to raft.ServerID) bool { return t.retention.busy(to) }
-
 // IsAway reports whether the last call to the peer in the term got no answer.
 func (t *Transport) IsAway(id raft.ServerID, term uint64) bool { return t.unreachable.has(id, term) }
 
 // Log returns the log for raft to use. refused is called when entries could not be stored.
 func (t *Transport) Log(log raft.LogStore, refused func()) raft.LogStore {
-	return retainingLog{log, t.retention, t.storing, func(err error) {
+	return retainingLog{log, t.retention, &t.snapshot, t.storing, func(err error) {
 		t.writing.Store(false)
 		if err != nil {
 			refused()

@@ -32,7 +32,7 @@ type absence struct {
 // awayTick is the interval at which a waiting append checks whether it is still wanted.
 const awayTick = 50 * time.Millisecond
 
-// awaySnapshot limits how long a snapshot waits, because it retains deleted rows on the disk.
+// awaySnapshot limits how long a snapshot waits, because it retains the log and deleted rows.
 const awaySnapshot = 30 * time.Second
 
 func newUnreachablePeers() *unreachablePeers {

@@ -26,7 +26,8 @@
 //	the answer to an append.            heartbeat timeout (idle.go).
 //
 //	A follower does not read Leader if  It marks an append whose commit     TestRaftIgnoresTheLeaderField
-//	the header has Addr.                index is partial (commit.go).
+//	the header has Addr.                index is partial (commit.go), and
+//	                                    carries progress (progress.go).
 //
 //	After an append, raft reads from    Appends are shortened and extended  TestRaftCountsOnlyTheEntriesLeftInARequest
 //	the request what was sent.          in place (parts.go).
@@ -63,6 +64,12 @@
 //
 //	A snapshot's stream is a            A refused snapshot is not read to   TestSnapshotsOnTheirWayIn
 //	LimitedReader on a bufio.Reader.    its end (receive.go).
+//
+//	A request with a snapshot begins    It may pause for longer than others TestSnapshotsOnTheirWayIn
+//	with the byte 2.                    (receive.go).
+//
+//	The leader passes a snapshot's      The transport measures the stream   TestP16_NewNodesNeedOneSlowSnapshot
+//	stream on, and ignores its size.    (send.go).                          in package cluster
 //
 //	A future has the field ShutdownCh.  Package await sets it by            TestCloseEndsTheRequestsThatRaftNeverAnswers
 //	                                    reflection, to end a wait.

@@ -11,15 +11,18 @@ import (
 var anonymous = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
 
 // answerWhileWriting answers a heartbeat in raft's place while its main loop writes to the
-// disk, and reports whether it did. Otherwise slow disks on the followers would depose the
-// leader, and no successor could do better.
+// disk or installs a snapshot, and reports whether it did. Otherwise slow disks on the followers
+// would depose the leader, and no successor could do better.
 //
 // Unlike raft's fast path, it changes nothing. The answer only says that this node knows of no
 // later term, and raft publishes a term before it votes in it.
 func (t *Transport) answerWhileWriting(rpc raft.RPC) bool {
 	request, ok := rpc.Command.(*raft.AppendEntriesRequest)
 	r := t.raft.Load()
-	if !ok || !IsHeartbeat(request) || !t.writing.Load() || r == nil || r.CurrentTerm() > request.Term {
+	if !ok || !IsHeartbeat(request) || r == nil || r.CurrentTerm() > request.Term {
+		return false
+	}
+	if !t.writing.Load() && !t.Installs() {
 		return false
 	}
 

@@ -16,7 +16,7 @@ var errInstalling = errors.New("a snapshot from another node is being installed"
 // FSM returns the machine for raft to use. Its snapshots never overlap with the installation of
 // a received one.
 func (t *Transport) FSM(machine raft.BatchingFSM) raft.BatchingFSM {
-	return exclusiveFSM{machine, t.snapshotting}
+	return exclusiveFSM{trackedFSM{machine, t}, t.snapshotting}
 }
 
 type exclusiveFSM struct {

@@ -126,6 +126,7 @@ func (t *Transport) appendEmpty(id raft.ServerID, target raft.ServerAddress, arg
 	if err := skipStale(func() error { return t.pipelines.send(id, target, args, resp) }); err != nil || !resp.Success {
 		return err
 	}
+	t.accepted(id, args)
 
 	if !t.idle.heartbeatsSuffice(resp) {
 		if IsPartial(args) { // the mark stays until other voters answer, and their heartbeats are too rare for this peer
@@ -182,7 +183,7 @@ func (t *Transport) heartbeat(id raft.ServerID, target raft.ServerAddress, args 
 		// The peer may only have lost entries, but raft takes a refused heartbeat for the end
 		// of its term.
 	}
-	return t.appendAside(id, target, args, resp)
+	return t.appendAside(id, target, t.tellProgress(id, args), resp)
 }
 
 // StayAwake ends all parked appends, and parks none until done is called. Raft waits for an empty

@@ -2,9 +2,11 @@ package raftnet
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
@@ -24,12 +26,29 @@ func NewLogger(ctx context.Context, l hclog.Logger) hclog.Logger {
 }
 
 func (l quietLogger) Error(msg string, args ...any) {
-	expected := strings.HasPrefix(msg, "peer has newer term") // this happens at each transfer
-	if expected || l.running.Err() != nil || !l.said.Allow(msg) {
+	if isExpected(msg, args) || l.running.Err() != nil || !l.said.Allow(msg) {
 		l.Debug(msg, args...)
 	} else {
 		l.Logger.Warn(msg, args...)
 	}
+}
+
+// isExpected reports whether an error of raft is part of normal operation.
+func isExpected(msg string, args []any) bool {
+	var cause error
+	if len(args) > 0 {
+		cause, _ = args[len(args)-1].(error)
+	}
+
+	switch msg {
+	case "peer has newer term, stopping replication": // at each transfer of leadership
+		return true
+	case "failed to get log": // this is how raft finds out that a peer needs a snapshot
+		return errors.Is(cause, raft.ErrLogNotFound)
+	case "failed to take snapshot": // raft keeps only the text of the cause
+		return cause != nil && strings.HasSuffix(cause.Error(), errInstalling.Error())
+	}
+	return errors.Is(cause, errOvertaken)
 }
 
 func (l quietLogger) Warn(msg string, args ...any) { l.Debug(msg, args...) }

@@ -9,6 +9,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -29,9 +30,27 @@ type receiver struct {
 	applied func() uint64 // raft's applied index
 	log     hclog.Logger
 
+	// A new leader may begin a transfer while an earlier one ends, so the phases are kept apart.
+	told       *tracker                // what the leader's heartbeats say
+	copying    atomic.Pointer[tracker] // of the newest snapshot; nil if none is arriving
+	installing *tracker
+
+	failed atomic.Pointer[failedAttempt] // the latest one, or nil
+
 	mu     sync.Mutex
 	term   uint64 // of the snapshot being received
 	cancel context.CancelFunc
+}
+
+func newReceiver(snaps *snapshots.Store, applied func() uint64, log hclog.Logger) *receiver {
+	r := &receiver{snaps: snaps, applied: applied, log: log}
+	r.told = r.newTracker()
+	r.installing = r.newTracker()
+	return r
+}
+
+func (r *receiver) newTracker() *tracker {
+	return &tracker{log: r.log, message: "receiving the whole state"}
 }
 
 var errSuperseded = errors.New("superseded by another snapshot")
@@ -60,6 +79,13 @@ func (t *Transport) install(r *receiver, rpc raft.RPC, request *raft.InstallSnap
 		endRequest(rpc.Reader)
 		answer = raft.RPCResponse{Response: &raft.InstallSnapshotResponse{Term: request.Term}, Error: err}
 	}
+	if resp, ok := answer.Response.(*raft.InstallSnapshotResponse); ok && resp.Success {
+		r.log.Info("installed the whole state", "index", request.LastLogIndex, "bytes", request.Size)
+	}
+
+	if answer.Error != nil && !errors.Is(answer.Error, errSuperseded) {
+		r.failed.Store(&failedAttempt{answer.Error, r.applied()})
+	}
 	rpc.RespChan <- answer // buffered
 }
 
@@ -70,8 +96,17 @@ func (t *Transport) receiveSnapshot(r *receiver, rpc raft.RPC, request *raft.Ins
 	}
 	defer cancel()
 
+	copying := r.newTracker()
+	report := func(bytes int64) error {
+		copying.set(Progress{Phase: Copying, Count: bytes, Total: request.Size})
+		return nil
+	}
+	r.copying.Store(copying)
+	defer r.copying.CompareAndSwap(copying, nil)
+
 	before := r.applied()
-	spool, err := r.snaps.Receive(ctx, raftlog.Position{Index: request.LastLogIndex, Term: request.LastLogTerm}, rpc.Reader, request.Size)
+	end := raftlog.Position{Index: request.LastLogIndex, Term: request.LastLogTerm}
+	spool, err := r.snaps.Receive(ctx, end, &countingReader{Reader: rpc.Reader, report: report}, request.Size)
 	if err != nil {
 		return answer, err
 	}
@@ -89,7 +124,15 @@ func (t *Transport) receiveSnapshot(r *receiver, rpc raft.RPC, request *raft.Ins
 	if now := r.applied(); now != before && now > request.LastLogIndex {
 		return answer, fmt.Errorf("the log has reached index %d in the meantime", now) // raft would go back to the snapshot
 	}
+	return t.offer(r, spool, request)
+}
+
+// offer has raft install a snapshot that has arrived, and returns its answer.
+func (t *Transport) offer(r *receiver, spool *snapshots.Received, request *raft.InstallSnapshotRequest) (answer raft.RPCResponse, err error) {
 	defer spool.Offer()()
+
+	r.installing.set(Progress{Phase: Installing, Total: request.Size})
+	defer r.installing.set(Progress{})
 
 	request.Configuration = t.withoutSoleVote(request.Configuration)
 	answers := make(chan raft.RPCResponse, 1)
@@ -137,11 +180,18 @@ func (l patientLayer) Accept() (net.Conn, error) {
 	return &requestConn{Conn: conn}, nil
 }
 
+// rpcInstallSnapshot is the first byte of a request with a snapshot (net_transport.go).
+const rpcInstallSnapshot = 2
+
 // requestConn fails permanently if the other side sends nothing for Timeout in the middle of a
 // request. A request begins with the first read after an answer. In a pipeline it may begin
 // earlier, but snapshots never use one.
+//
+// A snapshot may pause for stallTimeout, because its sender reads it from a busy disk, and may have
+// to skip millions of deleted rows.
 type requestConn struct {
 	net.Conn
+	limit  time.Duration // for a pause in the current request
 	begun  bool
 	failed error
 }
@@ -151,10 +201,17 @@ func (c *requestConn) Read(p []byte) (n int, err error) {
 		return 0, c.failed
 	}
 	if c.begun {
-		err = c.SetReadDeadline(time.Now().Add(Timeout))
+		err = c.SetReadDeadline(time.Now().Add(c.limit))
 	}
 	if err == nil {
 		n, err = c.Conn.Read(p)
+	}
+
+	if !c.begun {
+		c.limit = Timeout
+		if n > 0 && p[0] == rpcInstallSnapshot {
+			c.limit = stallTimeout
+		}
 	}
 	c.begun, c.failed = true, err
 	return n, err

@@ -23,11 +23,16 @@ type stream struct {
 	left  int
 	stops int // stop when this many bytes are left; 0: never
 	read  int
+	pause time.Duration // once, after the first MiB
 }
 
 func (s *stream) Read(p []byte) (int, error) {
 	if s.left <= s.stops && s.stops > 0 {
 		<-time.After(time.Hour)
+	}
+	if s.read >= 1<<20 {
+		time.Sleep(s.pause)
+		s.pause = 0
 	}
 	if s.left == 0 {
 		return 0, io.EOF
@@ -44,12 +49,14 @@ func TestSnapshotsOnTheirWayIn(t *testing.T) {
 	const size = 8 << 20
 	for name, row := range map[string]struct {
 		stops, index int
+		pause        time.Duration
 		room         error
 		later        bool // another snapshot arrives
 		arrives      bool
 		most         int // maximum number of bytes that are sent
 	}{
 		"arrives":                  {index: 20, arrives: true, most: size},
+		"its sender pauses":        {index: 20, pause: stallTimeout / 2, arrives: true, most: size},
 		"no room":                  {index: 20, room: disk.ErrFull, most: size / 2},
 		"the log went on":          {index: 5, most: size},
 		"its sender falls silent":  {index: 20, stops: size / 2, most: size * 3 / 4},
@@ -66,13 +73,7 @@ func TestSnapshotsOnTheirWayIn(t *testing.T) {
 				}
 				snaps.Room = func(int64) error { return row.room }
 				var applied atomic.Uint64 // each snapshot has its own goroutine
-				to.receiver.Store(&receiver{
-					snaps: snaps,
-					applied: func() uint64 {
-						return applied.Add(5)
-					},
-					log: hclog.NewNullLogger(),
-				})
+				to.receiver.Store(newReceiver(snaps, func() uint64 { return applied.Add(5) }, hclog.NewNullLogger()))
 				installed := 0
 				go func() {
 					for {
@@ -101,7 +102,7 @@ func TestSnapshotsOnTheirWayIn(t *testing.T) {
 						Size:         int64(data.left),
 					}, new(raft.InstallSnapshotResponse), data)
 				}
-				data := &stream{left: size, stops: row.stops}
+				data := &stream{left: size, stops: row.stops, pause: row.pause}
 				done := make(chan error, 1)
 				go func() { done <- send(from, 4, data) }()
 				if row.later {
@@ -136,11 +137,7 @@ func TestSnapshotsAreInstalledInTurn(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		to.receiver.Store(&receiver{
-			snaps:   snaps,
-			applied: func() uint64 { return 0 },
-			log:     hclog.NewNullLogger(),
-		})
+		to.receiver.Store(newReceiver(snaps, func() uint64 { return 0 }, hclog.NewNullLogger()))
 		go func() {
 			for {
 				select {

@@ -1,88 +1,101 @@
 package raftnet
 
 import (
-	"context"
-	"io"
+	"errors"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
-	"golang.org/x/time/rate"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// A node that is new or was away for long receives the whole state as a snapshot. Clients must
-// not notice this, so the leader sends at most sendRate, to all such nodes together.
+// If raft compacted the log entries that a node needs after a snapshot, the node would need another
+// snapshot, forever if writes never pause. So the leader retains the log from the moment at which
+// raft has chosen the snapshot until the node has caught up. It gives up earlier in three cases:
 //
-// The node also has to catch up eventually. If raft compacted the log entries that the node
-// needs after the snapshot, it would need another snapshot, forever if writes never pause. So
-// the leader retains the log that follows a snapshot in progress, and then the entries that the
-// node has not acknowledged yet, until it acknowledges nothing for retainAfter. If the retained
-// log grows larger than the snapshot, a new snapshot would be faster, and the log is released.
-const (
-	sendRate    = 24 << 20 // bytes/s
-	sendChunk   = 256 << 10
-	retainAfter = 10 * time.Second
-)
+//   - The retained log is larger than the free space on the disk. This is the only bound until the
+//     node has installed the snapshot, because a second attempt would take at least as long.
+//   - The node then falls behind by another snapshot's size, so it is slower than the writes.
+//   - The node then acknowledges nothing for retainAfter.
+
+// retainAfter outlasts a restart of the node, and the stalls of a store that compacts.
+const retainAfter = 5 * time.Minute
 
 // MinRetained is how many bytes of log entries may always be retained.
 const MinRetained = 64 << 20
 
-// retention manages the leader's snapshots in progress and the log retained for them.
+var errOvertaken = errors.New("a newer snapshot was taken in the meantime")
+
+// retention manages the log that the leader retains for the receivers of snapshots.
 type retention struct {
-	pace      *rate.Limiter
+	room      func(bytes int64) error                  // returns an error if the disk has less free space
+	wanted    func(id raft.ServerID, term uint64) bool // see unreachablePeers
+	log       hclog.Logger
 	logged    atomic.Uint64 // total bytes of log entries since the start
 	compacted atomic.Uint64 // the index up to which the log was last compacted
 
 	keeps atomic.Bool // avoids the lock if nothing is retained
 	mu    sync.Mutex
 	kept  map[raft.ServerID]*retainedLog // by the node that needs it
-	sends map[raft.ServerID]int          // number of snapshots in progress
 }
 
 // retainedLog is the retained log from an index on.
 type retainedLog struct {
+	peer   raft.ServerID
+	term   uint64
 	from   uint64
 	passed uint64    // total bytes of log entries up to from, since the start
-	most   uint64    // maximum number of bytes of log entries to retain
-	until  time.Time // zero during the snapshot
+	most   int64     // maximum number of bytes of log entries to retain
+	until  time.Time // zero until the snapshot is installed
 }
 
-func newRetention() *retention {
+func newRetention(wanted func(raft.ServerID, uint64) bool) *retention {
 	return &retention{
-		pace:  rate.NewLimiter(sendRate, sendChunk),
-		kept:  map[raft.ServerID]*retainedLog{},
-		sends: map[raft.ServerID]int{},
+		room:   func(int64) error { return nil },
+		wanted: wanted,
+		log:    hclog.NewNullLogger(),
+		kept:   map[raft.ServerID]*retainedLog{},
 	}
 }
 
-// begin retains the log that follows a snapshot, until end is called and retainAfter has passed.
-// It also retains the last entry of the snapshot, which raft reads once there is a newer
-// snapshot.
-func (s *retention) begin(to raft.ServerID, snapshot uint64, bytes int64) (end func()) {
-	k := &retainedLog{from: snapshot, passed: s.logged.Load(), most: max(uint64(bytes), MinRetained)}
+// begin retains the log that follows a snapshot. It also retains the last entry of the snapshot,
+// which raft reads once there is a newer snapshot. If a compaction came first, begin fails, and
+// raft chooses again. Otherwise end must follow.
+func (s *retention) begin(to raft.ServerID, term, snapshot uint64) (*retainedLog, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
+	if s.compacted.Load() > snapshot {
+		return nil, errOvertaken
+	}
+
+	k := &retainedLog{peer: to, term: term, from: snapshot, passed: s.logged.Load(), most: math.MaxInt64}
 	s.kept[to] = k
 	s.keeps.Store(true)
-	s.sends[to]++
-	return func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
+	return k, nil
+}
+
+// end records whether the node has installed its snapshot of so many bytes. After a failure, raft
+// starts over with the newest snapshot.
+func (s *retention) end(k *retainedLog, installed bool, bytes int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if installed {
+		k.most = s.size(k) + max(bytes, MinRetained)
 		k.until = time.Now().Add(retainAfter)
-		s.sends[to]--
-		if s.sends[to] == 0 {
-			delete(s.sends, to)
-		}
+	} else if s.kept[k.peer] == k {
+		delete(s.kept, k.peer)
 	}
 }
 
-// busy reports whether a snapshot is being sent to the node.
-func (s *retention) busy(to raft.ServerID) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.sends[to] > 0
+// size estimates the bytes of a retained log. It misses the entries between the snapshot and begin.
+func (s *retention) size(k *retainedLog) int64 {
+	return int64(max(s.logged.Load(), k.passed) - k.passed)
 }
 
 // acknowledged records that a node has these entries, so that the log before the last of them
@@ -108,20 +121,48 @@ func (s *retention) acknowledged(by raft.ServerID, entries []*raft.Log) {
 	k.until = time.Now().Add(retainAfter)
 }
 
-// deletable returns the index up to which the log may be compacted, at most last.
-func (s *retention) deletable(last uint64) uint64 {
+// deletable returns the index up to which the log may be compacted, at most wanted, and records it.
+func (s *retention) deletable(wanted uint64) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
+	last := wanted
 	for to, k := range s.kept {
-		// passed may be too high, because entries from before the snapshot may be sent too.
-		if logged := s.logged.Load(); logged > k.passed+k.most || !k.until.IsZero() && time.Now().After(k.until) {
+		hasCaughtUp := !k.until.IsZero() && k.from > wanted
+		if hasCaughtUp {
 			delete(s.kept, to)
+		} else if reason := s.whyRelease(k); reason != "" {
+			s.release(k, reason)
 		} else {
 			last = min(last, k.from-1)
 		}
 	}
+
 	s.keeps.Store(len(s.kept) > 0)
+	s.compacted.Store(last)
 	return last
+}
+
+// release gives up a retained log. That is no news if the node has another leader by now.
+func (s *retention) release(k *retainedLog, reason string) {
+	delete(s.kept, k.peer)
+	if s.wanted(k.peer, k.term) {
+		s.log.Warn("the log is no longer retained for a node, so it will need the whole state again", "peer", k.peer, "reason", reason)
+	}
+}
+
+// whyRelease returns why the log cannot be retained any longer, or "".
+func (s *retention) whyRelease(k *retainedLog) string {
+	size := s.size(k)
+	switch {
+	case size > MinRetained && s.room(size) != nil:
+		return "the log is larger than the free space on this disk; add space, raise --catch-up-mib, or write less"
+	case size > k.most:
+		return "it falls further behind; check its disk and network, or write less"
+	case !k.until.IsZero() && time.Now().After(k.until):
+		return "it has acknowledged nothing for " + retainAfter.String()
+	}
+	return ""
 }
 
 // retainingLog is the log that raft uses. It also appends new entries to the followers, and on
@@ -130,8 +171,9 @@ func (s *retention) deletable(last uint64) uint64 {
 type retainingLog struct {
 	raft.LogStore
 	retention *retention
-	storing   func([]*raft.Log) // called before entries are stored
-	stored    func(error)       // and afterwards
+	snapshot  *atomic.Pointer[raftlog.Position] // end of the newest snapshot
+	storing   func([]*raft.Log)                 // called before entries are stored
+	stored    func(error)                       // and afterwards
 }
 
 // StoreLogs passes copies of the entries to the log below, which may cache them. A leader's
@@ -152,54 +194,17 @@ func (l retainingLog) StoreLogs(entries []*raft.Log) error {
 }
 
 func (l retainingLog) DeleteRange(first, last uint64) error {
-	if end, err := l.LastIndex(); err != nil {
+	end, err := l.LastIndex()
+	if err != nil {
 		return err
-	} else if last < end { // a compaction, not a truncation
-		last = l.retention.deletable(last)
-		l.retention.compacted.Store(last)
 	}
-	return l.LogStore.DeleteRange(first, last)
-}
-
-// InstallSnapshot sends a snapshot to a lagging node.
-//
-// Raft does not know what the pipeline has sent, and a peer that is past the snapshot would go
-// back to it. So an empty append first asks whether the peer has the snapshot's last entry. A
-// refusal also stops the pipeline.
-func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
-	t.unreachable.await(id, args.Term, awaySnapshot)
-	defer t.retention.begin(id, args.LastLogIndex, args.Size)()
-
-	if t.commitIn(args.Term) > 0 {
-		question := &raft.AppendEntriesRequest{
-			RPCHeader:    args.RPCHeader,
-			Term:         args.Term,
-			PrevLogEntry: args.LastLogIndex,
-			PrevLogTerm:  args.LastLogTerm,
-		}
-
-		var answer raft.AppendEntriesResponse
-		if err := skipStale(func() error {
-			return t.pipelines.send(id, target, question, &answer)
-		}); err != nil || answer.Success {
-			resp.Term, resp.Success = answer.Term, answer.Success
-			return err
-		}
-	} else if leads := t.leads.Load(); leads != nil && !(*leads)(args.Term) {
-		return errDeposed
+	if last >= end { // a truncation, not a compaction
+		return l.LogStore.DeleteRange(first, last)
 	}
 
-	return t.NetworkTransport.InstallSnapshot(id, memberAddress(id, target), args, resp, paced{data, t.retention.pace})
-}
-
-// paced limits the rate of a reader to sendRate.
-type paced struct {
-	io.Reader
-	pace *rate.Limiter
-}
-
-func (r paced) Read(p []byte) (int, error) {
-	n, err := r.Reader.Read(p[:min(len(p), sendChunk)])
-	_ = r.pace.WaitN(context.Background(), n) // fails only for n > sendChunk
-	return n, err
+	// Raft may yet choose the newest snapshot, and then needs its last entry; see begin.
+	if newest := l.snapshot.Load(); newest != nil {
+		last = min(last, newest.Index-1)
+	}
+	return l.LogStore.DeleteRange(first, l.retention.deletable(last))
 }

@@ -1,141 +1,162 @@
 package raftnet
 
 import (
-	"errors"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog/logtest"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// The log that follows a snapshot is retained while the snapshot is being sent, and for some
-// time afterwards.
+// retentionRig is a leader's log with the entries 1 to 100.
+type retentionRig struct {
+	*retention
+	t   *testing.T
+	log retainingLog
+}
+
+func newRetentionRig(t *testing.T) retentionRig {
+	s := newRetention(newUnreachablePeers().isWanted)
+	log := retainingLog{raft.NewInmemStore(), s, new(atomic.Pointer[raftlog.Position]), func([]*raft.Log) {}, func(error) {}}
+	check.NoError(t, log.StoreLogs(logtest.Batch(1, 100, 1)))
+	return retentionRig{s, t, log}
+}
+
+func (r retentionRig) choose(to raft.ServerID, snapshot uint64) *retainedLog {
+	k, err := r.begin(to, 1, snapshot)
+	check.NoError(r.t, err)
+	return k
+}
+
+func (r retentionRig) first() uint64 {
+	first, err := r.log.FirstIndex()
+	check.NoError(r.t, err)
+	return first
+}
+
+// compact asks to delete the log up to last, and returns where it begins afterwards.
+func (r retentionRig) compact(last uint64) uint64 {
+	check.NoError(r.t, r.log.DeleteRange(r.first(), last))
+	return r.first()
+}
+
 func TestLogIsKeptForASnapshotUnderWay(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
-		s := newRetention()
-		log := retainingLog{raft.NewInmemStore(), s, func([]*raft.Log) {}, func(error) {}}
-		check := func(when string, want uint64) {
-			t.Helper()
-			if first, err := log.FirstIndex(); err != nil || first != want {
-				t.Errorf("%s: the log begins at %d, not %d (%v)", when, first, want, err)
-			}
-		}
-		compact := func(last uint64) {
-			t.Helper()
-			first, err := log.FirstIndex()
-			if err = errors.Join(err, log.DeleteRange(first, last)); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if err := log.StoreLogs(logtest.Batch(1, 100, 1)); err != nil {
-			t.Fatal(err)
-		}
-		compact(10)
-		check("nothing under way", 11)
-		endFirst := s.begin("a", 20, 0)
-		endSecond := s.begin("b", 30, 0)
-		compact(50)
-		check("two under way", 20)
-		endFirst()
-		<-time.After(retainAfter)
-		compact(50)
-		check("the first has just arrived", 20)
-		<-time.After(time.Second)
-		compact(50)
-		check("the first is long there", 30)
-		endSecond()
-		<-time.After(retainAfter + time.Second)
-		compact(50)
-		check("both are long there", 51)
+		r := newRetentionRig(t)
+		check.Equal(t, r.compact(10), 11)
+
+		a, b := r.choose("a", 20), r.choose("b", 30)
+		time.Sleep(24 * time.Hour)
+		check.Equal(t, r.compact(50), 20)
+
+		// One node installs its snapshot, and falls silent.
+		r.end(a, true, 0)
+		time.Sleep(retainAfter)
+		check.Equal(t, r.compact(50), 20)
+		time.Sleep(time.Second)
+		check.Equal(t, r.compact(50), 30)
+
+		// The other one fails.
+		r.end(b, false, 0)
+		check.Equal(t, r.compact(50), 51)
 	})
 }
 
-// The log that the node has acknowledged is released; the rest is retained.
-func TestLogIsKeptWhileItIsSent(t *testing.T) {
+func TestLogIsKeptUntilTheNodeHasCaughtUp(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
-		s := newRetention()
-		log := retainingLog{raft.NewInmemStore(), s, func([]*raft.Log) {}, func(error) {}}
-		if err := log.StoreLogs(logtest.Batch(1, 100, 1)); err != nil {
-			t.Fatal(err)
-		}
-		end := s.begin("a", 20, 0)
-		s.acknowledged("a", logtest.Batch(1, 30, 1)) // from before the snapshot
-		if last := s.deletable(100); last != 19 {
-			t.Errorf("up to %d may be deleted, want 19", last)
-		}
-		end()
+		r := newRetentionRig(t)
+		k := r.choose("a", 20)
+		r.acknowledged("a", logtest.Batch(1, 30, 1)) // from before the snapshot
+		check.Equal(t, r.compact(75), 20)
+
+		r.end(k, true, 0)
 		for sent := uint64(21); sent <= 70; sent += 10 {
-			<-time.After(retainAfter - time.Second)
-			s.acknowledged("a", logtest.Batch(sent, sent+9, 1))
-			s.acknowledged("b", logtest.Batch(90, 99, 1))
-			s.acknowledged("a", nil) // a heartbeat
-			if last := s.deletable(100); last != sent+8 {
-				t.Errorf("up to %d may be deleted, %d are there; want last = %d",
-					last, sent+9, sent+8)
-			}
+			time.Sleep(retainAfter - time.Second)
+			r.acknowledged("a", logtest.Batch(sent, sent+9, 1))
+			r.acknowledged("b", logtest.Batch(90, 99, 1))
+			r.acknowledged("a", nil)
+			check.Equal(t, r.compact(75), sent+9)
 		}
-		<-time.After(retainAfter + time.Second)
-		if last := s.deletable(100); last != 100 {
-			t.Errorf("of a node that asks for nothing more only up to %d may be deleted, want 100",
-				last)
-		}
+
+		// From now on, it is a follower like any other.
+		r.acknowledged("a", logtest.Batch(71, 80, 1))
+		check.Equal(t, r.compact(75), 76)
+		check.Equal(t, r.compact(90), 91)
 	})
 }
 
-// A log that outgrows the snapshot is released.
-func TestLogIsNotKeptForEver(t *testing.T) {
-	s := newRetention()
-	log := retainingLog{raft.NewInmemStore(), s, func([]*raft.Log) {}, func(error) {}}
-	if err := log.StoreLogs(logtest.Batch(1, 100, 1)); err != nil {
-		t.Fatal(err)
+// backlog is the log of half an hour with 10,000 links a second.
+const backlog = 1800 * 10_000 * 200
+
+func TestLogIsNotKeptForANodeThatFallsBehind(t *testing.T) {
+	const snapshot = backlog / 10
+	r := newRetentionRig(t)
+	k := r.choose("a", 20)
+	r.logged.Add(backlog)
+	check.Equal(t, r.compact(50), 20)
+
+	r.end(k, true, snapshot)
+	r.logged.Add(snapshot)
+	check.Equal(t, r.compact(50), 20)
+
+	r.logged.Add(1)
+	check.Equal(t, r.compact(50), 51)
+}
+
+func TestKeptLogDoesNotFillTheDisk(t *testing.T) {
+	r := newRetentionRig(t)
+	r.room = func(bytes int64) error {
+		if bytes > backlog {
+			return disk.ErrFull
+		}
+		return nil
 	}
-	end := s.begin("a", 20, MinRetained+1000)
-	large := &raft.Log{Index: 101, Term: 1, Data: make([]byte, MinRetained+1000)}
-	if err := log.StoreLogs([]*raft.Log{large}); err != nil {
-		t.Fatal(err)
-	}
-	if last := s.deletable(50); last != 19 {
-		t.Errorf("up to %d may be deleted, want 19", last)
-	}
-	if err := log.StoreLogs(logtest.Batch(102, 102, 1)); err != nil {
-		t.Fatal(err)
-	}
-	if last := s.deletable(50); last != 50 {
-		t.Errorf("with more in the log than in the snapshot only up to %d may be deleted, want 50",
-			last)
-	}
-	if !s.busy("a") {
-		t.Error("the snapshot is still on its way")
-	}
-	end()
-	if s.busy("a") {
-		t.Error("the snapshot has arrived")
-	}
+
+	r.choose("a", 20)
+	r.logged.Add(backlog)
+	check.Equal(t, r.compact(50), 20)
+
+	r.logged.Add(1)
+	check.Equal(t, r.compact(50), 51)
+}
+
+// In a burst, more than the trailing entries arrive while the state is flushed for a snapshot.
+func TestLastEntryOfTheNewestSnapshotIsKept(t *testing.T) {
+	r := newRetentionRig(t)
+	r.log.snapshot.Store(&raftlog.Position{Index: 50, Term: 1})
+	check.Equal(t, r.compact(50), 50)
+}
+
+func TestASnapshotWhoseLogIsGoneIsNotSent(t *testing.T) {
+	r := newRetentionRig(t)
+	r.compact(50)
+	_, err := r.begin("a", 1, 20)
+	check.ErrorIs(t, err, errOvertaken)
+}
+
+func TestAnEarlierAttemptDoesNotReleaseTheLog(t *testing.T) {
+	r := newRetentionRig(t)
+	earlier := r.choose("a", 20)
+	r.choose("a", 30)
+	r.end(earlier, false, 0)
+	check.Equal(t, r.compact(50), 30)
 }
 
 // Truncations by raft and after a snapshot from another node also apply to the retained log.
 func TestKeptLogIsTruncated(t *testing.T) {
-	s := newRetention()
-	log := retainingLog{raft.NewInmemStore(), s, func([]*raft.Log) {}, func(error) {}}
-	if err := log.StoreLogs(logtest.Batch(1, 100, 1)); err != nil {
-		t.Fatal(err)
-	}
-	s.begin("a", 20, 0)
-	if err := log.DeleteRange(60, 100); err != nil {
-		t.Fatal(err)
-	}
-	if last, err := log.LastIndex(); err != nil || last != 59 {
-		t.Errorf("the log ends at %d, %v; want 59 and no error", last, err)
-	}
-	if err := raftlog.Truncate(log.LogStore, raftlog.Position{Index: 40, Term: 2}); err != nil {
-		t.Fatal(err)
-	}
-	if first, err := log.FirstIndex(); err != nil || first != 41 {
-		t.Errorf("after a snapshot up to 40, the log begins at %d, %v; want 41 and no error",
-			first, err)
-	}
+	r := newRetentionRig(t)
+	r.choose("a", 20)
+
+	check.NoError(t, r.log.DeleteRange(60, 100))
+	last, err := r.log.LastIndex()
+	check.NoError(t, err)
+	check.Equal(t, last, 59)
+
+	check.NoError(t, raftlog.Truncate(r.log.LogStore, raftlog.Position{Index: 40, Term: 2}))
+	check.Equal(t, r.first(), 41)
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// stallTimeout is how long one write of a snapshot may take.
+// stallTimeout is how long one read or write of a snapshot may take.
 const stallTimeout = time.Minute
 
 // dialedConn fails if the peer stops reading a snapshot. Raft's only deadline is for the whole

@@ -46,6 +46,7 @@ type Transport struct {
 
 	quorum           *readQuorum
 	pipelines        *pipelines
+	sender           *sender
 	retention        *retention
 	unreachable      *unreachablePeers
 	idle             idlePeers
@@ -84,7 +85,7 @@ func New(layer raft.StreamLayer, logger hclog.Logger) *Transport {
 func newTransport(layer raft.StreamLayer, logger hclog.Logger, timeout time.Duration) *Transport {
 	t := &Transport{
 		quorum:       newReadQuorum(),
-		retention:    newRetention(),
+		sender:       newSender(),
 		unreachable:  newUnreachablePeers(),
 		requests:     make(chan raft.RPC),
 		closed:       make(chan struct{}),
@@ -99,6 +100,7 @@ func newTransport(layer raft.StreamLayer, logger hclog.Logger, timeout time.Dura
 	}
 
 	t.TimeoutScale /= 2 // raft rounds down, so a snapshot of 511 KiB would get the time for 256
+	t.retention = newRetention(t.unreachable.isWanted)
 	t.pipelines = newPipelines(t)
 	t.installs.Go(t.receive) // starts the other goroutines of installs
 	return t
@@ -138,6 +140,7 @@ func (t *Transport) receive() {
 
 		select {
 		case rpc := <-t.NetworkTransport.Consumer():
+			t.noteProgress(rpc.Command)
 			if request, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok && t.receiver.Load() != nil {
 				t.installs.Go(func() { t.install(t.receiver.Load(), rpc, request) })
 			} else if !t.answerWhileWriting(rpc) {

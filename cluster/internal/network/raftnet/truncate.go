@@ -23,9 +23,9 @@ import (
 //     the previous entry if a leader's entries directly follow the snapshot. This is safe: the
 //     end of the snapshot is committed, and all later entries are compared one by one.
 //
-// The second problem also affects a node's own snapshots. Their last entry is deleted with the
-// others once enough entries follow it, even if those are never committed. A new leader that
-// asked for it was told "not found", went back to older entries, and finally sent a snapshot
+// The second problem also affects a node's own snapshots. The entries before their last one are
+// deleted once enough entries follow, even if those are never committed. A new leader that
+// asked for one was told "not found", went back to older entries, and finally sent a snapshot
 // older than the node's own. The same happens if the leader repeats entries whose answers were
 // lost.
 

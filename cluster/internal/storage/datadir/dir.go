@@ -141,6 +141,7 @@ func (d *Dir) Open() (err error) {
 	}
 
 	d.Snapshots.Room = d.Disk.RoomFor
+	d.Snapshots.Log = d.cfg.Log
 	if err := d.Snapshots.Recover(d.Machine); err != nil {
 		return err
 	}

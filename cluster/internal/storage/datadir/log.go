@@ -30,11 +30,19 @@ func (d *Dir) findLog() error {
 	return err
 }
 
+// largeLog is the size from which opening the log takes seconds.
+const largeLog = 512 << 20
+
 // openLog opens raft's log in the format that it has.
 func (d *Dir) openLog() error {
 	open := d.cfg.OpenLog
 	if d.onOSDisk() {
 		open = raftlog.OpenFile
+	}
+
+	// A leader may have retained gigabytes for a new node, and opening the log reads all of it.
+	if size := d.LogBytes(); size > largeLog {
+		d.cfg.Log.Info("reading a large raft log", "bytes", size)
 	}
 
 	log, err := open(d.logDir())

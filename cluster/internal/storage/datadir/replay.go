@@ -15,7 +15,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Replay applies the entries that are known to be committed.
+// Replay applies the entries that are known to be committed. After a crash, those are all that the
+// store had only in memory, which can be hundreds of thousands of links. So it logs its progress.
 func (d *Dir) Replay() error {
 	first, err1 := d.Logs.FirstIndex()
 	last, err2 := d.Logs.LastIndex()
@@ -31,6 +32,9 @@ func (d *Dir) Replay() error {
 		committed = max(committed, min(noted, last))
 	}
 
+	from := max(first, d.Machine.Applied()+1)
+	nextLine := time.Now().Add(replayQuiet)
+
 	var entries []fsm.LogEntry
 	size := 0
 	apply := func() error {
@@ -39,7 +43,13 @@ func (d *Dir) Replay() error {
 		return err
 	}
 
-	for index := max(first, d.Machine.Applied()+1); index <= committed; index++ {
+	for index := from; index <= committed; index++ {
+		if now := time.Now(); now.After(nextLine) {
+			d.cfg.Log.Info("replaying the log, because the state was not flushed before the last stop",
+				"done", index-from, "entries", committed+1-from)
+			nextLine = now.Add(replayLineInterval)
+		}
+
 		var entry raft.Log
 		if err := d.Logs.GetLog(index, &entry); err != nil {
 			return fmt.Errorf("log entry %d: %w", index, err)
@@ -59,6 +69,12 @@ func (d *Dir) Replay() error {
 
 	return apply()
 }
+
+// A replay logs its first line after replayQuiet, and then one after each replayLineInterval.
+const (
+	replayQuiet        = 500 * time.Millisecond
+	replayLineInterval = 5 * time.Second
+)
 
 // The limits of one batch of the store.
 const (

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
+	"github.com/kgs-cluster/kgs/internal/numtext"
 )
 
 // Received is a snapshot that has arrived but is not installed yet.
@@ -24,9 +25,13 @@ type Received struct {
 
 // Receive writes a snapshot from another node to a file. If ctx ends, it returns the cause.
 func (s *Store) Receive(ctx context.Context, end raftlog.Position, stream io.Reader, size int64) (*Received, error) {
-	// Restoring the snapshot takes about the same amount of space again.
-	if err := errors.Join(s.isNewest(end.Index), s.Room(2*size)); err != nil {
+	if err := s.isNewest(end.Index); err != nil {
 		return nil, err
+	}
+
+	// Restoring the snapshot takes up to the same amount of space again.
+	if err := s.Room(2 * size); err != nil {
+		return nil, fmt.Errorf("%w, and another %s to receive and install the state", err, numtext.Bytes(2*size))
 	}
 
 	k := &Received{store: s, path: s.path(fmt.Sprintf("arriving-%016x", rand.Uint64()), ".data"), End: end, Size: size}

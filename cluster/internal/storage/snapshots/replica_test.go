@@ -106,6 +106,11 @@ func (r *replica) stream() []byte {
 	if err != nil {
 		r.t.Fatal(err)
 	}
+	if state, ok := reader.(Unmeasured); ok {
+		if meta.Size, err = state.Measure(func(int64) error { return nil }); err != nil {
+			r.t.Fatal(err)
+		}
+	}
 	data, err := io.ReadAll(reader)
 	if err := errors.Join(err, reader.Close()); err != nil {
 		r.t.Fatal(err)

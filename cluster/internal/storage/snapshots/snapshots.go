@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
@@ -42,6 +43,7 @@ type Store struct {
 	db   *store.DB
 	Room func(bytes int64) error // checks that the disk has space for a received snapshot
 	Took func(raftlog.Position)  // called when the node's own snapshot is complete, before raft deletes log entries
+	Log  hclog.Logger
 
 	offered atomic.Pointer[Received]
 }
@@ -69,7 +71,14 @@ func New(fs vfs.FS, dir string, db *store.DB) (*Store, error) {
 	if err := disk.MakeDir(fs, dir); err != nil {
 		return nil, err
 	}
-	s := &Store{fs: fs, dir: dir, db: db, Room: func(int64) error { return nil }, Took: func(raftlog.Position) {}}
+	s := &Store{
+		fs:   fs,
+		dir:  dir,
+		db:   db,
+		Room: func(int64) error { return nil },
+		Took: func(raftlog.Position) {},
+		Log:  hclog.NewNullLogger(),
+	}
 	return s, s.clean()
 }
 
@@ -197,8 +206,17 @@ func (s *Store) note(id string) (n note, err error) {
 	return n, nil
 }
 
-// Open implements raft.SnapshotStore. The size in the metadata is exact, because raft's
-// transport sends it before the data.
+// Unmeasured is a stream whose size only a scan of the whole state can tell. The transport needs
+// the exact size, because it sends it before the data.
+type Unmeasured interface {
+	io.ReadCloser
+	// Measure returns the size; see store.View.MeasureStream.
+	Measure(progress func(bytes int64) error) (int64, error)
+}
+
+// Open implements raft.SnapshotStore. It must be quick, because nothing retains the log that follows
+// the snapshot yet. So unless the stream is in a file, it is Unmeasured, and the size in the
+// metadata is 0.
 func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	n, err := s.note(id)
 	if err != nil {
@@ -220,10 +238,8 @@ func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	if at := view.Applied().Index; at < n.Applied {
 		return nil, nil, errors.Join(view.Close(), fmt.Errorf("the store is at index %d, but its snapshot at %d", at, n.Applied))
 	}
-	if n.Size, err = view.StreamSize(); err != nil {
-		return nil, nil, errors.Join(err, view.Close())
-	}
 
+	n.Size = 0
 	return &n.SnapshotMeta, newViewReader(view), nil
 }
 
@@ -257,6 +273,7 @@ func (s *Store) Recover(m *fsm.Machine) error {
 		return fmt.Errorf("%w: the state is at index %d, but was flushed at %d", ErrDamaged, m.Applied(), newest.Applied)
 	}
 
+	s.Log.Info("installing the whole state that arrived before the last stop; a large one takes minutes", "bytes", newest.Size)
 	_, stream, err := s.Open(newest.ID)
 	if err != nil {
 		return err
@@ -362,7 +379,7 @@ func (s *Store) removeIfThere(path string) error {
 }
 
 // newViewReader returns a reader of the view's stream. Closing it closes the view.
-func newViewReader(view *store.View) io.ReadCloser {
+func newViewReader(view *store.View) Unmeasured {
 	r, w := io.Pipe()
 	done := make(chan struct{})
 	go func() {
@@ -377,6 +394,10 @@ type viewReader struct {
 	*io.PipeReader
 	view *store.View
 	done chan struct{}
+}
+
+func (r *viewReader) Measure(progress func(bytes int64) error) (int64, error) {
+	return r.view.MeasureStream(progress)
 }
 
 func (r *viewReader) Close() error {

@@ -75,8 +75,19 @@ function tolerance(nodes, leader) {
 // isLed reports whether the leader and most voters answer. They may commit even if they are unhealthy.
 export function isLed(nodes, leader) {
   const voters = nodes.filter((n) => n.role !== "nonvoter");
-  const answering = voters.filter((n) => n.healthy || n.applied_index > 0);
+  const answering = voters.filter(hasAnswered);
   return answering.length > voters.length / 2 && answering.some((n) => n.id === leader);
+}
+
+// hasAnswered also looks at the version, because a new node has applied nothing yet.
+const hasAnswered = (n) => n.healthy || n.applied_index > 0 || Boolean(n.version);
+
+// condition says in a word or two how a node is.
+export function condition(n) {
+  if (n.healthy) return "healthy";
+  if (!hasAnswered(n)) return "down";
+  const isSentState = n.problem?.startsWith("it is being sent the whole state");
+  return isSentState && !n.problem.includes("the last attempt has failed") ? "catching up" : "unhealthy";
 }
 
 // spare returns how many voters can fail before the majority is lost.
@@ -94,12 +105,12 @@ function newestApplied(status, nodes) {
 function card(n, leader, newest, now) {
   let c = cards.get(n.id);
   if (!c) cards.set(n.id, (c = newCard(n)));
-  const answered = n.healthy || n.applied_index > 0;
+  const answered = hasAnswered(n);
   const state = !answered ? "down" : !n.healthy ? "sick" : n.id === leader ? "leader" : "well";
   c.el.dataset.state = state;
   c.lead.hidden = state !== "well" || n.role === "nonvoter" || !leader;
   put(c.role, n.role);
-  put(c.state, { down: "down", sick: "unhealthy", leader: "healthy", well: "healthy" }[state]);
+  put(c.state, condition(n));
   const split = n.other_side && `Another side of this cluster runs on ${n.other_side} since a recovery. Stop one side, and let its nodes rejoin.`;
   const slow = n.healthy && n.slow_write_ms && `Slow disk: its latest write to the log took ${count(n.slow_write_ms)} ms.`;
   put(c.problem, [split, slow, n.problem].filter(Boolean).join(" "));
@@ -182,7 +193,7 @@ function changes(status, nodes) {
   for (const n of nodes) {
     const old = before.nodes.find((o) => o.id === n.id);
     if (!old) note(`${n.id} joined`);
-    else if (old.healthy && !n.healthy) note(`${n.id} is ${n.applied_index ? "unhealthy" : "down"}: ${n.problem ?? "it does not answer"}`, "bad");
+    else if (old.healthy && !n.healthy) note(`${n.id} is ${condition(n)}: ${n.problem ?? "it does not answer"}`, "bad");
     else if (!old.healthy && n.healthy) note(`${n.id} is healthy again`);
     if (old && (old.role === "nonvoter") !== (n.role === "nonvoter")) note(`${n.id} is now a ${n.role === "nonvoter" ? "non-voter" : "voter"}`);
   }

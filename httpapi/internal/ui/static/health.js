@@ -1,5 +1,5 @@
 // The health indicator in the header, and the banner about a lost connection or majority.
-import { isLed, note, spare } from "./cluster.js";
+import { condition, isLed, note, spare } from "./cluster.js";
 import { $, h, put, render } from "./dom.js";
 import { clock, plural } from "./format.js";
 import { isMajorityLost, updateMajority, wayOut } from "./majority.js";
@@ -52,7 +52,7 @@ function assess({ connection, cluster }) {
   const sick = cluster.nodes.filter((n) => !n.healthy);
   const state = cluster.warnings?.some((w) => w.requests_fail) ? "bad" : "tight";
   if (sick.length > 1) return [state, `${sick.length} nodes unhealthy`];
-  if (sick.length) return [state, `${sick[0].id} is ${sick[0].applied_index ? "unhealthy" : "down"}`];
+  if (sick.length) return [state, `${sick[0].id} is ${condition(sick[0])}`];
   if (!cluster.leader) return [state, "Election"];
   if (cluster.warnings?.length) return [state, plural(cluster.warnings.length, "warning")];
   return ["good", "Healthy"];

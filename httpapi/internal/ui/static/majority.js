@@ -9,7 +9,7 @@ export const isMajorityLost = () => missing.length > 0;
 export function updateMajority(status) {
   const nodes = status?.nodes ?? [];
   const voters = nodes.filter((n) => n.role !== "nonvoter");
-  const silent = voters.filter((n) => !n.healthy && !n.applied_index);
+  const silent = voters.filter((n) => !n.healthy && !n.applied_index && !n.version);
 
   // A node that hears from a leader may only be unable to call the others.
   const isLost = !status?.leader && silent.length >= voters.length / 2;

@@ -81,7 +81,7 @@ func clockTable(t *display.Table, status client.ClusterStatus) {
 	for _, n := range byID(status.Nodes) {
 		ahead := time.Duration(n.ClockAheadMS) * time.Millisecond
 		switch {
-		case n.AppliedIndex == 0 && !n.Healthy:
+		case !hasAnswered(n):
 			t.Row(n.ID, "", display.Cell{Text: n.Problem, Style: display.Bad})
 		case ahead.Abs() > maxClockOffset:
 			t.Row(n.ID, display.Time(c.Nodes.Add(ahead)), display.Cell{Text: aheadOf(ahead, "most"), Style: display.Bad})

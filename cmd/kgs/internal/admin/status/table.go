@@ -234,7 +234,8 @@ func splitVoters(nodes []client.Node) (well, sick []string, spare int) {
 	return well, sick, len(well) - ((len(well)+len(sick))/2 + 1)
 }
 
-func hasAnswered(n client.Node) bool { return n.Healthy || n.AppliedIndex > 0 }
+// hasAnswered also looks at the version, because a new node has applied nothing yet.
+func hasAnswered(n client.Node) bool { return n.Healthy || n.AppliedIndex > 0 || n.Version != "" }
 
 // majorityAnswers reports whether most voters run, healthy or not.
 func majorityAnswers(nodes []client.Node) bool {

@@ -56,7 +56,7 @@ func startNode(binary string, n node, notes io.Writer) (process, error) {
 // sharedSettings are settings of 'kgs serve' that all nodes may take from the environment.
 // Others must differ from node to node.
 var sharedSettings = []string{
-	"KGS_BUFFER_MIN", "KGS_BUFFER_MAX", "KGS_HEARTBEAT", "KGS_ELECTION", "KGS_REMOVE_DEAD_AFTER", "KGS_WEBHOOK_ALLOW",
+	"KGS_BUFFER_MIN", "KGS_BUFFER_MAX", "KGS_HEARTBEAT", "KGS_ELECTION", "KGS_REMOVE_DEAD_AFTER", "KGS_CATCH_UP_MIB", "KGS_WEBHOOK_ALLOW",
 	"KGS_GEOIP", "KGS_BASE_URL", "KGS_CORS_ORIGINS", "KGS_RATE_LIMIT", "KGS_MISS_LIMIT", "KGS_GUESS_LIMIT", "KGS_MAX_CONNECTIONS", "KGS_TRUSTED_PROXIES",
 	"KGS_BACKUP_DIR", "KGS_BACKUP_INTERVAL", "KGS_BACKUP_KEEP", "KGS_S3_ENDPOINT", "KGS_S3_REGION",
 	"KGS_CACHE_MIB", "KGS_LOG_LEVEL", "KGS_LOG_FORMAT", "KGS_OTLP_ENDPOINT",

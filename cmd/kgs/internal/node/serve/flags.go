@@ -29,6 +29,7 @@ type nodeFlags struct {
 	memory                        memoryFlags
 	heartbeat, election           time.Duration
 	removeDeadAfter               time.Duration
+	catchUpMiB                    int
 	baseURL                       string
 	auth                          string
 	corsOrigins                   []string
@@ -70,6 +71,7 @@ func (f *nodeFlags) register(flags *pflag.FlagSet) {
 	flags.DurationVar(&f.heartbeat, "heartbeat", cluster.DefaultHeartbeat, "heartbeat timeout, 20ms to 1m: a follower that hears nothing from the leader for this long starts an election; increase it on machines that stall for longer")
 	flags.DurationVar(&f.election, "election", cluster.DefaultHeartbeat, "how long a candidate waits for votes at first; from --heartbeat to 1m")
 	flags.DurationVar(&f.removeDeadAfter, "remove-dead-after", 0, "how long a node may be unreachable before the leader removes it, if 3 voters and a healthy majority remain; at least 1m, and the same on all nodes; 0: never remove")
+	flags.IntVar(&f.catchUpMiB, "catch-up-mib", 24, "MiB per second at which this node, while it leads, sends the whole state to nodes that are new or were away for long, all together; more shortens that, but takes disk, CPU and network from clients")
 	flags.StringVar(&f.baseURL, "base-url", "", "`URL` with which short links start, such as https://s.example/go (default: scheme and host of each request)")
 	settings.AuthFlag(flags, &f.auth)
 	f.signIn.register(flags)
@@ -86,6 +88,15 @@ func (f *nodeFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.debugAddr, "debug-addr", "", "loopback `HOST:PORT` on which to serve Go profiles, such as 127.0.0.1:6060 (default: not served)")
 	flags.BoolVar(&f.insecure, "insecure", false, "allow addresses that other machines can reach without TLS")
 	settings.Spell(flags)
+}
+
+// catchUpRate returns --catch-up-mib in bytes per second.
+func (f *nodeFlags) catchUpRate() (int64, error) {
+	const most = 100_000
+	if f.catchUpMiB < 1 || f.catchUpMiB > most {
+		return 0, fmt.Errorf("--catch-up-mib %d: want 1 to %d MiB per second", f.catchUpMiB, most)
+	}
+	return int64(f.catchUpMiB) << 20, nil
 }
 
 // clusterConfig returns the configuration of the node. It reports all mistakes at once.
@@ -106,6 +117,9 @@ func (f *nodeFlags) clusterConfig() (cluster.Config, error) {
 		RemoveDeadAfter:  f.removeDeadAfter,
 	}
 
+	var rateErr error
+	c.CatchUpRate, rateErr = f.catchUpRate()
+
 	members, err := parseMembers(f.initialCluster)
 	c.InitialCluster = members
 	if c.ClusterAdvertise == "" {
@@ -119,7 +133,7 @@ func (f *nodeFlags) clusterConfig() (cluster.Config, error) {
 		err = f.checkNode(c)
 	}
 
-	return c, errors.Join(err, f.checkAddrs(), f.memory.check(), f.checkHTTP(), f.checkURLs(), f.tls.check(), f.checkACME(), f.checkExposure(),
+	return c, errors.Join(err, rateErr, f.checkAddrs(), f.memory.check(), f.checkHTTP(), f.checkURLs(), f.tls.check(), f.checkACME(), f.checkExposure(),
 		settings.CheckAuth(f.auth), f.checkCORS(), f.checkLog(), f.backups.Check(), f.limits.check(), f.traces.Check(), f.checkDebug())
 }
 

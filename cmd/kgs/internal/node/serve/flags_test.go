@@ -59,6 +59,7 @@ func TestServeFaults(t *testing.T) {
 		"rate limit":          {"--rate-limit", "-1", "--rate-limit -1: want 0.001 to 1000000"},
 		"miss limit":          {"--miss-limit", "nan", "--miss-limit NaN: want"},
 		"trusted proxies":     {"--trusted-proxies", "10.0.0.0/8,proxy.example", `--trusted-proxies "proxy.example": want networks`},
+		"no catch-up rate":    {"--catch-up-mib", "0", "--catch-up-mib 0: want 1 to"},
 		"heartbeat too short": {"--heartbeat", "1ms", "heartbeat"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -27,6 +27,16 @@ const (
 	AdviceOtherSide  = "a recovery has split the cluster: start no node until you have chosen a side; see 'kgs help cluster rejoin'"
 )
 
+// sentState begins the detail of a check while the node receives a snapshot. Tests of the node
+// pin these words, and those about a failed attempt.
+const sentState = "it is being sent the whole state"
+
+// Advice for an operator whose node receives a snapshot.
+const (
+	AdviceSentState = "the node is catching up: wait, and leave it and the leader running"
+	adviceSentAgain = "the leader tries again by itself: remove the cause if it persists"
+)
+
 // netPrefixes matches what packages net and net/http prepend to errors: the URL, the addresses
 // and the system call.
 var netPrefixes = regexp.MustCompile(`(Get|Head|Post|Patch|Put|Delete) "[^"]*": |(dial|read|write) tcp( \S+)?: ((connect|read|write): )?`)
@@ -143,7 +153,7 @@ func (f *Flags) explainNoLeader(cmd *cobra.Command, err error) error {
 		if report == nil {
 			continue
 		}
-		if next := nextStep(report); next == AdviceNotJoined || next == AdviceOtherSide {
+		if next := nextStep(report); next != "" && next != AdviceNoMajority {
 			return fmt.Errorf("%w; %s: %s", err, settings.WithoutPassword(addr), next)
 		}
 	}
@@ -155,6 +165,10 @@ func (f *Flags) explainNoLeader(cmd *cobra.Command, err error) error {
 func nextStep(err error) string {
 	report := err.Error()
 	switch {
+	case strings.Contains(report, "the last attempt has failed"):
+		return adviceSentAgain
+	case strings.Contains(report, sentState):
+		return AdviceSentState
 	case strings.Contains(report, "[-]cluster "):
 		return AdviceNotJoined
 	case errors.As(err, new(otherSideError)), strings.Contains(report, "and another side"): // 0.8.0 sends only the words

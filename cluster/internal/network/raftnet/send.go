@@ -1,0 +1,217 @@
+package raftnet
+
+import (
+	"context"
+	"errors"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+	"golang.org/x/time/rate"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/snapshots"
+)
+
+// A node that is new or was away for long receives the whole state as a snapshot. Clients must
+// not notice this, so the leader limits the rate, for all such nodes together.
+const (
+	DefaultSendRate = 24 << 20 // bytes/s
+	// MinSendRate leaves room for dozens of receivers within raft's deadline for a snapshot, which
+	// requires 26 kB/s.
+	MinSendRate = 1 << 20
+
+	sendChunk = 256 << 10
+)
+
+var errUnwanted = errors.New("this node no longer leads, or the peer is no longer a member")
+
+// sender holds the snapshots that this node sends.
+type sender struct {
+	pace *rate.Limiter
+	log  hclog.Logger
+
+	// transfers has the newest *transfer of each raft.ServerID, until the peer has caught up.
+	transfers sync.Map
+}
+
+// transfer is the leader's side of one snapshot.
+type transfer struct {
+	tracker
+	term  uint64
+	began time.Time
+}
+
+func newSender() *sender {
+	return &sender{pace: rate.NewLimiter(DefaultSendRate, sendChunk), log: hclog.NewNullLogger()}
+}
+
+// begin registers a transfer to the peer.
+func (s *sender) begin(to raft.ServerID, term uint64) *transfer {
+	tr := &transfer{
+		tracker: tracker{log: s.log.With("peer", to), message: "sending the whole state"},
+		term:    term,
+		began:   time.Now(),
+	}
+	s.transfers.Store(to, tr)
+	return tr
+}
+
+// find returns the newest transfer to the peer and its progress, or zero values.
+func (s *sender) find(to raft.ServerID) (*transfer, Progress) {
+	value, ok := s.transfers.Load(to)
+	if !ok {
+		return nil, Progress{}
+	}
+
+	tr := value.(*transfer)
+	progress, _ := tr.get()
+	return tr, progress
+}
+
+// SendSnapshots sets the rate of snapshots in bytes per second, and the logger for their progress.
+// room returns an error if the disk has less free space than that; see retention. Call it before
+// raft starts.
+func (t *Transport) SendSnapshots(bytesPerSecond int64, room func(bytes int64) error, log hclog.Logger) {
+	t.sender.pace.SetLimit(rate.Limit(bytesPerSecond))
+	t.sender.log = log
+	t.retention.log = log
+	t.retention.room = room
+}
+
+// InstallSnapshot sends a snapshot to a lagging node. Raft has only just chosen it, because
+// opening one takes no time. All that is slow happens here, while the log is retained.
+func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	retained, err := t.retention.begin(id, args.Term, args.LastLogIndex)
+	if err != nil {
+		return err
+	}
+	defer func() { t.retention.end(retained, resp.Success, args.Size) }()
+
+	t.unreachable.await(id, args.Term, awaySnapshot)
+	if err := t.askForSnapshot(id, target, args, resp); err != nil || resp.Success {
+		return err
+	}
+
+	tr := t.sender.begin(id, args.Term)
+	if err := t.sendSnapshot(tr, id, target, args, resp, data); err != nil || !resp.Success {
+		t.sender.transfers.CompareAndDelete(id, tr)
+		return err
+	}
+
+	tr.set(Progress{Phase: CatchingUp, Count: t.committedAfter(args.LastLogIndex, args.Term)})
+	return nil
+}
+
+// askForSnapshot sets resp.Success if the peer does not need the snapshot.
+//
+// Raft does not know what the pipeline has sent, and a peer that is past the snapshot would go
+// back to it. So an empty append first asks whether the peer has the snapshot's last entry. A
+// refusal also stops the pipeline. And the leader does not scan its state for a peer that is down.
+func (t *Transport) askForSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse) error {
+	if t.commitIn(args.Term) == 0 {
+		if leads := t.leads.Load(); leads != nil && !(*leads)(args.Term) {
+			return errDeposed
+		}
+		return nil
+	}
+
+	question := &raft.AppendEntriesRequest{
+		RPCHeader:    args.RPCHeader,
+		Term:         args.Term,
+		PrevLogEntry: args.LastLogIndex,
+		PrevLogTerm:  args.LastLogTerm,
+	}
+
+	var answer raft.AppendEntriesResponse
+	err := skipStale(func() error { return t.pipelines.send(id, target, question, &answer) })
+	resp.Term, resp.Success = answer.Term, answer.Success
+	return err
+}
+
+// sendSnapshot measures the stream, sends it, and waits until the peer has installed it. It gives
+// up once the snapshot is of no use, so a scan of minutes does not delay a shutdown.
+func (t *Transport) sendSnapshot(tr *transfer, id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) (err error) {
+	advance := func(p Progress) error {
+		if !t.unreachable.isWanted(id, args.Term) {
+			return errUnwanted
+		}
+		tr.set(p)
+		return nil
+	}
+
+	if state, ok := data.(snapshots.Unmeasured); ok {
+		tr.set(Progress{Phase: Measuring})
+		args.Size, err = state.Measure(func(bytes int64) error {
+			return advance(Progress{Phase: Measuring, Count: bytes})
+		})
+		if err != nil {
+			return err
+		}
+	}
+
+	tr.set(Progress{Phase: Copying, Total: args.Size})
+	stream := &countingReader{
+		Reader: paced{data, t.sender.pace},
+		report: func(bytes int64) error {
+			if bytes == args.Size {
+				return advance(Progress{Phase: Installing})
+			}
+			return advance(Progress{Phase: Copying, Count: bytes, Total: args.Size})
+		},
+	}
+	return t.NetworkTransport.InstallSnapshot(id, memberAddress(id, target), args, resp, stream)
+}
+
+// accepted records that a peer has accepted an append of raft. That may complete its transfer.
+func (t *Transport) accepted(id raft.ServerID, args *raft.AppendEntriesRequest) {
+	t.retention.acknowledged(id, args.Entries)
+
+	tr, progress := t.sender.find(id)
+	if progress.Phase != CatchingUp || tr.term != args.Term {
+		return
+	}
+
+	// While clients write, a distant peer always lacks about as much as one append carries.
+	left := t.committedAfter(args.PrevLogEntry+uint64(len(args.Entries)), args.Term)
+	if left > int64(max(raftBatch, len(args.Entries))) {
+		tr.set(Progress{Phase: CatchingUp, Count: left})
+	} else if t.sender.transfers.CompareAndDelete(id, tr) {
+		tr.log.Info("sent the whole state, and the writes since then", "took", time.Since(tr.began).Round(time.Millisecond))
+	}
+}
+
+// committedAfter returns the number of committed entries that follow the index.
+func (t *Transport) committedAfter(index, term uint64) int64 {
+	return int64(max(t.commitIn(term), index) - index)
+}
+
+// tellProgress returns the heartbeat to send to a peer; see progressMark.
+func (t *Transport) tellProgress(id raft.ServerID, heartbeat *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
+	tr, progress := t.sender.find(id)
+	isNews := progress.Phase == Measuring || progress.Phase == CatchingUp
+	if !isNews || tr.term != heartbeat.Term {
+		return heartbeat
+	}
+	return withProgress(*heartbeat, progress)
+}
+
+// SendsSnapshot reports whether a snapshot is being sent to the node. Meanwhile raft sends it
+// nothing else, and a second transfer of leadership to it would never end.
+func (t *Transport) SendsSnapshot(to raft.ServerID) bool {
+	tr, progress := t.sender.find(to)
+	return tr != nil && progress.Phase != CatchingUp
+}
+
+// paced limits the rate of a reader.
+type paced struct {
+	io.Reader
+	pace *rate.Limiter
+}
+
+func (r paced) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p[:min(len(p), sendChunk)])
+	_ = r.pace.WaitN(context.Background(), n) // fails only for n > sendChunk
+	return n, err
+}
