@@ -2,8 +2,7 @@
 //
 // It reads pages in the order of the list, which is fastest if many links match. When the node
 // advises it, it scans all links by key instead, and sorts the matches. The result is the same,
-// and it holds at most one page more than the wanted links. The web UI does the same in
-// link-pages.js.
+// and it holds few more links than are wanted. The web UI does the same in link-pages.js.
 package search
 
 import (
@@ -116,13 +115,13 @@ func (s *search) scan(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if first, err = merge(first, page); err != nil {
+		if first, err = appendMatches(first, page); err != nil {
 			return err
 		}
 
-		if len(first) >= s.missing() {
-			first = slices.Delete(first, s.missing(), len(first))
-			q.Before = first[len(first)-1].cursor
+		// With a high limit, sorting after each page would take longer than the scan.
+		if surplus := len(first) - s.missing(); surplus >= s.missing()/10 || page.NextCursor == "" {
+			first, q.Before = keepFirst(first, s.missing())
 		}
 
 		q.Cursor = page.NextCursor
@@ -130,7 +129,7 @@ func (s *search) scan(ctx context.Context) error {
 			break
 		}
 		read += max(page.Progress.Read, len(page.Links))
-		s.advance(len(s.result.Links)+len(first), read, page.Progress.Candidates)
+		s.advance(len(s.result.Links)+min(len(first), s.missing()), read, page.Progress.Candidates)
 	}
 
 	for _, m := range first {
@@ -147,8 +146,8 @@ type match struct {
 	position []byte // the decoded cursor
 }
 
-// merge adds the links of a page to the matches, and sorts them.
-func merge(matches []match, page client.LinkPage) ([]match, error) {
+// appendMatches adds the links of a page to the matches.
+func appendMatches(matches []match, page client.LinkPage) ([]match, error) {
 	if len(page.Cursors) != len(page.Links) {
 		return nil, fmt.Errorf("the node sent %d cursors for %d links", len(page.Cursors), len(page.Links))
 	}
@@ -160,7 +159,15 @@ func merge(matches []match, page client.LinkPage) ([]match, error) {
 		}
 		matches = append(matches, match{&link, page.Cursors[i], position})
 	}
-
-	slices.SortFunc(matches, func(a, b match) int { return bytes.Compare(a.position, b.position) })
 	return matches, nil
+}
+
+// keepFirst sorts the matches, and returns the first n and the cursor after them. If there are
+// fewer, the cursor is "".
+func keepFirst(matches []match, n int) (first []match, cursor string) {
+	slices.SortFunc(matches, func(a, b match) int { return bytes.Compare(a.position, b.position) })
+	if len(matches) < n {
+		return matches, ""
+	}
+	return slices.Delete(matches, n, len(matches)), matches[n-1].cursor
 }
