@@ -176,6 +176,19 @@ func TestProgressOfLists(t *testing.T) {
 	check.Equal(t, progress(common, ByNewest).Candidates, links/5)
 }
 
+func TestProgressCountsNoLinksOfOtherDomains(t *testing.T) {
+	t.Parallel()
+	d := driverOf(t, Version)
+	d.createListed(0, 30)
+	d.ok(addDomain("go.example"))
+	for _, alias := range []string{"k1", "k2", "k3"} {
+		d.ok(cmd(&pb.CreateLink{Domain: "go.example", Alias: alias, Link: &pb.Link{Url: "https://a.example/", Owner: "ann"}}))
+	}
+
+	filter := LinkFilter{Domain: "go.example", Owner: "ann", Texts: []string{"k2"}}
+	check.Equal(t, d.listed(ListQuery{LinkFilter: filter, Limit: 1}).Progress.Candidates, 3)
+}
+
 // Links change on both sides of a build, and the node restarts. Afterwards, pages and totals do bounded work.
 func TestIndexesAreBuiltInSteps(t *testing.T) {
 	d, random := driverOf(t, 8), rand.New(rand.NewPCG(3, 4))

@@ -43,7 +43,9 @@ func (l *listing) progress(s source, page *Page, read int) (Progress, error) {
 	if len(page.Links) < l.Limit && !l.Order.isByKeyAfter(page.Next) {
 		p.ScanAfter = max(links/linksPerLookup, minLookups)
 	}
-	if s.index.scope() != ofAll {
+
+	// An owner's counter includes other domains, which the caller may not be allowed to see.
+	if s.index.scope() != ofAll && (l.Owner == "" || l.Domain == "") {
 		p.Candidates, _, err = l.counter(s)
 	}
 	return p, err
