@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
@@ -98,6 +100,28 @@ func TestANodeThatNeverEndsItsRequestsIsRemoved(t *testing.T) {
 			cfg.Leave = func() {}
 		})
 		c.Remove(t, c.Followers(c.WaitLeader())[0])
+	})
+}
+
+func TestARetryDuringTheDrainHearsOfTheRemoval(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 3, func(cfg *cluster.Config) {
+			harness.RareHeartbeats(cfg)
+			cfg.Leave = func() {}
+		})
+		c.WaitRegistered(t)
+		leader := c.Node(c.WaitLeader())
+		gone := c.Followers(leader.ID())[0]
+
+		first, cancel := context.WithTimeout(t.Context(), 7*time.Second)
+		defer cancel()
+		check.ErrorIs(t, leader.Remove(first, gone, false), fsm.ErrOutcomeUnknown)
+		check.NoError(t, leader.Remove(harness.Patient(t), gone, false))
+
+		// A later request has nothing to remove.
+		check.ErrorIs(t, leader.Remove(harness.Patient(t), gone, false), cluster.ErrUnknownNode)
+		c.Kill(gone)
 	})
 }
 

@@ -29,7 +29,18 @@ type removal struct {
 
 // Remove removes a node for an admin. With force, it does so even if no healthy majority remains.
 func (m *Manager) Remove(ctx context.Context, id string, force bool) error {
-	return m.remove(ctx, removal{id: id, admin: true, force: force})
+	row, err := m.cfg.Machine.Node(id)
+	if err != nil {
+		return err
+	}
+	wasMember := row != nil && !row.Removed
+
+	err = m.remove(ctx, removal{id: id, admin: true, force: force})
+	if wasMember && errors.Is(err, failure.ErrUnknownNode) {
+		// A drain can outlast a client's attempt. Its retry then waits for that same removal.
+		return nil
+	}
+	return err
 }
 
 // remove removes a node if a healthy majority remains, or if forced. To remove the leader, it
