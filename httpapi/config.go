@@ -121,9 +121,10 @@ type Config struct {
 	// are closed without delay.
 	HandOver func(context.Context) error
 
-	// Drained, if not nil, is called during shutdown, once the requests have ended and the last
-	// visits are written. Only requests to add or remove a member may still be running. A node
-	// that leaves its cluster should call cluster.Node.Left here, because those wait for it.
+	// Drained, if not nil, is called during shutdown, once the requests have ended or run out of
+	// time, and the last visits are written. It does not wait for requests to add or remove a
+	// member, which get 3 s more than DrainTimeout. A node that leaves its cluster should call
+	// cluster.Node.Left here, because those wait for it.
 	Drained func()
 
 	// DrainTimeout is how long Serve waits for running requests during shutdown. Default: 10 s.

@@ -70,9 +70,12 @@ func (d *Drain) Exempt() (end func()) {
 	}
 }
 
+// HasExempt reports whether an exempt request is running.
+func (d *Drain) HasExempt() bool { return d.exempt.Load() > 0 }
+
 // Await waits until the server has closed its connections, or only exempt requests keep it from
-// doing so.
-func (d *Drain) Await(closed <-chan struct{}) {
+// doing so. The other requests count until ctx is done.
+func (d *Drain) Await(ctx context.Context, closed <-chan struct{}) {
 	for {
 		select {
 		case <-closed:
@@ -80,7 +83,7 @@ func (d *Drain) Await(closed <-chan struct{}) {
 		case <-time.After(lingerStep):
 		}
 
-		if d.exempt.Load() > 0 && d.awaited.Load() == 0 {
+		if d.HasExempt() && (d.awaited.Load() == 0 || ctx.Err() != nil) {
 			return
 		}
 	}
