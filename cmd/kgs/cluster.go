@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -58,6 +59,10 @@ node's --cluster-advertise. The node becomes a voter once it has caught up.`,
 	return cmd
 }
 
+// removalTimeout is the default of --timeout for a removal. The client gives a node half of the
+// time, and a node that is draining takes no second attempt.
+const removalTimeout = 40 * time.Second
+
 func newClusterRemove(f *remote.Flags) *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
@@ -67,11 +72,14 @@ func newClusterRemove(f *remote.Flags) *cobra.Command {
 majority. --force removes the node anyway; writes and further removals then wait until
 enough of the other nodes are back. The last voter cannot be removed.
 
+The node gets up to 12s to finish its requests, so --timeout is 40s unless you give it.
+
 A removed node returns with 'kgs cluster rejoin' on its machine. If the cluster requires
 tokens, its id stays locked out until you run 'kgs cluster replace'.`,
 		Example:           `  kgs cluster remove n3`,
 		Args:              cli.Args("ID"),
 		ValidArgsFunction: f.CompleteFirst(completeNodes),
+		PreRun:            func(cmd *cobra.Command, _ []string) { f.Timeout = f.TimeoutOr(cmd, removalTimeout) },
 		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
 			err := s.Remove(ctx, args[0], force)
 			return s.Confirm(err, "%s is no longer a member, and its process exits.\n"+
@@ -103,6 +111,7 @@ This needs a leader. If a majority is lost for good, see 'kgs help cluster recov
 		Example:           `  kgs cluster replace n3`,
 		Args:              cli.Args("ID"),
 		ValidArgsFunction: f.CompleteFirst(completeNodes),
+		PreRun:            func(cmd *cobra.Command, _ []string) { f.Timeout = f.TimeoutOr(cmd, removalTimeout) },
 		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
 			err := r.run(ctx, s, args[0])
 			return s.Confirm(err, "%s may join as a new member.\n"+

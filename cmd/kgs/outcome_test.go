@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
@@ -73,6 +74,20 @@ func TestLostAnswerHasItsOwnExitCode(t *testing.T) {
 func TestExclusionStaysUnknown(t *testing.T) {
 	line := "keys exclude " + clitest.WriteFile(t, "9Kr5OU\n") + " --addr " + losesOnce(t)
 	wantRun(t, cli.ExitUnknown, line, "is unknown")
+}
+
+// The cluster may wait 12 s for the node's requests.
+func TestARemovalOutlastsTheDrain(t *testing.T) {
+	url := clitest.API(t, map[string]http.HandlerFunc{"/": func(w http.ResponseWriter, r *http.Request) {
+		timeout, _ := time.ParseDuration(r.Header.Get("X-Kgs-Timeout"))
+		if r.Method == http.MethodDelete && timeout <= 12*time.Second {
+			t.Errorf("the removal may take %s, want more than 12s", timeout)
+		}
+		clitest.Answer(403, `{"status":403,"code":"forbidden"}`)(w, r)
+	}})
+
+	wantProblem(t, "cluster remove n3", url, cli.ExitServer, "forbidden")
+	wantProblem(t, "cluster replace n3", url, cli.ExitServer, "forbidden")
 }
 
 func TestRefusalIsAProblem(t *testing.T) {
