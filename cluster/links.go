@@ -204,6 +204,19 @@ const (
 // List returns a page of links. If it needs an index that the cluster lacks, it starts the
 // build. If that takes more than a second, the error is an *fsm.IndexError.
 func (n *Node) List(ctx context.Context, level Level, q fsm.ListQuery) (fsm.List, error) {
+	// The search stops if the caller leaves, but not at the deadline: a page that takes longer than
+	// that could never be read.
+	if q.Stop == nil {
+		left := make(chan struct{})
+		q.Stop = left
+		stopWatching := context.AfterFunc(ctx, func() {
+			if errors.Is(ctx.Err(), context.Canceled) {
+				close(left)
+			}
+		})
+		defer stopWatching()
+	}
+
 	return readIndexed(ctx, n, level, func() (fsm.List, error) {
 		return n.machine.List(q)
 	})

@@ -89,6 +89,8 @@ type LinkFilter = lists.LinkFilter
 //	WithTotal  bool   // fill in List.Total and List.Exact
 //
 //	Window ListWindow // only the links in this part of another order; List.Total ignores it
+//
+//	Stop <-chan struct{} // when it is closed, the search ends with context.Canceled; may be nil
 type ListQuery = lists.Query
 
 // ListWindow narrows a list by key to the links between two positions of another order. If few

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -94,6 +95,17 @@ func TestNoWorkStartsForACallerThatHasLeft(t *testing.T) {
 			wantUnasked(t, node)
 			check.Equal(t, s.capacity.byKind[r.kind].Load().Used, 0)
 		}
+	})
+}
+
+func TestAStoppedSearchReturnsNoPage(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		stop := make(chan struct{})
+		close(stop)
+
+		_, err := nodeWithALink(t).Machine().List(fsm.ListQuery{Limit: 1, Stop: stop})
+		check.ErrorIs(t, err, context.Canceled)
 	})
 }
 

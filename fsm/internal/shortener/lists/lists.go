@@ -9,6 +9,7 @@ package lists
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 
@@ -45,6 +46,9 @@ type Query struct {
 	Window  Window // Page.Total ignores it
 
 	WithVisits, WithTotal bool
+
+	// Stop ends the search with context.Canceled when it is closed. It may be nil.
+	Stop <-chan struct{}
 }
 
 // Page is a page of links. If few candidates match, it can be short or empty although more
@@ -145,6 +149,13 @@ func (l *listing) search(s source, after string, most int, take func(key []byte,
 	left, last := most*tombstonesPerLink, []byte(nil)
 	var failed error
 	err = l.each(s, after, func(position, key, row []byte) bool {
+		select {
+		case <-l.Stop:
+			failed = context.Canceled
+			return false
+		default:
+		}
+
 		link, deleted, err := l.match(key, row)
 		if link != nil && s.rest != nil {
 			var placed bool
