@@ -166,3 +166,16 @@ func TestSpreadsheetExportHasAByteOrderMark(t *testing.T) {
 	c.links(strings.Replace(sheet, textfile.ByteOrderMark, "ï»¿", 1), "restore - --all --overwrite", cli.ExitLocal, "garbled")
 	c.links("", "export --spreadsheet --json", cli.ExitLocal, "")
 }
+
+func TestP15_ACutDownExportKeepsItsTexts(t *testing.T) {
+	links := linksAt(t, oneNode(t))
+	links(`{"alias":"jobs","url":"https://a.example/","title":"Sale; -5%","tags":["Smith, J"]}`, "import -", cli.ExitOK, "")
+
+	for _, table := range []string{
+		"key,url,domain,title,tags\n'jobs,https://a.example/,,Sale;' -5%,\"Smith, J\"\n",
+		"key,url,short_url,note\njobs,https://a.example/,https://s.example/jobs,ask Ann\n",
+		"key,url,short_url,clicks\n'jobs,https://a.example/,https://s.example/jobs,5\n",
+	} {
+		links(table, "restore - --all --overwrite", cli.ExitOK, "unchanged 1")
+	}
+}

@@ -70,7 +70,7 @@ func (m *mapping) columnsIn(wrapper string, names []string, format string, flagA
 	// A column such as domain, note or clicks gives an export of kgs the signs of another product.
 	isExport := index.isExport(flagAlias)
 	c.product = productOf(index, format)
-	if format == "" && (isExport || index.isExportWithoutKeys()) {
+	if format == "" && (isExport || index.isExportWithoutKeys() || m.Restore && index.mayBeCutExport()) {
 		c.product = generic
 	}
 	c.export = c.product == generic && isExport
@@ -121,6 +121,12 @@ func (x nameIndex) isExport(flagAlias bool) bool {
 
 func (x nameIndex) isExportWithoutKeys() bool {
 	return x.has("url") && x.has("alias") && x.has("forward_query")
+}
+
+// mayBeCutExport reports whether the names may be what somebody has kept of an export. Dub has a key
+// and a url too, but also a short link.
+func (x nameIndex) mayBeCutExport() bool {
+	return x.has("key") && x.has("url") && !x.has("shortlink")
 }
 
 // offerKnown gives fields to the columns with known names. The product's own names come first.
