@@ -179,3 +179,10 @@ func TestP15_ACutDownExportKeepsItsTexts(t *testing.T) {
 		links(table, "restore - --all --overwrite", cli.ExitOK, "unchanged 1")
 	}
 }
+
+func TestP15_ACutDownLineKeepsTheOwner(t *testing.T) {
+	c := newSavedCluster(t)
+	const line = `{"key":"once","url":"https://a.example/once","alias":true,"created_at":"2020-01-02T03:04:05.678Z"}`
+
+	c.links(line, "restore - --all --overwrite", cli.ExitOK, "unchanged 1")
+}

@@ -156,6 +156,9 @@ func (d *draft) tellsOwner() bool {
 	if !d.c.export || d.past.created.IsZero() {
 		return false
 	}
+	if d.m.Restore {
+		return d.tells(fieldOwner, fieldOwner)
+	}
 	return d.c.has(fieldOwner) || d.c.typed && !d.m.isIgnored(fieldOwner)
 }
 
