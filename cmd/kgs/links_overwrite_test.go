@@ -186,3 +186,21 @@ func TestP15_ACutDownLineKeepsTheOwner(t *testing.T) {
 
 	c.links(line, "restore - --all --overwrite", cli.ExitOK, "unchanged 1")
 }
+
+func TestP15_AnImportedLinkComesBackInItsDomain(t *testing.T) {
+	c := savedCluster{addr: oneNode(t)}
+	links := linksAt(t, c.addr)
+	c.run(t, "domains add go.example.com")
+
+	const dub = `{"domain":"dub.sh","key":"sale","url":"https://a.example/","shortLink":"https://dub.sh/sale"}`
+	check.Equal(t, links(dub, "restore - sale", cli.ExitOK, ""), "sale\thttps://a.example/\n")
+
+	branded := strings.ReplaceAll(dub, "dub.sh", "old.example")
+	links(branded, "restore - --all", cli.ExitServer, "use --ignore domain")
+	links(branded, "restore - --all --ignore domain", cli.ExitOK, "unchanged 1")
+
+	const shlink = "domain,shortCode,shortUrl,longUrl\n,sale,https://go.example.com/sale,https://b.example/\n"
+	links(shlink, "restore - --all --overwrite", cli.ExitServer, "use --domain go.example.com")
+	got := links(shlink, "restore - --all --domain go.example.com", cli.ExitOK, "")
+	check.Equal(t, got, "go.example.com/sale\thttps://b.example/\n")
+}

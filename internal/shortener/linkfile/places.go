@@ -34,6 +34,10 @@ func (d *draft) checkPlaces() error {
 }
 
 func (d *draft) checkPlace(p *place) error {
+	if d.hasForeignDefault() {
+		p.domain = ""
+	}
+
 	host, code := d.codes.shortURLOf(p.alias)
 	home := d.homeAt(host, p.domain)
 
@@ -48,6 +52,13 @@ func (d *draft) checkPlace(p *place) error {
 			p.domain = storedDomain(home) // so that only those who choose this link hear of it
 		}
 		return d.otherDomainError(home, target)
+	}
+
+	// An import of such a file leaves its domains out, unless it has KeepDomains.
+	isFromCell := d.codes.domain != "" && d.tellsDomain()
+	if d.m.Restore && !d.c.exact && isFromCell && p.domain != "" && d.m.DomainAt(p.domain) == "" {
+		return fmt.Errorf("the cluster has no domain %s: add it with 'kgs domains add'; if you have imported the file without its domains, use %s",
+			clip(p.domain), ignoreFlag(d.c.label(d.c.column(fieldDomain))))
 	}
 
 	key := code[strings.LastIndexByte(code, '/')+1:] // the base URL may have a path
@@ -106,7 +117,25 @@ func (d *draft) restoredDomain(named, home string) string {
 	return d.m.domainNamed(d.m.Domain)
 }
 
-func (d *draft) tellsDomain() bool { return d.tells(fieldDomain, fieldDomain) }
+func (d *draft) tellsDomain() bool {
+	return d.tells(fieldDomain, fieldDomain) && !d.hasForeignDefault()
+}
+
+// hasForeignDefault reports whether a restored row is in the default domain of another product,
+// which need not have become that of the cluster. The row then names the host that all customers
+// share, or it names none although its short URL belongs to an added domain.
+func (d *draft) hasForeignDefault() bool {
+	if !d.m.Restore || d.c.product == generic {
+		return false
+	}
+
+	if named := d.m.domainNamed(d.codes.domain); named != client.DefaultDomain {
+		return named == d.c.product.host && d.m.DomainAt(named) == ""
+	}
+
+	host, _ := d.codes.split(d.codes.short)
+	return host != "" && storedDomain(d.m.DomainAt(host)) != ""
+}
 
 // domainNamed returns the cluster's name of a domain, which is client.DefaultDomain for "".
 func (m *mapping) domainNamed(text string) string {
