@@ -204,3 +204,11 @@ func TestP15_AnImportedLinkComesBackInItsDomain(t *testing.T) {
 	got := links(shlink, "restore - --all --domain go.example.com", cli.ExitOK, "")
 	check.Equal(t, got, "go.example.com/sale\thttps://b.example/\n")
 }
+
+func TestP15_ACutDownExportPutsAPastExpiryBack(t *testing.T) {
+	c := newSavedCluster(t)
+	table := onlyColumns(c.links("", "export --csv", cli.ExitOK, ""), func(name string) bool { return name != "created_at" })
+	c.links("", "update over --ttl 1h", cli.ExitOK, "")
+
+	c.links(table, "restore - --all --overwrite", cli.ExitOK, "changes by field: expires_at 1\n")
+}

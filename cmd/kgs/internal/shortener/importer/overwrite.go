@@ -135,7 +135,7 @@ func (im *importer) overwriteLink(ctx context.Context, link client.Link, want cl
 
 // changeTo returns the change that gives these fields of a link the values of want.
 func changeTo(want client.NewLink, fields []string) client.LinkChange {
-	change := client.LinkChange{AllowExpired: !want.History.CreatedAt.IsZero()}
+	change := client.LinkChange{AllowExpired: want.History.Restore || !want.History.CreatedAt.IsZero()}
 	for _, field := range fields {
 		switch field {
 		case "url":
