@@ -212,3 +212,14 @@ func TestP15_ACutDownExportPutsAPastExpiryBack(t *testing.T) {
 
 	c.links(table, "restore - --all --overwrite", cli.ExitOK, "changes by field: expires_at 1\n")
 }
+
+func TestRestoreTrimsOnlyAPastedTarget(t *testing.T) {
+	links := linksAt(t, oneNode(t))
+
+	links(`{"alias":"pasted","url":"https://a.example/a\u200b"}`, "restore - --all", cli.ExitOK, "")
+	links(`{"alias":"saved","url":"https://a.example/b\u200b","created_at":"2020-01-02T00:00:00Z"}`, "restore - --all", cli.ExitOK, "")
+
+	table := links("", "export --csv", cli.ExitOK, "")
+	check.Contains(t, table, "https://a.example/a,")
+	check.Contains(t, table, "https://a.example/b\u200b,")
+}

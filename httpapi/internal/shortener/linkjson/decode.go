@@ -74,7 +74,8 @@ func (f *Fields) appendCommon(to []strictjson.Field) []strictjson.Field {
 // Check checks and parses the fields that both POST and PATCH accept.
 func (f *Fields) Check(own *site.Site, r *http.Request) error {
 	if f.URL != nil {
-		if !f.isRestored() {
+		// A saved link comes back as it was. One without a date was written by hand.
+		if !f.isRestored() || f.history.CreatedAt == 0 {
 			*f.URL = weburl.TrimInvisible(*f.URL)
 		}
 		if err := own.CheckTarget(*f.URL, r); err != nil {
