@@ -33,7 +33,7 @@ const (
 	bulkEntry        = 64
 	bulkTries        = 4
 	maxStreams       = 64
-	maxClientStreams = 16
+	maxClientStreams = 32
 	streamBeat       = 10 * time.Second
 	streamStall      = 10 * time.Second
 	snapshotStall    = time.Minute

@@ -300,7 +300,7 @@ func TestStreamsOfOneClient(t *testing.T) {
 				leave = append(leave, openOne(t, s, row.address, row.client...))
 			}
 			for _, path := range []string{"/v1/watch", "/v1/cluster/watch"} {
-				from(t, s, row.address, "HEAD", path, row.client...).wantProblem(429, "too_many_requests", "16 open streams").wantHeader("Retry-After", "10")
+				from(t, s, row.address, "HEAD", path, row.client...).wantProblem(429, "too_many_requests", "32 open streams").wantHeader("Retry-After", "10")
 				from(t, s, row.otherAddress, "HEAD", path, row.other...).wantStatus(200)
 			}
 			wantLimited(t, s, "streams", 2)

@@ -918,7 +918,7 @@ paths:
       description: |
         Server-sent events: `cluster` has the same data as `GET /v1/cluster`, and `keyspaces` the same as `GET /v1/keyspaces`. Both are
         sent at the start and after each change, at most once per second. A node serves 64 streams; further ones get 503 `busy`. A client
-        (a token, or an address without one) can have 16 of them; further ones get 429 `too_many_requests`.
+        (a token, or an address without one) can have 32 of them; further ones get 429 `too_many_requests`.
       responses:
         '200':
           description: The stream. It ends when the client disconnects, its token becomes invalid, or the node stops.
@@ -949,7 +949,7 @@ paths:
         `X-Kgs-Index` of the first page. Events can repeat changes that the list already includes: always store the link from the event.
 
         A node serves 64 streams, including those of `GET /v1/cluster/watch`; further ones get 503 `busy`. A client (a token, or an address
-        without one) can have 16 of them; further ones get 429 `too_many_requests`.
+        without one) can have 32 of them; further ones get 429 `too_many_requests`.
       parameters: [After, Last-Event-ID]
       x-codes: [watch_gone]
       responses:

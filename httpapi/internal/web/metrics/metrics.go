@@ -45,7 +45,7 @@ func New(registry *prometheus.Registry, version string) (*Set, error) {
 			Buckets: []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30},
 		}, labels),
 		Running:         gauge("kgs_http_requests_running", "Requests in flight."),
-		Watchers:        gauge("kgs_http_watchers", "Open streams of GET /v1/watch and /v1/cluster/watch; at most 64, and 16 per client."),
+		Watchers:        gauge("kgs_http_watchers", "Open streams of GET /v1/watch and /v1/cluster/watch; at most 64, and 32 per client."),
 		Connections:     gauge("kgs_http_connections", "Open client connections."),
 		MaxConnections:  gauge("kgs_http_connections_limit", "Maximum number of open client connections; further ones displace idle ones, or wait."),
 		Problems:        counters("kgs_http_problems_total", "Requests answered with an error, by problem code.", "code"),

@@ -36,9 +36,10 @@ func NewHub(access *access.Checker, metrics *metrics.Set, drain *conns.Drain) *H
 
 const (
 	// maxStreams bounds the open event streams, and maxClientStreams those of one client, so
-	// that no client can occupy all of them.
+	// that no client can occupy all of them. A client may be a whole team, with a stream for each
+	// open page of the UI.
 	maxStreams       = 64
-	maxClientStreams = 16
+	maxClientStreams = 32
 	// maxSilence is the maximum time between two messages of a stream. It lets the client and
 	// proxies detect a dead connection.
 	maxSilence = 10 * time.Second
