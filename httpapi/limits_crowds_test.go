@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"strconv"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -15,4 +16,17 @@ func TestATeamCanWatchTheCluster(t *testing.T) {
 			defer openStream(t, client, "http://kgs").body.Close()
 		}
 	})
+}
+
+// A response without a length would count as empty while its client is slow to read it.
+func TestLongResponsesStateTheirLength(t *testing.T) {
+	t.Parallel()
+	for _, target := range []string{"/metrics", "/v1/visits?format=csv&last=365"} {
+		t.Run(target, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
+				answer := send(t, newServer(t, nodeWithALink(t)), "GET", target, "")
+				answer.wantStatus(200).wantHeader("Content-Length", strconv.Itoa(answer.Body.Len()))
+			})
+		})
+	}
 }

@@ -72,8 +72,7 @@ func (h *Handler) report(ctx context.Context, c echo.Context, of fsm.VisitQuery)
 
 func sendCSV(c echo.Context, name string, file []byte) error {
 	respond.Attach(c, respond.TypeCSV, name+".csv")
-	_, err := c.Response().Write(file)
-	return err
+	return respond.Bytes(c, http.StatusOK, respond.TypeCSV, file)
 }
 
 func (q visitQuery) reportJSON(counts fsm.VisitReport) client.VisitReport {

@@ -2,6 +2,7 @@
 package metrics
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net/http"
@@ -11,6 +12,8 @@ import (
 	"github.com/labstack/echo/v4"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
 )
 
 // Set has the collectors of one server. Labels contain routes, not paths, so their number is
@@ -132,8 +135,20 @@ func (r *Route) Observe(status int, elapsed time.Duration) {
 	m.latency.Observe(elapsed.Seconds())
 }
 
-// Serve is GET /metrics: everything in the registry.
+// Serve is GET /metrics: everything in the registry. It finishes the page before it responds,
+// because the request gives up its slot at that moment.
 func (m *Set) Serve(_ context.Context, c echo.Context) error {
-	m.page.ServeHTTP(c.Response(), c.Request())
-	return nil
+	page := &bufferedPage{header: c.Response().Header(), status: http.StatusOK}
+	m.page.ServeHTTP(page, c.Request())
+	return respond.Bytes(c, page.status, page.header["Content-Type"], page.Bytes())
 }
+
+// bufferedPage is an http.ResponseWriter that keeps the response in memory.
+type bufferedPage struct {
+	bytes.Buffer
+	header http.Header
+	status int
+}
+
+func (p *bufferedPage) Header() http.Header    { return p.header }
+func (p *bufferedPage) WriteHeader(status int) { p.status = status }
