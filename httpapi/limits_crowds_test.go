@@ -1,9 +1,12 @@
 package httpapi
 
 import (
+	"context"
 	"strconv"
 	"testing"
+	"time"
 
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -26,6 +29,40 @@ func TestLongResponsesStateTheirLength(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
 				answer := send(t, newServer(t, nodeWithALink(t)), "GET", target, "")
 				answer.wantStatus(200).wantHeader("Content-Length", strconv.Itoa(answer.Body.Len()))
+			})
+		})
+	}
+}
+
+// A change that started just before its deadline would end with an unknown outcome.
+func TestTimeLeftAfterWaitingForAHash(t *testing.T) {
+	t.Parallel()
+	const locked = `{"url":"https://a.example/","password":"open sesame"}`
+	for _, r := range []struct {
+		method, target, contentType, body string
+		status                            int
+	}{
+		{"POST", "/v1/links", "application/json", locked, 201},
+		{"POST", "/v1/links/batch", "application/x-ndjson", locked, 200},
+		{"PATCH", "/v1/links/once", "application/json", locked, 200},
+		{"POST", "/once/unlock", request.FormType, "password=open+sesame", 303},
+	} {
+		t.Run(r.target, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
+				node := newNode(t)
+				s := newServer(t, node)
+				send(t, s, "POST", "/v1/links", `{"alias":"once","max_visits":1,`+locked[1:]).wantStatus(201)
+				time.Sleep(time.Second) // the slot of that hash is free again
+
+				var left time.Duration
+				node.hook = func(ctx context.Context, _ string) {
+					deadline, _ := ctx.Deadline()
+					left = time.Until(deadline)
+				}
+				time.AfterFunc(defaultTimeout-time.Millisecond, takeAll(s.capacity.hashing.Slots())[0])
+
+				send(t, s, r.method, r.target, r.body, "Content-Type: "+r.contentType).wantStatus(r.status)
+				check.Equal(t, left, defaultTimeout)
 			})
 		})
 	}

@@ -16,21 +16,28 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/password"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
 // hashPassword replaces a hash that is unhashed with that of the password in body, a valid JSON
-// object.
+// object. The wait for the hash leaves the request enough time for its change.
+func (h *Handler) hashPassword(ctx context.Context, c echo.Context, body []byte, hash *string, idem *cluster.Idempotency) error {
+	if strictjson.Value(hash) != linkjson.Unhashed {
+		return nil
+	}
+	return request.Queue(ctx, c.Request(), func(ctx context.Context) error {
+		return h.setHash(ctx, c, body, hash, idem)
+	})
+}
+
+// setHash sets hash to that of the password in body.
 //
 // It also replaces the fingerprint in idem, because a fast hash of the body would let anyone
 // with the log try passwords quickly. The new one covers the rest of the body and the slow
 // hash. A retry must arrive at the same hash on any node, so the salt is then derived from the
 // idempotency key and the rest of the request.
-func (h *Handler) hashPassword(ctx context.Context, c echo.Context, body []byte, hash *string, idem *cluster.Idempotency) error {
-	if strictjson.Value(hash) != linkjson.Unhashed {
-		return nil
-	}
-
+func (h *Handler) setHash(ctx context.Context, c echo.Context, body []byte, hash *string, idem *cluster.Idempotency) error {
 	text, rest, err := cutPassword(body)
 	if err != nil {
 		return err
@@ -86,14 +93,20 @@ func (b *batch) notePassword(link *pb.Link, line []byte) error {
 	return nil
 }
 
+// hashPasswords is hashPassword for a batch, whose passwords share the time for one wait.
 func (h *Handler) hashPasswords(ctx context.Context, c echo.Context, b *batch) error {
-	for _, line := range b.passwords {
-		req := b.requests[line.request]
-		if err := h.hashPassword(ctx, c, line.data, &req.Create.Link.PasswordHash, req.Idempotency); err != nil {
-			return err
-		}
+	if len(b.passwords) == 0 {
+		return nil
 	}
-	return nil
+	return request.Queue(ctx, c.Request(), func(ctx context.Context) error {
+		for _, line := range b.passwords {
+			req := b.requests[line.request]
+			if err := h.setHash(ctx, c, line.data, &req.Create.Link.PasswordHash, req.Idempotency); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 // exportedHash returns the hash of a link's password if the client may change the link, and ""

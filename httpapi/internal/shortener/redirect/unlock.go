@@ -67,9 +67,15 @@ func (h *Handler) visitWithPassword(ctx context.Context, r *http.Request, id str
 	if text == "" {
 		return nil, errPasswordRequired
 	}
-	if err := h.verifyPassword(ctx, r, link.PasswordHash, text); err != nil || link.MaxVisits == 0 {
+
+	// A visit that timed out might be used up, so the wait for the hash must leave time for it.
+	err := request.Queue(ctx, r, func(ctx context.Context) error {
+		return h.verifyPassword(ctx, r, link.PasswordHash, text)
+	})
+	if err != nil || link.MaxVisits == 0 {
 		return link, err
 	}
+
 	outcome := h.node.VisitUnlocked(ctx, id, link.PasswordHash)
 	if outcome.Err == nil && outcome.Link.PasswordHash != link.PasswordHash { // it has just been changed
 		return nil, errWrongPassword

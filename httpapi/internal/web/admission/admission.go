@@ -123,7 +123,7 @@ func (g *Gate) await(ctx context.Context, c echo.Context, slots *limits.Slots) (
 		slots:   slots,
 		sending: g.Sending,
 	}
-	if err := request.Queue(ctx, c, t.take); err != nil {
+	if err := request.Queue(ctx, c.Request(), t.take); err != nil {
 		return nil, err
 	}
 

@@ -75,7 +75,7 @@ func BodyWasLate(c echo.Context) bool {
 //
 // A client that has sent X-Kgs-Timeout gives up soon after that time, so the wait may take half of
 // what is left. For other clients it may take all of it, and does not count.
-func Queue(ctx context.Context, c echo.Context, wait func(context.Context) error) error {
+func Queue(ctx context.Context, r *http.Request, wait func(context.Context) error) error {
 	d, ok := ctx.Value(selfKey{}).(*Context)
 	if !ok {
 		return wait(ctx)
@@ -84,7 +84,7 @@ func Queue(ctx context.Context, c echo.Context, wait func(context.Context) error
 	began := time.Now()
 	deadline, _ := d.Deadline()
 	patience := deadline.Sub(began)
-	isFixed := len(c.Request().Header["X-Kgs-Timeout"]) > 0
+	isFixed := len(r.Header["X-Kgs-Timeout"]) > 0
 	if isFixed {
 		patience /= 2
 	}
