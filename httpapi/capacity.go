@@ -22,6 +22,9 @@ const (
 // maxBytesSending limits the total size of the responses that are being sent without a slot.
 const maxBytesSending = 128 << 20
 
+// maxBytesWaiting limits the total size of the large bodies that are received ahead of their slot.
+const maxBytesWaiting = 32 << 20
+
 // memoryPerCore is about the most that requests of one kind need in the slots of one core.
 const memoryPerCore = 160 << 20
 
@@ -47,6 +50,7 @@ type capacity struct {
 	signIns      *limits.Slots
 
 	bytesSending *limits.Budget  // see maxBytesSending
+	bytesWaiting *limits.Budget  // see maxBytesWaiting
 	hashing      *limits.Hashing // limits the hashing of link passwords
 
 	byKind metrics.Slots
@@ -87,6 +91,7 @@ func newCapacity(cores, maxBatches int) capacity {
 		signIns:      slots("sign_ins", maxSignIns, "sign-ins"),
 
 		bytesSending: limits.NewBudget(maxBytesSending),
+		bytesWaiting: limits.NewBudget(maxBytesWaiting),
 		hashing:      hashing,
 		byKind:       byKind,
 	}

@@ -2,8 +2,14 @@ package httpapi
 
 import (
 	"context"
+	"io"
+	"net/http/httptest"
 	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
@@ -66,4 +72,36 @@ func TestTimeLeftAfterWaitingForAHash(t *testing.T) {
 			})
 		})
 	}
+}
+
+// byteCount counts the bytes that are written to it.
+type byteCount struct{ atomic.Int64 }
+
+func (n *byteCount) Write(p []byte) (int, error) {
+	n.Add(int64(len(p)))
+	return len(p), nil
+}
+
+func TestP16_WaitingBodiesTakeBoundedMemory(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		const requests = maxBytesWaiting/request.MaxBody + 8
+		s := newServer(t, newNode(t))
+		body := strings.Repeat(" ", request.MaxBody)
+		taken := takeAll(s.capacity.signIns)
+
+		var received byteCount
+		var crowd sync.WaitGroup
+		for range requests {
+			r := httptest.NewRequest("POST", "/v1/sign-in", io.TeeReader(strings.NewReader(body), &received))
+			crowd.Go(func() { s.ServeHTTP(httptest.NewRecorder(), r) })
+		}
+		synctest.Wait()
+		whileWaiting := received.Load()
+
+		taken[0]()
+		crowd.Wait()
+		check.Equal(t, whileWaiting, maxBytesWaiting)
+		check.Equal(t, received.Load(), requests*request.MaxBody)
+	})
 }

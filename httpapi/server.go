@@ -104,6 +104,7 @@ func (s *Server) assemble(n node) error {
 		Node:    n,
 		Access:  parts.access,
 		Sending: s.capacity.bytesSending,
+		Waiting: s.capacity.bytesWaiting,
 	}
 
 	s.buildKeyService(parts)

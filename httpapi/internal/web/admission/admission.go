@@ -38,19 +38,49 @@ type Gate struct {
 	Node    any // a *cluster.Node, or the adapter of another httpapi.Service
 	Access  *access.Checker
 	Sending *limits.Budget // bytes of the responses that are still being sent
+	Waiting *limits.Budget // bytes of the large bodies that are received without a slot
 }
 
 // Work returns the cost of a route that needs one of the slots until its response begins. The
-// body arrives first, so that a slow sender holds no slot.
+// body arrives first, so that a slow sender holds no slot. Only if the bodies that wait take too much
+// memory is a large one received in the slot.
 func (g *Gate) Work(slots *limits.Slots) Cost {
 	return func(handler Handler) Handler {
-		inSlot := g.Upload(slots)(handler)
+		bodyFirst := afterBody(g.Upload(slots)(handler), false)
+		slotFirst := g.Upload(slots)(afterBody(handler, true))
+
 		return func(ctx context.Context, c echo.Context) error {
-			if err := request.ReadAhead(c); err != nil {
-				return err
+			size := c.Request().ContentLength
+			if size < 0 {
+				size = request.MaxBody
 			}
-			return inSlot(ctx, c)
+			if size <= maxSmallBody || size > request.MaxBody { // the latter is refused unread
+				return bodyFirst(ctx, c)
+			}
+
+			if !g.Waiting.Add(size) {
+				g.Waiting.Add(-size)
+				return slotFirst(ctx, c)
+			}
+			defer g.Waiting.Add(-size)
+			return bodyFirst(ctx, c)
 		}
+	}
+}
+
+// maxSmallBody is the largest body that may always wait in memory. Its connection costs as much.
+const maxSmallBody = 16 << 10
+
+// afterBody returns a handler that receives the body, and then calls next unless the client has left.
+func afterBody(next Handler, paced bool) Handler {
+	return func(ctx context.Context, c echo.Context) error {
+		if err := request.ReadAhead(c, paced); err != nil {
+			return err
+		}
+		if err := CheckCaller(c); err != nil {
+			return err
+		}
+		return next(ctx, c)
 	}
 }
 

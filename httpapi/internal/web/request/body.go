@@ -47,8 +47,8 @@ func ReadJSON(c echo.Context) ([]byte, error) {
 }
 
 // ReadAhead receives the body of a mutation, up to MaxBody, so that ReadJSON will not have to wait
-// for the client.
-func ReadAhead(c echo.Context) error {
+// for the client. If paced is set, it must arrive like a PacedBody.
+func ReadAhead(c echo.Context, paced bool) error {
 	r := c.Request()
 	if r.ContentLength == 0 || !IsMutation(r) {
 		return nil
@@ -56,6 +56,9 @@ func ReadAhead(c echo.Context) error {
 	body, err := BoundedBody(c, MaxBody)
 	if err != nil {
 		return err
+	}
+	if paced {
+		body = PacedBody(c, body)
 	}
 
 	began := time.Now()
