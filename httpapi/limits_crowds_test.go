@@ -105,3 +105,23 @@ func TestP16_WaitingBodiesTakeBoundedMemory(t *testing.T) {
 		check.Equal(t, received.Load(), requests*request.MaxBody)
 	})
 }
+
+// One client may have only one slot for Shlink's lists, and a search can hold it for seconds.
+func TestShlinksFirstPagesDoNotWaitForSearches(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		s := newServer(t, nodeWithALink(t))
+		takeAll(s.capacity.shlinkLists)
+
+		for query, status := range map[string]int{
+			"": 200,
+			"itemsPerPage=5&orderBy=dateCreated-DESC": 200,
+			"searchTerm=example":                      503,
+			"orderBy=title":                           503,
+			"itemsPerPage=-1":                         503,
+			"page=101":                                503,
+		} {
+			send(t, s, "GET", "/rest/v3/short-urls?"+query, "").wantStatus(status)
+		}
+	})
+}

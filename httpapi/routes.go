@@ -94,6 +94,7 @@ func (s *Server) routes() []router.Route {
 		shlinkLists = s.gate.Read(s.capacity.shlinkLists)
 		reports     = s.gate.Read(s.capacity.reports)
 		rankings    = s.gate.Read(s.capacity.rankings)
+		shortURLs   = admission.Either(s.shlink.IsShortList, lists, shlinkLists)
 
 		qrCodes      = s.gate.Work(s.capacity.qrCodes)
 		bulks        = s.gate.Work(s.capacity.bulks)
@@ -110,7 +111,7 @@ func (s *Server) routes() []router.Route {
 
 	return []router.Route{
 		// Shlink's API.
-		route("GET /rest/v3/short-urls", read, spanning, shlinkLists, s.shlink.List),
+		route("GET /rest/v3/short-urls", read, spanning, shortURLs, s.shlink.List),
 		route("POST /rest/v3/short-urls", write, oneDomain, cheap, s.shlink.Create),
 		route("GET /rest/v3/short-urls/:key", read, oneDomain, cheap, s.shlink.Get),
 		route("PATCH /rest/v3/short-urls/:key", write, oneDomain, cheap, s.shlink.Update),

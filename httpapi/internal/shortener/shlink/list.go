@@ -73,6 +73,9 @@ func (h *Handler) countVisits(ctx context.Context, links []countedLink) (err err
 	return nil
 }
 
+// linksPerPage is Shlink's default.
+const linksPerPage = 10
+
 // List is GET /rest/v3/short-urls.
 func (h *Handler) List(ctx context.Context, c echo.Context) error {
 	r := c.Request()
@@ -89,7 +92,7 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 		return err
 	}
 
-	p, err := readPage(query, 10)
+	p, err := readPage(query, linksPerPage)
 	if err != nil {
 		return err
 	}
@@ -133,4 +136,18 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 		return h.newShortURLJSON(r, l.Key, l.Link, l.visits)
 	})
 	return respond.Member(c, "shortUrls", newList(p, data, total))
+}
+
+// IsShortList reports whether List only has to read the first few links of an index.
+func (h *Handler) IsShortList(c echo.Context) bool {
+	p, err := readPage(c.QueryParams(), linksPerPage)
+	if err != nil || p.page*p.size > request.MaxPage {
+		return false
+	}
+
+	f, err := readListFilter(c.QueryParams(), h.node.Now())
+	if err != nil || f.filters() {
+		return false
+	}
+	return f.order == nil || f.indexed.Order != fsm.ByKey
 }

@@ -33,6 +33,19 @@ type Cost func(Handler) Handler
 // Cheap is the Cost of a route that needs no slot. It adds nothing to the handler.
 func Cheap(handler Handler) Handler { return handler }
 
+// Either returns the Cost of a route whose query shows whether a request is light or heavy.
+func Either(isLight func(echo.Context) bool, light, heavy Cost) Cost {
+	return func(handler Handler) Handler {
+		asLight, asHeavy := light(handler), heavy(handler)
+		return func(ctx context.Context, c echo.Context) error {
+			if isLight(c) {
+				return asLight(ctx, c)
+			}
+			return asHeavy(ctx, c)
+		}
+	}
+}
+
 // Gate admits requests to slots. It is safe for concurrent use.
 type Gate struct {
 	Node    any // a *cluster.Node, or the adapter of another httpapi.Service
