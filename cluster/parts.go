@@ -239,6 +239,9 @@ func (n *Node) startTasks() {
 	if n.cfg.SnapshotThreshold == 0 && n.cfg.TrailingLogs == 0 {
 		n.spawn(func(ctx context.Context) { upkeep.TuneLog(ctx, n.raft, n.adaptor.Applied, n.log) })
 	}
+	n.spawn(func(ctx context.Context) {
+		upkeep.DropSurplusLog(ctx, n.cfg.SnapshotInterval, n.transport.HasSurplusLog, n.Snapshot)
+	})
 
 	// Follow the leader, and replace it when it fails.
 	n.spawn(n.router.Run)

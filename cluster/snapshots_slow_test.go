@@ -152,6 +152,21 @@ func TestP16_ANodeThatWasAwayNeedsOneSlowSnapshot(t *testing.T) {
 	})
 }
 
+func TestTheRetainedLogIsDeletedWithoutFurtherWrites(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		c := startSlowCluster(t, 1, 0)
+		c.RunJoining("n2", nil)
+		c.writeFor(90 * time.Second)
+		check.NoError(t, c.Node(c.leader).Snapshot())
+
+		time.Sleep(90 * time.Second)
+		c.WaitEqual(t)
+		if entries := c.Node(c.leader).LogEntries(); entries > 30 {
+			t.Errorf("the leader still retains %d entries", entries)
+		}
+	})
+}
+
 func TestAStopDoesNotWaitForAScan(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c := startSlowCluster(t, 1, 0)

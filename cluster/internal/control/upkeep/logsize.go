@@ -68,6 +68,18 @@ func SnapshotIfDue(ctx context.Context, r *raft.Raft, store *snapshots.Store, sn
 	}
 }
 
+// DropSurplusLog takes a snapshot once the log that was retained for another node can be deleted.
+// That may be gigabytes. Raft would wait for thousands of further entries, which do not come if an
+// import has ended or the disk is full.
+func DropSurplusLog(ctx context.Context, interval time.Duration, hasSurplus func() bool, snapshot func() error) {
+	isDue := false
+	for range pace.Ticks(ctx, interval) {
+		if isDue || hasSurplus() {
+			isDue = snapshot() != nil // raft logs the error
+		}
+	}
+}
+
 // logGrowth holds samples of how much this process has applied, oldest first. The size of the
 // newest entries alone would not do: a few small ones after an import or a restore would keep
 // gigabytes in the log.

@@ -41,6 +41,7 @@ type retention struct {
 	keeps atomic.Bool // avoids the lock if nothing is retained
 	mu    sync.Mutex
 	kept  map[raft.ServerID]*retainedLog // by the node that needs it
+	asked uint64                         // the index up to which raft last wanted to compact; see hasSurplus
 }
 
 // retainedLog is the retained log from an index on.
@@ -126,6 +127,32 @@ func (s *retention) deletable(wanted uint64) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
+	last := s.limit(wanted)
+	s.asked = wanted
+	s.compacted.Store(last)
+	return last
+}
+
+// HasSurplusLog reports, once, that entries which were retained can now be deleted. The caller must
+// then take a snapshot, because raft compacts its log only after one.
+func (t *Transport) HasSurplusLog() bool { return t.retention.hasSurplus() }
+
+func (s *retention) hasSurplus() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	compacted := s.compacted.Load()
+	if s.asked <= compacted || s.limit(s.asked) <= compacted {
+		return false
+	}
+
+	s.asked = 0
+	return true
+}
+
+// limit releases the logs that need not or cannot be retained, and returns the index before the
+// others, at most wanted. The caller holds the lock.
+func (s *retention) limit(wanted uint64) uint64 {
 	last := wanted
 	for to, k := range s.kept {
 		hasCaughtUp := !k.until.IsZero() && k.from > wanted
@@ -139,7 +166,6 @@ func (s *retention) deletable(wanted uint64) uint64 {
 	}
 
 	s.keeps.Store(len(s.kept) > 0)
-	s.compacted.Store(last)
 	return last
 }
 

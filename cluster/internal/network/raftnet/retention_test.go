@@ -125,6 +125,20 @@ func TestKeptLogDoesNotFillTheDisk(t *testing.T) {
 	check.Equal(t, r.compact(50), 51)
 }
 
+// On a full disk, no writes arrive that would make raft compact the log.
+func TestKeptLogIsSurplusOnAFullDisk(t *testing.T) {
+	r := newRetentionRig(t)
+	r.choose("a", 20)
+	r.logged.Add(backlog)
+	r.compact(50)
+	check.Equal(t, r.hasSurplus(), false)
+
+	r.room = func(int64) error { return disk.ErrFull }
+	check.Equal(t, r.hasSurplus(), true)
+	check.Equal(t, r.compact(50), 51)
+	check.Equal(t, r.hasSurplus(), false)
+}
+
 // In a burst, more than the trailing entries arrive while the state is flushed for a snapshot.
 func TestLastEntryOfTheNewestSnapshotIsKept(t *testing.T) {
 	r := newRetentionRig(t)
