@@ -77,7 +77,7 @@ func (c *slowCluster) writeUntilHealthy(asked string, limit time.Duration) strin
 			c.t.Fatalf("after %d scans, %s is not healthy: %s", c.scans.Load(), unhealthy[0].ID, unhealthy[0].Problem)
 		}
 		for _, n := range unhealthy {
-			fmt.Fprintf(&problems, "%s: %s\n", n.ID, n.Problem)
+			fmt.Fprintf(&problems, "%s, %s: %s\n", n.ID, n.CatchUp, n.Problem)
 		}
 	}
 }
@@ -88,7 +88,7 @@ func (c *slowCluster) checkTransfer(id, problems string) {
 	check.Equal(c.t, strings.Count(log, "installed the whole state"), 1)
 
 	for _, step := range []string{"step 1 of 4, measuring", "step 2 of 4, copying", "step 3 of 4, installing"} {
-		check.Contains(c.t, problems, id+": it is being sent the whole state: "+step)
+		check.Contains(c.t, problems, id+", running: it is being sent the whole state: "+step)
 		check.Contains(c.t, log, `receiving the whole state: progress="`+step)
 		check.Contains(c.t, leaderLog, "sending the whole state: peer="+id+` progress="`+step)
 	}

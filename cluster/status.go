@@ -52,6 +52,7 @@ func (n *Node) nodeStatus(member peers.Member, problem error, leader string) Nod
 	}
 	if problem != nil {
 		status.Problem = problem.Error()
+		status.CatchUp = member.CatchUp()
 		status.Diverged = n.divergence.HasDiverged(status.ID)
 	}
 	if row, err := n.machine.Node(status.ID); err == nil && row != nil {

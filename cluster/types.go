@@ -261,6 +261,9 @@ type NodeStatus struct {
 	ExpectsVoters bool
 	// SlowWrite is how long its latest write to the log took if its disk is slow, and 0 otherwise.
 	SlowWrite time.Duration
+	// CatchUp is "running" if its Problem is that it is being sent the whole state, "retrying" if
+	// an attempt at that has failed, and otherwise "".
+	CatchUp string
 	// Silent is set if it has not answered. Problem says why.
 	Silent bool
 	// Diverged is set for ten minutes after it has stopped because its state differs from the
@@ -315,4 +318,5 @@ type JoinRequest struct {
 //	Leaderless  bool    not OK for longer than an election takes, so waiting is no use
 //	Failed      bool    not OK until a restart: the node has called Config.Fatal
 //	OtherSide   bool    not OK while another side of a split brain runs, so start no further node
+//	CatchUp     string  not OK while the node is being sent the whole state; see NodeStatus.CatchUp
 type Check = health.Check

@@ -772,6 +772,8 @@ type StatusResponse struct {
 	OtherSide string `protobuf:"bytes,25,opt,name=other_side,json=otherSide,proto3" json:"other_side,omitempty"`
 	// Its latest writes to the log were slow.
 	SlowDisk bool `protobuf:"varint,26,opt,name=slow_disk,json=slowDisk,proto3" json:"slow_disk,omitempty"`
+	// Set if stall describes a snapshot for this node; see cluster.NodeStatus.
+	CatchUp string `protobuf:"bytes,27,opt,name=catch_up,json=catchUp,proto3" json:"catch_up,omitempty"`
 	// As in cluster.NodeStatus. Builds before command set 15 send neither.
 	OtherClusters string `protobuf:"bytes,30,opt,name=other_clusters,json=otherClusters,proto3" json:"other_clusters,omitempty"`
 	ExpectsVoters bool   `protobuf:"varint,31,opt,name=expects_voters,json=expectsVoters,proto3" json:"expects_voters,omitempty"`
@@ -993,6 +995,13 @@ func (x *StatusResponse) GetSlowDisk() bool {
 		return x.SlowDisk
 	}
 	return false
+}
+
+func (x *StatusResponse) GetCatchUp() string {
+	if x != nil {
+		return x.CatchUp
+	}
+	return ""
 }
 
 func (x *StatusResponse) GetOtherClusters() string {
@@ -1899,7 +1908,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\blast_log\x18\x03 \x01(\x04R\alastLog\x12\x10\n" +
 	"\x03fit\x18\x04 \x01(\bR\x03fit\x12\x1b\n" +
 	"\tslow_disk\x18\x05 \x01(\bR\bslowDisk\"\x0f\n" +
-	"\rStatusRequest\"\xc4\a\n" +
+	"\rStatusRequest\"\xdf\a\n" +
 	"\x0eStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04disk\x18\x02 \x01(\tR\x04disk\x12\x1d\n" +
@@ -1930,7 +1939,8 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\tuptime_ms\x18\x18 \x01(\x03R\buptimeMs\x12\x1d\n" +
 	"\n" +
 	"other_side\x18\x19 \x01(\tR\totherSide\x12\x1b\n" +
-	"\tslow_disk\x18\x1a \x01(\bR\bslowDisk\x12%\n" +
+	"\tslow_disk\x18\x1a \x01(\bR\bslowDisk\x12\x19\n" +
+	"\bcatch_up\x18\x1b \x01(\tR\acatchUp\x12%\n" +
 	"\x0eother_clusters\x18\x1e \x01(\tR\rotherClusters\x12%\n" +
 	"\x0eexpects_voters\x18\x1f \x01(\bR\rexpectsVoters\x12.\n" +
 	"\x06report\x18( \x01(\v2\x16.kgs.cluster.v1.ReportR\x06report\x127\n" +

@@ -68,7 +68,6 @@ func TestAdviceWithoutLeader(t *testing.T) {
 	for report, want := range map[string]string{
 		"[-]cluster not formed\n[-]leader no leader is known":                               remote.AdviceNotJoined,
 		"[-]leader no leader is known, and another side of this cluster runs on n3 at h3:2": remote.AdviceOtherSide,
-		"[-]cluster it is being sent the whole state: step 2 of 4\n[+]leader ok":            remote.AdviceSentState,
 		"[+]cluster ok\n[-]leader no leader is known":                                       remote.AdviceNoMajority,
 	} {
 		url := clitest.API(t, map[string]http.HandlerFunc{

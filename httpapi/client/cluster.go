@@ -74,6 +74,9 @@ type Node struct {
 	// SlowWriteMS is how long its latest write to the log took if its disk is slow, and 0
 	// otherwise.
 	SlowWriteMS int64 `json:"slow_write_ms,omitempty"`
+	// CatchUp is "running" if its Problem is that it is being sent the whole state, "retrying" if
+	// an attempt at that has failed, and otherwise "".
+	CatchUp string `json:"catch_up,omitempty"`
 
 	// The other fields are zero if they are unknown, or if the token is limited to a domain or a
 	// key space.

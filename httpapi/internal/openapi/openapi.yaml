@@ -1653,7 +1653,7 @@ paths:
       tags: [health]
       operationId: readyz
       summary: Check that the node can serve requests
-      x-headers: [X-Kgs-Cluster, X-Kgs-Voters, X-Kgs-Other-Side]
+      x-headers: [X-Kgs-Cluster, X-Kgs-Voters, X-Kgs-Other-Side, X-Kgs-Catch-Up]
       parameters: [Verbose]
       responses:
         '200':
@@ -2060,6 +2060,7 @@ components:
     X-Kgs-Node: {description: The answering node., required: true, schema: NodeName, example: n1}
     X-Kgs-Cluster: {description: 'The id of the cluster, once the node has one.', schema: {type: string}, example: c65064f829aa5668}
     X-Kgs-Other-Side: {description: 'Present if the node has no leader, and knows that another side of a split brain runs. Start no further node then.', schema: {type: string}, example: 'true'}
+    X-Kgs-Catch-Up: {description: '`running` while the node is being sent the whole state, or `retrying` if an attempt at that has failed. Otherwise absent.', schema: {type: string}, example: running}
     X-Kgs-Voters: {description: 'The ids of the voters that the node knows, separated by commas.', schema: {type: string}, example: 'n1,n2,n3'}
     X-Kgs-Index: {description: 'The log index of the change or of its refusal. For a list, the log index up to which it is complete.', schema: {type: integer, format: int64}, example: 12}
     X-Kgs-Age: {description: 'Sent by nodes that are not the leader: how old their state can be, in milliseconds.', schema: {type: integer, format: int64}, example: 42}
@@ -3098,6 +3099,7 @@ components:
         commands: {type: integer, format: int64, description: The newest version of the commands in the log that the node supports.}
         clock_ahead_ms: {type: integer, format: int64, description: 'How far the node''s clock is ahead of `clock.nodes`. Negative if it is behind.'}
         other_side: {type: string, description: 'A running node from which a recovery has parted this one, as `ID at HOST:PORT`. One of the two sides must be stopped.'}
+        catch_up: {type: string, description: '`running` while the node is being sent the whole state, or `retrying` if an attempt at that has failed. Otherwise absent.'}
         slow_write_ms: {type: integer, format: int64, description: How long the node's latest write to its log took. Only present while its disk is slow.}
         disk_free_bytes: {type: integer, format: int64, description: 'The free space on the disk of its data directory. This field and the next three are absent if they are unknown, and for a token that is limited to a domain or a key space.'}
         disk_total_bytes: {type: integer, format: int64, description: The size of that disk.}

@@ -124,6 +124,7 @@ func TestP13_TheStatusSaysWhyASnapshotFails(t *testing.T) {
 		for _, n := range c.Status(t).Nodes {
 			if n.ID == c.stuck {
 				check.Contains(t, n.Problem, "the last attempt has failed: ")
+				check.Equal(t, n.CatchUp, "retrying")
 				check.Contains(t, n.Problem, syscall.EDQUOT.Error())
 			}
 		}

@@ -42,6 +42,8 @@ type Check struct {
 	Leaderless bool // not OK for longer than an election takes: it is no use waiting for a leader
 	Failed     bool // not OK until a restart: the node cannot go on, and has called Config.Fatal
 	OtherSide  bool // not OK while another side of a split brain runs, which starting more voters could stop
+
+	CatchUp string // peers.CatchUpRunning or CatchUpRetrying if Detail describes a snapshot for this node
 }
 
 // Dir is the data directory. Package datadir documents the methods.
@@ -234,27 +236,31 @@ func (m *Monitor) checkJoined() Check {
 	if reason := m.Lifecycle.JoinRefusal(); reason != "" {
 		c.Detail = "not joined yet: " + reason
 	}
-	c.Detail = cmp.Or(m.describeTransfer(), c.Detail)
+	m.explainTransfer(&c)
 	return c
 }
 
-// describeTransfer returns the progress of a snapshot for this node, or "" if there is none. The
-// command line and the web UI look for these words.
-func (m *Monitor) describeTransfer() string {
+// explainTransfer puts the progress of a snapshot for this node, if any, into a failed check.
+func (m *Monitor) explainTransfer(c *Check) {
+	if c.OK {
+		return
+	}
+
 	var facts []string
 	if progress := m.Transport.Incoming(); progress.Phase != raftnet.NoTransfer {
 		facts = append(facts, progress.String())
+		c.CatchUp = peers.CatchUpRunning
 	}
 	if err := m.Transport.IncomingFailure(); err != nil && m.follows() {
 		// A detail is one line, and protobuf encodes only UTF-8.
 		cause, _, _ := strings.Cut(strings.ToValidUTF8(err.Error(), "?"), "\n")
 		facts = append(facts, "the last attempt has failed: "+cause)
+		c.CatchUp = peers.CatchUpRetrying
 	}
 
-	if len(facts) == 0 {
-		return ""
+	if len(facts) > 0 {
+		c.Detail = fmt.Sprintf("%v: %s", peers.ErrSentState, strings.Join(facts, "; "))
 	}
-	return fmt.Sprintf("%v: %s", peers.ErrSentState, strings.Join(facts, "; "))
 }
 
 // checkCaughtUp checks that the node has applied everything acknowledged before its start, and
@@ -281,7 +287,7 @@ func (m *Monitor) checkCaughtUp(age time.Duration) Check {
 	}
 
 	if m.Applies.Stall() == nil {
-		c.Detail = cmp.Or(m.describeTransfer(), c.Detail)
+		m.explainTransfer(&c)
 	}
 	return c
 }
@@ -320,7 +326,8 @@ func verdict(checks []Check) (fault, stall string) {
 
 // Report adds to the node's status why other nodes should not count on it.
 func (m *Monitor) Report(s *clusterpb.StatusResponse) {
-	s.Fault, s.Stall = verdict(m.Ready())
+	checks := m.Ready()
+	s.Fault, s.Stall = verdict(checks)
 	if err := m.Applies.Stall(); err != nil && s.Fault == "" {
 		s.Fault = err.Error()
 	}
@@ -344,6 +351,10 @@ func (m *Monitor) Report(s *clusterpb.StatusResponse) {
 			stall += "; " + s.Stall
 		}
 		s.Stall = stall
+	}
+
+	if i := slices.IndexFunc(checks, func(c Check) bool { return c.Detail == s.Stall }); i >= 0 {
+		s.CatchUp = checks[i].CatchUp
 	}
 }
 

@@ -1,11 +1,11 @@
 package peers
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
 	"regexp"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -28,6 +28,12 @@ type Member struct {
 // ErrSentState is the problem of a member that needs a snapshot.
 var ErrSentState = errors.New("it is being sent the whole state")
 
+// The states of a member that is being sent a snapshot. The API shows these words.
+const (
+	CatchUpRunning  = "running"
+	CatchUpRetrying = "retrying" // an attempt has failed
+)
+
 // Problem returns nil if the member is healthy: it has no fault, and makes progress. Package
 // health defines both.
 func (m Member) Problem() error {
@@ -36,13 +42,27 @@ func (m Member) Problem() error {
 	}
 
 	// The member may say the same as the leader, and add its progress.
-	if m.Unreplicated != nil && !strings.HasPrefix(m.Status.Stall, m.Unreplicated.Error()) {
+	knowsMore := errors.Is(m.Unreplicated, ErrSentState) && m.Status.CatchUp != ""
+	if m.Unreplicated != nil && !knowsMore {
 		return m.Unreplicated
 	}
 	if m.Status.Stall != "" {
 		return errors.New(m.Status.Stall)
 	}
 	return nil
+}
+
+// CatchUp returns the state of the member's snapshot if that is its Problem, and otherwise "".
+func (m Member) CatchUp() string {
+	switch {
+	case m.Fault() != nil:
+		return ""
+	case errors.Is(m.Unreplicated, ErrSentState):
+		return cmp.Or(m.Status.CatchUp, CatchUpRunning) // older builds do not say
+	case m.Unreplicated != nil:
+		return ""
+	}
+	return m.Status.CatchUp
 }
 
 // Fault returns the part of Problem that another leader would not cure. Under a sick leader, no

@@ -177,6 +177,7 @@ func newNodeJSON(n cluster.NodeStatus) client.Node {
 		ClockAheadMS:  n.ClockAhead.Milliseconds(),
 		OtherSide:     n.OtherSide,
 		SlowWriteMS:   n.SlowWrite.Milliseconds(),
+		CatchUp:       n.CatchUp,
 	}
 }
 

@@ -86,8 +86,7 @@ const hasAnswered = (n) => n.healthy || n.applied_index > 0 || Boolean(n.version
 export function condition(n) {
   if (n.healthy) return "healthy";
   if (!hasAnswered(n)) return "down";
-  const isSentState = n.problem?.startsWith("it is being sent the whole state");
-  return isSentState && !n.problem.includes("the last attempt has failed") ? "catching up" : "unhealthy";
+  return n.catch_up === "running" ? "catching up" : "unhealthy";
 }
 
 // spare returns how many voters can fail before the majority is lost.

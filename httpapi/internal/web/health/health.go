@@ -60,6 +60,9 @@ func (h *Handler) Ready(_ context.Context, c echo.Context) error {
 		if check.OtherSide {
 			c.Response().Header().Set("X-Kgs-Other-Side", "true")
 		}
+		if check.CatchUp != "" {
+			c.Response().Header().Set("X-Kgs-Catch-Up", check.CatchUp)
+		}
 		verbose = fmt.Appendf(verbose, "[-]%s %s\n", check.Name, check.Detail)
 	}
 	if !c.Request().URL.Query().Has("verbose") {

@@ -47,6 +47,11 @@ func TestReadyMarksASplitBrain(t *testing.T) {
 	api.Send("GET", "/readyz", "").WantHeader("X-Kgs-Other-Side", "true")
 }
 
+func TestReadyNamesACatchUp(t *testing.T) {
+	node := &fakenode.Node{Checks: []cluster.Check{{Name: "cluster", CatchUp: "running"}, {Name: "leader"}}}
+	serve(t, node, conns.NewDrain()).Send("GET", "/readyz", "").WantHeader("X-Kgs-Catch-Up", "running")
+}
+
 // A load balancer drops a node only while it is starting or stopping, or if it cannot go on.
 func TestRedirectsReady(t *testing.T) {
 	node := &fakenode.Node{Checks: []cluster.Check{{Name: "caught-up", Starting: true}}}

@@ -27,10 +27,6 @@ const (
 	AdviceOtherSide  = "a recovery has split the cluster: start no node until you have chosen a side; see 'kgs help cluster rejoin'"
 )
 
-// sentState begins the detail of a check while the node receives a snapshot. Tests of the node
-// pin these words, and those about a failed attempt.
-const sentState = "it is being sent the whole state"
-
 // Advice for an operator whose node receives a snapshot.
 const (
 	AdviceSentState = "the node is catching up: wait, and leave it and the leader running"
@@ -164,17 +160,22 @@ func (f *Flags) explainNoLeader(cmd *cobra.Command, err error) error {
 // checks are part of the format of /readyz?verbose, but the words after them can change.
 func nextStep(err error) string {
 	report := err.Error()
+	var catchUp catchUpError
+	catchesUp := errors.As(err, &catchUp)
+
 	switch {
-	case strings.Contains(report, "the last attempt has failed"):
-		return adviceSentAgain
-	case strings.Contains(report, sentState):
-		return AdviceSentState
-	case strings.Contains(report, "[-]cluster "):
+	case strings.Contains(report, "[-]cluster ") && !catchesUp:
 		return AdviceNotJoined
 	case errors.As(err, new(otherSideError)), strings.Contains(report, "and another side"): // 0.8.0 sends only the words
 		return AdviceOtherSide // starting the missing nodes could stop that side
 	case strings.Contains(report, "[-]leader "):
 		return AdviceNoMajority
+	case strings.Contains(report, "[-]leader-contact "):
+		return "" // an installation goes on after the leader has died, but waiting may not help
+	case catchUp.isRetry:
+		return adviceSentAgain
+	case catchesUp:
+		return AdviceSentState
 	}
 	return ""
 }

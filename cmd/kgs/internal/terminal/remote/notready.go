@@ -58,11 +58,11 @@ func (e notReadyError) Unwrap() []error {
 var checkInReport = regexp.MustCompile(`, (\[[+-]\])`)
 
 // failedChecks returns the checks of a report that say why a node is not ready. Without a leader,
-// the node cannot catch up, so that check would only mislead. While a new node is sent the state,
-// it would repeat the check "cluster".
+// the node cannot catch up, so that check would only mislead. Until a new node has a state,
+// it adds nothing to the check "cluster".
 func failedChecks(report string) string {
 	lines := checkInReport.ReplaceAllString(strings.TrimSuffix(report, ", not ready"), "\n$1")
-	isExplained := strings.Contains(report, "[-]leader ") || strings.Contains(report, "[-]cluster "+sentState)
+	isExplained := strings.Contains(report, "[-]leader ") || strings.Contains(report, "[-]cluster ")
 
 	failed := slices.DeleteFunc(strings.Split(lines, "\n"), func(check string) bool {
 		return strings.HasPrefix(check, "[+]") || isExplained && strings.HasPrefix(check, "[-]caught-up ")

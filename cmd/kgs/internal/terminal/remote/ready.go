@@ -47,12 +47,23 @@ func ProbeHeader(ctx context.Context, web *http.Client, url, page string, within
 		if response.Header.Get("X-Kgs-Other-Side") != "" {
 			err = otherSideError{err}
 		}
+		if state := response.Header.Get("X-Kgs-Catch-Up"); state != "" {
+			err = catchUpError{err, state == "retrying"}
+		}
 	}
 	return response.Header, err
 }
 
 // otherSideError is the report of a node that knows of another side of a split brain.
 type otherSideError struct{ error }
+
+// catchUpError is the report of a node that is being sent the whole state.
+type catchUpError struct {
+	error
+	isRetry bool
+}
+
+func (e catchUpError) Unwrap() error { return e.error }
 
 // describeReport returns a page of /readyz in one line. Something other than a node may have sent
 // another kind of page.
