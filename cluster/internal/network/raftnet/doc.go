@@ -71,6 +71,12 @@
 //	The leader passes a snapshot's      The transport measures the stream   TestP16_NewNodesNeedOneSlowSnapshot
 //	stream on, and ignores its size.    (send.go).                          in package cluster
 //
+//	Raft logs "failed to get log"       That is no warning, so the logger   TestP16_NewNodesNeedOneSlowSnapshot
+//	before it sends a snapshot.         looks for the words (logger.go).    in package cluster
+//
+//	At a shutdown, raft ends a restore  The snapshot's file then stays for  TestAStopDoesNotWaitForARestore
+//	with ErrRaftShutdown.               the next start (receive.go).        in package cluster
+//
 //	A future has the field ShutdownCh.  Package await sets it by            TestCloseEndsTheRequestsThatRaftNeverAnswers
 //	                                    reflection, to end a wait.
 package raftnet
