@@ -26,6 +26,9 @@ func (t *Texts) Judge(index uint64, version uint32, c *pb.Command, r *pb.Result)
 	same := fmt.Sprint(c.Request.GetSession(), "/", c.Request.GetSeq())
 	if c.Idempotency != nil {
 		same = c.Idempotency.Key
+		if c.GetChangeCode() != nil { // different changes of codes can share a key, see recordKey
+			same += "\x02" + string(c.Idempotency.Fingerprint)
+		}
 	} else if c.Request == nil {
 		return "" // it has no repeats
 	}

@@ -219,6 +219,12 @@ func TestReplaySeesDifferences(t *testing.T) {
 func TestReplayJudgesTexts(t *testing.T) {
 	var texts refmodel.Texts
 	asked := idempotentOf("k", createOf("a", "u"))
+	changeOf := func(code string) *pb.Command {
+		return &pb.Command{
+			Idempotency: &pb.IdempotencyKey{Key: "shared", Fingerprint: []byte(code)},
+			Op:          &pb.Command_ChangeCode{ChangeCode: &pb.ChangeCode{}},
+		}
+	}
 	told := func(index uint64, text string) *pb.Result {
 		return &pb.Result{Code: pb.Code_ALIAS_TAKEN, Index: index, Detail: text}
 	}
@@ -237,6 +243,9 @@ func TestReplayJudgesTexts(t *testing.T) {
 		{createOf("a", "u"), told(4, "\xff"), false},
 		{asked, told(0, "a"), true}, // it is not kept: who sent it has its answer
 		{asked, told(0, "b"), true},
+		{changeOf("x"), told(4, "a"), true},
+		{changeOf("y"), told(4, "b"), true}, // another request
+		{changeOf("x"), told(4, "b"), false},
 	} {
 		if fault := texts.Judge(c.told.Index, 3, c.command, c.told); (fault == "") != c.valid {
 			t.Errorf("%v told %v: got the fault %q, want a fault: %t",
