@@ -94,6 +94,7 @@ func TestServeConfig(t *testing.T) {
 		initialCluster: members,
 		auth:           "off",
 		bufferMin:      10,
+		catchUpMiB:     24,
 		heartbeat:      time.Second,
 		election:       time.Second,
 		logLevel:       "info",
