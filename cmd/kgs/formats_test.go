@@ -139,6 +139,10 @@ func TestFormats(t *testing.T) {
 		var want any
 		if run.route != "" {
 			answer, status := document.answerOf(t, run.route)
+			if path == "kgs links list" { // it joins several pages, and these members describe only one
+				delete(answer.(map[string]any), "cursors")
+				delete(answer.(map[string]any), "progress")
+			}
 			want = answer
 			args = append(args, "--addr", serveOnce(t, run.route, status, answer))
 		}

@@ -92,7 +92,7 @@ func (s *search) readInOrder(ctx context.Context) (client.ListProgress, error) {
 		return client.ListProgress{}, err
 	}
 
-	if q.WithTotal {
+	if page.Total != nil {
 		s.result.Total, s.result.TotalExact = page.Total, page.TotalExact
 		s.query.WithTotal = false
 	}
