@@ -51,7 +51,7 @@ func (l *large) joinUnderLoad(id string) {
 }
 
 func installedSnapshots(node *proc.Node) int {
-	return strings.Count(node.Output.String(), "restored the state of entry")
+	return strings.Count(node.Output.String(), "installed the whole state")
 }
 
 func (l *large) votes(id string) bool {
