@@ -28,16 +28,45 @@ type tuning struct {
 	limit   int64 // as GOMEMLIMIT
 }
 
-// tuningFor returns the settings for a heap with so many live bytes. The limit exceeds
-// heapBudget if the collector would otherwise run all the time, for example because of large
-// batches or many connections.
-func tuningFor(heapBudget, live int64) tuning {
+// usage is the memory that a collection cannot free, in bytes.
+type usage struct {
+	live int64 // objects
+	// overhead is the stacks, the gaps between objects, and the runtime's own data. It counts against
+	// the limit too, and with thousands of connections it takes all the room that was meant for garbage.
+	overhead int64
+}
+
+func readUsage() usage {
+	samples := []metrics.Sample{
+		{Name: "/gc/heap/live:bytes"},
+		{Name: "/memory/classes/total:bytes"},
+		{Name: "/memory/classes/heap/objects:bytes"},
+		{Name: "/memory/classes/heap/free:bytes"},
+		{Name: "/memory/classes/heap/released:bytes"},
+	}
+	metrics.Read(samples)
+
+	u := usage{live: int64(samples[0].Value.Uint64()), overhead: int64(samples[1].Value.Uint64())}
+	for _, notOverhead := range samples[2:] {
+		u.overhead -= int64(notOverhead.Value.Uint64())
+	}
+	return u
+}
+
+// tuningFor returns the settings for a usage. The limit exceeds heapBudget if the collector would
+// otherwise run all the time, for example because of large batches or many connections.
+func tuningFor(heapBudget int64, u usage) tuning {
 	percent := maxPercent
-	for percent > minPercent && live*int64(percent)/100 > room {
+	for percent > minPercent && u.live*int64(percent)/100 > room {
 		percent = max(percent*3/4, minPercent)
 	}
-	return tuning{percent, max(heapBudget, (live*5/4/limitStep+1)*limitStep)}
+
+	// A container has a third more than the budget, and must also hold the program.
+	withOverhead := min(nextStep((u.live+u.overhead)*8/7), heapBudget*9/8)
+	return tuning{percent, max(heapBudget, nextStep(u.live*5/4), withOverhead)}
 }
+
+func nextStep(bytes int64) int64 { return (bytes/limitStep + 1) * limitStep }
 
 // heapBudget returns the bytes that the Go runtime may use.
 func (p Plan) heapBudget(blocksOnHeap bool) int64 {
@@ -52,11 +81,9 @@ func (p Plan) heapBudget(blocksOnHeap bool) int64 {
 // override its settings.
 func (p Plan) Enforce(ctx context.Context) {
 	ownPercent, ownLimit := os.Getenv("GOGC") == "", os.Getenv("GOMEMLIMIT") == ""
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	var set tuning
 	tune := func() {
-		metrics.Read(live)
-		want := tuningFor(p.heapBudget(blocksOnHeap), int64(live[0].Value.Uint64()))
+		want := tuningFor(p.heapBudget(blocksOnHeap), readUsage())
 		if ownPercent && want.percent != set.percent {
 			debug.SetGCPercent(want.percent)
 		}

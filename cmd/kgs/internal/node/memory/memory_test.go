@@ -63,7 +63,7 @@ func TestFullCachesFit(t *testing.T) {
 			p := Divide(budget, blocks)
 			for onHeap, caches := range map[bool]int{true: p.Blocks + p.Links, false: p.Links} {
 				heap := p.heapBudget(onHeap)
-				if got := tuningFor(heap, int64(caches)<<20+others).limit; got != heap {
+				if got := tuningFor(heap, usage{live: int64(caches)<<20 + others}).limit; got != heap {
 					t.Errorf("%v, blocks on the heap: %v: the limit is %d MiB, want %d", p, onHeap, got>>20, heap>>20)
 				}
 			}
@@ -75,7 +75,7 @@ func TestFullCachesFit(t *testing.T) {
 func TestTuning(t *testing.T) {
 	const budget = 1 << 30
 	for live := int64(1 << 20); live < 8<<30; live += live / 16 {
-		got := tuningFor(budget, live)
+		got := tuningFor(budget, usage{live: live})
 		garbage := live * int64(got.percent) / 100
 		if garbage > max(room, live/4) || garbage < min(room*2/3, 8*live) {
 			t.Fatalf("%d bytes of garbage beside %d live ones; want garbage <= %d and garbage >= %d",
@@ -84,6 +84,37 @@ func TestTuning(t *testing.T) {
 		if least := max(budget, live*5/4); got.limit < least || got.limit > least+limitStep {
 			t.Fatalf("a limit of %d bytes for %d live ones", got.limit, live)
 		}
+	}
+}
+
+// The figures are those of a node with full caches and 2,000 busy connections, in a container of 1 GiB.
+func TestACrowdLeavesRoomForGarbage(t *testing.T) {
+	crowd := usage{live: 585 << 20, overhead: 165 << 20}
+	limit := tuningFor(768<<20, crowd).limit
+
+	if garbage := limit - crowd.live - crowd.overhead; garbage < 100<<20 {
+		t.Errorf("the limit leaves %d MiB for garbage, want at least 100", garbage>>20)
+	}
+	if limit > 900<<20 {
+		t.Errorf("the limit is %d MiB, want at most 900", limit>>20)
+	}
+}
+
+func TestOverheadDoesNotFillASmallContainer(t *testing.T) {
+	limit := tuningFor(192<<20, usage{live: 110 << 20, overhead: 100 << 20}).limit
+	if limit != 216<<20 {
+		t.Errorf("the limit is %d MiB, want 216", limit>>20)
+	}
+}
+
+func TestStacksCountAsOverhead(t *testing.T) {
+	const goroutines, smallestStack = 10_000, 2 << 10
+	for range goroutines {
+		go func() { <-t.Context().Done() }()
+	}
+
+	if got := readUsage().overhead; got < goroutines*smallestStack {
+		t.Errorf("the overhead is %d bytes, want at least %d", got, goroutines*smallestStack)
 	}
 }
 
