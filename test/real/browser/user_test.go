@@ -227,5 +227,7 @@ func (p *page) download(action func()) string {
 		HTMLAnchorElement.prototype.click = function () { window.saved = this.download && blob; }`)
 	action()
 	p.until("saved")
-	return evaluate[string](p, "saved.text()")
+
+	// Blob.text would drop a byte order mark.
+	return evaluate[string](p, `saved.arrayBuffer().then((bytes) => new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes))`)
 }
