@@ -97,7 +97,8 @@ func (s exampleShell) script(text string) string {
 // calls returns the arguments that bash passes to each kgs in a line. It starts none of them.
 func (s exampleShell) calls(line string) (all [][]string) {
 	s.t.Helper()
-	const record = `exec 3>&1; kgs() { printf '%s\0' "$@" >&3; echo >&3; }; `
+	// It reads its input, or the program before it in a pipeline could get a broken pipe.
+	const record = `exec 3>&1; kgs() { while read -r _; do :; done; printf '%s\0' "$@" >&3; echo >&3; }; `
 	for call := range strings.Lines(s.script(record + line)) {
 		all = append(all, strings.Split(strings.TrimSuffix(call, "\x00\n"), "\x00"))
 	}
