@@ -140,7 +140,7 @@ func (h *Handler) ask(c echo.Context, requests func(context.Context) error) erro
 }
 
 // Finish is POST /v1/sessions.
-func (h *Handler) Finish(ctx context.Context, c echo.Context) error {
+func (h *Handler) Finish(_ context.Context, c echo.Context) error {
 	code, verifier, err := h.decodeCode(c)
 	if err != nil {
 		return err
