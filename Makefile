@@ -128,10 +128,10 @@ microbench: ## the benchmarks of the packages
 URLS_PATH = $(if $(filter-out /%,$(firstword $(URLS))),$(CURDIR)/)$(URLS)
 
 # A module of its own: its rivals are no dependencies of the product.
-BENCH := cd test/bench && KGS_BENCH_ROUNDS='$(ROUNDS)' KGS_BENCH_SECONDS='$(SECONDS)' KGS_BENCH_LINKS='$(LINKS)' \
+BENCH := cd test/bench && KGS_BENCH_ROUNDS='$(ROUNDS)' KGS_BENCH_SECONDS='$(SECONDS)' KGS_BENCH_LINKS='$(LINKS)' KGS_BENCH_FILL='$(FILL)' \
 	KGS_BENCH_PROFILE='$(PROFILE)' KGS_BENCH_ONLY='$(value ONLY)' KGS_BENCH_URLS="$(URLS_PATH)" go test -count=1 -v -timeout 0
 
-bench: ## kgs against etcd, Postgres, Redis and its limits; quick: ROUNDS=1 SECONDS=2; some rows: ONLY=REGEXP; another file: URLS=FILE
+bench: ## kgs against etcd, Postgres, Redis and its limits; quick: ROUNDS=1 SECONDS=2 FILL=200000; some rows: ONLY=REGEXP; another file: URLS=FILE
 	export KGS_BENCH=1; $(BENCH) -run TestTable
 
 bench-growth: ## curves over links, nodes, clients, used keys, aliases, exclusions; up to LINKS (1000000) links, some curves: ONLY=REGEXP

@@ -37,6 +37,9 @@ var againstRows = []row{
 	},
 	{id: "redirect", what: "redirects, Zipf", kgs: "kgs/redirect/64", by: rate, unit: "requests/s"},
 	{id: "redirect-uniform", what: "redirects, uniform", kgs: "kgs/redirect/uniform", by: rate, unit: "requests/s"},
+	{id: "visits", what: "redirects, Zipf", kgs: "kgs/redirect/64", by: perCPU, unit: "visits per CPU second"},
+	{id: "visits-uniform", what: "redirects, uniform", kgs: "kgs/redirect/uniform", by: perCPU, unit: "visits per CPU second"},
+	{id: "visits-prefix", what: "the same for keys with a prefix", kgs: "kgs/redirect/prefix", by: perCPU, unit: "visits per CPU second"},
 	{
 		id:   "redirect-limited",
 		what: "redirects with a visit limit",
@@ -47,7 +50,10 @@ var againstRows = []row{
 	{id: "create-1", what: "link creation, one client", kgs: "kgs/create/1", by: rate, unit: "links/s"},
 	{id: "create-64", what: "link creation, 64 clients", kgs: "kgs/create/64", by: rate, unit: "links/s"},
 	{id: "create-256", what: "link creation, 256 clients", kgs: "kgs/create/256", by: rate, unit: "links/s"},
+	{id: "create-idempotent", what: "link creation with an Idempotency-Key", kgs: "kgs/create/idempotent", by: rate, unit: "links/s"},
 	{id: "batch", what: "links in batches of 1,000", kgs: "new/fill", by: items, unit: "links/s"},
+	{id: "batch-idempotent", what: "batches with an Idempotency-Key", kgs: "new/fill/idempotent", by: perCPU, unit: "links per CPU second"},
+	{id: "import", what: "kgs links import", kgs: "new/import", by: perCPU, unit: "links per CPU second"},
 	medianOf("keys-beside-long", "a key beside batches of long keys", "kgs/latency/beside-long"),
 	medianOf("keys-beside-long-follower", "a key through a follower beside 200 such batches/s", "kgs/latency/follower/beside-long"),
 	medianOf("near-0.1ms-5000", "a key through a follower, 0.1 ms away, 5,000/s", "new/near/0/5000"),
@@ -64,9 +70,9 @@ func medianOf(id, what, cell string) row {
 // turnsOf returns how often each build measures a row in one round.
 func turnsOf(r row) int {
 	switch {
-	case strings.HasPrefix(r.id, "redirect"):
+	case strings.HasPrefix(r.kgs, "kgs/redirect/"):
 		return 1 // it must be sustained
-	case r.id == "batch":
+	case strings.HasPrefix(r.id, "batch"), r.id == "import":
 		return 20 // they share the round's links
 	}
 	return 8
@@ -76,7 +82,7 @@ func turnsOf(r row) int {
 // shows what the code has changed, because both builds run on the same machine within seconds.
 func TestAgainst(t *testing.T) {
 	setting(t, "KGS_BENCH_AGAINST")
-	o := options{rounds: 4, seconds: 1, links: 100_000}
+	o := options{rounds: 4, seconds: 1, links: 100_000, fill: fillLinks}
 	o.read(t)
 	chosen := slices.DeleteFunc(slices.Clone(againstRows), func(r row) bool { return !o.only.MatchString(r.id) })
 	if len(chosen) == 0 {
@@ -92,6 +98,7 @@ func TestAgainst(t *testing.T) {
 	for _, r := range chosen {
 		c := cells[slices.IndexFunc(cells, func(c cell) bool { return c.name == r.kgs })]
 		m, builds := newTaken(nil), []string{thisTree, commit}
+		o.isSimultaneous = strings.HasPrefix(r.id, "visits")
 		for range o.rounds {
 			samples := o.inTurns(t, ctx, c.start, turnsOf(r), binaries[builds[0]], binaries[builds[1]])
 			for i, build := range builds {

@@ -19,14 +19,20 @@ const bulkRate = 400_000
 
 // bulkFile writes a file whose load outlasts a measurement, and returns its path.
 func (b *bench) bulkFile(line func() string) (string, error) {
+	path := filepath.Join(b.t.TempDir(), "links.txt")
+	return path, writeLines(path, int(bulkRate*(time.Second+b.warmup+b.duration).Seconds()), line)
+}
+
+func writeLines(path string, count int, line func() string) error {
 	var content bytes.Buffer
-	for range int(bulkRate * (time.Second + b.warmup + b.duration).Seconds()) {
+	for range count {
 		content.WriteString(line() + "\n")
 	}
-
-	path := filepath.Join(b.t.TempDir(), "links.txt")
-	return path, os.WriteFile(path, content.Bytes(), 0o600)
+	return os.WriteFile(path, content.Bytes(), 0o600)
 }
+
+// copyLine returns a link in the text format of COPY.
+func copyLine(key, url string) string { return key + "\t" + strings.ReplaceAll(url, `\`, `\\`) }
 
 // during makes a measurement while a program loads links. A loader in this process would delay
 // the measured requests before they reach the server.
@@ -93,7 +99,7 @@ func sequenceDuringCopy(b *bench) (measure, error) {
 	}
 	file, err := b.bulkFile(func() string {
 		key := randomKey() + randomKey() // a collision would end the COPY
-		return key + "\t" + strings.ReplaceAll(b.urls.Next(), `\`, `\\`)
+		return copyLine(key, b.urls.Next())
 	})
 	if err != nil {
 		return nil, err

@@ -10,13 +10,11 @@ import (
 	"regexp"
 	"runtime"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/client/load"
-	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
 // connect creates the worker of one client, in the form that load.Config needs.
@@ -36,8 +34,10 @@ const (
 
 	succeeded   metric = "succeeded"    // operations
 	failed      metric = "failed"       // operations
+	unsent      metric = "unsent"       // operations that were due, but that the generator had not sent when the time was up
 	serverCPU   metric = "server CPU"   // µs per key, link or redirect, of all nodes together
 	busiestCPU  metric = "busiest CPU"  // the same of the node that needs the most
+	perCPU      metric = "per CPU"      // keys, links or redirects per second of serverCPU
 	deferred    metric = "deferred"     // percent of serverCPU that the servers needed after the last request
 	drain       metric = "drain"        // s from the last redirect until all visits are stored
 	redirects   metric = "redirects"    // their number
@@ -52,7 +52,8 @@ func newSample(s load.Summary) sample {
 		p50:       s.Latency.P50,
 		p99:       s.Latency.P99,
 		succeeded: float64(s.Operations),
-		failed:    float64(s.Failed + s.Unsent),
+		failed:    float64(s.Failed),
+		unsent:    float64(s.Unsent),
 	}
 }
 
@@ -107,8 +108,13 @@ func (b *bench) load(clients int, connect connect) (sample, error) {
 // and refills its buffer, and Postgres writes a checkpoint. The round gets longer by the time that
 // all cores need for that. finish tells a server to do it, and may be nil.
 func (b *bench) runToIdle(config load.Config, finish func() error) (sample, error) {
+	return b.toIdle(func() (sample, error) { return b.run(config) }, finish)
+}
+
+// toIdle is runToIdle for any measurement.
+func (b *bench) toIdle(measure measure, finish func() error) (sample, error) {
 	began := time.Now()
-	s, err := b.run(config)
+	s, err := measure()
 	if err != nil || len(b.measured) == 0 {
 		return s, err
 	}
@@ -127,6 +133,7 @@ func (b *bench) runToIdle(config load.Config, finish func() error) (sample, erro
 	s[serverCPU] += perItem(total)
 	s[busiestCPU] += perItem(busiest)
 	s[deferred] = 100 * perItem(total) / s[serverCPU]
+	s[perCPU] = 1e6 / s[serverCPU]
 
 	stretch := 1 + total.Seconds()/float64(runtime.NumCPU())/elapsed
 	s[rate] /= stretch
@@ -140,13 +147,16 @@ func (b *bench) run(config load.Config) (sample, error) {
 	if config.Count == 0 {
 		config.Duration, config.Warmup = b.duration, b.warmup
 	}
+	meter := startServerMeter(b.measured...) // under load, this takes long enough to miss a part of a short turn
 	run, err := load.Start(b.ctx, config)
 	if err != nil {
 		return nil, err
 	}
 
-	time.Sleep(config.Warmup)
-	meter := startServerMeter(b.measured...)
+	if config.Warmup > 0 {
+		time.Sleep(config.Warmup)
+		meter = startServerMeter(b.measured...)
+	}
 	sum := run.Wait()
 	total, busiest := meter.used()
 	if b.ctx.Err() != nil {
@@ -245,37 +255,6 @@ func popBuffer(b *bench) (measure, error) {
 		}
 		ns, _ := strconv.ParseFloat(string(found[1]), 64) // the pattern only matches numbers
 		return sample{value: 1000 / ns}, nil
-	}, nil
-}
-
-// importedLinks is the number of URLs that the CLI imports.
-const importedLinks = 20_000
-
-// importCLI measures the duration of kgs links import.
-func importCLI(b *bench) (measure, error) {
-	b.kgs()
-	file := filepath.Join(b.t.TempDir(), "urls.txt")
-	return func() (sample, error) {
-		var lines strings.Builder
-		for range importedLinks {
-			lines.WriteString(b.urls.Next() + "\n")
-		}
-		if err := os.WriteFile(file, []byte(lines.String()), 0o600); err != nil {
-			return nil, err
-		}
-		start := time.Now()
-		cmd := exec.CommandContext(b.ctx, proc.Binary(b.t), "links", "import", file, "--addr", b.leader().Addrs[0])
-		said := &proc.Output{}
-		cmd.Stderr = said
-		out, err := cmd.Output()
-		took := time.Since(start)
-		if made := strings.Count(string(out), "\n"); err == nil && made != importedLinks {
-			err = fmt.Errorf("%d links of %d URLs", made, importedLinks)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("kgs links import: %w: %.500s", err, said)
-		}
-		return sample{value: took.Seconds()}, nil
 	}, nil
 }
 

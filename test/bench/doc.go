@@ -1,6 +1,6 @@
 // Package bench compares kgs with its alternatives, and with the limits of its components.
 //
-//	make bench          the table; ROUNDS, SECONDS and LINKS change its duration
+//	make bench          the table; ROUNDS, SECONDS, LINKS and FILL change its duration
 //	make bench-growth   curves over links, nodes, clients, aliases and used keys
 //	make bench-aged     redirects, reports and the tasks of admins on a large cluster with a year of visits
 //	make bench-large    joins, a failover, a backup and its restore with 50 million links
@@ -26,13 +26,19 @@
 //
 // docs/benchmarks.md has the method of the main rows. Of the others:
 //   - In make bench-against, both builds have a cluster during a round, and take eight turns of SECONDS each.
-//     Redirects take one turn. Batches take twenty, and finish their compactions after each, so only make bench shows
-//     a backlog.
+//     Batches and imports divide FILL links (two million) among twenty turns. They finish their compactions after each,
+//     so only make bench shows a backlog. Redirects take one long turn, so a change of the host's speed can affect
+//     one build alone, and a small difference needs many rounds. COMMIT=HEAD shows the noise of a row.
+//   - The rows batch-idempotent and import of make bench-against count links per CPU second of all three nodes.
+//     Each build imports with its own command, whose CPU time does not count.
+//   - The visits rows of make bench-against count redirects per CPU second of all three nodes. Both builds serve them
+//     at the same time, so these rows show smaller differences than the rates of the redirect rows can.
 //   - In the near- rows of make bench-against, a relay puts the nodes up to 2 ms apart, and keys are due at a fixed rate.
-//   - In batch-etcd, etcd only runs for a round's seconds, while kgs creates two million links.
+//   - In batch-etcd, etcd only runs for a round's seconds, while kgs creates FILL links.
 //   - In the slow- rows, strace delays each sync by 2 ms, as a cloud disk would.
-//   - In mixed, all nodes together get 5,000 requests per second, 90 % of them redirects. A request that is due but not
-//     sent when the round ends counts as an error.
+//   - In mixed, all nodes together get 5,000 requests per second, 90 % of them redirects.
+//   - At a fixed rate, latency counts from the time when a request is due. If all clients are busy as the round ends,
+//     the last requests are "not sent". They are no errors, but many of them mean that the rate is too high.
 //   - Idle nodes wake for raft's heartbeats, five to ten times per --heartbeat.
 //   - In the latency-import- rows, the other figure comes from an import into another cluster on the same cores.
 //     They measure like kgs bench --rate 500, which includes the delay of the generator's timer.

@@ -4,28 +4,33 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client/load"
 )
 
-// fillLinks is how many links a round of batches creates. Each product starts empty and stores the
-// same number, so every round has the same flushes and compactions. Whether a round of a few
-// seconds meets one is a matter of luck, which can double its rate.
+// fillLinks is how many links a round of batches or of an import creates, unless FILL is set.
+// Each product starts empty and stores the same number, so every round has the same flushes and
+// compactions. Whether a round of a few seconds meets one is a matter of luck, which can double its rate.
 const fillLinks = 2_000_000
 
-// fillConfig creates the links of one turn.
-func fillConfig(connect connect, turns int) load.Config {
-	return load.Config{Clients: 8, Count: int64(fillLinks / batchSize / turns), Connect: connect}
+// fillConfig creates so many links, rounded up to whole batches.
+func fillConfig(connect connect, links int) load.Config {
+	return load.Config{Clients: 8, Count: int64((links + batchSize - 1) / batchSize), Connect: connect}
 }
 
-// fillKgs needs a cluster that is empty at its first turn.
-func fillKgs(b *bench) (measure, error) {
-	leader := b.leader()
+// fillKgs returns a cell that sends batches to a new cluster. name is that of its profile.
+func fillKgs(name string, at func(*bench) load.Target) starter {
+	return onItsOwnCluster(func(b *bench) (measure, error) {
+		config := fillConfig(at(b).Connect(createBatches(b)), b.fillLinks/b.turns)
+		return b.profiled(name, func() (sample, error) { return b.runToIdle(config, nil) }), nil
+	})
+}
+
+// profiled saves the profile of a cluster that will be gone after the rounds, if PROFILE is set.
+func (b *bench) profiled(name string, measure measure) measure {
+	if !profiling() || b.turns > 1 {
+		return measure
+	}
 	return func() (s sample, err error) {
-		fill := func() { s, err = b.runToIdle(fillConfig(leader.Connect(createBatches(b)), b.turns), nil) }
-		if profiling() && b.turns == 1 {
-			b.profile("new/fill", b.kgs(), fill) // the cluster is gone after the rounds
-		} else {
-			fill()
-		}
+		b.profile(name, b.kgs(), func() { s, err = measure() })
 		return s, err
-	}, nil
+	}
 }
 
 // onItsOwnCluster returns a cell that starts a cluster for each measurement.
@@ -34,26 +39,35 @@ func onItsOwnCluster(start starter) starter {
 		if b.isDisposable {
 			return start(b)
 		}
-		o := options{seconds: b.duration.Seconds()}
+		o := options{seconds: b.duration.Seconds(), fill: b.fillLinks}
 		return func() (sample, error) { return o.onNewCluster(b.t, b.ctx, "", start), nil }, nil
 	}
 }
 
-func fillPostgres(b *bench) (measure, error) {
-	at, err := b.postgresTrio()
+// fillPostgres returns a cell that repeats a query for a batch.
+func fillPostgres(query pgQuery) starter {
+	return func(b *bench) (measure, error) {
+		at, err := b.postgresTrio()
+		config := fillConfig(b.connectPostgres(at, query), b.fillLinks)
+		return b.onEmptyTables(at, func() (sample, error) { return b.run(config) }), err
+	}
+}
+
+// onEmptyTables empties the tables of Postgres before and after a measurement, and adds the checkpoint to it.
+func (b *bench) onEmptyTables(at string, measure measure) measure {
 	empty := func() error {
 		defer settle(withChildren(b.measured)...)
-		return pgExec(b.ctx, at, `TRUNCATE links`, `CHECKPOINT`)
+		return pgExec(b.ctx, at, `TRUNCATE links, requests`, `CHECKPOINT`)
 	}
 
 	return func() (sample, error) {
 		if err := empty(); err != nil {
 			return nil, err
 		}
-		s, err := b.runToIdle(fillConfig(b.connectPostgres(at, pgWorker.createBatch), 1), b.checkpoint(at))
+		s, err := b.toIdle(measure, b.checkpoint(at))
 		if err != nil {
 			return nil, err
 		}
 		return s, empty()
-	}, err
+	}
 }

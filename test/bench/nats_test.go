@@ -2,6 +2,7 @@ package bench
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -111,3 +112,45 @@ func createNATS(b *bench) (measure, error) {
 	})
 	return func() (sample, error) { return b.load(64, create.connect) }, err
 }
+
+// createNATSOnce is createNATS with a random message id for each link.
+func createNATSOnce(b *bench) (measure, error) {
+	addr, err := b.nats()
+	if err != nil {
+		return nil, err
+	}
+	js, err := dialNATS(b.t, addr)
+	if err != nil {
+		return nil, err
+	}
+
+	// The row is only fair if the bucket recognizes a retry.
+	id, target := rand.Text(), b.urls.Next()
+	for _, isRetry := range []bool{false, true} {
+		ack, err := publishLink(b.ctx, js, id, target)
+		if err != nil {
+			return nil, err
+		}
+		check.Equal(b.t, ack.Duplicate, isRetry)
+	}
+
+	create := operation(func(ctx context.Context) (load.Done, error) {
+		_, err := publishLink(ctx, js, rand.Text(), b.urls.Next())
+		return load.Done{Items: 1}, err
+	})
+	return func() (sample, error) { return b.load(64, create.connect) }, nil
+}
+
+// publishLink stores a link under a free key. It sends the message of KeyValue.Create, which has no option for an id.
+func publishLink(ctx context.Context, js jetstream.JetStream, id, target string) (*jetstream.PubAck, error) {
+	for {
+		ack, err := js.Publish(ctx, "$KV."+natsBucket+"."+randomKey(), []byte(target),
+			jetstream.WithExpectLastSequencePerSubject(0), jetstream.WithMsgID(id))
+		if !errors.Is(err, jetstream.ErrKeyExists) && !errors.Is(err, errKeyInFlight) {
+			return ack, err
+		}
+	}
+}
+
+// errKeyInFlight is the other error with which a replicated bucket refuses a key that is taken.
+var errKeyInFlight = &jetstream.APIError{ErrorCode: jetstream.JSErrCodeStreamWrongLastSequenceConstant}

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -35,8 +36,8 @@ func postgresBin() (string, error) {
 // pgRate is more than the number of keys that Postgres takes from its table per second.
 const pgRate = 30_000
 
-// startPostgres starts a server and creates two tables for so many keys, a sequence and a table of links. It
-// returns the connection string.
+// startPostgres starts a server and creates two tables for so many keys, a sequence, and tables of links
+// and of requests. It returns the connection string.
 func startPostgres(t *testing.T, keys int) (string, error) {
 	at, err := runPostgres(t, "initdb", "-U", "bench", "-A", "trust", "-E", "UTF8", "--no-locale")
 	if err != nil {
@@ -51,6 +52,7 @@ func startPostgres(t *testing.T, keys int) (string, error) {
 		`CREATE INDEX ON links (created_at, key)`,
 		`CREATE INDEX ON links (updated_at, key) WHERE updated_at IS NOT NULL`,
 		`CREATE INDEX ON links (visits, key) WHERE visits > 0`,
+		`CREATE TABLE requests (id text PRIMARY KEY, keys text[], created_at timestamptz NOT NULL DEFAULT now())`,
 		`CREATE SEQUENCE positions`,
 		fmt.Sprintf(`INSERT INTO unused_keys SELECT DISTINCT substr(md5(i::text || 'k'), 1, 10) FROM generate_series(1, %d) i`, keys),
 		`VACUUM ANALYZE unused_keys`,
@@ -191,18 +193,46 @@ func (w pgWorker) nextval(ctx context.Context) (int, error) {
 	return 1, w.db.QueryRow(ctx, `SELECT nextval('positions')`).Scan(new(int64))
 }
 
+const (
+	insertLink  = `INSERT INTO links (key, url) VALUES ($1, $2) ON CONFLICT DO NOTHING`
+	insertBatch = `INSERT INTO links (key, url) SELECT unnest($1::text[]), unnest($2::text[]) ON CONFLICT DO NOTHING`
+)
+
 // create inserts a link under a random key, unless the key exists.
 func (w pgWorker) create(ctx context.Context) (int, error) {
-	done, err := w.db.Exec(ctx, `INSERT INTO links (key, url) VALUES ($1, $2) ON CONFLICT DO NOTHING`, randomKey(), w.urls.Next())
+	done, err := w.db.Exec(ctx, insertLink, randomKey(), w.urls.Next())
 	return int(done.RowsAffected()), err
 }
 
 // createBatch inserts 1,000 links in one statement.
 func (w pgWorker) createBatch(ctx context.Context) (int, error) {
-	keys, targets := make([]string, 1000), make([]string, 1000)
+	keys, targets := w.nextBatch()
+	done, err := w.db.Exec(ctx, insertBatch, keys, targets)
+	return int(done.RowsAffected()), err
+}
+
+func (w pgWorker) nextBatch() (keys, targets []string) {
+	keys, targets = make([]string, batchSize), make([]string, batchSize)
 	for i := range keys {
 		keys[i], targets[i] = randomKey(), w.urls.Next()
 	}
-	done, err := w.db.Exec(ctx, `INSERT INTO links (key, url) SELECT unnest($1::text[]), unnest($2::text[]) ON CONFLICT DO NOTHING`, keys, targets)
-	return int(done.RowsAffected()), err
+	return keys, targets
+}
+
+func (w pgWorker) createOnce(ctx context.Context) (int, error) {
+	return w.insertOnce(ctx, insertLink, randomKey(), w.urls.Next())
+}
+
+func (w pgWorker) createBatchOnce(ctx context.Context) (int, error) {
+	keys, targets := w.nextBatch()
+	return w.insertOnce(ctx, insertBatch, keys, targets)
+}
+
+// insertOnce inserts links, and stores their keys under a random request id in the same statement. A retry
+// would violate the primary key of requests and change nothing. Its client could then read the first answer.
+func (w pgWorker) insertOnce(ctx context.Context, insert string, keys, targets any) (links int, err error) {
+	statement := `WITH created AS (` + insert + ` RETURNING key)
+	INSERT INTO requests (id, keys) VALUES ($3, ARRAY(SELECT key FROM created)) RETURNING cardinality(keys)`
+	err = w.db.QueryRow(ctx, statement, keys, targets, rand.Text()).Scan(&links)
+	return links, err
 }

@@ -47,6 +47,40 @@ func readKgs(skew float64, use func(connect) connect) starter {
 	}
 }
 
+// readPrefixed evenly follows links whose keys all start with the same characters.
+func readPrefixed(b *bench) (measure, error) {
+	api := b.client(b.leader().Addrs)
+	keyspace := client.NewKeyspace{Name: "promo", Alphabet: "base62", Length: 6, Prefix: "promo-"}
+	if _, err := api.CreateKeyspace(b.ctx, keyspace); err != nil {
+		return nil, err
+	}
+
+	keys := &load.Keys{}
+	for keys.Len() < b.links {
+		links := make([]client.NewLink, min(5*batchSize, b.links-keys.Len()))
+		for i := range links {
+			links[i] = client.NewLink{URL: b.urls.Next(), Keyspace: keyspace.Name}
+		}
+		results, err := api.CreateLinks(b.ctx, links)
+		if err != nil {
+			return nil, err
+		}
+
+		for _, result := range results {
+			if result.Err != nil {
+				return nil, result.Err
+			}
+			if err := keys.Add(result.Link.Key); err != nil {
+				return nil, err
+			}
+		}
+	}
+
+	return func() (sample, error) {
+		return b.visit(load.Config{Clients: 64, Connect: browse(b.leader().Addrs, keys, uniform)})
+	}, b.warm(keys)
+}
+
 // readEcho requests the same keys from the echo server.
 func readEcho(skew float64, use func(connect) connect) starter {
 	return func(b *bench) (measure, error) {

@@ -58,6 +58,7 @@ type Row struct {
 	Reached     bool      `json:"reached"`              // in all rounds
 	Undecided   bool      `json:"undecided,omitempty"`  // reached in only some rounds, or with errors
 	Errors      int       `json:"errors"`               // failed operations of kgs
+	Unsent      int       `json:"unsent,omitempty"`     // operations for kgs that were due, but not sent in time
 	Discarded   int       `json:"discarded,omitempty"`  // rounds that do not count, because the rival failed
 	KgsCPU      float64   `json:"kgs_cpu_us,omitempty"` // see serverCPU
 	RivalCPU    float64   `json:"rival_cpu_us,omitempty"`
@@ -137,6 +138,9 @@ func (r Row) columns() []string {
 	}
 	if r.Errors > 0 {
 		remarks = append(remarks, figure(float64(r.Errors))+" errors")
+	}
+	if r.Unsent > 0 {
+		remarks = append(remarks, r.UnsentText())
 	}
 	if r.Discarded > 0 {
 		remarks = append(remarks, r.DiscardedText())
@@ -240,3 +244,6 @@ func resultDir(t *testing.T) string {
 func (r Row) DiscardedText() string {
 	return fmt.Sprintf("without %d of %d rounds, in which the rival failed", r.Discarded, r.Discarded+r.Rounds)
 }
+
+// UnsentText says how many requests were still due when their round ended.
+func (r Row) UnsentText() string { return figure(float64(r.Unsent)) + " not sent" }

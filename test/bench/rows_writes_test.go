@@ -3,6 +3,42 @@ package bench
 // writeRows measure how fast kgs creates links and redeems codes.
 var writeRows = []row{
 	{
+		id:    "create-idempotent-nats",
+		what:  "link creation with an Idempotency-Key, 64 clients",
+		kgs:   "kgs/create/idempotent",
+		rival: "nats/create/idempotent",
+		by:    rate,
+		unit:  "links/s",
+		limit: true,
+	},
+	{
+		id:    "create-idempotent-postgres",
+		what:  "link creation with an Idempotency-Key, 64 clients",
+		kgs:   "kgs/create/idempotent",
+		rival: "postgres-3/create/idempotent",
+		by:    rate,
+		unit:  "links/s",
+		limit: true,
+	},
+	{
+		id:    "batch-idempotent-postgres",
+		what:  "links in batches of 1,000 with an Idempotency-Key",
+		kgs:   "new/fill/idempotent",
+		rival: "postgres-3/fill/idempotent",
+		by:    items,
+		unit:  "links/s",
+		limit: true,
+	},
+	{
+		id:    "import-postgres",
+		what:  "import of a file of URLs",
+		kgs:   "new/import",
+		rival: "postgres-3/import",
+		by:    items,
+		unit:  "links/s",
+		limit: true,
+	},
+	{
 		id:     "create-256",
 		what:   "link creation, 256 clients",
 		kgs:    "kgs/create/256",

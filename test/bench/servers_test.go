@@ -24,6 +24,7 @@ type bench struct {
 	ctx              context.Context
 	duration, warmup time.Duration // of one measurement
 	links            int           // number of links among which redirects choose
+	fillLinks        int           // number of links in a round of batches or of an import
 	urls             *load.URLs    // shared by all cells
 	older            bool          // kgs is the build of another commit
 	isDisposable     bool          // kgs serves only one round of one cell

@@ -20,6 +20,10 @@ var summaryRows = []struct{ id, what, rival string }{
 	{"keys-1000", "1,000 keys per request", "Redis"},
 	{"keys-long", "1,000 keys of 13 characters per request", "Redis"},
 	{"keys-pool", "Keys through the Go client's pool", "Redis, 1,000 per request"},
+	{"create-idempotent-nats", "New links, safe to retry", "NATS"},
+	{"create-idempotent-postgres", "New links, safe to retry", "Postgres"},
+	{"batch-idempotent-postgres", "1,000 new links per request, safe to retry", "Postgres"},
+	{"import-postgres", "Import of a file, safe to retry", "Postgres COPY"},
 	{"create-nats", "New links", "NATS"},
 	{"create-postgres", "New links", "Postgres"},
 	{"create-64", "New links", "etcd"},
@@ -88,6 +92,9 @@ func summaryTable(rows []Row) string {
 		}
 		if r.Errors > 0 {
 			r.What += fmt.Sprintf(" (%d errors)", r.Errors)
+		}
+		if r.Unsent > 0 {
+			r.What += " (" + r.UnsentText() + ")"
 		}
 		if r.Discarded > 0 {
 			r.What += " (" + r.DiscardedText() + ")"

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/httpapi/client/load"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/proc"
 )
@@ -18,13 +19,14 @@ import (
 // TestTable implements make bench.
 func TestTable(t *testing.T) {
 	setting(t, "KGS_BENCH")
-	o := options{rounds: 5, seconds: 4, links: 1_800_000}
+	o := options{rounds: 5, seconds: 4, links: 1_800_000, fill: fillLinks}
 	o.read(t)
 	summary := o.only.String() == "summary"
 	if summary {
 		o.only = regexp.MustCompile(summaryPattern())
 	}
 	b := newBench(t, interruptible(t), seconds(o.seconds), o.links)
+	b.fillLinks = o.fill
 	result := o.run(b)
 	result.print(os.Stdout)
 	if summary || o.only.String() == "" {
@@ -45,8 +47,11 @@ type options struct {
 	rounds  int
 	seconds float64
 	links   int
+	fill    int // see fillLinks
 	days    int // of visits in an aged cluster
 	only    *regexp.Regexp
+
+	isSimultaneous bool // clusters are measured at the same time, not in turns
 }
 
 func (o *options) read(t *testing.T) {
@@ -64,6 +69,7 @@ func (o *options) read(t *testing.T) {
 	number("ROUNDS", 1, func(n float64) { o.rounds = int(n) })
 	number("SECONDS", 0.1, func(n float64) { o.seconds = n })
 	number("LINKS", 100, func(n float64) { o.links = int(n) })
+	number("FILL", batchSize, func(n float64) { o.fill = int(n) })
 	number("DAYS", 1, func(n float64) { o.days = int(n) })
 	only, err := regexp.Compile(os.Getenv("KGS_BENCH_ONLY"))
 	if err != nil {
@@ -268,6 +274,9 @@ func (m *taken) row(r row) Row {
 	for _, n := range m.values(r.kgs, failed) {
 		result.Errors += int(n)
 	}
+	for _, n := range m.values(r.kgs, unsent) {
+		result.Unsent += int(n)
+	}
 	for _, c := range cells {
 		switch c.name {
 		case r.kgs:
@@ -376,6 +385,15 @@ func TestARivalsFailedRoundDoesNotCount(t *testing.T) {
 
 	m.samples[r.rival][1][failed] = 1
 	check.Contains(t, m.row(r).Skipped, "in 2 of 3 rounds, and kgs had 2 errors")
+}
+
+func TestUnsentRequestsAreNoErrors(t *testing.T) {
+	turn := newSample(load.Summary{Operations: 100, Failed: 1, Unsent: 3})
+	m := newTaken(nil)
+	m.samples["kgs"] = []sample{average([]sample{turn, turn})}
+
+	got := m.row(row{kgs: "kgs", by: p99, limit: true})
+	check.Contains(t, strings.Join(got.columns(), "|"), "|2 errors, 6 not sent")
 }
 
 func TestNineteenOfTwenty(t *testing.T) {

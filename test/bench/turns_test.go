@@ -2,6 +2,8 @@ package bench
 
 import (
 	"context"
+	"errors"
+	"sync"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -23,7 +25,11 @@ func (o options) inTurns(t *testing.T, ctx context.Context, start starter, turns
 		}
 
 		var err error
-		samples, err = alternate(measures, turns)
+		if o.isSimultaneous {
+			samples, err = together(measures)
+		} else {
+			samples, err = alternate(measures, turns)
+		}
 		check.NoError(t, err)
 	})
 	if samples == nil {
@@ -39,6 +45,7 @@ func (o options) startCluster(t *testing.T, ctx context.Context, start starter, 
 	b.older = binary != ""
 	b.isDisposable = true
 	b.turns = turns
+	b.fillLinks = o.fill
 
 	measure, err := start(b)
 	check.NoError(t, err)
@@ -73,6 +80,24 @@ func alternate(measures []measure, turns int) (averages []sample, err error) {
 	return averages, nil
 }
 
+// together makes all measurements at the same time, so even long ones meet the same changes of the host's
+// speed. They compete for the cores, so only their CPU times can be compared.
+func together(measures []measure) ([]sample, error) {
+	samples := make([]sample, len(measures))
+	errs := make([]error, len(measures))
+	var running sync.WaitGroup
+	for i, measure := range measures {
+		errs[i] = errors.New("the measurement was aborted") // stays if it calls t.Fatal
+		running.Go(func() { samples[i], errs[i] = measure() })
+	}
+	running.Wait()
+
+	if err := errors.Join(errs...); err != nil {
+		return nil, err
+	}
+	return samples, nil
+}
+
 // average combines the turns of a round. Counts add up, and a rate is that of all turns together.
 func average(turns []sample) sample {
 	result := sample{}
@@ -86,9 +111,9 @@ func average(turns []sample) sample {
 		}
 
 		switch m {
-		case succeeded, failed:
+		case succeeded, failed, unsent:
 			result[m] = sum
-		case rate, items:
+		case rate, items, perCPU:
 			result[m] = work / elapsed
 		default:
 			result[m] = sum / float64(len(turns))
@@ -114,6 +139,9 @@ func TestTurnsCancelASlowingHost(t *testing.T) {
 func TestARateIsThatOfAllTurnsTogether(t *testing.T) {
 	sameWork := []sample{{rate: 8, succeeded: 8}, {rate: 8, succeeded: 8}, {rate: 2, succeeded: 8}}
 	check.DeepEqual(t, average(sameWork), sample{rate: 4, succeeded: 24})
+
+	sameLinks := []sample{{perCPU: 8, succeeded: 8}, {perCPU: 8, succeeded: 8}, {perCPU: 2, succeeded: 8}}
+	check.Equal(t, average(sameLinks)[perCPU], 4)
 
 	sameTime := []sample{{rate: 8, succeeded: 8, failed: 1}, {rate: 8, succeeded: 8}, {rate: 2, succeeded: 2, failed: 2}}
 	check.DeepEqual(t, average(sameTime), sample{rate: 6, succeeded: 18, failed: 3})

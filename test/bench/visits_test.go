@@ -45,6 +45,7 @@ func (b *bench) visit(config load.Config) (sample, error) {
 	s[rate] = float64(all.Load()) / stored.Sub(start).Seconds()
 	s[items], s[drain], s[redirects] = s[rate], stored.Sub(ended).Seconds(), float64(served.Load())
 	s[serverCPU] = 1e6 * meter.used().Seconds() / float64(all.Load())
+	s[perCPU] = 1e6 / s[serverCPU]
 	after, err := api.Visits(b.ctx, "", client.VisitQuery{})
 	if err = cmp.Or(uncountable, err); err != nil {
 		b.fault("the visits cannot be checked: %v", err)
