@@ -56,6 +56,8 @@ type bulkRequest struct {
 	// cleaned is set if the action means the clean form of its tag. The cursor says so, because
 	// the steps of an action change which spellings are in use.
 	cleaned bool
+
+	stop <-chan struct{} // ends the search for links; nil if the action outlasts its client
 }
 
 const cleanedMark = "." // starts a cursor; base64 does not have it
@@ -76,6 +78,7 @@ func (h *Handler) runBulk(ctx context.Context, c echo.Context, req bulkRequest, 
 
 // bulkResult runs one step and returns its result.
 func (h *Handler) bulkResult(ctx context.Context, c echo.Context, req bulkRequest, action bulkAction) (BulkResult, error) {
+	req.stop = c.Request().Context().Done()
 	step, err := h.stepBulk(ctx, c, req, action)
 	if err != nil {
 		return BulkResult{}, err
@@ -171,6 +174,7 @@ func (b *bulkStep) read(ctx context.Context, filter fsm.LinkFilter, limit int) (
 		After:      b.after,
 		Limit:      limit,
 		MayScan:    true,
+		Stop:       b.stop,
 	})
 }
 

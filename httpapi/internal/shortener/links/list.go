@@ -41,6 +41,7 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 		return err
 	}
 
+	q.Stop = r.Context().Done() // after its deadline, ctx no longer shows that the client has left
 	list, err := h.findLinks(ctx, request.Level(c), q)
 	if err != nil {
 		return err

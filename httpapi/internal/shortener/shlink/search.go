@@ -166,6 +166,7 @@ func (s *search) byIndex(level cluster.Level, from fsm.LinkQuery) ([]countedLink
 		q.Tags = []string{from.Tag}
 	}
 
+	q.Stop = s.w.stop
 	page, err := s.h.node.List(s.w.ctx, level, q)
 	links := withoutVisits(page.Links)
 	for i, visits := range page.Visits {

@@ -33,8 +33,9 @@ type lister func(level cluster.Level, q fsm.LinkQuery) (links []countedLink, nex
 type walk struct {
 	byKey  lister
 	ctx    context.Context
-	level  cluster.Level // of the next page: Local after the first one, which has made this node current
-	domain string        // of the request; "" for all
+	stop   <-chan struct{} // closed when the client leaves, even after the deadline of ctx
+	level  cluster.Level   // of the next page: Local after the first one, which has made this node current
+	domain string          // of the request; "" for all
 
 	left     int // links that may still be read
 	searches int // pages that may still be read with a text
@@ -43,7 +44,7 @@ type walk struct {
 }
 
 func (h *Handler) newWalk(ctx context.Context, c echo.Context, level cluster.Level) *walk {
-	w := &walk{ctx: ctx, level: level, domain: access.Domain(c)}
+	w := &walk{ctx: ctx, stop: c.Request().Context().Done(), level: level, domain: access.Domain(c)}
 	w.byKey = func(level cluster.Level, q fsm.LinkQuery) ([]countedLink, string, error) {
 		page, err := h.node.Links(ctx, level, q)
 		return withoutVisits(page.Links), page.Next, err
