@@ -63,7 +63,7 @@ type capacity struct {
 // and those that need much memory get one.
 func newCapacity(cores, maxBatches int) capacity {
 	hashing := limits.NewHashing()
-	byKind := metrics.Slots{"passwords": hashing.Slots()}
+	byKind := metrics.Slots{"passwords": hashing.Slots(), "password_batches": hashing.Batches()}
 
 	// kind names the requests in metrics, and what in the error for a client that gets no slot.
 	slots := func(kind string, n int, what string) *limits.Slots {

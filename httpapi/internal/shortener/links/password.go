@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
+	"time"
 
 	"github.com/labstack/echo/v4"
 
@@ -93,20 +94,43 @@ func (b *batch) notePassword(link *pb.Link, line []byte) error {
 	return nil
 }
 
-// hashPasswords is hashPassword for a batch, whose passwords share the time for one wait.
+// hashPasswords is hashPassword for a batch. The batch waits in the queue until it has its first
+// hash. The other hashes are its work.
 func (h *Handler) hashPasswords(ctx context.Context, c echo.Context, b *batch) error {
 	if len(b.passwords) == 0 {
 		return nil
 	}
-	return request.Queue(ctx, c.Request(), func(ctx context.Context) error {
-		for _, line := range b.passwords {
-			req := b.requests[line.request]
-			if err := h.setHash(ctx, c, line.data, &req.Create.Link.PasswordHash, req.Idempotency); err != nil {
-				return err
-			}
+	hash := func(ctx context.Context, line passwordLine) error {
+		req := b.requests[line.request]
+		return h.setHash(ctx, c, line.data, &req.Create.Link.PasswordHash, req.Idempotency)
+	}
+
+	var release func()
+	err := request.Queue(ctx, c.Request(), func(ctx context.Context) (err error) {
+		release, err = h.Hashing.Batches().Take(ctx, h.Access.Client(c))
+		if err != nil {
+			return err
 		}
-		return nil
+		return hash(ctx, b.passwords[0])
 	})
+	if release != nil {
+		defer release()
+	}
+	if err != nil {
+		return err
+	}
+
+	// A tenth of the time is kept for storing the links, or their outcome would be unknown.
+	deadline, _ := ctx.Deadline()
+	ctx, cancel := context.WithTimeout(ctx, time.Until(deadline)/10*9)
+	defer cancel()
+
+	for _, line := range b.passwords[1:] {
+		if err := hash(ctx, line); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // exportedHash returns the hash of a link's password if the client may change the link, and ""

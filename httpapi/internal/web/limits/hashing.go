@@ -19,7 +19,8 @@ const (
 // always have enough. It uses at most every second core, for half of the time. Clients take
 // turns.
 type Hashing struct {
-	slots *Slots
+	slots   *Slots
+	batches *Slots
 
 	mu     sync.Mutex
 	queued int
@@ -29,11 +30,20 @@ type Hashing struct {
 // NewHashing returns a Hashing for the cores of this process.
 func NewHashing() *Hashing {
 	cores := min(runtime.GOMAXPROCS(0), runtime.NumCPU())
-	return &Hashing{slots: NewSlots(min(max(cores/2, 1), maxHashing), "passwords"), of: map[Client]int{}}
+	n := min(max(cores/2, 1), maxHashing)
+	return &Hashing{
+		slots:   NewSlots(n, "passwords"),
+		batches: NewSlots(n, "batches with passwords"),
+		of:      map[Client]int{},
+	}
 }
 
 // Slots returns the slots in which hashes run, for metrics.
 func (h *Hashing) Slots() *Slots { return h.slots }
+
+// Batches returns the slots that a batch holds from its first call of Run to its last. If all
+// batches took turns hash by hash, they would all run out of time together.
+func (h *Hashing) Batches() *Slots { return h.batches }
 
 var errHashingBusy = problem.Busy.Errorf("this node is checking too many passwords; try again in a moment")
 
