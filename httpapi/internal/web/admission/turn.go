@@ -2,6 +2,7 @@ package admission
 
 import (
 	"context"
+	"net/http"
 	"runtime"
 	"strconv"
 	"time"
@@ -40,13 +41,7 @@ type turn struct {
 
 // take waits for the request's first slot.
 func (t *turn) take(ctx context.Context) (err error) {
-	// An unread body waits in the kernel with HTTP/1, but in this process with HTTP/2.
-	take := t.slots.Take
-	if r := t.c.Request(); r.ProtoMajor > 1 && r.ContentLength != 0 {
-		take = t.slots.TakeBulky
-	}
-
-	t.release, err = take(ctx, t.client)
+	t.release, err = t.slots.TakeBulky(ctx, t.client, bufferedSize(t.c.Request()))
 	if err != nil {
 		return err
 	}
@@ -55,6 +50,18 @@ func (t *turn) take(ctx context.Context) (err error) {
 	// would wait in Go's run queue instead, ahead of raft. So everything in that queue goes first.
 	runtime.Gosched()
 	return nil
+}
+
+// bufferedSize returns how many bytes of an unread body this process may have to buffer.
+func bufferedSize(r *http.Request) int64 {
+	switch {
+	case r.ProtoMajor < 2:
+		return 0 // the body waits in the kernel
+	case r.ContentLength < 0:
+		return request.StreamWindow
+	default:
+		return min(r.ContentLength, request.StreamWindow)
+	}
 }
 
 // beginResponse runs before the header is written. A response without a length is small, or is

@@ -168,3 +168,25 @@ func TestOneClientCannotFillTheQueue(t *testing.T) {
 		check.NoError(t, err)
 	})
 }
+
+// One client's bodies take at most 64 MiB of a queue, and give that room back.
+func TestLargeBodiesFillTheQueueSooner(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		s := NewSlots(1, "batches")
+		release, err := s.TakeBulky(t.Context(), Client{}, 1<<20)
+		check.NoError(t, err)
+
+		ctx, leave := context.WithCancel(t.Context())
+		defer leave()
+		for range 99 {
+			go s.TakeBulky(ctx, Client{}, 1<<20)
+		}
+		synctest.Wait()
+		check.Equal(t, s.Load(), Load{Limit: 1, Used: 1, Waiting: 63, Refused: 36})
+
+		leave()
+		synctest.Wait()
+		release()
+		check.Equal(t, s.weight, 0)
+	})
+}

@@ -24,6 +24,10 @@ const (
 	// announce any length and send nothing.
 	bodyStep = 16 << 10
 
+	// StreamWindow is how many bytes of a body an HTTP/2 client may send before the handler reads
+	// them. It is also the most that an upload sends in one round trip.
+	StreamWindow = 1 << 20
+
 	// A batch, or a return of many keys, occupies one of a few slots while its body is read. So
 	// after bodyGrace, the body must arrive at BodyRate at least.
 	bodyGrace = 5 * time.Second
