@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"io"
+	"net/http"
 	"net/http/httptest"
 	"strconv"
 	"strings"
@@ -12,6 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -72,6 +75,85 @@ func TestTimeLeftAfterWaitingForAHash(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A batch's hashes may take over half of its time, and no other batch takes that time from it.
+func TestBatchesHashTheirPasswordsInTurn(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		s := newServer(t, newNode(t))
+		hashes := s.capacity.hashing.Slots()
+		takeAll(s.capacity.hashing.Batches())[0]() // leaves one slot on any machine
+		release := takeAll(hashes)[0]
+
+		body := strings.Repeat(`{"url":"https://a.example/","password":"open sesame"}`+"\n", 2)
+		first, second := make(chan exchange, 1), make(chan exchange, 1)
+		for _, answer := range []chan exchange{first, second} {
+			go func() { answer <- send(t, s, "POST", "/v1/links/batch", body, "X-Kgs-Timeout: 10s") }()
+			synctest.Wait()
+		}
+		hashing := hashes.Load().Waiting
+
+		// A visitor gets the slot after the first hash, and delays the second one.
+		time.AfterFunc(time.Second, release)
+		leave, err := hashes.Take(t.Context(), limits.Client{Token: "visitor"})
+		check.NoError(t, err)
+		time.Sleep(6 * time.Second)
+		leave()
+
+		(<-first).wantStatus(200)
+		(<-second).wantProblem(503, "busy")
+		check.Equal(t, hashing, 1)
+	})
+}
+
+// A page may take longer than the request's time, so only the client's leaving stops a search.
+func TestSearchesStopWithTheirClient(t *testing.T) {
+	t.Parallel()
+	for _, r := range []struct{ method, target, body string }{
+		{"GET", "/v1/links?q=example", ""},
+		{"GET", "/rest/v3/short-urls?orderBy=dateCreated-DESC", ""},
+		{"POST", "/v1/links/bulk/delete", `{"q":"example","dry_run":true}`},
+	} {
+		t.Run(r.target, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
+				node := nodeWithALink(t)
+				connected := t.Context()
+				search := httptest.NewRequestWithContext(connected, r.method, r.target, strings.NewReader(r.body))
+				newServer(t, node).ServeHTTP(httptest.NewRecorder(), search)
+
+				query := node.argsOf("List")[1].(fsm.ListQuery)
+				check.Equal(t, query.Stop, connected.Done())
+			})
+		})
+	}
+}
+
+// What a client may send ahead is also what it sends per round trip, which limits a distant restore.
+func TestHTTP2UploadsSendAMiBAhead(t *testing.T) {
+	t.Parallel()
+	slowNode := func(t *testing.T) Service {
+		return hookedNode(t, func(context.Context, string) { time.Sleep(time.Second) })
+	}
+
+	overBoth(t, slowNode, func(t *testing.T, client *http.Client) {
+		if !client.Transport.(*http.Transport).ForceAttemptHTTP2 {
+			return
+		}
+
+		var sent byteCount
+		body := io.TeeReader(strings.NewReader(strings.Repeat(" ", 2<<20)), &sent)
+		restore, err := http.NewRequest("PUT", "https://example.com/v1/cluster/snapshot", body)
+		check.NoError(t, err)
+
+		ahead := make(chan int64, 1)
+		time.AfterFunc(time.Second/2, func() { ahead <- sent.Load() })
+		response, err := client.Do(restore)
+		check.NoError(t, err)
+		defer response.Body.Close()
+
+		check.Equal(t, <-ahead/(1<<20), 1)
+	})
 }
 
 // byteCount counts the bytes that are written to it.
