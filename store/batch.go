@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 
@@ -21,14 +22,15 @@ type Batch struct {
 	s     *state
 	pb    pebbleBatch    // indexed, so reads see it
 	point pebbleIterator // reused by lookups, see batch_read.go
+	files lookup         // replaces point where that is safe, see unflushed.go
 	near  pebbleIterator // reused by Floor and Ceil
 
 	passed  int    // see Passed
 	gaps    gapSet // of the state with the writes of this batch
 	rowsPut int    // tells a scan whether its callback has put rows
 
-	added     pebbleBatch // not indexed, see Add; committed before pb
-	addedIn   [lastTable + 1]bool
+	added     pebbleBatch           // not indexed, see Add; committed before pb
+	addedFrom [lastTable + 1][]byte // the lowest added key of each table, or nil
 	addedKeys keyHashes
 	changedIn [lastTable + 1]bool // the tables of Put, Delete and Clear
 	cleared   bool                // Clear has been called
@@ -60,12 +62,14 @@ func (db *DB) NewBatch() *Batch {
 		s:       s,
 		pb:      asDB(s.pdb).NewIndexedBatch(),
 		added:   asDB(s.pdb).NewBatch(),
+		files:   lookup{skipMemTables: true},
 		applied: *s.applied.Load(),
 		gaps:    s.gaps.forBatch(),
 	}
 
 	b.adds.Reset()
 	b.puts.Reset()
+	b.fail(s.unflushed.catchUp(s.pdb))
 	return b
 }
 
@@ -77,7 +81,7 @@ func (b *Batch) Put(t Table, key, value []byte) {
 }
 
 // Add is Put for a row that is rarely read in the same batch. Such rows are only indexed when a
-// lookup asks for one of them or a scan for their table, which makes the write much cheaper.
+// lookup asks for one of them or a scan may reach them, which makes the write much cheaper.
 func (b *Batch) Add(t Table, key, value []byte) {
 	// The added rows are committed first. If an earlier Put or Delete was for the same row, it would
 	// win, but only on a replica that applies both in one batch.
@@ -86,9 +90,19 @@ func (b *Batch) Add(t Table, key, value []byte) {
 	if b.indexed || mustKeepOrder {
 		b.set(b.pb, &b.adds, t, key, value)
 	} else if b.set(b.added, &b.adds, t, key, value) {
-		b.addedIn[t] = true
+		b.noteAdded(t)
 	}
 }
+
+// noteAdded records that b.key has been added to a table.
+func (b *Batch) noteAdded(t Table) {
+	if lowest := b.addedFrom[t]; lowest == nil || bytes.Compare(b.key, lowest) < 0 {
+		b.addedFrom[t] = append(lowest[:0], b.key...)
+	}
+}
+
+// hasAdded reports whether a table has rows that reads do not see until they are indexed.
+func (b *Batch) hasAdded(t Table) bool { return b.err == nil && t.isKnown() && b.addedFrom[t] != nil }
 
 // set writes a row to a batch and adds the operation to sum. Adds and other operations have
 // separate sums, each in call order. So the chain does not depend on when the added rows were
@@ -109,6 +123,7 @@ func (b *Batch) set(to pebbleBatch, sum *xxhash.Digest, t Table, key, value []by
 	}
 
 	b.count(to, from, sum)
+	b.s.unflushed.noteWrite(t, key, b.applied)
 	b.gaps.put(b.key)
 	b.rowsPut++
 	return true
@@ -124,14 +139,14 @@ func (b *Batch) count(in pebbleBatch, from int, sum *xxhash.Digest) {
 // below the rows that were put and deleted. This happens at most once per batch; from then on,
 // Add works like Put.
 func (b *Batch) index(t Table) {
-	if b.err != nil || !t.isKnown() || !b.addedIn[t] {
+	if !b.hasAdded(t) {
 		return
 	}
 	all := asDB(b.s.pdb).NewIndexedBatch()
 	err := errors.Join(b.closeIterators(), all.Apply(asBatch(b.added), nil), all.Apply(asBatch(b.pb), nil))
 	b.pb = all // a scan may still use the old batch, so leave it to the garbage collector
 	b.added.Reset()
-	b.addedIn, b.indexed = [lastTable + 1]bool{}, true
+	b.addedFrom, b.indexed = [lastTable + 1][]byte{}, true
 	b.fail(err)
 }
 
@@ -147,6 +162,7 @@ func (b *Batch) Delete(t Table, key []byte) {
 		return
 	}
 	b.count(b.pb, from, &b.puts)
+	b.s.unflushed.noteWrite(t, key, b.applied)
 	b.gaps.noteDeletion(b.key)
 	b.changedIn[t] = true
 }
@@ -164,6 +180,7 @@ func (b *Batch) Clear(t Table) {
 	}
 
 	b.count(b.pb, from, &b.puts)
+	b.s.unflushed.noteClear(t, b.applied)
 	b.changedIn[t] = true
 	b.cleared = true
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // The sort before a commit keeps the order of the writes to each row.
@@ -70,4 +72,26 @@ func TestOnlyALookupOfAnAddedRowIndexesIt(t *testing.T) {
 	if !b.Has(Links, []byte("b")) {
 		t.Error("an added row is missing")
 	}
+}
+
+func TestOnlyAScanThatReachesAddedRowsIndexesThem(t *testing.T) {
+	db := openFS(t, vfs.NewMem())
+	defer db.Close()
+
+	commit(t, db, 1, func(b *Batch) {
+		keysBelow := func(to string) (keys string) {
+			b.Scan(Links, nil, []byte(to), func(key, _ []byte) bool {
+				keys += string(key)
+				return true
+			})
+			return keys
+		}
+		for _, key := range []string{"d", "b", "c"} {
+			b.Add(Links, []byte(key), nil)
+		}
+
+		check.Equal(t, keysBelow("b"), "")
+		check.False(t, b.indexed, "the added rows are indexed")
+		check.Equal(t, keysBelow("c"), "b")
+	})
 }

@@ -10,11 +10,24 @@ import (
 
 // Get returns the value of a row. The slice is valid until the next call on the batch.
 func (b *Batch) Get(t Table, key []byte) ([]byte, bool) {
+	if b.err == nil && b.s.unflushed.filesSuffice(t, key) {
+		return b.getFromFiles(t, key)
+	}
+
 	if !b.seek(t, key) {
 		return nil, false
 	}
 	value, err := b.point.ValueAndErr()
 	if b.fail(err) {
+		return nil, false
+	}
+	b.value = append(b.value[:0], value...)
+	return b.value, true
+}
+
+func (b *Batch) getFromFiles(t Table, key []byte) ([]byte, bool) {
+	value, ok, err := b.files.get(b.s.pdb, t, key)
+	if b.fail(err) || !ok {
 		return nil, false
 	}
 	b.value = append(b.value[:0], value...)
@@ -27,7 +40,7 @@ func (b *Batch) Has(t Table, key []byte) bool { return b.seek(t, key) }
 // seek positions the lookup iterator on the row.
 func (b *Batch) seek(t Table, key []byte) bool {
 	b.key = rowKey(b.key[:0], t, key)
-	if b.err == nil && t.isKnown() && b.addedIn[t] && b.addedKeys.mayHave(b.added, b.key) {
+	if b.hasAdded(t) && b.addedKeys.mayHave(b.added, b.key) {
 		b.index(t)
 	}
 	it := b.keep(&b.point, pointRead)
@@ -60,7 +73,8 @@ func (b *Batch) keep(kept *pebbleIterator, o *pebble.IterOptions) pebbleIterator
 	return it
 }
 
-func (b *Batch) closeIterators() (err error) {
+func (b *Batch) closeIterators() error {
+	err := b.files.close()
 	for _, kept := range []*pebbleIterator{&b.point, &b.near} {
 		if *kept != nil {
 			err = errors.Join(err, (*kept).Close())
@@ -139,7 +153,10 @@ func (b *Batch) Scan(t Table, from, to []byte, fn func(key, value []byte) bool) 
 		return
 	}
 
-	b.index(t)
+	// A queue gets rows at its end, and is scanned at its start.
+	if b.hasAdded(t) && bytes.Compare(b.addedFrom[t], o.UpperBound) < 0 {
+		b.index(t)
+	}
 	if b.err != nil {
 		return
 	}

@@ -14,6 +14,8 @@ var pointRead = &pebble.IterOptions{UseL6Filters: true}
 
 // lookup reads single rows of one source, and reuses its iterator. The zero value is ready to use.
 type lookup struct {
+	skipMemTables bool // see filesOnly
+
 	it  pebbleIterator
 	key []byte // scratch
 }
@@ -21,7 +23,11 @@ type lookup struct {
 // get returns the value of a row, which is valid until the next call.
 func (l *lookup) get(from pebbleReader, t Table, key []byte) (value []byte, ok bool, err error) {
 	if l.it == nil {
-		it, err := newIterator(from, pointRead)
+		o := pointRead
+		if l.skipMemTables {
+			o = filesOnly
+		}
+		it, err := newIterator(from, o)
 		if err != nil {
 			return nil, false, err
 		}
@@ -44,9 +50,8 @@ func (l *lookup) close() (err error) {
 	return err
 }
 
-// useRow calls fn with the value of a row, if the row exists.
-func useRow(r pebbleReader, t Table, key []byte, fn func(value []byte)) (ok bool, err error) {
-	var l lookup
+// useRow calls fn with the value of a row, if the row exists. It is for a lookup that is used once.
+func (l lookup) useRow(r pebbleReader, t Table, key []byte, fn func(value []byte)) (ok bool, err error) {
 	defer func() { err = cmp.Or(err, l.close()) }()
 	value, ok, err := l.get(r, t, key)
 	if ok {
@@ -55,9 +60,9 @@ func useRow(r pebbleReader, t Table, key []byte, fn func(value []byte)) (ok bool
 	return ok, err
 }
 
-// getRow returns a copy of the value of a row.
-func getRow(r pebbleReader, t Table, key []byte) (value []byte, ok bool, err error) {
-	ok, err = useRow(r, t, key, func(v []byte) { value = append(make([]byte, 0, len(v)), v...) })
+// getRow is useRow, and returns a copy of the value.
+func (l lookup) getRow(r pebbleReader, t Table, key []byte) (value []byte, ok bool, err error) {
+	ok, err = l.useRow(r, t, key, func(v []byte) { value = append(make([]byte, 0, len(v)), v...) })
 	return value, ok && err == nil, err
 }
 
@@ -100,6 +105,11 @@ func scanRows(r pebbleReader, t Table, from, to []byte, fn func(key, value []byt
 	return it.Error()
 }
 
+// lookupOf returns the fastest lookup for a committed row.
+func (s *state) lookupOf(t Table, key []byte) lookup {
+	return lookup{skipMemTables: s.unflushed.filesSuffice(t, key)}
+}
+
 // Get returns a copy of the latest committed value of a row.
 func (db *DB) Get(t Table, key []byte) (value []byte, ok bool, err error) {
 	s, err := db.acquire()
@@ -107,7 +117,7 @@ func (db *DB) Get(t Table, key []byte) (value []byte, ok bool, err error) {
 		return nil, false, err
 	}
 	defer s.unref()
-	value, ok, err = getRow(s.pdb, t, key)
+	value, ok, err = s.lookupOf(t, key).getRow(s.pdb, t, key)
 	return value, ok, readError(s.dir, err)
 }
 
@@ -120,7 +130,7 @@ func (db *DB) Use(t Table, key []byte, fn func(value []byte) error) (ok bool, er
 	}
 	defer s.unref()
 	var fnErr error
-	ok, err = useRow(s.pdb, t, key, func(value []byte) { fnErr = fn(value) })
+	ok, err = s.lookupOf(t, key).useRow(s.pdb, t, key, func(value []byte) { fnErr = fn(value) })
 	if err != nil {
 		return false, readError(s.dir, err)
 	}

@@ -13,11 +13,12 @@ import (
 // one in its place. Readers of the old state hold references to it, and its directory is
 // removed with the last reference.
 type state struct {
-	dir     string
-	pdb     pebbleReader
-	failure *failure
-	applied atomic.Pointer[Applied] // of the last commit
-	gaps    sharedGaps
+	dir       string
+	pdb       pebbleReader
+	failure   *failure
+	applied   atomic.Pointer[Applied] // of the last commit
+	gaps      sharedGaps
+	unflushed *unflushed
 
 	refs     atomic.Int64  // 1 for the current state, plus 1 per reader
 	idle     chan struct{} // closed when refs reaches 0
@@ -28,11 +29,12 @@ type state struct {
 // Otherwise it is damaged: a complete state has lost its files.
 func (db *DB) openState(dir string, create bool) (*state, error) {
 	f := newFailure(dir, db.opts.AwaitRoom)
-	s := &state{dir: dir, failure: f, idle: make(chan struct{})}
+	s := &state{dir: dir, failure: f, unflushed: newUnflushed(db.opts), idle: make(chan struct{})}
 	p := pebbleOptions(db.opts, db.cache)
 	p.FS = &failStopFS{FS: db.opts.FS, failure: f}
 	p.ErrorIfNotExists = !create
 	watchFailures(f, p, db.opts.Logger)
+	p.EventListener.FlushEnd = func(pebble.FlushInfo) { s.unflushed.outdated.Store(true) }
 
 	pdb, err := pebble.Open(dir, p)
 	if err != nil {

@@ -66,7 +66,7 @@ func (v *View) read(fn func(pebbleReader) error) error {
 // Get returns a copy of a row's value.
 func (v *View) Get(t Table, key []byte) (value []byte, ok bool, err error) {
 	err = v.read(func(snap pebbleReader) (err error) {
-		value, ok, err = getRow(snap, t, key)
+		value, ok, err = lookup{}.getRow(snap, t, key)
 		return readError(v.s.dir, err)
 	})
 	return value, ok, err

@@ -1,0 +1,96 @@
+package store
+
+import (
+	"sync/atomic"
+
+	"github.com/cespare/xxhash/v2"
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// Nearly every lookup in the table idempotency is for a random key that is absent. Pebble's files
+// have bloom filters for that, but its memtables have none, and searching them misses the CPU's
+// caches so often that it takes a quarter of an import's time. So a lookup skips the memtables if
+// the row has not been written since the last flush.
+
+// filesOnly is pointRead without the memtables. It sees the state as of the last flush. Only a
+// pebble.DB accepts it.
+var filesOnly = &pebble.IterOptions{UseL6Filters: true, OnlyReadGuaranteedDurable: true}
+
+// bucket is as large as a line of the CPU's cache. As in a bloom filter, each key has two of its
+// slots, and counts as written only if both say so.
+type bucket [8]atomic.Uint64
+
+// memTableBytesPerBucket gives a full memtable about six slots for each of its records. The buckets
+// take an eighth of its memory.
+const memTableBytesPerBucket = 512
+
+// unflushed knows which rows of the table idempotency may be newer than Pebble's files. A state
+// starts with all its rows in files. Only the writer changes it, and any goroutine may ask.
+//
+// Each number is a log index. A write counts from the moment at which a batch takes it, so a batch
+// that is dropped, like keys that share slots, only makes a lookup slower.
+type unflushed struct {
+	written []bucket      // by the hash of a key: the last write
+	cleared atomic.Uint64 // the last Clear
+	flushed atomic.Uint64 // the files have at least the entries up to this one
+
+	outdated atomic.Bool // a flush has ended since flushed was set
+}
+
+func newUnflushed(o Options) *unflushed {
+	return &unflushed{written: make([]bucket, o.MemTableBytes/memTableBytesPerBucket+1)}
+}
+
+func (u *unflushed) slots(key []byte) (first, second *atomic.Uint64) {
+	hash := xxhash.Sum64(key)
+	b := &u.written[hash/16%uint64(len(u.written))]
+	return &b[hash%4], &b[4+hash/4%4]
+}
+
+// noteWrite records that the entry after a position puts or deletes a row.
+func (u *unflushed) noteWrite(t Table, key []byte, after Applied) {
+	if t == Idempotency {
+		first, second := u.slots(key)
+		first.Store(after.Index + 1)
+		second.Store(after.Index + 1)
+	}
+}
+
+// noteClear records that the entry after a position clears a table.
+func (u *unflushed) noteClear(t Table, after Applied) {
+	if t == Idempotency {
+		u.cleared.Store(after.Index + 1)
+	}
+}
+
+// filesSuffice reports whether a lookup with filesOnly gives the current answer for a row. Its
+// iterator must be opened after the last call of catchUp.
+func (u *unflushed) filesSuffice(t Table, key []byte) bool {
+	if t != Idempotency {
+		return false
+	}
+
+	first, second := u.slots(key)
+	written := min(first.Load(), second.Load())
+	return max(written, u.cleared.Load()) <= u.flushed.Load()
+}
+
+// catchUp learns how far the files reach, from the applied row in them. A new batch calls it
+// before its first lookup.
+func (u *unflushed) catchUp(pdb pebbleReader) error {
+	if !u.outdated.Swap(false) {
+		return nil
+	}
+
+	value, ok, err := lookup{skipMemTables: true}.getRow(pdb, internal, nil)
+	if !ok {
+		return err
+	}
+	applied, err := decodeApplied(value)
+	if err != nil {
+		return err
+	}
+
+	u.flushed.Store(applied.Index)
+	return nil
+}

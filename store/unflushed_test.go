@@ -1,0 +1,124 @@
+package store
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"sync"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+// A few records are written again and again, so the files nearly always have an outdated one.
+func TestLookupsOfRecordsSeeTheLastWrite(t *testing.T) {
+	const records = 8
+	db := openFS(t, vfs.NewMem())
+	defer db.Close()
+
+	r := rand.New(rand.NewPCG(1, 2))
+	committed := map[uint64]string{}
+	for step := range 400 {
+		b := db.NewBatch()
+		open := maps.Clone(committed)
+		for range 1 + r.IntN(3) {
+			id := r.Uint64N(records)
+			switch n := r.IntN(20); {
+			case n == 0:
+				b.Clear(Idempotency)
+				clear(open)
+			case n < 3:
+				check.NoError(t, db.Flush())
+			case n < 8:
+				b.Delete(Idempotency, key64(id))
+				delete(open, id)
+			case n < 14:
+				open[id] = fmt.Sprint("put ", step)
+				b.Put(Idempotency, key64(id), []byte(open[id]))
+			default:
+				open[id] = fmt.Sprint("add ", step)
+				b.Add(Idempotency, key64(id), []byte(open[id]))
+			}
+			b.EndEntry(b.Applied().Index+1+r.Uint64N(2), 1)
+
+			for id := range uint64(records) {
+				inBatch, _ := b.Get(Idempotency, key64(id))
+				inDB, _, err := db.Get(Idempotency, key64(id))
+				check.NoError(t, err)
+				check.Equal(t, string(inBatch), open[id])
+				check.Equal(t, string(inDB), committed[id])
+			}
+		}
+
+		if r.IntN(5) > 0 {
+			check.NoError(t, b.Commit())
+			committed = open
+		}
+		b.Close()
+
+		if r.IntN(40) == 0 {
+			check.Must(db.Restore(bytes.NewReader(streamOf(t, db))))
+		}
+	}
+}
+
+func TestReadersSeeRecordsDuringFlushes(t *testing.T) {
+	const entries = 300
+	db := openFS(t, vfs.NewMem())
+	defer db.Close()
+
+	var reader sync.WaitGroup
+	defer reader.Wait()
+	committed := make(chan uint64, entries)
+	defer close(committed)
+
+	reader.Go(func() {
+		for index := range committed {
+			for id := index / 2; id < index; id++ {
+				if _, found, err := db.Get(Idempotency, key64(id+1)); !found {
+					t.Errorf("after entry %d, record %d is missing (%v)", index, id+1, err)
+					return
+				}
+			}
+		}
+	})
+
+	large := make([]byte, 8<<10) // fills a memtable every few entries
+	for index := uint64(1); index <= entries; index++ {
+		commit(t, db, index, func(b *Batch) {
+			b.Add(Idempotency, key64(index), nil)
+			b.Put(Meta, nil, large)
+		})
+		committed <- index
+	}
+}
+
+func TestMostLookupsOfRecordsSkipTheMemTables(t *testing.T) {
+	const records = 500
+	db := openFS(t, vfs.NewMem())
+	defer db.Close()
+
+	skipping := func(from uint64) (n int) {
+		db.NewBatch().Close()
+		for id := from; id < from+records; id++ {
+			if db.current.Load().lookupOf(Idempotency, key64(id)).skipMemTables {
+				n++
+			}
+		}
+		return n
+	}
+
+	commit(t, db, 1, func(b *Batch) {
+		for id := range uint64(records) {
+			b.Add(Idempotency, key64(id), nil)
+		}
+	})
+	check.Equal(t, skipping(0), 0)
+	check.Greater(t, skipping(records), records*85/100)
+
+	check.NoError(t, db.Flush())
+	check.AwaitTrue(t, "flushed records are read from files", func() bool { return skipping(0) == records })
+}
