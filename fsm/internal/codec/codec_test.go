@@ -116,8 +116,9 @@ func FuzzDecodeEntry(f *testing.F) {
 
 func TestAUsualCreationNeedsNoProto(t *testing.T) {
 	cmd := &pb.Command{
-		Request: &pb.RequestID{Session: 1, Seq: 2, Answered: 1},
-		Token:   "id",
+		Request:     &pb.RequestID{Session: 1, Seq: 2, Answered: 1},
+		Idempotency: &pb.IdempotencyKey{Key: "batch#1", Fingerprint: []byte{1, 2}},
+		Token:       "id",
 		Op: &pb.Command_CreateLink{CreateLink: &pb.CreateLink{
 			Keyspace:   "default",
 			Generated:  &pb.GeneratedKey{Key: "aZ3kQ9", Position: 7, Lease: 3},

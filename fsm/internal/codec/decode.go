@@ -1,11 +1,12 @@
-// Package codec decodes log entries and encodes links exactly as package proto does, but
-// faster. Every node does both for each new link, and proto took a quarter of a follower's time
-// for them.
+// Package codec decodes log entries, and encodes links and idempotency records, exactly as package
+// proto does, but faster. Every node does so for each new link, and proto took a quarter of a
+// follower's time for it.
 //
 // It knows only the common fields of a creation, and leaves all other messages to proto.
 package codec
 
 import (
+	"bytes"
 	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -72,6 +73,10 @@ func decodeCreation(data []byte) *pb.Command {
 		case 1<<3 | delimited:
 			c.command.Request = &c.request
 			r.require(decodeRequest(r.bytes, &c.request))
+		case 2<<3 | delimited:
+			r.require(c.command.Idempotency == nil) // proto merges a repeated field
+			c.command.Idempotency = &pb.IdempotencyKey{}
+			r.require(decodeIdempotency(r.bytes, c.command.Idempotency))
 		case 3<<3 | delimited:
 			c.command.Token = r.text()
 		case 17<<3 | delimited:
@@ -86,14 +91,14 @@ func decodeCreation(data []byte) *pb.Command {
 	return &c.command
 }
 
-// isCreation reports whether a command has a CreateLink, and at most a request id and a token
-// besides.
+// isCreation reports whether a command has a CreateLink, and at most a request id, an
+// idempotency key and a token besides.
 func isCreation(data []byte) (found bool) {
 	for r := (reader{rest: data}); r.next(); {
 		switch r.tag {
 		case 17<<3 | delimited:
 			found = true
-		case 1<<3 | delimited, 3<<3 | delimited:
+		case 1<<3 | delimited, 2<<3 | delimited, 3<<3 | delimited:
 		default:
 			return false
 		}
@@ -111,6 +116,22 @@ func decodeRequest(data []byte, id *pb.RequestID) bool {
 			id.Seq = r.number
 		case 3<<3 | varint:
 			id.Answered = r.number
+		default:
+			return false
+		}
+	}
+
+	return !r.failed
+}
+
+func decodeIdempotency(data []byte, key *pb.IdempotencyKey) bool {
+	r := reader{rest: data}
+	for r.next() {
+		switch r.tag {
+		case 1<<3 | delimited:
+			key.Key = r.text()
+		case 2<<3 | delimited:
+			key.Fingerprint = bytes.Clone(r.bytes)
 		default:
 			return false
 		}

@@ -24,6 +24,10 @@ type Filter struct {
 	sessions      map[uint64]*session
 	dirtySessions []*session
 	swept         int64 // minute of the last sweep of sessions
+
+	// Reused by each command.
+	record  pb.IdempotencyRecord
+	created []byte
 }
 
 // New returns a Filter. Call Load before using it.

@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/codec"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -43,10 +44,12 @@ func (f *Filter) applyIdempotent(cmd *pb.Command, execute func(*pb.Command) *pb.
 
 	key, err := recordKey(f.tx.Batch, f.tx.State, cmd)
 	f.tx.Fail(err)
-	record := &pb.IdempotencyRecord{}
-	found := f.tx.Get(store.Idempotency, []byte(key.Key), record)
+	rowKey := []byte(key.Key)
+	record := &f.record
+	record.Reset()
+	found := f.tx.Get(store.Idempotency, rowKey, record)
 	if found && isExpired(record, f.tx.State, f.tx.Time) { // but not swept yet
-		f.forgetRecord(schema.TimeKey(record.ExpiresAt, []byte(key.Key)))
+		f.forgetRecord(schema.TimeKey(record.ExpiresAt, rowKey))
 		found = false
 	}
 	if found {
@@ -70,24 +73,36 @@ func (f *Filter) applyIdempotent(cmd *pb.Command, execute func(*pb.Command) *pb.
 	}
 
 	record.Fingerprint = key.Fingerprint
-	stored := result
-	if isCreation(cmd, result) {
-		stored = &pb.Result{
-			Index: result.Index,
-			Term:  result.Term,
-			Key:   result.Key,
-			Link:  &pb.Link{CreatedAt: result.Link.CreatedAt},
-		}
-	}
-
-	record.Result, err = schema.Marshal(stored)
-	f.tx.Fail(err)
+	record.Result = f.encodeResult(cmd, result)
 	record.Session, record.Seq = cmd.Request.GetSession(), cmd.Request.GetSeq()
 	record.ExpiresAt = f.tx.State.Clock + RecordKept.Milliseconds()
-	f.tx.Put(store.Idempotency, []byte(key.Key), record)
-	f.tx.Batch.Put(store.IdempotencyExpiry, schema.TimeKey(record.ExpiresAt, []byte(key.Key)), nil)
-	f.tx.State.IdempotencyRecords++
+	f.addRecord(rowKey, record)
 	return result
+}
+
+// addRecord writes a new record, and its row of idempotency_expiry.
+func (f *Filter) addRecord(key []byte, record *pb.IdempotencyRecord) {
+	expiry := schema.TimeKey(record.ExpiresAt, key)
+	if f.tx.Uses(cmdset.AddedRecords) {
+		f.tx.Add(store.Idempotency, key, record)
+		f.tx.Batch.Add(store.IdempotencyExpiry, expiry, nil)
+	} else {
+		f.tx.Put(store.Idempotency, key, record)
+		f.tx.Batch.Put(store.IdempotencyExpiry, expiry, nil)
+	}
+	f.tx.State.IdempotencyRecords++
+}
+
+// encodeResult returns what a record keeps of a result. It is valid until the next call.
+func (f *Filter) encodeResult(cmd *pb.Command, result *pb.Result) []byte {
+	if isCreation(cmd, result) {
+		f.created = codec.AppendCreated(f.created[:0], result)
+		return f.created
+	}
+
+	encoded, err := schema.Marshal(result)
+	f.tx.Fail(err)
+	return encoded
 }
 
 // recordKey returns the key of a command's record. A successful change of a code leaves none,

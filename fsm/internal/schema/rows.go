@@ -28,7 +28,8 @@ func PositionKey(id uint32, pos uint64) []byte {
 
 // TimeKey returns a key of a table that is ordered by time.
 func TimeKey(t int64, rest []byte) []byte {
-	return append(binary.BigEndian.AppendUint64(nil, uint64(t)), rest...)
+	key := binary.BigEndian.AppendUint64(make([]byte, 0, 8+len(rest)), uint64(t))
+	return append(key, rest...)
 }
 
 // TagKey returns the key of a row of link_tags.
@@ -52,8 +53,11 @@ func Marshal(row proto.Message) ([]byte, error) { return deterministic.Marshal(r
 
 // Append is like Marshal, but appends to b.
 func Append(b []byte, row proto.Message) ([]byte, error) {
-	if link, ok := row.(*pb.Link); ok {
-		return codec.AppendLink(b, link)
+	switch row := row.(type) {
+	case *pb.Link:
+		return codec.AppendLink(b, row)
+	case *pb.IdempotencyRecord:
+		return codec.AppendRecord(b, row), nil
 	}
 	return deterministic.MarshalAppend(b, row)
 }

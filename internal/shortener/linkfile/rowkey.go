@@ -29,7 +29,7 @@ const sharedBytes = 2 // of the two keys of a row
 //
 // Before [cmdset.WholeRows], the key covered only the link, and a cluster may still remember
 // the row under that former key. So a row gets a pair of keys, "kgs-row:FORMER:KEY", of which
-// the node chooses one with [ChooseRowKey]. The search for former keys takes about a fifth of
+// the node chooses one with [ChooseRowKey]. The search for former keys takes about a tenth of
 // that node's time in an import.
 type RowKeys struct {
 	salt        string

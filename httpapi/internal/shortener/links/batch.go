@@ -142,7 +142,7 @@ func (h *Handler) readBatch(c echo.Context) (*batch, error) {
 	var own string
 	var receiptLine *int
 	extras := []strictjson.Field{strictjson.String("idempotency_key", &own), strictjson.Number("receipt_line", &receiptLine)}
-	remembers := func(key string) bool { return h.Access.IsRepeat(access.LineIdempotency(r, by.Owner, key, nil)) }
+	remembers := func(key string) bool { return h.Access.Remembers(by.Owner, key) }
 	err = readLines(request.PacedBody(c, body), func(l line) {
 		req := cluster.CreateRequest{}
 		own, receiptLine = "", nil
