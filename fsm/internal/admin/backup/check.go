@@ -72,7 +72,7 @@ func (c *checker) row(t store.Table, key, value []byte) error {
 	case store.VisitArchive:
 		err = visittable.CheckArchive(key, value, c.header.Version)
 	case store.VisitJournal:
-		err = c.journal.Row(key, value)
+		err = c.journal.Row(key, value, c.header.Version)
 		if c.header.Version < cmdset.VisitJournal {
 			err = fmt.Errorf("no table of version %d", c.header.Version)
 		}

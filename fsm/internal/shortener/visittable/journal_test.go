@@ -7,6 +7,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/txn/txntest"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -36,7 +37,7 @@ func checkJournal(l *txntest.Log, change func(key, value []byte) []byte) (err er
 	var c JournalCheck
 	l.Check(l.DB.Scan(store.VisitJournal, nil, nil, func(key, value []byte) bool {
 		if value = change(key, value); value != nil {
-			err = c.Row(key, value)
+			err = c.Row(key, value, cmdset.Of(l.Tx.State))
 		}
 		return err == nil
 	}))
