@@ -2,7 +2,6 @@ package admission
 
 import (
 	"context"
-	"net/http"
 	"runtime"
 	"strconv"
 	"time"
@@ -41,7 +40,12 @@ type turn struct {
 
 // take waits for the request's first slot.
 func (t *turn) take(ctx context.Context) (err error) {
-	t.release, err = t.slots.TakeBulky(ctx, t.client, bufferedSize(t.c.Request()))
+	// No handler reads the body of a GET. Once it is closed, HTTP/2 does not buffer it.
+	if r := t.c.Request(); r.ProtoMajor > 1 && r.ContentLength != 0 && !request.IsMutation(r) {
+		r.Body.Close()
+	}
+
+	t.release, err = t.slots.TakeBulky(ctx, t.client, bufferedSize(t.c))
 	if err != nil {
 		return err
 	}
@@ -52,15 +56,18 @@ func (t *turn) take(ctx context.Context) (err error) {
 	return nil
 }
 
-// bufferedSize returns how many bytes of an unread body this process may have to buffer.
-func bufferedSize(r *http.Request) int64 {
+// bufferedSize returns how many bytes of a waiting body this process may have to buffer.
+func bufferedSize(c echo.Context) int64 {
+	r, size := c.Request(), request.BodySize(c)
 	switch {
 	case r.ProtoMajor < 2:
 		return 0 // the body waits in the kernel
-	case r.ContentLength < 0:
+	case !request.IsMutation(r):
+		return 0 // take has closed the body
+	case size < 0:
 		return request.StreamWindow
 	default:
-		return min(r.ContentLength, request.StreamWindow)
+		return min(size, request.StreamWindow)
 	}
 }
 

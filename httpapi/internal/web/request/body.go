@@ -72,6 +72,7 @@ func ReadAhead(c echo.Context, paced bool) error {
 	}
 
 	BodyRead(c, began)
+	noteSize(c, len(data))
 	r.Body = io.NopCloser(bytes.NewReader(data))
 	return nil
 }
@@ -87,6 +88,7 @@ func ReadJSONFrom(c echo.Context, body io.Reader) ([]byte, error) {
 	}
 
 	BodyRead(c, began)
+	noteSize(c, buf.Len())
 	if buf.Len() == 0 {
 		return nil, nil
 	}
@@ -98,6 +100,23 @@ func ReadJSONFrom(c echo.Context, body io.Reader) ([]byte, error) {
 		return nil, problem.UnsupportedMediaType.Errorf("%.100q: want application/json", mediaType)
 	}
 	return buf.Bytes(), nil
+}
+
+const sizeKey = "body size"
+
+// noteSize remembers the size of a body that has arrived without a Content-Length.
+func noteSize(c echo.Context, size int) {
+	if c.Request().ContentLength < 0 {
+		c.Set(sizeKey, int64(size))
+	}
+}
+
+// BodySize returns the size of the body, or -1 if that is not known yet.
+func BodySize(c echo.Context) int64 {
+	if size, ok := c.Get(sizeKey).(int64); ok {
+		return size
+	}
+	return c.Request().ContentLength
 }
 
 // RequireJSON is ReadJSON for a route that requires a body.
