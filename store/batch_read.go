@@ -40,7 +40,7 @@ func (b *Batch) Has(t Table, key []byte) bool { return b.seek(t, key) }
 // seek positions the lookup iterator on the row.
 func (b *Batch) seek(t Table, key []byte) bool {
 	b.key = rowKey(b.key[:0], t, key)
-	if b.hasAdded(t) && b.addedKeys.mayHave(b.added, b.key) {
+	if b.mayHaveAdded(t, key) {
 		b.index(t)
 	}
 	it := b.keep(&b.point, pointRead)
@@ -49,6 +49,16 @@ func (b *Batch) seek(t Table, key []byte) bool {
 	}
 	found := it.SeekPrefixGE(b.key)
 	return !b.fail(it.Error()) && found
+}
+
+// mayHaveAdded reports false if a row, whose key on disk is b.key, is not among the added ones.
+// The cheaper checks come first.
+func (b *Batch) mayHaveAdded(t Table, key []byte) bool {
+	if !b.hasAdded(t) {
+		return false
+	}
+	committed := b.s.applied.Load().Index
+	return !b.s.unflushed.unchangedSince(committed, t, key) && b.addedKeys.mayHave(b.added, b.key)
 }
 
 // keep returns an iterator that is reused for the whole batch; SetOptions makes it see the

@@ -63,16 +63,21 @@ func (u *unflushed) noteClear(t Table, after Applied) {
 	}
 }
 
-// filesSuffice reports whether a lookup with filesOnly gives the current answer for a row. Its
-// iterator must be opened after the last call of catchUp.
-func (u *unflushed) filesSuffice(t Table, key []byte) bool {
+// unchangedSince reports whether it is certain that no entry after a log index has written a row.
+func (u *unflushed) unchangedSince(index uint64, t Table, key []byte) bool {
 	if t != Idempotency {
 		return false
 	}
 
 	first, second := u.slots(key)
 	written := min(first.Load(), second.Load())
-	return max(written, u.cleared.Load()) <= u.flushed.Load()
+	return max(written, u.cleared.Load()) <= index
+}
+
+// filesSuffice reports whether a lookup with filesOnly gives the current answer for a row. Its
+// iterator must be opened after the last call of catchUp.
+func (u *unflushed) filesSuffice(t Table, key []byte) bool {
+	return u.unchangedSince(u.flushed.Load(), t, key)
 }
 
 // catchUp learns how far the files reach, from the applied row in them. A new batch calls it

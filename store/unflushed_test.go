@@ -122,3 +122,21 @@ func TestMostLookupsOfRecordsSkipTheMemTables(t *testing.T) {
 	check.NoError(t, db.Flush())
 	check.AwaitTrue(t, "flushed records are read from files", func() bool { return skipping(0) == records })
 }
+
+// A Draft does not note its writes, so they must be in files when it becomes the state.
+func TestLookupsSeeTheRecordsOfADraft(t *testing.T) {
+	db := openFS(t, vfs.NewMem())
+	defer db.Close()
+
+	draft := check.Must(db.NewDraft(func(func(Table, []byte, []byte) error) error { return nil }))
+	defer draft.Close()
+	draft.Put(Idempotency, key64(1), []byte("kept"))
+
+	b := db.NewBatch()
+	defer b.Close()
+	check.NoError(t, b.Switch(1, 1, draft))
+
+	value, _, err := db.Get(Idempotency, key64(1))
+	check.NoError(t, err)
+	check.Equal(t, string(value), "kept")
+}
