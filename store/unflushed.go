@@ -16,9 +16,16 @@ import (
 // pebble.DB accepts it.
 var filesOnly = &pebble.IterOptions{UseL6Filters: true, OnlyReadGuaranteedDurable: true}
 
-// bucket is as large as a line of the CPU's cache. As in a bloom filter, each key has two of its
-// slots, and counts as written only if both say so.
-type bucket [8]atomic.Uint64
+// lastWrites has the log index of each key's last write, or a later one. The hash of a key selects
+// a bucket, which fills a line of the CPU's cache, and two slots in it. As in a bloom filter, the
+// key counts as written only if both say so.
+type lastWrites [][8]atomic.Uint64
+
+func (w lastWrites) slots(key []byte) (first, second *atomic.Uint64) {
+	hash := xxhash.Sum64(key)
+	bucket := &w[hash/16%uint64(len(w))]
+	return &bucket[hash%4], &bucket[4+hash/4%4]
+}
 
 // memTableBytesPerBucket gives a full memtable about six slots for each of its records. The buckets
 // take an eighth of its memory.
@@ -30,30 +37,32 @@ const memTableBytesPerBucket = 512
 // Each number is a log index. A write counts from the moment at which a batch takes it, so a batch
 // that is dropped, like keys that share slots, only makes a lookup slower.
 type unflushed struct {
-	written []bucket      // by the hash of a key: the last write
-	cleared atomic.Uint64 // the last Clear
-	flushed atomic.Uint64 // the files have at least the entries up to this one
+	// written is nil until the first write. Many clusters have no records, and the garbage collector
+	// lets the heap grow by a multiple of what is live.
+	written atomic.Pointer[lastWrites]
+	buckets uint64
 
-	outdated atomic.Bool // a flush has ended since flushed was set
+	cleared  atomic.Uint64 // the last Clear
+	flushed  atomic.Uint64 // the files have at least the entries up to this one
+	outdated atomic.Bool   // a flush has ended since flushed was set
 }
 
 func newUnflushed(o Options) *unflushed {
-	return &unflushed{written: make([]bucket, o.MemTableBytes/memTableBytesPerBucket+1)}
-}
-
-func (u *unflushed) slots(key []byte) (first, second *atomic.Uint64) {
-	hash := xxhash.Sum64(key)
-	b := &u.written[hash/16%uint64(len(u.written))]
-	return &b[hash%4], &b[4+hash/4%4]
+	return &unflushed{buckets: o.MemTableBytes/memTableBytesPerBucket + 1}
 }
 
 // noteWrite records that the entry after a position puts or deletes a row.
 func (u *unflushed) noteWrite(t Table, key []byte, after Applied) {
-	if t == Idempotency {
-		first, second := u.slots(key)
-		first.Store(after.Index + 1)
-		second.Store(after.Index + 1)
+	if t != Idempotency {
+		return
 	}
+	if u.written.Load() == nil {
+		u.written.Store(new(make(lastWrites, u.buckets)))
+	}
+
+	first, second := u.written.Load().slots(key)
+	first.Store(after.Index + 1)
+	second.Store(after.Index + 1)
 }
 
 // noteClear records that the entry after a position clears a table.
@@ -65,13 +74,16 @@ func (u *unflushed) noteClear(t Table, after Applied) {
 
 // unchangedSince reports whether it is certain that no entry after a log index has written a row.
 func (u *unflushed) unchangedSince(index uint64, t Table, key []byte) bool {
-	if t != Idempotency {
+	if t != Idempotency || u.cleared.Load() > index {
 		return false
 	}
 
-	first, second := u.slots(key)
-	written := min(first.Load(), second.Load())
-	return max(written, u.cleared.Load()) <= index
+	written := u.written.Load()
+	if written == nil {
+		return true
+	}
+	first, second := written.slots(key)
+	return min(first.Load(), second.Load()) <= index
 }
 
 // filesSuffice reports whether a lookup with filesOnly gives the current answer for a row. Its
