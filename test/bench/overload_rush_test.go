@@ -19,6 +19,8 @@ const (
 	rushSize = 2000
 	// retryAfter is the pause that a node asks for with each 503.
 	retryAfter = time.Second
+	// longestWait is how long a node lets a request without X-Kgs-Timeout wait for a slot.
+	longestWait = 5 * time.Second
 )
 
 // rush starts calls at a given rate, whether or not earlier ones have finished. Like the clients
@@ -28,6 +30,7 @@ type rush struct {
 	cancel  context.CancelFunc
 	clients sync.WaitGroup
 
+	running atomic.Int64 // calls that have started, and not ended
 	started atomic.Int64 // calls, without their retries
 	served  atomic.Int64 // calls that have succeeded in time
 	busy    atomic.Int64 // attempts that were refused as busy
@@ -38,6 +41,14 @@ type rush struct {
 // rushRates are the counts of a rush, per second.
 type rushRates struct {
 	started, served, busy, failed float64
+}
+
+// add adds a share of other rates.
+func (r *rushRates) add(other rushRates, share float64) {
+	r.started += share * other.started
+	r.served += share * other.served
+	r.busy += share * other.busy
+	r.failed += share * other.failed
 }
 
 // startRush opens the connections of a rush.
@@ -69,6 +80,16 @@ func (c *rush) leave() {
 	c.clients.Wait()
 }
 
+// finishCalls drops the calls that have not started, and waits until the others have succeeded or given up.
+func (c *rush) finishCalls(ctx context.Context) {
+	for ctx.Err() == nil && (len(c.due) > 0 || c.running.Load() > 0) {
+		select {
+		case <-c.due:
+		case <-time.After(10 * time.Millisecond):
+		}
+	}
+}
+
 // offer makes calls due at a rate for a while. It drops those for which the generator has no room,
 // so the result says how many it has started.
 func (c *rush) offer(ctx context.Context, perSecond float64, span time.Duration) rushRates {
@@ -98,9 +119,13 @@ func (c *rush) offer(ctx context.Context, perSecond float64, span time.Duration)
 // call makes one call, with its retries.
 func (c *rush) call(ctx context.Context, worker load.Worker) {
 	c.started.Add(1)
+	c.running.Add(1)
+	defer c.running.Add(-1)
 
+	// A real client tells the node how much time is left, and hangs up afterwards. A worker can do
+	// neither, so it makes no attempt whose turn could come after the end of the call.
 	giveUpAt := time.Now().Add(client.DefaultTimeout)
-	for ctx.Err() == nil {
+	for ctx.Err() == nil && time.Until(giveUpAt) > longestWait {
 		_, err := worker.Do(ctx)
 		switch {
 		case ctx.Err() != nil, time.Now().After(giveUpAt):

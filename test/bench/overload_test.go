@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
@@ -22,6 +23,12 @@ const (
 	leastUseful = 0.8
 
 	bystanderRate = 50 // redirects per second
+
+	// Batches cause a compaction about every half minute, which takes a third of the CPU time for ten
+	// seconds. Each load must get its share of those. So batches have more rounds, and longer ones: a
+	// round of the usual length would meet each compaction at the same load.
+	batchRounds  = 5
+	batchStretch = 1.5
 )
 
 // overloadFactors are the offered loads, as multiples of the capacity.
@@ -32,18 +39,18 @@ var overloadFactors = []float64{1, 3, 10}
 // before without a pause, so it finds the queues as that one has left them.
 func TestOverload(t *testing.T) {
 	setting(t, "KGS_BENCH_OVERLOAD")
-	o := options{seconds: 7, links: 150_000}
+	o := options{rounds: 1, seconds: 7, links: 150_000}
 	o.read(t)
 
 	v := &overload{growth: &growth{bench: newBench(t, interruptible(t), seconds(o.seconds), o.links)}}
-	rows := slices.DeleteFunc(v.rows(), func(r overloadRow) bool { return !o.only.MatchString(r.id) })
+	rows := slices.DeleteFunc(v.rows(o.rounds), func(r overloadRow) bool { return !o.only.MatchString(r.id) })
 	if len(rows) == 0 {
 		t.Fatalf("ONLY=%s matches no row, such as batches-follower", o.only)
 	}
 	v.start()
 
 	heading("row", "capacity, requests/s", "load", "offered", "useful, requests/s", "of the peak", "busy/s",
-		"other errors/s", "bystander's p99, ms", "its failures", "peak memory, MiB", "elections")
+		"other errors/s", "bystander's p99, ms", "its failures", "peak memory, MiB", "elections", "cores of the nodes", "of the generator")
 	for _, r := range rows {
 		v.measure(r)
 	}
@@ -61,15 +68,18 @@ type overload struct {
 // overloadRow is a kind of request at one node.
 type overloadRow struct {
 	id      string
+	rounds  int
+	span    time.Duration // of each load in a round
 	node    func() load.Target
 	connect func(load.Target) connect
 }
 
 // rows returns first those that leave no background work behind.
-func (v *overload) rows() (rows []overloadRow) {
+func (v *overload) rows(rounds int) (rows []overloadRow) {
+	span := v.duration
 	add := func(kind string, connect func(load.Target) connect) {
-		rows = append(rows, overloadRow{kind + "-leader", v.leader, connect})
-		rows = append(rows, overloadRow{kind + "-follower", v.follower, connect})
+		rows = append(rows, overloadRow{kind + "-leader", rounds, span, v.leader, connect})
+		rows = append(rows, overloadRow{kind + "-follower", rounds, span, v.follower, connect})
 	}
 
 	add("qr", func(at load.Target) connect { return fetchPath(at, "/flyer/qr?size=2048") })
@@ -77,6 +87,9 @@ func (v *overload) rows() (rows []overloadRow) {
 	add("keys", func(at load.Target) connect { return at.Connect(load.TakeKeys(1, false)) })
 	add("redirects", func(at load.Target) connect { return browse(at.Addrs, v.keys, load.DefaultSkew) })
 	add("links", func(at load.Target) connect { return at.Connect(load.CreateLinks(v.urls)) })
+
+	rounds *= batchRounds
+	span = seconds(span.Seconds() * batchStretch)
 	add("batches", func(at load.Target) connect { return at.Connect(load.CreateBatches(v.urls, batchSize)) })
 	return rows
 }
@@ -128,22 +141,28 @@ func (v *overload) measure(r overloadRow) {
 	v.must(err)
 	defer rush.leave()
 
+	steps := make([]overloadStep, len(overloadFactors))
+	for i, factor := range overloadFactors {
+		steps[i] = overloadStep{row: r.id, capacity: capacity, factor: factor}
+	}
+
+	for round := range r.rounds {
+		if round > 0 {
+			rush.finishCalls(v.ctx)
+		}
+		for i := range steps {
+			v.offer(rush, at, r, &steps[i])
+
+			elections := v.term() - term
+			steps[i].elections += elections
+			term += elections
+		}
+	}
+
 	var peak float64
-	for _, factor := range overloadFactors {
-		step := overloadStep{row: r.id, capacity: capacity, factor: factor}
-
-		bystander := v.startBystander(at)
-		step.rushRates = rush.offer(v.ctx, factor*capacity, v.duration)
-		bystander.Stop()
-		step.bystander = bystander.Wait()
-		v.must(v.ctx.Err())
-
+	for _, step := range steps {
 		peak = max(peak, step.served)
 		step.ofPeak = step.served / peak
-		step.memoryMiB = v.takePeakMemory()
-		step.elections = v.term() - term
-		term += step.elections
-
 		step.print()
 		step.check(v.t)
 	}
@@ -151,6 +170,27 @@ func (v *overload) measure(r overloadRow) {
 	if failure := rush.failure.Load(); failure != nil {
 		v.t.Logf("%s: the first other error was: %v", r.id, *failure)
 	}
+}
+
+// offer runs one round of a load, and adds it to the step.
+func (v *overload) offer(rush *rush, at load.Target, r overloadRow, step *overloadStep) {
+	bystander := v.startBystander(at)
+	nodes := startCPUMeter(pidsOf(v.kgs())...)
+	generator := startCPUMeter(os.Getpid())
+
+	share := 1 / float64(r.rounds)
+	step.add(rush.offer(v.ctx, step.factor*step.capacity, r.span), share)
+	step.nodeCores += share * nodes.used().Seconds() / r.span.Seconds()
+	step.generatorCores += share * generator.used().Seconds() / r.span.Seconds()
+
+	bystander.Stop()
+	seen := bystander.Wait()
+	v.must(v.ctx.Err())
+
+	step.bystander.Latency.P99 = max(step.bystander.Latency.P99, seen.Latency.P99)
+	step.bystander.Failed += seen.Failed
+	step.bystander.FirstError = cmp.Or(step.bystander.FirstError, seen.FirstError)
+	step.memoryMiB = max(step.memoryMiB, v.takePeakMemory())
 }
 
 // capacity returns the requests per second of clients that wait for each answer.
@@ -196,7 +236,8 @@ func (v *overload) takePeakMemory() (peak float64) {
 	return peak
 }
 
-// overloadStep is the result of one load.
+// overloadStep is the result of one load. Its rates are the average of the rounds, and its p99 and
+// memory are those of the worst one.
 type overloadStep struct {
 	row      string
 	capacity float64
@@ -207,6 +248,9 @@ type overloadStep struct {
 	bystander load.Summary
 	memoryMiB float64
 	elections float64
+
+	// The generator takes its CPU time from the nodes.
+	nodeCores, generatorCores float64
 }
 
 func (s overloadStep) print() {
@@ -216,7 +260,8 @@ func (s overloadStep) print() {
 	}
 
 	printRow(fmt.Sprintf("%s | %s | %g | %s", s.row, figure(s.capacity), s.factor, offered),
-		s.served, s.ofPeak, s.busy, s.failed, s.bystander.Latency.P99, float64(s.bystander.Failed), s.memoryMiB, s.elections)
+		s.served, s.ofPeak, s.busy, s.failed, s.bystander.Latency.P99, float64(s.bystander.Failed), s.memoryMiB, s.elections,
+		s.nodeCores, s.generatorCores)
 }
 
 func (s overloadStep) check(t *testing.T) {
