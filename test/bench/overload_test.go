@@ -26,7 +26,7 @@ const (
 
 	// Batches cause a compaction about every half minute, which takes a third of the CPU time for ten
 	// seconds. Each load must get its share of those. So batches have more rounds, and longer ones: a
-	// round of the usual length would meet each compaction at the same load.
+	// round of the usual length could meet each compaction at the same load.
 	batchRounds  = 5
 	batchStretch = 1.5
 )
