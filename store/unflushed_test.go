@@ -23,6 +23,8 @@ func TestLookupsOfRecordsSeeTheLastWrite(t *testing.T) {
 	committed := map[uint64]string{}
 	for step := range 400 {
 		b := db.NewBatch()
+		defer b.Close() // or db.Close would wait for it after a failure
+
 		open := maps.Clone(committed)
 		for range 1 + r.IntN(3) {
 			id := r.Uint64N(records)
