@@ -52,6 +52,8 @@ type retainedLog struct {
 	passed uint64    // total bytes of log entries up to from, since the start
 	most   int64     // maximum number of bytes of log entries to retain
 	until  time.Time // zero until the snapshot is installed
+
+	caughtUp bool // the node has reached the end of the log
 }
 
 func newRetention(wanted func(raft.ServerID, uint64) bool) *retention {
@@ -122,6 +124,17 @@ func (s *retention) acknowledged(by raft.ServerID, entries []*raft.Log) {
 	k.until = time.Now().Add(retainAfter)
 }
 
+// caughtUp records that a node has reached the end of the log. It is not enough to pass the last
+// compaction, because the next one may overtake the node.
+func (s *retention) caughtUp(peer raft.ServerID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if k := s.kept[peer]; k != nil && !k.until.IsZero() {
+		k.caughtUp = true
+	}
+}
+
 // deletable returns the index up to which the log may be compacted, at most wanted, and records it.
 func (s *retention) deletable(wanted uint64) uint64 {
 	s.mu.Lock()
@@ -155,8 +168,7 @@ func (s *retention) hasSurplus() bool {
 func (s *retention) limit(wanted uint64) uint64 {
 	last := wanted
 	for to, k := range s.kept {
-		hasCaughtUp := !k.until.IsZero() && k.from > wanted
-		if hasCaughtUp {
+		if k.caughtUp && k.from > wanted {
 			delete(s.kept, to)
 		} else if reason := s.whyRelease(k); reason != "" {
 			s.release(k, reason)

@@ -85,9 +85,24 @@ func TestLogIsKeptUntilTheNodeHasCaughtUp(t *testing.T) {
 
 		// From now on, it is a follower like any other.
 		r.acknowledged("a", logtest.Batch(71, 80, 1))
+		r.caughtUp("a")
 		check.Equal(t, r.compact(75), 76)
 		check.Equal(t, r.compact(90), 91)
 	})
+}
+
+func TestACompactionDoesNotOvertakeANodeThatHasPassedTheLastOne(t *testing.T) {
+	r := newRetentionRig(t)
+	r.end(r.choose("a", 20), true, 0)
+	r.compact(50)
+
+	r.acknowledged("a", logtest.Batch(21, 60, 1))
+	check.Equal(t, r.hasSurplus(), true)
+	check.Equal(t, r.compact(70), 60)
+
+	r.acknowledged("a", logtest.Batch(61, 80, 1))
+	check.Equal(t, r.compact(75), 76)
+	check.Equal(t, r.compact(90), 80)
 }
 
 // backlog is the log of half an hour with 10,000 links a second.

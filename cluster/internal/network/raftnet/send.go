@@ -178,6 +178,7 @@ func (t *Transport) accepted(id raft.ServerID, args *raft.AppendEntriesRequest) 
 	if left > int64(max(raftBatch, len(args.Entries))) {
 		tr.set(Progress{Phase: CatchingUp, Count: left})
 	} else if t.sender.transfers.CompareAndDelete(id, tr) {
+		t.retention.caughtUp(id)
 		tr.log.Info("sent the whole state, and the writes since then", "took", time.Since(tr.began).Round(time.Millisecond))
 	}
 }
