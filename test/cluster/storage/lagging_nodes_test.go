@@ -85,8 +85,7 @@ func TestANodeThatLagsCatchesUp(t *testing.T) {
 		}
 		before := streams[lagging].received.Load()
 		c.Heal()
-		// The snapshot takes 25 s. The entries of that time take another 15 s, at 64 for each round trip. That is
-		// longer than the 10 s for which the leader retains them without progress.
+		// The snapshot takes 25 s, and the entries of that time take many round trips.
 		c.Net.Delay(leader, lagging, 250*time.Millisecond)
 		c.Net.Delay(lagging, leader, 250*time.Millisecond)
 		for range 2800 {
@@ -99,6 +98,44 @@ func TestANodeThatLagsCatchesUp(t *testing.T) {
 		if lag := c.Node(leader).Machine().Applied() - c.Node(lagging).Machine().Applied(); lag > 160 {
 			t.Errorf("the node lags by %d entries, want at most 160", lag)
 		}
+	})
+}
+
+// A node that is hardly faster than the writes passes several compactions before it reaches the end of the log.
+func TestP16_ANodeThatGainsSlowlyNeedsOneSnapshot(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		const linkBytes, linksPerSecond = 1000, 50
+
+		disks := harness.MemDisks{}
+		streams := map[string]*streamCounter{}
+		c := harness.Start(t, 3, func(cfg *cluster.Config) {
+			disks.Tune(cfg)
+			streams[cfg.NodeID] = &streamCounter{FS: disks[cfg.NodeID].FS}
+			disks[cfg.NodeID].FS = streams[cfg.NodeID]
+			cfg.Heartbeat = 5 * time.Second
+			cfg.Election = cfg.Heartbeat
+			cfg.SnapshotInterval = 5 * time.Second
+			cfg.SnapshotThreshold = 200
+			cfg.TrailingLogs = 200
+		})
+		leader := c.WaitLeader()
+		lagging := c.Followers(leader)[0]
+		writeFor := func(seconds int) {
+			for range seconds * linksPerSecond {
+				harness.MustCreate(t, c.Node(leader), harness.LinkTo("http://example.com/"+strings.Repeat("y", linkBytes)))
+				time.Sleep(time.Second / linksPerSecond)
+			}
+		}
+
+		c.Isolate(lagging)
+		writeFor(20)
+		c.Heal()
+		c.Net.Limit(leader, lagging, 2*linkBytes*linksPerSecond)
+		writeFor(60)
+
+		check.Equal(t, streams[lagging].received.Load(), 1)
+		c.WaitEqual(t)
 	})
 }
 

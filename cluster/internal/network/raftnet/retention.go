@@ -127,6 +127,10 @@ func (s *retention) acknowledged(by raft.ServerID, entries []*raft.Log) {
 // caughtUp records that a node has reached the end of the log. It is not enough to pass the last
 // compaction, because the next one may overtake the node.
 func (s *retention) caughtUp(peer raft.ServerID) {
+	if !s.keeps.Load() {
+		return
+	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 

@@ -166,19 +166,23 @@ func (t *Transport) sendSnapshot(tr *transfer, id raft.ServerID, target raft.Ser
 
 // accepted records that a peer has accepted an append of raft. That may complete its transfer.
 func (t *Transport) accepted(id raft.ServerID, args *raft.AppendEntriesRequest) {
+	// While clients write, a distant peer always lacks about as much as one append carries.
+	left := t.committedAfter(args.PrevLogEntry+uint64(len(args.Entries)), args.Term)
+	isAtEnd := left <= int64(max(raftBatch, len(args.Entries)))
+
 	t.retention.acknowledged(id, args.Entries)
+	if isAtEnd {
+		t.retention.caughtUp(id)
+	}
 
 	tr, progress := t.sender.find(id)
 	if progress.Phase != CatchingUp || tr.term != args.Term {
 		return
 	}
 
-	// While clients write, a distant peer always lacks about as much as one append carries.
-	left := t.committedAfter(args.PrevLogEntry+uint64(len(args.Entries)), args.Term)
-	if left > int64(max(raftBatch, len(args.Entries))) {
+	if !isAtEnd {
 		tr.set(Progress{Phase: CatchingUp, Count: left})
 	} else if t.sender.transfers.CompareAndDelete(id, tr) {
-		t.retention.caughtUp(id)
 		tr.log.Info("sent the whole state, and the writes since then", "took", time.Since(tr.began).Round(time.Millisecond))
 	}
 }
