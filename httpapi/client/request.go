@@ -47,6 +47,8 @@ type call struct {
 	dryRun bool
 	// alone sends the call to one node at a time.
 	alone bool
+	// bulky marks a body that may take minutes to send, so it is not offered to full disks again.
+	bulky bool
 	// stream is set if the caller reads the response while it arrives.
 	stream bool
 	hold   time.Duration // how long a node may work on the call; 0: tryTimeout

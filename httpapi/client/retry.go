@@ -268,8 +268,12 @@ func (a *asking) remember(t *try, refusal *Error, outcomeUnknown bool) {
 	}
 }
 
-// isHopeless reports whether no address leads to a node, so that another round would not help.
+// isHopeless reports whether another round would not help: no node has room for a bulky body, or
+// no address leads to a node.
 func (a *asking) isHopeless() bool {
+	if a.call.bulky && a.all(func(err error) bool { return HasCode(err, CodeDiskFull) }) {
+		return true
+	}
 	return a.all(refusedByProxy) || a.client.failFast.Load() && a.all(leadsNowhere)
 }
 

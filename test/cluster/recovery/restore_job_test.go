@@ -17,6 +17,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/numtext"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
@@ -215,6 +216,18 @@ func TestRestoreRightAfterACanceledOne(t *testing.T) {
 		}
 		r.before("stage", nil)
 		r.ends(r.start("n1").Job.ID(), pb.RestoreJob_NONE)
+	})
+}
+
+func TestARestoreSaysHowMuchRoomItNeeds(t *testing.T) {
+	withJobRig(t, func(t *testing.T, r *jobRig) {
+		size := int64(len(r.file))
+		r.disks.Fill(harness.DiskFull+3*uint64(size), "n1")
+		time.Sleep(time.Second) // the node measures its disk
+
+		_, err := r.Node("n1").StartRestore(harness.Patient(t), bytes.NewReader(r.file), cluster.RestoreRequest{})
+		check.ErrorIs(t, err, cluster.ErrDiskFull)
+		check.Contains(t, err.Error(), "another "+numtext.Bytes(4*size)+" to restore the backup")
 	})
 }
 

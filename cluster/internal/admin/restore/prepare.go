@@ -3,12 +3,14 @@ package restore
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/internal/numtext"
 )
 
 const (
@@ -75,6 +77,10 @@ func (r *Runner) prepare(ctx context.Context, id string) {
 	}
 
 	err := r.cfg.Dir.Disk.RoomFor(int64(job.Request.Size))
+	if err != nil {
+		err = fmt.Errorf("%w, and another %s for the new state", err, numtext.Bytes(int64(job.Request.Size)))
+	}
+
 	for round := 0; err == nil && ctx.Err() == nil; round++ {
 		var rows int
 		rows, err = r.cfg.Machine.PrepareRestore(progress)

@@ -14,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
+	"github.com/kgs-cluster/kgs/internal/numtext"
 )
 
 // upload is a verified backup on the disk of this node. There is one at a time.
@@ -106,5 +107,8 @@ func (r *Runner) checkRestorable(ctx context.Context, h *pb.BackupHeader, floors
 	if err := r.cfg.Machine.MayRestore(h, floors); err != nil {
 		return err
 	}
-	return r.cfg.Dir.Disk.RoomFor(restoreRoom * size)
+	if err := r.cfg.Dir.Disk.RoomFor(restoreRoom * size); err != nil {
+		return fmt.Errorf("%w, and another %s to restore the backup", err, numtext.Bytes(restoreRoom*size))
+	}
+	return nil
 }

@@ -108,6 +108,21 @@ func TestRestoreIsSentAgain(t *testing.T) {
 	})
 }
 
+func TestRestoreIsSentToEachFullDiskOnce(t *testing.T) {
+	onStage(t, func(t *testing.T, on *stage) {
+		full := problem(503, "disk_full")
+		a, b := on.script(full), on.script(full)
+
+		_, err := on.client(a.URL, b.URL).Restore(t.Context(), strings.NewReader("a backup"), 8, 0)
+		if !client.HasCode(err, client.CodeDiskFull) {
+			t.Errorf("got %v, want disk_full", err)
+		}
+		if a.requests() != 1 || b.requests() != 1 {
+			t.Errorf("the nodes got %d and %d uploads, want one each", a.requests(), b.requests())
+		}
+	})
+}
+
 func TestBackupFromTheNextNode(t *testing.T) {
 	onStage(t, func(t *testing.T, on *stage) {
 		var got bytes.Buffer
