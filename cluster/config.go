@@ -95,7 +95,7 @@ type Config struct {
 	// depends on their size.
 	SnapshotThreshold uint64
 	// TrailingLogs is the number of log entries that are retained after a snapshot, for followers
-	// that lag. The default depends on their size.
+	// that lag. The default depends on their size, and on the number of links.
 	TrailingLogs uint64
 	// CatchUpRate is how many bytes per second this node as the leader sends of its state, to all
 	// nodes together that are new or were away for long; at least 1 MiB, default 24 MiB.

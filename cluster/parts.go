@@ -237,7 +237,7 @@ func (n *Node) startTasks() {
 	// Unless the operator has set limits for raft's log, TuneLog adapts them: the log keeps many
 	// small entries or few large ones.
 	if n.cfg.SnapshotThreshold == 0 && n.cfg.TrailingLogs == 0 {
-		n.spawn(func(ctx context.Context) { upkeep.TuneLog(ctx, n.raft, n.adaptor.Applied, n.log) })
+		n.spawn(func(ctx context.Context) { upkeep.TuneLog(ctx, n.raft, n.machine, n.adaptor.Applied, n.log) })
 	}
 	n.spawn(func(ctx context.Context) {
 		upkeep.DropSurplusLog(ctx, n.cfg.SnapshotInterval, n.transport.HasSurplusLog, n.Snapshot)

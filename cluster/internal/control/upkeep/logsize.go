@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/snapshots"
+	"github.com/kgs-cluster/kgs/fsm"
 )
 
 // InitialLogLimit is the number of entries to retain until their size is known.
@@ -23,24 +24,38 @@ const (
 	logSizeInterval = 2 * time.Second
 )
 
+// A node that misses more than the log holds needs the whole state, which takes a quarter of an hour
+// with 50 million links. A restart must not cost that, so the log grows with the links. It has a
+// limit, because a node reads all of it at each start.
+const (
+	logBytesPerLink = 16
+	maxLogBytes     = 1 << 30
+	leastEntryBytes = 1 << 10 // smaller entries count as this, because each also takes memory
+)
+
 // TuneLog decides how many entries stay in raft's log after a snapshot. applied returns the
 // totals of this process.
 //
 // Raft counts its log in entries, but an entry holds one command or a thousand. So the limit
 // follows their size: many small ones, so that a follower that was away for minutes still
 // catches up from the log, or few large ones, so that the log stays small.
-func TuneLog(ctx context.Context, r *raft.Raft, applied func() (entries, bytes uint64), log hclog.Logger) {
+func TuneLog(ctx context.Context, r *raft.Raft, machine *fsm.Machine, applied func() (entries, bytes uint64), log hclog.Logger) {
 	growth := logGrowth{{}}
 	for range pace.Ticks(ctx, logSizeInterval) {
 		if !growth.add(applied()) {
 			continue
 		}
-		kept := growth.keptEntries()
-		config := r.ReloadableConfig()
-		if config.TrailingLogs == kept {
+		state, err := machine.State()
+		if err != nil {
+			continue // the store reports its own failures
+		}
+
+		old := r.ReloadableConfig()
+		config := old
+		config.SnapshotThreshold, config.TrailingLogs = growth.limits(state.Links)
+		if config == old {
 			continue
 		}
-		config.TrailingLogs, config.SnapshotThreshold = kept, kept
 		if err := r.ReloadConfig(config); err != nil {
 			log.Warn("the log's limits stay as they are", "error", err)
 		}
@@ -93,8 +108,19 @@ func (g *logGrowth) add(entries, bytes uint64) bool {
 		return false
 	}
 	*g = append(*g, logTotal{entries, bytes})
-	*g = g.covering(maxKeptEntries)
 	return true
+}
+
+// limits returns after how many entries a snapshot is due, and how many stay in the log after it. It
+// drops the samples that a cluster with so many links does not need.
+func (g *logGrowth) limits(links uint64) (threshold, trailing uint64) {
+	bytes := min(links*logBytesPerLink, maxLogBytes)
+	most := bytes / leastEntryBytes
+	*g = g.covering(max(most, maxKeptEntries))
+
+	threshold = g.keptEntries()
+	fit := sort.Search(int(most), func(count int) bool { return g.size(uint64(count)+1) > bytes })
+	return threshold, max(threshold, uint64(fit))
 }
 
 // covering returns the fewest samples that cover the last count entries, or all samples.
@@ -110,8 +136,8 @@ func (g logGrowth) size(count uint64) uint64 {
 	return count * (last.bytes - first.bytes) / (last.entries - first.entries)
 }
 
-// keptEntries returns how many entries to retain. It returns a power of two, so that the limit
-// rarely changes.
+// keptEntries returns how many entries even a small cluster retains. It returns a power of two, so
+// that the limit rarely changes.
 func (g logGrowth) keptEntries() uint64 {
 	kept := uint64(minKeptEntries)
 	for kept < maxKeptEntries && g.size(2*kept) <= raftnet.MinRetained {

@@ -1,6 +1,10 @@
 package upkeep
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
 
 func TestKeptEntriesFollowTheirSize(t *testing.T) {
 	growth := logGrowth{{}}
@@ -20,11 +24,40 @@ func TestKeptEntriesFollowTheirSize(t *testing.T) {
 			total = logTotal{total.entries + step.entries, total.bytes + step.entries*step.size}
 			growth.add(total.entries, total.bytes)
 		}
-		if got := growth.keptEntries(); got != step.want {
+		if _, got := growth.limits(100_000); got != step.want {
 			t.Errorf("after %s: %d entries are kept, want %d", step.what, got, step.want)
 		}
 	}
 	if len(growth) > maxKeptEntries/1000+2 {
 		t.Errorf("%d samples are kept, want at most %v", len(growth), maxKeptEntries/1000+2)
 	}
+}
+
+func TestP16_TheLogGrowsWithTheLinks(t *testing.T) {
+	growth := logGrowth{{}}
+	var total logTotal
+	write := func(links, samples, entries, size uint64) (threshold, trailing uint64) {
+		for range samples {
+			total = logTotal{total.entries + entries, total.bytes + entries*size}
+			growth.add(total.entries, total.bytes)
+			threshold, trailing = growth.limits(links)
+		}
+		return threshold, trailing
+	}
+
+	// Batches fill 800 MB. Snapshots stay as frequent as in a small cluster.
+	threshold, trailing := write(50e6, 1000, 10, 200_000)
+	check.Equal(t, threshold, minKeptEntries)
+	check.Equal(t, trailing, 4000)
+
+	// A node restarts, and misses 100,000 single links. They stay, and so do most of the batches.
+	_, trailing = write(50e6, 50, 2000, 200)
+	check.Greater(t, trailing, 103_000)
+	check.Less(t, trailing, 104_000)
+
+	// A billion links reach both limits.
+	_, trailing = write(1e9, 1000, 2000, 200)
+	check.Equal(t, trailing, 1<<20)
+	_, trailing = write(1e9, 1000, 10, 1<<20)
+	check.Equal(t, trailing, 1024)
 }
