@@ -12,6 +12,7 @@ import (
 	"io"
 	"path/filepath"
 	"sync/atomic"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
@@ -118,9 +119,17 @@ func (d *Dir) GuardDisk() (err error) {
 	return err
 }
 
+// openQuiet is how long Open may take without a line in the log.
+const openQuiet = 3 * time.Second
+
 // Open opens the state, raft's log and the snapshots. If a crash prevented the restore of
 // the newest snapshot, it restores it.
 func (d *Dir) Open() (err error) {
+	notice := time.AfterFunc(openQuiet, func() {
+		d.cfg.Log.Info("opening the state and the log, which takes longer if they are large or the disk is busy")
+	})
+	defer notice.Stop()
+
 	if _, err := repair.Finish(d.cfg.Files, d.cfg.Path); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}

@@ -33,7 +33,19 @@ func (d *Dir) Replay() error {
 	}
 
 	from := max(first, d.Machine.Applied()+1)
-	nextLine := time.Now().Add(replayQuiet)
+	if from > committed {
+		return nil
+	}
+
+	report := func() {
+		d.cfg.Log.Info("replaying the log, because the state was not flushed before the last stop",
+			"done", max(d.Machine.Applied()+1, from)-from, "entries", committed+1-from)
+	}
+
+	// The first batch is by far the slowest, because all caches are empty.
+	firstLine := time.AfterFunc(replayQuiet, report)
+	defer firstLine.Stop()
+	nextLine := time.Now().Add(replayLineInterval)
 
 	var entries []fsm.LogEntry
 	size := 0
@@ -45,8 +57,7 @@ func (d *Dir) Replay() error {
 
 	for index := from; index <= committed; index++ {
 		if now := time.Now(); now.After(nextLine) {
-			d.cfg.Log.Info("replaying the log, because the state was not flushed before the last stop",
-				"done", index-from, "entries", committed+1-from)
+			report()
 			nextLine = now.Add(replayLineInterval)
 		}
 
