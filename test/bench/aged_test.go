@@ -89,9 +89,12 @@ func (k *tasks) awaitSums() {
 	}
 }
 
+// longestTask leaves time for three nodes with 50 million links that share two cores.
+const longestTask = 3 * time.Hour
+
 func (k *tasks) awaitIndex(list pageList) {
 	err := list.read(k.ctx)
-	for deadline := time.Now().Add(time.Hour); isEarly(err) && time.Now().Before(deadline); err = list.read(k.ctx) {
+	for deadline := time.Now().Add(longestTask); isEarly(err) && time.Now().Before(deadline); err = list.read(k.ctx) {
 		time.Sleep(100 * time.Millisecond)
 	}
 	k.must(err)
@@ -164,7 +167,7 @@ func (k *tasks) besideClient(what string, task func()) []float64 {
 	steady, err := load.Start(k.ctx, load.Config{
 		Clients:  32,
 		Rate:     steadyRate,
-		Duration: time.Hour,
+		Duration: longestTask,
 		Kinds:    []string{"redirect", "create"},
 		Connect: load.Target{Addrs: k.kgs().URLs(), Visitors: audience().headers}.ConnectMix([]load.Share{
 			{Weight: 1, Make: load.ReadLinks(&k.past.lasting, uniform)}, {Weight: 1, Make: load.CreateLinks(k.urls)},

@@ -35,7 +35,7 @@ func (b *bench) failover(signal syscall.Signal) (sample, error) {
 	leader.Kill()
 	leader.Start()
 	start = time.Now()
-	leader.WaitReady(time.Minute)
+	leader.WaitReady(10 * time.Minute) // a large node on busy cores needs over a minute
 	return sample{value: 1000 * took.Seconds(), restart: time.Since(start).Seconds()}, err
 }
 

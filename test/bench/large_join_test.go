@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/client/load"
@@ -13,9 +12,8 @@ import (
 )
 
 const (
-	joinRate    = 5000 // new links/s while a node joins
-	joinBatch   = 250
-	longestJoin = time.Hour
+	joinRate  = 5000 // new links/s while a node joins
+	joinBatch = 250
 )
 
 // joinUnderLoad adds a node while clients create links, and waits until it votes.
@@ -24,13 +22,13 @@ func (l *large) joinUnderLoad(id string) {
 	run, err := load.Start(l.ctx, load.Config{
 		Clients:  8,
 		Rate:     joinRate / joinBatch,
-		Duration: longestJoin,
+		Duration: longestTask,
 		Connect:  func(context.Context, int) (load.Worker, error) { return writer, nil },
 	})
 	l.must(err)
 
 	node := l.kgs().Join(id)
-	proc.Until(l.t, longestJoin, func() (bool, string) {
+	proc.Until(l.t, longestTask, func() (bool, string) {
 		l.must(l.ctx.Err())
 		if !node.Running() {
 			l.t.Fatalf("%s has exited", id)

@@ -18,8 +18,8 @@ import (
 const largeMemory = 2048 // MiB
 
 // TestLarge implements make bench-large. It prints the first tables of docs/scale.md. It fails if a
-// request fails, a link is wrong, a node exceeds its memory budget, or a join needs a second
-// snapshot.
+// request fails, a link is wrong, a node exceeds its memory budget, or a node needs a snapshot
+// except to join.
 func TestLarge(t *testing.T) {
 	setting(t, "KGS_BENCH_LARGE")
 	o := options{links: 50_000_000}
@@ -97,6 +97,12 @@ func (l *large) check(step string) {
 	if peak := l.peakMemory(); peak > largeMemory {
 		l.t.Errorf("%s: a node has needed %.0f MiB, with a budget of %d", step, peak, largeMemory)
 	}
+	for i, node := range l.kgs().Nodes {
+		joins := min(i, 1)
+		if count := installedSnapshots(node); count > joins {
+			l.t.Fatalf("%s: %s has installed %d snapshots, want %d", step, node.ID, count, joins)
+		}
+	}
 	l.checkSample(step)
 }
 
@@ -156,7 +162,7 @@ func (l *large) backUpAndRestore() {
 func (l *large) indexURLs() {
 	want := l.sample[0]
 	began := time.Now()
-	proc.Until(l.t, time.Hour, func() (bool, string) {
+	proc.Until(l.t, longestTask, func() (bool, string) {
 		link, err := l.api.CreateLink(l.ctx, client.NewLink{URL: want.URL, FindIfExists: true})
 		if client.HasCode(err, client.CodeBusy) {
 			time.Sleep(time.Since(began) / 20)
