@@ -29,6 +29,11 @@ const (
 	// round of the usual length could meet each compaction at the same load.
 	batchRounds  = 5
 	batchStretch = 1.5
+
+	// A store that has rested takes half again as many batches until its first compaction. Only the
+	// first load would profit from that, so the measurement of the capacity lasts long enough to use
+	// it up. The capacity is then a little high, and the first load still keeps the nodes busy.
+	batchWarmUp = 30 * time.Second
 )
 
 // overloadFactors are the offered loads, as multiples of the capacity.
@@ -70,6 +75,7 @@ type overloadRow struct {
 	id      string
 	rounds  int
 	span    time.Duration // of each load in a round
+	warmUp  time.Duration // of full load, which measures the capacity
 	node    func() load.Target
 	connect func(load.Target) connect
 }
@@ -77,9 +83,10 @@ type overloadRow struct {
 // rows returns first those that leave no background work behind.
 func (v *overload) rows(rounds int) (rows []overloadRow) {
 	span := v.duration
+	warmUp := v.duration / 3
 	add := func(kind string, connect func(load.Target) connect) {
-		rows = append(rows, overloadRow{kind + "-leader", rounds, span, v.leader, connect})
-		rows = append(rows, overloadRow{kind + "-follower", rounds, span, v.follower, connect})
+		rows = append(rows, overloadRow{kind + "-leader", rounds, span, warmUp, v.leader, connect})
+		rows = append(rows, overloadRow{kind + "-follower", rounds, span, warmUp, v.follower, connect})
 	}
 
 	add("qr", func(at load.Target) connect { return fetchPath(at, "/flyer/qr?size=2048") })
@@ -90,6 +97,7 @@ func (v *overload) rows(rounds int) (rows []overloadRow) {
 
 	rounds *= batchRounds
 	span = seconds(span.Seconds() * batchStretch)
+	warmUp = batchWarmUp
 	add("batches", func(at load.Target) connect { return at.Connect(load.CreateBatches(v.urls, batchSize)) })
 	return rows
 }
@@ -135,7 +143,7 @@ func (v *overload) measure(r overloadRow) {
 	settle(pidsOf(v.kgs())...)
 	at := r.node()
 	term := v.term()
-	capacity := v.capacity(r.connect(at))
+	capacity := v.capacity(r.connect(at), r.warmUp)
 
 	rush, err := startRush(v.ctx, r.connect(at))
 	v.must(err)
@@ -194,8 +202,8 @@ func (v *overload) offer(rush *rush, at load.Target, r overloadRow, step *overlo
 }
 
 // capacity returns the requests per second of clients that wait for each answer.
-func (v *overload) capacity(connect connect) float64 {
-	run, err := load.Start(v.ctx, load.Config{Clients: 64, Duration: v.duration / 3, Connect: connect})
+func (v *overload) capacity(connect connect, span time.Duration) float64 {
+	run, err := load.Start(v.ctx, load.Config{Clients: 64, Duration: span, Connect: connect})
 	v.must(err)
 
 	sum := run.Wait()
