@@ -268,10 +268,11 @@ func (a *asking) remember(t *try, refusal *Error, outcomeUnknown bool) {
 	}
 }
 
-// isHopeless reports whether another round would not help: no node has room for a bulky body, or
-// no address leads to a node.
+// isHopeless reports whether another round is not worth it: it would send a bulky body to a full
+// disk again, or no address leads to a node.
 func (a *asking) isHopeless() bool {
-	if a.call.bulky && a.all(func(err error) bool { return HasCode(err, CodeDiskFull) }) {
+	isFull := func(err error) bool { return HasCode(err, CodeDiskFull) }
+	if a.call.bulky && a.tries >= len(a.errs) && slices.ContainsFunc(a.errs, isFull) {
 		return true
 	}
 	return a.all(refusedByProxy) || a.client.failFast.Load() && a.all(leadsNowhere)

@@ -113,7 +113,7 @@ func TestRestoreIsSentToEachFullDiskOnce(t *testing.T) {
 		full := problem(503, "disk_full")
 		a, b := on.script(full), on.script(full)
 
-		_, err := on.client(a.URL, b.URL).Restore(t.Context(), strings.NewReader("a backup"), 8, 0)
+		_, err := on.client(a.URL, on.script(noLeader).URL, b.URL).Restore(t.Context(), strings.NewReader("a backup"), 8, 0)
 		if !client.HasCode(err, client.CodeDiskFull) {
 			t.Errorf("got %v, want disk_full", err)
 		}
