@@ -234,10 +234,12 @@ func (n *Node) assembleAdmin() {
 // startTasks starts what runs on every node until it closes. The leader's own tasks are in
 // leaderWork.
 func (n *Node) startTasks() {
-	// Unless the operator has set limits for raft's log, TuneLog adapts them: the log keeps many
+	// Unless the operator has set limits for raft's log, a tuner adapts them: the log keeps many
 	// small entries or few large ones.
 	if n.cfg.SnapshotThreshold == 0 && n.cfg.TrailingLogs == 0 {
-		n.spawn(func(ctx context.Context) { upkeep.TuneLog(ctx, n.raft, n.machine, n.adaptor.Applied, n.log) })
+		tuner := &upkeep.LogTuner{Raft: n.raft, State: n.machine.State, Applied: n.adaptor.Applied, Log: n.log}
+		tuner.Start(n.dir.LogEntries(), uint64(n.dir.LogBytes()))
+		n.spawn(tuner.Run)
 	}
 	n.spawn(func(ctx context.Context) {
 		upkeep.DropSurplusLog(ctx, n.cfg.SnapshotInterval, n.transport.HasSurplusLog, n.Snapshot)

@@ -54,7 +54,7 @@ func electionTimeout(configured, slowWrite time.Duration, failed int) time.Durat
 	return max(timeout, configured)
 }
 
-// setElectionTimeout may undo a concurrent change by upkeep.TuneLog, or be undone by it. Both
+// setElectionTimeout may undo a concurrent change by upkeep.LogTuner, or be undone by it. Both
 // repeat their change until raft has it.
 func (d *Detector) setElectionTimeout(timeout time.Duration) {
 	config := d.cfg.Raft.ReloadableConfig()

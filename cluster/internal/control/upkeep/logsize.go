@@ -12,7 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/snapshots"
-	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // InitialLogLimit is the number of entries to retain until their size is known.
@@ -33,32 +33,63 @@ const (
 	leastEntryBytes = 1 << 10 // smaller entries count as this, because each also takes memory
 )
 
-// TuneLog decides how many entries stay in raft's log after a snapshot. applied returns the
-// totals of this process.
+// LogTuner decides how many entries stay in raft's log after a snapshot.
 //
 // Raft counts its log in entries, but an entry holds one command or a thousand. So the limit
 // follows their size: many small ones, so that a follower that was away for minutes still
 // catches up from the log, or few large ones, so that the log stays small.
-func TuneLog(ctx context.Context, r *raft.Raft, machine *fsm.Machine, applied func() (entries, bytes uint64), log hclog.Logger) {
-	growth := logGrowth{{}}
-	for range pace.Ticks(ctx, logSizeInterval) {
-		if !growth.add(applied()) {
-			continue
-		}
-		state, err := machine.State()
-		if err != nil {
-			continue // the store reports its own failures
-		}
+type LogTuner struct {
+	Raft    reloader
+	State   func() (*pb.ClusterState, error)
+	Applied func() (entries, bytes uint64) // the totals of this process
+	Log     hclog.Logger
 
-		old := r.ReloadableConfig()
-		config := old
-		config.SnapshotThreshold, config.TrailingLogs = growth.limits(state.Links)
-		if config == old {
-			continue
-		}
-		if err := r.ReloadConfig(config); err != nil {
-			log.Warn("the log's limits stay as they are", "error", err)
-		}
+	inherited logTotal // the log before this process
+	growth    logGrowth
+}
+
+// reloader is the part of a *raft.Raft that has the limits.
+type reloader interface {
+	ReloadableConfig() raft.ReloadableConfig
+	ReloadConfig(raft.ReloadableConfig) error
+}
+
+// Start takes over the log that the node has on its disk, or else the first snapshot would cut a
+// long one down to InitialLogLimit. The size of a short one says little about its entries, because
+// its files are partly unused.
+func (t *LogTuner) Start(entries, bytes uint64) {
+	t.growth = logGrowth{{}}
+	if bytes > raftnet.MinRetained {
+		t.inherited = logTotal{entries, bytes}
+		t.tune()
+	}
+}
+
+// Run adapts the limits until ctx ends. Start must come first.
+func (t *LogTuner) Run(ctx context.Context) {
+	for range pace.Ticks(ctx, logSizeInterval) {
+		t.tune()
+	}
+}
+
+func (t *LogTuner) tune() {
+	entries, bytes := t.Applied()
+	if !t.growth.add(t.inherited.entries+entries, t.inherited.bytes+bytes) {
+		return
+	}
+	state, err := t.State()
+	if err != nil {
+		return // the store reports its own failures
+	}
+
+	old := t.Raft.ReloadableConfig()
+	config := old
+	config.SnapshotThreshold, config.TrailingLogs = t.growth.limits(state.Links)
+	if config == old {
+		return
+	}
+	if err := t.Raft.ReloadConfig(config); err != nil {
+		t.Log.Warn("the log's limits stay as they are", "error", err)
 	}
 }
 
@@ -95,7 +126,7 @@ func DropSurplusLog(ctx context.Context, interval time.Duration, hasSurplus func
 	}
 }
 
-// logGrowth holds samples of how much this process has applied, oldest first. The size of the
+// logGrowth holds samples of how much the log has grown, oldest first. The size of the
 // newest entries alone would not do: a few small ones after an import or a restore would keep
 // gigabytes in the log.
 type logGrowth []logTotal

@@ -3,6 +3,9 @@ package upkeep
 import (
 	"testing"
 
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -60,4 +63,32 @@ func TestP16_TheLogGrowsWithTheLinks(t *testing.T) {
 	check.Equal(t, trailing, 1<<20)
 	_, trailing = write(1e9, 1000, 10, 1<<20)
 	check.Equal(t, trailing, 1024)
+}
+
+type fakeLimits struct{ config raft.ReloadableConfig }
+
+func (f *fakeLimits) ReloadableConfig() raft.ReloadableConfig { return f.config }
+
+func (f *fakeLimits) ReloadConfig(config raft.ReloadableConfig) error {
+	f.config = config
+	return nil
+}
+
+func TestP16_ALongLogSurvivesARestart(t *testing.T) {
+	const inherited = 700_000
+	var limits fakeLimits
+	var applied logTotal
+	tuner := LogTuner{
+		Raft:    &limits,
+		State:   func() (*pb.ClusterState, error) { return &pb.ClusterState{Links: 50e6}, nil },
+		Applied: func() (uint64, uint64) { return applied.entries, applied.bytes },
+	}
+
+	tuner.Start(inherited, inherited*200)
+	check.Greater(t, limits.config.TrailingLogs, inherited)
+
+	// A few large entries do not stand for all the old ones.
+	applied = logTotal{5, 5 * 200_000}
+	tuner.tune()
+	check.Greater(t, limits.config.TrailingLogs, inherited)
 }

@@ -4,7 +4,7 @@
 // and normally leaves half of the time or more to other writes, if there are any. The state
 // machine records their progress, so the next leader continues them.
 //
-// Every node also limits the size of its log (TuneLog), and records the visits that it saved at
+// Every node also limits the size of its log (LogTuner), and records the visits that it saved at
 // its last stop (VisitFiles).
 package upkeep
 

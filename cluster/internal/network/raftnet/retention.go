@@ -189,7 +189,7 @@ func (s *retention) limit(wanted uint64) uint64 {
 func (s *retention) release(k *retainedLog, reason string) {
 	delete(s.kept, k.peer)
 	if s.wanted(k.peer, k.term) {
-		s.log.Warn("the log is no longer retained for a node, so it will need the whole state again", "peer", k.peer, "reason", reason)
+		s.log.Warn("the log is no longer retained for a node, so it may need the whole state again", "peer", k.peer, "reason", reason)
 	}
 }
 
