@@ -18,12 +18,16 @@ const (
 
 // joinUnderLoad adds a node while clients create links, and waits until it votes.
 func (l *large) joinUnderLoad(id string) {
-	writer := &batchWriter{api: l.api, url: l.trackingURL}
+	addrs := []string{l.kgs().Leader().URL}
+	var sampling sync.Mutex
 	run, err := load.Start(l.ctx, load.Config{
 		Clients:  8,
 		Rate:     joinRate / joinBatch,
 		Duration: longestTask,
-		Connect:  func(context.Context, int) (load.Worker, error) { return writer, nil },
+		Connect: func(ctx context.Context, _ int) (load.Worker, error) {
+			conn, err := load.Dial(ctx, addrs, "", nil, 0)
+			return batchWriter{conn, l, &sampling}, err
+		},
 	})
 	l.must(err)
 
@@ -44,7 +48,6 @@ func (l *large) joinUnderLoad(id string) {
 	if sum.Failed > 0 {
 		l.t.Errorf("%d batches failed while %s joined, the first with: %s", sum.Failed, id, sum.FirstError)
 	}
-	l.sample = append(l.sample, writer.sample...)
 	l.remark("While %s joined, clients created %s links a second. Snapshots: %d.", id, figure(sum.ItemRate), installedSnapshots(node))
 }
 
@@ -58,36 +61,23 @@ func (l *large) votes(id string) bool {
 	return slices.ContainsFunc(status.Nodes, func(n client.Node) bool { return n.ID == id && n.Role != "nonvoter" })
 }
 
-// batchWriter creates links with the Go client, and so with idempotency keys. All clients of a run
-// share it.
+// batchWriter creates links like those of the fill, and adds one of each batch to the sample. With
+// idempotency keys, three nodes of this size would need nearly two cores for joinRate, and a small
+// machine would have little left for catching up.
 type batchWriter struct {
-	api *client.Client
-	url func() string
-
-	mu     sync.Mutex
-	sample []sampledLink // one link of each batch
+	*load.Conn
+	large    *large
+	sampling *sync.Mutex // shared by all writers
 }
 
-func (w *batchWriter) Do(ctx context.Context) (load.Done, error) {
-	links := make([]client.NewLink, joinBatch)
-	for i := range links {
-		links[i].URL = w.url()
-	}
-
-	results, err := w.api.CreateLinks(ctx, links)
+func (w batchWriter) Do(ctx context.Context) (load.Done, error) {
+	link, err := w.large.postBatch(ctx, w.Conn, joinBatch)
 	if err != nil {
 		return load.Done{}, err
 	}
-	for _, result := range results {
-		if result.Err != nil {
-			return load.Done{}, result.Err
-		}
-	}
 
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.sample = append(w.sample, sampledLink{Key: results[0].Link.Key, URL: links[0].URL})
-	return load.Done{Items: len(links)}, nil
+	w.sampling.Lock()
+	defer w.sampling.Unlock()
+	w.large.sample = append(w.large.sample, link)
+	return load.Done{Items: joinBatch}, nil
 }
-
-func (w *batchWriter) Close() error { return nil }
