@@ -42,7 +42,7 @@ func (d *Dir) Replay() error {
 			"done", max(d.Machine.Applied()+1, from)-from, "entries", committed+1-from)
 	}
 
-	// The first batch is by far the slowest, because all caches are empty.
+	// The first batch can take many seconds, because all caches are empty.
 	firstLine := time.AfterFunc(replayQuiet, report)
 	defer firstLine.Stop()
 	nextLine := time.Now().Add(replayLineInterval)
