@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/codec"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/codes"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/tally"
@@ -31,6 +32,7 @@ type checker struct {
 	journal visittable.JournalCheck
 	owners  map[string]uint64 // number of links by owner
 	expire  uint64            // sum of the link_expiry keys that the links need, minus the keys found
+	scratch pb.Link
 }
 
 type checkedSpace struct {
@@ -189,8 +191,9 @@ func (c *checker) space(id uint32) *checkedSpace {
 }
 
 func (c *checker) link(key, value []byte) error {
-	link := &pb.Link{}
-	if err := proto.Unmarshal(value, link); err != nil {
+	link := &c.scratch
+	link.Reset()
+	if err := codec.DecodeLink(value, link); err != nil {
 		return err
 	}
 	if len(key) == 0 {

@@ -111,13 +111,14 @@ func (ix *Indexes) advance(indexes []startedIndex) {
 	scanner := visitScanner{tx: ix.tx}
 
 	left, next, links := BuildStep, "", uint64(0)
+	link := &pb.Link{}
 	ix.tx.Batch.Scan(store.Links, []byte(indexes[0].build.From), nil, func(key, value []byte) bool {
 		if left <= 0 {
 			next = string(key)
 			return false
 		}
 		left--
-		link := &pb.Link{}
+		link.Reset()
 		if err := codec.DecodeLink(value, link); err != nil {
 			ix.tx.Fail(err)
 			return false
@@ -128,12 +129,12 @@ func (ix *Indexes) advance(indexes []startedIndex) {
 
 		l := newListed(string(key), link, visittable.Count{})
 		if needsVisits {
-			l.visits = scanner.visits(l.key)
+			l.visits, _ = scanner.visits(l.key)
 		}
 		for _, x := range indexes {
 			left -= ix.addRows(x.index, &l)
 			if x.index == visitSums {
-				left -= ix.sums.MoveSums(l.key, nil, link)
+				left -= ix.addToSums(&l, &scanner)
 			}
 		}
 		links++
@@ -151,6 +152,15 @@ func (ix *Indexes) advance(indexes []startedIndex) {
 	if slices.ContainsFunc(indexes, startedIndex.countsTags) {
 		ix.cacheCounts(next != "")
 	}
+}
+
+// addToSums is MoveSums for a link that is in no sum yet. Most links have no visits, and looking
+// for each one's would take most of a build's time.
+func (ix *Indexes) addToSums(l *listed, scanner *visitScanner) (work int) {
+	if _, hasRow := scanner.visits(l.key); !hasRow {
+		return visittable.WorkWithoutVisits
+	}
+	return ix.sums.MoveSums(l.key, nil, l.link)
 }
 
 // cacheCounts starts or ends the caching of tag counts. After a build, its memory would buy little.

@@ -158,10 +158,13 @@ func TestVisitScanner(t *testing.T) {
 			for _, askedEvery := range []int{1, 5, readAhead + 1} {
 				scanner := visitScanner{tx: &log.Tx}
 				for i := 0; i < links; i += askedEvery {
-					if got := scanner.visits(key(i)); got != want(i) {
+					scanner.visits(key(i)) // before version 12, lists and sums both ask
+					got, hasRow := scanner.visits(key(i))
+					if got != want(i) {
 						t.Fatalf("one in %d is visited, one in %d is asked for: visits(%s) = %v, want %v",
 							visitedEvery, askedEvery, key(i), got, want(i))
 					}
+					txntest.Equal(t, hasRow, got.Visits > 0)
 				}
 			}
 		})

@@ -24,8 +24,8 @@ type keyedCount struct {
 	visits visittable.Count
 }
 
-// visits returns the visits of a link whose key is greater than that of the last call.
-func (s *visitScanner) visits(key string) visittable.Count {
+// visits returns the visits of a link whose key is not less than that of the last call.
+func (s *visitScanner) visits(key string) (visits visittable.Count, hasRow bool) {
 	for len(s.ahead) > 0 && s.ahead[0].key < key {
 		s.ahead = s.ahead[1:]
 	}
@@ -34,9 +34,9 @@ func (s *visitScanner) visits(key string) visittable.Count {
 	}
 
 	if len(s.ahead) == 0 || s.ahead[0].key != key {
-		return visittable.Count{}
+		return visittable.Count{}, false
 	}
-	return s.ahead[0].visits
+	return s.ahead[0].visits, true
 }
 
 func (s *visitScanner) read(from string) {

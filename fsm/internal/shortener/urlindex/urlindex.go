@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/codec"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -72,6 +73,7 @@ func (x *Index) addOlderLinks() (done bool) {
 
 	seen, next := 0, ""
 	var rows [][]byte
+	link := &pb.Link{}
 	x.tx.Batch.Scan(store.Links, []byte(x.tx.State.IndexUrlsFrom), nil, func(key, value []byte) bool {
 		if seen == indexStep {
 			next = string(key)
@@ -79,8 +81,9 @@ func (x *Index) addOlderLinks() (done bool) {
 		}
 
 		seen++
-		link := &pb.Link{}
-		if !x.tx.Decode(value, link) {
+		link.Reset()
+		if err := codec.DecodeLink(value, link); err != nil {
+			x.tx.Fail(err)
 			return false
 		}
 		if link.DeletedAt == 0 {

@@ -96,6 +96,9 @@ func (l *Ledger) changeSums(link string, tags []string, visits *pb.Visits, sign 
 	}
 }
 
+// WorkWithoutVisits is what MoveSums returns for a link that has no row of visits.
+const WorkWithoutVisits = 1
+
 // MoveSums moves all visits of a link from the sums of old to those of link. It returns its
 // work, in rows of an index.
 func (l *Ledger) MoveSums(key string, old, link *pb.Link) (work int) {
@@ -110,7 +113,7 @@ func (l *Ledger) MoveSums(key string, old, link *pb.Link) (work int) {
 
 	value, ok := l.tx.Batch.Get(store.LinkVisits, []byte(key))
 	if !ok {
-		return 1
+		return WorkWithoutVisits
 	}
 
 	var row visitRow
