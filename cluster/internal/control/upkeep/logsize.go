@@ -133,6 +133,13 @@ type logGrowth []logTotal
 
 type logTotal struct{ entries, bytes uint64 }
 
+func (t logTotal) since(earlier logTotal) logTotal {
+	return logTotal{t.entries - earlier.entries, t.bytes - earlier.bytes}
+}
+
+// sizeOf returns the size of count average entries.
+func (t logTotal) sizeOf(count uint64) uint64 { return count * t.bytes / t.entries }
+
 // add adds a sample, and reports false if it has no new entries.
 func (g *logGrowth) add(entries, bytes uint64) bool {
 	if entries == (*g)[len(*g)-1].entries {
@@ -161,10 +168,17 @@ func (g logGrowth) covering(count uint64) logGrowth {
 	return g[max(within-1, 0):]
 }
 
-// size estimates the size of the last count entries.
+// size estimates the size of the last count entries, at least one. It grows with count.
 func (g logGrowth) size(count uint64) uint64 {
-	first, last := g.covering(count)[0], g[len(g)-1]
-	return count * (last.bytes - first.bytes) / (last.entries - first.entries)
+	g = g.covering(count)
+	last := g[len(g)-1]
+	if all := last.since(g[0]); all.entries < count {
+		return all.sizeOf(count)
+	}
+
+	// Only a part of the oldest sample counts. That sample may be the whole inherited log.
+	oldest, newer := g[1].since(g[0]), last.since(g[1])
+	return newer.bytes + oldest.sizeOf(count-newer.entries)
 }
 
 // keptEntries returns how many entries even a small cluster retains. It returns a power of two, so

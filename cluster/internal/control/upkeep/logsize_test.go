@@ -92,3 +92,14 @@ func TestP16_ALongLogSurvivesARestart(t *testing.T) {
 	tuner.tune()
 	check.Greater(t, limits.config.TrailingLogs, inherited)
 }
+
+func TestOldSmallEntriesDoNotHideARestore(t *testing.T) {
+	const inherited, part = 780_000, 256_000
+	growth := logGrowth{{}, {inherited, inherited * 200}}
+	for parts := uint64(100); parts <= 31_000; parts += 100 {
+		growth.add(inherited+parts, inherited*200+parts*part)
+	}
+
+	_, trailing := growth.limits(50e6)
+	check.Equal(t, trailing, 50e6*logBytesPerLink/part)
+}
