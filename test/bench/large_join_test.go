@@ -32,6 +32,7 @@ func (l *large) joinUnderLoad(id string) {
 	l.must(err)
 
 	node := l.kgs().Join(id)
+	node.Output.KeepAll()
 	proc.Until(l.t, longestTask, func() (bool, string) {
 		l.must(l.ctx.Err())
 		if !node.Running() {

@@ -80,6 +80,7 @@ func (l *large) startCopy(r *Result) {
 		figure(float64(l.links)), figure(l.gigabytes(filepath.Join(dir, "n1", "state"))))
 
 	l.kgs = l.cluster("kgs", largeLayout(dir))
+	l.kgs().Nodes[0].Output.KeepAll()
 	l.checkSample("the start")
 }
 

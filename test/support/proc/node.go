@@ -175,17 +175,25 @@ func (n *Node) WaitReady(d time.Duration) {
 
 // Output keeps the latest 64 KiB that a process has written, for the test's log.
 type Output struct {
-	mu   sync.Mutex
-	data []byte
+	mu       sync.Mutex
+	data     []byte
+	keepsAll bool
 }
 
 const maxOutput = 64 << 10
+
+// KeepAll lifts the limit, for a long test that counts lines.
+func (o *Output) KeepAll() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.keepsAll = true
+}
 
 func (o *Output) Write(p []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.data = append(o.data, p...)
-	if over := len(o.data) - maxOutput; over > 0 {
+	if over := len(o.data) - maxOutput; over > 0 && !o.keepsAll {
 		o.data = o.data[over:]
 	}
 	return len(p), nil
