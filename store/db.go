@@ -27,9 +27,9 @@ type DB struct {
 	tracker    *Tracker
 }
 
-// Open opens the state in o.Dir, or creates an empty one. It reads only a few files, regardless
-// of the size of the state, and removes the leftovers of an interrupted Restore. Errors:
-// ErrLocked, ErrUnwritable, ErrCorrupt, ErrVersion, or those of the file system.
+// Open opens the state in o.Dir, or creates an empty one. It removes the leftovers of an
+// interrupted Restore, and waits for a compaction if one is due, as after a crash during heavy
+// writing. Errors: ErrLocked, ErrUnwritable, ErrCorrupt, ErrVersion, or those of the file system.
 func Open(o Options) (*DB, error) {
 	o = o.withDefaults()
 	if o.Dir == "" {

@@ -36,6 +36,9 @@ func (db *DB) openState(dir string, create bool) (*state, error) {
 	watchFailures(f, p, db.opts.Logger)
 	p.EventListener.FlushEnd = func(pebble.FlushInfo) { s.unflushed.outdated.Store(true) }
 
+	// Pebble flushes its empty WAL here, and then waits for the compactions which that has started.
+	// Removing the WAL would save those seconds. But the flush also makes the manifest of a killed
+	// process durable, before Pebble deletes the files that it no longer lists.
 	pdb, err := pebble.Open(dir, p)
 	if err != nil {
 		return nil, openError(dir, err)

@@ -126,7 +126,7 @@ const openQuiet = 3 * time.Second
 // the newest snapshot, it restores it.
 func (d *Dir) Open() (err error) {
 	notice := time.AfterFunc(openQuiet, func() {
-		d.cfg.Log.Info("opening the state and the log, which takes longer if they are large or the disk is busy")
+		d.cfg.Log.Info("opening the state and the log; the state first finishes any compaction that is due")
 	})
 	defer notice.Stop()
 
