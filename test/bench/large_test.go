@@ -158,8 +158,8 @@ func (l *large) backUpAndRestore() {
 	l.step("Then, until reports answer", l.awaitSums)
 }
 
-// indexURLs asks for an existing link until the cluster finds it. Each request adds a few links
-// to the index, so it asks rarely, as a person would.
+// indexURLs asks for an existing link until the cluster finds it. It asks rarely, as a person
+// would.
 func (l *large) indexURLs() {
 	want := l.sample[0]
 	began := time.Now()

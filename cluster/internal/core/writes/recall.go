@@ -69,9 +69,9 @@ func (w *Writer) storedResults(ctx context.Context, commands []*pb.Command) ([]*
 func mayHaveStoredAnswer(ctx context.Context, cmd *pb.Command, answer propose.Answer) bool {
 	switch {
 	case answer.Err == nil:
-		// A result without a log index comes from the leader, not from the state machine.
-		refusedByLeader := answer.Result.Index == 0 && answer.Result.Code != pb.Code_OK
-		return hasIdempotencyKey(cmd) && refusedByLeader
+		// A result without a log index comes from a node, not from the state machine.
+		refusedByNode := answer.Result.Index == 0 && answer.Result.Code != pb.Code_OK
+		return hasIdempotencyKey(cmd) && refusedByNode
 
 	case errors.Is(answer.Err, fsm.ErrOutcomeUnknown):
 		// Perhaps the first attempt succeeded, and only the retry after an election was refused.

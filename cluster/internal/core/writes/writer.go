@@ -113,7 +113,7 @@ func (w *Writer) Write(ctx context.Context, commands []*pb.Command) []propose.An
 	w.requests.Assign(commands)
 	defer w.requests.Finish(commands)
 
-	answers := w.forwardInParts(ctx, commands)
+	answers := w.forwardUnlessIndexing(ctx, commands)
 	// A client's retry may fail now although its first attempt has reached the log. It must get
 	// the stored answer of that attempt.
 	w.recallAnswers(ctx, commands, answers)

@@ -1,0 +1,53 @@
+package writes
+
+import (
+	"context"
+	"slices"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+)
+
+// fewLinks is how many links two requests can add to the URL index; see maxSearches.
+const fewLinks = 100_000
+
+// forwardUnlessIndexing is forwardInParts, but refuses the commands that would wait in vain for the
+// URL index. In the log, each would index thousands of links, delay all other writes, and often
+// end with an unknown outcome. The leader cannot refuse them, because it does not know whether an
+// earlier attempt is still under way.
+func (w *Writer) forwardUnlessIndexing(ctx context.Context, commands []*pb.Command) []propose.Answer {
+	if !slices.ContainsFunc(commands, needsURLIndex) || !w.isIndexingManyURLs() {
+		return w.forwardInParts(ctx, commands)
+	}
+
+	var forwarded []propose.Answer
+	if others := slices.DeleteFunc(slices.Clone(commands), needsURLIndex); len(others) > 0 {
+		forwarded = w.forwardInParts(ctx, others)
+	}
+
+	answers := make([]propose.Answer, len(commands))
+	for i, cmd := range commands {
+		if needsURLIndex(cmd) {
+			answers[i].Result = &pb.Result{Code: pb.Code_URLS_NOT_INDEXED}
+		} else {
+			answers[i] = forwarded[0]
+			forwarded = forwarded[1:]
+		}
+	}
+	return answers
+}
+
+func needsURLIndex(cmd *pb.Command) bool {
+	op := cmd.GetCreateLink()
+	return op.GetFindIfExists() && op.Alias == "" && op.TakenKey == ""
+}
+
+// isIndexingManyURLs reports whether the leader is building a large URL index in the background.
+func (w *Writer) isIndexingManyURLs() bool {
+	state, err := w.cfg.Machine.State()
+	if err != nil {
+		return false // the store reports its own failures
+	}
+	return state.IndexUrlsFrom != "" && state.Links > fewLinks && cmdset.Of(state) >= cmdset.BackgroundURLIndex
+}
