@@ -1,11 +1,8 @@
 package bench
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"fmt"
-	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -150,32 +147,4 @@ func (c *rush) call(ctx context.Context, worker load.Worker) {
 func isBusy(err error) bool {
 	refusal, ok := errors.AsType[*load.Error](err)
 	return ok && refusal.Code() == "busy" || errors.Is(err, errBusy)
-}
-
-var errBusy = errors.New("busy")
-
-// fetcher is a worker that gets one path again and again.
-type fetcher struct {
-	*load.Conn
-	path string
-}
-
-func fetchPath(at load.Target, path string) connect {
-	return func(ctx context.Context, _ int) (load.Worker, error) {
-		conn, err := load.Dial(ctx, at.Addrs, "", nil, 0)
-		return fetcher{conn, path}, err
-	}
-}
-
-func (f fetcher) Do(ctx context.Context) (load.Done, error) {
-	answer, err := f.Conn.Do(ctx, load.Request{Method: http.MethodGet, Path: f.path, OnlyLocation: true})
-	switch {
-	case err != nil:
-		return load.Done{}, err
-	case answer.Status == http.StatusOK:
-		return load.Done{Items: 1}, nil
-	case bytes.Contains(answer.Body, []byte(`"code":"busy"`)):
-		return load.Done{}, errBusy
-	}
-	return load.Done{}, fmt.Errorf("status %d: %s", answer.Status, answer.Body)
 }

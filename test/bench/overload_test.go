@@ -27,8 +27,8 @@ const (
 	// Batches cause a compaction about every half minute, which takes a third of the CPU time for ten
 	// seconds. Each load must get its share of those. So batches have more rounds, and longer ones: a
 	// round of the usual length could meet each compaction at the same load.
-	batchRounds  = 5
-	batchStretch = 1.5
+	extraBatchRounds = 2
+	batchStretch     = 1.5
 
 	// A store that has rested takes half again as many batches until its first compaction. Only the
 	// first load would profit from that, so the measurement of the capacity lasts long enough to use
@@ -44,7 +44,7 @@ var overloadFactors = []float64{1, 3, 10}
 // before without a pause, so it finds the queues as that one has left them.
 func TestOverload(t *testing.T) {
 	setting(t, "KGS_BENCH_OVERLOAD")
-	o := options{rounds: 1, seconds: 7, links: 150_000}
+	o := options{rounds: 3, seconds: 7, links: 150_000}
 	o.read(t)
 
 	v := &overload{growth: &growth{bench: newBench(t, interruptible(t), seconds(o.seconds), o.links)}}
@@ -95,10 +95,10 @@ func (v *overload) rows(rounds int) (rows []overloadRow) {
 	add("redirects", func(at load.Target) connect { return browse(at.Addrs, v.keys, load.DefaultSkew) })
 	add("links", func(at load.Target) connect { return at.Connect(load.CreateLinks(v.urls)) })
 
-	rounds *= batchRounds
+	rounds += extraBatchRounds
 	span = seconds(span.Seconds() * batchStretch)
 	warmUp = batchWarmUp
-	add("batches", func(at load.Target) connect { return at.Connect(load.CreateBatches(v.urls, batchSize)) })
+	add("batches", func(at load.Target) connect { return postBatches(at, v.urls) })
 	return rows
 }
 
@@ -151,21 +151,27 @@ func (v *overload) measure(r overloadRow) {
 
 	steps := make([]overloadStep, len(overloadFactors))
 	for i, factor := range overloadFactors {
-		steps[i] = overloadStep{row: r.id, capacity: capacity, factor: factor}
+		steps[i] = overloadStep{row: r.id, capacity: capacity, factor: factor, rounds: r.rounds}
 	}
 
-	for round := range r.rounds {
-		if round > 0 {
-			rush.finishCalls(v.ctx)
-		}
+	offer := func(step *overloadStep) {
+		v.offer(rush, at, r.span, step)
+
+		elections := v.term() - term
+		step.elections += elections
+		term += elections
+	}
+
+	// Writes get slower as the store grows. So the first load also comes last, or it would have
+	// the smallest store on average.
+	steps[0].rounds++
+	for range r.rounds {
 		for i := range steps {
-			v.offer(rush, at, r, &steps[i])
-
-			elections := v.term() - term
-			steps[i].elections += elections
-			term += elections
+			offer(&steps[i])
 		}
+		rush.finishCalls(v.ctx)
 	}
+	offer(&steps[0])
 
 	var peak float64
 	for _, step := range steps {
@@ -181,15 +187,15 @@ func (v *overload) measure(r overloadRow) {
 }
 
 // offer runs one round of a load, and adds it to the step.
-func (v *overload) offer(rush *rush, at load.Target, r overloadRow, step *overloadStep) {
+func (v *overload) offer(rush *rush, at load.Target, span time.Duration, step *overloadStep) {
 	bystander := v.startBystander(at)
 	nodes := startCPUMeter(pidsOf(v.kgs())...)
 	generator := startCPUMeter(os.Getpid())
 
-	share := 1 / float64(r.rounds)
-	step.add(rush.offer(v.ctx, step.factor*step.capacity, r.span), share)
-	step.nodeCores += share * nodes.used().Seconds() / r.span.Seconds()
-	step.generatorCores += share * generator.used().Seconds() / r.span.Seconds()
+	share := 1 / float64(step.rounds)
+	step.add(rush.offer(v.ctx, step.factor*step.capacity, span), share)
+	step.nodeCores += share * nodes.used().Seconds() / span.Seconds()
+	step.generatorCores += share * generator.used().Seconds() / span.Seconds()
 
 	bystander.Stop()
 	seen := bystander.Wait()
@@ -250,6 +256,7 @@ type overloadStep struct {
 	row      string
 	capacity float64
 	factor   float64
+	rounds   int
 
 	rushRates
 	ofPeak    float64 // served, divided by its maximum at this or a lower load
