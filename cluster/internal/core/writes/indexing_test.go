@@ -3,6 +3,7 @@ package writes
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -33,6 +34,7 @@ func TestP16_RequestsLeaveALargeURLIndexToTheLeader(t *testing.T) {
 		// The first request starts the index. The next one stays out of the log.
 		_, err := n.WriteOne(t.Context(), find(""))
 		check.ErrorIs(t, err, fsm.ErrURLsNotIndexed)
+		synctest.Wait() // the key buffer also writes to the log
 		applied := n.log.Machine.Applied()
 		_, err = n.WriteOne(t.Context(), find(""))
 		check.ErrorIs(t, err, fsm.ErrURLsNotIndexed)
