@@ -168,7 +168,8 @@ func (g logGrowth) covering(count uint64) logGrowth {
 	return g[max(within-1, 0):]
 }
 
-// size estimates the size of the last count entries, at least one. It grows with count.
+// size estimates the size of the last count entries. count must be positive. The result never
+// falls as count grows.
 func (g logGrowth) size(count uint64) uint64 {
 	g = g.covering(count)
 	last := g[len(g)-1]

@@ -13,7 +13,7 @@ import (
 const fewLinks = 100_000
 
 // forwardUnlessIndexing is forwardInParts, but refuses the commands that would wait in vain for the
-// URL index. In the log, each would index thousands of links, delay all other writes, and often
+// URL index. In the log, each would index thousands of links, delay all other writes, and might
 // end with an unknown outcome. The leader cannot refuse them, because it does not know whether an
 // earlier attempt is still under way.
 func (w *Writer) forwardUnlessIndexing(ctx context.Context, commands []*pb.Command) []propose.Answer {
