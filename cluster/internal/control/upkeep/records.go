@@ -17,21 +17,16 @@ const (
 	// expiryStep is the number of records in one command. Deleting them takes about as long as a
 	// sync of the log, so a write that has to wait for a step hardly notices.
 	expiryStep = 256
-
-	// Nobody waits for this task, so it pauses for expiryPauses times as long as a step took.
-	expiryPauses   = 4
-	minExpiryPause = 5 * time.Millisecond
+	// expiryPause follows each step. Deletions cause flushes and compactions, which delay other writes,
+	// and nobody waits for this task. It still deletes about 200 million records a day.
+	expiryPause = 100 * time.Millisecond
 )
 
 // ExpireRecords deletes the expired idempotency records that other writes are too few to sweep.
 func (t *Tasks) ExpireRecords(ctx context.Context) {
 	for range pace.NowAndTicks(ctx, expiryTick) {
-		for ctx.Err() == nil && t.shouldExpire() {
-			start := time.Now()
-			if !t.expireStep(ctx) {
-				break
-			}
-			await.Sleep(ctx, max(expiryPauses*time.Since(start), minExpiryPause))
+		for ctx.Err() == nil && t.shouldExpire() && t.expireStep(ctx) {
+			await.Sleep(ctx, expiryPause)
 		}
 	}
 }
