@@ -15,7 +15,9 @@ import (
 
 const (
 	recordsBudgetMiB = 512
-	recordsBaseline  = 30 * time.Second
+
+	// recordsBaseline is long enough that one short stall of the disk does not set the p99.
+	recordsBaseline = 90 * time.Second
 )
 
 // TestRecords implements make bench-records. One node has the idempotency records of a day with many links.
@@ -46,7 +48,10 @@ type recordsNode struct {
 func (r *recordsNode) restartWithRecords(left time.Duration) {
 	check.Equal(r.t, r.node.Stop(), 0)
 	plantedRecords{count: r.links, first: time.Now().Add(left)}.plant(r.t, r.node.Dir)
+	syscall.Sync() // or the node's first syncs would wait for the old and the new files
+
 	r.start()
+	settle(r.node.Pid())
 	r.oldLinks = r.gauge(r.node, "kgs_links")
 }
 
