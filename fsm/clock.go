@@ -26,6 +26,10 @@ const (
 	setClockWork = 10_000
 )
 
+// Clock returns the replicated time. Unlike State, it does not read the store, because an
+// overloaded node checks its readiness for each request that it refuses.
+func (m *Machine) Clock() time.Time { return time.UnixMilli(m.clock.Load()) }
+
 func (m *Machine) setClock(op *pb.SetClock) *pb.Result {
 	now := m.tx.Time
 	if doubt := clockDoubt.Milliseconds(); op.Time < now-doubt || op.Time > now+doubt {

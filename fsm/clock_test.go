@@ -40,6 +40,31 @@ func (d *driver) makeDue() {
 	d.apply()
 }
 
+func TestClockFollowsTheState(t *testing.T) {
+	d := newDriver(t)
+	right := d.now
+	wantClock := func(after string, want int64) {
+		t.Helper()
+		if got := d.m.Clock().UnixMilli(); got != want {
+			t.Errorf("after %s, the clock is %d, want %d", after, got, want)
+		}
+	}
+
+	d.now += year
+	d.apply()
+	wantClock("a later entry", right+year)
+
+	d.now = right
+	d.apply()
+	wantClock("an earlier entry", right+year)
+
+	d.reopen()
+	wantClock("a restart", right+year)
+
+	d.ok(setClock(right, ""))
+	wantClock("SetClock", right)
+}
+
 // If a leader's clock is a year ahead for a moment, no link is deleted. If it is still ahead an hour later,
 // the machine cannot distinguish it from a correct clock.
 func TestAMomentAheadDeletesNoLink(t *testing.T) {

@@ -60,6 +60,7 @@ type Machine struct {
 	// For readers.
 	published atomic.Pointer[published]
 	applied   atomic.Uint64
+	clock     atomic.Int64 // Unix milliseconds
 	revision  atomic.Uint64
 	compared  atomic.Uint64 // number of entries whose chain was compared
 	waiters   waiters
@@ -156,6 +157,7 @@ func (m *Machine) publish() {
 	m.restorer.Publish()
 	m.webhooks.Publish()
 	m.certificates.Publish()
+	m.clock.Store(m.tx.State.Clock)
 	index := m.db.Applied().Index
 	m.changes.Publish(index)
 	m.applied.Store(index)

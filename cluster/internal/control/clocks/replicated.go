@@ -16,11 +16,7 @@ type Times struct {
 
 // Times returns the replicated time of m and the current time.
 func (c *Clock) Times(m *fsm.Machine) Times {
-	t := Times{Nodes: c.Now()}
-	if state, err := m.State(); err == nil {
-		t.Cluster = time.UnixMilli(state.Clock)
-	}
-	return t
+	return Times{Cluster: m.Clock(), Nodes: c.Now()}
 }
 
 // Ahead returns how far the cluster's clock is ahead of the nodes', or 0 if that is at most a
@@ -45,7 +41,7 @@ func (c *Clock) Remark(m *fsm.Machine) string {
 // far in the future, the age is unknown, like that of an empty state.
 func (c *Clock) StateAge(m *fsm.Machine) time.Duration {
 	t := c.Times(m)
-	if t.Cluster.IsZero() || t.Ahead() != 0 {
+	if t.Ahead() != 0 {
 		t.Cluster = time.UnixMilli(0)
 	}
 	return max(0, t.Nodes.Sub(t.Cluster))
