@@ -27,7 +27,7 @@ const (
 	// Batches cause a compaction about every half minute, which takes a third of the CPU time for ten
 	// seconds. Each load must get its share of those. So batches have more rounds, and longer ones: a
 	// round of the usual length could meet each compaction at the same load.
-	extraBatchRounds = 2
+	extraBatchRounds = 6
 	batchStretch     = 1.5
 
 	// A store that has rested takes half again as many batches until its first compaction. Only the
