@@ -34,4 +34,19 @@ func TestProblemsOfOlderAndNewerNodes(t *testing.T) {
 		newer := fmt.Sprintf(`problem({ code: %q, detail: "name: 7 other words", %s }).message`, tt.code, tt.members)
 		check.Contains(t, evaluate[string](p, newer), tt.want)
 	}
+
+	for _, tt := range []struct{ code, oldDetail, field string }{
+		{"invalid_url", "rule 2: URL: too long", "url"},
+		{"invalid_request", `rule 2: language "x": want a code`, "languages"},
+		{"invalid_request", `rule 2: country "x": want a code`, "countries"},
+		{"invalid_request", "rule 2: it would never apply", "before"},
+	} {
+		older := fmt.Sprintf(`problem({ code: %q, detail: %q }).field`, tt.code, tt.oldDetail)
+		newer := fmt.Sprintf(`problem({ code: %q, detail: "other words", hint: "more", rule: 2, field: %q }).field`, tt.code, tt.field)
+		for _, script := range []string{older, newer} {
+			if got, want := evaluate[string](p, script), tt.field+"-2"; got != want {
+				t.Errorf("%s = %q, want %q", script, got, want)
+			}
+		}
+	}
 }

@@ -91,7 +91,7 @@ func DecodeRules(raw []json.RawMessage, decode func(json.RawMessage) (*pb.Rule, 
 
 	for i, rule := range list {
 		if err := rules.Normalize(rule); err != nil {
-			return nil, inRule(i, problem.Invalidf("%v", err))
+			return nil, inRule(i, err)
 		}
 	}
 

@@ -1,8 +1,6 @@
 package rules
 
 import (
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"unicode"
@@ -10,6 +8,7 @@ import (
 	"golang.org/x/text/language"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 )
 
 var devices = []string{"android", "ios", "mobile", "windows", "macos", "linux", "chromeos", "desktop"}
@@ -17,12 +16,12 @@ var devices = []string{"android", "ios", "mobile", "windows", "macos", "linux", 
 // Normalize checks the conditions of a rule, and changes them to their usual spelling.
 func Normalize(r *pb.Rule) (err error) {
 	if NeedsOf([]*pb.Rule{r}) == (Needs{}) {
-		return errors.New("want at least one condition: a device, language, country, query parameter or date")
+		return problem.Invalidf("want at least one condition: a device, language, country, query parameter or date")
 	}
 
 	r.Device = strings.ToLower(r.Device)
 	if r.Device != "" && !slices.Contains(devices, r.Device) {
-		return fmt.Errorf("device %.40q: want one of %s", r.Device, strings.Join(devices, ", "))
+		return problem.Invalidf("device %.40q: want one of %s", r.Device, strings.Join(devices, ", ")).About("device")
 	}
 
 	for i := range r.Languages {
@@ -40,12 +39,12 @@ func Normalize(r *pb.Rule) (err error) {
 	for _, parameter := range r.Query {
 		name, _, _ := strings.Cut(parameter, "=")
 		if name == "" || strings.ContainsAny(name, "?&") || strings.ContainsFunc(parameter, unicode.IsControl) {
-			return fmt.Errorf("query parameter %.80q: want name or name=value, without control characters, and without ? and & in the name", parameter)
+			return problem.Invalidf("query parameter %.80q: want name or name=value, without control characters, and without ? and & in the name", parameter).About("query")
 		}
 	}
 
 	if r.Before != 0 && r.Before <= r.From {
-		return errors.New("it would never apply: its end must be later than its start")
+		return problem.Invalidf("it would never apply: its end must be later than its start").About("before")
 	}
 	return nil
 }
@@ -54,7 +53,7 @@ func countryCode(text string) (string, error) {
 	region, err := language.ParseRegion(text)
 	region = region.Canonicalize() // UK becomes GB
 	if err != nil || len(text) != 2 || !region.IsCountry() {
-		return "", fmt.Errorf("country %.40q: want a two-letter code such as DE or US", text)
+		return "", problem.Invalidf("country %.40q: want a two-letter code such as DE or US", text).About("countries")
 	}
 	return region.String(), nil
 }

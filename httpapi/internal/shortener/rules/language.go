@@ -1,7 +1,6 @@
 package rules
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -178,7 +177,7 @@ func languageTag(text string) (string, error) {
 			return tag.String(), nil
 		}
 	}
-	return "", fmt.Errorf("language %.40q: want a code such as de or pt-BR", text)
+	return "", problem.Invalidf("language %.40q: want a code such as de or pt-BR", text).About("languages")
 }
 
 // CheckLanguages refuses a language that no visitor has. Earlier releases have stored such
@@ -209,7 +208,7 @@ func CheckLanguages(list []*pb.Rule, stored func() ([]*pb.Rule, error)) error {
 
 			p := problem.Invalidf("rule %d: language %q: it would never match, because %s; want a code such as de, pt-BR or zh-Hant", i+1, tag, why)
 			p.Rule = i + 1
-			return p
+			return p.About("languages")
 		}
 	}
 

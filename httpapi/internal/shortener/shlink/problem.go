@@ -85,6 +85,9 @@ func Problem(c echo.Context, p *problem.Error, err error) problem.Body {
 	if p.Member != "" {
 		answer.InvalidElements = []string{p.Member}
 	}
+	if p.Rule != 0 { // the members of a rule have other names in Shlink's API
+		answer.InvalidElements = []string{"redirectRules"}
+	}
 	if taken, ok := errors.AsType[slugTaken](err); ok {
 		answer.CustomSlug, answer.Domain = taken.slug, taken.domain
 	}

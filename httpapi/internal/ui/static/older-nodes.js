@@ -1,12 +1,17 @@
 // Nodes up to 0.8.0 state some facts only in sentences. This file derives from those the members that newer nodes send.
 // Released sentences cannot change, so it never needs to follow a new wording.
 
+const ruleFields = { language: "languages", country: "countries", it: "before" }; // by the first word
+
 const membersByCode = {
   invalid_url(detail) {
     const [, rule, field = "url", hint] = /^(?:rule (\d+): URL: |(\w+_url|from|to): )?(.*)/s.exec(detail);
     return { rule, field, hint };
   },
   invalid_request(detail) {
+    const [, rule, word] = /^rule (\d+): (\w+)/.exec(detail) ?? [];
+    if (rule) return { rule, field: ruleFields[word] };
+
     const [, field, hint] = /^(?:field )?"?(\w+)"?(?: ".*?")?: (.*)/.exec(detail) ?? [];
     return field === "tag" ? { field: "tags" } : { field, hint };
   },

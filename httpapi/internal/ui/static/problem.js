@@ -22,10 +22,13 @@ const urlAdvice = (text) => (text.startsWith("want http") ? "enter a web address
 
 const urlControls = { from: "from_url", to: "to_url" };
 
+// inRule returns an error about a field of a redirect rule. The editor adds the rule's number to the names of its controls.
+const inRule = (rule, field, text) => Object.assign(new Error(text), field && { field: `${field}-${rule}` });
+
 // byCode takes its facts from the members of a problem, because the wording of the detail can change.
 const byCode = {
   invalid_url({ rule, field, hint }) {
-    if (rule) return new Error(`Rule ${rule}: Redirect to: ${urlAdvice(hint)}`);
+    if (rule) return inRule(rule, "url", `Rule ${rule}: Redirect to: ${urlAdvice(hint)}`);
     return mistake(urlControls[field] ?? field, urlAdvice(hint));
   },
   domain_not_found: ({ domain }) => mistake("domain", `${domain} does not exist; an admin can add it under Domains`),
@@ -39,9 +42,12 @@ const byCode = {
   upgrade_pending: () => new Error("This works once all nodes are upgraded."),
   outcome_unknown: () => new Error("The cluster did not confirm the change in time. It may or may not have taken effect."),
   invalid_request({ rule, field, hint, detail }) {
-    const isInForm = !rule && Object.hasOwn(labels, field);
+    const sentence = advice(detail).replace(/^./, (c) => c.toUpperCase());
+    if (rule) return inRule(rule, field, sentence);
+
+    const isInForm = Object.hasOwn(labels, field);
     if (isInForm && hint) return mistake(field, advice(hint));
-    return Object.assign(new Error(advice(detail).replace(/^./, (c) => c.toUpperCase())), isInForm && { field });
+    return Object.assign(new Error(sentence), isInForm && { field });
   },
 };
 

@@ -33,16 +33,9 @@ export function editRules(link, done) {
 
 // save returns the changed link, or null if someone else changed it first.
 const save = (link, rules) => call("PATCH", linkPath(link), { rules, if_version: link.version ?? 0 }).catch((error) => {
-  if (error.code !== "link_changed") throw located(error);
+  if (error.code !== "link_changed") throw error;
   return null;
 });
-
-// located adds the control that an error of the API is about.
-function located(error) {
-  const [, number, word] = /^Rule (\d+): (\w+)/.exec(error.message) ?? [];
-  const name = { Redirect: "url", language: "languages", country: "countries", it: "before" }[word];
-  return Object.assign(error, { field: name && `${name}-${number}` });
-}
 
 class RuleList {
   #rules;
