@@ -160,6 +160,9 @@ func TestUpdateAndDeleteShortURL(t *testing.T) {
 		send(t, s, "PATCH", "/rest/v3/short-urls/abc", `{"crawlable":true}`).wantStatus(200) // already true
 		wantNoCall(t, node, "UpdateLink")
 		send(t, s, "GET", "/rest/v3/short-urls/abc/redirect-rules", "").wantStatus(200).wantBody(`{"defaultLongUrl":"https://b.example/","redirectRules":[]}` + "\n")
+		send(t, s, "POST", "/rest/v3/short-urls/abc/redirect-rules",
+			`{"redirectRules":[{"longUrl":"https://c.example/","conditions":[{"type":"language","matchValue":"und-DE"}]}]}`).
+			wantShlink(400, "invalid-data", "redirectRules")
 		node.asked()
 		for _, method := range []string{"GET", "PATCH", "DELETE"} {
 			send(t, s, method, "/rest/v3/short-urls/abc?domain=other.example", `{}`).wantShlink(400, "invalid-data", "domain")

@@ -160,8 +160,14 @@ func TestP7_AnIdleKeySpaceCountsItsLostKeys(t *testing.T) {
 		c.Kill(leader)
 		survivor := c.Node(c.WaitLeader())
 		check.Await(t, "the lost keys to be counted", func() error {
-			if s, err := survivor.Keyspace(t.Context(), cluster.Linearizable, space.Name); err != nil || s.Used < 2 || s.Lost < s.Used-1 {
-				return fmt.Errorf("%d keys are used, 1 issued and %d lost: %v", s.Used, s.Lost, err)
+			s, err := survivor.Keyspace(t.Context(), cluster.Linearizable, space.Name)
+			switch {
+			case err != nil:
+				return err
+			case s.Used < 2:
+				return fmt.Errorf("%d keys are used, want more than the issued one", s.Used)
+			case s.Lost < s.Used-1:
+				return fmt.Errorf("%d of %d used keys are lost, want all but the issued one", s.Lost, s.Used)
 			}
 			return nil
 		})
@@ -212,8 +218,13 @@ func TestP7_ADeposedLeaderGivesItsKeysBack(t *testing.T) {
 			keys.Add("between", harness.List(harness.MustTake(t, next, 10))...)
 			c.Heal()
 			awaitBalance(t, c, keys, func(missing uint64, s cluster.KeyspaceStats) error {
-				if missing != 0 || s.Lost != 0 || s.Regained == 0 {
-					return fmt.Errorf("%d keys are missing, %d counted as lost, %d regained", missing, s.Lost, s.Regained)
+				switch {
+				case missing != 0:
+					return fmt.Errorf("%d keys are missing, want none", missing)
+				case s.Lost != 0:
+					return fmt.Errorf("%d keys are counted as lost, want none", s.Lost)
+				case s.Regained == 0:
+					return errors.New("no key is counted as regained")
 				}
 				return nil
 			})
