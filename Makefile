@@ -149,7 +149,7 @@ bench-mailing: ## redirects to a quarter of LINKS (1800000) links, then a stop o
 bench-records: ## memory with the idempotency records of LINKS (15000000) links, and writes while they expire, for up to SECONDS; ONLY=memory or expiry
 	export KGS_BENCH_RECORDS=1; $(BENCH) -run TestRecords
 
-bench-overload: ## up to ten times the capacity, for SECONDS (7) at each load, in ROUNDS (3), and longer for batches; fails if a node does worse than slow down; some rows: ONLY=REGEXP
+bench-overload: ## up to ten times the capacity, for SECONDS (7) at each load, in ROUNDS (3), and longer for redirects and batches; fails if a node does worse than slow down; some rows: ONLY=REGEXP
 	export KGS_BENCH_OVERLOAD=1; $(BENCH) -run TestOverload
 
 bench-check: bench-against ## the same as bench-against

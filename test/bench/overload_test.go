@@ -24,11 +24,13 @@ const (
 
 	bystanderRate = 50 // redirects per second
 
-	// Batches cause a compaction about every half minute, which takes a third of the CPU time for ten
-	// seconds. Each load must get its share of those. So batches have more rounds, and longer ones: a
-	// round of the usual length could meet each compaction at the same load.
-	extraBatchRounds = 6
-	batchStretch     = 1.5
+	// Two kinds of request cause bursts of background work, which take a third of the CPU time.
+	// Batches cause a compaction about every half minute, and the visits of redirects are stored once
+	// a minute. Each load must get its share of those, so these kinds have more rounds.
+	extraRounds = 6
+
+	// A round of the usual length could meet each compaction at the same load.
+	batchStretch = 1.5
 
 	// A store that has rested takes half again as many batches until its first compaction. Only the
 	// first load would profit from that, so the measurement of the capacity lasts long enough to use
@@ -84,21 +86,20 @@ type overloadRow struct {
 func (v *overload) rows(rounds int) (rows []overloadRow) {
 	span := v.duration
 	warmUp := v.duration / 3
-	add := func(kind string, connect func(load.Target) connect) {
+	add := func(kind string, rounds int, connect func(load.Target) connect) {
 		rows = append(rows, overloadRow{kind + "-leader", rounds, span, warmUp, v.leader, connect})
 		rows = append(rows, overloadRow{kind + "-follower", rounds, span, warmUp, v.follower, connect})
 	}
 
-	add("qr", func(at load.Target) connect { return fetchPath(at, "/flyer/qr?size=2048") })
-	add("searches", func(at load.Target) connect { return fetchPath(at, "/v1/links?order=newest&search=no-link-has-this") })
-	add("keys", func(at load.Target) connect { return at.Connect(load.TakeKeys(1, false)) })
-	add("redirects", func(at load.Target) connect { return browse(at.Addrs, v.keys, load.DefaultSkew) })
-	add("links", func(at load.Target) connect { return at.Connect(load.CreateLinks(v.urls)) })
+	add("qr", rounds, func(at load.Target) connect { return fetchPath(at, "/flyer/qr?size=2048") })
+	add("searches", rounds, func(at load.Target) connect { return fetchPath(at, "/v1/links?order=newest&search=no-link-has-this") })
+	add("keys", rounds, func(at load.Target) connect { return at.Connect(load.TakeKeys(1, false)) })
+	add("redirects", rounds+extraRounds, func(at load.Target) connect { return browse(at.Addrs, v.keys, load.DefaultSkew) })
+	add("links", rounds, func(at load.Target) connect { return at.Connect(load.CreateLinks(v.urls)) })
 
-	rounds += extraBatchRounds
 	span = seconds(span.Seconds() * batchStretch)
 	warmUp = batchWarmUp
-	add("batches", func(at load.Target) connect { return postBatches(at, v.urls) })
+	add("batches", rounds+extraRounds, func(at load.Target) connect { return postBatches(at, v.urls) })
 	return rows
 }
 
