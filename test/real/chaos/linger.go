@@ -27,17 +27,24 @@ type shutdown struct {
 	began, ended time.Time
 }
 
-// explains reports whether a request may have crossed the close of an idle connection. HTTP/1.1 gives a server no
-// way to prevent that, so the manual tells clients to retry, which plain writes do not.
+// explains reports whether a request may have crossed the close of the listener or of an idle connection. A server
+// cannot rule that out, so the manual tells clients to retry, which plain requests do not.
 func (s shutdown) explains(t trouble) bool {
-	var h hangUp
-	if !errors.As(t.err, &h) || !strings.HasPrefix(h.url, s.url+"/") {
+	if !t.began.Before(s.ended) || t.ended.Sub(t.began) > crossingWithin {
 		return false
 	}
 
-	sentMeanwhile := t.began.After(s.began) && t.began.Before(s.ended)
-	return sentMeanwhile && t.ended.Sub(s.began) >= linger && t.ended.Sub(t.began) <= crossingWithin
+	if u, ok := errors.AsType[unaccepted](t.err); ok {
+		return s.concerns(u.url) && t.ended.After(s.began)
+	}
+	if h, ok := errors.AsType[hangUp](t.err); ok {
+		return s.concerns(h.url) && t.ended.Sub(s.began) >= linger
+	}
+	return false
 }
+
+// concerns reports whether url belongs to the node that shuts down.
+func (s shutdown) concerns(url string) bool { return strings.HasPrefix(url, s.url+"/") }
 
 func (l *load) noteShutdown(s shutdown) {
 	l.mu.Lock()

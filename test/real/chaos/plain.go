@@ -75,6 +75,11 @@ func plainRequest(ctx context.Context, method, url, body string, header ...strin
 			return a, a.problem()
 		}
 	}
+
+	if response == nil && !reused.Load() && !isRefused(err) && resetByClose(err, request.URL.Host) {
+		err = unaccepted{err, url}
+	}
+
 	var dial *net.OpError
 	if method == http.MethodGet || errors.As(err, &dial) && dial.Op == "dial" {
 		return plainAnswer{}, fmt.Errorf("%w: %w", client.ErrUnreachable, err)

@@ -17,7 +17,7 @@ import (
 )
 
 // Routine operations must not affect clients. Rovers, which know all addresses and only use the next one if a
-// connection is refused, see no error at all.
+// connection is refused, see no error but the two that shutdown.explains allows.
 
 // startWithRovers starts a run that has rovers in addition to the clients of each node.
 func startWithRovers(t *testing.T, nodes int) *run {
