@@ -26,6 +26,13 @@ func TestAShutdownExplainsOnlyResetsOfTheBacklog(t *testing.T) {
 		l.Close()
 		conn.Close()
 	}
+	breaksOff := func(l net.Listener) {
+		conn := acceptRequest(l)
+		l.Close()
+		conn.Write([]byte("HTTP/1.1 200 OK\r\n"))
+		conn.SetLinger(0)
+		conn.Close()
+	}
 
 	for _, c := range []struct {
 		name         string
@@ -42,6 +49,7 @@ func TestAShutdownExplainsOnlyResetsOfTheBacklog(t *testing.T) {
 		{"another node stops", closes, true, 10, 20, 1},
 		{"reset by a node that still listens", resets, false, 10, 20, 1},
 		{"read and not answered", drops, false, 10, 20, 1},
+		{"reset during the answer", breaksOff, false, 10, 20, 1},
 	} {
 		for method, outcome := range map[string]oracle.Outcome{"GET": oracle.Refused, "POST": oracle.Unknown} {
 			t.Run(c.name+"/"+method, func(t *testing.T) {

@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -20,7 +19,7 @@ import (
 // plainClient sends each request once: it follows no redirects, does not retry and uses no proxy.
 var plainClient = &http.Client{
 	Timeout:       callTimeout,
-	Transport:     &http.Transport{MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Minute},
+	Transport:     &http.Transport{DialContext: dialWatched, MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Minute},
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 
@@ -54,9 +53,9 @@ func isRefused(err error) bool {
 }
 
 func plainRequest(ctx context.Context, method, url, body string, header ...string) (plainAnswer, error) {
-	var reused atomic.Bool
+	var last httptrace.GotConnInfo
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GotConn: func(conn httptrace.GotConnInfo) { reused.Store(conn.Reused) },
+		GotConn: func(conn httptrace.GotConnInfo) { last = conn },
 	})
 
 	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
@@ -76,7 +75,7 @@ func plainRequest(ctx context.Context, method, url, body string, header ...strin
 		}
 	}
 
-	if response == nil && !reused.Load() && !isRefused(err) && resetByClose(err, request.URL.Host) {
+	if conn, ok := last.Conn.(*watchedConn); ok && conn.wasUnaccepted() {
 		err = unaccepted{err, url}
 	}
 
@@ -84,7 +83,7 @@ func plainRequest(ctx context.Context, method, url, body string, header ...strin
 	if method == http.MethodGet || errors.As(err, &dial) && dial.Op == "dial" {
 		return plainAnswer{}, fmt.Errorf("%w: %w", client.ErrUnreachable, err)
 	}
-	if response == nil && reused.Load() && !errors.Is(err, context.DeadlineExceeded) {
+	if response == nil && last.Reused && !errors.Is(err, context.DeadlineExceeded) {
 		err = hangUp{err, url}
 	}
 	return plainAnswer{}, fmt.Errorf("%w: %w", client.ErrOutcomeUnknown, err)
