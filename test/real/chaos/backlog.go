@@ -57,9 +57,9 @@ func (c *watchedConn) watch(call func([]byte) (int, error), p []byte) (int, erro
 	return n, err
 }
 
-// wasUnaccepted reports whether a failed connection was reset because the listener closed. A node
-// that reads a request and hangs up causes no reset, and one that resets connections for another
-// reason still listens.
+// wasUnaccepted reports whether a failed connection was reset before its first answer, by a node
+// that no longer listens. A node that reads a request and hangs up causes no reset. One that accepts
+// a connection and closes it unread looks the same as the kernel, so the tests of httpapi cover that.
 func (c *watchedConn) wasUnaccepted() bool {
 	if c.answered.Load() {
 		return false
