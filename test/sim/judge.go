@@ -3,6 +3,7 @@ package sim
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"strings"
 	"sync"
 	"time"
@@ -16,6 +17,7 @@ import (
 const (
 	leaderWithin = 2 * time.Second
 	writeWithin  = 3 * time.Second
+	reachWithin  = 3 * time.Second
 	levelWithin  = 30 * time.Second
 )
 
@@ -129,6 +131,7 @@ func (w *world) indexes() (text string) {
 
 // judge looks at the whole run, once the clients have stopped.
 func (w *world) judge() {
+	w.judgeReach()
 	w.intruder.judge()
 	for _, judge := range w.judges {
 		judge(w)
@@ -141,6 +144,23 @@ func (w *world) judge() {
 	w.judgeLogs()
 	w.readLinks()
 	w.judgeCounts()
+}
+
+// judgeReach expects each node to serve a read through the leader soon. A node that could not call
+// the leader may have all entries, but it refuses requests until its next probe succeeds.
+func (w *world) judgeReach() {
+	for _, p := range w.alive() {
+		var refusal []byte
+		served := await(reachWithin, func() bool {
+			a := w.send(p, wire.Request{Method: http.MethodGet, Path: "/v1/tokens", Timeout: patience})
+			refusal = a.Body
+			return a.Status == http.StatusOK
+		})
+		if !served {
+			w.violate("liveness", "healed, and %s serves no read within %s: %s", p.name, reachWithin, refusal)
+		}
+		w.counts.checked("liveness", 1)
+	}
 }
 
 // rules are what the judges need to know. The nodes' clocks were turned by up to
