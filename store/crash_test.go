@@ -178,9 +178,11 @@ func (c *crasher) record(on bool) int {
 
 // A power loss before any write of a Restore, of the removal of the old state or of the following Close
 // leaves the old or the new state, complete. Open removes everything else from the directory.
-func TestCrashDuringRestore(t *testing.T) {
+func TestCrashDuringRestore(t *testing.T) { withBothStreams(t, testCrashDuringRestore) }
+
+func testCrashDuringRestore(t *testing.T, stream streamer) {
 	c := newCrasher()
-	r := newRestoreBench(t, c, 300)
+	r := newRestoreBenchOf(t, c, 300, stream)
 	compact(t, r.db)
 
 	c.record(true)

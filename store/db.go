@@ -148,7 +148,7 @@ func (db *DB) removeLeftovers(n uint64) error {
 		if old == n {
 			continue
 		}
-		db.opts.Logger.Infof("store: removing %s, left over from an interrupted restore", stateName(old))
+		db.opts.Logger.Infof("store: removing %s, left over from an interrupted restore or checkpoint", stateName(old))
 		if err := fsys.RemoveAll(fsys.PathJoin(dir, stateName(old))); err != nil {
 			return fmt.Errorf("store: remove %s: %w", stateName(old), err)
 		}

@@ -9,7 +9,7 @@
 //   - A [Batch] takes the writes of log entries, and reads them on top of the committed state.
 //   - A [DB] reads the latest commit. A [View] is a snapshot for any goroutine, and can be
 //     written as a stream, which [DB.Restore] reads. A [Reader] is a faster snapshot for one
-//     goroutine.
+//     goroutine. A [Checkpoint] is a snapshot of the files, whose stream is faster to restore.
 //   - A [Draft] is a new state that is built beside the current one, while a [Tracker] records
 //     which rows change. [Batch.Switch] and [Batch.Replace] are log entries that replace all
 //     rows.
@@ -46,7 +46,7 @@
 //
 // "Killed" means that the process is killed, or that a power loss drops unsynced data and
 // directory entries at random. Each line has a test in crash_test.go, failure_test.go,
-// restore_test.go, draft_test.go or open_test.go.
+// restore_test.go, draft_test.go, checkpoint_test.go or open_test.go.
 //
 //	killed                                what the next Open finds
 //	------                                ------------------------
@@ -55,6 +55,7 @@
 //	inside a Commit, before Flush         the same: a batch is applied entirely or not at all
 //	inside Batch.Replace                  as in a Restore: the old state without the batch, or the new one
 //	while a Draft exists                  the old state; the Draft is removed
+//	while a Checkpoint is taken or open   as between Commits; the Checkpoint is removed
 //	inside Batch.Switch                   as in Batch.Replace
 //	inside Flush, or a flush or           the same; half-written tables are removed by Pebble
 //	compaction in the background

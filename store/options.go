@@ -61,6 +61,10 @@ const (
 	l0StopWrites = 64
 )
 
+// pebbleFormat is fixed, so that a library upgrade does not change the files. Nodes send them to each
+// other, so a later format may be used only once the command set shows that all members know it.
+const pebbleFormat = pebble.FormatValueSeparation
+
 func (o Options) withDefaults() Options {
 	if o.FS == nil {
 		o.FS = vfs.Default
@@ -107,8 +111,8 @@ func (o Options) draftRoom() int {
 func pebbleOptions(o Options, cache pebbleCache) *pebble.Options {
 	p := &pebble.Options{
 		Cache:                       asCache(cache),
-		DisableWAL:                  true,                         // the raft log is the WAL
-		FormatMajorVersion:          pebble.FormatValueSeparation, // fixed, so that a library upgrade does not change the file format
+		DisableWAL:                  true, // the raft log is the WAL
+		FormatMajorVersion:          pebbleFormat,
 		MemTableSize:                o.MemTableBytes,
 		MemTableStopWritesThreshold: memTablesMax,
 		L0CompactionThreshold:       l0Compaction,
@@ -126,5 +130,13 @@ func pebbleOptions(o Options, cache pebbleCache) *pebble.Options {
 	for i := range p.Levels {
 		p.Levels[i].FilterPolicy = bloom.FilterPolicy(bloomBitsPerKey)
 	}
+	return p
+}
+
+// completeOptions returns pebbleOptions with Pebble's defaults, for code that handles tables itself.
+func completeOptions(db *DB) *pebble.Options {
+	p := pebbleOptions(db.opts, db.cache)
+	p.FS = db.opts.FS
+	p.EnsureDefaults()
 	return p
 }

@@ -15,7 +15,7 @@ import (
 //	LOCK             held while open
 //	CURRENT-STATE    "state-000007\n": the name of the current state directory
 //	state-000007/    a Pebble database
-//	state-000008/    a Draft, being built by a Restore, or left over from either
+//	state-000008/    a Draft, a Checkpoint, being built by a Restore, or left over from these
 const (
 	lockName      = "LOCK"
 	pointerName   = "CURRENT-STATE"

@@ -23,8 +23,11 @@ func (b *Batch) Replace(index, term uint64, rows func(put func(t Table, key, val
 		return b.err
 	}
 
+	build := func() (*state, error) {
+		return b.db.buildState(func(add addRow) (Applied, error) { return b.collect(add, rows) })
+	}
 	for {
-		_, err := b.db.replace(b.s, func(add addRow) (Applied, error) { return b.collect(add, rows) })
+		_, err := b.db.replace(b.s, build)
 		if err == nil {
 			break
 		}

@@ -1,13 +1,14 @@
 package store
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 )
 
-// Restore replaces the whole state with the one in a snapshot stream (View.WriteTo) and returns
+// Restore replaces the whole state with the one in the stream of a View or a Checkpoint, and returns
 // its log position. When it returns nil, the new state is durable and visible to all later
 // reads. Open Views and Scans keep the old state until they are closed. Restore reads r exactly
 // to the end of the stream.
@@ -31,13 +32,7 @@ func (db *DB) Restore(r io.Reader) (Applied, error) {
 	}
 	defer old.unref()
 
-	applied, err := db.replace(old, func(add addRow) (Applied, error) {
-		sr, err := NewStreamReader(r)
-		if err != nil {
-			return Applied{}, err
-		}
-		return sr.applied, sr.each(add)
-	})
+	applied, err := db.replace(old, func() (*state, error) { return db.readState(r) })
 	if err != nil {
 		return Applied{}, err
 	}
@@ -46,19 +41,64 @@ func (db *DB) Restore(r io.Reader) (Applied, error) {
 	return applied, nil
 }
 
+// readState builds a complete, durable state from a stream of rows or files.
+func (db *DB) readState(r io.Reader) (*state, error) {
+	var header bytes.Buffer
+	applied, err := ReadStreamHeader(io.TeeReader(r, &header))
+	if err != nil {
+		return nil, err
+	}
+
+	stream := io.MultiReader(&header, r)
+	if versionIn(header.Bytes()) == filesVersion {
+		return db.unpackState(stream, applied)
+	}
+
+	rows, err := NewStreamReader(stream)
+	if err != nil {
+		return nil, err
+	}
+	return db.buildState(func(add addRow) (Applied, error) { return applied, rows.each(add) })
+}
+
+// unpackState is buildState for a stream of files.
+func (db *DB) unpackState(stream io.Reader, want Applied) (*state, error) {
+	fsys := db.opts.FS
+	dir := db.newStateDir()
+	if err := unpackFiles(fsys, dir, stream); err != nil {
+		return nil, errors.Join(err, fsys.RemoveAll(dir))
+	}
+
+	fresh, err := db.openState(dir, false)
+	if err != nil {
+		return nil, errors.Join(err, fsys.RemoveAll(dir))
+	}
+	if got := *fresh.applied.Load(); got != want {
+		err := fmt.Errorf("%w: its files are at %+v, its header at %+v", ErrStream, got, want)
+		return nil, errors.Join(err, db.discard(fresh))
+	}
+	return fresh, nil
+}
+
+// newStateDir returns an unused path, which the next Open removes unless it has become the current
+// state. No number is used twice, because an abandoned state keeps its lock (see state.close).
+func (db *DB) newStateDir() string {
+	return db.opts.FS.PathJoin(db.opts.Dir, stateName(db.lastState.Add(1)))
+}
+
 // addRow adds a row to a new state, in ascending order. key includes the table byte.
 type addRow = func(key, value []byte) error
 
 // source adds all rows of a new state and returns its log position.
 type source = func(add addRow) (Applied, error)
 
-// replace builds a new state from a source and puts it in the place of the old one, to which
+// replace builds a new state and puts it in the place of the old one, to which
 // the caller must hold a reference. The guarantees of Restore apply.
-func (db *DB) replace(old *state, from source) (Applied, error) {
+func (db *DB) replace(old *state, build func() (*state, error)) (Applied, error) {
 	if err := old.failure.Err(); err != nil {
 		return Applied{}, err
 	}
-	fresh, err := db.buildState(from)
+	fresh, err := build()
 	if err != nil {
 		return Applied{}, fmt.Errorf("store: restore: %w", err)
 	}
@@ -92,10 +132,8 @@ func (db *DB) install(old, fresh *state) error {
 // without a memtable, and a new Pebble instance ingests them in one atomic step. It writes the
 // files through the plain file system, because a full disk here must not stop the old state.
 func (db *DB) buildState(from source) (_ *state, err error) {
-	// No number is used twice, because an abandoned state keeps the lock of its directory (see
-	// state.close).
-	fsys, n := db.opts.FS, db.lastState.Add(1)
-	dir := fsys.PathJoin(db.opts.Dir, stateName(n))
+	fsys := db.opts.FS
+	dir := db.newStateDir()
 	if err := fsys.RemoveAll(dir); err != nil { // left by an earlier process
 		return nil, err
 	}

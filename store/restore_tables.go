@@ -43,10 +43,7 @@ func (db *DB) writeTables(dir string, from source) (files []string, applied Appl
 }
 
 func tableOptions(db *DB) sstable.WriterOptions {
-	p := pebbleOptions(db.opts, db.cache)
-	p.FS = db.opts.FS
-	p.EnsureDefaults()
-	return p.MakeWriterOptions(bottomLevel, p.FormatMajorVersion.MaxTableFormat())
+	return completeOptions(db).MakeWriterOptions(bottomLevel, pebbleFormat.MaxTableFormat())
 }
 
 type tableWriter struct {

@@ -28,6 +28,18 @@ type restoreBench struct {
 }
 
 func newRestoreBench(t testing.TB, fs vfs.FS, entries uint64) *restoreBench {
+	return newRestoreBenchOf(t, fs, entries, streamOf)
+}
+
+// streamer is streamOf or filesOf.
+type streamer = func(fataler, *DB) []byte
+
+func withBothStreams(t *testing.T, test func(*testing.T, streamer)) {
+	t.Run("rows", func(t *testing.T) { test(t, streamOf) })
+	t.Run("files", func(t *testing.T) { test(t, filesOf) })
+}
+
+func newRestoreBenchOf(t testing.TB, fs vfs.FS, entries uint64, stream streamer) *restoreBench {
 	t.Helper()
 	src := openFS(t, vfs.NewMem())
 	for i := uint64(1); i <= entries; i++ {
@@ -36,7 +48,7 @@ func newRestoreBench(t testing.TB, fs vfs.FS, entries uint64) *restoreBench {
 			b.Put(Meta, []byte("count"), key64(i))
 		})
 	}
-	r := &restoreBench{fs: fs, stream: streamOf(t, src)}
+	r := &restoreBench{fs: fs, stream: stream(t, src)}
 	r.newA, r.newD = digestOf(t, src)
 	check.NoError(t, src.Close())
 
@@ -74,8 +86,10 @@ func (r *restoreBench) restored(t testing.TB) {
 
 var errReader = errors.New("the peer hung up")
 
-func TestRestoreFromFailingReader(t *testing.T) {
-	r := newRestoreBench(t, vfs.NewMem(), 1000) // three blocks
+func TestRestoreFromFailingReader(t *testing.T) { withBothStreams(t, testRestoreFromFailingReader) }
+
+func testRestoreFromFailingReader(t *testing.T, stream streamer) {
+	r := newRestoreBenchOf(t, vfs.NewMem(), 1000, stream) // three blocks
 	defer func() { check.NoError(t, r.db.Close()) }()
 	var cuts []int
 	for at := 0; at < len(r.stream); at += orShort(4096, 40_000) {
@@ -103,8 +117,10 @@ type readerFunc func([]byte) (int, error)
 
 func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 
-func TestRestoreFromDamagedStream(t *testing.T) {
-	r := newRestoreBench(t, vfs.NewMem(), 1000)
+func TestRestoreFromDamagedStream(t *testing.T) { withBothStreams(t, testRestoreFromDamagedStream) }
+
+func testRestoreFromDamagedStream(t *testing.T, stream streamer) {
+	r := newRestoreBenchOf(t, vfs.NewMem(), 1000, stream)
 	defer func() { check.NoError(t, r.db.Close()) }()
 	step := len(r.stream)/orShort(150, 15) + 1
 	for at := 0; at < len(r.stream); at += step {
@@ -169,10 +185,12 @@ func (f *faults) hit() (bool, string) {
 }
 
 // The disk is full at each write of a Restore in turn.
-func TestRestoreOnFullDisk(t *testing.T) {
+func TestRestoreOnFullDisk(t *testing.T) { withBothStreams(t, testRestoreOnFullDisk) }
+
+func testRestoreOnFullDisk(t *testing.T, stream streamer) {
 	// Exclude the old state's own background writes, which would stop the store (see failure_test.go).
 	inj := &faults{filter: func(op errorfs.Op) bool { return !strings.Contains(op.Path, stateName(firstState)) }}
-	r := newRestoreBench(t, errorfs.Wrap(vfs.NewMem(), inj), 300)
+	r := newRestoreBenchOf(t, errorfs.Wrap(vfs.NewMem(), inj), 300, stream)
 	defer func() { check.NoError(t, r.db.Close()) }()
 	for at := 1; ; at++ {
 		inj.arm(at, false, syscall.ENOSPC)

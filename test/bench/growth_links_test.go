@@ -270,6 +270,7 @@ func (g *growth) bytes(dir string) int64 {
 }
 
 func sizeOf(dir string) (total int64, err error) {
+	sizes := map[uint64]int64{} // by inode, so that hard links count once
 	err = filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil
@@ -278,9 +279,13 @@ func sizeOf(dir string) (total int64, err error) {
 			return err
 		}
 		if info, err := entry.Info(); err == nil {
-			total += info.Size()
+			sizes[info.Sys().(*syscall.Stat_t).Ino] = info.Size()
 		}
 		return nil
 	})
+
+	for _, size := range sizes {
+		total += size
+	}
 	return total, err
 }

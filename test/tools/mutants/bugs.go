@@ -463,7 +463,7 @@ var assorted = []bug{
 	{
 		name:    "stream-never-let-go",
 		words:   "a stop waits for a follower that reads no more of a snapshot",
-		edits:   []edit{{"cluster/internal/storage/snapshots/snapshots.go", "	err := r.PipeReader.Close()\n	<-r.done\n", "	<-r.done\n	err := r.PipeReader.Close()\n"}},
+		edits:   []edit{{"cluster/internal/storage/snapshots/outgoing.go", "		o.pipe.Close()\n", "		defer o.pipe.Close()\n"}},
 		pkg:     "./test/cluster/leadership",
 		run:     "TestShutdownsUnderLoad",
 		profile: "one failure at a time",

@@ -13,13 +13,13 @@ import (
 	"github.com/kgs-cluster/kgs/internal/numtext"
 )
 
-// Phase is a step in the transfer of a snapshot. With a large state, each takes minutes.
+// Phase is a step in the transfer of a snapshot. With a large state, each can take minutes.
 type Phase uint8
 
 // The phases, in their order. Heartbeats carry these numbers.
 const (
 	NoTransfer Phase = iota
-	Measuring        // the leader scans its state for the size of the stream
+	Measuring        // the leader takes a checkpoint, or scans its rows for the size of the stream
 	Copying          // the stream goes into a file of the receiver
 	Installing       // the receiver builds its state from that file
 	CatchingUp       // the leader sends the log that follows the snapshot

@@ -25,6 +25,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/repair"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/snapshots"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
 )
 
@@ -151,6 +152,7 @@ func (d *Dir) Open() (err error) {
 
 	d.Snapshots.Room = d.Disk.RoomFor
 	d.Snapshots.Log = d.cfg.Log
+	d.Snapshots.MaySendFiles = func() bool { return d.Machine.Version() >= cmdset.FileSnapshots }
 	if err := d.Snapshots.Recover(d.Machine); err != nil {
 		return err
 	}

@@ -41,9 +41,12 @@ type Store struct {
 	fs   vfs.FS
 	dir  string
 	db   *store.DB
-	Room func(bytes int64) error // checks that the disk has space for a received snapshot
+	Room func(bytes int64) error // checks that the disk has space for a copy of the state
 	Took func(raftlog.Position)  // called when the node's own snapshot is complete, before raft deletes log entries
 	Log  hclog.Logger
+
+	// MaySendFiles reports whether all members can install the stream of a store.Checkpoint.
+	MaySendFiles func() bool
 
 	offered atomic.Pointer[Received]
 }
@@ -78,6 +81,8 @@ func New(fs vfs.FS, dir string, db *store.DB) (*Store, error) {
 		Room: func(int64) error { return nil },
 		Took: func(raftlog.Position) {},
 		Log:  hclog.NewNullLogger(),
+
+		MaySendFiles: func() bool { return false },
 	}
 	return s, s.clean()
 }
@@ -206,14 +211,6 @@ func (s *Store) note(id string) (n note, err error) {
 	return n, nil
 }
 
-// Unmeasured is a stream whose size only a scan of the whole state can tell. The transport needs
-// the exact size, because it sends it before the data.
-type Unmeasured interface {
-	io.ReadCloser
-	// Measure returns the size; see store.View.MeasureStream.
-	Measure(progress func(bytes int64) error) (int64, error)
-}
-
 // Open implements raft.SnapshotStore. It must be quick, because nothing retains the log that follows
 // the snapshot yet. So unless the stream is in a file, it is Unmeasured, and the size in the
 // metadata is 0.
@@ -240,7 +237,7 @@ func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	}
 
 	n.Size = 0
-	return &n.SnapshotMeta, newViewReader(view), nil
+	return &n.SnapshotMeta, &outgoing{store: s, view: view, source: view}, nil
 }
 
 // closeOnce allows raft to close a stream that its machine has already closed.
@@ -376,32 +373,4 @@ func (s *Store) removeIfThere(path string) error {
 		return err
 	}
 	return nil
-}
-
-// newViewReader returns a reader of the view's stream. Closing it closes the view.
-func newViewReader(view *store.View) Unmeasured {
-	r, w := io.Pipe()
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		_, err := view.WriteTo(w)
-		w.CloseWithError(err)
-	}()
-	return &viewReader{PipeReader: r, view: view, done: done}
-}
-
-type viewReader struct {
-	*io.PipeReader
-	view *store.View
-	done chan struct{}
-}
-
-func (r *viewReader) Measure(progress func(bytes int64) error) (int64, error) {
-	return r.view.MeasureStream(progress)
-}
-
-func (r *viewReader) Close() error {
-	err := r.PipeReader.Close()
-	<-r.done
-	return errors.Join(err, r.view.Close())
 }

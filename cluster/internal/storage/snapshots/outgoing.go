@@ -1,0 +1,101 @@
+package snapshots
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+
+	"github.com/kgs-cluster/kgs/internal/numtext"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// Unmeasured is a stream whose size takes time to find. The transport needs the exact size, because
+// it sends it before the data.
+type Unmeasured interface {
+	io.ReadCloser
+	// Measure returns the size. Call it at most once, before Read. For progress, see
+	// store.View.MeasureStream.
+	Measure(progress func(bytes int64) error) (int64, error)
+}
+
+// outgoing streams the node's state to another node. It sends the files of a checkpoint if it can.
+// Otherwise it sends the rows of a view: that is slower, but every release reads them, and a full
+// disk does not prevent it.
+type outgoing struct {
+	store  *Store
+	view   *store.View
+	source source // the view, unless Measure has replaced it
+
+	pipe    *io.PipeReader // nil until the first Read
+	writing sync.WaitGroup
+}
+
+// source is a store.View or a store.Checkpoint.
+type source interface {
+	io.WriterTo
+	io.Closer
+}
+
+func (o *outgoing) Measure(progress func(bytes int64) error) (int64, error) {
+	if !o.store.MaySendFiles() {
+		return o.view.MeasureStream(progress)
+	}
+
+	checkpoint, err := o.checkpoint()
+	if err != nil {
+		o.store.Log.Warn("cannot send the state's files, so it is sent row by row, which takes longer", "reason", err)
+		return o.view.MeasureStream(progress)
+	}
+
+	o.source = checkpoint
+	return checkpoint.StreamSize(), o.view.Close()
+}
+
+// checkpoint takes a checkpoint that has at least the entries of the view.
+func (o *outgoing) checkpoint() (*store.Checkpoint, error) {
+	db := o.store.db
+	stats, err := db.Stats()
+	if err != nil {
+		return nil, err
+	}
+	if size := int64(stats.DiskBytes + stats.MemtableBytes); o.store.Room(size) != nil {
+		return nil, fmt.Errorf("this disk has no room for a copy of %s", numtext.Bytes(size))
+	}
+
+	checkpoint, err := db.Checkpoint()
+	if err != nil {
+		return nil, err
+	}
+	if at, least := checkpoint.Applied().Index, o.view.Applied().Index; at < least {
+		return nil, errors.Join(fmt.Errorf("they end at index %d, before %d", at, least), checkpoint.Close())
+	}
+	return checkpoint, nil
+}
+
+func (o *outgoing) Read(p []byte) (int, error) {
+	if o.pipe == nil {
+		o.startWriting()
+	}
+	return o.pipe.Read(p)
+}
+
+func (o *outgoing) startWriting() {
+	r, w := io.Pipe()
+	o.pipe = r
+
+	o.writing.Go(func() {
+		_, err := o.source.WriteTo(w)
+
+		// Raft closes the stream only after the peer has installed it. The space is free earlier.
+		w.CloseWithError(errors.Join(err, o.source.Close()))
+	})
+}
+
+func (o *outgoing) Close() error {
+	if o.pipe != nil {
+		o.pipe.Close()
+	}
+	o.writing.Wait()
+	return o.source.Close()
+}
