@@ -25,7 +25,8 @@ type Checkpoint struct {
 	closing sync.Once
 }
 
-// Checkpoint flushes the state, and takes a checkpoint of it. Commits go on meanwhile.
+// Checkpoint flushes the state, and takes a checkpoint of it. Commits go on meanwhile. Its writes
+// count as those of the state: they wait on a full disk, and a failed one can stop the store.
 func (db *DB) Checkpoint() (*Checkpoint, error) {
 	s, err := db.acquire()
 	if err != nil {
@@ -40,6 +41,8 @@ func (db *DB) Checkpoint() (*Checkpoint, error) {
 }
 
 func (c *Checkpoint) take() error {
+	// The flush is needed even without new commits: Pebble cannot copy the manifest of a received
+	// state before it has written to it.
 	if err := c.s.flush(); err != nil {
 		return err
 	}
@@ -124,7 +127,8 @@ func (c *Checkpoint) checkTable(name string) error {
 	return readError(c.s.dir, err)
 }
 
-// readBlocks compares each block of a table with its checksum. It bypasses the cache.
+// readBlocks compares the blocks of a table with their checksums. It bypasses the cache. Pebble skips
+// the blocks of overwritten values, which the receiver never reads.
 func (c *Checkpoint) readBlocks(name string) error {
 	file, err := c.db.opts.FS.Open(c.path(name))
 	if err != nil {

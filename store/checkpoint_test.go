@@ -4,11 +4,14 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -154,6 +157,78 @@ func TestCheckpointOnFullDisk(t *testing.T) {
 			check.Greater(t, at, 5)
 			return
 		}
+	}
+}
+
+// onWrite calls a function before each operation that changes the file system.
+func onWrite(before func(errorfs.Op) error) vfs.FS {
+	return errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind.ReadOrWrite() == errorfs.OpIsRead {
+			return nil
+		}
+		return before(op)
+	}))
+}
+
+// filesToCompact returns a stream of files in which a compaction is due, and their number of entries.
+func filesToCompact(t *testing.T) (stream []byte, entries uint64) {
+	sent := make(chan struct{})
+	defer close(sent)
+
+	db := filledStore(t, onWrite(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpCreate && bytes.Contains(debug.Stack(), []byte(".compact1(")) {
+			<-sent
+		}
+		return nil
+	}), 0)
+
+	for entries < 2*l0Compaction {
+		entries++
+		fill(t, db, entries, entries)
+		check.NoError(t, db.Flush())
+	}
+	return filesOf(t, db), entries
+}
+
+// The sender's compaction finds the disk full while the receiver writes the pointer.
+func TestInheritedCompactionWaitsForRoom(t *testing.T) {
+	for _, pointerErr := range []error{nil, syscall.ENOSPC} {
+		check.Bubble(t, func(t *testing.T) {
+			stream, entries := filesToCompact(t)
+
+			var opened, roomy atomic.Bool
+			o := smallOptions(onWrite(func(op errorfs.Op) error {
+				switch {
+				case strings.Contains(op.Path, stateName(firstState+1)) && strings.HasSuffix(op.Path, ".log"):
+					opened.Store(true)
+				case !opened.Load() || roomy.Load() || op.Kind != errorfs.OpCreate:
+				case strings.HasSuffix(op.Path, ".sst"):
+					time.Sleep(time.Second)
+					return syscall.ENOSPC
+				case strings.HasSuffix(op.Path, pointerTemp):
+					time.Sleep(5 * time.Second)
+					return pointerErr
+				}
+				return nil
+			}))
+
+			var waits atomic.Int64
+			o.AwaitRoom = func(error) bool { return waits.Add(1) < 100 }
+			db := check.Must(Open(o))
+			defer db.Close()
+
+			_, err := db.Restore(bytes.NewReader(stream))
+			roomy.Store(true)
+			check.ErrorIs(t, err, pointerErr)
+			check.NoError(t, db.Err())
+			check.Greater(t, waits.Load(), 0)
+			check.Less(t, waits.Load(), 100)
+
+			if pointerErr != nil {
+				entries = 0
+			}
+			checkFilled(t, db, entries)
+		})
 	}
 }
 

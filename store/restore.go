@@ -77,6 +77,10 @@ func (db *DB) unpackState(stream io.Reader, want Applied) (*state, error) {
 		err := fmt.Errorf("%w: its files are at %+v, its header at %+v", ErrStream, got, want)
 		return nil, errors.Join(err, db.discard(fresh))
 	}
+
+	// Pebble has begun the compactions that were due at the sender, and the disk is at its fullest.
+	// They must wait for space, or the state could fail while it is installed.
+	fresh.failure.arm(func(error) {})
 	return fresh, nil
 }
 
@@ -110,8 +114,13 @@ func (db *DB) replace(old *state, build func() (*state, error)) (Applied, error)
 
 // install puts a complete, durable state in the place of the old one. On an error it closes fresh.
 func (db *DB) install(old, fresh *state) error {
+	if err := fresh.failure.Err(); err != nil {
+		return fmt.Errorf("store: restore: %w", errors.Join(err, db.discard(fresh)))
+	}
+
 	n, _ := parseStateName(db.opts.FS.PathBase(fresh.dir))
 	if renamed, err := writePointer(db.opts.FS, db.opts.Dir, n); err != nil {
+		fresh.failure.set(err) // or closing it could wait for a compaction that waits for space
 		if renamed {
 			old.failure.set(err)
 			return errors.Join(old.failure.Err(), fresh.close())

@@ -20,8 +20,8 @@ type Unmeasured interface {
 }
 
 // outgoing streams the node's state to another node. It sends the files of a checkpoint if it can.
-// Otherwise it sends the rows of a view: that is slower, but every release reads them, and a full
-// disk does not prevent it.
+// Otherwise it sends the rows of a view: that is slower, but every release reads them, and it
+// writes nothing to the disk.
 type outgoing struct {
 	store  *Store
 	view   *store.View
@@ -52,7 +52,8 @@ func (o *outgoing) Measure(progress func(bytes int64) error) (int64, error) {
 	return checkpoint.StreamSize(), o.view.Close()
 }
 
-// checkpoint takes a checkpoint that has at least the entries of the view.
+// checkpoint takes a checkpoint that has at least the entries of the view. If the disk fills up
+// in that moment, it waits for space, as every flush does.
 func (o *outgoing) checkpoint() (*store.Checkpoint, error) {
 	db := o.store.db
 	stats, err := db.Stats()
@@ -86,9 +87,8 @@ func (o *outgoing) startWriting() {
 
 	o.writing.Go(func() {
 		_, err := o.source.WriteTo(w)
-
-		// Raft closes the stream only after the peer has installed it. The space is free earlier.
-		w.CloseWithError(errors.Join(err, o.source.Close()))
+		w.CloseWithError(err)
+		o.release() // raft calls Close only after the peer has installed the snapshot
 	})
 }
 
@@ -97,5 +97,13 @@ func (o *outgoing) Close() error {
 		o.pipe.Close()
 	}
 	o.writing.Wait()
-	return o.source.Close()
+	o.release()
+	return nil
+}
+
+// release closes the source. An error must not fail the transfer, and raft would not report it.
+func (o *outgoing) release() {
+	if err := o.source.Close(); err != nil {
+		o.store.Log.Warn("cannot remove the copy of the state that was sent; the next start tries again", "reason", err)
+	}
 }

@@ -63,6 +63,8 @@ func TestOnlyARestoredStreamIsDropped(t *testing.T) {
 	leader.apply(20)
 	leader.snapshot(20)
 	behind := leader.stream()
+	at20 := openReplica(t, t.TempDir())
+	at20.apply(20)
 	leader.apply(30)
 	id := follower.receive(20, leader.stream())
 	follower.dropRestored()
@@ -78,9 +80,9 @@ func TestOnlyARestoredStreamIsDropped(t *testing.T) {
 		if follower.files()[id+".data"] != 0 {
 			t.Fatal("the restored stream is still there")
 		}
-		if got := follower.stream(); string(got) != string(behind) {
-			t.Errorf("it would send another state: got %q, want %q", string(got), string(behind))
-		}
+		third := openReplica(t, t.TempDir())
+		third.restore(third.receive(20, follower.stream()))
+		sameState(t, third, at20)
 	}
 	follower = follower.reopen()
 	if err := follower.snaps.Recover(follower.machine); err != nil || follower.machine.Applied() != 20 {
