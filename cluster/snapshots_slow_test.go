@@ -47,7 +47,7 @@ func startSlowCluster(t *testing.T, nodes int, restore time.Duration) *slowClust
 	c.leader = c.WaitLeader()
 
 	for range restore / time.Second * linksPerSecond {
-		harness.MustCreate(t, c.Node(c.leader), harness.LinkTo("http://example.com/"+strings.Repeat("y", linkBytes)))
+		harness.MustCreate(t, c.Node(c.leader), harness.LinkTo(harness.LongURL(linkBytes)))
 	}
 	c.writeFor(30 * time.Second)
 	return c

@@ -58,7 +58,10 @@ func (p *process) addGates(cfg *cluster.Config, w *world) {
 	setHook(cfg, "wrapFSM", func(inner raft.BatchingFSM) raft.BatchingFSM {
 		return gatedMachine{slowRestorer{inner, w, p}, &p.applying, w.plan.applies}
 	})
-	setHook(cfg, "wrapSnapshots", func(inner raft.SnapshotStore) raft.SnapshotStore { return slowScans{inner, w} })
+	setHook(cfg, "wrapSnapshots", func(inner raft.SnapshotStore) raft.SnapshotStore {
+		sometimesSendRows(inner)
+		return slowScans{inner, w}
+	})
 	setHook(cfg, "wrapLog", func(inner raft.LogStore) raft.LogStore { return gatedLog{inner, &p.reading} })
 }
 
@@ -175,6 +178,14 @@ func (m slowRestorer) Restore(stream io.ReadCloser) error {
 	m.p.restores.Add(1)
 	time.Sleep(m.w.snapshotStep(slowRestore))
 	return m.BatchingFSM.Restore(stream)
+}
+
+// sometimesSendRows makes a third of a node's snapshots consist of rows instead of files, as they do
+// while versions are mixed.
+func sometimesSendRows(store raft.SnapshotStore) {
+	maySendFiles := reflect.ValueOf(store).Elem().FieldByName("MaySendFiles").Addr().Interface().(*func() bool)
+	usual := *maySendFiles
+	*maySendFiles = func() bool { return usual() && rand.N(3) > 0 }
 }
 
 // unmeasured is the interface of the same name in the internal package snapshots.

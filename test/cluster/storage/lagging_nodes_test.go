@@ -81,7 +81,7 @@ func TestANodeThatLagsCatchesUp(t *testing.T) {
 		}
 		c.Isolate(lagging)
 		for range 600 {
-			write("http://example.com/" + strings.Repeat("y", 8000)) // 5 MB in total: raft allows 90 s for them
+			write(harness.LongURL(8000)) // 5 MB in total: raft allows 90 s for them
 		}
 		before := streams[lagging].received.Load()
 		c.Heal()
@@ -123,7 +123,7 @@ func TestP16_ANodeThatGainsSlowlyNeedsOneSnapshot(t *testing.T) {
 		lagging := c.Followers(leader)[0]
 		writeFor := func(seconds int) {
 			for range seconds * linksPerSecond {
-				harness.MustCreate(t, c.Node(leader), harness.LinkTo("http://example.com/"+strings.Repeat("y", linkBytes)))
+				harness.MustCreate(t, c.Node(leader), harness.LinkTo(harness.LongURL(linkBytes)))
 				time.Sleep(time.Second / linksPerSecond)
 			}
 		}

@@ -2,7 +2,6 @@ package storage
 
 import (
 	"fmt"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -45,7 +44,7 @@ func sendsItsState(t *testing.T, follower int, full bool) (c *harness.Cluster, f
 	lagging, other = c.Followers(leader)[follower], c.Followers(leader)[1-follower]
 	c.Isolate(lagging)
 	for i := range 600 {
-		harness.MustCreate(t, c.Node(leader), harness.AliasTo(fmt.Sprintf("link-%d", i), "http://example.com/"+strings.Repeat("y", 8000)))
+		harness.MustCreate(t, c.Node(leader), harness.AliasTo(fmt.Sprintf("link-%d", i), harness.LongURL(8000)))
 	}
 	<-time.After(time.Second) // long enough to take a snapshot and compact the log
 	if full {

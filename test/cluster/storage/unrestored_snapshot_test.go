@@ -25,7 +25,8 @@ type noRestores struct {
 }
 
 func (f *noRestores) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	if f.on.Load() && strings.Contains(name, "/load/") {
+	inNewState := strings.Contains(name, "/state-") && !strings.Contains(name, "/state-000001/")
+	if f.on.Load() && inNewState {
 		return nil, &fs.PathError{Op: "create", Path: name, Err: syscall.EDQUOT}
 	}
 	return f.FS.Create(name, category)

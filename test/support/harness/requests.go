@@ -3,6 +3,8 @@ package harness
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
+	"encoding/base64"
 	"errors"
 	"testing"
 	"time"
@@ -33,6 +35,13 @@ func Idem(key string) *cluster.Idempotency {
 
 // LinkTo is the creation of a link with a generated key.
 func LinkTo(url string) *pb.CreateLink { return &pb.CreateLink{Link: &pb.Link{Url: url}} }
+
+// LongURL returns a URL whose path has so many bytes. It does not compress, so a snapshot grows by as much.
+func LongURL(bytes int) string {
+	noise := make([]byte, bytes)
+	rand.Read(noise)
+	return "http://example.com/" + base64.RawURLEncoding.EncodeToString(noise)[:bytes]
+}
 
 // AliasTo is the creation of a link with an alias.
 func AliasTo(alias, url string) *pb.CreateLink {

@@ -80,8 +80,8 @@ type Layout struct {
 	TLS   bool     // use TLS between nodes and for clients
 	Names []string // further hosts in all certificates
 	Debug bool     // nodes on loopback serve profiles
-	// Binary is used by the initial members; "" means the one built from this tree. Nodes that
-	// join always use the latter.
+	// Binary is used by the initial members; "" means the one built from this tree. Join uses the
+	// latter.
 	Binary string
 	// Prefix is a command that runs the command line of each node on loopback.
 	Prefix []string
@@ -160,6 +160,12 @@ func (l Layout) argsOf(id string) []string {
 // Join starts another node, which joins the cluster.
 func (c *Cluster) Join(id string) *Node {
 	c.tb.Helper()
+	return c.JoinWith(id, "")
+}
+
+// JoinWith is Join for another build of kgs.
+func (c *Cluster) JoinWith(id, binary string) *Node {
+	c.tb.Helper()
 	var members []string
 	for _, n := range c.Nodes {
 		members = append(members, n.Addr)
@@ -170,6 +176,7 @@ func (c *Cluster) Join(id string) *Node {
 	c.place([]string{id})
 	node := c.Nodes[len(c.Nodes)-1]
 	node.Args = append([]string{"--join", strings.Join(members, ",")}, c.layout.argsOf(id)...)
+	node.Binary = binary
 	node.Start()
 	return node
 }

@@ -1,0 +1,92 @@
+package chaos
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/proc"
+)
+
+// lastWithoutFiles is release 0.9.0, which installs only snapshots of rows.
+const lastWithoutFiles = "d1dab40f"
+
+// A snapshot goes from an old leader to a new node, and from a new leader to an old node. After the
+// upgrade, it consists of files.
+func TestSnapshotsAcrossVersions(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds another binary")
+	}
+	old := proc.BinaryOf(t, lastWithoutFiles)
+	c := proc.Layout{Nodes: 1, Binary: old}.Start(t)
+	first := c.Nodes[0]
+	link := outgrowLog(t, first)
+
+	second := c.Join("n2")
+	rows := awaitSnapshot(t, second, link)
+	proc.Until(t, check.Patience, func() (bool, string) {
+		_, err := connect(first.URL).Transfer(t.Context(), second.ID)
+		return err == nil, fmt.Sprint(err)
+	})
+
+	third := c.JoinWith("n3", old)
+	awaitSnapshot(t, third, link)
+
+	for _, n := range []*proc.Node{third, first} {
+		n.Stop()
+		n.Binary = ""
+		n.Start()
+		n.WaitReady(check.Patience)
+	}
+	proc.Until(t, check.Patience, func() (bool, string) {
+		status, err := connect(c.Leader().URL).ClusterStatus(t.Context())
+		return err == nil && status.Commands == fsm.Version, "the cluster has not switched"
+	})
+
+	files := awaitSnapshot(t, c.Join("n4"), link)
+	check.Less(t, files, rows/2) // only files are compressed
+}
+
+// outgrowLog creates links until the node has deleted the entry of the first one, and returns that link.
+func outgrowLog(t *testing.T, n *proc.Node) client.Link {
+	api := connect(n.URL)
+	long := client.NewLink{URL: "https://example.org/" + strings.Repeat("a", 2000)}
+	first := check.Must(api.CreateLink(t.Context(), long))
+	applied := check.Must(readMetrics(n))["kgs_applied_index"]
+
+	// A node keeps 64 MiB of its log, and some hundred entries of any size.
+	for range 750 {
+		check.Must(api.CreateLinks(t.Context(), slices.Repeat([]client.NewLink{long}, 60)))
+	}
+
+	proc.Until(t, check.Patience, func() (bool, string) {
+		metrics := check.Must(readMetrics(n))
+		return metrics["kgs_applied_index"]-metrics["kgs_log_entries"] > applied, "the log still has the link"
+	})
+	return first
+}
+
+var installedSnapshot = regexp.MustCompile(`installed the whole state.* bytes=(\d+)`)
+
+// awaitSnapshot waits until a new node has a link, and returns the size of the snapshot that brought it.
+func awaitSnapshot(t *testing.T, n *proc.Node, link client.Link) int {
+	t.Helper()
+	n.WaitReady(check.Patience)
+
+	// The next entry has the leader's hash, and the read waits until the node has applied it.
+	api := connect(n.URL)
+	check.Must(api.CreateLink(t.Context(), client.NewLink{URL: "https://example.org/later"}))
+	check.Equal(t, check.Must(api.GetLink(t.Context(), link.Key)).URL, link.URL)
+
+	match := installedSnapshot.FindStringSubmatch(n.Output.String())
+	if match == nil {
+		t.Fatalf("%s has caught up without a snapshot", n.ID)
+	}
+	return check.Must(strconv.Atoi(match[1]))
+}
