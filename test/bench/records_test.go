@@ -115,8 +115,8 @@ func (r *recordsNode) measureExpiry() {
 	singles := load.CreateLinks(r.urls)
 	short := min(r.duration, recordsBaseline)
 
-	fmt.Println("\n| writes | seconds | p50, ms | p99, ms | slowest, ms | records deleted | state afterwards, MB | peak memory, MiB |")
-	fmt.Println("|---|---|---|---|---|---|---|---|")
+	fmt.Println("\n| writes | seconds | p50, ms | p99, ms | slowest, ms | CPU per link, µs | records deleted | state afterwards, MB | peak memory, MiB |")
+	fmt.Println("|---|---|---|---|---|---|---|---|---|")
 
 	r.restartWithRecords(12 * time.Hour) // both halves begin with a new store and a new process
 	usualBatch := r.write("Batches of 100", batchRate, batches, short)
@@ -126,17 +126,30 @@ func (r *recordsNode) measureExpiry() {
 	batch := r.write("Batches of 100 while records expire", batchRate, batches, short)
 	single := r.write("Single links while the rest expire", singleRate, singles, r.duration)
 
-	check.Less(r.t, batch, 2*usualBatch)
-	check.Less(r.t, single, 2*usualSingle)
+	// From the second day on, one record expires for each new link. Here they expire faster.
+	deletion := (batch.cpuPerLink - usualBatch.cpuPerLink) / batch.deletedPerLink
+	fmt.Printf("\nDeleting a record takes %s µs, so from the second day on, a link in a batch costs %.1f times as much.\n",
+		figure(deletion), 1+deletion/usualBatch.cpuPerLink)
+
+	check.Less(r.t, batch.p99, 2*usualBatch.p99)
+	check.Less(r.t, single.p99, 2*usualSingle.p99)
 }
 
-// write sends requests with idempotency keys until the planted records are gone, or the time is over. It returns their p99.
-func (r *recordsNode) write(what string, rate float64, op func() load.Operation, limit time.Duration) float64 {
+// writeCost is the result of one row of measureExpiry.
+type writeCost struct {
+	p99            float64 // ms
+	cpuPerLink     float64 // µs
+	deletedPerLink float64 // records
+}
+
+// write sends requests with idempotency keys until the planted records are gone, or the time is over.
+func (r *recordsNode) write(what string, rate float64, op func() load.Operation, limit time.Duration) writeCost {
 	before := r.planted()
 	if before <= 2*batchSize {
 		r.t.Fatalf("%s: no records are left; raise LINKS or lower SECONDS", what)
 	}
 
+	meter := startCPUMeter(r.node.Pid())
 	target := load.Target{Addrs: []string{r.node.URL}, Idempotency: true}
 	run, err := load.Start(r.ctx, load.Config{Clients: 32, Rate: rate, Duration: limit, Connect: target.Connect(op)})
 	r.must(err)
@@ -147,10 +160,18 @@ func (r *recordsNode) write(what string, rate float64, op func() load.Operation,
 	run.Stop()
 	sum := run.Wait()
 
-	printRow(what, sum.Seconds, sum.Latency.P50, sum.Latency.P99, sum.Latency.Max, before-r.planted(),
+	links := sum.ItemRate * sum.Seconds
+	deleted := before - r.planted()
+	cost := writeCost{
+		p99:            sum.Latency.P99,
+		cpuPerLink:     float64(meter.used().Microseconds()) / links,
+		deletedPerLink: deleted / links,
+	}
+
+	printRow(what, sum.Seconds, sum.Latency.P50, cost.p99, sum.Latency.Max, cost.cpuPerLink, deleted,
 		r.gauge(r.node, "kgs_store_disk_bytes")/1e6, r.peakMiB())
 	if sum.Failed > 0 {
 		r.t.Errorf("%d requests failed: %s", sum.Failed, sum.FirstError)
 	}
-	return sum.Latency.P99
+	return cost
 }
