@@ -98,7 +98,7 @@ type Config struct {
 	// that lag. The default depends on their size, and on the number of links.
 	TrailingLogs uint64
 	// CatchUpRate is how many bytes per second this node as the leader sends of its state, to all
-	// nodes together that are new or were away for long; at least 1 MiB, default 24 MiB.
+	// nodes together that are new or were away for long; at least 1 MiB, default 96 MiB.
 	CatchUpRate int64
 
 	Version  string                // the version of the program, shown in the status

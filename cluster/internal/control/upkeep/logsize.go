@@ -24,7 +24,7 @@ const (
 	logSizeInterval = 2 * time.Second
 )
 
-// A node that misses more than the log holds needs the whole state, which takes a quarter of an hour
+// A node that misses more than the log holds needs the whole state, which takes minutes
 // with 50 million links. A restart must not cost that, so the log grows with the links. It has a
 // limit, because a node reads all of it at each start.
 const (

@@ -17,7 +17,8 @@ import (
 // A node that is new or was away for long receives the whole state as a snapshot. Clients must
 // not notice this, so the leader limits the rate, for all such nodes together.
 const (
-	DefaultSendRate = 24 << 20 // bytes/s
+	// DefaultSendRate stays below 1 Gbit/s. On a link that is full, each write waits in its queue.
+	DefaultSendRate = 96 << 20 // bytes/s
 	// MinSendRate leaves room for dozens of receivers within raft's deadline for a snapshot, which
 	// requires 26 kB/s.
 	MinSendRate = 1 << 20
@@ -108,7 +109,7 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 //
 // Raft does not know what the pipeline has sent, and a peer that is past the snapshot would go
 // back to it. So an empty append first asks whether the peer has the snapshot's last entry. A
-// refusal also stops the pipeline. And the leader does not scan its state for a peer that is down.
+// refusal also stops the pipeline. And the leader does not prepare a stream for a peer that is down.
 func (t *Transport) askForSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse) error {
 	if t.commitIn(args.Term) == 0 {
 		if leads := t.leads.Load(); leads != nil && !(*leads)(args.Term) {

@@ -71,7 +71,7 @@ func (f *nodeFlags) register(flags *pflag.FlagSet) {
 	flags.DurationVar(&f.heartbeat, "heartbeat", cluster.DefaultHeartbeat, "heartbeat timeout, 20ms to 1m: a follower that hears nothing from the leader for this long starts an election; increase it on machines that stall for longer")
 	flags.DurationVar(&f.election, "election", cluster.DefaultHeartbeat, "how long a candidate waits for votes at first; from --heartbeat to 1m")
 	flags.DurationVar(&f.removeDeadAfter, "remove-dead-after", 0, "how long a node may be unreachable before the leader removes it, if 3 voters and a healthy majority remain; at least 1m, and the same on all nodes; 0: never remove")
-	flags.IntVar(&f.catchUpMiB, "catch-up-mib", 24, "MiB per second at which this node, while it leads, sends the whole state to nodes that are new or were away for long, all together; more shortens that, but takes disk, CPU and network from clients")
+	flags.IntVar(&f.catchUpMiB, "catch-up-mib", 96, "MiB per second at which this node, while it leads, sends the whole state to nodes that are new or were away for long, all together; more shortens that, but takes disk, CPU and network from clients")
 	flags.StringVar(&f.baseURL, "base-url", "", "`URL` with which short links start, such as https://s.example/go (default: scheme and host of each request)")
 	settings.AuthFlag(flags, &f.auth)
 	f.signIn.register(flags)

@@ -14,7 +14,7 @@ type memoryFlags struct{ budget, blocks int }
 
 func (f *memoryFlags) register(flags *pflag.FlagSet) {
 	flags.IntVar(&f.budget, "memory-mib", 0, "memory of the node in MiB, which its caches fill as links are visited (default: 3/4 of the cgroup's limit, or 1/4 of the machine's memory)")
-	flags.IntVar(&f.blocks, "cache-mib", 0, "size of the block cache in MiB; with more than 20 million links, allow 3 per million (default: from --memory-mib)")
+	flags.IntVar(&f.blocks, "cache-mib", 0, "size of the block cache in MiB, which needs at least 3 per million links (default: from --memory-mib)")
 }
 
 func (f memoryFlags) check() error {
