@@ -37,7 +37,7 @@ func TestReferenceOfRoutes(t *testing.T) {
 const errorsIntro = `# Error codes
 
 Each error has a ` + "`code`" + ` for programs, whose meaning never changes, and a ` + "`detail`" + ` for people.
-[When a request fails](../http-api.md#when-a-request-fails) says which requests to retry.
+[When a request fails](../http-api.md#when-a-request-fails) says which requests to retry, and [Overload](../operations.md#overload) what to do if nodes are busy.
 
 | status | code | meaning |
 |---|---|---|

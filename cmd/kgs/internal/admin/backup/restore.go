@@ -30,8 +30,9 @@ standard input. Anything but a file is first copied to TMPDIR.
   - The backup replaces all links. To keep those created since, first save a new backup,
     and afterwards run 'kgs links restore NEW-FILE --all'. That command alone is enough
     if only some links were deleted or changed.
-  - Keys are not restored. All keys issued so far are burned and never issued again.
-    Taken keys can still get their first link, unless the backup is from a lost log.
+  - Keys are not restored. All keys issued so far stay used, and are never issued again.
+    Taken keys can still get their first link, unless the backup is from another cluster
+    or has writes that this cluster has lost.
   - Redeemable codes stay valid, and keep their redemptions.
   - Keys that the cluster or the backup has excluded stay excluded.
   - Members, tokens and settings of the cluster do not change.
