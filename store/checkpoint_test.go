@@ -220,6 +220,7 @@ func TestInheritedCompactionWaitsForRoom(t *testing.T) {
 			_, err := db.Restore(bytes.NewReader(stream))
 			roomy.Store(true)
 			check.ErrorIs(t, err, pointerErr)
+			check.Equal(t, errors.Is(err, ErrFailed), false)
 			check.NoError(t, db.Err())
 			check.Greater(t, waits.Load(), 0)
 			check.Less(t, waits.Load(), 100)

@@ -100,8 +100,8 @@
 // as a queue, and need no cursor. A DB, a View and a Cursor step over them every time, and a
 // large store can keep millions of them.
 //
-// Restore writes sorted tables and ingests them: a million rows take 0.35 s, without memtables or
-// compactions.
+// Restore writes rows into sorted tables and ingests them: a million take 0.35 s, without memtables
+// or compactions.
 //
 // Memory of a whole process that has loaded a million rows and reads them at random, static
 // binary: 220 MB with the defaults, 390 MB with 32 MiB memtables and a larger cache.

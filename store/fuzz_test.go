@@ -127,7 +127,7 @@ func restoreInto(t *testing.T, stream []byte) error {
 }
 
 // Any input is either rejected, and the old state unchanged, or restored completely. VerifyStream and
-// Restore agree.
+// Restore agree on streams of rows.
 func FuzzStream(f *testing.F) {
 	for _, seed := range []string{"", "\x01\x01\x01", "\x05\x02\x07\x06\x03\x04\x0b\xff\x08\x0c\xf0\x08\x0c"} {
 		db := history(f, []byte(seed))

@@ -77,10 +77,6 @@ func (db *DB) unpackState(stream io.Reader, want Applied) (*state, error) {
 		err := fmt.Errorf("%w: its files are at %+v, its header at %+v", ErrStream, got, want)
 		return nil, errors.Join(err, db.discard(fresh))
 	}
-
-	// Pebble has begun the compactions that were due at the sender, and the disk is at its fullest.
-	// They must wait for space, or the state could fail while it is installed.
-	fresh.failure.arm(func(error) {})
 	return fresh, nil
 }
 
@@ -114,6 +110,10 @@ func (db *DB) replace(old *state, build func() (*state, error)) (Applied, error)
 
 // install puts a complete, durable state in the place of the old one. On an error it closes fresh.
 func (db *DB) install(old, fresh *state) error {
+	// The new state may be compacting, and the disk is at its fullest. From here on it must wait for
+	// space, or it could fail while it is installed. If Pebble is just reporting an earlier failure,
+	// the node stops, and starts again with the new state.
+	fresh.failure.arm(func(error) {})
 	if err := fresh.failure.Err(); err != nil {
 		return fmt.Errorf("store: restore: %w", errors.Join(err, db.discard(fresh)))
 	}
@@ -199,5 +199,9 @@ func (s *state) ingest(files []string) error {
 
 // discard closes and removes a state that is not in use.
 func (db *DB) discard(s *state) error {
-	return errors.Join(s.close(), db.opts.FS.RemoveAll(s.dir))
+	err := s.close()
+	if s.failure.Err() != nil {
+		err = nil // it only repeats the failure
+	}
+	return errors.Join(err, db.opts.FS.RemoveAll(s.dir))
 }

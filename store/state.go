@@ -38,7 +38,8 @@ func (db *DB) openState(dir string, create bool) (*state, error) {
 
 	// Pebble flushes its empty WAL here, and then waits for the compactions which that has started.
 	// Removing the WAL would save those seconds. But the flush also makes the manifest of a killed
-	// process durable, before Pebble deletes the files that it no longer lists.
+	// process durable, before Pebble deletes the files that it no longer lists. The files of a
+	// Checkpoint arrive without a WAL, and are durable already.
 	pdb, err := pebble.Open(dir, p)
 	if err != nil {
 		return nil, openError(dir, err)

@@ -60,14 +60,15 @@ func outgrowLog(t *testing.T, n *proc.Node) client.Link {
 	first := check.Must(api.CreateLink(t.Context(), long))
 	applied := check.Must(readMetrics(n))["kgs_applied_index"]
 
-	// A node keeps 64 MiB of its log, and some hundred entries of any size.
-	for range 750 {
+	// A node keeps 512 entries of this size, and takes a snapshot after as many. It deletes its log in
+	// files of 16 MiB.
+	for range 1300 {
 		check.Must(api.CreateLinks(t.Context(), slices.Repeat([]client.NewLink{long}, 60)))
 	}
 
 	proc.Until(t, check.Patience, func() (bool, string) {
 		metrics := check.Must(readMetrics(n))
-		return metrics["kgs_applied_index"]-metrics["kgs_log_entries"] > applied, "the log still has the link"
+		return metrics["kgs_applied_index"]-metrics["kgs_log_entries"] > applied+200, "the log still has the link"
 	})
 	return first
 }

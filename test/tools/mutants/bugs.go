@@ -125,13 +125,13 @@ var assorted = []bug{
 	},
 	{
 		name:    "snapshot-without-used-keys",
-		words:   "the snapshot that a follower receives lacks the table used_keys",
+		words:   "a snapshot of rows lacks the table used_keys",
 		edits:   []edit{{"store/view.go", "		for valid := it.First(); valid && fnErr == nil; valid = it.Next() {\n", "		for valid := it.First(); valid && fnErr == nil; valid = it.Next() {\n			if it.Key()[0] == byte(UsedKeys) {\n				continue\n			}\n"}},
 		profile: "one failure at a time",
 	},
 	{
 		name:    "snapshot-without-requests",
-		words:   "the snapshot that a follower receives lacks the remembered requests",
+		words:   "a snapshot of rows lacks the remembered requests",
 		edits:   []edit{{"store/view.go", "		for valid := it.First(); valid && fnErr == nil; valid = it.Next() {\n", "		for valid := it.First(); valid && fnErr == nil; valid = it.Next() {\n			if it.Key()[0] == byte(Requests) || it.Key()[0] == byte(Idempotency) {\n				continue\n			}\n"}},
 		profile: "one failure at a time",
 	},
@@ -464,8 +464,8 @@ var assorted = []bug{
 		name:    "stream-never-let-go",
 		words:   "a stop waits for a follower that reads no more of a snapshot",
 		edits:   []edit{{"cluster/internal/storage/snapshots/outgoing.go", "		o.pipe.Close()\n", "		defer o.pipe.Close()\n"}},
-		pkg:     "./test/cluster/leadership",
-		run:     "TestShutdownsUnderLoad",
+		pkg:     "./cluster/internal/storage/snapshots",
+		run:     "TestAbandonedTransferLeavesNoCheckpoint",
 		profile: "one failure at a time",
 	},
 	{

@@ -49,6 +49,7 @@ func TestFilesOrRows(t *testing.T) {
 }
 
 func TestAbandonedTransferLeavesNoCheckpoint(t *testing.T) {
+	check.Watch(t)
 	for _, sent := range []int{0, 10, 1000} {
 		r := openReplica(t, t.TempDir())
 		r.apply(100)
