@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // DB is the replicated state of one node on disk.
@@ -220,9 +221,28 @@ func (db *DB) acquire() (*state, error) {
 func (db *DB) retire(s *state) {
 	db.retiring.Go(func() {
 		<-s.idle
-		if err := db.discard(s); err != nil {
+		if err := errors.Join(s.close(), db.removeSlowly(s.dir)); err != nil {
 			db.opts.Logger.Errorf("store: cannot remove the replaced state: %v (the next start tries again)", err)
 		}
 	})
 	s.unref()
+}
+
+// removeSlowly removes a directory, and leaves most of the disk's time to the new state, whose caches
+// are cold. Where the file system discards freed blocks, removing a large state takes seconds, and
+// reads wait behind it.
+func (db *DB) removeSlowly(dir string) error {
+	const pauseFactor = 4
+
+	fsys := db.opts.FS
+	names, _ := fsys.List(dir) // RemoveAll reports any error
+	for _, name := range names {
+		began := time.Now()
+		if db.current.Load() == nil || fsys.Remove(fsys.PathJoin(dir, name)) != nil {
+			break
+		}
+		time.Sleep(min(pauseFactor*time.Since(began), time.Second))
+	}
+
+	return fsys.RemoveAll(dir)
 }

@@ -8,8 +8,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -218,6 +220,33 @@ func testRestoreOnFullDisk(t *testing.T, stream streamer) {
 		r.untouched(t, op)
 	}
 	t.Fatal("never got as far as the directory sync after the rename")
+}
+
+// Each removal takes a second of virtual time.
+func TestReplacedStateIsRemovedWithPauses(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		var slow atomic.Bool
+		var removals atomic.Int64
+		r := newRestoreBench(t, onWrite(func(op errorfs.Op) error {
+			if slow.Load() && op.Kind == errorfs.OpRemove && strings.Contains(op.Path, stateName(firstState)) {
+				removals.Add(1)
+				time.Sleep(time.Second)
+			}
+			return nil
+		}), 1)
+		compact(t, r.db)
+		time.Sleep(time.Minute)
+
+		slow.Store(true)
+		check.Must(r.db.Restore(bytes.NewReader(r.stream)))
+		time.Sleep(3500 * time.Millisecond)
+		check.Equal(t, removals.Load(), 2)
+
+		// Close removes the rest at once.
+		check.NoError(t, r.db.Close())
+		check.Equal(t, removals.Load(), 2)
+		check.Equal(t, len(files(t, r.fs)), 2)
+	})
 }
 
 func TestReadersAcrossRestore(t *testing.T) {

@@ -13,6 +13,10 @@ const (
 	foldTick  = 250 * time.Millisecond // how often the leader looks at the journal between rounds
 	foldLinks = 1024
 
+	// A leader's folds start with so many links, and grow by as many. After a restore or a restart,
+	// each link costs several reads from the disk, so a whole fold would block writes for seconds.
+	foldGrowth = 8
+
 	roundPeriod = time.Minute
 	// calmAfter is the time without new rows after which waiting for more saves nothing.
 	calmAfter = 2 * time.Second
@@ -26,6 +30,7 @@ const (
 // does so in rounds, so that all visits of a link since the last round share one write.
 func (t *Tasks) FoldVisits(ctx context.Context) {
 	var r round
+	var links uint32
 	for ctx.Err() == nil {
 		start := time.Now()
 		journal, err := t.Machine.VisitJournal()
@@ -34,7 +39,8 @@ func (t *Tasks) FoldVisits(ctx context.Context) {
 			continue
 		}
 
-		fold := &pb.FoldVisits{Links: foldLinks}
+		links = min(links+foldGrowth, foldLinks)
+		fold := &pb.FoldVisits{Links: links}
 		urgent := journal.Bytes >= urgentBytes || fsm.VisitLag(journal, t.Now()) >= urgentLag
 		if urgent {
 			fold.Links *= 2

@@ -69,6 +69,7 @@ func TestFoldsSpeedUpBeforeVisitsAreTwoMinutesOld(t *testing.T) {
 			return []propose.Answer{{Result: &pb.Result{}}}
 		})
 		tasks.FoldVisits(ctx)
+		check.Less(t, links[0], foldLinks/4) // the caches may be cold
 		if early, late := links[70*time.Second], links[100*time.Second]; early != 5*foldLinks || late != 20*foldLinks {
 			t.Errorf("%d links per second at first, and %d later; want %v and %v",
 				early, late, 5*foldLinks, 20*foldLinks)
