@@ -48,7 +48,9 @@ func TestTakesCanBeListedNewestFirst(t *testing.T) {
 func TestAKeyspaceReportsItsUseOfTheLastWeek(t *testing.T) {
 	t.Parallel()
 	withShop(t, 1, func(t *testing.T, s *shop) {
-		s.take(`,"count":7`)
+		// In gifts, a code may contain the blocked word by chance, which also counts as use.
+		s.send("POST /v1/keyspaces", `{"name":"plain","alphabet":"crockford32","length":10,"redeemable":true}`).wantStatus(201)
+		s.send("POST /v1/keys", `{"keyspace":"plain","count":7}`).wantStatus(201)
 
 		var history struct {
 			Periods []struct {
@@ -56,7 +58,7 @@ func TestAKeyspaceReportsItsUseOfTheLastWeek(t *testing.T) {
 				Keys  int
 			}
 		}
-		answer := s.send("GET /v1/keyspaces/gifts/history", "").wantStatus(200)
+		answer := s.send("GET /v1/keyspaces/plain/history", "").wantStatus(200)
 		check.NoError(t, json.Unmarshal(answer.Body.Bytes(), &history))
 
 		check.Equal(t, len(history.Periods), 28)
