@@ -52,7 +52,7 @@ func TestAged(t *testing.T) {
 		r.Version, r.Time.Format(time.DateOnly), r.Machine.Cores, r.Machine.CPU, figure(float64(o.links)), figure(float64(k.past.visits)), o.days,
 		figure(float64(k.bytes(k.backup))/1e6), time.Since(start).Seconds())
 	k.start()
-	k.printSizes()
+	k.printStateSize()
 	if o.only.MatchString("reads") {
 		k.reads()
 	}
@@ -100,15 +100,10 @@ func (k *tasks) start() {
 	step("Then, until reports of tags and domains answer", k.awaitSums)
 }
 
-// printSizes takes a new backup, because the generated one has no indexes.
-func (k *tasks) printSizes() {
-	backup := filepath.Join(k.t.TempDir(), "backup")
-	k.command("snapshot", "save", backup)
-
+func (k *tasks) printStateSize() {
 	settle(pidsOf(k.kgs())...)
 	state := filepath.Join(k.kgs().Leader().Dir, "state")
-	fmt.Printf("\nThe state takes %s MB, and its backup %s MB.\n",
-		figure(float64(k.bytes(state))/1e6), figure(float64(k.bytes(backup))/1e6))
+	fmt.Printf("\nThe state takes %s MB.\n", figure(float64(k.bytes(state))/1e6))
 }
 
 // awaitSums waits for all indexes. The sums of visits come last.
