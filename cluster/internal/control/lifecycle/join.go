@@ -112,7 +112,7 @@ func (l *Loop) stepJoining() error {
 			refused = c.err
 		case c.requestErr != nil:
 			refused = c.requestErr
-			l.joinRefusal.Store(new(refused.Error()))
+			l.joinRefusal.Store(new(joinFailed))
 		case unreachable == nil:
 			unreachable = c.err
 		}
@@ -132,18 +132,27 @@ func (l *Loop) stepJoining() error {
 	return nil
 }
 
+// joinFailed stands for an error of a disk or the network, which can name paths and addresses. It
+// points to the log, because a node that has not joined can check no token.
+const joinFailed = "its attempt to join has failed; see its log"
+
 // recordJoinRefusal records a contact's refusal for JoinRefusal, and reports whether there is one.
 func (l *Loop) recordJoinRefusal(c *contact) bool {
 	refusal := c.handshake.PeerRefusal
 	if refusal == nil || refusal.Reason == identity.SelfDial {
 		return false
 	}
-	l.joinRefusal.Store(&refusal.Text)
+
+	reason := refusal.Text
+	if refusal.Reason == identity.Unspecified {
+		reason = joinFailed
+	}
+	l.joinRefusal.Store(&reason)
 	return true
 }
 
 // JoinRefusal returns why the cluster does not let this node join, or "" if it does or has not
-// answered.
+// answered. Callers without a token may read it.
 func (l *Loop) JoinRefusal() string {
 	if reason := l.joinRefusal.Load(); reason != nil {
 		return *reason

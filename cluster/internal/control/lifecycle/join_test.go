@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"errors"
 	"net"
 	"os"
 	"strings"
@@ -77,6 +78,38 @@ func TestOnlyANodeThatNobodyCanAddIsToldHowToStartAnew(t *testing.T) {
 				if warns := strings.Contains(log.String(), "empty their data directories"); warns != c.warns {
 					n.t.Errorf("the node warns: %t, want %t; its log:\n%s", warns, c.warns, &log)
 				}
+			})
+		})
+	}
+}
+
+func TestOnlyTheLogShowsTheRawErrorOfAJoin(t *testing.T) {
+	const raw = "read /srv/private: input/output error"
+	barred := identity.Bar("n1")
+
+	for name, c := range map[string]struct {
+		peer           fakePeer
+		public, logged string
+	}{
+		"the request fails":   {fakePeer{cluster: "c", joinErr: errors.New(raw)}, joinFailed, raw},
+		"the handshake fails": {fakePeer{cluster: "c", refusal: &identity.Refusal{Reason: identity.Unspecified, Text: raw}}, joinFailed, raw},
+		"the node is barred":  {fakePeer{cluster: "c", refusal: barred}, barred.Text, "kgs cluster replace n1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withNode(t, "n1", func(n *fakeNode) {
+				var log strings.Builder
+				n.Log = hclog.New(&hclog.LoggerOptions{Output: &log, Mutex: &n.mu})
+				n.Initial = nil
+				n.Config.Join = []string{"n2:1"}
+				n.set(c.peer, "n2:1")
+
+				n.start()
+				time.Sleep(long)
+				check.Equal(n.t, n.JoinRefusal(), c.public)
+
+				n.mu.Lock()
+				defer n.mu.Unlock()
+				check.Contains(n.t, log.String(), c.logged)
 			})
 		})
 	}
