@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,7 +40,7 @@ func (l *Loop) stepNew() error {
 		return s.misconfigured
 	case s.misconfigured != nil || isRefused:
 		// An admin may still add this node.
-		l.report(hclog.Warn, "waiting to be added to a cluster", errors.Join(s.misconfigured, s.unready))
+		l.report(hclog.Warn, "waiting to be added to a cluster", errors.Join(s.misconfigured, cmp.Or(s.refused, s.unready)))
 	case s.unready == errNoAnswer:
 		// A probe is in flight, so there is nothing to report yet.
 	case first != l.id:
@@ -58,6 +59,8 @@ type survey struct {
 	cluster string
 	// unready says which node is not ready for a bootstrap.
 	unready error
+	// refused says which node refuses this one, and why.
+	refused error
 	// misconfigured says what is wrong with the settings.
 	misconfigured error
 }
@@ -81,7 +84,9 @@ func (l *Loop) surveyInitial() survey {
 				addr, c.handshake.Peer.NodeID, id)
 		case c.err != nil || c.requestErr != nil:
 			s.unready = fmt.Errorf("%s at %s: %w", id, addr, errors.Join(c.err, c.requestErr))
-			l.recordJoinRefusal(c)
+			if l.recordJoinRefusal(c) {
+				s.refused = s.unready
+			}
 		case c.status.Applied > 0 && c.status.ClusterId != "":
 			return survey{cluster: c.status.ClusterId}
 		case c.status.HasState || c.status.ClusterId != "" && c.status.ClusterId != l.File.Name().Cluster:

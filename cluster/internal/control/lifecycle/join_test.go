@@ -114,3 +114,21 @@ func TestOnlyTheLogShowsTheRawErrorOfAJoin(t *testing.T) {
 		})
 	}
 }
+
+func TestAnInitialNodeLogsARefusalAlthoughAnotherPeerIsDown(t *testing.T) {
+	withNode(t, "n1", func(n *fakeNode) {
+		var log strings.Builder
+		n.Log = hclog.New(&hclog.LoggerOptions{Output: &log, Mutex: &n.mu})
+		refusal := &identity.Refusal{Reason: identity.Unspecified, Text: "input/output error"}
+		n.set(fakePeer{cluster: "c", refusal: refusal}, "n2:1")
+		n.set(fakePeer{down: true}, "n3:1")
+
+		n.start()
+		time.Sleep(long)
+		check.Equal(n.t, n.JoinRefusal(), joinFailed)
+
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		check.Contains(n.t, log.String(), refusal.Text)
+	})
+}
