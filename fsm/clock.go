@@ -16,7 +16,8 @@ import (
 // nothing to do.
 //
 // Deleted rows cannot be brought back. Therefore links, tokens and idempotency records are
-// deleted only after the clock has moved on for a while, see Txn.DueBy.
+// deleted only after the clock has moved on for a while, see Txn.DueBy. Returned keys may still
+// leave their quarantine early, and a cluster at its limit of tokens may delete tokens early.
 
 const (
 	// clockDoubt is the largest accepted difference between the clocks of the leader and of the

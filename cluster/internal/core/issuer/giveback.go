@@ -84,6 +84,7 @@ func (is *Issuer) holdsAny(b *keybuf.Buffer, space string, keys []string) bool {
 // releaseOpenBuffer empties a buffer and returns its keys to unused_keys through the log, while the
 // leader goes on serving. It is used before one of the keys is excluded, and when an oversize lease
 // needs the last keys of the key space. The caller holds Leasing, so no refill intervenes.
+// If two large requests race for the last keys, the refused one can cost some.
 func (is *Issuer) releaseOpenBuffer(ctx context.Context, space string, b *keybuf.Buffer) error {
 	grants := b.Surrender()
 	// An empty buffer has set no keys aside, so it needs neither a release nor EndSurrender.

@@ -136,7 +136,8 @@ func (f *File) Lost() map[string]string {
 	return f.history.Lost
 }
 
-// lostFor is how long after a recovery its side probes the lost nodes.
+// lostFor is how long after a recovery its side probes the lost nodes, to notice a split brain.
+// After that, the sides meet only if a lost node connects.
 const lostFor = 30 * 24 * time.Hour
 
 // Retain forgets all peers but the members. It forgets a lost node once a member has its address,
