@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 )
@@ -110,6 +111,9 @@ func (l *Loop) stepJoining() error {
 			return fmt.Errorf("%s: %w", seed.addr, c.requestErr)
 		case l.recordJoinRefusal(c):
 			refused = c.err
+		case errors.Is(c.requestErr, failure.ErrRefused): // it says what to correct
+			refused = c.requestErr
+			l.joinRefusal.Store(new(refused.Error()))
 		case c.requestErr != nil:
 			refused = c.requestErr
 			l.joinRefusal.Store(new(joinFailed))
