@@ -136,7 +136,7 @@ func (l *Loop) stepJoining() error {
 	return nil
 }
 
-// joinFailed stands for an error of a disk or the network, which can name paths and addresses. It
+// joinFailed replaces any text that may quote a raw error, which can name paths and addresses. It
 // points to the log, because a node that has not joined can check no token.
 const joinFailed = "its attempt to join has failed; see its log"
 
