@@ -141,8 +141,12 @@ var golden = map[string]struct {
 		check.Equal(t, d.m.Version(), uint32(16))
 	}},
 	// Random commands of version 17.
-	"testdata/v17.drawn.entries": {writeDrawn, func(t *testing.T, d *driver) {
+	"testdata/v17.drawn.entries": {nil, func(t *testing.T, d *driver) {
 		check.Equal(t, d.m.Version(), uint32(17))
+	}},
+	// Random commands of version 18.
+	"testdata/v18.drawn.entries": {writeDrawn, func(t *testing.T, d *driver) {
+		check.Equal(t, d.m.Version(), uint32(18))
 	}},
 }
 
