@@ -18,6 +18,9 @@ const (
 	page       = "docs/CONTRIBUTING.md"
 	maxFiles   = 40 // in a package
 	maxEntries = 16 // packages, and folders of packages, in a folder
+
+	// unsplittable has a file for each subject of the API. They all declare methods of one public type.
+	unsplittable = "httpapi/client"
 )
 
 // pkg is a package of the module. Paths are relative to the module's root.
@@ -102,7 +105,7 @@ func check(rows map[string]int, packages []pkg) (faults []string) {
 	missing := maps.Clone(rows)
 	for _, p := range packages {
 		delete(missing, p.path)
-		if p.files > maxFiles {
+		if p.files > maxFiles && p.path != unsplittable {
 			fault("%s has %d source files, more than %d: split it", p.path, p.files, maxFiles)
 		}
 		if supportsTests(p.path) {

@@ -33,6 +33,13 @@ func TestWhatTheDiagramForbids(t *testing.T) {
 	}
 }
 
+func TestClientMayHaveMoreFiles(t *testing.T) {
+	got := check(map[string]int{"httpapi/client": 0}, []pkg{{path: "httpapi/client", files: maxFiles + 1}})
+	if got != nil {
+		t.Errorf("got %q, want none", got)
+	}
+}
+
 func TestCrowdedFolder(t *testing.T) {
 	var packages []pkg
 	for i := range maxEntries {
