@@ -18,7 +18,7 @@ import (
 )
 
 // released is the commit of the newest release, whose package the guest upgrades.
-const released = "d1dab40f"
+const released = "44880092"
 
 //go:embed debian.sh
 var debianScript string
