@@ -27,7 +27,7 @@ endDrill() {
 `
 
 // drillVaries matches what differs between the reports of drills.
-const drillVaries = `n\d(, then n\d)+|[\d.ms]+, from [\d:.]+|[\d,]+ (taken|created|deleted)|serves (every link|.* only after a retry)`
+const drillVaries = `n\d(, then n\d)+|[\d.ms]+, from [\d:.]+|[\d,]+ (taken|created|deleted)`
 
 // runningDrill is a process of 'kgs cluster drill' that runs until it is interrupted.
 type runningDrill struct {

@@ -2,14 +2,13 @@ package drill
 
 import (
 	"context"
-	"net/http/httptrace"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/settings"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/attempt"
 )
 
 // maxIdle is how many clients of one address are kept for later requests.
@@ -58,12 +57,12 @@ func (cs *clients) send(ctx context.Context, at int, request func(context.Contex
 		c = cs.startingAt(at)
 	}
 
-	ctx, attempts := countAttempts(ctx)
+	ctx, answered := attempt.Watch(ctx)
 	err := request(ctx, c)
 
 	// After a failed attempt, the client has moved on to another address, and would not return.
 	// With only one address, it has found a working node there, which a new client might not.
-	hasMoved := attempts.Load() > 1 && cs.count() > 1
+	hasMoved := *answered > 1 && cs.count() > 1
 	if err != nil || hasMoved {
 		c.Close()
 		return err
@@ -75,13 +74,6 @@ func (cs *clients) send(ctx context.Context, at int, request func(context.Contex
 		c.Close()
 	}
 	return nil
-}
-
-// countAttempts counts the HTTP requests that a client sends with the returned context.
-func countAttempts(ctx context.Context) (context.Context, *atomic.Int32) {
-	attempts := new(atomic.Int32)
-	trace := &httptrace.ClientTrace{GetConn: func(string) { attempts.Add(1) }}
-	return httptrace.WithClientTrace(ctx, trace), attempts
 }
 
 // startingAt returns a new client of all addresses. The caller must close it.

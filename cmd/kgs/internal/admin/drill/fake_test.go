@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httptrace"
 	"slices"
 	"strings"
 	"sync"
@@ -97,10 +96,6 @@ func (c *fakeCluster) refuse(from, to time.Duration) error {
 }
 
 func (c *fakeCluster) RoundTrip(sent *http.Request) (*http.Response, error) {
-	if trace := httptrace.ContextClientTrace(sent.Context()); trace.GetConn != nil {
-		trace.GetConn(sent.URL.Host)
-	}
-
 	r := &request{sent.Context(), sent.URL.Host, sent.Method + " " + sent.URL.Path}
 	if err := cmp.Or(c.reach(r), r.ctx.Err()); err != nil {
 		return nil, err

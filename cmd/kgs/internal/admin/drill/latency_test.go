@@ -2,12 +2,15 @@ package drill
 
 import (
 	"context"
-	"net/http/httptrace"
 	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/attempt"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -46,14 +49,51 @@ func TestRetriedVisitsAreReported(t *testing.T) {
 	})
 }
 
+func TestVisitNeedsARetryOnlyIfItsFirstAttemptIsNotAnswered(t *testing.T) {
+	after := func(delay time.Duration) func(*request) error {
+		return func(r *request) error {
+			interrupt.Sleep(r.ctx, delay)
+			return nil
+		}
+	}
+	refused := func(*request) error { return syscall.ECONNREFUSED }
+
+	for name, tt := range map[string]struct {
+		first, later func(*request) error
+		want         string
+	}{
+		"no connection": {refused, after(0), "250 served, 1 needed a retry"},
+		"silent node":   {after(forever), after(0), "250 served, 1 needed a retry"},
+		"slow network":  {after(2 * time.Second), after(2 * time.Second), "250 served, 0 needed a retry"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withCluster(t, func(t *testing.T, c *fakeCluster) {
+				c.addrs = []string{"http://balancer"}
+				var attempts atomic.Int32
+				c.reach = func(r *request) error {
+					if r.route != "HEAD /k2" {
+						return nil
+					}
+					if attempts.Add(1) == 1 {
+						return tt.first(r)
+					}
+					return tt.later(r)
+				}
+
+				got := c.drill()
+				check.NoError(t, got.err)
+				check.Contains(t, got.table, tt.want)
+			})
+		})
+	}
+}
+
 // Each new client would begin at the first address of a name, which may be the cut-off node's.
 func TestClientOfTheOnlyAddressIsKeptAfterARetry(t *testing.T) {
 	for addrs, want := range map[string]int{"http://all": 1, "http://n1 http://n2": 0} {
 		cs := newClients(client.Config{Addrs: strings.Fields(addrs)})
 		err := cs.send(t.Context(), 0, func(ctx context.Context, _ *client.Client) error {
-			for range 2 {
-				httptrace.ContextClientTrace(ctx).GetConn("")
-			}
+			attempt.Answered(ctx, 2)
 			return nil
 		})
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/attempt"
 )
 
 const (
@@ -41,7 +42,7 @@ func (a addressResult) isComplete() bool { return a.Unchecked == 0 }
 // visit is a link for which an address has not answered yet.
 type visit struct {
 	link
-	attempts int
+	isRetry bool // its first attempt was not answered
 }
 
 // verifier asks one address for links. It follows them as a visitor does, so that the answer comes
@@ -118,9 +119,10 @@ func (v *verifier) read(ctx context.Context) {
 			return
 		}
 
-		counting, attempts := countAttempts(ctx)
-		target, err := c.Resolve(counting, l.key)
-		l.attempts += int(attempts.Load())
+		// The client sends a slow request again. If the first one is answered, a browser was served too.
+		watched, answered := attempt.Watch(ctx)
+		target, err := c.Resolve(watched, l.key)
+		l.isRetry = l.isRetry || *answered != 1
 		if err == nil || isDenial(err) {
 			v.addAnswer(l, target, err)
 			continue
@@ -149,7 +151,7 @@ func (v *verifier) addAnswer(l visit, target string, denial error) {
 		v.result.Lost.add(fmt.Sprintf("%s, acknowledged by %s, leads to %s instead of %s", l.key, l.from, target, l.url))
 	default:
 		v.result.Served++
-		if l.attempts > 1 {
+		if l.isRetry {
 			v.result.Retried++
 		}
 	}
