@@ -1,11 +1,13 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"testing"
 	"time"
@@ -100,9 +102,9 @@ func (r *run) retire(n *proc.Node) {
 	r.cluster.Forget(n)
 }
 
-// TestP9_UpgradeFromAnOlderBuild upgrades a cluster node by node. It starts with the last build of the
-// previous version of the command set, and goes back once after the first node. The new version of the
-// command set must not be used before the last node has been upgraded. At the end, all data are read.
+// TestP9_UpgradeFromAnOlderBuild upgrades a cluster node by node. It starts with the newest release,
+// and goes back once after the first node. A new version of the command set must not be used before the
+// last node has been upgraded. At the end, all data are read.
 func TestP9_UpgradeFromAnOlderBuild(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds another binary")
@@ -123,11 +125,18 @@ func TestP9_UpgradeFromAnOlderBuild(t *testing.T) {
 	first, rest := r.cluster.Nodes[0], r.cluster.Nodes[1:]
 	r.strike(fault{class: "upgrade of one node", strike: change(first, "")})
 	r.strike(fault{class: "the old build again", strike: change(first, old)})
+
+	var oldCommands uint32
+	r.within(leaderWithin, "the old version of the command set", func() (bool, string) {
+		oldCommands = r.commands(first)
+		return oldCommands > 0, "the status is unknown"
+	})
+
 	r.strike(fault{class: "upgrade of one node", strike: change(first, "")})
 	r.transferTo(first.ID) // a new build leads old ones
 	r.heal()
 	for _, n := range rest {
-		if r.commands(first) == fsm.Version {
+		if oldCommands < fsm.Version && r.commands(first) == fsm.Version {
 			r.violatef(oracleReply, "version %d of the command set is in use, but %s does not support it", fsm.Version, n.ID)
 		}
 		r.strike(fault{class: "upgrade of one node", strike: change(n, "")})
@@ -139,7 +148,7 @@ func TestP9_UpgradeFromAnOlderBuild(t *testing.T) {
 	r.finish()
 }
 
-// TestRecoveryAcrossVersions recovers a node of the older build with this one. The older build must
+// TestRecoveryAcrossVersions recovers a node of an older command set with this build. The older build must
 // stop before the recovery. Otherwise it would skip the steps of the upgrade, and its state would
 // differ from that of every node that joins later and applies the log.
 func TestRecoveryAcrossVersions(t *testing.T) {
@@ -147,7 +156,7 @@ func TestRecoveryAcrossVersions(t *testing.T) {
 		t.Skip("builds another binary")
 	}
 	t.Parallel()
-	c := proc.Layout{Nodes: 2, Binary: buildOlder(t)}.Start(t)
+	c := proc.Layout{Nodes: 2, Binary: proc.BinaryOf(t, lastWithoutFiles)}.Start(t)
 	survivor, lost := c.Nodes[0], c.Nodes[1]
 	link, err := connect(survivor.URL).CreateLink(t.Context(), client.NewLink{URL: "https://example.org/"})
 	check.NoError(t, err)
@@ -192,16 +201,13 @@ func (r *run) commands(n *proc.Node) uint32 {
 	return status.Commands
 }
 
-// buildOlder builds the commit named by KGS_CHAOS_FROM, or the last one before fsm.Version was raised.
+// releasedCommit matches the commit of a release in the table of formats, which starts with the newest.
+var releasedCommit = regexp.MustCompile(`(?m)^\| \S+ \| ([0-9a-f]{7,}) \|`)
+
+// buildOlder builds the commit named by KGS_CHAOS_FROM, or the newest release.
 func buildOlder(t *testing.T) string {
 	t.Helper()
-	from := os.Getenv("KGS_CHAOS_FROM")
-	if from == "" {
-		raised := proc.Git(t, "log", "-1", "--format=%H", "-G", "^const Version = ", "--", ":/fsm/version.go")
-		if raised == "" {
-			t.Skip("needs a git clone with its history")
-		}
-		from = raised + "^"
-	}
-	return proc.BinaryOf(t, from)
+	table := check.Must(os.ReadFile("../../../docs/compatibility.md"))
+	newest := string(releasedCommit.FindSubmatch(table)[1])
+	return proc.BinaryOf(t, cmp.Or(os.Getenv("KGS_CHAOS_FROM"), newest))
 }
