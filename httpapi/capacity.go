@@ -26,6 +26,10 @@ const maxBytesSending = 128 << 20
 // client's half holds about fifty full batches of ordinary links.
 const maxBytesWaiting = 128 << 20
 
+// maxBytesInStreams limits the memory of the HTTP/2 requests without a token. It is enough for about
+// 3,000 visits, which proxies may have collected during a stall.
+const maxBytesInStreams = 96 << 20
+
 // memoryPerCore is about the most that requests of one kind need in the slots of one core.
 const memoryPerCore = 160 << 20
 

@@ -121,6 +121,7 @@ func (s *Server) assemble(n node) error {
 		Health:      s.health,
 		Metrics:     s.metrics,
 		Drain:       s.drain,
+		Streams:     conns.NewStreams(maxBytesInStreams, receiveWindow, s.metrics.Evicted),
 		Tracer:      s.config.Tracer,
 		Log:         s.config.Logger,
 		AuditLog:    s.config.AuditLogger,

@@ -47,6 +47,7 @@ type Config struct {
 	Health        *health.Handler
 	Metrics       *metrics.Set
 	Drain         *conns.Drain
+	Streams       *conns.Streams // charged for the requests without a token
 	Tracer        trace.Tracer
 	Log, AuditLog hclog.Logger
 	CORSOrigins   []string
@@ -93,6 +94,10 @@ func New(node Node, routes []Route, c Config) *Router {
 
 // ServeHTTP implements http.Handler.
 func (rt *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.Method == http.MethodOptions { // echo answers these itself
+		rt.Streams.Charge(w, r)
+	}
+
 	r = shlink.Rewrite(paths.WithOneSlash(rt.withoutPrefix(r)))
 	r = rt.withProbeAsGet(r)
 	if paths.IsAPI(r.URL.Path) {

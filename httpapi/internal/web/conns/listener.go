@@ -1,7 +1,7 @@
 // Package conns manages the client connections of an http.Server. [Limit] bounds their number
-// and makes their deadlines cheap. [Drain] announces a shutdown, and [AwaitBacklog] and
-// [Tracker] let connections finish during it. The server must use [Tracker.Track] and
-// [WithConn] as its hooks.
+// and makes their deadlines cheap. [Streams] bounds the memory of their HTTP/2 requests. [Drain]
+// announces a shutdown, and [AwaitBacklog] and [Tracker] let connections finish during it. The
+// server must use [Tracker.Track] and [WithConn] as its hooks.
 package conns
 
 import (
@@ -186,6 +186,9 @@ type countedConn struct {
 	// paused is set if the connection was idle for keptIdle before its latest request. It is
 	// updated only while the listener is crowded.
 	paused atomic.Bool
+	// hasFreeStream is set from the time the connection is idle until Streams lets a request use it.
+	hasFreeStream atomic.Bool
+	isEvicted     bool // guarded by Streams.mu
 }
 
 // Read ends a displaced connection unless something has already arrived: a busy machine may
@@ -254,13 +257,14 @@ func trackIdle(conn net.Conn, state http.ConnState) {
 		}
 	case state == http.StateIdle:
 		counted.idle.Store(counted.of.now())
+		counted.hasFreeStream.Store(true)
 	}
 }
 
 type connKey struct{}
 
-// WithConn is a ConnContext hook. It makes the connection known to ShouldClose and
-// ResetUnlessFinished.
+// WithConn is a ConnContext hook. It makes the connection known to ShouldClose,
+// ResetUnlessFinished and Streams.
 func WithConn(ctx context.Context, conn net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, countedOf(conn))
 }

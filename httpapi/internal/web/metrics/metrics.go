@@ -26,6 +26,7 @@ type Set struct {
 	page     http.Handler
 
 	Connections, MaxConnections prometheus.Gauge
+	Evicted                     prometheus.Counter // connections
 
 	Problems *prometheus.CounterVec // by a kind's code
 
@@ -51,6 +52,7 @@ func New(registry *prometheus.Registry, version string) (*Set, error) {
 		Watchers:        gauge("kgs_http_watchers", "Open streams of GET /v1/watch and /v1/cluster/watch; at most 64, and 32 per client."),
 		Connections:     gauge("kgs_http_connections", "Open client connections."),
 		MaxConnections:  gauge("kgs_http_connections_limit", "Maximum number of open client connections; further ones displace idle ones, or wait."),
+		Evicted:         counter("kgs_http_connections_evicted_total", "HTTP/2 connections that were closed because requests without a token took more than 96 MiB."),
 		Problems:        counters("kgs_http_problems_total", "Requests answered with an error, by problem code.", "code"),
 		VisitsLost:      counter("kgs_visits_lost_total", "Visits that were not counted, because the log took no writes and this node had no room to keep them."),
 		VisitsHeld:      counter("kgs_visits_held_total", "Redirects that waited, for up to a second, because the journal of visits was full."),
@@ -66,7 +68,7 @@ func New(registry *prometheus.Registry, version string) (*Set, error) {
 	})
 
 	build.Set(1)
-	for _, collector := range []prometheus.Collector{m.requests, m.latency, m.Running, m.Watchers, m.Connections, m.MaxConnections, m.Problems, limited, m.VisitsLost, m.VisitsHeld, m.VisitsUnwritten, build} {
+	for _, collector := range []prometheus.Collector{m.requests, m.latency, m.Running, m.Watchers, m.Connections, m.MaxConnections, m.Evicted, m.Problems, limited, m.VisitsLost, m.VisitsHeld, m.VisitsUnwritten, build} {
 		if err := registry.Register(collector); err != nil {
 			return nil, fmt.Errorf("metrics: %w", err)
 		}
