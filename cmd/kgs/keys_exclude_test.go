@@ -176,12 +176,11 @@ func TestExcludeCanBeInterrupted(t *testing.T) {
 
 func TestExcludeRetriesAfterALostAnswer(t *testing.T) {
 	var requests atomic.Int64
-	url := serveExclusions(t, func(w http.ResponseWriter, _ *http.Request, _ string) bool {
+	url := serveExclusions(t, func(http.ResponseWriter, *http.Request, string) bool {
 		if requests.Add(1) > 1 {
 			return false
 		}
-		io.WriteString(w, "<html>")
-		return true
+		panic(http.ErrAbortHandler)
 	})
 
 	got := kgs.Run(t, numberLines(3), "keys", "exclude", "-", "--json", "--addr", url)

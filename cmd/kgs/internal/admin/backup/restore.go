@@ -84,6 +84,10 @@ small key space; 'kgs snapshot inspect FILE --floor auto' shows what it costs.`,
 		lookup, stopLookup := context.WithTimeout(ctx, f.Timeout)
 		defer stopLookup()
 
+		if err := s.AwaitNode(lookup); err != nil {
+			return err
+		}
+
 		warnings := restoreWarnings(lookup, s, info.header, floors.Floors)
 		if question.IsDueOnTerminal() {
 			if err := confirmRestore(ctx, s, &f.Flags, question, info, warnings); err != nil {

@@ -61,6 +61,9 @@ func (f *commandFlags) save(ctx context.Context, s *remote.Session, path string)
 	bar := display.NewProgress(s.Stderr, -1)
 	write := func(w io.Writer) error {
 		defer bar.Clear()
+		if err := s.AwaitNode(ctx); err != nil {
+			return err
+		}
 		return s.Backup(ctx, &progressWriter{Writer: w, bar: bar})
 	}
 	var info fileInfo
