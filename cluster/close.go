@@ -58,9 +58,14 @@ func (n *Node) giveUpLeadership() {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 
-	err := n.transfers.OnClose(ctx)
+	n.logNoHandover(n.transfers.OnClose(ctx))
+}
+
+// logNoHandover says why a node that stops has kept its leadership, if err is not nil. That is no
+// warning: it happens whenever all nodes stop, and lost keys or a failed transfer have their own.
+func (n *Node) logNoHandover(err error) {
 	if err != nil && !errors.Is(err, transfer.ErrOnlyVoter) {
-		n.log.Warn("stopping as the leader", "reason", err)
+		n.log.Info("stopping as the leader", "reason", err)
 	}
 }
 

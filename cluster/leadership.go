@@ -2,11 +2,9 @@ package cluster
 
 import (
 	"context"
-	"errors"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/admin/tokens"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/membership"
-	"github.com/kgs-cluster/kgs/cluster/internal/control/transfer"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/leadership"
 )
 
@@ -136,10 +134,7 @@ func (n *Node) HandOver(ctx context.Context) {
 
 	// A leader that has handed over for its removal may get here before it has stopped serving.
 	if n.leadership.IsElected(term) {
-		err = n.transferToAny(ctx)
-	}
-	if err != nil && !errors.Is(err, transfer.ErrOnlyVoter) {
-		n.log.Warn("stopping as the leader", "reason", err)
+		n.logNoHandover(n.transferToAny(ctx))
 	}
 
 	// An unhealthy leader resigns: it stops serving at once, without returning its buffered keys.

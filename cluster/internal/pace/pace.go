@@ -34,6 +34,10 @@ func tick(ctx context.Context, ticks <-chan time.Time, yield func() bool) {
 	}
 }
 
+// RestartTime is how long a member may be away before the others log a warning. An admin cannot act
+// on a warning about a node that is restarting. The status shows the absence at once.
+const RestartTime = 20 * time.Second
+
 // Messages lets each message through once a minute. The zero value is ready, and safe for
 // concurrent use.
 type Messages struct {

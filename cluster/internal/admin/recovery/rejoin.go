@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
@@ -128,9 +129,14 @@ func rejoin(ctx context.Context, m Member, id *identity.File, requested bool) er
 		return fmt.Errorf("data directory: %w", err)
 	}
 
-	m.Dir.Log.Warn("asking the cluster to replace this node", "reason", damage)
-	var report *clusterpb.BurnRequest
 	why, _ := errors.AsType[*identity.Refusal](damage)
+	level := hclog.Warn
+	if why.Has(identity.Removed) { // nothing is wrong with this node
+		level = hclog.Info
+	}
+	m.Dir.Log.Log(level, "asking the cluster to replace this node", "reason", damage)
+
+	var report *clusterpb.BurnRequest
 	if id.IsRejoinForced() || why.Has(identity.OtherLineage) {
 		report, _, err = readReport(ctx, m, id, why)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/rpc"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
 const (
@@ -107,7 +108,7 @@ func (r *Reachability) call(ctx context.Context, s raft.Server, to *probe, leade
 		if to.missed == 1 {
 			to.since = m.Asked
 		}
-		if !to.logged && ctx.Err() == nil && r.isBroken(to) {
+		if !to.logged && ctx.Err() == nil && time.Since(to.since) >= pace.RestartTime && r.isBroken(to) {
 			to.logged = true
 			r.Log.Warn("cannot call a voter; if it runs, check the network and the firewalls", "node", s.ID, "reason", m.Err)
 		}

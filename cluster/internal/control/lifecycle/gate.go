@@ -2,7 +2,8 @@ package lifecycle
 
 import (
 	"context"
-	"errors"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 )
 
 // An old copy must not vote, and the loser of a split brain must not serve. A node only finds out
@@ -32,8 +33,6 @@ func (l *Loop) hasProbedAll() bool {
 	return true
 }
 
-var errEnded = errors.New("this node is ending")
-
 // awaitRaft returns nil once the node may take part in raft. It returns an error if the node never
 // may, or if done is closed first.
 func (l *Loop) awaitRaft(done <-chan struct{}) error {
@@ -45,7 +44,7 @@ func (l *Loop) awaitRaft(done <-chan struct{}) error {
 	case <-l.ended:
 	case <-done:
 	}
-	return errEnded
+	return identity.ErrEnding
 }
 
 // BeginLeading waits until a node that raft has elected may serve, and records that it leads. It

@@ -56,7 +56,7 @@ func (l *Loop) CheckPeer(h identity.Handshake) *identity.Refusal {
 	// A fenced node may remember a history that the cluster has abandoned. Another handshake can
 	// fence it at any time, so this asks the hello that the rules would get, and not the file.
 	if self.Damaged {
-		return &identity.Refusal{Reason: identity.Unspecified, Text: errEnded.Error()}
+		return &identity.Refusal{Reason: identity.Unspecified, Text: identity.ErrEnding.Error()}
 	}
 	record, err := l.Roster.Record(h.Peer.NodeID)
 	if err != nil {

@@ -249,8 +249,13 @@ func (m *Mux) logRefusal(remote net.Addr, peer Identity, err error) {
 	if own := new(identity.Refusal); errors.As(err, &own) && own.Reason == identity.SelfDial { // it looks for a clone
 		return
 	}
+
+	level := hclog.Warn
+	if errors.As(err, new(farewellError)) {
+		level = hclog.Info
+	}
 	if m.warned.Allow(peer.NodeID + "\x00" + refused.Reason) {
-		m.cfg.Logger.Warn("connection refused", "remote", remote, "node", peer.NodeID, "by_peer", refused.ByPeer, "reason", refused.Reason)
+		m.cfg.Logger.Log(level, "connection refused", "remote", remote, "node", peer.NodeID, "by_peer", refused.ByPeer, "reason", refused.Reason)
 	}
 }
 

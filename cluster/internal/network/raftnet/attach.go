@@ -40,6 +40,7 @@ func (t *Transport) Attach(r *raft.Raft, log raft.LogStore, snaps *snapshots.Sto
 	t.commit.Store(new(n.commitOfTerm))
 	t.entry.Store(new(n.entry))
 	t.unreachable.wanted.Store(new(n.replicatesTo))
+	t.unreachable.setLogger(logger)
 	t.votersID.Store(new(n.votersID))
 	t.receiver.Store(newReceiver(snaps, r.AppliedIndex, logger))
 	t.avoidsLeadership.Store(&h.AvoidsLeadership)

@@ -5,7 +5,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
 // unreachablePeers makes raft send entries to an unreachable peer as soon as the peer is back.
@@ -20,13 +23,16 @@ type unreachablePeers struct {
 
 	mu    sync.Mutex
 	peers map[raft.ServerID]absence
+	log   hclog.Logger
 }
 
 // absence records that a peer did not answer in a term. It says nothing about later terms, because
 // this node may not have led in between.
 type absence struct {
-	term uint64
-	back chan struct{} // closed when the peer is reached again
+	term   uint64
+	since  time.Time
+	logged bool
+	back   chan struct{} // closed when the peer is reached again
 }
 
 // awayTick is the interval at which a waiting append checks whether it is still wanted.
@@ -36,17 +42,28 @@ const awayTick = 50 * time.Millisecond
 const awaySnapshot = 30 * time.Second
 
 func newUnreachablePeers() *unreachablePeers {
-	return &unreachablePeers{peers: map[raft.ServerID]absence{}}
+	return &unreachablePeers{peers: map[raft.ServerID]absence{}, log: hclog.NewNullLogger()}
 }
 
-// note records the result of a call to the peer in the term.
+func (a *unreachablePeers) setLogger(log hclog.Logger) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.log = log
+}
+
+// note records the result of a call to the peer in the term. It warns once if the peer is away for
+// longer than a restart takes.
 func (a *unreachablePeers) note(id raft.ServerID, term uint64, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	last, gone := a.peers[id]
 	switch {
 	case err != nil && last.term < term: // appends of an older term notice that they are no longer wanted
-		a.peers[id] = absence{term, make(chan struct{})}
+		a.peers[id] = absence{term: term, since: time.Now(), back: make(chan struct{})}
+	case err != nil && last.term == term && gone && !last.logged && time.Since(last.since) >= pace.RestartTime:
+		last.logged = true
+		a.peers[id] = last
+		a.log.Warn("a member gets no log entries; start it, check its network, or remove it", "node", id, "reason", err)
 	case err == nil && gone:
 		close(last.back)
 		delete(a.peers, id)

@@ -74,6 +74,9 @@
 //	Raft logs "failed to get log"       That is no warning, so the logger   TestP16_NewNodesNeedOneSlowSnapshot
 //	before it sends a snapshot.         looks for the words (logger.go).    in package cluster
 //
+//	Raft logs each failed call as an    The logger looks for these words    TestPlannedChangesLogNoWarning
+//	error.                              too (logger.go).                    in test/cluster/membership
+//
 //	At a shutdown, raft ends a restore  The snapshot's file then stays for  TestAStopDoesNotWaitForARestore
 //	with ErrRaftShutdown.               the next start (receive.go).        in package cluster
 //

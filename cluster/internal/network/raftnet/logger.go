@@ -13,7 +13,7 @@ import (
 
 // quietLogger logs less than raft. Raft logs each step of its protocol and, while a node is away,
 // the same error several times per second. quietLogger logs raft's errors as warnings, each at
-// most once per minute, and everything else for debugging.
+// most once per minute. It logs expected errors and everything else for debugging.
 type quietLogger struct {
 	hclog.Logger
 	said    *pace.Messages
@@ -43,12 +43,16 @@ func isExpected(msg string, args []any) bool {
 	switch msg {
 	case "peer has newer term, stopping replication": // at each transfer of leadership
 		return true
+	case "failed to appendEntries to", "failed to heartbeat to", "failed to make requestVote RPC",
+		"failed to decode incoming command", "failed to flush response":
+		// Each restart and removal breaks connections. unreachablePeers reports a failure that lasts.
+		return true
 	case "failed to get log": // this is how raft finds out that a peer needs a snapshot
 		return errors.Is(cause, raft.ErrLogNotFound)
 	case "failed to take snapshot": // raft keeps only the text of the cause
 		return cause != nil && strings.HasSuffix(cause.Error(), errInstalling.Error())
 	}
-	return errors.Is(cause, errOvertaken)
+	return errors.Is(cause, errOvertaken) || errors.Is(cause, errUnwanted)
 }
 
 func (l quietLogger) Warn(msg string, args ...any) { l.Debug(msg, args...) }

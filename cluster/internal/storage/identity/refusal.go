@@ -11,6 +11,9 @@ import (
 // ErrOtherCluster is the error of a refusal for OtherCluster.
 var ErrOtherCluster = errors.New("another cluster")
 
+// ErrEnding is why a node that has stopped or is fenced accepts no connection.
+var ErrEnding = errors.New("this node is ending")
+
 // Reason is why a node refuses a peer. The values are sent in handshakes and stored in files, so
 // they never change.
 type Reason string
