@@ -966,9 +966,10 @@ paths:
     post:
       tags: [cluster]
       operationId: joinNode
-      summary: Add a node
+      summary: Correct a member's address, or admit a waiting node
       description: |
-        Nodes started with `--join` send this request themselves. The node becomes a voter once it has caught up. The request can safely
+        Rarely needed: a node that is started with `--join` adds itself, and a member that moves reports its new address. The node must
+        be running and answer at `cluster`. A new member becomes a voter once it has caught up. The request can safely
         be repeated, so an `Idempotency-Key` is validated but not used.
       parameters: [Idempotency-Key]
       x-codes: [node_conflict, wrong_cluster, refused]

@@ -29,7 +29,7 @@ func (m *Manager) probeJoiner(ctx context.Context, r *clusterpb.JoinRequest) err
 		status, err = m.cfg.OwnStatus(), nil
 	}
 
-	fix := "start it with --join first"
+	fix := "check the address, and that the node runs; a new node that is started with --join adds itself"
 	if r.Listens {
 		fix = "set its --cluster-addr, or --cluster-advertise, to an address that the other nodes can reach"
 	}
