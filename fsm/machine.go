@@ -164,7 +164,7 @@ func (m *Machine) publish() {
 	m.waiters.wake(index)
 }
 
-// Revision returns a number that changes whenever a node is removed or readmitted, or the state
+// Revision returns a number that changes whenever the row of a node changes, or the state
 // is replaced. It also changes on some other, rare occasions.
 func (m *Machine) Revision() uint64 { return m.revision.Load() }
 

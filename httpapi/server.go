@@ -132,9 +132,15 @@ func (s *Server) assemble(n node) error {
 
 // buildShared returns the shared parts. It also sets the metrics and the health checks.
 func (s *Server) buildShared(n node) (shared, error) {
+	var members site.Members
+	if machine := n.Machine(); machine != nil {
+		members = machine
+	}
+
 	ownSite, err := site.New(n, site.Config{
 		BaseURL:        s.config.BaseURL,
 		OwnHosts:       s.config.OwnHosts,
+		Members:        members,
 		TrustedProxies: s.config.TrustedProxies,
 		Country:        s.config.Country,
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
 	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
 // Without a base URL, a visitor's headers can change the short URL. Shared caches must not store such a QR code.
@@ -104,6 +105,46 @@ func TestLinkCannotPointToItsShortURL(t *testing.T) {
 		c.BaseURL = "https://kgs.example"
 		n.s = serverWith(t, c)
 		create("https://shop.example/x", "X-Forwarded-Host: shop.example").wantStatus(201) // a site that passes API calls on
+	})
+}
+
+func TestLinkCannotPointToAnyMember(t *testing.T) {
+	t.Parallel()
+	specificationFor(t)
+	check.Bubble(t, func(t *testing.T) {
+		c := startCluster(t, 1)
+		s := serverWith(t, Config{Service: c.Node("n1"), BaseURL: base})
+		const atN2 = `"url":"http://n2:8080/loop"`
+
+		// n2 is no member yet.
+		send(t, s, "POST", "/v1/links", `{"alias":"old",`+atN2+`}`).wantStatus(201)
+		send(t, s, "POST", "/v1/links", `{"alias":"other","url":"https://a.example/"}`).wantStatus(201)
+
+		c.RunJoining("n2", nil)
+		c.WaitRole(t, "n2", harness.Voter)
+
+		// New and changed targets are refused.
+		for _, r := range []struct{ method, path, body string }{
+			{"POST", "/v1/links", `{` + atN2 + `}`},
+			{"POST", "/v1/links", `{"url":"https://N2.:8080/"}`},
+			{"POST", "/v1/links", `{"url":"https://a.example/","rules":[{"device":"ios",` + atN2 + `}]}`},
+			{"PATCH", "/v1/links/other", `{` + atN2 + `}`},
+			{"PATCH", "/v1/links/old", `{"url":"http://n2:8080/changed"}`},
+			{"POST", "/v1/domains", `{"name":"go.example","root_url":"http://n2:8080/"}`},
+		} {
+			answer := send(t, s, r.method, r.path, r.body)
+			answer.wantStatus(400)
+			check.Contains(t, answer.Body.String(), "points to this service")
+		}
+		send(t, s, "POST", "/v1/links", `{"url":"http://n2:8081/loop"}`).wantStatus(201)
+
+		// A stored link keeps its target, and can be restored.
+		send(t, s, "PATCH", "/v1/links/old", `{"title":"Old",`+atN2+`}`).wantStatus(200)
+		send(t, s, "DELETE", "/v1/links/old", "").wantStatus(204)
+		send(t, s, "POST", "/v1/links", `{"alias":"old",`+atN2+`,"history":{"restore":true}}`).wantStatus(201)
+
+		c.Remove(t, "n2")
+		send(t, s, "POST", "/v1/links", `{`+atN2+`}`).wantStatus(201)
 	})
 }
 

@@ -204,7 +204,7 @@ func (r *Roster) cachedRowOf(id string) (cachedRow, error) {
 	revision := r.machine.Revision()
 	value, _ := r.rowCache.Load(id)
 
-	// A removed id can join again without a new revision.
+	// A removed id can join again, and its row changes just before the revision.
 	if cached, ok := value.(cachedRow); ok && cached.revision == revision && !cached.row.Removed {
 		return cached, nil
 	}

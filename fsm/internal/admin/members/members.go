@@ -27,6 +27,7 @@ func Put(tx *txn.Txn, op *pb.PutNode) *pb.Result {
 		return refusal.New(pb.Code_NODE_BARRED, "%s", op.Node.Id)
 	}
 	tx.Put(store.Nodes, []byte(op.Node.Id), op.Node)
+	tx.Unpublished = true // changes Machine.Revision
 	return &pb.Result{}
 }
 

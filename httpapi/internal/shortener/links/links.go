@@ -144,14 +144,16 @@ func (h *Handler) Update(ctx context.Context, c echo.Context) error {
 	return respond.JSON(c, http.StatusOK, linkjson.New(h.Site, c.Request(), key, link))
 }
 
+type updateDecoder = func(body []byte, r *http.Request) (*pb.UpdateLink, error)
+
 // UpdateWith applies the changes that decode returns for the body. If decode returns nil, it
 // only looks up the link.
-func (h *Handler) UpdateWith(ctx context.Context, c echo.Context, decode func([]byte, *http.Request) (*pb.UpdateLink, error)) (key string, link *pb.Link, err error) {
+func (h *Handler) UpdateWith(ctx context.Context, c echo.Context, decode updateDecoder) (key string, link *pb.Link, err error) {
 	if key, err = access.PathLinkID(c); err != nil {
 		return "", nil, err
 	}
 
-	update, body, idem, err := readChange(h, c, decode)
+	update, body, idem, err := readChange(h, c, h.keepingTargets(ctx, key, decode))
 	if err != nil {
 		return "", nil, err
 	}
@@ -179,6 +181,26 @@ func (h *Handler) UpdateWith(ctx context.Context, c echo.Context, decode func([]
 	update.Key, update.As, update.By = key, access.Actor(c), access.Bearer(c).Owner
 	outcome := h.Node.UpdateLink(ctx, update, idem)
 	return outcome.Key, outcome.Link, respond.MarkOutcome(c, outcome)
+}
+
+// keepingTargets returns a decoder that also accepts the link's present targets if they point to
+// this service: many clients send all fields to change one.
+func (h *Handler) keepingTargets(ctx context.Context, key string, decode updateDecoder) updateDecoder {
+	return func(body []byte, r *http.Request) (*pb.UpdateLink, error) {
+		update, refusal := decode(body, r)
+		if refusal == nil {
+			return update, nil
+		}
+		if _, err := decode(body, site.AsRepeat(r)); err != nil { // the body has another fault
+			return nil, refusal
+		}
+
+		_, stored, err := h.Node.Link(ctx, cluster.Linearizable, key)
+		if err != nil {
+			return nil, err
+		}
+		return decode(body, site.AsChangeOf(r, stored))
+	}
 }
 
 // checkChangedTargets checks the targets that an update changes. It reads the link only if a new

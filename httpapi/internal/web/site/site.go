@@ -1,6 +1,6 @@
 // Package site knows the addresses at both ends of a request: the hosts and short URLs of this
-// service, and where a client really is, behind any trusted proxies. It reads the domains of
-// the node and changes nothing.
+// service, and where a client really is, behind any trusted proxies. It reads the domains and
+// the members of the cluster, and changes nothing.
 package site
 
 import (
@@ -23,6 +23,7 @@ type Node interface {
 type Config struct {
 	BaseURL        string // without a final slash
 	OwnHosts       []string
+	Members        Members // nil for a Service without a state machine
 	TrustedProxies []netip.Prefix
 	Country        func(netip.Addr) string
 }
@@ -34,6 +35,7 @@ type Site struct {
 	ownHost   string                   // the first of Config.OwnHosts, or localhost
 	prefix    string                   // the path of baseURL, such as "/go"
 	ownPaths  map[weburl.Origin]string // the origins of the default domain, each with the path that leads to this service
+	members   memberOrigins
 	trusted   []netip.Prefix
 	countryOf func(netip.Addr) string
 	pages     *http.CrossOriginProtection // without authentication: the sites whose pages may send changes
@@ -44,6 +46,7 @@ func New(node Node, c Config) (*Site, error) {
 	s := &Site{
 		node:      node,
 		baseURL:   c.BaseURL,
+		members:   memberOrigins{members: c.Members},
 		trusted:   c.TrustedProxies,
 		countryOf: c.Country,
 		ownPaths:  map[weburl.Origin]string{},

@@ -5,8 +5,10 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/weburl"
 )
@@ -20,8 +22,8 @@ func (s *Site) hasHost(host string) bool {
 	return false
 }
 
-// CheckTarget refuses the target of a link if it is invalid or points to this service. Such a
-// link would redirect to another redirect, possibly forever.
+// CheckTarget refuses the target of a link if it is invalid or points to this service, at any
+// member. Such a link would redirect to another redirect, possibly forever.
 func (s *Site) CheckTarget(raw string, r *http.Request) error {
 	target, err := weburl.ParseTarget(raw)
 	if err != nil {
@@ -32,7 +34,8 @@ func (s *Site) CheckTarget(raw string, r *http.Request) error {
 	}
 
 	prefix, isOwn := s.ownPaths[target]
-	if (isOwn || s.isReachedAt(target, r)) && isBelow(raw, prefix) && r.Context().Value(repeatKey{}) == nil {
+	isOwn = isOwn || s.members.has(target) || s.isReachedAt(target, r)
+	if isOwn && isBelow(raw, prefix) && !isExcused(raw, r) {
 		return problem.InvalidURL.Errorf("the URL points to this service itself")
 	}
 	return nil
@@ -74,7 +77,24 @@ func isBelow(raw, prefix string) bool {
 	return strings.HasPrefix(to+"/", prefix+"/")
 }
 
-type repeatKey struct{}
+type (
+	repeatKey struct{}
+	storedKey struct{}
+)
+
+// isExcused reports whether a request may have a target that points to this service.
+func isExcused(raw string, r *http.Request) bool {
+	stored, _ := r.Context().Value(storedKey{}).(*pb.Link)
+	isSame := func(rule *pb.Rule) bool { return rule.Url == raw }
+
+	return r.Context().Value(repeatKey{}) != nil || raw == stored.GetUrl() || slices.ContainsFunc(stored.GetRules(), isSame)
+}
+
+// AsChangeOf marks a request that changes a link, so that CheckTarget accepts the targets that the
+// link has already. They may be older than the member or the domain to which they point.
+func AsChangeOf(r *http.Request, stored *pb.Link) *http.Request {
+	return r.WithContext(context.WithValue(r.Context(), storedKey{}, stored))
+}
 
 // AsRepeat marks a request that the node has already answered, so that CheckTarget accepts URLs
 // of this service.
