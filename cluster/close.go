@@ -29,6 +29,7 @@ func (n *Node) Close() error {
 	defer close(n.closed)
 
 	n.stopping.Store(true)
+	n.leadership.ExpectStop()
 	n.giveUpLeadership()
 
 	// A node whose state differs from the leader's exits before its metrics are scraped again.

@@ -124,6 +124,8 @@ func (n *Node) releaseLeftovers(ctx context.Context, done func()) (stop func()) 
 // call on, the node reports that it is stopping, and leaves elections to the others if it can.
 func (n *Node) HandOver(ctx context.Context) {
 	n.stopping.Store(true)
+	n.leadership.ExpectStop()
+
 	term, err := n.leadership.Leading()
 	if err != nil {
 		return

@@ -43,6 +43,7 @@ func TestPlannedChangesLogNoWarning(t *testing.T) {
 					harness.ShortLog(cfg)
 				})
 				c.WaitRegistered(t)
+				spreadOut(c, 90*time.Millisecond)
 				takeKeysEverywhere(t, c)
 
 				change(t, c)
@@ -53,6 +54,18 @@ func TestPlannedChangesLogNoWarning(t *testing.T) {
 				check.Equal(t, log.String(), "")
 			})
 		})
+	}
+}
+
+// spreadOut delays all messages, so that the steps of a change overlap, and a new connection is slow.
+func spreadOut(c *harness.Cluster, oneWay time.Duration) {
+	ids := []string{"n1", "n2", "n3", "n4", "n5"}
+	for _, from := range ids {
+		for _, to := range ids {
+			if from != to {
+				c.Net.Delay(from, to, oneWay)
+			}
+		}
 	}
 }
 

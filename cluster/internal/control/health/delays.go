@@ -109,14 +109,16 @@ var (
 	_ raft.WithClose   = watchedTransport{}
 )
 
-// AppendEntries ignores heartbeats that fail, because raft logs those itself.
+// AppendEntries ignores heartbeats that fail, because the transport logs those that keep failing.
+// It also ignores those that have opened a connection, as after each restart or transfer: that takes
+// several round trips.
 func (t watchedTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if !raftnet.IsHeartbeat(r) {
 		return t.Transport.AppendEntries(id, target, r, resp)
 	}
 	start := time.Now()
 	err := t.Transport.AppendEntries(id, target, r, resp)
-	if took := time.Since(start); err == nil && took > t.delays.limit {
+	if took := time.Since(start); err == nil && took > t.delays.limit && !t.HasConnectedSince(id, target, start) {
 		t.delays.report(lateHeartbeat, took, "peer", id)
 	}
 	return err

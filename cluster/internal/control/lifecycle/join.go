@@ -7,11 +7,13 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 )
 
@@ -99,7 +101,7 @@ func isFailedHandshake(err error) bool {
 // stepJoining logs why the node has not joined yet. It returns an error if the cluster will never
 // add it.
 func (l *Loop) stepJoining() error {
-	var refused, unreachable error
+	var refused, failed, unreachable error
 	mayJoin := false
 
 	for _, seed := range l.seedEndpoints() {
@@ -115,7 +117,7 @@ func (l *Loop) stepJoining() error {
 			refused = c.requestErr
 			l.joinRefusal.Store(new(refused.Error()))
 		case c.requestErr != nil:
-			refused = c.requestErr
+			failed = c.requestErr
 			l.joinRefusal.Store(new(joinFailed))
 		case unreachable == nil:
 			unreachable = c.err
@@ -125,8 +127,11 @@ func (l *Loop) stepJoining() error {
 	const what = "not joined yet"
 	cluster := l.File.Name().Cluster
 	switch {
-	case refused != nil:
-		l.report(hclog.Warn, what, refused)
+	case refused == nil && failed != nil && time.Since(l.startupEnds) < pace.RestartTime:
+		// The leader may be busy with another join, or may have changed. A retry cures that.
+		l.report(hclog.Info, what, failed)
+	case refused != nil || failed != nil:
+		l.report(hclog.Warn, what, errors.Join(refused, failed))
 	case unreachable != nil && !mayJoin && cluster != "":
 		l.report(hclog.Warn, what, fmt.Errorf("%w; this node waits for cluster %s; "+
 			"to form a new cluster instead, stop all nodes, and only then empty their data directories", unreachable, cluster))

@@ -54,6 +54,7 @@ type losses struct {
 	log        hclog.Logger
 	counts     *prometheus.CounterVec
 	nextReason atomic.Pointer[Reason] // nil means byHigherTerm, which nobody foresees
+	isStopping atomic.Bool            // see ExpectStop
 }
 
 func newLosses(log hclog.Logger) *losses {
@@ -119,9 +120,9 @@ func (l raftLogger) logMissedLeader(args []any) {
 		return
 	}
 
-	// A node that has just started has no leader to miss.
+	// A node that has just started has no leader to miss. One that stops may lose it because all do.
 	leader := args[len(args)-1]
-	if leader != raft.ServerID("") {
+	if leader != raft.ServerID("") && !l.losses.isStopping.Load() {
 		l.losses.log.Warn("no heartbeat from the leader: starting an election", "leader", leader)
 	}
 }
@@ -137,6 +138,9 @@ func (l raftLogger) Error(msg string, args ...any) {
 
 // Collector returns the metric that counts losses of leadership by reason.
 func (l *Leadership) Collector() prometheus.Collector { return l.losses.counts }
+
+// ExpectStop says that this node is stopping, so that it no longer warns of a missing leader.
+func (l *Leadership) ExpectStop() { l.losses.isStopping.Store(true) }
 
 // ExpectTransfer makes the next loss of leadership count as planned. If the transfer fails, the
 // caller undoes that by calling failed.

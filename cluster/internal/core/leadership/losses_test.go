@@ -36,3 +36,18 @@ func TestEachLossHasItsOwnReason(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeThatStopsDoesNotMissItsLeader(t *testing.T) {
+	var logged strings.Builder
+	l := New(t.Context(), nil, hclog.New(&hclog.LoggerOptions{Output: &logged}), nil)
+	c := &raft.Config{Logger: hclog.NewNullLogger()}
+	l.Observe(c)
+
+	c.Logger.Warn("heartbeat timeout reached, starting election", "last-leader-id", raft.ServerID("n2"))
+	l.ExpectStop()
+	c.Logger.Warn("heartbeat timeout reached, starting election", "last-leader-id", raft.ServerID("n3"))
+
+	if got := logged.String(); !strings.Contains(got, "leader=n2") || strings.Contains(got, "leader=n3") {
+		t.Errorf("logged %q, want a warning about n2, and none about n3", got)
+	}
+}

@@ -195,7 +195,7 @@ func (m *Mux) answerHandshake(conn net.Conn) (kind Kind, peer Identity, err erro
 	}
 
 	err = m.conclude(conn, addr, h)
-	if err != nil && m.isFarewell(h, err) {
+	if h.OwnRefusal.IsFarewell() || h.PeerRefusal.IsFarewell() || errors.Is(err, identity.ErrEnding) {
 		err = farewellError{err}
 	}
 	return kind, peer, err
@@ -205,14 +205,6 @@ func (m *Mux) answerHandshake(conn net.Conn) (kind Kind, peer Identity, err erro
 type farewellError struct{ error }
 
 func (e farewellError) Unwrap() error { return e.error }
-
-// isFarewell reports whether a handshake has failed because one of the nodes is on its way out.
-// That is how a node learns of its removal. A node that has to stop says why itself.
-func (m *Mux) isFarewell(h identity.Handshake, err error) bool {
-	isRemoved := h.OwnRefusal.Has(identity.Removed) || h.PeerRefusal.Has(identity.Removed)
-	isFenced := h.Peer.Damaged || m.cfg.Self().Damaged
-	return isRemoved || isFenced || errors.Is(err, identity.ErrEnding)
-}
 
 var errVersion = errors.New("unknown version of the protocol between nodes")
 

@@ -170,7 +170,10 @@ func endRequest(stream io.Reader) {
 
 // patientLayer is raft's part of the port. It sets a timeout for incoming requests that have
 // begun.
-type patientLayer struct{ raft.StreamLayer }
+type patientLayer struct {
+	raft.StreamLayer
+	dialedAt *sync.Map // see Transport
+}
 
 func (l patientLayer) Accept() (net.Conn, error) {
 	conn, err := l.StreamLayer.Accept()

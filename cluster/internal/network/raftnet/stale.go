@@ -37,7 +37,15 @@ func (l patientLayer) Dial(addr raft.ServerAddress, timeout time.Duration) (net.
 	if err != nil {
 		return nil, dialError{err}
 	}
+
+	l.dialedAt.Store(addr, time.Now())
 	return &dialedConn{Conn: conn}, nil
+}
+
+// HasConnectedSince reports whether a connection to the peer was opened after a time.
+func (t *Transport) HasConnectedSince(id raft.ServerID, target raft.ServerAddress, since time.Time) bool {
+	at, ok := t.dialedAt.Load(memberAddress(id, target))
+	return ok && at.(time.Time).After(since)
 }
 
 // TimeoutNow implements raft.Transport.

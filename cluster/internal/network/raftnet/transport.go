@@ -53,6 +53,7 @@ type Transport struct {
 	followed         followed
 	unmarked         sync.Map                    // peers to which an unmarked append may be in flight; see commit.go
 	unmarkedAt       sync.Map                    // by peer, the time at which the last unmarked append ended
+	dialedAt         *sync.Map                   // by memberAddress, the time at which the newest connection was opened
 	avoidsLeadership atomic.Pointer[func() bool] // this node should not start an election
 	leads            atomic.Pointer[func(term uint64) bool]
 	knowsCommitted   atomic.Pointer[func(term uint64) bool]
@@ -83,7 +84,9 @@ func New(layer raft.StreamLayer, logger hclog.Logger) *Transport {
 // newTransport is New with another time limit, which applies to the sending of one RPC and to its
 // answer. Snapshots get more time, depending on their size.
 func newTransport(layer raft.StreamLayer, logger hclog.Logger, timeout time.Duration) *Transport {
+	dialedAt := new(sync.Map)
 	t := &Transport{
+		dialedAt:     dialedAt,
 		quorum:       newReadQuorum(),
 		sender:       newSender(),
 		unreachable:  newUnreachablePeers(),
@@ -91,7 +94,7 @@ func newTransport(layer raft.StreamLayer, logger hclog.Logger, timeout time.Dura
 		closed:       make(chan struct{}),
 		snapshotting: make(chan struct{}, 1),
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-			Stream:          patientLayer{layer},
+			Stream:          patientLayer{layer, dialedAt},
 			Logger:          logger,
 			MaxPool:         poolSize,
 			MaxRPCsInFlight: maxCalls,

@@ -102,6 +102,12 @@ func (r *Refusal) LostTo(winner Hello) *Refusal {
 // Has reports whether there is a refusal, and it has this reason.
 func (r *Refusal) Has(reason Reason) bool { return r != nil && r.Reason == reason }
 
+// IsFarewell reports whether there is a refusal, and it only says that one of the two nodes is on
+// its way out. That node tells the admin why. A handshake has no Reason for ErrEnding, only its text.
+func (r *Refusal) IsFarewell() bool {
+	return r.Has(Removed) || r.Has(Unspecified) && r.Text == ErrEnding.Error()
+}
+
 func (r *Refusal) Error() string { return r.Text }
 
 // Unwrap returns the error by which callers outside of this package know the reason, or nil.
