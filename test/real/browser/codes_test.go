@@ -139,11 +139,11 @@ func TestABatchWithAStartInGroups(t *testing.T) {
 	kgs("keyspace create dashes --alphabet chars:a- --length 60 --prefix D- --redeemable")
 
 	for _, c := range []struct {
-		width       int64
-		space, form string
+		width              int64
+		space, start, form string
 	}{
-		{360, "gifts", `^(SALE(-\w{4}){3}\n){5}$`},
-		{1280, "dashes", `^(D-[a-]{4}( [a-]{4}){14}\n){5}$`},
+		{360, "gifts", "SALE-", `^(SALE(-\w{4}){3}\n){5}$`},
+		{1280, "dashes", "D-", `^(D-[a-]{4}( [a-]{4}){14}\n){5}$`},
 	} {
 		p := open(t, c.width, node.URL+"/ui/#vouchers?keyspace="+c.space)
 		p.click("#issue-codes")
@@ -153,6 +153,7 @@ func TestABatchWithAStartInGroups(t *testing.T) {
 		p.enter("dialog [name=group]", "0")
 		p.shows("dialog .fault", "groups of: enter a whole number")
 		p.fill("dialog [name=group]", "4")
+		p.shows("dialog", "4 prints codes like "+c.start)
 		p.accessible("issue-" + c.space)
 		p.confirm()
 		p.shows("#issued .expiry", "Valid from 31 Jan 2998, 12:00 until 31 Jan 2999, 12:00")

@@ -2,6 +2,7 @@ package browser
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -338,22 +339,31 @@ func TestFormsOfKeys(t *testing.T) {
 func TestDefaultsOfFurtherKeyspacesWork(t *testing.T) {
 	t.Parallel()
 	node := single(t)
-	command(t, node, "", "keyspace", "create", "vouchers", "--alphabet", "crockford32", "--length", "12", "--check", "--redeemable")
 	p := open(t, 360, node.URL+"/ui/#vouchers")
+	evenGroups := regexp.MustCompile(`^(K\d-)?(\w{4}-){3,4}\w{4}$`)
 
-	for _, name := range []string{"vouchers-2", "vouchers-3"} {
-		p.click("#new-codes")
-		p.shows("dialog", "A new campaign needs only a label")
+	for i, name := range []string{"vouchers", "vouchers-2", "vouchers-3", "vouchers-4"} {
+		if i == 0 {
+			p.choose("#no-vouchers", "New key space")
+		} else {
+			p.click("#new-codes")
+			p.shows("dialog", "A new campaign needs only a label")
+		}
 		check.Equal(t, evaluate[string](p, `$("dialog [name=name]").placeholder`), name)
 		p.accessible("further-vouchers")
 		p.fill("dialog [name=name]", name)
 		p.confirm()
 		p.until(`$("#code-space").value === "` + name + `"`)
+
+		printed := strings.Fields(command(t, node, "", "codes", "issue", "--keyspace", name, "--group", "4"))
+		if code := printed[len(printed)-1]; !evenGroups.MatchString(code) {
+			t.Errorf("%s prints %s, want whole groups of four", name, code)
+		}
 	}
 
-	// The fourth must skip the lengths of the vouchers.
+	// The last must skip the length of the first vouchers.
 	p.part("keys")
-	for _, name := range []string{"a", "b", "c", "d"} {
+	for _, name := range []string{"a", "b", "c", "d", "e", "f", "g"} {
 		p.click("#new-space")
 		p.enter("dialog [name=name]", name)
 		p.lists("main h1", name)

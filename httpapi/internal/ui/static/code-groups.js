@@ -1,7 +1,7 @@
 // Printing codes in groups, by the same rules as "kgs codes issue --group".
 
 // grouped returns a code of a key space in groups of size characters, such as G-7K2M-9QX4.
-function grouped(code, { prefix = "", alphabet }, size) {
+export function grouped(code, { prefix = "", alphabet }, size) {
   // If codes can contain a dash, one more dash could spell another code.
   const separator = alphabet.includes("-") ? " " : "-";
   const groups = [];

@@ -1,12 +1,13 @@
 // Issuing codes. They are shown only once, so the browser asks before it discards any that were not saved.
 import { call } from "./api.js";
 import { expiryField, revokeBatch, startField, timeOf } from "./code-batch.js";
-import { inGroups } from "./code-groups.js";
+import { grouped, inGroups } from "./code-groups.js";
 import { ask } from "./dialog.js";
 import { $, h } from "./dom.js";
 import { plural } from "./format.js";
 import { field, wholeNumber } from "./forms.js";
 import { action, batch, countField, reveal } from "./key-batch.js";
+import { example } from "./keyspace-parts.js";
 import { announce } from "./notify.js";
 import { refresh } from "./router.js";
 import { hasUnsaved } from "./save.js";
@@ -24,7 +25,7 @@ export function issueCodes(space) {
   const start = startField();
   const expiry = expiryField();
   label.append(h("small", {}, "Tells your shop what the codes are worth, such as 10-percent."));
-  group.append(h("small", {}, "4 prints 7K2M-9QX4-T1B8-ZD3F. Both spellings work."));
+  group.append(h("small", {}, `4 prints codes like ${grouped(example(space).textContent, space, 4)}. Both spellings work.`));
 
   const who = usesTokens() ? "every user and token with more than read access" : "everybody who reaches the cluster";
   ask({

@@ -55,17 +55,17 @@ export function createKeyspace({ redeemable }, created) {
   draw(body);
 }
 
-const fields = (redeemable, others) => h("div", { className: "space-fields stack" },
+const fields = (redeemable, others, form = freeForm(redeemable, others)) => h("div", { className: "space-fields stack" },
   redeemable && others.some((k) => k.redeemable && !k.retired) && h("p", { className: "hint" },
     "A new campaign needs only a label, not a key space. Enter it under “Issue codes”."),
   h("div", { className: "row" },
     field("Name", { name: "name", placeholder: freeName(redeemable ? "vouchers" : "orders", others), ...verbatim }),
-    field("Prefix", { name: "prefix", placeholder: "none", ...verbatim }, "narrow")),
+    field("Prefix", { name: "prefix", value: form.prefix, placeholder: "none", ...verbatim }, "narrow")),
   h("div", { className: "row" },
     h("label", { className: "field" }, "Alphabet", h("select", { name: "alphabet" },
       Array.from(alphabets, ([name, [, description]]) => h("option", { value: name }, `${name}: ${description}`)),
       h("option", { value: "own" }, "your own characters"))),
-    field("Length", { name: "length", type: "number", min: 1, max: 64, value: freeLength(redeemable, others), inputMode: "numeric" }, "narrow")),
+    field("Length", { name: "length", type: "number", min: 1, max: 64, value: form.length, inputMode: "numeric" }, "narrow")),
   field("Characters", { name: "characters", placeholder: "A-Z2-7", ...verbatim }),
   h("div", { className: "options" },
     checkbox("Add a check character", { name: "check", checked: redeemable }, "Detects typing mistakes."),
@@ -84,15 +84,21 @@ function freeName(usual, others) {
   return name;
 }
 
-// freeLength returns a length with which the dialog's other defaults overlap no key space. It is never shorter than the
-// usual one, because such keys would be easier to guess.
-function freeLength(redeemable, others) {
+// freeForm returns a length and a prefix with which the dialog's other defaults overlap no key space. The length is never
+// shorter than the usual one, because such keys would be easier to guess.
+function freeForm(redeemable, others) {
   const usual = redeemable ? 12 : 10;
   const checkLength = redeemable ? 1 : 0;
   const taken = others.filter((k) => !k.standalone).flatMap(keyLengths);
+  const isFree = (length) => !taken.includes(length + checkLength);
 
-  const isFree = (length) => length >= usual && !taken.includes(length + checkLength);
-  return lengthsOf(charactersOf("crockford32")).find(isFree) ?? usual;
+  // A voucher should print in whole groups of four, with its check character.
+  const isSuitable = (length) => length >= usual && (!redeemable || (length + checkLength) % 4 === 0);
+  const suitable = lengthsOf(charactersOf("crockford32")).filter(isSuitable);
+  const length = suitable.find(isFree) ?? suitable[0] ?? usual;
+
+  // Only two lengths suit vouchers. A prefix is printed apart from the groups.
+  return { length, prefix: isFree(length) ? "" : `K${others.length}-` };
 }
 
 // keyLengths returns the lengths of a key space's whole keys. It has several if it has grown.
