@@ -41,7 +41,7 @@ func definitionRows(t *display.Table, k client.Keyspace) {
 	t.RowIf(k.Check, "check", "a character at the end")
 	t.RowIf(k.AnyCase, "case", "either: abc is ABC")
 	t.RowIf(k.NoLeadingZero, "leading 0", "never")
-	t.RowIf(k.Blocked > 0, "blocked", fmt.Sprintf("%d words", k.Blocked))
+	t.RowIf(k.Blocked > 0, "blocked", display.Plural(k.Blocked, "word"))
 	t.Row("size", k.Size)
 	t.RowIf(isLongForm(k), "long form", "kgs issues only some of its strings, but a guesser has to choose from all")
 	if len(k.Lengths) > 1 {
@@ -170,11 +170,11 @@ func noteFloor(w io.Writer, position uint64, before, after client.Keyspace) {
 	left := bound(after.Left, leftDoubt(after))
 	switch {
 	case position > after.Size:
-		fmt.Fprintf(w, "note: the floor has burned %d keys, and burns longer ones once the key space grows; %s are left\n", burned, left)
+		fmt.Fprintf(w, "note: the floor has burned %s, and burns longer ones once the key space grows; %s are left\n", display.Plural(burned, "key"), left)
 	case burned == 0:
 		fmt.Fprintf(w, "note: the floor has no effect, because no key below position %d was left; %s are left above it\n", position, left)
 	default:
-		fmt.Fprintf(w, "note: the floor has burned %d keys; %s are left\n", burned, left)
+		fmt.Fprintf(w, "note: the floor has burned %s; %s are left\n", display.Plural(burned, "key"), left)
 	}
 }
 
@@ -216,7 +216,7 @@ Alphabets: ` + strings.Join(slices.Sorted(maps.Keys(keyspace.Alphabets)), ", ") 
 that look like a name or a range, write chars: before them.`,
 		Example: `  kgs keyspace create tickets --alphabet crockford32 --length 10 --prefix T- --check
   kgs keys take -n 5 --keyspace tickets
-  kgs keyspace create gifts --alphabet crockford32 --length 12 --check --redeemable --restricted
+  kgs keyspace create gifts --alphabet crockford32 --length 15 --check --redeemable --restricted
   kgs keyspace create pins --alphabet digits --length 6 --standalone
   kgs keyspace create orders --alphabet digits --length 8 --no-leading-zero --standalone --dry-run`,
 		Args: cli.Args("NAME"),

@@ -108,7 +108,11 @@ func sumOfCounts(k client.Keyspace) string {
 	add(k.Burned, "burned")
 	add(k.Excluded, "excluded")
 	add(k.BlockedKeys, "blocked")
-	add(k.Aliases, "aliases")
+	if k.Aliases == 1 {
+		add(1, "alias")
+	} else {
+		add(k.Aliases, "aliases")
+	}
 	return fmt.Sprintf("%s = %d", text, total)
 }
 
@@ -279,8 +283,8 @@ func exhaustion(k client.Keyspace) string {
 		return "not in sight"
 	case k.Left == 0:
 		text = "now"
-	case isTooEarly(k):
-		return "too early to say"
+	case isTooEarly(k): // the row lasts says why
+		return "unknown"
 	case !inSight:
 		return "not in sight"
 	case left >= 2*day:

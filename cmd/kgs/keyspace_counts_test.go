@@ -67,6 +67,8 @@ func TestKeyspaceBoundsAndWarnings(t *testing.T) {
 			"no key is left; 600 returned keys come back between 2999-01-01T10:00:00Z and",
 		},
 		{"returned keys at an old node", `"issued":400,"returned":600`, "400 0 empty", "returned 600", "no key is left; create"},
+		{"one alias", `"left":999,"aliases":1`, "0 999", "999 left + 1 alias = 1000", ""},
+		{"two aliases", `"left":998,"aliases":2`, "0 998", "998 left + 2 aliases = 1000", ""},
 		{"blocked words", `"left":1000,"blocked_words":1`, "0 <=1000", "left at most 1000: kgs finds", ""},
 		{"old data", `"issued":9,"issued_uncertain":5,"left":991`, "<=9 991", "issued at most 9: an older release counted 5", ""},
 		{"old node", `"used":100,"buffered":60,"lost":7,"returned":3`, "<=30 960", "30 issued + 960 left", ""},
@@ -99,7 +101,7 @@ func TestForecastTexts(t *testing.T) {
 		// Its counts add up to exactly a day of use.
 		return client.Keyspace{Issued: 86397, Lost: 1, BlockedKeys: 1, Aliases: 1, Left: 1, Rate: 1, ExhaustedInSeconds: &seconds, Grows: grows}
 	}
-	tooEarly := [3]string{"unknown", "too early to say: a forecast needs a day of use", "too early to say"}
+	tooEarly := [3]string{"unknown", "too early to say: a forecast needs a day of use", "unknown"}
 	for _, tt := range []struct {
 		space client.Keyspace
 		want  [3]string // lastsBriefly, lasts, exhaustion

@@ -25,7 +25,7 @@ func TestImportAndExport(t *testing.T) {
 		if marked := strings.HasPrefix(file, "\ufeff"); marked != (format == "csv") {
 			t.Errorf("%s has a byte order mark: %t", format, marked)
 		}
-		theirs := strings.Replace(command(t, node, "", "links", "export", "--to", format), "exported 1 links\n", "", 1)
+		theirs := strings.Replace(command(t, node, "", "links", "export", "--to", format), "exported 1 link\n", "", 1)
 		p.importFile(theirs, "Imported 0 links. 1 existed before.")
 	}
 	importLikeTheCommand(p, node)

@@ -76,7 +76,8 @@ export function forecast(k) {
   // A few keys in the first minute would predict an early end.
   if (observed(k) < day) return none("too early to say", "a forecast needs a day of use");
 
-  const rate = `at ${rounded(k.rate * day)} keys a day`;
+  const daily = rounded(k.rate * day);
+  const rate = `at ${daily} ${daily === "1" ? "key" : "keys"} a day`;
   if (k.exhausted_in_seconds === null) return { text: "over 100 years", reason: rate, isFigure: true };
   return { text: span(k.exhausted_in_seconds), reason: k.grows ? `${rate}, then keys get longer` : rate, isFigure: true };
 }

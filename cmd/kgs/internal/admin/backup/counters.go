@@ -66,6 +66,6 @@ func ReplaceEstimates(costs []FloorCost, before, after map[string]fsm.KeyCounts)
 // CounterRows is CostRows for costs whose estimates were replaced.
 func CounterRows(t *display.Table, costs []FloorCost) {
 	for _, c := range costs {
-		t.Row("key space", fmt.Sprintf("%s: %d keys burned, %d left", c.Keyspace, c.Burned, c.Left))
+		t.Row("key space", fmt.Sprintf("%s: %s burned, %d left", c.Keyspace, display.Plural(c.Burned, "key"), c.Left))
 	}
 }

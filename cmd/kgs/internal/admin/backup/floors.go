@@ -41,6 +41,6 @@ func FloorCosts(of []cluster.FloorCost) (costs []FloorCost) {
 // CostRows adds a row for each cost.
 func CostRows(t *display.Table, costs []FloorCost) {
 	for _, c := range costs {
-		t.Row("cost", fmt.Sprintf("%s: about %d keys burned, %d left", c.Keyspace, c.Burned, c.Left))
+		t.Row("cost", fmt.Sprintf("%s: about %s burned, %d left", c.Keyspace, display.Plural(c.Burned, "key"), c.Left))
 	}
 }

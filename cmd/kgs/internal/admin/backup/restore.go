@@ -186,6 +186,6 @@ func restoredRows(t *display.Table, done client.Restored) {
 		if k.Length != 0 {
 			of = fmt.Sprintf("%s, length %d", k.Name, k.Length)
 		}
-		t.Row("key space", fmt.Sprintf("%s: %d keys burned, new ones from position %d on, %d left", of, k.Burned, k.HighWaterMark, k.Left))
+		t.Row("key space", fmt.Sprintf("%s: %s burned, new ones from position %d on, %d left", of, display.Plural(k.Burned, "key"), k.HighWaterMark, k.Left))
 	}
 }

@@ -22,7 +22,7 @@ func OneLine(err error) string {
 }
 
 // Plural returns a count with its noun, such as "1 link" or "2 links".
-func Plural(n int, one string) string {
+func Plural[N int | int64 | uint32 | uint64](n N, one string) string {
 	if n == 1 {
 		return "1 " + one
 	}
