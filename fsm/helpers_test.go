@@ -305,6 +305,9 @@ func (d *driver) checkCountersOf(row *pb.Keyspace) {
 		if r.Used.Purpose == pb.Purpose_RETURNED {
 			returned += r.Len()
 		}
+		if r.To > row.HighWaterMark && r.Len() > 1 { // the claim of an alias relies on that
+			d.t.Fatalf("used %v has several positions, and ends above the high-water mark %d", r.Run, row.HighWaterMark)
+		}
 		if r.From >= row.HighWaterMark {
 			above += r.Len()
 		}
