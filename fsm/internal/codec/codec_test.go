@@ -123,6 +123,7 @@ func TestAUsualCreationNeedsNoProto(t *testing.T) {
 			Keyspace:   "default",
 			Generated:  &pb.GeneratedKey{Key: "aZ3kQ9", Position: 7, Lease: 3},
 			BufferedTo: 9,
+			History:    &pb.LinkHistory{CreatedAt: 1, TotalVisits: 2},
 			Link:       &pb.Link{Url: "https://example.com/", Redirect: 302, Owner: "ann", Title: "Example", Tags: []string{"a", "b"}},
 		}},
 	}
