@@ -57,7 +57,7 @@ func (h *Handler) lookUp(ctx context.Context, c echo.Context, key string, isVisi
 		link, err = h.checkLimits(ctx, at, link, isVisit, c.Request())
 	}
 
-	if err != nil && errors.Is(err, fsm.ErrLinkNotFound) {
+	if err != nil && errors.Is(err, fsm.ErrLinkNotFound) && !paths.IsSiteFile(key) {
 		if h.missLimits != nil {
 			h.missLimits.Charge(limits.ClientAt(h.Site.ClientAddress(c.Request())), time.Now())
 		}
@@ -143,7 +143,7 @@ const missBurst = 10 * time.Second
 // run at the same time.
 //
 // Paths that cannot be a key, such as /wp-login.php, reveal nothing. They are neither charged
-// nor refused.
+// nor refused. Nor are the icons charged that a phone requests by itself.
 func (h *Handler) limitMisses(r *http.Request) error {
 	ok, wait := h.missLimits.Peek(limits.ClientAt(h.Site.ClientAddress(r)), time.Now())
 	if ok {

@@ -37,10 +37,11 @@ func BareKey(key string) string {
 	return bare + rest[:len(rest)-len(strings.TrimLeft(rest, "_-"))]
 }
 
-// beginsText reports whether r starts the markup or the text after a link. A space does not:
-// "summer sale" is more likely a mistyped alias than the link "summer".
+// beginsText reports whether r starts the markup or the text after a link, or a query or a fragment
+// that a program has escaped. A space does not: "summer sale" is more likely a mistyped alias than
+// the link "summer".
 func beginsText(r rune) bool {
-	return strings.ContainsRune("&<>\"[])|—\r\n", r) ||
+	return strings.ContainsRune("?#&<>\"[])|—\r\n", r) ||
 		r >= 0x2e80 && r != utf8.RuneError && !unicode.Is(unicode.Cf, r) // from CJK Radicals Supplement
 }
 
@@ -53,6 +54,9 @@ func WithoutSlash(r *http.Request) *http.Request {
 	if last := strings.LastIndexByte(path, '/'); last > 0 {
 		if markup := strings.IndexAny(path[:last], `<>"]|`); markup > 1 {
 			path = path[:markup]
+		}
+		if query := strings.IndexAny(path, "?#"); query > 1 { // it was escaped
+			path = path[:query]
 		}
 	}
 

@@ -2,6 +2,7 @@ package paths
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -50,6 +51,13 @@ var reserved = func() map[string]bool {
 
 // IsReserved reports whether a word is reserved, in any case.
 func IsReserved(word string) bool { return len(word) <= MaxKey && reserved[strings.ToLower(word)] }
+
+// siteFile matches further files that browsers and crawlers request from every host. They can be aliases.
+var siteFile = regexp.MustCompile(`(?i)^((apple-touch-icon|favicon|android-chrome|mstile)[\w-]*\.(png|ico|svg)|` +
+	`browserconfig\.xml|sitemap[\w-]+\.xml|manifest\.json|\w+\.webmanifest|(app-ads|humans|llms|security)\.txt)$`)
+
+// IsSiteFile reports whether a request for a key is most likely not that of a visitor.
+func IsSiteFile(key string) bool { return strings.Contains(key, ".") && siteFile.MatchString(key) }
 
 // Reserved returns the reserved words in lower case and sorted.
 func Reserved() []string { return slices.Sorted(maps.Keys(reserved)) }
