@@ -59,7 +59,7 @@ func receive(c echo.Context) (*upload, error) {
 
 	u := &upload{file: file, options: linkfile.Options{KeepHistory: true}}
 	if options, ok := parts["options"]; ok {
-		err = u.decodeOptions(options)
+		err = u.decodeOptions(strictjson.WithoutMark(options))
 	}
 	return u, err
 }

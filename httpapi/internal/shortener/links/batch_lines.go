@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
 const (
@@ -78,6 +79,7 @@ func readLine(reader *bufio.Reader) (data []byte, long bool, err error) {
 
 func checkLine(data []byte, long bool) line {
 	data = bytes.TrimSuffix(bytes.TrimSuffix(data, []byte("\n")), []byte("\r"))
+	data = strictjson.WithoutMark(data) // of any line, because a batch may consist of several files
 	switch {
 	case long:
 		return line{err: errLongLine}

@@ -67,7 +67,7 @@ func ReadJSONFrom(c echo.Context, body io.Reader) ([]byte, error) {
 		!(paths.IsShlink(r.URL.Path) && shlinkTypes[mediaType]) {
 		return nil, problem.UnsupportedMediaType.Errorf("%.100q: want application/json", mediaType)
 	}
-	return buf.Bytes(), nil
+	return strictjson.WithoutMark(buf.Bytes()), nil
 }
 
 // RequireJSON is ReadJSON for a route that requires a body.
