@@ -261,7 +261,7 @@ func (d *draft) set(at int, field, cell string) (err error) {
 	case fieldVisits, fieldTotal, fieldCreated, fieldUpdated, fieldOwner, fieldCreator, fieldUpdater:
 		d.past.set(d, at, field, cell)
 	default:
-		d.codes.set(d.c, field, cell)
+		d.setCode(field, cell)
 	}
 
 	return err

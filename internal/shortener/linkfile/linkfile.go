@@ -171,6 +171,9 @@ func (f *File) Next() (row Row, err error) {
 	if m.tidyLink(&row.Link) {
 		m.count(row.Line, fmt.Sprintf("the title is shortened to %d characters", maxTitle))
 	}
+	if !f.IsExport() && hasTemplate(row.Link) {
+		m.count(row.Line, noteTemplate)
+	}
 	if row.basis != nil {
 		m.tidyLink(row.basis)
 	}

@@ -9,7 +9,7 @@ import (
 
 // prefix is what a short URL has before its first slash. A cell alone cannot tell the host of
 // go/wiki from the start of the code team/faq. So such a word counts as a host only if all short
-// URLs of the file have it.
+// URLs of the file have it, apart from those that have a sure host or cannot be a code.
 type prefix struct {
 	cell       string
 	host       string // in lower case; "" if the cell has only a code
@@ -33,27 +33,39 @@ func (p prefix) hasHostOf(other prefix) bool {
 
 // prefixes is what the short URLs of a file have shown so far.
 type prefixes struct {
-	count   int
-	first   prefix
+	count   int    // of those that could be codes, or start with one
+	first   prefix // of these
 	other   string // the first short URL with another host than first, or ""
 	refused bool   // no doubtful prefix is a host, although the rows may agree
 	settled bool   // first.host is a host, whatever follows
 
 	hasBareCode bool
+	sure        prefix // the first one with a sure host
 	dotted      prefix // the first one whose host is plain, but has no scheme
 }
 
+// codeForm matches what can be an alias.
+var codeForm = regexp.MustCompile(`^[\w-]+(\.+[\w-]+)*$`)
+
 func (all *prefixes) add(p prefix) {
+	if p.host != "" && !p.isDoubtful {
+		all.sure = cmp.Or(all.sure, p)
+		if !strings.Contains(p.cell, "://") {
+			all.dotted = cmp.Or(all.dotted, p)
+		}
+		return
+	}
+
+	start, _, _ := strings.Cut(strings.TrimLeft(p.cell, "/"), "/")
+	if !codeForm.MatchString(start) { // a remark, such as "to be decided"
+		return
+	}
+
 	all.count++
+	all.hasBareCode = all.hasBareCode || p.host == ""
 	all.first = cmp.Or(all.first, p)
 	if all.other == "" && !p.hasHostOf(all.first) {
 		all.other = p.cell
-	}
-
-	if p.host == "" {
-		all.hasBareCode = true
-	} else if !p.isDoubtful && !strings.Contains(p.cell, "://") {
-		all.dotted = cmp.Or(all.dotted, p)
 	}
 }
 
@@ -98,12 +110,16 @@ func (d *draft) addPrefixes() (doubts []prefix) {
 		}
 	}
 
-	if !isBlank(s.short) {
+	if s.short != "" {
 		add(s.short, s.code == "" && (s.key+s.alias == "" || len(s.custom) > 0))
 	}
 	for _, cell := range s.custom[:min(len(s.custom), maxCodes)] {
-		if s.short == "" || s.prefixOf(cell).host != "" { // a bare code shares the host of its row
+		p, own := s.prefixOf(cell), s.prefixOf(s.short)
+		if s.short == "" || p.host != "" { // a bare code shares the host of its row
 			add(cell, true)
+		}
+		if p.isDoubtful && s.short != "" && !p.hasHostOf(own) { // within one row, a sure host does count
+			all.other = cmp.Or(all.other, s.short)
 		}
 	}
 
@@ -144,7 +160,7 @@ func (f *File) nextChecked() heldRow {
 
 	for _, p := range next.doubts {
 		if f.m.prefixes.isOpen() {
-			f.settle(p)
+			f.settle()
 		}
 		if err := f.m.prefixes.check(p); err != nil {
 			return heldRow{Row: Row{Line: next.Line, Source: next.Source, Fault: err}}
@@ -153,9 +169,9 @@ func (f *File) nextChecked() heldRow {
 	return next
 }
 
-// settle reads ahead until it knows whether a doubtful prefix is a host. A pipe cannot be read twice,
+// settle reads ahead until it knows whether the first prefix is a host. A pipe cannot be read twice,
 // so the rows wait in memory. If they fill maxHeld, which takes about 25,000, that is proof enough.
-func (f *File) settle(p prefix) {
+func (f *File) settle() {
 	all := &f.m.prefixes
 	for size := 0; all.isOpen() && size < maxHeld; {
 		next := f.read()
@@ -168,7 +184,9 @@ func (f *File) settle(p prefix) {
 
 	// A single row always agrees with itself, which is too little to change a link that exists.
 	// Only go/name is so common that it needs no second row.
-	if all.count == 1 && f.m.DomainAt != nil && p.host != "go" && !f.m.isRejects {
+	p := all.first
+	isAlone := all.count == 1 && !p.hasHostOf(all.sure)
+	if !p.isDoubtful || isAlone && f.m.DomainAt != nil && p.host != "go" && !f.m.isRejects {
 		all.refused = true
 	}
 

@@ -37,17 +37,22 @@ func keptCodes(t *testing.T, file string) string {
 
 func TestTheColumnTellsAHostFromTheStartOfACode(t *testing.T) {
 	for cells, want := range map[string]string{
-		"go/wiki go/pay":                        "wiki pay",
-		"links/wiki Links/pay http://links/map": "wiki pay map",
-		"go/wiki https://go.corp.test/pay":      "wiki pay",
-		"bit.ly/a s.test/b s:8080/c 10.0.0.1/d": "a b c d",
-		"jobs bit.ly/a http://go/b":             "jobs a b",
-		"jobs team/faq faq":                     "jobs ! faq",
-		"de/menu de/jobs menu":                  "! ! menu",
-		"de/menu /menu":                         "! menu",
-		"de/menu fr/menu":                       "! !",
-		"de/menu https://s.test/menu":           "! menu",
-		"go/tour v1.2/notes rust":               "! ! rust",
+		"go/wiki go/pay":                           "wiki pay",
+		"links/wiki Links/pay http://links/map":    "wiki pay map",
+		"go/wiki https://go.corp.test/pay":         "wiki pay",
+		"bit.ly/a s.test/b s:8080/c 10.0.0.1/d":    "a b c d",
+		"jobs bit.ly/a http://go/b":                "jobs a b",
+		"jobs team/faq faq":                        "jobs ! faq",
+		"de/menu de/jobs menu":                     "! ! menu",
+		"de/menu /menu":                            "! menu",
+		"de/menu fr/menu":                          "! !",
+		"de/menu https://s.test/menu":              "menu menu",
+		"bit.ly/x go/wiki https://s.test/y go/pay": "x wiki y pay",
+		"bit.ly/x de/menu jobs":                    "x ! jobs",
+		"??? go/wiki später go/pay":                "??? wiki später pay",
+		"?/? go/wiki ?/? go/pay":                   "! wiki ! pay",
+		"?/? bit.ly/x":                             "! x",
+		"go/tour v1.2/notes rust":                  "! ! rust",
 	} {
 		t.Run(cells, func(t *testing.T) {
 			for _, file := range shortURLFiles(strings.Fields(cells)...) {
@@ -59,12 +64,13 @@ func TestTheColumnTellsAHostFromTheStartOfACode(t *testing.T) {
 
 func TestSlashesBesideOtherColumns(t *testing.T) {
 	for file, want := range map[string]string{
-		"short_url,url,custom_link\ns.test/a,https://a.test/,de/b\ns.test/c,https://a.test/,d\n": "! d c",
-		"short_url,url,custom_link\ngo/a,https://a.test/,go/b\ngo/c,https://a.test/,go/d\n":      "b a d c",
-		"short_url,url,custom_link\ngo/a,https://a.test/,b\ngo/c,https://a.test/,\n":             "b a c",
-		"short_url,url,slug\ngo/a,https://a.test/,a\nto/b,https://a.test/,b\n":                   "a b",
-		"short_url,url,domain\ngo/a,https://a.test/,go\nto/b,https://a.test/,to\n":               "a b",
-		"short_url,url\nname,target\ngo/a,https://a.test/\n":                                     "name a",
+		"short_url,url,custom_link\ns.test/a,https://a.test/,de/b\ns.test/c,https://a.test/,d\n":            "! d c",
+		"short_url,url\ngo/a,https://a.test/\nto be decided,https://a.test/\nask Ann/Bob,https://a.test/\n": "a to be decided !",
+		"short_url,url,custom_link\ngo/a,https://a.test/,go/b\ngo/c,https://a.test/,go/d\n":                 "b a d c",
+		"short_url,url,custom_link\ngo/a,https://a.test/,b\ngo/c,https://a.test/,\n":                        "b a c",
+		"short_url,url,slug\ngo/a,https://a.test/,a\nto/b,https://a.test/,b\n":                              "a b",
+		"short_url,url,domain\ngo/a,https://a.test/,go\nto/b,https://a.test/,to\n":                          "a b",
+		"short_url,url\nname,target\ngo/a,https://a.test/\n":                                                "name a",
 	} {
 		check.Equal(t, keptCodes(t, file), want)
 	}
@@ -82,6 +88,8 @@ func TestOneRowProvesNoHostForAnOverwrite(t *testing.T) {
 	check.Contains(t, describe(shortURLFiles("de/menu")[0], o), "has a slash")
 	check.Contains(t, describe(shortURLFiles("to/wiki", "to/pay")[0], o), `"alias":"wiki"`)
 	check.Contains(t, describe(shortURLFiles("go/wiki")[0], o), `"alias":"wiki"`)
+	check.Contains(t, describe(shortURLFiles("http://to/pay", "to/wiki")[0], o), `"alias":"wiki"`)
+	check.Contains(t, describe(shortURLFiles("bit.ly/pay", "de/menu")[0], o), "has a slash")
 }
 
 func TestAKnownDomainNeedsNoProof(t *testing.T) {
@@ -140,4 +148,25 @@ func TestARejectedCodeWithASlashStaysRefused(t *testing.T) {
 func TestNotAvailableIsNoShortURL(t *testing.T) {
 	check.Contains(t, describe(shortURLFiles("jobs", "N/A")[0], restoring), ErrNoKey.Error())
 	check.Equal(t, keptCodes(t, "short_url,url,custom_link\ngo/wiki,https://a.test/,n/a\n"), "wiki")
+}
+
+func TestAPlaceholderIsNoShortURL(t *testing.T) {
+	for _, cell := range []string{"-", "--", "—", "null", "nan", "NaN", "None", "TBD"} {
+		for _, file := range shortURLFiles("go/wiki", cell, "go/pay") {
+			got := describe(file, Options{KeepCodes: true})
+			check.Equal(t, strings.Count(got, `"alias"`), 2)
+			check.Contains(t, got, "the link gets a new key")
+		}
+	}
+}
+
+func TestAPlaceholderAmongCodes(t *testing.T) {
+	for file, want := range map[string]string{
+		"slug,url\n-,https://a.test/\n":                         "the link gets a new key",
+		"slug,url\nnan,https://a.test/\n":                       `the key is "nan"`,
+		"short_url,long_url,is_custom\nnan,https://a.test/,0\n": `"alias":"nan"`,
+		`{"url":"https://a.test/","alias":"-"}`:                 `"alias":"-"`,
+	} {
+		check.Contains(t, describe(file, Options{KeepCodes: true}), want)
+	}
 }

@@ -18,6 +18,7 @@ type product struct {
 	redirects []string
 	// separators are the characters that can separate the tags in a cell. Default: anySeparator.
 	separators string
+	bareCodes  bool     // its column of short URLs has only codes
 	forwards   bool     // links forward queries unless a row says otherwise
 	inert      bool     // its tables guard against formulas, as Inert does
 	headless   []string // the columns of a table without a header row
@@ -33,8 +34,9 @@ var generic = &product{inert: true}
 // products is ordered: the most specific signs come first.
 var products = []*product{
 	{ // the table links: github.com/cydrobolt/polr
-		name:  "polr",
-		signs: [][]string{{"longurl", "shorturl", "secretkey"}, {"longurl", "shorturl", "iscustom"}},
+		name:      "polr",
+		bareCodes: true,
+		signs:     [][]string{{"longurl", "shorturl", "secretkey"}, {"longurl", "shorturl", "iscustom"}},
 	},
 	{ // https://tiny.cc/tiny/csv_examples
 		name:   "tiny.cc",

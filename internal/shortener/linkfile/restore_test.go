@@ -62,6 +62,7 @@ func TestAColumnOfTargetsChangesOnlyItsOwnRule(t *testing.T) {
 
 func TestARestoreAsksForTheMissingTargets(t *testing.T) {
 	check.Contains(t, describe("key,android_url\napp,https://a.test/\n", restoring), "add a column url")
+	check.Contains(t, describe("key,desktop_url,ios_url\napp,https://a.test/,https://b.test/\n", restoring), "--map desktop_url=url")
 	check.Contains(t, describe(`{"key":"app","title":"App"}`, restoring), "add a member url")
 }
 

@@ -35,11 +35,33 @@ var ErrNoKey = errors.New("the row has no key")
 // rootCode is what Dub calls the root of a domain.
 const rootCode = "_root"
 
-func (s *codes) set(c *columns, field, cell string) {
-	if (field == fieldShort || field == fieldCustom) && strings.EqualFold(cell, "n/a") {
-		return // it is not the code a on the host n
-	}
+// placeholders are what people and programs write for a short URL that is missing, besides blankWords.
+var placeholders = wordSet("none na n.a. <na> (null) tbd tba todo")
 
+func isPlaceholder(cell string) bool {
+	return isDashes(cell) || isBlank(cell) || len(cell) < 10 && placeholders[strings.ToLower(cell)]
+}
+
+func isDashes(cell string) bool { return strings.Trim(cell, "-–—") == "" }
+
+// setCode reads a cell that tells a short URL or a part of it, unless it stands for an empty one.
+func (d *draft) setCode(field, cell string) {
+	c := d.c
+	isTyped := c.product == generic && !c.export && !c.exact && !c.verbatim // by a person or a script
+
+	switch {
+	case field == fieldDomain || !isPlaceholder(cell):
+	case field == fieldCustom, field == fieldShort && !c.product.bareCodes:
+		return
+	case isTyped && isDashes(cell):
+		return
+	case isTyped && d.m.takes(c, field): // among many codes, one may well be nan
+		d.addNote(fmt.Sprintf("the key is %q, although that may stand for an empty cell", cell))
+	}
+	d.codes.set(c, field, cell)
+}
+
+func (s *codes) set(c *columns, field, cell string) {
 	switch field {
 	case fieldKey:
 		s.key = cell

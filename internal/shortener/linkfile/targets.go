@@ -190,6 +190,7 @@ func noColumnError(names ...string) error {
 func (m *mapping) findURLs(t *layout, rows [][]byte) error {
 	all := t.splitAll(rows)
 	at, fault := -1, errNoHeader // if no row with a URL can be parsed
+	partial := -1                // of the columns for some visitors, the one that is most likely to suit all
 	for _, cells := range all {
 		for i, cell := range cells {
 			switch {
@@ -199,7 +200,11 @@ func (m *mapping) findURLs(t *layout, rows [][]byte) error {
 			case t.fields[i] == fieldShort || t.fields[i] == fieldCustom:
 				fault = fmt.Errorf("the file has short URLs (%s), but not their targets", t.names[i])
 			case m.DomainAt != nil && slices.Contains(ruleFields, t.fields[i]): // it would replace the target for all
-				fault = fmt.Errorf("%q has the targets of only some visitors: add a column url for all others", t.label(i))
+				if partial < 0 || t.fields[i] == fieldDesktop {
+					partial = i
+				}
+				fault = fmt.Errorf("%q has the targets of only some visitors: add a column url for all others, or send all visitors there with %s",
+					t.label(partial), mapFlag(t.label(partial), fieldURL))
 			case t.about[i].ignored || t.about[i].chosen || asides.MatchString(wordsOf(t.names[i])):
 				fault = noColumnError("COLUMN")
 			case at < 0 || t.fields[at] != "" && t.fields[i] == "": // a title may be a URL too
