@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"encoding/json"
 	"fmt"
+	"net/http/httptest"
 	"regexp"
 	"strings"
 	"testing"
@@ -93,6 +94,8 @@ func TestReadImport(t *testing.T) {
 			{`[{"url":"https://a.example/"},{"url":"` + base + `/a"}]`, `{}`, `1 {"url":"https://a.example/"}` + "\n1 invalid_url"},
 			{"url,alias,max_visits\nhttps://a.example/,v1,\nhttps://a.example/,,many\n", `{}`, "2 invalid_alias\n3 refused"},
 			{"url,alias\nhttps://a.example/,old\nhttps://b.example/,old\n", `{}`, `2 {"url":"https://a.example/","alias":"old"}` + "\n3 alias_taken"},
+			{"url,alias,expires_at\nhttps://a.example/,old,1999-01-01\nhttps://b.example/,old,\n", `{}`, "2 invalid_times\n" + `3 {"url":"https://b.example/","alias":"old"}`},
+			{"url,alias,created_at,expires_at\nhttps://a.example/,old,1990-01-01,1991-01-01\n", `{}`, "2 invalid_times"},
 			{"url,link\nhttps://a.example/,de/old\nhttps://b.example/,old\n", `{"keep_codes":true}`, "2 refused\n" + `3 {"url":"https://b.example/","alias":"old"}`},
 		} {
 			if got := importedRows(t, s, test.file, test.options); got != test.want {
@@ -237,5 +240,26 @@ func TestRejectsCanBeImported(t *testing.T) {
 			}
 			sendFile(t, s, "rejects", file, `{"refused":{"3":"no"}}`).wantProblem(400, "invalid_request", "want 0 to 2")
 		}
+	})
+}
+
+func TestJSONMayStartWithAByteOrderMark(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		s := newServer(t, newNode(t))
+		const mark = "\ufeff"
+		post := func(path, body, kind string) *httptest.ResponseRecorder { // send would check the body against the document
+			r := httptest.NewRequest("POST", path, strings.NewReader(body))
+			r.Header.Set("Content-Type", kind)
+			w := httptest.NewRecorder()
+			s.ServeHTTP(w, r)
+			return w
+		}
+
+		check.Equal(t, post("/v1/keys", mark+`{"count":2}`, "application/json").Code, 201)
+
+		const line = mark + `{"url":"https://a.example/"}` + "\r\n"
+		batch := post("/v1/links/batch", line+line, "application/x-ndjson")
+		check.Equal(t, strings.Count(batch.Body.String(), `"short_url"`), 2)
 	})
 }

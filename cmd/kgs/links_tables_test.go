@@ -2,9 +2,14 @@ package main
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -65,6 +70,64 @@ func TestTheFirstValidRowGetsARepeatedAlias(t *testing.T) {
 
 	const expired = "alias,url,expires_at\nsale0,https://first.example/,\nsale0,https://second.example/,2020-01-01\n"
 	links(expired, "restore - --all --overwrite", cli.ExitServer, "line 2 has another link")
+}
+
+// Only the cluster knows that it refuses these rows.
+func TestARefusedRowLeavesItsAlias(t *testing.T) {
+	addr := oneNode(t)
+	links := linksAt(t, addr)
+	const header = "alias,url,created_at,expires_at\n"
+	const expired = "sale,https://old.example/,2020-01-01,2020-02-01\n"
+	const valid = "sale,https://first.example/,,\nsale,https://second.example/,,\n"
+	loop := "sale," + addr + "/x,,\n"
+
+	links(header+expired+valid, "import - --dry-run", cli.ExitServer, "line 3 has another link")
+
+	for n, command := range []string{"import -", "import - --overwrite"} {
+		for _, gap := range []int{0, 1000} { // rows, which put the others into a later batch
+			alias := fmt.Sprint("sale", n, "-", gap)
+			file := header + expired + strings.Repeat("x,,,\n", gap) + loop + expired + valid
+			file = strings.ReplaceAll(file, "sale", alias)
+
+			for range 2 {
+				got := links(file, command, cli.ExitServer, fmt.Sprintf("line %d has another link", gap+5))
+				check.Equal(t, got, alias+"\thttps://first.example/\n")
+			}
+		}
+	}
+
+	check.Equal(t, kgs.Run(t, "", "cluster", "retention", "--set", "forever", "--addr", addr).Code, cli.ExitOK)
+	links(header+expired+valid, "import - --dry-run", cli.ExitServer, "line 2 has another link")
+}
+
+func TestALostResponseIsNoEarlierImport(t *testing.T) {
+	node, err := url.Parse(oneNode(t))
+	check.NoError(t, err)
+
+	var loses atomic.Bool
+	proxy := httputil.NewSingleHostReverseProxy(node)
+	proxy.ModifyResponse = func(r *http.Response) error {
+		if r.Request.URL.Path == "/v1/links/batch" && loses.Swap(false) {
+			panic(http.ErrAbortHandler)
+		}
+		return nil
+	}
+	addr := clitest.API(t, map[string]http.HandlerFunc{"/": proxy.ServeHTTP})
+
+	imports := func(rows string, isLost bool) (afterSummary string) {
+		loses.Store(isLost)
+		got := kgs.Run(t, "alias,url,created_at\n"+rows, "links", "import", "-", "--addr", addr)
+		check.Equal(t, got.Code, cli.ExitOK)
+
+		_, afterSummary, _ = strings.Cut(got.Stderr, "links/s\n")
+		return afterSummary
+	}
+	const first, second, keyless = "a,https://a.example/,2020-01-01\n", "b,https://b.example/,2020-01-01\n", ",https://c.example/,2020-01-01\n"
+
+	check.Equal(t, imports(first, true), "")
+	check.Contains(t, imports(first+second, true), "1 of them existed before")
+	check.Contains(t, imports(keyless, true), "1 of them were in a repeated request")
+	check.Contains(t, imports(keyless, false), "1 of them existed before")
 }
 
 func TestTheAdviceForAFileWithoutKeysWorks(t *testing.T) {

@@ -7,28 +7,51 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/shortener/tagname"
 )
 
-// Aliases gives each alias of a file to the first row that claims it. Aliases that differ in case
-// count as two, because only the cluster knows where it ignores case. The zero value remembers all
-// rows.
+// Aliases gives each alias of a file to the first row that claims it and is not refused. Aliases that
+// differ in case count as two, because only the cluster knows where it ignores case. The zero value
+// remembers all rows. It is safe for concurrent use.
 type Aliases struct {
 	// Window, unless it is 0, bounds the memory: a claim may be forgotten after this many others.
 	Window int
 
+	mu            sync.Mutex
 	recent, older map[uint64]claim // by a hash of the link's name, because a file can have millions
 }
 
-// claim is the first row with an alias.
+// claim is the row that has an alias.
 type claim struct {
 	line int
 	link uint64 // see hashLink
 }
 
+// released stands for a row that was refused after its claim.
+var released = claim{line: -1}
+
 var hashSeed = maphash.MakeSeed()
+
+// ClaimNew gives a row its alias, unless an earlier row has had it. The caller must then wait for the
+// results of all earlier rows, and use Claim. It must get the rows in the order of the file.
+func (a *Aliases) ClaimNew(row Row) (ok bool) {
+	if row.Link.Alias == "" {
+		return true
+	}
+
+	_, id, own := claimOf(row)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	if a.holder(id) != (claim{}) {
+		return false
+	}
+	a.remember(id, own)
+	return true
+}
 
 // Claim returns an error if an earlier row has the same alias for another link. It must get the rows
 // in the order of the file.
@@ -37,18 +60,39 @@ func (a *Aliases) Claim(row Row) error {
 		return nil
 	}
 
-	name := client.Link{Domain: storedDomain(strings.ToLower(row.Link.Domain)), Key: row.Link.Alias}.Name()
-	id := maphash.String(hashSeed, name)
-	own := claim{row.Line, hashLink(row.Link)}
+	name, id, own := claimOf(row)
+	a.mu.Lock()
+	defer a.mu.Unlock()
 
-	switch first := cmp.Or(a.recent[id], a.older[id]); {
-	case first == claim{}:
+	switch first := a.holder(id); {
+	case first == claim{}, first == released:
 		a.remember(id, own)
 	case first.link != own.link:
 		return fmt.Errorf("line %d has another link with the alias %s", first.line, name)
 	}
 	return nil
 }
+
+// Release leaves the alias of a refused row to the next one. It reports whether the row had it.
+func (a *Aliases) Release(row Row) bool {
+	_, id, own := claimOf(row)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	if a.holder(id) != own {
+		return false
+	}
+	a.remember(id, released)
+	return true
+}
+
+// claimOf returns the name of a row's link, its hash, and the claim of the row.
+func claimOf(row Row) (name string, id uint64, c claim) {
+	name = client.Link{Domain: storedDomain(strings.ToLower(row.Link.Domain)), Key: row.Link.Alias}.Name()
+	return name, maphash.String(hashSeed, name), claim{row.Line, hashLink(row.Link)}
+}
+
+func (a *Aliases) holder(id uint64) claim { return cmp.Or(a.recent[id], a.older[id]) }
 
 func (a *Aliases) remember(id uint64, c claim) {
 	if a.recent == nil || len(a.recent) == a.Window {

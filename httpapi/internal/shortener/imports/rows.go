@@ -119,6 +119,11 @@ func (h *Handler) check(c echo.Context, link client.NewLink) error {
 		return err
 	}
 
+	now := h.Node.Now().UnixMilli()
+	if err := linkjson.CheckTimes(create, now, h.Node.Machine().Retention().Cutoff(now)); err != nil {
+		return err
+	}
+
 	domain, err := h.Access.DomainOfNew(c, create.Domain)
 	if err == nil && domain != "" && h.Node.DomainSet().Get(domain) == nil {
 		return problem.NoDomain(domain, "an admin can add it with 'kgs domains add'")

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 )
 
@@ -19,13 +20,17 @@ func CheckOffline(body []byte, now time.Time) error {
 		return err
 	}
 
-	// The state machine checks the times. It accepts an expired link with a creation date for as
-	// long as the cluster retains such links, which is not known here.
-	earliest := create.Link.NotBefore
-	if create.History.GetCreatedAt() == 0 {
-		earliest = max(earliest, now.UnixMilli())
+	return CheckTimes(create, now.UnixMilli(), 0) // the retention of the cluster is not known here
+}
+
+// CheckTimes predicts whether the state machine refuses the times of a new link. It accepts an expired
+// link with a creation date, if that has expired after cutoff. Both times are in Unix milliseconds.
+func CheckTimes(create *pb.CreateLink, now, cutoff int64) error {
+	earliest := now
+	if create.History.GetCreatedAt() != 0 {
+		earliest = cutoff
 	}
-	if expires := create.Link.ExpiresAt; expires != 0 && expires <= earliest {
+	if expires := create.Link.ExpiresAt; expires != 0 && expires <= max(earliest, create.Link.NotBefore) {
 		return problem.InvalidTimes.Errorf("%v", fsm.ErrLinkTimes)
 	}
 	return nil

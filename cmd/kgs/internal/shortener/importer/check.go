@@ -21,6 +21,8 @@ var (
 	errOtherValues   = errors.New("an earlier import created this link with other values, such as its limits, owner or visits; --anew creates another link")
 )
 
+const adviceRetention = "the cluster would delete a link that expired so long ago: keep such links longer with 'kgs cluster retention'"
+
 // lookupError means that the link of an ambiguous answer could not be fetched, so the row may or
 // may not be imported.
 type lookupError struct {
@@ -101,7 +103,7 @@ func (im *importer) resultOf(want client.NewLink, a client.BatchResult) rowResul
 		a.Err.Code == client.CodeInvalidTimes &&
 		!want.History.CreatedAt.IsZero() &&
 		want.ExpiresAt.After(want.NotBefore):
-		return rowResult{err: fmt.Errorf("%w; the cluster would delete a link that expired so long ago: keep such links longer with 'kgs cluster retention'", a.Err)}
+		return rowResult{err: fmt.Errorf("%w; %s", a.Err, adviceRetention)}
 	case a.Err != nil:
 		return rowResult{err: a.Err, unresolved: isRetryable(a.Err)}
 	case a.Replay == client.ReplayDeleted:
@@ -110,7 +112,7 @@ func (im *importer) resultOf(want client.NewLink, a client.BatchResult) rowResul
 	return rowResult{link: a.Link, existed: !im.isNew(want, a) && im.predatesRun(a.Link)}
 }
 
-// existing returns the result of a row whose key already has the right link. An earlier attempt of
+// existing returns the result of a row whose key already has the right link. An earlier row of
 // this run may have created it, but a restored link has a date that does not tell.
 func (im *importer) existing(link *client.Link, want client.NewLink) rowResult {
 	return rowResult{link: link, existed: want.History.Restore || im.predatesRun(link)}

@@ -267,7 +267,8 @@ func importFile(ctx context.Context, s *remote.Session, in io.Reader, size int64
 	}
 
 	if o.dryRun {
-		return errors.Join(dryRun(ctx, s, source, &predictor{now: o.Now}, report), cli.Local(report.rejects.close()))
+		predict := &predictor{now: o.Now, cutoff: askCutoff(ctx, s, o)}
+		return errors.Join(dryRun(ctx, s, source, predict, report), cli.Local(report.rejects.close()))
 	}
 
 	// If the user was asked, the question came with the notes.

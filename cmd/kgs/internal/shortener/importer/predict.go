@@ -16,6 +16,7 @@ import (
 // get the rows in the order of the file.
 type predictor struct {
 	now     time.Time
+	cutoff  time.Time // the cluster keeps no link that has expired by then; zero: it keeps all
 	aliases linkfile.Aliases
 }
 
@@ -27,17 +28,21 @@ func (p *predictor) fault(row linkfile.Row) error {
 	if err := p.check(row.Link); err != nil {
 		return err
 	}
+	if end := row.Link.ExpiresAt; !end.IsZero() && !end.After(p.cutoff) {
+		return fmt.Errorf("%s: %s", client.CodeInvalidTimes, adviceRetention)
+	}
 	return p.claimAlias(row)
 }
 
-// repeatedAlias is fault for a row that will be sent. It leaves an invalid row to the cluster, and
-// its alias to a later row.
-func (p *predictor) repeatedAlias(row linkfile.Row) error {
+// isRepeat reports whether an earlier row has had the alias of a row. Otherwise the row gets it.
+func (p *predictor) isRepeat(row linkfile.Row) bool {
 	isOfBackup := row.Source == nil // which has no key twice
-	if row.Link.Alias == "" || isOfBackup {
-		return nil
-	}
+	return !isOfBackup && !p.aliases.ClaimNew(row)
+}
 
+// repeatedAlias is fault for such a row, once all earlier rows have their results. It leaves an
+// invalid row to the cluster, which names the cause.
+func (p *predictor) repeatedAlias(row linkfile.Row) error {
 	link := row.Link
 	if link.History.Restore { // a row that is expired or has two schemes can still overwrite its link, see mayExist
 		link.ExpiresAt = time.Time{}

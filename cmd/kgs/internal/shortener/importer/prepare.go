@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
 	"github.com/kgs-cluster/kgs/internal/tempfile"
+	"github.com/kgs-cluster/kgs/internal/timetext"
 )
 
 // parseMap parses the values of --map.
@@ -72,6 +74,28 @@ func askCluster(ctx context.Context, s *remote.Session, o *options) error {
 		o.KeepAuthors = o.KeepHistory && self.Role != "editor" && status.Commands >= cmdset.Editors
 	}
 	return nil
+}
+
+// askCutoff returns predictor.cutoff. Without an answer, it assumes the default retention.
+func askCutoff(ctx context.Context, s *remote.Session, o options) time.Time {
+	byDefault := time.UnixMilli(fsm.DefaultRetention.Cutoff(o.Now.UnixMilli()))
+	if o.commands == 0 { // askCluster has waited in vain
+		return byDefault
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, clockTimeout)
+	defer cancel()
+
+	retention, _ := s.Retention(ctx)
+	if retention.KeepExpired == client.KeepForever {
+		return time.Time{}
+	}
+
+	kept, err := timetext.ParseDuration(retention.KeepExpired)
+	if err != nil {
+		return byDefault
+	}
+	return o.Now.Add(-kept)
 }
 
 // precheck finds the faults that show only at the end of a file, before any link is created: a

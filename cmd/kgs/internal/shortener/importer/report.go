@@ -36,6 +36,7 @@ type reporter struct {
 	imported, refused, failed int
 	unknown                   int      // rows that may or may not be imported
 	existed                   int      // imported links that existed before this run, and have not changed
+	mayBeOwn                  int      // imported links that are from an earlier run, or from a repeated request of this one
 	overwritten               int      // imported links that existed with other values
 	differing                 int      // refused rows whose link a restore has left as it is
 	newer                     int      // differing rows that have a later change than their link
@@ -277,6 +278,8 @@ func (r *reporter) reportRefusal(row linkfile.Row, fault error) {
 func (r *reporter) reportLink(row linkfile.Row, result rowResult) {
 	r.imported++
 	switch {
+	case result.mayBeOwn:
+		r.mayBeOwn++
 	case result.existed:
 		r.existed++
 	case result.overwritten != nil:

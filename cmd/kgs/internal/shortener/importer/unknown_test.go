@@ -82,3 +82,13 @@ func TestRowIsUnknownAfterAnyLostAnswer(t *testing.T) {
 		})
 	}
 }
+
+func TestACheckOfTheNodeIsNoAttempt(t *testing.T) {
+	c := check.Must(client.New(client.Config{Addrs: []string{newLinkAPI(t, healthy).url}}))
+	defer c.Close()
+	ctx, attempts := countAttempts(t.Context())
+
+	check.Must(c.ClusterStatus(ctx))
+	check.Must(c.CreateLinks(ctx, []client.NewLink{{URL: "https://a.example/"}}))
+	check.Equal(t, attempts.Load(), 1)
+}

@@ -56,6 +56,9 @@ func (w importWording) printSummary(r *reporter) {
 	if r.existed > 0 {
 		fmt.Fprintf(r.notes, "%d of them existed before, from an earlier import; --anew creates new links for rows without a key\n", r.existed)
 	}
+	if r.mayBeOwn > 0 {
+		fmt.Fprintf(r.notes, "%d of them were in a repeated request, so it is unknown whether this run or an earlier one has created them\n", r.mayBeOwn)
+	}
 	if r.overwritten > 0 {
 		fmt.Fprintf(r.notes, "%d of them existed with other values, and now have those of the file\n", r.overwritten)
 		r.changes.print(r.notes, inSummary)
