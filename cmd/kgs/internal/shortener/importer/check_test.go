@@ -36,3 +36,17 @@ func TestARowWithoutItsHistoryHasTheVisitsThatAreLeft(t *testing.T) {
 		t.Errorf("got the differences %q, want none", got.overwritten)
 	}
 }
+
+// A field that the request lacks would look like another password, see hasOtherPassword.
+func TestTheRequestForALinkHasEveryField(t *testing.T) {
+	for field, link := range check.EachField[client.Link]() {
+		_, isWritable := reflect.TypeFor[client.NewLink]().FieldByName(field)
+		if !isWritable || field == "Alias" || field == "PasswordHash" { // of a Link, these are a flag and a secret
+			continue
+		}
+
+		if reflect.DeepEqual(requestFor(*link), client.NewLink{}) {
+			t.Errorf("requestFor ignores %s", field)
+		}
+	}
+}
