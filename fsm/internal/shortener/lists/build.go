@@ -148,10 +148,6 @@ func (ix *Indexes) advance(indexes []startedIndex) {
 		ix.tx.Put(store.LinkLists, x.buildKey(), x.build)
 	}
 	ix.tx.Unpublished = ix.tx.Unpublished || next == ""
-
-	if slices.ContainsFunc(indexes, startedIndex.countsTags) {
-		ix.cacheCounts(next != "")
-	}
 }
 
 // addToSums is MoveSums for a link that is in no sum yet. Most links have no visits, and looking
@@ -161,15 +157,6 @@ func (ix *Indexes) addToSums(l *listed, scanner *visitScanner) (work int) {
 		return visittable.WorkWithoutVisits
 	}
 	return ix.sums.MoveSums(l.key, nil, l.link)
-}
-
-// cacheCounts starts or ends the caching of tag counts. After a build, its memory would buy little.
-func (ix *Indexes) cacheCounts(isBuilding bool) {
-	if !isBuilding {
-		ix.counts = nil
-	} else if ix.counts == nil {
-		ix.counts = countCache{}
-	}
 }
 
 // drop deletes the next rows of a replaced index. It does nothing while lists may still need
@@ -184,6 +171,7 @@ func (ix *Indexes) drop(id index) {
 	x, left := ix.started[at], BuildStep
 	ix.tx.Batch.Scan(store.LinkLists, []byte{byte(id)}, []byte{byte(id) + 1}, func(row, _ []byte) bool {
 		ix.tx.Batch.Delete(store.LinkLists, row)
+		delete(ix.counts, string(row))
 		left--
 		return left > 0
 	})

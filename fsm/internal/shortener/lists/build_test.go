@@ -85,7 +85,7 @@ func TestCountsAreReadAgainAfterTheStateIsReplaced(t *testing.T) {
 	txntest.Equal(t, b.count(), builtLinks+7)
 }
 
-func TestCachedCountsFollowChangesAndEndWithTheBuild(t *testing.T) {
+func TestCachedCountsFollowChanges(t *testing.T) {
 	b := newBuilder(t)
 	b.step()
 	b.step()
@@ -96,7 +96,28 @@ func TestCachedCountsFollowChangesAndEndWithTheBuild(t *testing.T) {
 
 	b.finish()
 	txntest.Equal(t, b.count(), builtLinks+1)
+}
+
+func TestFewCountsAreKeptAfterABuild(t *testing.T) {
+	b := newBuilder(t)
+	add := func(links int) {
+		b.Apply(func() {
+			for i := range links {
+				b.indexes.Update(fmt.Sprint("added", links, i), nil, &pb.Link{Url: "u", Tags: []string{"a", fmt.Sprint(i)}})
+			}
+			b.indexes.WriteTagCounts()
+		})
+	}
+	b.finish()
+
+	add(1)
+	txntest.Equal(t, b.indexes.counts[countOfA], builtLinks+1)
+
+	add(maxKeptCounts)
 	txntest.Equal(t, len(b.indexes.counts), 0)
+
+	add(2)
+	txntest.Equal(t, b.count(), builtLinks+maxKeptCounts+3)
 }
 
 // A replica that has restarted has no cache. Its writes must be the same, or the hash chains would differ.

@@ -6,12 +6,14 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// maxCachedCounts limits a countCache to a few MiB. Each tag has one count for all links, and
-// one in each domain.
-const maxCachedCounts = 1 << 15
+// The limits of a countCache. Each tag has one count for all links, and one in each domain.
+const (
+	maxCachedCounts = 1 << 15 // during a build; a few MiB
+	maxKeptCounts   = 1 << 12 // at other times; a few hundred KiB
+)
 
-// countCache has copies of rows of tagCounts. Each step of a build changes the counts of nearly
-// the same tags, and would read them again. A nil cache keeps nothing.
+// countCache has copies of rows of tagCounts. Each step of a build, and each entry of an import,
+// changes the counts of nearly the same tags, and would read them again.
 type countCache map[string]uint64
 
 // get returns a count, or 0 if it has no row.
@@ -28,7 +30,7 @@ func (c countCache) get(batch *store.Batch, row string) uint64 {
 // because frequent tags tend to come first.
 func (c countCache) set(row string, count uint64) {
 	_, isCached := c[row]
-	if isCached || c != nil && len(c) < maxCachedCounts {
+	if isCached || len(c) < maxCachedCounts {
 		c[row] = count
 	}
 }

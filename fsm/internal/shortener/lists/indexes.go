@@ -24,7 +24,7 @@ type Indexes struct {
 	sums        *visittable.Ledger  // of the table visit_sums, which Indexes builds and updates like one of its own
 	started     []startedIndex      // ordered by id
 	tagChanges  map[string]int64    // what the current entry adds to rows of tagCounts
-	counts      countCache          // of rows of tagCounts, while these are being built
+	counts      countCache          // of rows of tagCounts
 	linksByTags [maxTags + 1]uint64 // a copy of these counts
 	row         []byte              // scratch
 	published   atomic.Pointer[published]
@@ -49,7 +49,7 @@ func (x startedIndex) covers(key string) bool { return x.build.Complete || key <
 
 func (x startedIndex) ordersByVisits() bool { return x.order().hasVisits() }
 
-func (x startedIndex) countsTags() bool { return x.scope() == tagCounts }
+func (x startedIndex) buildsCounts() bool { return x.scope() == tagCounts && !x.build.Complete }
 
 func readStarted(db *store.DB) (started []startedIndex, err error) {
 	err = schema.EachRow(db, store.LinkLists, []byte{0, 0}, []byte{1}, func(key, value []byte) error {
@@ -63,7 +63,7 @@ func readStarted(db *store.DB) (started []startedIndex, err error) {
 // Load reads which indexes exist, and how far they are built.
 func (ix *Indexes) Load(db *store.DB) (err error) {
 	ix.tagChanges = map[string]int64{}
-	ix.counts = nil
+	ix.counts = countCache{}
 	for tags := range ix.linksByTags {
 		value, _, err := db.Get(store.LinkLists, append([]byte(linksByTagsPrefix), byte(tags)))
 		if err != nil {
@@ -190,6 +190,10 @@ func (ix *Indexes) WriteTagCounts() {
 				ix.changeCount(row, changes[row])
 			}
 		}
+	}
+
+	if len(ix.counts) > maxKeptCounts && !slices.ContainsFunc(ix.started, startedIndex.buildsCounts) {
+		ix.counts = countCache{}
 	}
 }
 

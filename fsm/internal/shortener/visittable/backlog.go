@@ -24,6 +24,10 @@ const (
 	// backlogFactor is the most room for each byte in the row of a sum, which grows with the
 	// sum's history.
 	backlogFactor = 256
+
+	// maxKeptBacklogs limits the copies in memory to a few hundred KiB. They spare each entry of an
+	// import a lookup for each of its tags.
+	maxKeptBacklogs = 1 << 11
 )
 
 // backlog is the row that describes the changes. Only a sum that has a row can have one.
@@ -63,6 +67,9 @@ func (b *backlog) decode(row []byte) error {
 // sums with similar traffic would all be rewritten by the same entry. Its numbers follow those
 // of earlier ones, so scans meet no deleted rows.
 func (l *Ledger) backlogOf(sum string) (b backlog) {
+	if b, ok := l.backlogs[sum]; ok {
+		return b
+	}
 	if row, ok := l.tx.Batch.Get(store.VisitSums, backlogKey(sum)); ok {
 		l.tx.Fail(b.decode(row))
 		return b
@@ -71,6 +78,14 @@ func (l *Ledger) backlogOf(sum string) (b backlog) {
 	visits, _ := binary.Varint(row)
 	room := (xxhash.Sum64String(sum) ^ xxhash.Sum64(row)) % uint64(1+min(backlogFactor*len(row), maxBacklog))
 	return backlog{uint64(visits), room, l.tx.Index, l.tx.Index}
+}
+
+func (l *Ledger) putBacklog(sum string, b backlog) {
+	l.tx.Batch.Put(store.VisitSums, backlogKey(sum), b.encode())
+	if len(l.backlogs) == maxKeptBacklogs {
+		clear(l.backlogs)
+	}
+	l.backlogs[sum] = b
 }
 
 // addToBacklog is addToSum from version 12 on.
@@ -83,7 +98,7 @@ func (l *Ledger) addToBacklog(sum string, tallies []byte, days timeline.Timeline
 	if b.visits != 0 && size <= b.room {
 		l.tx.Batch.Put(store.VisitSums, changeKey(sum, b.next), change)
 		b.room, b.next = b.room-size, b.next+1
-		l.tx.Batch.Put(store.VisitSums, backlogKey(sum), b.encode())
+		l.putBacklog(sum, b)
 		return
 	}
 
@@ -98,6 +113,7 @@ func (l *Ledger) addToBacklog(sum string, tallies []byte, days timeline.Timeline
 			return true
 		})
 		l.tx.Batch.Delete(store.VisitSums, backlogKey(sum))
+		delete(l.backlogs, sum)
 	}
 
 	l.addToSum(sum, appendTally(nil, tally), all.Total())

@@ -43,6 +43,7 @@ type Ledger struct {
 	tx        *txn.Txn
 	changes   map[string][]byte        // of the current entry: encoded tallies by the key of their sum
 	timelines map[string]*timeline.Sum // the same for their timelines
+	backlogs  map[string]backlog       // copies of some rows, by the key of their sum
 	work      int                      // see Work
 	ring      ring
 	row, past visitRow // scratch

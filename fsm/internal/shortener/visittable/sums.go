@@ -56,6 +56,7 @@ func (l *Ledger) Load(db *store.DB) error {
 	defer r.Close()
 	l.ring, err = readRing(r, func([]byte) bool { return true })
 	l.changes, l.timelines, l.scratch = map[string][]byte{}, map[string]*timeline.Sum{}, &pb.Visits{}
+	l.backlogs = map[string]backlog{}
 	return err
 }
 
