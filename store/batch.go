@@ -180,7 +180,7 @@ func (b *Batch) Clear(t Table) {
 	}
 
 	b.count(b.pb, from, &b.puts)
-	b.s.unflushed.noteClear(t, b.applied)
+	b.s.unflushed.noteAll(t, b.applied)
 	b.changedIn[t] = true
 	b.cleared = true
 }

@@ -10,10 +10,25 @@ import (
 
 // Get returns the value of a row. The slice is valid until the next call on the batch.
 func (b *Batch) Get(t Table, key []byte) ([]byte, bool) {
-	if b.err == nil && b.s.unflushed.filesSuffice(t, key) {
-		return b.getFromFiles(t, key)
+	if t == Idempotency {
+		return b.Probe(t, key)
 	}
+	return b.getFromAll(t, key)
+}
 
+// Probe is Get for a random key that is nearly always absent. Many such lookups are much faster,
+// and the writes to the table a little slower for a while. See unflushed.go.
+func (b *Batch) Probe(t Table, key []byte) ([]byte, bool) {
+	if b.err == nil && t.isKnown() {
+		b.s.unflushed.watch(t, b.applied)
+		if b.s.unflushed.filesSuffice(t, key) {
+			return b.getFromFiles(t, key)
+		}
+	}
+	return b.getFromAll(t, key)
+}
+
+func (b *Batch) getFromAll(t Table, key []byte) ([]byte, bool) {
 	if !b.seek(t, key) {
 		return nil, false
 	}

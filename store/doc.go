@@ -93,7 +93,7 @@
 // reuses one such iterator: checking that a key is absent and putting it takes 2.6 us;
 // IndexedBatch.Get and Set take 7.8 us. An indexed batch costs 0.11 us per Put. A plain batch
 // with a map beside it costs the same, so the indexed batch stays. Most lookups of idempotency
-// records skip the memtables, see unflushed.go.
+// records and new aliases skip the memtables, see unflushed.go.
 //
 // Pebble steps over deleted rows until it compacts them. A Batch and a Reader remember where
 // they have met many, in any table, and later ones seek past them. So callers can use a table

@@ -107,7 +107,7 @@ func scanRows(r pebbleReader, t Table, from, to []byte, fn func(key, value []byt
 
 // lookupOf returns the fastest lookup for a committed row.
 func (s *state) lookupOf(t Table, key []byte) lookup {
-	return lookup{skipMemTables: s.unflushed.filesSuffice(t, key)}
+	return lookup{skipMemTables: t == Idempotency && s.unflushed.filesSuffice(t, key)}
 }
 
 // Get returns a copy of the latest committed value of a row.

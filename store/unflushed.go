@@ -11,6 +11,9 @@ import (
 // have bloom filters for that, but its memtables have none, and searching them misses the CPU's
 // caches so often that it takes a quarter of an import's time. So a lookup skips the memtables if
 // the row has not been written since the last flush.
+//
+// An import of aliases makes such lookups in other tables too, see Batch.Probe. Noting a write costs
+// a little, so these tables are only watched while they are probed.
 
 // filesOnly is pointRead without the memtables. It sees the state as of the last flush. Only a
 // pebble.DB accepts it.
@@ -31,7 +34,7 @@ func (w lastWrites) slots(key []byte) (first, second *atomic.Uint64) {
 // take an eighth of its memory.
 const memTableBytesPerBucket = 512
 
-// unflushed knows which rows of the table idempotency may be newer than Pebble's files. A state
+// unflushed knows which rows of the watched tables may be newer than Pebble's files. A state
 // starts with all its rows in files. Only the writer changes it, and any goroutine may ask.
 //
 // Each number is a log index. A write counts from the moment at which a batch takes it, so a batch
@@ -42,7 +45,9 @@ type unflushed struct {
 	written atomic.Pointer[lastWrites]
 	buckets uint64
 
-	cleared  atomic.Uint64 // the last Clear
+	unnoted      [lastTable + 1]atomic.Uint64 // the last Clear, or the last write while the table was not watched
+	watchedUntil [lastTable + 1]uint64        // only for the writer
+
 	flushed  atomic.Uint64 // the files have at least the entries up to this one
 	outdated atomic.Bool   // a flush has ended since flushed was set
 }
@@ -51,9 +56,16 @@ func newUnflushed(o Options) *unflushed {
 	return &unflushed{buckets: o.MemTableBytes/memTableBytesPerBucket + 1}
 }
 
+// watchedEntries is how long a table is watched after a probe.
+const watchedEntries = 1000
+
+// watch notes the writes to a table for a while, from the entry after a position on.
+func (u *unflushed) watch(t Table, after Applied) { u.watchedUntil[t] = after.Index + watchedEntries }
+
 // noteWrite records that the entry after a position puts or deletes a row.
 func (u *unflushed) noteWrite(t Table, key []byte, after Applied) {
-	if t != Idempotency {
+	if t != Idempotency && after.Index >= u.watchedUntil[t] {
+		u.noteAll(t, after)
 		return
 	}
 	if u.written.Load() == nil {
@@ -65,16 +77,16 @@ func (u *unflushed) noteWrite(t Table, key []byte, after Applied) {
 	second.Store(after.Index + 1)
 }
 
-// noteClear records that the entry after a position clears a table.
-func (u *unflushed) noteClear(t Table, after Applied) {
-	if t == Idempotency {
-		u.cleared.Store(after.Index + 1)
+// noteAll records that the entry after a position may change any row of a table.
+func (u *unflushed) noteAll(t Table, after Applied) {
+	if u.unnoted[t].Load() != after.Index+1 { // a load is much cheaper than a store
+		u.unnoted[t].Store(after.Index + 1)
 	}
 }
 
 // unchangedSince reports whether it is certain that no entry after a log index has written a row.
 func (u *unflushed) unchangedSince(index uint64, t Table, key []byte) bool {
-	if t != Idempotency || u.cleared.Load() > index {
+	if !t.isKnown() || u.unnoted[t].Load() > index {
 		return false
 	}
 

@@ -13,8 +13,13 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// A few records are written again and again, so the files nearly always have an outdated one.
-func TestLookupsOfRecordsSeeTheLastWrite(t *testing.T) {
+func TestLookupsOfRecordsSeeTheLastWrite(t *testing.T) { checkLastWrites(t, Idempotency) }
+
+func TestProbesSeeTheLastWrite(t *testing.T) { checkLastWrites(t, Links) }
+
+// checkLastWrites writes a few rows again and again, so the files nearly always have an outdated one.
+// Now and then, the log advances so far that the table is no longer watched.
+func checkLastWrites(t *testing.T, table Table) {
 	const records = 8
 	db := openFS(t, vfs.NewMem())
 	defer db.Close()
@@ -27,28 +32,32 @@ func TestLookupsOfRecordsSeeTheLastWrite(t *testing.T) {
 
 		open := maps.Clone(committed)
 		for range 1 + r.IntN(3) {
+			if r.IntN(8) == 0 {
+				b.EndEntry(b.Applied().Index+watchedEntries, 1)
+			}
+
 			id := r.Uint64N(records)
 			switch n := r.IntN(20); {
 			case n == 0:
-				b.Clear(Idempotency)
+				b.Clear(table)
 				clear(open)
 			case n < 3:
 				check.NoError(t, db.Flush())
 			case n < 8:
-				b.Delete(Idempotency, key64(id))
+				b.Delete(table, key64(id))
 				delete(open, id)
 			case n < 14:
 				open[id] = fmt.Sprint("put ", step)
-				b.Put(Idempotency, key64(id), []byte(open[id]))
+				b.Put(table, key64(id), []byte(open[id]))
 			default:
 				open[id] = fmt.Sprint("add ", step)
-				b.Add(Idempotency, key64(id), []byte(open[id]))
+				b.Add(table, key64(id), []byte(open[id]))
 			}
 			b.EndEntry(b.Applied().Index+1+r.Uint64N(2), 1)
 
 			for id := range uint64(records) {
-				inBatch, _ := b.Get(Idempotency, key64(id))
-				inDB, _, err := db.Get(Idempotency, key64(id))
+				inBatch, _ := b.Probe(table, key64(id))
+				inDB, _, err := db.Get(table, key64(id))
 				check.NoError(t, err)
 				check.Equal(t, string(inBatch), open[id])
 				check.Equal(t, string(inDB), committed[id])
@@ -123,6 +132,22 @@ func TestMostLookupsOfRecordsSkipTheMemTables(t *testing.T) {
 
 	check.NoError(t, db.Flush())
 	check.AwaitTrue(t, "flushed records are read from files", func() bool { return skipping(0) == records })
+}
+
+func TestATableIsOnlyWatchedWhileItIsProbed(t *testing.T) {
+	db := openFS(t, vfs.NewMem())
+	defer db.Close()
+	skipsMemTables := func() bool { return db.current.Load().unflushed.filesSuffice(Links, []byte("absent")) }
+
+	commit(t, db, 1, func(b *Batch) {
+		b.Probe(Links, key64(1))
+		b.Add(Links, key64(1), nil)
+	})
+	commit(t, db, watchedEntries, func(b *Batch) { b.Add(Links, key64(2), nil) })
+	check.Equal(t, skipsMemTables(), true)
+
+	commit(t, db, watchedEntries+1, func(b *Batch) { b.Add(Links, key64(3), nil) })
+	check.Equal(t, skipsMemTables(), false)
 }
 
 // A Draft does not note its writes, so they must be in files when it becomes the state.
