@@ -54,6 +54,7 @@ var againstRows = []row{
 	{id: "batch", what: "links in batches of 1,000", kgs: "new/fill", by: items, unit: "links/s"},
 	{id: "batch-idempotent", what: "batches with an Idempotency-Key", kgs: "new/fill/idempotent", by: perCPU, unit: "links per CPU second"},
 	{id: "import", what: "kgs links import", kgs: "new/import", by: perCPU, unit: "links per CPU second"},
+	{id: "import-export", what: "the same for an export with codes", kgs: "new/import/export", by: perCPU, unit: "links per CPU second"},
 	medianOf("keys-beside-long", "a key beside batches of long keys", "kgs/latency/beside-long"),
 	medianOf("keys-beside-long-follower", "a key through a follower beside 200 such batches/s", "kgs/latency/follower/beside-long"),
 	medianOf("near-0.1ms-5000", "a key through a follower, 0.1 ms away, 5,000/s", "new/near/0/5000"),
@@ -72,7 +73,7 @@ func turnsOf(r row) int {
 	switch {
 	case strings.HasPrefix(r.kgs, "kgs/redirect/"):
 		return 1 // it must be sustained
-	case strings.HasPrefix(r.id, "batch"), r.id == "import":
+	case strings.HasPrefix(r.id, "batch"), strings.HasPrefix(r.id, "import"):
 		return 20 // they share the round's links
 	}
 	return 8

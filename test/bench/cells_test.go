@@ -35,7 +35,7 @@ const (
 	succeeded   metric = "succeeded"    // operations
 	failed      metric = "failed"       // operations
 	unsent      metric = "unsent"       // operations that were due, but that the generator had not sent when the time was up
-	serverCPU   metric = "server CPU"   // µs per key, link or redirect, of all nodes together
+	serverCPU   metric = "server CPU"   // µs per key, link or redirect, of all nodes together, and of the command in an import
 	busiestCPU  metric = "busiest CPU"  // the same of the node that needs the most
 	perCPU      metric = "per CPU"      // keys, links or redirects per second of serverCPU
 	deferred    metric = "deferred"     // percent of serverCPU that the servers needed after the last request

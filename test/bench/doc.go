@@ -47,6 +47,8 @@
 //   - Import. kgs links import reads a file of URLs into a new cluster. It remembers each row, so an
 //     interrupted import resumes. Postgres has two standbys, and gets a file that already has the keys. One
 //     transaction runs COPY and stores a unique id of the file, so an interrupted import starts over.
+//     The CPU time includes that of the command or of psql. An export has a quarter as many rows, with
+//     codes of 6 characters, titles, tags, dates and visits.
 //   - Vouchers. Each request redeems another code, in random order. Postgres has two standbys.
 //   - Redirects run for 30 s, on new links in a warm cache, with the headers of browsers. The rate includes
 //     the time to store all visits afterwards. In the row of popular links, a hundred links get half of the

@@ -3,9 +3,16 @@ package bench
 import (
 	"bytes"
 	"cmp"
+	"encoding/csv"
 	"fmt"
+	"math"
+	"math/big"
+	"math/rand/v2"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/kgs-cluster/kgs/test/support/proc"
@@ -22,7 +29,7 @@ func importCLI(b *bench) (measure, error) {
 		if err := writeLines(file, importedLinks, b.urls.Next); err != nil {
 			return nil, err
 		}
-		s, err := b.importURLs(file, importedLinks)
+		s, err := b.importFile(file, importedLinks)
 		return sample{value: importedLinks / s[items]}, err
 	}, nil
 }
@@ -37,20 +44,81 @@ func importKgs(b *bench) (measure, error) {
 			return nil, err
 		}
 		flushDisks()
-		return b.toIdle(func() (sample, error) { return b.importURLs(file, links) }, nil)
+		return b.toIdle(func() (sample, error) { return b.importFile(file, links) }, nil)
 	}), nil
 }
 
-// importURLs runs kgs links import of the same build as the nodes.
-func (b *bench) importURLs(file string, links int) (sample, error) {
+// exportShare is how many times fewer rows an export has than a file of URLs, because each costs more.
+const exportShare = 4
+
+// importExport is importKgs for an export of Shlink.
+func importExport(b *bench) (measure, error) {
+	file := filepath.Join(b.t.TempDir(), "short_urls.csv")
+	links := b.fillLinks / exportShare / b.turns
+	rows := &export{url: b.urls.Next, random: rand.New(rand.NewPCG(1, 2))}
+
+	return b.profiled("new/import/export", func() (sample, error) {
+		if err := rows.write(file, links); err != nil {
+			return nil, err
+		}
+		flushDisks()
+		return b.toIdle(func() (sample, error) { return b.importFile(file, links, "--keep-codes") }, nil)
+	}), nil
+}
+
+// export makes up links with codes, titles, dates, up to three of 200 tags, and mostly with visits.
+type export struct {
+	url    func() string
+	random *rand.Rand
+	rows   uint64 // so far
+}
+
+// write writes a file with the next rows.
+func (e *export) write(path string, rows int) error {
+	var content bytes.Buffer
+	table := csv.NewWriter(&content)
+	table.Write([]string{"createdAt", "shortCode", "shortUrl", "longUrl", "title", "tags", "visits"})
+
+	for range rows {
+		e.rows++
+		created := time.Unix(1_500_000_000+int64(e.rows), 0).UTC().Format(time.RFC3339)
+		title := fmt.Sprintf("Spring offer %d, for our customers", e.random.Uint32())
+		visits := []int{0, 1 + e.random.IntN(20), 1 + e.random.IntN(5000)}[e.random.IntN(3)]
+
+		var tags []string
+		for range e.random.IntN(4) {
+			tags = append(tags, fmt.Sprint("tag-", int(200*math.Pow(e.random.Float64(), 3))))
+		}
+
+		code := codeOf(e.rows)
+		table.Write([]string{created, code, "https://go.example/" + code, e.url(), title, strings.Join(tags, "|"), strconv.Itoa(visits)})
+	}
+
+	table.Flush() // a Buffer returns no errors
+	return os.WriteFile(path, content.Bytes(), 0o600)
+}
+
+// codeOf returns another code for each number. It is also a key of the default key space, which is the
+// most expensive kind of alias.
+func codeOf(n uint64) string {
+	const codes = 62 * 62 * 62 * 62 * 62 * 62
+	const factor = 35_104_476_159 // coprime to 62
+
+	digits := new(big.Int).SetUint64(n * factor % codes).Text(62)
+	return strings.Repeat("0", 6-len(digits)) + digits
+}
+
+// importFile runs kgs links import of the same build as the nodes.
+func (b *bench) importFile(file string, links int, flags ...string) (sample, error) {
 	binary := cmp.Or(b.layout.Binary, proc.Binary(b.t))
 	loader := exec.CommandContext(b.ctx, binary, "links", "import", file, "--addr", b.leader().Addrs[0])
+	loader.Args = append(loader.Args, flags...)
 	var created lineCounter
 	loader.Stdout = &created
 
 	s, err := b.runLoader(loader, links)
 	if err == nil && int(created) != links {
-		return nil, fmt.Errorf("kgs links import printed %d links for %d URLs", created, links)
+		return nil, fmt.Errorf("kgs links import printed %d links for %d rows", created, links)
 	}
 	return s, err
 }
@@ -94,7 +162,8 @@ func importPostgres(b *bench) (measure, error) {
 	}), err
 }
 
-// runLoader measures a program that creates so many links. Its own CPU time does not count.
+// runLoader measures a program that creates so many links. Its own CPU time counts in the total, because
+// the user of an import pays for it too.
 func (b *bench) runLoader(loader *exec.Cmd, links int) (sample, error) {
 	stderr := &proc.Output{}
 	loader.Stderr = stderr
@@ -106,6 +175,7 @@ func (b *bench) runLoader(loader *exec.Cmd, links int) (sample, error) {
 	}
 	elapsed := time.Since(began).Seconds()
 	total, busiest := meter.used()
+	total += loader.ProcessState.UserTime() + loader.ProcessState.SystemTime()
 
 	count := float64(links)
 	return sample{

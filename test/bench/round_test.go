@@ -53,6 +53,7 @@ var cells = []cell{
 	{"new/fill/idempotent", "POST /v1/links/batch with an Idempotency-Key, batches of 1,000 into a new cluster, 8 clients", fillKgs("new/fill/idempotent", (*bench).idempotentLeader)},
 	{"postgres-3/fill/idempotent", "Postgres with two standbys, INSERTs of 1,000 rows with a unique request id", fillPostgres(pgWorker.createBatchOnce)},
 	{"new/import", "kgs links import into a new cluster", onItsOwnCluster(importKgs)},
+	{"new/import/export", "the same for an export with codes, titles, tags, dates and visits", onItsOwnCluster(importExport)},
 	{"postgres-3/import", "Postgres with two standbys, COPY with a unique id of the file", importPostgres},
 	{"new/fill", "POST /v1/links/batch, batches of 1,000 into a new cluster, 8 clients", fillKgs("new/fill", (*bench).leader)},
 	{"postgres-3/fill", "Postgres with two standbys, the same in INSERTs of 1,000 rows", fillPostgres(pgWorker.createBatch)},

@@ -39,6 +39,15 @@ var writeRows = []row{
 		limit: true,
 	},
 	{
+		id:    "import-export",
+		what:  "import of an export with codes, titles, tags, dates and visits",
+		kgs:   "new/import/export",
+		rival: "new/import",
+		by:    items,
+		unit:  "links/s",
+		limit: true,
+	},
+	{
 		id:     "create-256",
 		what:   "link creation, 256 clients",
 		kgs:    "kgs/create/256",
