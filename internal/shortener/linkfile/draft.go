@@ -54,7 +54,10 @@ func (m *mapping) convert(c *columns, cells []string, row *Row) {
 		m.count(row.Line, text)
 	}
 
-	row.Link, row.basis, row.Rest = d.link, d.basis, d.rest()
+	row.Link, row.basis = d.link, d.basis
+	if d.link.Alias == "" {
+		row.Rest = d.rest()
+	}
 	if m.Restore {
 		row.Untold = d.untold()
 		row.targets = d.toldTargets()

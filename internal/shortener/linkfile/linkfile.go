@@ -93,7 +93,7 @@ type Row struct {
 	Fault  error
 	Source []byte // the row as in the file, in UTF-8, without its line ending
 	// Rest has the cells that tell rows with the same Basis apart, such as the name of a guest,
-	// as sorted NAME=VALUE.
+	// as sorted NAME=VALUE. A row with an alias needs none.
 	Rest []string
 	// Untold names the fields of a link about which the file says nothing, as the API spells them.
 	// It is only set with Options.Restore.

@@ -42,7 +42,7 @@ func (importWording) printLink(r *reporter, _ linkfile.Row, result rowResult) er
 }
 
 func printKeyAndURL(w io.Writer, name, url string) error {
-	_, err := fmt.Fprintf(w, "%s\t%s\n", name, url)
+	_, err := io.WriteString(w, name+"\t"+url+"\n")
 	return err
 }
 
