@@ -14,6 +14,10 @@ import (
 	"github.com/kgs-cluster/kgs/internal/numtext"
 )
 
+// bytesPerSync spreads the writes of an arriving snapshot over its transfer. One sync of 500 MB at the
+// end made the p99 of other writes to the same disk four times as high.
+const bytesPerSync = 1 << 20
+
 // Received is a snapshot that has arrived but is not installed yet.
 type Received struct {
 	store *Store
@@ -29,7 +33,8 @@ func (s *Store) Receive(ctx context.Context, end raftlog.Position, stream io.Rea
 		return nil, err
 	}
 
-	// Restoring the snapshot takes up to the same amount of space again.
+	// Restoring the snapshot takes about the same amount of space again. Compressed rows can take
+	// more; if that is missing, the restore fails, and the status shows its error.
 	if err := s.Room(2 * size); err != nil {
 		return nil, fmt.Errorf("%w, and another %s to receive and install the state", err, numtext.Bytes(2*size))
 	}
@@ -39,6 +44,7 @@ func (s *Store) Receive(ctx context.Context, end raftlog.Position, stream io.Rea
 	if err != nil {
 		return nil, err
 	}
+	f = vfs.NewSyncingFile(f, vfs.SyncingFileOptions{BytesPerSync: bytesPerSync})
 
 	n, err := io.Copy(checkedWriter{f, func(p []byte) error {
 		if ctx.Err() != nil {

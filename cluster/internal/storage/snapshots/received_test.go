@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // The sink uses the file of the arrived snapshot without copying it.
@@ -157,4 +158,36 @@ func TestAPowerLossNeverLeavesANoteWithoutItsStream(t *testing.T) {
 	if notes == 0 {
 		t.Error("no power loss has left a note")
 	}
+}
+
+// syncCounter counts the syncs of the files that it creates.
+type syncCounter struct {
+	vfs.FS
+	syncs int
+}
+
+func (c *syncCounter) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	f, err := c.FS.Create(name, category)
+	return countedFile{f, c}, err
+}
+
+type countedFile struct {
+	vfs.File
+	counter *syncCounter
+}
+
+func (f countedFile) SyncTo(length int64) (bool, error) {
+	f.counter.syncs++
+	return f.File.SyncTo(length)
+}
+
+func TestReceiveSyncsOnTheWay(t *testing.T) {
+	const size = 6 * bytesPerSync
+	r := openReplica(t, t.TempDir())
+	counter := &syncCounter{FS: vfs.Default}
+	r.snaps.fs = counter
+
+	stream := io.LimitReader(rand.NewChaCha8([32]byte{}), size)
+	check.Must(r.snaps.Receive(t.Context(), raftlog.Position{Index: 1, Term: 1}, stream, size))
+	check.Greater(t, counter.syncs, 3)
 }
