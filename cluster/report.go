@@ -16,6 +16,11 @@ type Report struct {
 	// DiskFull is also set if writes fail despite free space, as under a quota.
 	DiskFull bool
 
+	// Damage says why it could not read or copy a file of its state; "" if it could. A restart writes
+	// the files again. If that has failed, RewriteFailed is set, and Damage says why.
+	Damage        string
+	RewriteFailed bool
+
 	// RequiresTokens is its own setting. Status.TokensRequired overrides a false.
 	RequiresTokens bool
 
@@ -49,7 +54,7 @@ func (n *Node) ownReport() *clusterpb.Report {
 		process = n.cfg.Process()
 	}
 
-	return &clusterpb.Report{
+	report := &clusterpb.Report{
 		DiskFree:               n.dir.Disk.Free(),
 		DiskTotal:              n.dir.Disk.Total(),
 		DiskReserve:            n.dir.Disk.Reserve(),
@@ -64,6 +69,12 @@ func (n *Node) ownReport() *clusterpb.Report {
 		BackupFailure: strings.ToValidUTF8(process.BackupFailure, "?"),
 		SettingFaults: strings.ToValidUTF8(process.SettingFaults, "?"),
 	}
+
+	if damage := n.dir.Damage(); damage != nil {
+		report.Damage = strings.ToValidUTF8(damage.Cause.Error(), "?")
+		report.RewriteFailed = damage.RewriteFailed
+	}
+	return report
 }
 
 // reportOf returns the Report in the status of a member, or nil if it has none.
@@ -79,6 +90,9 @@ func reportOf(status *clusterpb.StatusResponse) *Report {
 		DiskReserve: r.DiskReserve,
 		DiskFull:    status.DiskFull != "",
 		Uptime:      time.Duration(status.UptimeMs) * time.Millisecond,
+
+		Damage:        r.Damage,
+		RewriteFailed: r.RewriteFailed,
 
 		RequiresTokens: status.RequiresTokens,
 		Process: ProcessReport{

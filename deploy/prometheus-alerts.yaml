@@ -137,6 +137,15 @@ groups:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B left on its disk"
           description: Make the volume larger, or find what else fills it. Below kgs_disk_reserve_bytes the node cannot lead.
 
+      - alert: KgsDiskDamaged
+        expr: kgs_disk_damaged{job="kgs"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsdiskdamaged
+          summary: "{{ $labels.instance }} could not read a file of its state"
+          description: Check its disk. Save a backup, and restart the node, which then writes its files again.
+
       - alert: KgsDiskFull
         expr: kgs_disk_full{job="kgs"} == 1
         for: 15s

@@ -1,14 +1,13 @@
 package store
 
 import (
-	"context"
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/sstable"
 )
 
 // Checkpoint is a snapshot of the state's files. DB.Restore reads its stream like that of a View.
@@ -25,8 +24,9 @@ type Checkpoint struct {
 	closing sync.Once
 }
 
-// Checkpoint flushes the state, and takes a checkpoint of it. Commits go on meanwhile. Its writes
-// count as those of the state: they wait on a full disk, and a failed one can stop the store.
+// Checkpoint flushes the state, and takes a checkpoint of it. Commits go on meanwhile. Only the
+// flush waits on a full disk, or can stop the store. Any other error of the disk, here or in WriteTo,
+// becomes the state's Damage. A View may then still be able to read all rows.
 func (db *DB) Checkpoint() (*Checkpoint, error) {
 	s, err := db.acquire()
 	if err != nil {
@@ -41,22 +41,39 @@ func (db *DB) Checkpoint() (*Checkpoint, error) {
 }
 
 func (c *Checkpoint) take() error {
+	if err := c.s.damage.Err(); err != nil {
+		return err
+	}
+
 	// The flush is needed even without new commits: Pebble cannot copy the manifest of a received
 	// state before it has written to it.
 	if err := c.s.flush(); err != nil {
 		return err
 	}
-	if err := asDB(c.s.pdb).Checkpoint(c.dir); err != nil {
-		return err
-	}
-	if err := c.s.failure.Err(); err != nil {
-		return err // failStopFS hides some errors from Pebble
-	}
 
-	if err := c.listFiles(); err != nil {
-		return err
+	err := c.copyFiles()
+	if err == nil {
+		err = c.listFiles()
 	}
-	return c.readPosition()
+	if err == nil {
+		err = c.readPosition()
+	}
+	if err != nil && !isDiskFull(err) {
+		c.db.noteDamage(c.s, err)
+	}
+	return err
+}
+
+func (c *Checkpoint) copyFiles() error {
+	c.db.checkpointing.lock()
+	defer c.db.checkpointing.unlock()
+
+	own := newFailure(c.dir, nil)
+	c.s.files.checkpoint.Store(&failStopFS{FS: c.db.opts.FS, failure: own})
+	defer c.s.files.checkpoint.Store(nil)
+
+	err := asDB(c.s.pdb).Checkpoint(c.dir)
+	return cmp.Or(own.Cause(), err) // failStopFS hides some errors from Pebble
 }
 
 func (c *Checkpoint) listFiles() error {
@@ -110,38 +127,4 @@ func (c *Checkpoint) Close() (err error) {
 		c.s.unref()
 	})
 	return err
-}
-
-// checkTable keeps the damage of one disk from spreading to other nodes. Like any read that finds
-// damage, it stops the store.
-func (c *Checkpoint) checkTable(name string) error {
-	err := c.readBlocks(name)
-	if err == nil {
-		return nil
-	}
-
-	err = fmt.Errorf("%s: %w", name, err)
-	if isDamage(err) {
-		c.s.failure.set(err)
-	}
-	return readError(c.s.dir, err)
-}
-
-// readBlocks compares the blocks of a table with their checksums. It bypasses the cache. Pebble skips
-// the blocks of overwritten values, which the receiver never reads.
-func (c *Checkpoint) readBlocks(name string) error {
-	file, err := c.db.opts.FS.Open(c.path(name))
-	if err != nil {
-		return err
-	}
-	readable, err := sstable.NewSimpleReadable(file)
-	if err != nil {
-		return errors.Join(err, file.Close())
-	}
-
-	table, err := sstable.NewReader(context.Background(), readable, completeOptions(c.db).MakeReaderOptions())
-	if err != nil {
-		return errors.Join(err, readable.Close())
-	}
-	return errors.Join(table.ValidateBlockChecksums(), table.Close())
 }

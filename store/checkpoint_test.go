@@ -131,8 +131,9 @@ func TestCheckpointSendsNoDamagedTable(t *testing.T) {
 
 		_, err := c.WriteTo(io.Discard)
 		check.NoError(t, c.Close())
-		check.ErrorIs(t, err, ErrCorrupt)
-		check.ErrorIs(t, db.Err(), ErrFailed)
+		check.True(t, isDamage(err), "WriteTo has found the damage")
+		check.Contains(t, db.Damage().Error(), table.name)
+		check.NoError(t, db.Err())
 	}
 }
 
@@ -150,6 +151,7 @@ func TestCheckpointOnFullDisk(t *testing.T) {
 		} else {
 			check.ErrorIs(t, err, syscall.ENOSPC)
 		}
+		check.NoError(t, db.Damage(), db.Err())
 		check.Equal(t, len(files(t, fs)), 2)
 		checkFilled(t, db, 20)
 

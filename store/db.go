@@ -26,6 +26,8 @@ type DB struct {
 	lastState  atomic.Uint64 // highest number of a state directory so far
 	committing diskLock      // held during a commit; guards tracker
 	tracker    *Tracker
+
+	checkpointing diskLock // held while Pebble writes a Checkpoint
 }
 
 // Open opens the state in o.Dir, or creates an empty one. It removes the leftovers of an
@@ -45,7 +47,13 @@ func Open(o Options) (*DB, error) {
 		return nil, err
 	}
 
-	db := &DB{opts: o, lock: lock, cache: o.newCache(), committing: make(diskLock, 1)}
+	db := &DB{
+		opts:          o,
+		lock:          lock,
+		cache:         o.newCache(),
+		committing:    make(diskLock, 1),
+		checkpointing: make(diskLock, 1),
+	}
 	s, err := db.openCurrent()
 	if err != nil {
 		db.cache.Unref()
@@ -71,9 +79,10 @@ func lockDir(o Options) (io.Closer, error) {
 }
 
 func (db *DB) fatal(err error) {
-	db.opts.Logger.Errorf("store: stopped accepting writes: %v", err)
 	if db.opts.OnFatal != nil {
 		db.opts.OnFatal(err)
+	} else {
+		db.opts.Logger.Errorf("store: stopped accepting writes: %v", err)
 	}
 }
 

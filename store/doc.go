@@ -46,13 +46,14 @@
 //
 // "Killed" means that the process is killed, or that a power loss drops unsynced data and
 // directory entries at random. Each line has a test in crash_test.go, failure_test.go,
-// restore_test.go, draft_test.go, checkpoint_test.go or open_test.go.
+// restore_test.go, draft_test.go, checkpoint_test.go, damage_test.go or open_test.go.
 //
 //	killed                                what the next Open finds
 //	------                                ------------------------
 //	between Commits                       the state after some earlier Commit, at least up to the last Flush;
 //	                                      raft replays the entries after it
 //	inside a Commit, before Flush         the same: a batch is applied entirely or not at all
+//	inside Rewrite                        as in a Restore
 //	inside Batch.Replace                  as in a Restore: the old state without the batch, or the new one
 //	while a Draft exists                  the old state; the Draft is removed
 //	while a Checkpoint is taken or open   as between Commits; the Checkpoint is removed
@@ -81,7 +82,9 @@
 //	a write or sync of a flush or a       ErrFailed: OnFatal is called, and every later Commit and Flush fails.
 //	compaction                            Reads still work. Nothing more is written, even if the disk has
 //	                                      space again: the next Open finds a prefix
-//	a checksum, when reading              ErrCorrupt for the reader, and ErrFailed as above
+//	a checksum, when reading              ErrCorrupt for the reader, and ErrFailed as above. The state records
+//	                                      its Damage, which Rewrite repairs if the rows are intact
+//	a read or write of a Checkpoint       an error, and Damage unless the disk is full; the store goes on
 //	a checksum or a missing file at Open  ErrCorrupt, with the advice to join the node again
 //
 // # Design decisions and measurements

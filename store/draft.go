@@ -161,7 +161,12 @@ func (d *Draft) Close() error {
 	if d.s == nil {
 		return nil
 	}
-	return d.db.discard(d.detach())
+
+	err := d.db.discard(d.detach())
+	if err != nil {
+		d.db.opts.Logger.Errorf("store: cannot remove the state of a restore: %v (the next start tries again)", err)
+	}
+	return err
 }
 
 // detach ends the Draft and returns its state.

@@ -38,14 +38,24 @@ var (
 	ErrMisuse = errors.New("store: misuse")
 )
 
-const adviceCorrupt = "if the cluster has other members, run `kgs cluster rejoin --data-dir DIR`; " +
+const adviceCorrupt = "unless a restart repairs it: " +
+	"if the cluster has other members, run `kgs cluster rejoin --data-dir DIR`; " +
 	"if it is the only member, run `kgs cluster recover`"
 
 func corrupt(dir string, cause error) error {
 	if errors.Is(cause, ErrCorrupt) {
 		return cause // already reported
 	}
-	return fmt.Errorf("%w: %s: %w (%s)", ErrCorrupt, dir, cause, adviceCorrupt)
+	return fmt.Errorf("%w: %s: %w (%s)", ErrCorrupt, dir, withoutCarrier{cause}, adviceCorrupt)
+}
+
+// withoutCarrier hides the second line that Pebble adds to the text of a corruption error.
+type withoutCarrier struct{ error }
+
+func (e withoutCarrier) Unwrap() error { return e.error }
+
+func (e withoutCarrier) Error() string {
+	return strings.ReplaceAll(e.error.Error(), "\n<corruption detail carrier>", "")
 }
 
 // isDamage reports whether err shows a damaged file: a bad checksum or an early end.

@@ -2,6 +2,7 @@ package store
 
 import (
 	"strings"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -17,6 +18,19 @@ import (
 type failStopFS struct {
 	vfs.FS
 	failure *failure
+
+	// checkpoint is set while Pebble writes a Checkpoint, which it does through the file system of
+	// the state. Those writes have a failure of their own, because the state does not need them.
+	checkpoint atomic.Pointer[failStopFS]
+}
+
+// owner returns the failStopFS that a failed write to path must stop.
+func (f *failStopFS) owner(path string) *failStopFS {
+	inState := path == f.failure.dir || f.PathDir(path) == f.failure.dir
+	if other := f.checkpoint.Load(); other != nil && !inState {
+		return other
+	}
+	return f
 }
 
 const (
@@ -27,6 +41,7 @@ const (
 func (f *failStopFS) Unwrap() vfs.FS { return f.FS }
 
 func (f *failStopFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	f = f.owner(name)
 	if err := f.failure.Err(); err != nil {
 		return nil, f.failure.refuse(err)
 	}
@@ -63,11 +78,11 @@ func (f *failStopFS) OpenDir(name string) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &failStopDir{File: dir, failure: f.failure}, nil
+	return &failStopDir{File: dir, failure: f.owner(name).failure}, nil
 }
 
 func (f *failStopFS) Link(oldname, newname string) error {
-	return f.failure.untilRoom(func() error { return f.FS.Link(oldname, newname) })
+	return f.owner(newname).failure.untilRoom(func() error { return f.FS.Link(oldname, newname) })
 }
 
 func (f *failStopFS) Rename(oldname, newname string) error {

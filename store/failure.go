@@ -10,19 +10,21 @@ import (
 
 // failure records the first background failure of one Pebble instance. It is permanent: only a
 // new Open can tell what a failed fsync or a half-written manifest left on disk. Pebble calls
-// set while it holds locks, so the only callback of set is notify, on a new goroutine.
+// set while it holds locks, so set calls notify on a new goroutine.
 type failure struct {
 	dir       string
 	awaitRoom func(error) bool
+	onDamage  func(error)   // runs before anybody can see the failure, and exit; must not call Pebble
 	done      chan struct{} // closed by the first set
 
 	mu     sync.Mutex
-	err    error
+	cause  error
+	err    error // ErrFailed with the cause
 	notify func(error)
 }
 
 func newFailure(dir string, awaitRoom func(error) bool) *failure {
-	return &failure{dir: dir, awaitRoom: awaitRoom, done: make(chan struct{})}
+	return &failure{dir: dir, awaitRoom: awaitRoom, onDamage: func(error) {}, done: make(chan struct{})}
 }
 
 // set records a failure and reports whether it is the first.
@@ -34,9 +36,11 @@ func (f *failure) set(cause error) bool {
 		return false
 	}
 	if isDamage(cause) {
+		f.onDamage(cause)
 		cause = corrupt(f.dir, cause)
 	}
 
+	f.cause = cause
 	f.err = fmt.Errorf("%w: %w", ErrFailed, cause)
 	close(f.done)
 	if f.notify != nil {
@@ -77,6 +81,13 @@ func (f *failure) Err() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.err
+}
+
+// Cause is Err without ErrFailed, for a failure that does not stop the store.
+func (f *failure) Cause() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.cause
 }
 
 // untilRoom retries a write while the disk is full and AwaitRoom returns true. After a failure

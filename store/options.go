@@ -40,6 +40,10 @@ type Options struct {
 	// the disk full. It may block. If it returns true, the write is retried; if false, the
 	// write fails. nil: always false.
 	AwaitRoom func(error) bool
+
+	// RowsOnly opens a state whose files may be damaged outside their rows, for Rewrite. The store
+	// then uses no bloom filters and does not compact, so it is too slow to serve.
+	RowsOnly bool
 }
 
 const (
@@ -134,9 +138,10 @@ func pebbleOptions(o Options, cache pebbleCache) *pebble.Options {
 }
 
 // completeOptions returns pebbleOptions with Pebble's defaults, for code that handles tables itself.
-func completeOptions(db *DB) *pebble.Options {
-	p := pebbleOptions(db.opts, db.cache)
-	p.FS = db.opts.FS
+func completeOptions() *pebble.Options {
+	o := Options{}.withDefaults()
+	p := pebbleOptions(o, (*pebble.Cache)(nil))
+	p.FS = o.FS // or Pebble would start to monitor a disk
 	p.EnsureDefaults()
 	return p
 }

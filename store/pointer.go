@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"strconv"
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -14,7 +15,7 @@ import (
 //
 //	LOCK             held while open
 //	CURRENT-STATE    "state-000007\n": the name of the current state directory
-//	state-000007/    a Pebble database
+//	state-000007/    a Pebble database, and the file DAMAGE if a part of it could not be read
 //	state-000008/    a Draft, a Checkpoint, being built by a Restore, or left over from these
 const (
 	lockName      = "LOCK"
@@ -29,7 +30,7 @@ const (
 func stateName(n uint64) string { return fmt.Sprintf(stateFormat, n) }
 
 func parseStateName(name string) (n uint64, ok bool) {
-	_, err := fmt.Sscanf(name, stateFormat, &n)
+	n, err := strconv.ParseUint(strings.TrimPrefix(name, statePrefix), 10, 64)
 	return n, err == nil && n > 0 && stateName(n) == name
 }
 

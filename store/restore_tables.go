@@ -22,7 +22,7 @@ const bottomLevel = 6
 // their paths. The applied row gets a table of its own at the end, because it is only known
 // then. The error is nil only if the whole source was valid.
 func (db *DB) writeTables(dir string, from source) (files []string, applied Applied, err error) {
-	w := &tableWriter{fs: db.opts.FS, dir: dir, opts: tableOptions(db)}
+	w := &tableWriter{fs: db.opts.FS, dir: dir, opts: tableOptions()}
 	defer func() {
 		if err != nil {
 			_ = w.finish() // the file is removed with the directory
@@ -42,8 +42,8 @@ func (db *DB) writeTables(dir string, from source) (files []string, applied Appl
 	return w.files, applied, w.finish()
 }
 
-func tableOptions(db *DB) sstable.WriterOptions {
-	return completeOptions(db).MakeWriterOptions(bottomLevel, pebbleFormat.MaxTableFormat())
+func tableOptions() sstable.WriterOptions {
+	return completeOptions().MakeWriterOptions(bottomLevel, pebbleFormat.MaxTableFormat())
 }
 
 type tableWriter struct {

@@ -16,6 +16,8 @@ type state struct {
 	dir       string
 	pdb       pebbleReader
 	failure   *failure
+	damage    firstError // see DB.Damage
+	files     *failStopFS
 	applied   atomic.Pointer[Applied] // of the last commit
 	gaps      sharedGaps
 	unflushed *unflushed
@@ -30,9 +32,18 @@ type state struct {
 func (db *DB) openState(dir string, create bool) (*state, error) {
 	f := newFailure(dir, db.opts.AwaitRoom)
 	s := &state{dir: dir, failure: f, unflushed: newUnflushed(db.opts), idle: make(chan struct{})}
+	s.files = &failStopFS{FS: db.opts.FS, failure: f}
+	f.onDamage = func(cause error) { db.noteDamage(s, cause) }
+	if err := readDamage(db.opts.FS, dir); err != nil {
+		s.damage.set(err)
+	}
+
 	p := pebbleOptions(db.opts, db.cache)
-	p.FS = &failStopFS{FS: db.opts.FS, failure: f}
+	p.FS = s.files
 	p.ErrorIfNotExists = !create
+	if db.opts.RowsOnly {
+		readRowsOnly(p)
+	}
 	watchFailures(f, p, db.opts.Logger)
 	p.EventListener.FlushEnd = func(pebble.FlushInfo) { s.unflushed.outdated.Store(true) }
 

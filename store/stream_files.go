@@ -58,8 +58,8 @@ func (c *Checkpoint) StreamSize() int64 {
 }
 
 // WriteTo writes the snapshot stream, and returns the number of bytes written. Only DB.Restore and
-// ReadStreamHeader read it, from release 0.10.0 on. Errors: ErrCorrupt, or those of the file system
-// and the writer.
+// ReadStreamHeader read it, from release 0.10.0 on. Errors: those of the writer, or what has become
+// the state's Damage.
 func (c *Checkpoint) WriteTo(w io.Writer) (int64, error) {
 	out := &hashingWriter{w: w, h: xxhash.New()}
 	if err := out.write(encodeHeader(c.applied, filesVersion)); err != nil {
@@ -67,7 +67,11 @@ func (c *Checkpoint) WriteTo(w io.Writer) (int64, error) {
 	}
 
 	for _, f := range c.files {
-		if err := c.writeFile(out, f); err != nil {
+		err := c.writeFile(out, f)
+		if err != nil && !out.failed {
+			c.db.noteDamage(c.s, err)
+		}
+		if err != nil {
 			return out.n, err
 		}
 	}
@@ -79,9 +83,10 @@ func (c *Checkpoint) WriteTo(w io.Writer) (int64, error) {
 	return out.n, err
 }
 
+// writeFile checks a table first, so that the damage of one disk does not spread to other nodes.
 func (c *Checkpoint) writeFile(out *hashingWriter, f streamedFile) error {
 	if strings.HasSuffix(f.name, ".sst") {
-		if err := c.checkTable(f.name); err != nil {
+		if err := checkTable(c.db.opts.FS, c.dir, f.name); err != nil {
 			return err
 		}
 	}
@@ -150,7 +155,12 @@ func unpackFile(fsys vfs.FS, dir string, f streamedFile, r io.Reader) error {
 		return fmt.Errorf("%w: a file named %q", ErrStream, f.name)
 	}
 
-	file, err := fsys.Create(fsys.PathJoin(dir, f.name), vfs.WriteCategoryUnspecified)
+	path := fsys.PathJoin(dir, f.name)
+	if _, err := fsys.Stat(path); err == nil {
+		return fmt.Errorf("%w: two files named %q", ErrStream, f.name)
+	}
+
+	file, err := fsys.Create(path, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
 	}

@@ -1046,6 +1046,8 @@ type Report struct {
 	Exposed                bool                   `protobuf:"varint,20,opt,name=exposed,proto3" json:"exposed,omitempty"`
 	SettingFaults          string                 `protobuf:"bytes,21,opt,name=setting_faults,json=settingFaults,proto3" json:"setting_faults,omitempty"`
 	LastLogDrop            *int64                 `protobuf:"varint,22,opt,name=last_log_drop,json=lastLogDrop,proto3,oneof" json:"last_log_drop,omitempty"`
+	Damage                 string                 `protobuf:"bytes,23,opt,name=damage,proto3" json:"damage,omitempty"`
+	RewriteFailed          bool                   `protobuf:"varint,24,opt,name=rewrite_failed,json=rewriteFailed,proto3" json:"rewrite_failed,omitempty"`
 	unknownFields          protoimpl.UnknownFields
 	sizeCache              protoimpl.SizeCache
 }
@@ -1155,6 +1157,20 @@ func (x *Report) GetLastLogDrop() int64 {
 		return *x.LastLogDrop
 	}
 	return 0
+}
+
+func (x *Report) GetDamage() string {
+	if x != nil {
+		return x.Damage
+	}
+	return ""
+}
+
+func (x *Report) GetRewriteFailed() bool {
+	if x != nil {
+		return x.RewriteFailed
+	}
+	return false
 }
 
 // RestoreStatus is what a node does for a restore job.
@@ -1945,7 +1961,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\x0eexpects_voters\x18\x1f \x01(\bR\rexpectsVoters\x12.\n" +
 	"\x06report\x18( \x01(\v2\x16.kgs.cluster.v1.ReportR\x06report\x127\n" +
 	"\arestore\x18< \x01(\v2\x1d.kgs.cluster.v1.RestoreStatusR\arestoreB\v\n" +
-	"\t_write_ms\"\x9d\x04\n" +
+	"\t_write_ms\"\xdc\x04\n" +
 	"\x06Report\x12\x1b\n" +
 	"\tdisk_free\x18\x01 \x01(\x03R\bdiskFree\x12\x1d\n" +
 	"\n" +
@@ -1959,7 +1975,9 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\x15http_certificate_ends\x18\b \x01(\x03H\x02R\x13httpCertificateEnds\x88\x01\x01\x12\x18\n" +
 	"\aexposed\x18\x14 \x01(\bR\aexposed\x12%\n" +
 	"\x0esetting_faults\x18\x15 \x01(\tR\rsettingFaults\x12'\n" +
-	"\rlast_log_drop\x18\x16 \x01(\x03H\x03R\vlastLogDrop\x88\x01\x01B\x0e\n" +
+	"\rlast_log_drop\x18\x16 \x01(\x03H\x03R\vlastLogDrop\x88\x01\x01\x12\x16\n" +
+	"\x06damage\x18\x17 \x01(\tR\x06damage\x12%\n" +
+	"\x0erewrite_failed\x18\x18 \x01(\bR\rrewriteFailedB\x0e\n" +
 	"\f_last_backupB\x1b\n" +
 	"\x19_cluster_certificate_endsB\x18\n" +
 	"\x16_http_certificate_endsB\x10\n" +

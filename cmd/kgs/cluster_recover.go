@@ -69,8 +69,8 @@ If the followers have stopped because their states differ from the leader's, run
 them, and not on the leader. The recovered node keeps its own state and all its entries.
 
 This also repairs the only member of a cluster whose raft log, snapshots or node.json are
-damaged or missing, if its state is intact. It rebuilds a damaged state if the log still
-begins at index 1. The damaged files are kept. If acknowledged changes may be lost, it
+damaged or missing, if its state is intact. It rebuilds a damaged state from its intact rows,
+or from a log that begins at index 1. If acknowledged changes may be lost, it
 says so, and burns keys as above. A damaged survivor is repaired too.`,
 		Example: `  kgs cluster recover --data-dir /var/lib/kgs
   kgs cluster recover --data-dir /var/lib/kgs --ca ca.crt
@@ -423,7 +423,7 @@ func (v survivorView) repairText(t *display.Table) {
 	}
 
 	if v.Damage.Aside != "" {
-		t.Line("The damaged files are in %s. Delete them when you no longer need them.", v.Damage.Aside)
+		t.Line("The old files are in %s. Delete them when you no longer need them.", v.Damage.Aside)
 	}
 
 	switch {

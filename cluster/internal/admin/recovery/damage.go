@@ -68,12 +68,12 @@ func (s *Stopped) openOrExamine(nameErr error) error {
 	}
 
 	plan, err := d.PlanRepair()
-	if err != nil {
+	if errors.Is(err, repair.ErrStateLost) && len(s.members.Servers) > 1 {
+		return fmt.Errorf("use another member if one has survived; %w", err)
+	} else if err != nil {
 		return err
 	}
-	if plan.ReplacesState {
-		problem = fmt.Errorf("%s is damaged; the repair rebuilds it from the log", d.Path("state"))
-	}
+	problem = s.describeStateRepair(plan, problem)
 
 	text := d.Pinned.Explain(errors.Join(nameErr, problem)).Error()
 	s.damage = &damaged{
@@ -113,6 +113,21 @@ func (s *Stopped) openOrExamine(nameErr error) error {
 	return err
 }
 
+// describeStateRepair returns the problem, with what the plan does about a damaged state instead of
+// the store's advice.
+func (s *Stopped) describeStateRepair(plan *repair.Plan, problem error) error {
+	state := s.dir.Path("state")
+	switch {
+	case plan.ReplacesState:
+		return fmt.Errorf("%s is damaged; the repair rebuilds it from the log", state)
+	case !plan.RewritesState:
+		return problem
+	case errors.Is(problem, store.ErrCorrupt):
+		problem = nil
+	}
+	return errors.Join(problem, fmt.Errorf("a file in %s is damaged, but all rows are intact; the repair writes the files again", state))
+}
+
 // addPeers adds the members that the identity remembers. They may have joined in entries that
 // are lost, and be a majority that still runs.
 func (s *Stopped) addPeers() {
@@ -139,10 +154,10 @@ func (s *Stopped) openIntact(nameErr error) error {
 	if err := d.Open(); err != nil {
 		return err
 	}
-	if err := s.readLog(); err != nil || len(s.members.Servers) > 1 || d.Pinned == nil {
+	if err := s.readLog(); err != nil || d.Pinned == nil {
 		return err
 	}
-	return repair.ReadState(d.DB) // Open reads few rows, and the only member has no other repair
+	return repair.ReadState(d.DB) // Open reads few rows
 }
 
 // checkDisk returns an error if the only member has another disk than its state says. Earlier

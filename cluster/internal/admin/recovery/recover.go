@@ -28,6 +28,11 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 	if err := s.checkRecovery(self, floors); err != nil {
 		return err
 	}
+	if s.damage != nil && s.damage.plan.RewritesState {
+		if err := s.dir.RewriteState(); err != nil {
+			return fmt.Errorf("state: %w", err)
+		}
+	}
 	if err := s.prepareIdentity(); err != nil {
 		return err
 	}

@@ -64,6 +64,8 @@ type Dir struct {
 	running  atomic.Pointer[raft.Raft] // see Attach
 	stalled  atomic.Pointer[error]
 	fault    atomic.Pointer[error]
+
+	rewriteErr atomic.Pointer[error] // see Damage
 }
 
 // New returns a directory without opening it. ctx must end before Close is called.
@@ -140,7 +142,7 @@ func (d *Dir) Open() (err error) {
 	if err := d.removeSpools(); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	if err := d.openMachine(d.cfg.Files); err != nil {
+	if err := d.openMachine(d.stateOptions(d.cfg.Files)); err != nil {
 		return err
 	}
 	if err := d.openLog(); err != nil {
@@ -159,15 +161,25 @@ func (d *Dir) Open() (err error) {
 	return d.checkLog()
 }
 
-func (d *Dir) openMachine(files vfs.FS) (err error) {
-	d.DB, err = store.Open(store.Options{
+func (d *Dir) stateOptions(files vfs.FS) store.Options {
+	return store.Options{
 		Dir:        d.Path("state"),
 		FS:         files,
+		Logger:     storeLogger{d.cfg.Log},
 		CacheBytes: d.cfg.CacheBytes,
 		OnFatal:    d.Fail,
 		AwaitRoom:  d.Disk.Await,
-	})
-	if err != nil {
+	}
+}
+
+// storeLogger is a store.Logger.
+type storeLogger struct{ log hclog.Logger }
+
+func (l storeLogger) Infof(format string, args ...any)  { l.log.Info(fmt.Sprintf(format, args...)) }
+func (l storeLogger) Errorf(format string, args ...any) { l.log.Error(fmt.Sprintf(format, args...)) }
+
+func (d *Dir) openMachine(options store.Options) (err error) {
+	if d.DB, err = store.Open(options); err != nil {
 		return fmt.Errorf("state: %w", err)
 	}
 	if d.Machine, err = fsm.New(d.DB); err != nil {

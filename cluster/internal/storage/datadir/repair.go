@@ -71,13 +71,23 @@ func (d *Dir) PlanRepair() (*repair.Plan, error) {
 		}
 	}
 
-	plan, err := d.examine(d.cfg.Files)
+	options := d.stateOptions(d.cfg.Files)
+	plan, err := d.examine(options)
+	if !errors.Is(err, store.ErrCorrupt) {
+		return plan, err
+	}
+
+	d.Machine = nil // the damage may lie outside the rows
+	options.RowsOnly = true
+	if plan, err = d.examine(options); err == nil {
+		plan.RewritesState = true
+	}
 	if !errors.Is(err, store.ErrCorrupt) {
 		return plan, err
 	}
 
 	d.Machine = nil // an empty state in memory stands in for the damaged one
-	if plan, err = d.examine(vfs.NewMem()); err != nil {
+	if plan, err = d.examine(d.stateOptions(vfs.NewMem())); err != nil {
 		return nil, fmt.Errorf("%s is damaged, and without it, %w", d.Path("state"), err)
 	}
 
@@ -85,13 +95,19 @@ func (d *Dir) PlanRepair() (*repair.Plan, error) {
 	return plan, nil
 }
 
-// examine plans a repair. Unless a machine is open, it uses the state in files.
-func (d *Dir) examine(files vfs.FS) (*repair.Plan, error) {
+// examine plans a repair. Unless a machine is open, it opens the state with these options.
+func (d *Dir) examine(options store.Options) (*repair.Plan, error) {
 	if d.Machine == nil {
 		if d.DB != nil {
 			_ = d.DB.Close() // it would report its damage again
 		}
-		if err := d.openMachine(files); err != nil {
+		if err := d.openMachine(options); err != nil {
+			return nil, err
+		}
+	}
+
+	if !options.RowsOnly {
+		if err := d.DB.CheckFiles(); err != nil {
 			return nil, err
 		}
 	}

@@ -58,11 +58,12 @@ type Plan struct {
 	Shared  bool                // the cluster has or had more than one member
 
 	ReplacesState bool // the state on disk is damaged, and the caller has examined an empty one instead
+	RewritesState bool // its files are damaged, but not its rows; the caller writes them again
 }
 
-// Examine reads the whole state, and what is readable of the closed log and the snapshots.
+// Examine reads all rows of the state, and what is readable of the closed log and the snapshots.
 func Examine(d Dir) (*Plan, error) {
-	if err := ReadState(d.DB); err != nil {
+	if err := readRows(d.DB); err != nil {
 		return nil, err
 	}
 
@@ -139,8 +140,16 @@ func (p *Plan) DropChecks() error {
 	return err
 }
 
-// ReadState reads every row, and returns an error if the state is damaged.
-func ReadState(db *store.DB) (err error) {
+// ReadState returns an error if the state is damaged. It reads all that a running node may read, so
+// that a repair sees whatever has stopped the node.
+func ReadState(db *store.DB) error {
+	if err := db.CheckFiles(); err != nil {
+		return err
+	}
+	return readRows(db)
+}
+
+func readRows(db *store.DB) (err error) {
 	view, err := db.View()
 	if err != nil {
 		return err

@@ -20,8 +20,11 @@ type Unmeasured interface {
 }
 
 // outgoing streams the node's state to another node. It sends the files of a checkpoint if it can.
-// Otherwise it sends the rows of a view: that is slower, but every release reads them, and it
-// writes nothing to the disk.
+// Otherwise it sends the rows of a view: that is slower, but every release reads them, it writes
+// nothing to the disk, and it reads only a part of each file.
+//
+// If a file turns out to be unreadable on the way, that transfer fails. The store then refuses further
+// checkpoints, so raft's next attempt sends rows.
 type outgoing struct {
 	store  *Store
 	view   *store.View
@@ -31,7 +34,7 @@ type outgoing struct {
 	writing sync.WaitGroup
 }
 
-// source is a store.View or a store.Checkpoint.
+// source is a store.View, a store.CompressedView or a store.Checkpoint.
 type source interface {
 	io.WriterTo
 	io.Closer
@@ -45,7 +48,9 @@ func (o *outgoing) Measure(progress func(bytes int64) error) (int64, error) {
 	checkpoint, err := o.checkpoint()
 	if err != nil {
 		o.store.Log.Warn("cannot send the state's files, so it is sent row by row, which takes longer", "reason", err)
-		return o.view.MeasureStream(progress)
+		rows := o.view.Compressed() // all members that read files read this too
+		o.source = rows
+		return rows.Measure(progress)
 	}
 
 	o.source = checkpoint

@@ -48,6 +48,19 @@ func TestFilesOrRows(t *testing.T) {
 	}
 }
 
+// Rows without compression would need several times the disk space of the state.
+func TestRowsAreCompressedOnceAllMembersReadThem(t *testing.T) {
+	r := openReplica(t, t.TempDir())
+	r.apply(20)
+	r.snapshot(20)
+	r.snaps.Room = func(int64) error { return disk.ErrFull }
+
+	for _, upgraded := range []bool{false, true} {
+		r.snaps.MaySendFiles = func() bool { return upgraded }
+		check.Equal(t, check.Must(store.NewStreamReader(bytes.NewReader(r.stream()))).IsCompressed(), upgraded)
+	}
+}
+
 func TestAbandonedTransferLeavesNoCheckpoint(t *testing.T) {
 	check.Watch(t)
 	for _, sent := range []int{0, 10, 1000} {

@@ -37,6 +37,32 @@ func (l *List) checkDisks(f Facts) {
 	}
 }
 
+// checkDamage warns about the nodes that run with a damaged file. It asks for a backup first, because a
+// running node does not need some files, such as Pebble's manifest, without which it cannot start.
+func (l *List) checkDamage(f Facts) {
+	for _, n := range f.Status.Nodes {
+		if n.Report == nil || n.Report.Damage == "" {
+			continue
+		}
+
+		advice, command := "save a backup, and restart the node, which then writes its files again", saveCommand
+		if n.Report.RewriteFailed {
+			advice, command = "a restart has not repaired it, and the node's log says why", logCommand
+		}
+
+		l.warnings = append(l.warnings, warning{
+			Warning: client.Warning{
+				Name:    diskDamaged,
+				Message: fmt.Sprintf("the disk of %s may be failing, because a file of its state could not be read: %s", n.ID, advice),
+				Command: command,
+				Node:    n.ID,
+			},
+			source: inMetrics,
+			cause:  n.Report.Damage,
+		})
+	}
+}
+
 // majorityHasRoom reports whether most voters answer, and have no full disk.
 func majorityHasRoom(nodes []cluster.NodeStatus) bool {
 	var voters, withRoom int

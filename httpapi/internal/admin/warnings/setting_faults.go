@@ -14,7 +14,7 @@ func (l *List) checkSettingFaults(f Facts) {
 			Warning: client.Warning{
 				Name:    settingWrong,
 				Message: n.ID + " has a setting that is wrong or not in effect: correct what the log on its machine names",
-				Command: "journalctl -u kgs | grep -iE 'warn|error' | tail",
+				Command: logCommand,
 				Node:    n.ID,
 			},
 			source: inMetrics,

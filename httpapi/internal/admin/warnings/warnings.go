@@ -37,6 +37,7 @@ const (
 	nodeNotReady          = "KgsNodeNotReady"
 	tooFewVoters          = "KgsTooFewVoters"
 	keysNearlyExhausted   = "KgsKeysNearlyExhausted"
+	diskDamaged           = "KgsDiskDamaged"
 	diskLow               = "KgsDiskLow"
 	clockWrong            = "KgsClockWrong"
 	backupsFail           = "KgsBackupsFail"
@@ -58,10 +59,13 @@ var byUrgency = []string{
 	noLeader, otherSide, otherCluster, diverged, diskFull, clusterClockAhead, redemptionsLost,
 	certificateExpired, nodeOpen,
 
-	nodeDown, nodeNotReady, tooFewVoters, keysNearlyExhausted, diskLow, clockWrong, backupsFail, backupOld,
-	certificateEnds, certificateOrderFails, tokenEnds, settingWrong, linesDropped, keysLow,
-	webhookPaused, webhookFails, webhookBehind, mixedVersions,
+	nodeDown, nodeNotReady, tooFewVoters, keysNearlyExhausted, diskDamaged, diskLow, clockWrong,
+	backupsFail, backupOld, certificateEnds, certificateOrderFails, tokenEnds, settingWrong,
+	linesDropped, keysLow, webhookPaused, webhookFails, webhookBehind, mixedVersions,
 }
+
+// logCommand shows the latest problems in a node's log.
+const logCommand = "journalctl -u kgs | grep -iE 'warn|error' | tail"
 
 const day = 24 * time.Hour
 
@@ -106,6 +110,7 @@ func Find(f Facts) List {
 	l.checkOtherClusters(f)
 	l.checkVoters(f)
 	l.checkDisks(f)
+	l.checkDamage(f)
 	l.checkClocks(f)
 	l.checkKeyspaces(f)
 	l.checkBackups(f)

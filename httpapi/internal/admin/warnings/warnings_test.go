@@ -190,7 +190,18 @@ func TestDisks(t *testing.T) {
 		{"full", func(w *world) {
 			w.n2.Healthy, w.n2.Report.DiskFull, w.n2.Report.DiskFree = false, true, 0
 		}, "KgsDiskFull n2"},
+		{"damaged", func(w *world) { w.n2.Report.Damage = "input/output error" }, "KgsDiskDamaged n2"},
 	})
+}
+
+func TestDamageAsksForOneRestart(t *testing.T) {
+	w := newWorld()
+	w.n2.Report.Damage = "000007.sst: input/output error"
+	check.Contains(t, Find(w.Facts).For(admin)[0].Message, "restart the node, which then writes its files again (000007.sst")
+	check.Equal(t, strings.Contains(Find(w.Facts).For(Viewer{})[0].Message, "000007.sst"), false)
+
+	w.n2.Report.RewriteFailed = true
+	check.Contains(t, Find(w.Facts).For(admin)[0].Message, "a restart has not repaired it")
 }
 
 func TestClocks(t *testing.T) {

@@ -1,0 +1,173 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
+	"strings"
+	"sync/atomic"
+	"syscall"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/sstable"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// A table holds more than rows: a bloom filter, properties, and rows that were deleted since. Damage
+// there can stop a lookup, a compaction or a Checkpoint, although a scan still finds every row. So a
+// state remembers that one of its files could not be read, and Rewrite repairs it without a loss.
+const (
+	// damageName is the file with that error. It is in the state's directory, so whatever replaces the
+	// state removes it.
+	damageName   = "DAMAGE"
+	damageMaxLen = 1024
+)
+
+// Damage returns why a file of the current state could not be read, or nil. The error outlasts a
+// restart, and ends when the state is replaced. Until then, Checkpoint fails.
+func (db *DB) Damage() error {
+	if s := db.current.Load(); s != nil {
+		return s.damage.Err()
+	}
+	return nil
+}
+
+// HasDamage reports whether the state in o.Dir has a Damage. It does not open the state, and leaves
+// any other problem to Open.
+func HasDamage(o Options) bool {
+	o = o.withDefaults()
+	n, ok, _ := readPointer(o.FS, o.Dir)
+	return ok && readDamage(o.FS, o.FS.PathJoin(o.Dir, stateName(n))) != nil
+}
+
+// noteDamage records the first cause of a state's Damage.
+func (db *DB) noteDamage(s *state, cause error) {
+	text, _, _ := strings.Cut(cause.Error(), "\n")
+	if !s.damage.set(errors.New(text)) {
+		return
+	}
+
+	fsys := db.opts.FS
+	err := writeSynced(fsys, fsys.PathJoin(s.dir, damageName), []byte(text))
+	if err = errors.Join(err, syncDir(fsys, s.dir)); err != nil {
+		db.opts.Logger.Errorf("store: cannot record the damage, so the next start may not repair it: %v", err)
+	}
+}
+
+// readDamage returns what noteDamage has recorded in a directory, or nil.
+func readDamage(fsys vfs.FS, dir string) error {
+	file, err := fsys.Open(fsys.PathJoin(dir, damageName))
+	if err != nil {
+		return nil
+	}
+	defer file.Close()
+
+	text, _ := io.ReadAll(io.LimitReader(file, damageMaxLen))
+	return fmt.Errorf("before the last start: %s", text)
+}
+
+// CheckFiles reads all blocks of the state's tables. So it finds the damage that can stop a lookup or
+// a compaction, and that a scan passes over. Errors: ErrCorrupt, also for a sector that the disk
+// cannot read, or those of the file system.
+func (db *DB) CheckFiles() error {
+	s, err := db.acquire()
+	if err != nil {
+		return err
+	}
+	defer s.unref()
+
+	levels, err := asDB(s.pdb).SSTables()
+	if err != nil {
+		return readError(s.dir, err)
+	}
+
+	for _, level := range levels {
+		for _, table := range level {
+			err := checkTable(db.opts.FS, s.dir, table.BackingSSTNum.String()+".sst")
+			switch {
+			case err == nil:
+			case errors.Is(err, fs.ErrNotExist): // Open has found it, so a compaction has replaced it
+			case errors.Is(err, syscall.EIO):
+				return corrupt(s.dir, err)
+			default:
+				return readError(s.dir, err)
+			}
+		}
+	}
+	return nil
+}
+
+// checkTable compares the blocks of a table with their checksums. It bypasses the cache. Pebble skips
+// the blocks of overwritten values, which nobody reads once the views of that time are closed.
+func checkTable(fsys vfs.FS, dir, name string) (err error) {
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("%s: %w", name, err)
+		}
+	}()
+
+	file, err := fsys.Open(fsys.PathJoin(dir, name))
+	if err != nil {
+		return err
+	}
+	readable, err := sstable.NewSimpleReadable(file)
+	if err != nil {
+		return errors.Join(err, file.Close())
+	}
+
+	table, err := sstable.NewReader(context.Background(), readable, completeOptions().MakeReaderOptions())
+	if err != nil {
+		return errors.Join(err, readable.Close())
+	}
+	return errors.Join(table.ValidateBlockChecksums(), table.Close())
+}
+
+// Rewrite replaces the state's files by new ones with the same rows and log position. The guarantees
+// and conditions of Restore apply. To get past damage, open the DB with Options.RowsOnly. If the rows
+// themselves are damaged, the error is ErrCorrupt.
+func (db *DB) Rewrite() error {
+	if !db.writing.CompareAndSwap(false, true) {
+		return fmt.Errorf("%w: rewrite while a batch is open", ErrMisuse)
+	}
+	defer db.writing.Store(false)
+
+	view, err := db.View()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+
+	fresh, err := db.buildState(func(add addRow) (Applied, error) {
+		return view.applied, view.loadedRows(everyRow, add)
+	})
+	if err != nil {
+		return err
+	}
+	return db.install(view.s, fresh)
+}
+
+// readRowsOnly implements Options.RowsOnly.
+func readRowsOnly(p *pebble.Options) {
+	for i := range p.Levels {
+		p.Levels[i].FilterPolicy = pebble.NoFilterPolicy // Pebble ignores the filters of other policies
+	}
+	p.DisableTableStats = true
+	p.DisableAutomaticCompactions = true
+	p.L0StopWritesThreshold = math.MaxInt32 // no compaction would end the stall
+}
+
+// firstError keeps the first error that it is given.
+type firstError struct{ err atomic.Pointer[error] }
+
+// set reports whether err is the first.
+func (f *firstError) set(err error) bool { return f.err.CompareAndSwap(nil, &err) }
+
+func (f *firstError) Err() error {
+	if err := f.err.Load(); err != nil {
+		return *err
+	}
+	return nil
+}

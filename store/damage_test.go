@@ -1,0 +1,195 @@
+package store
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+const damagedEntries = 300
+
+// storeWithOneTable returns the files of a closed store, and the path of its only table.
+func storeWithOneTable(t *testing.T) (*vfs.MemFS, string) {
+	fs := vfs.NewCrashableMem()
+	db := openFS(t, fs)
+	fill(t, db, 1, damagedEntries)
+	compact(t, db)
+	dir := db.current.Load().dir
+	check.NoError(t, db.Close())
+
+	names := slices.DeleteFunc(check.Must(fs.List(dir)), func(name string) bool { return !strings.HasSuffix(name, ".sst") })
+	check.Equal(t, len(names), 1)
+	return fs, fs.PathJoin(dir, names[0])
+}
+
+// withFlippedBit returns a copy of a file system in which one bit of a file differs.
+func withFlippedBit(t *testing.T, fs *vfs.MemFS, path string, at int) *vfs.MemFS {
+	content := bytes.Clone(check.Must(fs.UnsafeGetFileDataBuffer(path)))
+	content[at] ^= 1
+
+	clone := fs.CrashClone(vfs.CrashCloneCfg{})
+	check.NoError(t, writeSynced(clone, path, content))
+	return clone
+}
+
+func openRowsOnly(fs vfs.FS) (*DB, error) {
+	o := smallOptions(fs)
+	o.RowsOnly = true
+	return Open(o)
+}
+
+// useEverything reads a store in all the ways that can stop it, and returns the first error.
+func useEverything(t *testing.T, fs vfs.FS) error {
+	db, err := Open(smallOptions(fs))
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+
+	if _, _, err := db.Get(Links, key64(damagedEntries)); err != nil {
+		return err
+	}
+	return errors.Join(db.Scan(Links, nil, nil, func(_, _ []byte) bool { return true }), db.Err())
+}
+
+// Whichever bit flips, CheckFiles sees what stops the store, and Rewrite loses no row.
+func TestRepairSeesWhatStopsTheStore(t *testing.T) {
+	intact, table := storeWithOneTable(t)
+	var repaired, lost int
+
+	for at := 0; at < int(check.Must(intact.Stat(table)).Size()); at += 97 {
+		fs := withFlippedBit(t, intact, table, at)
+		stopped := useEverything(t, fs)
+		if stopped == nil {
+			continue
+		}
+		check.True(t, HasDamage(smallOptions(fs)), fmt.Sprintf("byte %d: the state remembers %v", at, stopped))
+
+		db, err := openRowsOnly(fs)
+		if err == nil {
+			check.ErrorIs(t, db.CheckFiles(), ErrCorrupt)
+			err = db.Rewrite()
+			_ = db.Close() // it may report the damage again
+		}
+		if err != nil {
+			check.ErrorIs(t, err, ErrCorrupt)
+			check.Equal(t, len(files(t, fs)), 2)
+			lost++
+			continue
+		}
+
+		check.Equal(t, HasDamage(smallOptions(fs)), false)
+		check.NoError(t, useEverything(t, fs))
+		db = openFS(t, fs)
+		checkFilled(t, db, damagedEntries)
+		check.NoError(t, db.CheckFiles(), db.Close())
+		repaired++
+	}
+
+	check.Greater(t, repaired, 5)
+	check.Greater(t, lost, 5)
+}
+
+func TestCrashDuringRewrite(t *testing.T) {
+	c := newCrasher()
+	db := filledStore(t, c, 20)
+	compact(t, db)
+
+	c.record(true)
+	check.NoError(t, db.Rewrite())
+	db.retiring.Wait()
+	check.Greater(t, c.record(false), 5)
+
+	for _, picture := range c.pictures {
+		reopened := openFS(t, picture.fs)
+		check.Equal(t, reopened.Applied(), db.Applied())
+		check.Equal(t, hashOf(t, reopened), hashOf(t, db))
+		check.NoError(t, reopened.Close())
+	}
+}
+
+// Each read and write of a checkpoint fails in turn.
+func TestFailedCheckpointLeavesTheStoreRunning(t *testing.T) {
+	for at := int64(1); ; at++ {
+		var ops atomic.Int64
+		fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+			cleansUp := op.Kind == errorfs.OpFileClose || op.Kind == errorfs.OpRemove || op.Kind == errorfs.OpRemoveAll
+			if !cleansUp && strings.Contains(op.Path, stateName(firstState+1)) && ops.Add(1) == at {
+				return syscall.EIO
+			}
+			return nil
+		}))
+		db := filledStore(t, fs, 20)
+
+		c, err := db.Checkpoint()
+		if err == nil {
+			_, err = c.WriteTo(io.Discard)
+			check.NoError(t, c.Close())
+		}
+		if ops.Load() < at {
+			check.Greater(t, at, 20)
+			return
+		}
+
+		check.Equal(t, db.Damage() != nil, err != nil)
+		check.Equal(t, HasDamage(smallOptions(fs)), err != nil)
+		fill(t, db, 21, 21)
+		check.NoError(t, db.Flush(), db.Close())
+	}
+}
+
+func TestDamageEndsWithItsState(t *testing.T) {
+	fs := vfs.NewMem()
+	db := filledStore(t, fs, 20)
+	db.noteDamage(db.current.Load(), syscall.EIO)
+	check.NoError(t, db.Close())
+
+	db = filledStore(t, fs, 0)
+	check.Contains(t, db.Damage().Error(), syscall.EIO.Error())
+	_, err := db.Checkpoint()
+	check.ErrorIs(t, err, db.Damage())
+
+	check.Must(db.Restore(bytes.NewReader(streamOf(t, db))))
+	check.NoError(t, db.Damage())
+	checkFilled(t, restoredStore(t, filesOf(t, db)), 20)
+}
+
+func TestAFailedReceiverIsNoDamage(t *testing.T) {
+	db := filledStore(t, vfs.NewMem(), 20)
+	c := check.Must(db.Checkpoint())
+	defer c.Close()
+
+	for limit := int64(0); limit < c.StreamSize(); limit += 500 {
+		_, err := c.WriteTo(&progressWriter{progress: func(bytes int64) error {
+			if bytes > limit {
+				return errReader
+			}
+			return nil
+		}})
+		check.ErrorIs(t, err, errReader)
+		check.NoError(t, db.Damage())
+	}
+}
+
+// Each checkpoint uses a number.
+func TestTheMillionthState(t *testing.T) {
+	fs := vfs.NewMem()
+	db := filledStore(t, fs, 20)
+	db.lastState.Store(999_999)
+	check.NoError(t, db.Rewrite(), db.Close())
+	check.NoError(t, fs.MkdirAll(fs.PathJoin("data", stateName(1_000_001)), 0o755))
+
+	checkFilled(t, filledStore(t, fs, 0), 20)
+	check.DeepEqual(t, files(t, fs), []string{pointerName, "state-1000000"})
+}
