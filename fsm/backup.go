@@ -26,7 +26,7 @@ func (m *Machine) WriteBackup(w io.Writer, now int64) (*pb.BackupHeader, error) 
 //
 //	Header    *pb.BackupHeader // the cluster, log index and key spaces of the backup
 //	SHA256    [32]byte         // the hash in the file's trailer
-//	StateSize int64            // the bytes of all rows without compression
+//	StateSize int64            // the disk space of a state with its rows; an estimate
 type Backup = backup.Info
 
 // IsBackup reports whether a file starts like a backup. It may still be damaged.
@@ -68,6 +68,16 @@ func (m *Machine) MayRestore(h *pb.BackupHeader, floors Floors) error {
 		return err
 	}
 	return refusalError(restore.RefuseEarly(h, burn.Floors(floors), state, spaces, m.Applied()))
+}
+
+// RestoredSize estimates the disk space of the state that a restore of the backup would build. That
+// is the backup's StateSize, plus the rows that the restore keeps.
+func (m *Machine) RestoredSize(b Backup) (int64, error) {
+	state, err := m.State()
+	if err != nil {
+		return 0, err
+	}
+	return restore.Size(m.db, state.Links, b)
 }
 
 // RestoreJob is a restore that is running or has ended. Its fields and methods are:

@@ -58,11 +58,7 @@ func TestBackupsAreCompressedOnceAllNodesCanReadThem(t *testing.T) {
 
 	// The newer one also has the indexes.
 	stateSize := func(file []byte) int64 { return check.Must(VerifyBackup(bytes.NewReader(file))).StateSize }
-	indexes := 0
-	for key, value := range d.allRows()[store.LinkLists] {
-		indexes += len(key) + len(value)
-	}
-	check.Equal(t, stateSize(newer)-stateSize(older), int64(indexes))
+	check.Greater(t, stateSize(newer), stateSize(older))
 }
 
 // A program of version 17 refuses these files. If this one restored them, the replicas would diverge.

@@ -3206,7 +3206,8 @@ type BeginRestore struct {
 	// As in RestoreBackup.
 	Jumps     bool `protobuf:"varint,20,opt,name=jumps,proto3" json:"jumps,omitempty"`
 	AutoFloor bool `protobuf:"varint,21,opt,name=auto_floor,json=autoFloor,proto3" json:"auto_floor,omitempty"`
-	// Size of the backup's rows without compression, in bytes; 0 before version 18.
+	// Disk space that a node needs for the new state, in bytes; 0 before version 18. Release 0.10.0 sends
+	// the size of the backup's rows without compression, which is more.
 	StateSize     uint64 `protobuf:"varint,22,opt,name=state_size,json=stateSize,proto3" json:"state_size,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -219,7 +219,7 @@ func TestRestoreRightAfterACanceledOne(t *testing.T) {
 	})
 }
 
-// The leader has room for many copies of the file, but not for the state in it.
+// The leader has room for the state in the file, but not for the margin.
 func TestARestoreSaysHowMuchRoomItNeeds(t *testing.T) {
 	withJobRig(t, func(t *testing.T, r *jobRig) {
 		leader := r.WaitLeader()
@@ -233,18 +233,21 @@ func TestARestoreSaysHowMuchRoomItNeeds(t *testing.T) {
 
 		r.file = harness.MustBackup(t, r.Node(leader))
 		fileSize := int64(len(r.file))
-		stateSize := check.Must(cluster.VerifyBackup(bytes.NewReader(r.file))).StateSize
-		r.disks.Fill(harness.DiskFull+6*uint64(fileSize), leader)
+		backup := check.Must(cluster.VerifyBackup(bytes.NewReader(r.file)))
+		roomOn := func(id string) int64 { return check.Must(r.Node(id).Machine().RestoredSize(backup)) * 5 / 4 }
+		r.disks.Fill(harness.DiskFull+uint64(backup.StateSize), leader)
 		time.Sleep(time.Second) // the node measures its disk
 
 		// It refuses an upload.
 		_, err := r.Node(leader).StartRestore(harness.Patient(t), bytes.NewReader(r.file), cluster.RestoreRequest{})
 		check.ErrorIs(t, err, cluster.ErrDiskFull)
-		check.Contains(t, err.Error(), "another "+numtext.Bytes(3*fileSize+stateSize)+" to restore the backup")
+		check.Contains(t, err.Error(), "another "+numtext.Bytes(2*fileSize+roomOn(leader))+" to restore the backup")
 
 		// It does not prepare the job of another node.
-		job := r.ends(r.start(r.Followers(leader)[0]).Job.ID(), pb.RestoreJob_NOT_PREPARED)
-		check.Contains(t, job.Detail, "another "+numtext.Bytes(stateSize)+" for the new state")
+		follower := r.Followers(leader)[0]
+		room := roomOn(follower)
+		job := r.ends(r.start(follower).Job.ID(), pb.RestoreJob_NOT_PREPARED)
+		check.Contains(t, job.Detail, "another "+numtext.Bytes(room)+" for the new state")
 	})
 }
 

@@ -67,7 +67,7 @@ func (r *Runner) begin(ctx context.Context, u *upload, attended bool) (Started, 
 		AutoFloor: u.floors.Auto,
 	}
 	if r.cfg.Machine.Version() >= cmdset.CompressedBackups {
-		op.StateSize = uint64(u.stateSize)
+		op.StateSize = uint64(u.stateRoom)
 	}
 
 	op.Token = writes.Token(ctx)

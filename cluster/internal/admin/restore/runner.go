@@ -96,8 +96,10 @@ const (
 	// state. The state machine remembers request ids for much longer.
 	restoreTimeout = 4 * time.Minute
 	// stagingRoom is the disk space that a restore needs besides the new state, as a multiple of
-	// the file's size: for the log, the staged parts and their compaction.
-	stagingRoom = 3
+	// the file's size: for the log and the staged parts. The node with the upload has stored that too.
+	stagingRoom = 2
+	// The new state gets a margin of a marginShare-th, for compactions and the error of its estimate.
+	marginShare = 4
 )
 
 // Restore restores a backup, and waits for the outcome. The job fails if ctx ends before the

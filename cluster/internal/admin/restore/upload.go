@@ -26,7 +26,7 @@ type upload struct {
 	job    string             // set once the job has begun
 	runner *Runner
 
-	stateSize int64 // see fsm.Backup
+	stateRoom int64 // the disk space that each node needs for the new state
 	repeated  bool  // an earlier request started the job, so it may complete without this upload
 }
 
@@ -61,7 +61,10 @@ func (r *Runner) receive(ctx context.Context, backup io.Reader, request Request)
 	u := &upload{floors: request.Floors, runner: r, Spool: r.cfg.Dir.NewSpool()}
 	verified, err := u.Fill(backup)
 	if err == nil {
-		err = r.checkRestorable(ctx, verified, request.Floors, u.Size())
+		err = r.checkRestorable(ctx, verified, request.Floors)
+	}
+	if err == nil {
+		u.stateRoom, err = r.checkRoom(verified, u.Size())
 	}
 	if err != nil {
 		u.close()
@@ -69,7 +72,6 @@ func (r *Runner) receive(ctx context.Context, backup io.Reader, request Request)
 	}
 
 	u.header, u.key = verified.Header, r.idempotencyKey(verified, request)
-	u.stateSize = verified.StateSize
 	return u, nil
 }
 
@@ -97,7 +99,7 @@ func (r *Runner) idempotencyKey(backup fsm.Backup, request Request) *pb.Idempote
 }
 
 // checkRestorable returns an error if the restore is certain to fail.
-func (r *Runner) checkRestorable(ctx context.Context, backup fsm.Backup, floors fsm.Floors, fileSize int64) error {
+func (r *Runner) checkRestorable(ctx context.Context, backup fsm.Backup, floors fsm.Floors) error {
 	ctx, cancel := context.WithTimeout(ctx, stageTimeout)
 	defer cancel()
 	if err := r.cfg.Reads.AwaitFormed(ctx); err != nil {
@@ -106,13 +108,21 @@ func (r *Runner) checkRestorable(ctx context.Context, backup fsm.Backup, floors 
 	if err := r.cfg.Reads.CatchUp(ctx); err != nil { // the backup may be newer than what this node has applied
 		return err
 	}
-	if err := r.cfg.Machine.MayRestore(backup.Header, floors); err != nil {
-		return err
+	return r.cfg.Machine.MayRestore(backup.Header, floors)
+}
+
+// checkRoom returns the disk space for the new state, or an error if this node's disk is too small
+// for the restore.
+func (r *Runner) checkRoom(backup fsm.Backup, fileSize int64) (stateRoom int64, err error) {
+	size, err := r.cfg.Machine.RestoredSize(backup)
+	if err != nil {
+		return 0, err
 	}
 
-	room := stagingRoom*fileSize + backup.StateSize
+	stateRoom = size + size/marginShare
+	room := stagingRoom*fileSize + stateRoom
 	if err := r.cfg.Dir.Disk.RoomFor(room); err != nil {
-		return fmt.Errorf("%w, and another %s to restore the backup", err, numtext.Bytes(room))
+		return 0, fmt.Errorf("%w, and another %s to restore the backup", err, numtext.Bytes(room))
 	}
-	return nil
+	return stateRoom, nil
 }

@@ -152,6 +152,9 @@ type pacedRows struct {
 // reportSteps is the number of rows between two reports of progress.
 const reportSteps = 4096
 
+// usualCompression is how many bytes of rows a byte of the state on disk holds.
+const usualCompression = 4
+
 // planFor plans the job as if its entry followed the view, which is at index.
 func (p *pacedRows) planFor(job Job, index uint64) (*plan, error) {
 	now, staged := current{
@@ -171,7 +174,7 @@ func (p *pacedRows) planFor(job Job, index uint64) (*plan, error) {
 	}
 
 	p.allParts, p.allRows = staged.Parts, now.state.Links+2*now.state.IdempotencyRecords
-	p.rowsPerPart = reportSteps * max(job.Request.StateSize/job.Request.Size, 1)
+	p.rowsPerPart = reportSteps * max(usualCompression*job.Request.StateSize/job.Request.Size, 1)
 	return newPlan(now, job.Command().GetRestoreBackup())
 }
 

@@ -1,0 +1,84 @@
+package recovery
+
+import (
+	"bytes"
+	"crypto/rand"
+	"encoding/base64"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/harness"
+)
+
+// tableBytes returns the size of a node's tables, once it has only one state.
+func tableBytes(t *testing.T, dir string) (size int64) {
+	check.AwaitTrue(t, "the old state is gone", func() bool {
+		return len(check.Must(filepath.Glob(filepath.Join(dir, "state", "state-*")))) == 1
+	})
+
+	for _, path := range check.Must(filepath.Glob(filepath.Join(dir, "state", "*", "*.sst"))) {
+		size += check.Must(os.Stat(path)).Size()
+	}
+	return size
+}
+
+// The disk of the test has a fixed free space, so the test subtracts the state and the upload itself.
+func TestThePlannedDiskAllowsARestore(t *testing.T) {
+	const planned, tooSmall = 5, 2
+	check.Contains(t, string(check.Must(os.ReadFile("../../../docs/scale.md"))), "Plan five times the state")
+
+	campaign := "https://shop.example/jackets?utm_campaign=" + strings.Repeat("winter-sale-", 100)
+	for name, link := range map[string]func(i int) *pb.Link{
+		"plain": func(i int) *pb.Link {
+			return &pb.Link{Url: fmt.Sprint("https://example.com/", i)}
+		},
+		"tags and long URLs": func(i int) *pb.Link {
+			return &pb.Link{Url: fmt.Sprint(campaign, i), Tags: []string{"newsletter", "winter-sale"}, Owner: "mailer"}
+		},
+		"signed URLs": func(int) *pb.Link {
+			signature := make([]byte, 750)
+			rand.Read(signature)
+			return &pb.Link{Url: "https://example.com/?signature=" + base64.URLEncoding.EncodeToString(signature)}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			check.Bubble(t, func(t *testing.T) {
+				c, disks := harness.StartOnSizedDisks(t, 1, time.Second)
+				c.WaitNewestCommands(t)
+				n := c.Node("n1")
+
+				requests := make([]cluster.CreateRequest, 2000)
+				for i := range requests {
+					requests[i].Create = &pb.CreateLink{Link: link(i)}
+				}
+				for _, outcome := range n.CreateLinks(harness.Patient(t), requests) {
+					check.NoError(t, outcome.Err)
+				}
+
+				// A restore compacts the state, which makes it as small as it gets.
+				file := harness.MustBackup(t, n)
+				harness.MustRestore(t, n, file)
+				state := tableBytes(t, c.Dir("n1"))
+
+				restoreWith := func(times int64) error {
+					disks.Fill(uint64(harness.DiskFull+(times-1)*state-int64(len(file))), "n1")
+					time.Sleep(time.Second) // the node measures its disk
+					_, err := n.RestoreBackup(harness.Patient(t), bytes.NewReader(file), cluster.RestoreRequest{})
+					return err
+				}
+				check.ErrorIs(t, restoreWith(tooSmall), cluster.ErrDiskFull)
+				disks.Fill(harness.DiskRoomy, "n1")
+				time.Sleep(time.Second) // a full disk needs more than the reserve to recover
+				check.NoError(t, restoreWith(planned))
+			})
+		})
+	}
+}
