@@ -16,9 +16,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// A table holds more than rows: a bloom filter, properties, and rows that were deleted since. Damage
-// there can stop a lookup, a compaction or a Checkpoint, although a scan still finds every row. So a
-// state remembers that one of its files could not be read, and Rewrite repairs it without a loss.
+// A table holds more than rows: a bloom filter, and ranges that were deleted since. Damage there can
+// stop a lookup, a compaction or a Checkpoint, although a scan still finds every row. So a state
+// remembers that one of its files could not be read, and Rewrite repairs it without a loss. A scan
+// needs a table's index, properties and footer, so damage there counts as that of its rows.
 const (
 	// damageName is the file with that error. It is in the state's directory, so whatever replaces the
 	// state removes it.
