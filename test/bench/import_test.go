@@ -29,7 +29,7 @@ func importCLI(b *bench) (measure, error) {
 		if err := writeLines(file, importedLinks, b.urls.Next); err != nil {
 			return nil, err
 		}
-		s, err := b.importFile(file, importedLinks)
+		s, err := b.runImport(file, importedLinks)
 		return sample{value: importedLinks / s[items]}, err
 	}, nil
 }
@@ -44,7 +44,7 @@ func importKgs(b *bench) (measure, error) {
 			return nil, err
 		}
 		flushDisks()
-		return b.toIdle(func() (sample, error) { return b.importFile(file, links) }, nil)
+		return b.toIdle(func() (sample, error) { return b.runImport(file, links) }, nil)
 	}), nil
 }
 
@@ -62,7 +62,7 @@ func importExport(b *bench) (measure, error) {
 			return nil, err
 		}
 		flushDisks()
-		return b.toIdle(func() (sample, error) { return b.importFile(file, links, "--keep-codes") }, nil)
+		return b.toIdle(func() (sample, error) { return b.runImport(file, links, "--keep-codes") }, nil)
 	}), nil
 }
 
@@ -108,8 +108,8 @@ func codeOf(n uint64) string {
 	return strings.Repeat("0", 6-len(digits)) + digits
 }
 
-// importFile runs kgs links import of the same build as the nodes.
-func (b *bench) importFile(file string, links int, flags ...string) (sample, error) {
+// runImport runs kgs links import of the same build as the nodes.
+func (b *bench) runImport(file string, links int, flags ...string) (sample, error) {
 	binary := cmp.Or(b.layout.Binary, proc.Binary(b.t))
 	loader := exec.CommandContext(b.ctx, binary, "links", "import", file, "--addr", b.leader().Addrs[0])
 	loader.Args = append(loader.Args, flags...)
