@@ -174,8 +174,10 @@ bench-mailing: ## redirects to a quarter of LINKS (1800000) links, then a stop o
 bench-records: ## memory with the idempotency records of LINKS (15000000) links, and writes while they expire, for up to SECONDS; ONLY=memory or expiry
 	export KGS_BENCH_RECORDS=1; $(BENCH) -run TestRecords
 
-bench-overload: ## up to ten times the capacity, for SECONDS (7) at each load, in ROUNDS (3), and longer for redirects and batches; fails if a node does worse than slow down; some rows: ONLY=REGEXP
-	export KGS_BENCH_OVERLOAD=1; $(BENCH) -run TestOverload
+bench-overload: ## up to ten times the capacity, for SECONDS (7) at each load, in ROUNDS (3), and faults while the clients' calls keep arriving; some rows: ONLY=REGEXP, such as storm
+	export KGS_BENCH_OVERLOAD=1 KGS_BENCH_ONLY='$(value ONLY)'; \
+	go test -vet=off -count=1 -v -timeout 0 ./test/real/clients -run TestP9_Storms; storms=$$?; \
+	$(BENCH) -run TestOverload && exit $$storms
 
 bench-address: ## test-address for longer; fails if 2 % of the requests fail or take over a second
 	KGS_ONE_ADDRESS=bench $(ONE_ADDRESS)

@@ -119,8 +119,8 @@ func (c *Client) bulkStep(ctx context.Context, path string, b bulkBody, total *B
 
 	var step BulkResult
 	call.result = &step
-	asked := c.ask(ctx, call)
-	got, err := asked.whole()
+	running := c.begin(ctx, call)
+	got, err := running.whole()
 	if err == nil {
 		err = got.decode(&step)
 	}
@@ -131,7 +131,7 @@ func (c *Client) bulkStep(ctx context.Context, path string, b bulkBody, total *B
 		refusal.explainOldNode()
 	}
 
-	total.Undercounted = total.Undercounted || step.Undercounted || asked.mayHave || errors.Is(err, ErrOutcomeUnknown)
+	total.Undercounted = total.Undercounted || step.Undercounted || running.mayHave || errors.Is(err, ErrOutcomeUnknown)
 	if err != nil {
 		return err
 	}

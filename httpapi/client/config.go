@@ -27,7 +27,7 @@ type Config struct {
 	// Token is sent as a bearer token. "": no token.
 	Token string
 	// HTTPClient provides the transport. Its Timeout is ignored, and it never follows
-	// redirects. nil: a client with up to 64 idle connections per node.
+	// redirects. If it has a transport, that decides how to dial; see the package comment.
 	HTTPClient *http.Client
 	// TLS configures connections to https addresses, for example with a private CA; nil: Go's
 	// defaults. It is ignored if HTTPClient has a transport.
@@ -91,6 +91,9 @@ type Client struct {
 	// failFast is Config.FailFast until a node has responded.
 	failFast *atomic.Bool
 	ordinary *sync.Map // by the name in Take: whether the key space is known not to be redeemable
+
+	lanes [kinds]*lane
+	early *earlyHedging
 }
 
 // New returns a Client. It does not connect to any node yet.
@@ -110,6 +113,8 @@ func New(c Config) (*Client, error) {
 		timeout:  cmp.Or(c.Timeout, DefaultTimeout),
 		current:  new(atomic.Uint32),
 		failFast: new(atomic.Bool),
+		lanes:    newLanes(),
+		early:    new(earlyHedging),
 	}
 
 	client.failFast.Store(c.FailFast)
@@ -117,7 +122,7 @@ func New(c Config) (*Client, error) {
 	client.ordinary.Store("default", true)
 	client.ordinary.Store("", c.Token == "") // a token may have a key space of its own
 	for _, addr := range c.Addrs {
-		client.nodes = append(client.nodes, newNode(strings.TrimRight(c.withScheme(addr), "/"), common, c.TLS))
+		client.nodes = append(client.nodes, newNode(strings.TrimRight(c.withScheme(addr), "/"), common, c.TLS, len(c.Addrs) == 1))
 	}
 	return client, nil
 }

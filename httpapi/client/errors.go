@@ -20,6 +20,10 @@ var (
 	// ErrUnreachable means that no address responded. It is wrapped together with the error of
 	// each address.
 	ErrUnreachable = errors.New("no node could be reached")
+	// ErrNotSent means that a request ran out of time, or was canceled, while it waited for other calls
+	// of the Client. It is wrapped together with the error of the context, and with the reason why those
+	// calls fail, if there is one.
+	ErrNotSent = errors.New("the request was not sent, because the client's earlier calls are still waiting for the nodes")
 	// ErrOutcomeUnknown means that the mutation may or may not have taken effect.
 	ErrOutcomeUnknown = errors.New("the outcome of the request is unknown")
 )

@@ -30,7 +30,7 @@ type Keys struct {
 // key space are issued only once. See the package comment.
 func (c *Client) Take(ctx context.Context, keyspace string, count int, opts ...Option) (Keys, error) {
 	o := optionsOf(opts)
-	call := &call{method: http.MethodPost, path: "/v1/keys", result: (*Keys)(nil)}
+	call := &call{method: http.MethodPost, path: "/v1/keys", takes: count, result: (*Keys)(nil)}
 	call.buffered = o.idempotencyKey == "" && o.terms == CodeTerms{}
 	err := call.setJSON(struct {
 		Count    int    `json:"count"`

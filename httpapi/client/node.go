@@ -1,7 +1,10 @@
 package client
 
 import (
+	"cmp"
+	"context"
 	"crypto/tls"
+	"net"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -14,16 +17,14 @@ type node struct {
 	name string // addr without its password, for errors
 	http atomic.Pointer[http.Client]
 
-	dialer      *dialer                   // nil if the caller provides the transport
-	dialsSpares atomic.Bool               // see dialSpares
-	hastyUntil  atomic.Pointer[time.Time] // see noteOvertaking
+	dialer *dialer // nil if the caller provides the transport
 }
 
-// newNode creates a transport unless the caller provides one.
-func newNode(addr string, caller http.Client, config *tls.Config) *node {
+// newNode creates a transport unless the caller provides one. isOnly says that the client has no other address.
+func newNode(addr string, caller http.Client, config *tls.Config, isOnly bool) *node {
 	n := &node{addr: addr, name: withoutPassword(addr)}
 	if caller.Transport == nil {
-		n.dialer = newDialer()
+		n.dialer = newDialer(isOnly)
 		caller.Transport = newTransport(config, n.dialer)
 	}
 
@@ -49,6 +50,7 @@ func withoutPassword(addr string) string {
 // connections wraps the transport of a node. reconnect replaces it.
 type connections struct {
 	http.RoundTripper
+	keepUntil time.Time // see reconnect
 	// waiting is when the oldest request since the last response was sent, in Unix nanoseconds;
 	// 0: no request is waiting.
 	waiting atomic.Int64
@@ -86,8 +88,8 @@ func (c *connections) transport() *http.Transport {
 	return transport
 }
 
-// silent reports whether requests have been sent, but no response has arrived for minSilence.
-func (c *connections) silent() bool {
+// isSilent reports whether requests have been sent, but no response has arrived for minSilence.
+func (c *connections) isSilent() bool {
 	since := c.waiting.Load()
 	return since != 0 && time.Since(time.Unix(0, since)) >= minSilence
 }
@@ -97,31 +99,19 @@ func (c *connections) CloseIdleConnections() {
 }
 
 func newTransport(config *tls.Config, d *dialer) *http.Transport {
-	return &http.Transport{
+	transport := &http.Transport{
 		Proxy:               http.ProxyFromEnvironment,
 		DialContext:         d.Connect,
-		MaxIdleConns:        256,
-		MaxIdleConnsPerHost: 64,
+		MaxIdleConnsPerHost: maxSlots, // with fewer, each dip of a budget would close connections
 		IdleConnTimeout:     90 * time.Second,
 		TLSClientConfig:     config.Clone(), // net/http modifies it
-		TLSHandshakeTimeout: 5 * time.Second,
+		TLSHandshakeTimeout: handshakeTimeout,
 		ForceAttemptHTTP2:   true,
 	}
-}
 
-// minSilence is how long a node must be silent before its connections are considered dead. A
-// shorter time would slow down a busy node further by reconnecting after every late response.
-const minSilence = 400 * time.Millisecond
-
-// reconnect makes later requests use new connections, unless used has already been replaced.
-// The old connections may be dead, or lead to a node that cannot serve requests while others
-// behind the same address can. Closing idle connections is not enough, because net/http keeps a
-// dead HTTP/2 connection while it has requests.
-func (n *node) reconnect(used *http.Client) {
-	if transport := used.Transport.(*connections).transport(); transport != nil && n.http.Load() == used {
-		anew := *used
-		anew.Transport = &connections{RoundTripper: transport.Clone()}
-		n.http.CompareAndSwap(used, &anew)
+	// Through a proxy, net/http calls DialContext instead, and does the handshake with the node itself.
+	transport.DialTLSContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		return d.connect(ctx, network, addr, cmp.Or(transport.TLSClientConfig, new(tls.Config)))
 	}
-	used.CloseIdleConnections()
+	return transport
 }

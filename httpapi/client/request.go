@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	// tryTimeout is how long a node may work on a request; it is sent as X-Kgs-Timeout.
-	tryTimeout = 5 * time.Second
-	// batchTimeout is tryTimeout for a batch, and for the first byte of a backup.
+	// attemptTimeout is how long a node may work on a request; it is sent as X-Kgs-Timeout.
+	attemptTimeout = 5 * time.Second
+	// batchTimeout is attemptTimeout for a batch, and for the first byte of a backup.
 	batchTimeout = 30 * time.Second
-	// removeTimeout is tryTimeout for the removal of a node. The cluster waits up to 12 s for that
+	// removeTimeout is attemptTimeout for the removal of a node. The cluster waits up to 12 s for that
 	// node to drain its requests, and up to three times 1 s for members that hang.
 	removeTimeout = 20 * time.Second
 	// maxHedged is the largest body that is sent to a second node while the first one is
@@ -41,6 +41,8 @@ type call struct {
 	// if any, only applies to codes. Once a response may have been lost, retries go through the
 	// log, so that keys are lost only once.
 	buffered bool
+	// takes is the number of keys that the call takes.
+	takes int
 	// defaults marks a body that only states the defaults. Leaving it out is faster, but all
 	// requests with one idempotency key must have the same body.
 	defaults bool
@@ -52,7 +54,7 @@ type call struct {
 	bulky bool
 	// stream is set if the caller reads the response while it arrives.
 	stream bool
-	hold   time.Duration // how long a node may work on the call; 0: tryTimeout
+	hold   time.Duration // how long a node may work on the call; 0: attemptTimeout
 	// endless removes this limit.
 	endless bool
 	// resolveIn is the domain of a short link, which has no parameter for it.
@@ -85,6 +87,12 @@ func (c *call) repeatable() bool { return c.reads() || c.idempotencyKey != "" ||
 // hedged reports whether the call may be sent to the next node while one is silent.
 func (c *call) hedged() bool { return c.repeatable() && !c.alone && c.size <= maxHedged }
 
+// isLong reports whether the call may take long even at a healthy node.
+func (c *call) isLong() bool { return c.hold != 0 || c.alone || c.size > maxHedged }
+
+// mayHedgeEarly reports whether the call is quick, and a needless hedge wastes at most one key.
+func (c *call) mayHedgeEarly() bool { return !c.isLong() && c.takes <= 1 }
+
 // isTransfer reports whether the call moves a backup, so that Config.Timeout does not limit it.
 func (c *call) isTransfer() bool { return c.stream || c.endless }
 
@@ -103,7 +111,7 @@ func (c *call) setJSON(v any) error {
 
 // nodeTimeout returns how long a node may work on the call before ctx ends.
 func (c *call) nodeTimeout(ctx context.Context) time.Duration {
-	held := min(cmp.Or(c.hold, tryTimeout), timeLeft(ctx)/10*9) // leaves time for the response
+	held := min(cmp.Or(c.hold, attemptTimeout), timeLeft(ctx)/10*9) // leaves time for the response
 	if !c.hedged() {
 		held = min(held, timeLeft(ctx)/2) // leaves time for another node
 	}
@@ -166,37 +174,4 @@ func (c *call) preferences(awaitsLeader bool) string {
 		all = append(all, "require-leader")
 	}
 	return strings.Join(all, ", ")
-}
-
-// answer is a complete response.
-type answer struct {
-	status int
-	header http.Header
-	body   []byte
-
-	changed bool   // the request was a mutation
-	key     string // its idempotency key
-}
-
-// decode decodes a JSON response into v.
-func (a *answer) decode(v any) error {
-	if err := json.Unmarshal(a.body, v); err != nil {
-		return withKey(a.key, unknownIf(a.changed, fmt.Errorf("client: invalid response: %w", err)))
-	}
-	return nil
-}
-
-// Meta contains the headers of the response to a mutation.
-type Meta struct {
-	Node  string // the node that responded
-	Index uint64 // log index; 0: not in the log
-	// Replayed means that an earlier request made the change: one with the same idempotency
-	// key, or the same redemption, undo or revocation. That may be an attempt of this call
-	// whose response was lost.
-	Replayed bool
-}
-
-func (a *answer) meta() Meta {
-	index, _ := strconv.ParseUint(a.header.Get("X-Kgs-Index"), 10, 64) // absent: 0
-	return Meta{a.header.Get("X-Kgs-Node"), index, a.header.Get("Idempotent-Replay") == "true"}
 }

@@ -95,7 +95,7 @@ func (c *Client) StartRestore(ctx context.Context, file io.ReaderAt, size int64,
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	got, err := c.ask(ctx, &call{
+	got, err := c.begin(ctx, &call{
 		method:         http.MethodPut,
 		path:           snapshotPath,
 		query:          url.Values{"floor": o.floors},

@@ -26,7 +26,7 @@ func (c *Client) download(ctx context.Context, query url.Values, w io.Writer, ch
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	asked := c.ask(ctx, &call{
+	running := c.begin(ctx, &call{
 		method: http.MethodGet,
 		path:   snapshotPath,
 		query:  query,
@@ -36,7 +36,7 @@ func (c *Client) download(ctx context.Context, query url.Values, w io.Writer, ch
 	})
 
 	for {
-		got, err := asked.answer()
+		got, err := running.answer()
 		if err != nil {
 			return err
 		}
@@ -53,7 +53,7 @@ func (c *Client) download(ctx context.Context, query url.Values, w io.Writer, ch
 			return got.err
 		}
 
-		if err := asked.recordFailure(got); err != nil {
+		if err := running.recordFailure(got); err != nil {
 			return err
 		}
 	}

@@ -34,7 +34,7 @@ type Event struct {
 
 const (
 	watchStale  = 10 * time.Second // a node that has not heard from the leader for so long is replaced
-	watchSteady = maxPause         // a stream that lasted so long may be reopened at once
+	watchSteady = maxBackoff       // a stream that lasted so long may be reopened at once
 	maxEvent    = 1 << 20          // bytes of data
 )
 
@@ -87,7 +87,7 @@ func (c *Client) Watch(ctx context.Context, after string, handle func(Event) err
 	at := int(c.current.Load())
 	for fails, short, reached := 0, 0, false; ; { // fails: streams in a row without an event; short: streams that ended early
 		began := time.Now()
-		got, err := c.watchAt(ctx, at, w, c.isLateRound(fails))
+		got, err := c.watchAt(ctx, at, w, c.awaitsLeader(fails))
 		switch {
 		case w.failed != nil:
 			return w.failed
@@ -145,16 +145,16 @@ func (c *Client) watchAt(ctx context.Context, at int, w *watching, awaitsLeader 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	silence := c.silence(ctx)
+	silence := c.hedgeDelay(ctx)
 	get := &call{method: http.MethodGet, path: "/v1/watch", stream: true, hold: silence / 10 * 9} // lets the node report why it cannot serve
 	if w.after != "" {
 		get.query = url.Values{"after": {w.after}}
 	}
 
-	t := c.newTry(ctx, get, at)
+	t := c.newAttempt(ctx, get, at)
 	t.awaitsLeader = awaitsLeader
 	defer func() {
-		t.dropConnections(err)
+		t.avoidNode(err)
 		if cannotServe(err) { // otherwise the other calls stay, and keep seeing their own changes
 			c.moveOn(at)
 		}

@@ -81,7 +81,7 @@
 // # The other rows
 //
 //   - make bench-overload fails if useful throughput drops by a fifth, a node needs 1 GiB, an election
-//     happens or a bystander's redirect fails.
+//     happens or a bystander's redirect fails. Its storm- rows are TestP9_Storms in test/real/clients.
 //   - In make bench-against, both builds have a cluster during a round, and take eight turns of SECONDS each.
 //     Batches and imports divide FILL links (two million) among twenty turns. They finish their compactions after each,
 //     so only make bench shows a backlog. Redirects take one long turn, so a change of the host's speed can affect

@@ -57,8 +57,11 @@ func TestOverload(t *testing.T) {
 
 	v := &overload{growth: &growth{bench: newBench(t, interruptible(t), seconds(o.seconds), o.links)}}
 	rows := slices.DeleteFunc(v.rows(o.rounds), func(r overloadRow) bool { return !o.only.MatchString(r.id) })
+	if len(rows) == 0 && strings.Contains(o.only.String(), "storm") {
+		t.Skip("the rows with storm are in test/real/clients")
+	}
 	if len(rows) == 0 {
-		t.Fatalf("ONLY=%s matches no row, such as batches-follower", o.only)
+		t.Fatalf("ONLY=%s matches no row, such as batches-follower or storm-go-links", o.only)
 	}
 	v.start()
 

@@ -1,9 +1,11 @@
 import { createHash, randomUUID } from "node:crypto";
 import { Batch } from "./batch.js";
+import { Lanes } from "./budget.js";
 import { Call, type Cluster } from "./call.js";
 import type { Code, CodeQuery, CodeTerms, Label, Redemption, Revoked, Take, Undone } from "./codes.js";
 import { explainOldNode, FailedError, KgsError, UnknownOutcomeError } from "./errors.js";
 import { addExclusion, emptyExclusion, splitKeys, type ExcludeOptions, type Exclusion } from "./exclusion.js";
+import { EarlyHedging } from "./hedge.js";
 import { encode, idText, withVersion } from "./json.js";
 import { withCounts, type Keyspace, type KeyState } from "./keyspaces.js";
 import { readOptions } from "./options.js";
@@ -56,7 +58,7 @@ export class Client {
     if (token && !/^[ -~]+$/.test(token)) throw new TypeError("the token contains a line break or another invalid character");
     if (!(timeout > 0 && timeout < 2 ** 31)) throw new RangeError(`timeout ${timeout}: want a positive number of milliseconds`);
     this.timeout = timeout;
-    this.#cluster = { addresses: list, token, timeout, current: 0, hastyUntil: 0 };
+    this.#cluster = { addresses: list, token, timeout, current: 0, early: new EarlyHedging(), lanes: new Lanes() };
     this.#domain = domain || undefined;
     this.#ordinary.set("", !token); // a token may have a key space of its own
   }
@@ -71,7 +73,7 @@ export class Client {
     const buffered = !given && (label ?? uses ?? notBefore ?? expiresAt ?? ttl) === undefined;
     const idempotencyKey = buffered && this.#ordinary.get(keyspace ?? "") ? undefined : given || randomUUID(); // lost codes would be valid
     const body = encode({ count, keyspace, label, uses, not_before: notBefore, expires_at: expiresAt, ttl });
-    const request = { method: "POST", target: "/v1/keys", body, signal, idempotencyKey, buffered, fields: ["receipt"], decode: JSON.parse };
+    const request = { method: "POST", target: "/v1/keys", body, signal, idempotencyKey, buffered, takes: count, fields: ["receipt"], decode: JSON.parse };
     const taken = await new Call<Keys>(this.#cluster, request).run();
     this.#ordinary.set(keyspace ?? "", !taken.take);
     return taken;

@@ -52,6 +52,7 @@ func TestConformance(t *testing.T) {
 				s.origins(&cases, front)
 				s.messages(&cases, front)
 				s.oneAddress(&cases, front)
+				s.budgets(&cases, front)
 				s.faults(&cases, front)
 				cases.Wait()
 				t.Run("outage", func(t *testing.T) { s.endure(t, outage, arrive, &ready) })

@@ -15,16 +15,18 @@ import (
 // oneAddress checks calls through a load balancer that keeps choosing a faulty node.
 func (s subject) oneAddress(cases *group, front *proxy) {
 	cases.run("one address with a node that is cut off", func(t *testing.T) {
-		const refusals = 12
+		const refusals = 6
+		attempts := 0
 		var mu sync.Mutex
 		conns := map[string]bool{}
 		cutOff := func(w http.ResponseWriter, r *http.Request, _ func() response) {
-			if prefer := r.Header.Get("Prefer"); !strings.Contains(prefer, "require-leader") {
-				t.Errorf("the client prefers %q, want require-leader", prefer)
-			}
-
 			mu.Lock()
 			defer mu.Unlock()
+
+			attempts++
+			if prefer := r.Header.Get("Prefer"); strings.Contains(prefer, "require-leader") != (attempts <= 4) {
+				t.Errorf("attempt %d prefers %q, want require-leader in the first four", attempts, prefer)
+			}
 			conns[r.RemoteAddr] = true
 			noLeader(w, r, nil)
 		}
@@ -71,7 +73,7 @@ func (s subject) oneAddress(cases *group, front *proxy) {
 			w.WriteHeader(http.StatusNoContent)
 		})
 
-		// The first call makes the client hasty. If it stayed so, it would send each of the others five times.
+		// The first call starts early hedging. If that went on, the client would send each of the others five times.
 		check.Until(t, patience, func() (bool, string) { // a stalled machine causes copies too
 			requests.Store(0)
 			for range calls {

@@ -1,12 +1,9 @@
 package clienttest
 
 import (
-	"context"
 	"errors"
 	"io"
-	"net"
 	"net/http"
-	"net/http/httptrace"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -89,7 +86,7 @@ func TestRefusalsThroughAProxyKeepTheConnection(t *testing.T) {
 		}
 		check.Equal(t, n.dials.Load(), 1)
 	}, func(w http.ResponseWriter, r *http.Request) {
-		if requests.Add(1)%6 == 0 {
+		if requests.Add(1)%5 == 0 {
 			keyed(w, r)
 		} else {
 			noLeader(w, r)
@@ -98,7 +95,7 @@ func TestRefusalsThroughAProxyKeepTheConnection(t *testing.T) {
 }
 
 func TestOneRefusalDropsAllConnectionsToTheNode(t *testing.T) {
-	const conns = 30
+	const conns = 8
 	var isCutOff atomic.Bool
 	var refusals atomic.Int32
 	first := func(*testing.T) http.Handler {
@@ -150,14 +147,15 @@ func TestAProxyThatKeepsUsingASilentNode(t *testing.T) {
 }
 
 // One lost request must not multiply the load on a cluster that is only slow.
-func TestASlowResponseEndsTheHaste(t *testing.T) {
+func TestSlowResponsesEndEarlyHedging(t *testing.T) {
 	for name, respond := range map[string]http.HandlerFunc{"success": keyed, "refusal": problem(400, "bad_request")} {
 		t.Run(name, func(t *testing.T) {
 			onStage(t, func(t *testing.T, on *stage) {
 				proxy := on.script(silent(t).ServeHTTP, keyed, respondAfter(time.Second, respond))
 				c := on.clientWithin(client.DefaultTimeout, proxy.URL)
-				take(c) // starts the haste
-				take(c) // ends it
+				take(c) // starts early hedging
+				take(c)
+				take(c) // the second slow response ends it
 
 				before := proxy.requests()
 				for range 10 {
@@ -169,7 +167,7 @@ func TestASlowResponseEndsTheHaste(t *testing.T) {
 	}
 }
 
-func TestHasteDoesNotKeepItselfAlive(t *testing.T) {
+func TestEarlyHedgingDoesNotKeepItselfOn(t *testing.T) {
 	onStage(t, func(t *testing.T, on *stage) {
 		distantAndNear := []http.HandlerFunc{respondAfter(300*time.Millisecond, keyed), keyed}
 		answers := slices.Repeat(distantAndNear, 100)
@@ -199,30 +197,6 @@ func respondAfter(delay time.Duration, respond http.HandlerFunc) http.HandlerFun
 		case <-r.Context().Done():
 		}
 	}
-}
-
-func TestAHandshakeThatHangs(t *testing.T) {
-	onStage(t, func(t *testing.T, on *stage) {
-		var dials atomic.Int32
-		dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
-			if trace := httptrace.ContextClientTrace(ctx); trace != nil { // as net.Dialer does
-				trace.ConnectStart(network, addr)
-			}
-			if dials.Add(1) <= 3 {
-				<-t.Context().Done()
-				return nil, context.Canceled
-			}
-			return on.net.Node("client").Dial(addr, time.Second)
-		}
-
-		node := on.script(keyed)
-		web := &http.Client{Transport: &http.Transport{DialContext: dial}}
-		c := must(client.New(client.Config{Addrs: []string{node.URL}, HTTPClient: web}))(t)
-		defer c.Close()
-
-		takeWithin(t, c, time.Second)
-		check.Equal(t, node.requests(), 1)
-	})
 }
 
 func TestWatchLeavesAStaleNodeBehindOneAddress(t *testing.T) {

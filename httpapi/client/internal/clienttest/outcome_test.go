@@ -251,7 +251,7 @@ func TestRateLimit(t *testing.T) {
 			_, err := c.GetLink(t.Context(), "x")
 			took := time.Since(began)
 			var e *client.Error
-			if ok && (err != nil || took != 7*time.Second || requests.Load() != 2) {
+			if ok && (err != nil || took.Truncate(time.Second) != 7*time.Second || requests.Load() != 2) {
 				t.Errorf("got %v after %v and %d requests, want no error after 7s and 2",
 					err, took, requests.Load())
 			}

@@ -231,23 +231,23 @@ func TestWatchDoesNotHurry(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		const hasty, most = 100, 2 * time.Second
+		const short, most = 100, 2 * time.Second
 		streams, ended := 0, time.Now()
 		node := byFunc(func(*http.Request) io.Reader {
 			waited := time.Since(ended)
 			switch streams++; {
 			case waited > most:
 				t.Errorf("stream %d: after %v, want at most %v", streams, waited, most)
-			case streams > 6 && streams <= hasty && waited < most/2:
+			case streams > 7 && streams <= short && waited < most/2:
 				t.Errorf("stream %d: already after %v", streams, waited)
-			case streams == hasty+1 && waited > 100*time.Millisecond:
+			case streams == short+1 && waited > 100*time.Millisecond:
 				t.Errorf("after a stream that lasted: %v", waited)
 				fallthrough
-			case streams > hasty:
+			case streams > short:
 				cancel()
 			}
 			event := strings.NewReader("id: 5\nevent: index\ndata: {\"index\":5}\n\n")
-			if ended = time.Now(); streams < hasty {
+			if ended = time.Now(); streams < short {
 				return event
 			}
 			ended = ended.Add(10 * time.Second)
@@ -258,8 +258,8 @@ func TestWatchDoesNotHurry(t *testing.T) {
 			t.Fatal(err)
 		}
 		check.ErrorIs(t, c.Watch(ctx, "", func(client.Event) error { return nil }), context.Canceled)
-		if streams != hasty+1 {
-			t.Errorf("%d streams, want %v", streams, hasty+1)
+		if streams != short+1 {
+			t.Errorf("%d streams, want %v", streams, short+1)
 		}
 	})
 }

@@ -60,7 +60,8 @@ class Client:
         tls: ssl.SSLContext | None = None,
     ) -> None:
         """Each address is a URL or host:port. `timeout` limits each call with all its retries, in seconds."""
-        nodes = [Node(address, tls) for address in ([addresses] if isinstance(addresses, str) else addresses)]
+        listed = [addresses] if isinstance(addresses, str) else list(addresses)
+        nodes = [Node(address, tls, is_only=len(listed) == 1) for address in listed]
         if not nodes:
             raise ValueError("no address")
         if token and not re.fullmatch("[ -~]+", token):
@@ -108,7 +109,8 @@ class Client:
         if not (buffered and self._ordinary.get(keyspace or "")):  # lost codes would be valid
             key = key_or_new(idempotency_key)
         body = encode(_given(count=count, keyspace=keyspace or None, **terms))
-        taken = Call(self._cluster, Request("POST", "/v1/keys", ["receipt"], _keys, body, key, buffered=buffered)).run()
+        request = Request("POST", "/v1/keys", ["receipt"], _keys, body, key, buffered=buffered, takes=count)
+        taken = Call(self._cluster, request).run()
         self._ordinary[keyspace or ""] = not taken.take
         return taken
 

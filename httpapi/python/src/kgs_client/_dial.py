@@ -1,4 +1,3 @@
-import itertools
 import math
 import queue
 import socket
@@ -6,13 +5,14 @@ import ssl
 import threading
 from time import monotonic
 
+from ._fork import PerProcess
 from ._threads import in_background
 
 # All times are in seconds.
 CONNECT_TIMEOUT = 2.0  # for each IP address of a name
 DIAL_PAUSE = 0.25  # before the next one is tried as well, as in RFC 8305
-# A silent IP address is dialed again, up to so many dials in all, because a load balancer may then choose another node.
-LEAST_DIALS = 4
+# How often a load balancer may choose the same faulty node in a row before a client stops hoping for another.
+BALANCER_TRIES = 4
 # Keeps an IP address that has not accepted a connection behind those whose nodes have failed. It may never work.
 UNREACHABLE_PENALTY = 10.0
 
@@ -20,10 +20,13 @@ UNREACHABLE_PENALTY = 10.0
 class Dialer:
     """Connects to the first IP address of a name that responds, and tries those last that have failed."""
 
-    def __init__(self, host: str, port: int, tls: ssl.SSLContext | None) -> None:
+    def __init__(self, host: str, port: int, tls: ssl.SSLContext | None, redials: bool) -> None:
+        """With redials, a dial that hangs is repeated, because a load balancer may then choose another node."""
         self._host = host
         self._port = port
         self._tls = tls
+        self._redials = redials
+        self._redialing = PerProcess(threading.Lock)  # held by the one connect that may dial an IP address again
         self._failed_at: dict[str, float] = {}  # by IP address
 
     def avoid(self, ip: str, penalty: float = 0) -> None:
@@ -33,7 +36,17 @@ class Dialer:
     def connect(self) -> tuple[str, socket.socket]:
         """Return an IP address and a socket whose handshakes are complete."""
         ips = self._lookup()
-        untried = list(itertools.islice(itertools.cycle(ips), max(len(ips), LEAST_DIALS)))
+        redialing = self._redialing.get()
+        if not (self._redials and len(ips) == 1 and redialing.acquire(blocking=False)):
+            return self._race(ips)
+
+        try:
+            return self._race(ips * BALANCER_TRIES)
+        finally:
+            redialing.release()
+
+    def _race(self, untried: list[str]) -> tuple[str, socket.socket]:
+        """Return the first connection. Dial the next IP address when one fails, or after DIAL_PAUSE."""
         pending: list[str] = []
         errors: list[Exception] = []
         results: queue.Queue[tuple[str, socket.socket | Exception]] = queue.Queue()

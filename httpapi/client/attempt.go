@@ -29,8 +29,8 @@ var (
 	errLate    = errors.New("another node responded first")
 )
 
-// try is one attempt to send a call to a node.
-type try struct {
+// attempt sends a call to one node, once.
+type attempt struct {
 	*call
 	node   *node
 	at     int // index of the node
@@ -43,18 +43,17 @@ type try struct {
 	// awaitsLeader lets even a node that has long been without a leader hold the request.
 	awaitsLeader bool
 
-	conn   atomic.Pointer[httptrace.GotConnInfo] // its connection, which may be dead; nil: it has none
-	dialed atomic.Pointer[string]                // the IP address and port that last accepted a new connection
+	conn atomic.Pointer[httptrace.GotConnInfo] // its connection, which may be dead; nil: it has none
 
 	response *http.Response // successful response with an unread body
 	err      error          // the reason if there is none
 	closed   bool           // a response of HTTP/1 has closed the connection
 }
 
-// newTry prepares an attempt at the node with index at. The response can be read until ctx ends.
-func (c *Client) newTry(ctx context.Context, call *call, at int) *try {
+// newAttempt prepares an attempt at the node with index at. The response can be read until ctx ends.
+func (c *Client) newAttempt(ctx context.Context, call *call, at int) *attempt {
 	node := c.nodes[at]
-	t := &try{
+	t := &attempt{
 		call:  call.in(c.domain),
 		node:  node,
 		at:    at,
@@ -63,22 +62,16 @@ func (c *Client) newTry(ctx context.Context, call *call, at int) *try {
 		began: time.Now(),
 	}
 
-	ctx, t.cancel = context.WithCancelCause(ctx)
-	t.ctx = t.traceConnection(ctx)
+	t.ctx, t.cancel = context.WithCancelCause(ctx)
 	return t
-}
-
-// onConnection sets got when a request with the returned context gets a connection.
-func onConnection(ctx context.Context, got *atomic.Bool) context.Context {
-	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { got.Store(true) }})
 }
 
 // send sets either response or err. err is an *Error if the node responded with a failure, or a
 // notSentError if it has certainly not received the call. If only one node may work on the
-// call, send first checks that the node responds within silence.
-func (t *try) send(silence time.Duration) {
+// call, send first checks that the node responds within pingTimeout.
+func (t *attempt) send(pingTimeout time.Duration) {
 	if !t.hedged() {
-		if err := t.ping(t.ctx, silence); err != nil {
+		if err := t.ping(t.ctx, pingTimeout); err != nil {
 			t.err = notSentError{err}
 			return
 		}
@@ -91,10 +84,8 @@ func (t *try) send(silence time.Duration) {
 		go t.attend()
 	}
 
-	var traced, sent atomic.Bool // a transport of the caller may ignore httptrace
-	traced.Store(t.http.Transport.(*connections).transport() != nil)
-	ctx := httptrace.WithClientTrace(t.ctx, &httptrace.ClientTrace{GetConn: func(string) { traced.Store(true) }})
-	request, err := t.request(onConnection(ctx, &sent), t.node.addr, t.token, held, t.awaitsLeader)
+	ctx, trace := t.trace(t.ctx)
+	request, err := t.request(ctx, t.node.addr, t.token, held, t.awaitsLeader)
 	if err != nil {
 		t.err = notSentError{err}
 		return
@@ -103,7 +94,8 @@ func (t *try) send(silence time.Duration) {
 	response, err := t.http.Do(request)
 	if err != nil {
 		t.err = t.why(err)
-		if !sent.Load() && (traced.Load() || neverConnected(err)) {
+		isTraced := trace.isTraced.Load() || t.http.Transport.(*connections).transport() != nil
+		if !trace.hasHadConn.Load() && (isTraced || neverConnected(err)) {
 			t.err = notSentError{t.err}
 		}
 		return
@@ -124,10 +116,11 @@ func (t *try) send(silence time.Duration) {
 }
 
 // ping checks that the node responds. It accepts any response.
-func (t *try) ping(ctx context.Context, silence time.Duration) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, silence, errSilent)
+func (t *attempt) ping(ctx context.Context, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errSilent)
 	defer cancel()
 
+	ctx, _ = t.trace(ctx)
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, t.node.addr+"/livez", nil)
 	if err != nil {
 		return err
@@ -146,7 +139,7 @@ func (t *try) ping(ctx context.Context, silence time.Duration) error {
 // attend cancels the attempt when the node has not responded to any ping for maxStall. A single
 // ping may fail, because a node that shuts down accepts no new connections but completes
 // running requests.
-func (t *try) attend() {
+func (t *attempt) attend() {
 	for heard := time.Now(); time.Since(heard) < maxStall; {
 		select {
 		case <-time.After(attendance):
@@ -161,7 +154,7 @@ func (t *try) attend() {
 }
 
 // why returns the reason why the attempt was canceled, or err if it was not.
-func (t *try) why(err error) error {
+func (t *attempt) why(err error) error {
 	if cause := context.Cause(t.ctx); cause != nil && !errors.Is(err, cause) {
 		return cause
 	}
@@ -171,19 +164,19 @@ func (t *try) why(err error) error {
 // steadyBody is a response that may take any time but must not stall.
 type steadyBody struct {
 	io.ReadCloser
-	try *try
+	attempt *attempt
 }
 
 func (b *steadyBody) Read(p []byte) (int, error) {
 	limit := maxStall
-	if !b.try.stream {
-		limit = min(limit, timeLeft(b.try.ctx)/2) // leaves time for the next node
+	if !b.attempt.stream {
+		limit = min(limit, timeLeft(b.attempt.ctx)/2) // leaves time for the next node
 	}
-	stalled := time.AfterFunc(limit, func() { b.try.cancel(errStalled) })
+	stalled := time.AfterFunc(limit, func() { b.attempt.cancel(errStalled) })
 	defer stalled.Stop()
 	n, err := b.ReadCloser.Read(p)
 	if err != nil && err != io.EOF {
-		err = b.try.why(err)
+		err = b.attempt.why(err)
 	}
 	return n, err
 }

@@ -1,0 +1,80 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+)
+
+// This file decides how long an attempt may be silent before the call starts another one.
+
+const (
+	// maxHedgeDelay is longer than an election takes.
+	maxHedgeDelay = 3 * time.Second
+	// minHedgeDelay keeps callers with short deadlines from sending every request to every node. If
+	// it leaves no time for a second node, the call fails, and the next call starts with that node.
+	minHedgeDelay = 200 * time.Millisecond
+
+	// earlyHedgeTime is how long a client remembers that its only address leads to a silent node too.
+	earlyHedgeTime = 30 * time.Second
+
+	// hedgesPerDelay is the number of open attempts after which the delay doubles.
+	hedgesPerDelay = 8
+	// maxOpen limits the open attempts of a call with a very long timeout.
+	maxOpen = 64
+)
+
+// hedgeDelay returns how long a node may be silent, so that each node gets its share of the time.
+func (c *Client) hedgeDelay(ctx context.Context) time.Duration {
+	return max(minHedgeDelay, min(maxHedgeDelay, timeLeft(ctx)/time.Duration(len(c.nodes)+1)))
+}
+
+// untilHedge returns how long the newest attempt may be silent.
+func (r *runningCall) untilHedge() time.Duration {
+	if !r.call.hedged() {
+		return never
+	}
+	if r.call.mayHedgeEarly() && len(r.open) <= balancerTries && r.client.early.isOn() {
+		return minHedgeDelay
+	}
+	return r.hedgeDelay << (len(r.open) / hedgesPerDelay)
+}
+
+// earlyHedging is on while a silent attempt has probably gone to a silent node behind a load
+// balancer. Early hedges would only add to the load of slow nodes, so a slow response suspends them,
+// and a second one in a row ends them.
+type earlyHedging struct {
+	until   atomic.Pointer[time.Time]
+	wasSlow atomic.Bool // the latest response
+}
+
+func (e *earlyHedging) isOn() bool {
+	until := e.until.Load()
+	return until != nil && time.Now().Before(*until) && !e.wasSlow.Load()
+}
+
+// adjustEarlyHedging learns from an attempt that has ended.
+func (r *runningCall) adjustEarlyHedging(t *attempt) {
+	hasResponse := t.err == nil || errors.As(t.err, new(*Error))
+	if !hasResponse || len(r.client.nodes) > 1 || r.call.isLong() {
+		return
+	}
+
+	early := r.client.early
+	isSlow := time.Since(t.began) >= minHedgeDelay
+	wasSlow := early.wasSlow.Swap(isSlow)
+
+	switch {
+	case isSlow && wasSlow:
+		early.until.Store(nil)
+	case !isSlow && t.err == nil && r.hasOpenSince(t.began.Add(-r.hedgeDelay)):
+		// An early hedge does not count, or early hedging would keep itself on.
+		early.until.Store(new(time.Now().Add(earlyHedgeTime)))
+	}
+}
+
+// hasOpenSince reports whether an attempt that began no later than then is still open.
+func (r *runningCall) hasOpenSince(then time.Time) bool {
+	return len(r.open) > 0 && !r.open[0].began.After(then)
+}

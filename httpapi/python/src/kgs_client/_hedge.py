@@ -1,0 +1,40 @@
+"""How long an attempt may be silent before the call starts another one. All times are in seconds."""
+
+import math
+from time import monotonic
+
+MIN_HEDGE_DELAY = 0.2
+MAX_HEDGE_DELAY = 3.0  # an election takes less
+HEDGES_PER_DELAY = 8  # the number of open attempts after which the delay doubles
+EARLY_HEDGE_TIME = 30.0  # how long a client remembers that its only address leads to a silent node too
+# Larger bodies go to one node at a time, because their copies would compete for a slow connection.
+MAX_HEDGED = 64 << 10
+
+
+def hedge_delay(timeout: float, addresses: int) -> float:
+    """Return how long a node may be silent, so that each node gets its share of the time."""
+    return max(MIN_HEDGE_DELAY, min(MAX_HEDGE_DELAY, timeout / (addresses + 1)))
+
+
+class EarlyHedging:
+    """Is on while a silent attempt has probably gone to a silent node behind a load balancer.
+
+    Early hedges would only add to the load of slow nodes, so a slow response suspends them, and a second one in a row
+    ends them.
+    """
+
+    def __init__(self) -> None:
+        self._until = -math.inf
+        self._was_slow = False  # the latest response
+
+    def is_on(self) -> bool:
+        return monotonic() < self._until and not self._was_slow
+
+    def record(self, took: float, beat_silent_attempt: bool) -> None:
+        """Learn from a response. It may have beaten an attempt that had been silent for the whole delay."""
+        is_slow = took >= MIN_HEDGE_DELAY
+        if is_slow and self._was_slow:
+            self._until = -math.inf
+        elif not is_slow and beat_silent_attempt:
+            self._until = monotonic() + EARLY_HEDGE_TIME
+        self._was_slow = is_slow
