@@ -148,3 +148,21 @@ func TestAMemberThatStaysAwayIsLoggedOnce(t *testing.T) {
 		check.Equal(t, strings.Count(log.String(), "\n"), 1)
 	})
 }
+
+// With a wrong MTU, heartbeats still arrive, so the member is never away.
+func TestAMemberThatGetsOnlyHeartbeatsIsLogged(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		var log harness.LogBuffer
+		c := harness.Start(t, 3, warningsTo(&log))
+		c.WaitRegistered(t)
+		leader := c.Leader()
+		follower := c.Followers(leader)[0]
+
+		c.Net.DropLarge(leader, follower)
+		harness.MustCreate(t, c.Node(leader), harness.LinkTo("https://a.example/"+strings.Repeat("x", 2000)))
+		time.Sleep(30 * time.Second)
+
+		check.Contains(t, log.String(), "failed to appendEntries to", follower+":9080", "i/o timeout")
+	})
+}

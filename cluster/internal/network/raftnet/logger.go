@@ -3,6 +3,7 @@ package raftnet
 import (
 	"context"
 	"errors"
+	"os"
 	"strings"
 
 	"github.com/hashicorp/go-hclog"
@@ -43,8 +44,10 @@ func isExpected(msg string, args []any) bool {
 	switch msg {
 	case "peer has newer term, stopping replication": // at each transfer of leadership
 		return true
-	case "failed to appendEntries to", "failed to heartbeat to", "failed to make requestVote RPC",
-		"failed to decode incoming command", "failed to flush response":
+	case "failed to appendEntries to":
+		// With a wrong MTU or a narrow link, heartbeats still arrive, so unreachablePeers says nothing.
+		return !hasStalled(cause)
+	case "failed to heartbeat to", "failed to make requestVote RPC", "failed to decode incoming command", "failed to flush response":
 		// Each restart and removal breaks connections. unreachablePeers reports a failure that lasts.
 		return true
 	case "failed to get log": // this is how raft finds out that a peer needs a snapshot
@@ -53,6 +56,15 @@ func isExpected(msg string, args []any) bool {
 		return cause != nil && strings.HasSuffix(cause.Error(), errInstalling.Error())
 	}
 	return errors.Is(cause, errOvertaken) || errors.Is(cause, errUnwanted)
+}
+
+// hasStalled reports whether a call has timed out on an open connection, which no orderly stop
+// causes. Raft's decoder does not wrap the cause, so only the text is left.
+func hasStalled(err error) bool {
+	if err == nil || errors.As(err, new(dialError)) {
+		return false
+	}
+	return strings.HasSuffix(err.Error(), os.ErrDeadlineExceeded.Error())
 }
 
 func (l quietLogger) Warn(msg string, args ...any) { l.Debug(msg, args...) }
