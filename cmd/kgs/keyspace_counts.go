@@ -78,7 +78,7 @@ func keyspaceStatsRows(t *display.Table, k client.Keyspace) {
 	t.Row("aliases", k.Aliases)
 	t.Row("sum", sumOfCounts(k))
 	t.Row("keys/s", fmt.Sprintf("%.1f", k.Rate))
-	t.Row("exhausted", exhaustion(k))
+	t.Row("exhausted", strings.Replace(exhaustion(k), tooEarly, "unknown", 1)) // the row lasts says why
 	t.RowIf(comeback(k) != "", "waiting", comeback(k))
 
 	if c := k.Codes; c != nil {
@@ -273,6 +273,9 @@ func lastsBriefly(k client.Keyspace) string {
 	return "unknown"
 }
 
+// tooEarly is the exhaustion of a key space that has had less than a day of use.
+const tooEarly = "too early to say"
+
 // exhaustion describes when the last key will be used at the current rate.
 func exhaustion(k client.Keyspace) string {
 	left, inSight := forecast(k)
@@ -283,8 +286,8 @@ func exhaustion(k client.Keyspace) string {
 		return "not in sight"
 	case k.Left == 0:
 		text = "now"
-	case isTooEarly(k): // the row lasts says why
-		return "unknown"
+	case isTooEarly(k):
+		return tooEarly
 	case !inSight:
 		return "not in sight"
 	case left >= 2*day:

@@ -67,6 +67,7 @@ func TestKeyspaceBoundsAndWarnings(t *testing.T) {
 			"no key is left; 600 returned keys come back between 2999-01-01T10:00:00Z and",
 		},
 		{"returned keys at an old node", `"issued":400,"returned":600`, "400 0 empty", "returned 600", "no key is left; create"},
+		{"first day", `"issued":2,"left":998,"rate":60`, "60.0 too early to say", "exhausted unknown", ""},
 		{"one alias", `"left":999,"aliases":1`, "0 999", "999 left + 1 alias = 1000", ""},
 		{"two aliases", `"left":998,"aliases":2`, "0 998", "998 left + 2 aliases = 1000", ""},
 		{"blocked words", `"left":1000,"blocked_words":1`, "0 <=1000", "left at most 1000: kgs finds", ""},
@@ -101,7 +102,7 @@ func TestForecastTexts(t *testing.T) {
 		// Its counts add up to exactly a day of use.
 		return client.Keyspace{Issued: 86397, Lost: 1, BlockedKeys: 1, Aliases: 1, Left: 1, Rate: 1, ExhaustedInSeconds: &seconds, Grows: grows}
 	}
-	tooEarly := [3]string{"unknown", "too early to say: a forecast needs a day of use", "unknown"}
+	tooEarly := [3]string{"unknown", "too early to say: a forecast needs a day of use", "too early to say"}
 	for _, tt := range []struct {
 		space client.Keyspace
 		want  [3]string // lastsBriefly, lasts, exhaustion
