@@ -27,7 +27,7 @@ const maxBytesSending = 128 << 20
 const maxBytesWaiting = 128 << 20
 
 // maxBytesInStreams limits the memory of the HTTP/2 requests without a token. It is enough for about
-// 3,000 visits, which proxies may have collected during a stall.
+// 2,500 visits, which proxies may have collected during a stall.
 const maxBytesInStreams = 96 << 20
 
 // memoryPerCore is about the most that requests of one kind need in the slots of one core.

@@ -98,25 +98,29 @@ func (s *Streams) add(newest stream) (victims []*countedConn) {
 	return s.evict()
 }
 
-// evict keeps the newest of the open streams, and returns the connections of the others. It leaves an
+// evict returns the connections with the oldest open streams, as many as must close. It leaves an
 // eighth of the limit free, because it scans all streams.
 func (s *Streams) evict() (victims []*countedConn) {
 	s.charged = slices.DeleteFunc(s.charged, func(old stream) bool { return len(old.closed) > 0 || old.conn.isEvicted })
 
 	s.atMost = 0
+	sizes := map[*countedConn]int64{}
 	bodies := map[*countedConn]int64{} // those of a connection share one window
-	for _, open := range slices.Backward(s.charged) {
-		if open.conn.isEvicted {
-			continue
-		}
-
+	for _, open := range s.charged {
 		body := min(open.body, s.window-bodies[open.conn])
-		if total := s.atMost + open.size + body; total <= s.limit/8*7 {
-			s.atMost = total
-			bodies[open.conn] += body
-		} else {
-			open.conn.isEvicted = true
-			victims = append(victims, open.conn)
+		sizes[open.conn] += open.size
+		bodies[open.conn] += body
+		s.atMost += open.size + body
+	}
+
+	for _, oldest := range s.charged {
+		if s.atMost <= s.limit/8*7 {
+			break
+		}
+		if conn := oldest.conn; !conn.isEvicted {
+			conn.isEvicted = true
+			s.atMost -= sizes[conn] + bodies[conn]
+			victims = append(victims, conn)
 		}
 	}
 	return victims

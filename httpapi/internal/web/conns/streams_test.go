@@ -22,3 +22,17 @@ func TestBodiesOfAConnectionShareOneWindow(t *testing.T) {
 	check.True(t, first.isEvicted, "the oldest connection is evicted")
 	check.Equal(t, victims[0], first)
 }
+
+// The visits of several proxies arrive in turns. Closing one of their connections makes enough room.
+func TestEvictionClosesOnlyWhatItMust(t *testing.T) {
+	const limit = 800
+	s := NewStreams(limit, 0, nil)
+	proxies := make([]countedConn, 4)
+
+	var victims []*countedConn
+	for i := range limit + 1 {
+		victims = append(victims, s.add(stream{conn: &proxies[i%len(proxies)], size: 1})...)
+	}
+	check.Equal(t, len(victims), 1)
+	check.Equal(t, victims[0], &proxies[0])
+}
