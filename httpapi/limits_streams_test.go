@@ -159,15 +159,31 @@ func (n stalledTokens) Authenticate(context.Context, string) (fsm.Bearer, error)
 	return fsm.Bearer{Role: pb.Role_READ}, n.err
 }
 
-// During a stall, the calls of a service pile up. They share its connection, and keep it.
+// During a stall, the calls of a service pile up. They share its connection, and keep it even if all
+// of them are refused.
 func TestP9_PiledUpCallsKeepTheirConnection(t *testing.T) {
 	t.Parallel()
-	for name, fault := range map[string]error{"a valid token": nil, "no leader": cluster.ErrNoLeader} {
+	for name, tt := range map[string]struct {
+		auth      bool
+		fault     error
+		rateLimit float64
+	}{
+		"a valid token":               {auth: true},
+		"no leader":                   {auth: true, fault: cluster.ErrNoLeader},
+		"a rate limit":                {auth: true, rateLimit: 1},
+		"a rate limit without tokens": {rateLimit: 1},
+	} {
 		t.Run(name, func(t *testing.T) {
-			stalled := func(t *testing.T) Config { return Config{Service: stalledTokens{newNode(t), fault}, Auth: true} }
+			var token string
+			stalled := func(t *testing.T) Config {
+				n := newNode(t)
+				token = n.tokenFor(pb.Role_READ)
+				return Config{Service: stalledTokens{n, tt.fault}, Auth: tt.auth, RateLimit: tt.rateLimit}
+			}
+
 			overHTTP2(t, stalled, func(t *testing.T, connect func() *streamClient) {
 				service := connect()
-				read := service.send(250, "GET", "/v1/links/no-such-link", "Authorization: Bearer "+fsm.NewToken())
+				read := service.send(250, "GET", "/v1/links/no-such-link", "Authorization: Bearer "+token)
 				time.Sleep(2 * time.Second)
 
 				check.NoError(t, read())
@@ -175,4 +191,19 @@ func TestP9_PiledUpCallsKeepTheirConnection(t *testing.T) {
 			})
 		})
 	}
+}
+
+// With a short X-Kgs-Timeout, any client can keep a healthy node from checking an invented token.
+func TestP16_UncheckedTokensTakeBoundedMemory(t *testing.T) {
+	t.Parallel()
+	tooLate := func(t *testing.T) Config {
+		return Config{Service: stalledTokens{newNode(t), context.DeadlineExceeded}, Auth: true}
+	}
+
+	overHTTP2(t, tooLate, func(t *testing.T, connect func() *streamClient) {
+		read := connect().send(100, "GET", "/v1/links", "Authorization: Bearer "+fsm.NewToken())
+		time.Sleep(2 * time.Second)
+
+		check.Error(t, read())
+	})
 }

@@ -126,6 +126,21 @@ func (a *Checker) needsToken(ctx context.Context, c echo.Context) (needed bool, 
 
 const guardedKey = "guarded"
 
+// LacksToken reports whether the request needs a token and has no valid one, as far as this node
+// knows. It never waits, so its answer may be outdated, and must not decide what a request may do.
+func (a *Checker) LacksToken(c echo.Context) bool {
+	machine := a.node.Machine()
+	if machine == nil {
+		return Bearer(c).Role == pb.Role_NO_ROLE
+	}
+	if !a.auth && !machine.TokensRequired() {
+		return false
+	}
+
+	bearer, _ := machine.Authenticate(Token(c.Request().Header), time.Now().UnixMilli())
+	return bearer.Role == pb.Role_NO_ROLE
+}
+
 // Check refuses a request that needs a token and has none with this role. It is for public
 // routes, and for requests whose admission is long past.
 func (a *Checker) Check(ctx context.Context, c echo.Context, least pb.Role) error {
