@@ -1,6 +1,8 @@
 package main
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -59,6 +61,47 @@ func TestCommandsWaitForALateNode(t *testing.T) {
 				if got.Code != cli.ExitServer || waited < 50*time.Second || waited > 80*time.Second {
 					t.Errorf("%q: got %+v after %v, want Code = %v after a minute", args, got, waited, cli.ExitServer)
 				}
+			})
+		})
+	}
+}
+
+// A node that has just started may lack the change of --after until there is a leader. A proxy may
+// answer for a node that is not running.
+func TestCommandsWaitBehindRefusals(t *testing.T) {
+	const noLeader = `{"status":503,"code":"no_leader","title":"T","detail":"D"}`
+	noUpstream := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }
+	watch := []string{"links", "watch", "--after", "5"}
+	save := []string{"snapshot", "save", filepath.Join(t.TempDir(), "backup")}
+
+	for name, tt := range map[string]struct {
+		args         []string
+		self, others http.HandlerFunc
+		cause        string
+	}{
+		"a watch without a leader": {watch, clitest.Answer(200, `{"role":"admin"}`), clitest.Answer(503, noLeader), "no_leader"},
+		"a watch behind a proxy":   {watch, noUpstream, noUpstream, "502"},
+		"a backup behind a proxy":  {save, noUpstream, noUpstream, "502"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			routes := http.NewServeMux()
+			routes.Handle("/v1/tokens/self", tt.self)
+			routes.Handle("/", tt.others)
+
+			server := httptest.NewUnstartedServer(routes)
+			server.Config.SetKeepAlivesEnabled(false) // an open connection would stop the time of the bubble
+			server.Start()
+			defer server.Close()
+
+			check.Bubble(t, func(t *testing.T) {
+				began := time.Now()
+				got := kgs.Run(t, "", append(tt.args, "--addr", server.URL, "--timeout", "1m")...)
+
+				waited := time.Since(began)
+				if got.Code != cli.ExitServer || waited < 50*time.Second || waited > 80*time.Second {
+					t.Errorf("got %+v after %v, want Code = %v after a minute", got, waited, cli.ExitServer)
+				}
+				clitest.CheckContains(t, got.Stderr, tt.cause)
 			})
 		})
 	}
