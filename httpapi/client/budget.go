@@ -179,6 +179,13 @@ func (b *budget) noteLatency(took time.Duration) {
 	}
 }
 
+// isAtMinimum reports whether failures have reduced the base as far as they can.
+func (b *budget) isAtMinimum() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.base == b.minBase
+}
+
 // await reports whether the slot is granted before its context ends, and within limit.
 func (s *slot) await(limit time.Duration) bool {
 	select {

@@ -41,6 +41,29 @@ func (r *runningCall) untilHedge() time.Duration {
 	return r.hedgeDelay << (len(r.open) / hedgesPerDelay)
 }
 
+// endHedging releases the call's slot for hedges, if it has asked for one. A hedge has succeeded if
+// it has beaten an older attempt.
+func (r *runningCall) endHedging(s *slot, winner *attempt) {
+	if s == nil {
+		return
+	}
+
+	hasWon := winner != nil && r.hasOpenSince(winner.began)
+	if !hasWon && len(r.open) > 0 && r.lane.hedges.isAtMinimum() {
+		r.lane.hedgeLostAt.Store(new(time.Now()))
+	}
+	s.release(successIf(hasWon))
+}
+
+// hedgePause returns how long hedges must still wait after several have lost. Their budget does not
+// limit their rate, because a hedge at a slow node ends as soon as the first attempt does.
+func (l *lane) hedgePause() time.Duration {
+	if lostAt := l.hedgeLostAt.Load(); lostAt != nil {
+		return minHedgeDelay - time.Since(*lostAt)
+	}
+	return 0
+}
+
 // earlyHedging is on while a silent attempt has probably gone to a silent node behind a load
 // balancer. Early hedges would only add to the load of slow nodes, so a slow response suspends them,
 // and a second one in a row ends them.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"sync/atomic"
+	"time"
 )
 
 // A kind is a class of calls with budgets of its own. So calls that are slow, or that wait for a
@@ -41,6 +42,8 @@ type lane struct {
 	calls  *budget
 	hedges *budget // for calls with more than one open attempt
 
+	hedgeLostAt atomic.Pointer[time.Time] // see hedgePause
+
 	// obstacle is why the latest attempt has failed, if that could happen to any call; nil after a success.
 	obstacle atomic.Pointer[addressError]
 	// isMultiplexed says that the latest success has come by HTTP/2.
@@ -58,9 +61,9 @@ func newLanes() (lanes [kinds]*lane) {
 // connection, and thousands of those halve the rate of the nodes. So it gets a shorter horizon.
 func (r *runningCall) limits() limits {
 	if r.lane.isMultiplexed.Load() {
-		return limits{longPath, r.hedgeDelay}
+		return limits{longPath, r.hedgeDelay / 2}
 	}
-	return limits{shortPath, r.hedgeDelay}
+	return limits{shortPath, r.hedgeDelay / 2}
 }
 
 // notSent returns the error of a call that has got no slot. It names what holds up the other calls.

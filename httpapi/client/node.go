@@ -50,7 +50,11 @@ func withoutPassword(addr string) string {
 // connections wraps the transport of a node. reconnect replaces it.
 type connections struct {
 	http.RoundTripper
-	keepUntil time.Time // see reconnect
+
+	// reconnect keeps the connections until pause has passed since createdAt.
+	createdAt time.Time
+	pause     time.Duration
+
 	// waiting is when the oldest request since the last response was sent, in Unix nanoseconds;
 	// 0: no request is waiting.
 	waiting atomic.Int64

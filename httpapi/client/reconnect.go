@@ -13,8 +13,9 @@ const (
 	// minSilence is how long a node must be silent before its connections are considered dead. A
 	// shorter time would slow down a busy node further by reconnecting after every late response.
 	minSilence = 400 * time.Millisecond
-	// reconnectPause keeps the handshakes of one reconnect from causing the silence for the next.
-	reconnectPause = 2 * time.Second
+	// A client backs off between reconnects, or the handshakes of one would cause the silence for the next.
+	minReconnectPause = 2 * time.Second
+	maxReconnectPause = 16 * time.Second
 )
 
 // avoidNode directs later requests to another node behind the attempt's address. err is the reason,
@@ -56,13 +57,19 @@ func cannotServe(err error) bool {
 // has requests.
 func (n *node) reconnect(used *http.Client) {
 	old := used.Transport.(*connections)
-	if time.Now().Before(old.keepUntil) {
+	age := time.Since(old.createdAt)
+	if age < old.pause {
 		return
+	}
+
+	pause := minReconnectPause
+	if age < 2*old.pause {
+		pause = min(2*old.pause, maxReconnectPause)
 	}
 
 	if transport := old.transport(); transport != nil && n.http.Load() == used {
 		anew := *used
-		anew.Transport = &connections{RoundTripper: transport.Clone(), keepUntil: time.Now().Add(reconnectPause)}
+		anew.Transport = &connections{RoundTripper: transport.Clone(), createdAt: time.Now(), pause: pause}
 		n.http.CompareAndSwap(used, &anew)
 	}
 	used.CloseIdleConnections()

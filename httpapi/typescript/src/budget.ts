@@ -61,6 +61,11 @@ export class Budget {
     this.#grant();
   }
 
+  /** Reports whether failures have reduced the base as far as they can. */
+  isAtMinimum(): boolean {
+    return this.#base === this.minBase;
+  }
+
   #record(slot: Slot, succeeded: boolean, elapsed: number): void {
     const took = Math.max(elapsed, minLatency);
     this.#earned = this.#earnedNow();
@@ -145,6 +150,7 @@ export class Lane {
   readonly calls = new Budget(4, 8);
   /** For calls with more than one open attempt. */
   readonly hedges = new Budget(1, 4);
+  hedgeLostAt = -Infinity;
   /** The latest certain refusal of an attempt, unless one has succeeded since. */
   obstacle?: Problem;
 }

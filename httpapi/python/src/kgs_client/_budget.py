@@ -77,6 +77,10 @@ class Budget:
                     self._record(slot, succeeded, max(monotonic() - granted_at, MIN_LATENCY))
                 self._grant()
 
+    def is_at_minimum(self) -> bool:
+        """Report whether failures have reduced the base as far as they can."""
+        return self._base == self._min_base
+
     def _record(self, slot: Slot, succeeded: bool, took: float) -> None:
         self._earned = self._earned_now()
         self._earned_at = monotonic()
@@ -137,6 +141,7 @@ class Lane:
     def __init__(self) -> None:
         self.calls = Budget(4, 8)
         self.hedges = Budget(1, 4)  # for calls with more than one open attempt
+        self.hedge_lost_at = -math.inf
         self.obstacle: Problem | None = None  # the latest certain refusal of an attempt, unless one has succeeded since
 
 
