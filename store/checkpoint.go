@@ -25,8 +25,9 @@ type Checkpoint struct {
 }
 
 // Checkpoint flushes the state, and takes a checkpoint of it. Commits go on meanwhile. Only the
-// flush waits on a full disk, or can stop the store. Any other error of the disk, here or in WriteTo,
-// becomes the state's Damage. A View may then still be able to read all rows.
+// flush waits on a full disk, or can stop the store. Any other error, here or in WriteTo, becomes the
+// state's Damage, unless the process is only short of disk space, file descriptors or memory. A View
+// may then still be able to read all rows.
 func (db *DB) Checkpoint() (*Checkpoint, error) {
 	s, err := db.acquire()
 	if err != nil {
@@ -58,7 +59,7 @@ func (c *Checkpoint) take() error {
 	if err == nil {
 		err = c.readPosition()
 	}
-	if err != nil && !isDiskFull(err) {
+	if err != nil && !isShortage(err) {
 		c.db.noteDamage(c.s, err)
 	}
 	return err

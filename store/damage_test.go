@@ -149,6 +149,34 @@ func TestFailedCheckpointLeavesTheStoreRunning(t *testing.T) {
 	}
 }
 
+// A process that is short of something has no failing disk, and its next checkpoint may work.
+func TestAShortageIsNoDamage(t *testing.T) {
+	for _, shortage := range []error{syscall.EMFILE, syscall.ENOSPC} {
+		var opened, at atomic.Int64
+		fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+			opens := op.Kind == errorfs.OpCreate || op.Kind == errorfs.OpOpen || op.Kind == errorfs.OpOpenDir
+			if opens && !strings.Contains(op.Path, stateName(firstState)) && opened.Add(1) == at.Load() {
+				return shortage
+			}
+			return nil
+		}))
+		db := filledStore(t, fs, 20)
+
+		for opened.Load() >= at.Load() {
+			opened.Store(0)
+			at.Add(1)
+			c, err := db.Checkpoint()
+			if err == nil {
+				_, err = c.WriteTo(io.Discard)
+				check.NoError(t, c.Close())
+			}
+			check.Equal(t, err != nil, opened.Load() >= at.Load())
+			check.NoError(t, db.Damage())
+		}
+		check.Greater(t, at.Load(), 5)
+	}
+}
+
 func TestDamageEndsWithItsState(t *testing.T) {
 	fs := vfs.NewMem()
 	db := filledStore(t, fs, 20)

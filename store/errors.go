@@ -68,6 +68,12 @@ func isDiskFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
+// isShortage reports whether err comes from a lack of something, which says nothing about the files.
+func isShortage(err error) bool {
+	noDescriptor := errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
+	return isDiskFull(err) || noDescriptor || errors.Is(err, syscall.ENOMEM)
+}
+
 // openError turns an error of pebble.Open into one that tells the operator what to do. "Does
 // not exist" means damage here: the manifest of a complete state lists a file that is missing
 // from the directory.

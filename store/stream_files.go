@@ -58,8 +58,8 @@ func (c *Checkpoint) StreamSize() int64 {
 }
 
 // WriteTo writes the snapshot stream, and returns the number of bytes written. Only DB.Restore and
-// ReadStreamHeader read it, from release 0.10.0 on. Errors: those of the writer, or what has become
-// the state's Damage.
+// ReadStreamHeader read it, from release 0.10.0 on. Errors: those of the writer, or those of
+// DB.Checkpoint.
 func (c *Checkpoint) WriteTo(w io.Writer) (int64, error) {
 	out := &hashingWriter{w: w, h: xxhash.New()}
 	if err := out.write(encodeHeader(c.applied, filesVersion)); err != nil {
@@ -68,7 +68,7 @@ func (c *Checkpoint) WriteTo(w io.Writer) (int64, error) {
 
 	for _, f := range c.files {
 		err := c.writeFile(out, f)
-		if err != nil && !out.failed {
+		if err != nil && !out.failed && !isShortage(err) {
 			c.db.noteDamage(c.s, err)
 		}
 		if err != nil {
