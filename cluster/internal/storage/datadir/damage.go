@@ -27,7 +27,7 @@ func (d *Dir) Damage() *Damage {
 	if err := load(&d.rewriteErr); err != nil {
 		return &Damage{Cause: err, RewriteFailed: true}
 	}
-	return &Damage{Cause: cause}
+	return &Damage{Cause: d.Pinned.Explain(cause)}
 }
 
 // RewriteDamagedState writes the state anew from its rows, if one of its files could not be read. A
@@ -47,7 +47,7 @@ func (d *Dir) RewriteDamagedState() error {
 
 	d.cfg.Log.Info("a file of the state could not be read, so all files are written again; a large state takes minutes")
 	began := time.Now()
-	if err := d.rewrite(options); err != nil {
+	if err := d.Pinned.Explain(d.rewrite(options)); err != nil {
 		d.rewriteErr.Store(&err)
 		d.cfg.Log.Error("cannot write the files of the state again, so they stay as they are", "reason", err)
 		return nil
