@@ -26,7 +26,8 @@ func (m *Machine) WriteBackup(w io.Writer, now int64) (*pb.BackupHeader, error) 
 //
 //	Header    *pb.BackupHeader // the cluster, log index and key spaces of the backup
 //	SHA256    [32]byte         // the hash in the file's trailer
-//	StateSize int64            // the disk space of a state with its rows; an estimate
+//	StateSize int64            // the bytes of all rows without compression
+//	DiskSize  int64            // the disk space of a state with its rows; an estimate
 type Backup = backup.Info
 
 // IsBackup reports whether a file starts like a backup. It may still be damaged.
@@ -71,7 +72,7 @@ func (m *Machine) MayRestore(h *pb.BackupHeader, floors Floors) error {
 }
 
 // RestoredSize estimates the disk space of the state that a restore of the backup would build. That
-// is the backup's StateSize, plus the rows that the restore keeps.
+// is the backup's DiskSize, plus the rows that the restore keeps.
 func (m *Machine) RestoredSize(b Backup) (int64, error) {
 	state, err := m.State()
 	if err != nil {

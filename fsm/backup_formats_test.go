@@ -58,7 +58,11 @@ func TestBackupsAreCompressedOnceAllNodesCanReadThem(t *testing.T) {
 
 	// The newer one also has the indexes.
 	stateSize := func(file []byte) int64 { return check.Must(VerifyBackup(bytes.NewReader(file))).StateSize }
-	check.Greater(t, stateSize(newer), stateSize(older))
+	indexes := 0
+	for key, value := range d.allRows()[store.LinkLists] {
+		indexes += len(key) + len(value)
+	}
+	check.Equal(t, stateSize(newer)-stateSize(older), int64(indexes))
 }
 
 // A program of version 17 refuses these files. If this one restored them, the replicas would diverge.

@@ -13,7 +13,7 @@ const tombstoneBytes = 40
 // the cluster adds. links is the number of links that the cluster has now.
 func Size(db *store.DB, links uint64, b backup.Info) (int64, error) {
 	lost := links - min(links, b.Header.Links)
-	size := b.StateSize + int64(lost)*tombstoneBytes
+	size := b.DiskSize + int64(lost)*tombstoneBytes
 
 	for _, t := range schema.Tables() {
 		if fate := schema.FateOf(t); fate.InBackup() || fate == schema.Dropped {

@@ -49,7 +49,7 @@ func goldenTable(path, sha string) string {
 func goldenJSON(path, sha string) string {
 	state := ""
 	if sha != "" {
-		state = `,"state_bytes":1193`
+		state = `,"state_bytes":239,"state_disk_bytes":1193`
 		sha = `"sha256":"` + sha + `",`
 	}
 	return `{"file":"` + path + `","bytes":590,` + sha + `"cluster_id":"cae9609a01ac59aa","index":11,"term":2,` +
