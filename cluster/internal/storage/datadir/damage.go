@@ -53,7 +53,9 @@ func (d *Dir) RewriteDamagedState() error {
 		return nil
 	}
 
-	d.cfg.Log.Info("the state is repaired; nothing is lost", "took", time.Since(began).Round(time.Millisecond))
+	// Pebble takes damage in its manifest for the end, so the state may have gone back to an earlier
+	// entry. Only Open finds out whether the log has the rest.
+	d.cfg.Log.Info("the files of the state were written again", "took", time.Since(began).Round(time.Millisecond))
 	return nil
 }
 
