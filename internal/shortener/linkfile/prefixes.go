@@ -57,7 +57,7 @@ func (all *prefixes) add(p prefix) {
 	}
 
 	start, _, _ := strings.Cut(strings.TrimLeft(p.cell, "/"), "/")
-	if !codeForm.MatchString(start) { // a remark, such as "to be decided"
+	if !codeForm.MatchString(start) || isPlaceholder(p.cell) { // a remark, such as "to be decided"
 		return
 	}
 

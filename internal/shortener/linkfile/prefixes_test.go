@@ -162,10 +162,14 @@ func TestAPlaceholderIsNoShortURL(t *testing.T) {
 
 func TestAPlaceholderAmongCodes(t *testing.T) {
 	for file, want := range map[string]string{
-		"slug,url\n-,https://a.test/\n":                         "the link gets a new key",
-		"slug,url\nnan,https://a.test/\n":                       `the key is "nan"`,
-		"short_url,long_url,is_custom\nnan,https://a.test/,0\n": `"alias":"nan"`,
-		`{"url":"https://a.test/","alias":"-"}`:                 `"alias":"-"`,
+		"slug,url\n-,https://a.test/\n":                                  "the link gets a new key",
+		"slug,url\nnan,https://a.test/\n":                                `the key is "nan"`,
+		"short_url,long_url,is_custom\nnan,https://a.test/,0\n":          `"alias":"nan"`,
+		`{"Short":"todo","Long":"https://a.test/"}`:                      `"alias":"todo"`,
+		"source,target\nnone,https://a.test/\n":                          `"alias":"none"`,
+		"short_url,url\nna,https://a.test/\n":                            `the key is "na"`,
+		"short_url,url\ntodo,https://a.test/\ngo/wiki,https://a.test/\n": `"alias":"wiki"`,
+		`{"url":"https://a.test/","alias":"-"}`:                          `"alias":"-"`,
 	} {
 		check.Contains(t, describe(file, Options{KeepCodes: true}), want)
 	}

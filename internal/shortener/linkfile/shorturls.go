@@ -38,6 +38,10 @@ const rootCode = "_root"
 // placeholders are what people and programs write for a short URL that is missing, besides blankWords.
 var placeholders = wordSet("none na n.a. <na> (null) tbd tba todo")
 
+// likelyCodes are the spellings of placeholders that people also choose as codes, such as go/todo. To
+// lose a short link is worse than to create a needless one.
+var likelyCodes = wordSet("none na todo")
+
 func isPlaceholder(cell string) bool {
 	return isDashes(cell) || isBlank(cell) || len(cell) < 10 && placeholders[strings.ToLower(cell)]
 }
@@ -48,10 +52,11 @@ func isDashes(cell string) bool { return strings.Trim(cell, "-–—") == "" }
 func (d *draft) setCode(field, cell string) {
 	c := d.c
 	isTyped := c.product == generic && !c.export && !c.exact && !c.verbatim // by a person or a script
+	hasURLs := field == fieldCustom || field == fieldShort && !c.product.bareCodes
 
 	switch {
 	case field == fieldDomain || !isPlaceholder(cell):
-	case field == fieldCustom, field == fieldShort && !c.product.bareCodes:
+	case hasURLs && !likelyCodes[cell]:
 		return
 	case isTyped && isDashes(cell):
 		return
