@@ -145,12 +145,17 @@ func TestImportDialog(t *testing.T) {
 	p.click("dialog .primary")
 	p.shows("dialog .fault", "Lost. Press Import to continue.")
 	p.click("dialog .primary")
-	p.shows("dialog .report", "1 existed before. Rejected 3 rows.")
+	p.shows("dialog .report", "Imported 1 link. Rejected 3 rows.")
 	p.shows(".rejected", "Line 4. The short code go is or was in use")
 	rejects := p.download(func() { p.choose("dialog", "Download") })
 	p.click("dialog [value=cancel]")
 	p.importFile(strings.NewReplacer("ftp:", "https:", "/2,go", "/2,two", ",many", ",3").Replace(rejects), "Imported 3 links.")
 	p.lists("#link-count", "4 links")
+
+	// The page repeats this batch by itself. A row without a code has the same idempotency key in every import.
+	p.intercept(`if (url.includes("batch") && !window.cut && (await node(url, options)).ok) return (window.cut = refuse(502, { title: "Lost" }))`)
+	p.importFile("https://go.dev/lost\n", "Imported 1 link. 1 of them may have existed before.")
+
 	importInBatches(p)
 	p.quiet("status of 400", "status of 503")
 }

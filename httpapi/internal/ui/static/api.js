@@ -35,7 +35,8 @@ export const jsonLines = {
 //   format      of both bodies
 //   slow        true if the node may work for longer than usual
 //   secret      a token to try instead of the stored one
-export async function call(method, path, body, { signal, once = true, harmless = false, background = false, format = json, slow = false, secret } = {}) {
+//   sending     is called before each attempt
+export async function call(method, path, body, { signal, once = true, harmless = false, background = false, format = json, slow = false, secret, sending } = {}) {
   const request = { method, headers: authorization(secret), cache: "no-store", body: body && format.write(body) };
   const identity = `${method} ${path} ${request.body}`;
   if (body && format.type) request.headers["Content-Type"] = format.type;
@@ -46,10 +47,13 @@ export async function call(method, path, body, { signal, once = true, harmless =
   // The change is still sent, because the majority may be back, or a load balancer may choose a node that has one.
   if (changes && !slow && isMajorityLost()) request.headers["X-Kgs-Timeout"] = "1s";
 
-  const attempt = () => send(path, request, { format, signal, changes }).catch((error) => {
-    if (changes && [0, 502, 504].includes(error.status)) doubtful.add(identity);
-    throw error;
-  });
+  const attempt = () => {
+    sending?.();
+    return send(path, request, { format, signal, changes }).catch((error) => {
+      if (changes && [0, 502, 504].includes(error.status)) doubtful.add(identity);
+      throw error;
+    });
+  };
 
   if (!background) wait(+1);
   try {

@@ -42,13 +42,14 @@ export const salt = {
 // Run is an import. After an error, it continues with the rows that have no outcome yet.
 export class Run {
   created = 0;
+  unsure = 0; // of those: their rows were sent again, so an earlier import may have created them
   existing = 0;
   refused = new Map(); // reasons by the index of the row
   #open; // the rows without an outcome, the next one last
   #batchRows = most.rows; // fewer once a proxy has refused a batch
 
   constructor(rows) {
-    this.#open = rows.flatMap(({ link }, index) => (link ? [{ index, link, line: link }] : [])).reverse();
+    this.#open = rows.flatMap(({ link }, index) => (link ? [{ index, link, line: link, attempts: 0 }] : [])).reverse();
     this.total = this.#open.length;
   }
 
@@ -80,8 +81,9 @@ export class Run {
   async #send(batch) {
     const open = new Set(batch);
     let trouble;
+    const sending = () => batch.forEach((row) => row.attempts++);
     try {
-      const answers = await call("POST", "v1/links/batch", batch.map((row) => row.line), { format: jsonLines });
+      const answers = await call("POST", "v1/links/batch", batch.map((row) => row.line), { format: jsonLines, sending });
       for (const [i, row] of batch.entries()) {
         if (isTrouble(answers[i])) trouble ??= answers[i];
         else if (await this.#settle(row, answers[i])) open.delete(row);
@@ -89,6 +91,7 @@ export class Run {
     } catch (error) {
       if (error.status !== 413 || batch.length === 1) throw error;
       this.#batchRows = Math.ceil(batch.length / 2);
+      batch.forEach((row) => row.attempts--); // no node has seen it
     } finally {
       this.#open.push(...[...open].reverse());
     }
@@ -100,10 +103,18 @@ export class Run {
     if (answer.replay === "deleted" && row.link.idempotency_key) {
       if (replace(row, answer)) return false;
       this.refused.set(row.index, "Its link was deleted");
-    } else if (answer.replay || answer.link || await hasLockedLink(row.link, answer)) this.existing++;
+    } else if (answer.replay || answer.link || await hasLockedLink(row.link, answer)) this.#countFound(row, answer);
     else if (answer.code) this.refused.set(row.index, reasonOf(answer, row.link));
     else this.created++;
     return true;
+  }
+
+  // #countFound counts a row whose link was there, possibly from an attempt whose answer was lost.
+  #countFound(row, answer) {
+    const isOwn = answer.replay && !row.link.idempotency_key; // only the key of this page's request can be replayed
+    if (isOwn || row.attempts > 1) this.created++;
+    else this.existing++;
+    if (!isOwn && row.attempts > 1) this.unsure++;
   }
 }
 
@@ -115,6 +126,7 @@ function replace(row, { key, replacements }) {
   const { first = key, n } = row.deleted ?? {};
   const next = n ? n + 1 : replacements || 1;
   row.deleted = { first, last: key, n: next };
+  row.attempts = 0;
   row.line = { ...row.link, idempotency_key: `${row.link.idempotency_key}@${first}${next > 1 ? `@${next}` : ""}` };
   return true;
 }

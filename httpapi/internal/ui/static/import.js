@@ -192,6 +192,7 @@ class ImportView {
     const rejected = this.#read.rows.length - run.total + run.refused.size;
     return dialog.finish([
       run.done < run.total && "Stopped.", `Imported ${plural(run.created, "link")}.`,
+      run.unsure && `${count(run.unsure)} of them may have existed before.`,
       run.existing && `${count(run.existing)} existed before.`, rejected && `Rejected ${plural(rejected, "row")}.`,
     ].filter(Boolean).join(" "));
   }
