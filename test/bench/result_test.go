@@ -105,13 +105,42 @@ func (r *Result) heading() string {
 		r.Version, r.Time.Format(time.DateOnly), r.Machine.Go, r.Machine.Cores, r.Machine.CPU, r.Rounds, r.Seconds, figure(float64(r.Links)))
 }
 
-// print writes the table as Markdown.
+// print writes the tables as Markdown.
 func (r *Result) print(w io.Writer) {
 	fmt.Fprint(w, "\n", r.heading())
-	fmt.Fprintln(w, "| row | what | kgs | compared with | ratio (range) | CPU, µs | target |\n|---|---|---|---|---|---|---|")
-	for _, row := range r.Rows {
-		fmt.Fprintf(w, "| `%s` | %s | %s |\n", row.ID, row.What, strings.Join(row.columns(), " | "))
+
+	for i, g := range byDirection(r.Rows) {
+		if i > 0 {
+			fmt.Fprintln(w)
+		}
+
+		fmt.Fprintf(w, "| row | %s | kgs | compared with | ratio (range) | CPU, µs | target |\n|---|---|---|---|---|---|---|\n", g.title)
+		for _, row := range g.rows {
+			fmt.Fprintf(w, "| `%s` | %s | %s |\n", row.ID, row.What, strings.Join(row.columns(), " | "))
+		}
 	}
+}
+
+// rowGroup is the content of one table.
+type rowGroup struct {
+	title string
+	rows  []Row
+}
+
+// byDirection separates the rows in which less is better, because their ratios read the other way.
+// It leaves out an empty group.
+func byDirection(rows []Row) []rowGroup {
+	more := rowGroup{title: "more is better"}
+	less := rowGroup{title: "less is better"}
+	for _, r := range rows {
+		if r.AtMost {
+			less.rows = append(less.rows, r)
+		} else {
+			more.rows = append(more.rows, r)
+		}
+	}
+
+	return slices.DeleteFunc([]rowGroup{more, less}, func(g rowGroup) bool { return len(g.rows) == 0 })
 }
 
 // columns returns the figure of kgs, that of its rival, their ratio, the CPU times and the verdict.

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // summaryRows are for people who choose a product, so they have no targets. ONLY=summary selects them.
@@ -41,7 +43,7 @@ func summaryPattern() string {
 	return "^(" + strings.Join(ids, "|") + ")$"
 }
 
-// summary returns the measured ones of summaryRows. Each ratio is that of the two rounded figures, so readers can check it.
+// summary returns the measured ones of summaryRows. It only rounds, so each ratio is that of the full table.
 func (r *Result) summary() (rows []Row) {
 	for _, s := range summaryRows {
 		i := slices.IndexFunc(r.Rows, func(row Row) bool { return row.ID == s.id && row.Skipped == "" })
@@ -51,9 +53,7 @@ func (r *Result) summary() (rows []Row) {
 		row := r.Rows[i]
 		row.What, row.Rival = s.what, s.rival
 		row.KgsFigure, row.RivalFigure = rounded(row.KgsFigure, 3), rounded(row.RivalFigure, 3)
-		if row.Rival != "" {
-			row.Ratio = rounded(row.KgsFigure/row.RivalFigure, 2)
-		}
+		row.Ratio = rounded(row.Ratio, 2)
 		rows = append(rows, row)
 	}
 	return rows
@@ -64,9 +64,17 @@ func rounded(n float64, digits int) float64 {
 	return n
 }
 
-func summaryTable(rows []Row) string {
-	table := "| what | kgs | compared with | its figure | ratio (range) |\n|---|---|---|---|---|\n"
-	for _, r := range rows {
+func summaryTables(rows []Row) string {
+	var tables []string
+	for _, g := range byDirection(rows) {
+		tables = append(tables, summaryTable(g))
+	}
+	return strings.Join(tables, "\n")
+}
+
+func summaryTable(g rowGroup) string {
+	table := "| " + g.title + " | kgs | compared with | its figure | ratio (range) |\n|---|---|---|---|---|\n"
+	for _, r := range g.rows {
 		rival := ""
 		if r.Rival != "" {
 			rival = figure(r.RivalFigure)
@@ -110,7 +118,7 @@ func summaryChart(rows []Row) string {
 	text(axis-8, 20, "end", "kgs is slower")
 	text(axis+8, 20, "start", "kgs is faster")
 	for i, r := range rows {
-		y, speedup := top+i*step, r.KgsFigure/r.RivalFigure
+		y, speedup := top+i*step, r.Ratio
 		if r.AtMost {
 			speedup = 1 / speedup
 		}
@@ -131,13 +139,13 @@ func summaryChart(rows []Row) string {
 	return svg.String()
 }
 
-// saveSummary writes the table and the chart of summaryRows.
+// saveSummary writes the tables and the chart of summaryRows.
 func (r *Result) saveSummary(t *testing.T) {
 	rows := r.summary()
 	if missing := len(summaryRows) - len(rows); missing > 0 {
 		t.Errorf("the summary lacks %d rows; the table above says why they were skipped", missing)
 	}
-	for name, content := range map[string]string{"summary.md": r.heading() + summaryTable(rows), "summary.svg": summaryChart(rows)} {
+	for name, content := range map[string]string{"summary.md": r.heading() + summaryTables(rows), "summary.svg": summaryChart(rows)} {
 		if err := os.WriteFile(filepath.Join(resultDir(t), name), []byte(content), 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -152,12 +160,42 @@ func TestSummary(t *testing.T) {
 	}
 	result := Result{Rows: []Row{
 		{ID: "create-idempotent-nats", Unit: "links/s", KgsFigure: 3954, RivalFigure: 5907, Ratio: 0.856, Ratios: []float64{0.856, 0.514, 0.9}},
-		{ID: "silent", Unit: "s", KgsFigure: 1, RivalFigure: 2, AtMost: true},
+		{ID: "silent", Unit: "s", KgsFigure: 1, RivalFigure: 2, Ratio: 0.5, AtMost: true},
 	}}
-	got := summaryTable(result.summary()) + summaryChart(result.summary())
-	for _, want := range []string{"| 3,950 links/s | NATS | 5,910 | 0.67 (0.51–0.9) |", `"end">1.5×`, `"start">2.0×`} {
+	got := summaryTables(result.summary()) + summaryChart(result.summary())
+	for _, want := range []string{"| 3,950 links/s | NATS | 5,910 | 0.86 (0.51–0.9) |", `"end">1.2×`, `"start">2.0×`} {
 		if !strings.Contains(got, want) {
 			t.Errorf("no %s in\n%s", want, got)
 		}
+	}
+}
+
+// The medians of the two cells are 200 and 400, so their quotient differs from the median of the ratios.
+func TestBothTablesShowTheMedianOfTheRatios(t *testing.T) {
+	r := rows[slices.IndexFunc(rows, func(r row) bool { return r.id == "keys-redis" })]
+	m := newTaken(nil)
+	m.samples[r.kgs] = []sample{{r.by: 100}, {r.by: 200}, {r.by: 300}}
+	m.samples[r.rival] = []sample{{r.by: 125}, {r.by: 500}, {r.by: 400}}
+	result := Result{Rows: []Row{m.row(r)}}
+
+	var full strings.Builder
+	result.print(&full)
+	check.Contains(t, full.String(), "| 0.75 (0.4 to 0.8) |")
+	check.Contains(t, summaryTables(result.summary()), "| 0.75 (0.4–0.8) |")
+}
+
+func TestRowsInWhichLessIsBetterStandApart(t *testing.T) {
+	result := Result{Rows: []Row{
+		{ID: "kill", Unit: "ms", KgsFigure: 117, AtMost: true},
+		{ID: "redirect", Unit: "requests/s", KgsFigure: 900},
+	}}
+	var full strings.Builder
+	result.print(&full)
+
+	for _, text := range []string{full.String(), summaryTables(result.summary())} {
+		more, less, _ := strings.Cut(text, "less is better")
+		check.Contains(t, more, "more is better", "900 requests/s")
+		check.Contains(t, less, "117 ms")
+		check.Equal(t, strings.Count(text, "117 ms"), 1)
 	}
 }
