@@ -110,13 +110,13 @@ func TestWarningsHaveTheThresholdsOfAlerts(t *testing.T) {
 	check.Equal(t, alerts[backupOld].For, fmt.Sprint(firstBackupTime.Hours(), "h"))
 }
 
-func TestManualListsTheWarnings(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/health.md")
+func TestManualExplainsTheWarnings(t *testing.T) {
+	page, err := os.ReadFile("../../../../docs/troubleshooting.md")
 	check.NoError(t, err)
 
 	for _, name := range byUrgency {
-		if link := fmt.Sprintf("[%s](troubleshooting.md#%s)", name, strings.ToLower(name)); !strings.Contains(string(page), link) {
-			t.Errorf("docs/health.md lacks %s", link)
+		if heading := "\n### " + name + "\n"; !strings.Contains(string(page), heading) {
+			t.Errorf("docs/troubleshooting.md has no entry for %s", name)
 		}
 	}
 }
