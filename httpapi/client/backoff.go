@@ -39,7 +39,7 @@ func (r *runningCall) untilRetry() time.Duration {
 // untilLastRound returns the time until shortly before the deadline. A later attempt might not get
 // its response, which would turn a certain failure into an unknown outcome.
 func (r *runningCall) untilLastRound() time.Duration {
-	return timeLeft(r.ctx) - r.hedgeDelay/6
+	return timeLeft(r.ctx) - r.lastRound
 }
 
 // retryAfter returns the shortest Retry-After if all addresses are overloaded, otherwise 0.

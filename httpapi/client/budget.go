@@ -64,6 +64,7 @@ type outcome int
 const (
 	neutral outcome = iota
 	success
+	refused // a success whose latency says nothing, because a node may refuse at once
 	failure
 )
 
@@ -153,8 +154,10 @@ func (b *budget) record(s *slot, o outcome) {
 
 	switch o {
 	case success:
-		b.base = min(b.base+1, b.maxBase)
 		b.noteLatency(took)
+		fallthrough
+	case refused:
+		b.base = min(b.base+1, b.maxBase)
 		b.earned += float64(b.horizon(s.limits)) / float64(took)
 		b.latency = took
 	case failure:

@@ -136,6 +136,54 @@ func TestBlockedWritesStarveNoOtherCalls(t *testing.T) {
 	})
 }
 
+func TestAQuickRefusalDoesNotShortenTheHorizon(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // not check.Bubble, as in model.run
+		b := newBudget(2, 8)
+		runTogether(t, b, 1, time.Millisecond, refused)
+		time.Sleep(time.Second)
+
+		runTogether(t, b, 8, time.Second, success)
+		wantRoom(t, "after slow successes", b, 8+8*growth)
+	})
+}
+
+func TestAHedgeWinsWithARefusalToo(t *testing.T) {
+	m := &model{addresses: 2}
+	m.respond = func(address int, w http.ResponseWriter, r *http.Request) bool {
+		if address == 0 {
+			return pause(r, time.Hour)
+		}
+		w.WriteHeader(http.StatusConflict)
+		return true
+	}
+
+	m.run(t, func(t *testing.T) {
+		for _, call := range m.burst(m.client(0), baseCalls, createLink) {
+			if call.took != maxHedgeDelay {
+				t.Errorf("a call took %v, want %v", call.took, maxHedgeDelay)
+			}
+		}
+	})
+}
+
+func TestCallsWithAShortDeadlineWaitToo(t *testing.T) {
+	m := &model{roundTrip: time.Millisecond}
+	m.run(t, func(t *testing.T) {
+		atMost(t, "failed calls", m.burst(m.client(30*time.Millisecond), 2*baseCalls, takeOne).sum().failed, 0)
+	})
+}
+
+func TestAnObstacleSaysNothingAboutAnotherRequest(t *testing.T) {
+	l := newLanes()[writeKind]
+	l.noteFailure(&node{}, &Error{Status: http.StatusServiceUnavailable, Code: CodeBusy, Returned: 7})
+	l.noteFailure(&node{}, &Error{Status: http.StatusGatewayTimeout})
+
+	got, _ := errors.AsType[*Error](l.notSent(t.Context()))
+	if got == nil || got.Code != CodeBusy || got.Returned != 0 {
+		t.Errorf("got %#v, want busy without returned keys", got)
+	}
+}
+
 func TestACallThatWasNotSentNamesTheObstacle(t *testing.T) {
 	m := &model{addresses: 2}
 	m.run(t, func(t *testing.T) {

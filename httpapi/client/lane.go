@@ -3,7 +3,9 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -64,6 +66,20 @@ func (r *runningCall) limits() limits {
 		return limits{longPath, r.hedgeDelay / 2}
 	}
 	return limits{shortPath, r.hedgeDelay / 2}
+}
+
+// noteFailure makes an attempt's error the obstacle, unless it is about that request alone.
+func (l *lane) noteFailure(at *node, err error) {
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		if refusal.Status != http.StatusServiceUnavailable || refusal.Code == "" || refusal.Line > 0 {
+			return
+		}
+
+		general := *refusal
+		general.Returned = 0
+		err = &general
+	}
+	l.obstacle.Store(&addressError{at.name, err})
 }
 
 // notSent returns the error of a call that has got no slot. It names what holds up the other calls.

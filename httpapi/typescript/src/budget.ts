@@ -1,7 +1,5 @@
 // Bounds on what a client does at a time. The package comment of the Go client explains them.
 
-import type { Problem } from "./errors.js";
-
 // All times are in milliseconds.
 const maxSlots = 1024;
 const growth = 5; // the slots that one success earns at most
@@ -23,6 +21,8 @@ export interface Operation {
 export interface Slot extends Operation {
   state: "waiting" | "granted" | "released";
   readonly requestedAt: number;
+  /** Then its latency says nothing, because a node may refuse at once. */
+  isRefused?: boolean;
 }
 
 /** Limits how many operations run at a time. The limit follows the rate of their successes. */
@@ -73,7 +73,7 @@ export class Budget {
 
     if (succeeded) {
       this.#base = Math.min(this.#base + 1, this.maxBase);
-      this.#noteLatency(took);
+      if (!slot.isRefused) this.#noteLatency(took);
       this.#earned += this.#horizon(slot) / took;
       this.#latency = took;
     } else {
@@ -84,7 +84,8 @@ export class Budget {
 
   /** Returns at least twice the fastest latency, or the budget could not grow. */
   #horizon({ maxHorizon }: Slot): number {
-    return Math.max(Math.min(growth * this.#fastest, maxHorizon), 2 * this.#fastest);
+    const fastest = this.#fastest === Infinity ? minLatency : this.#fastest;
+    return Math.max(Math.min(growth * fastest, maxHorizon), 2 * fastest);
   }
 
   #noteLatency(took: number): void {
@@ -151,8 +152,8 @@ export class Lane {
   /** For calls with more than one open attempt. */
   readonly hedges = new Budget(1, 4);
   hedgeLostAt = -Infinity;
-  /** The latest certain refusal of an attempt, unless one has succeeded since. */
-  obstacle?: Problem;
+  /** Why the latest attempt has failed, if that could happen to any call. */
+  obstacle?: Error;
 }
 
 /** Keeps the kinds of call from starving each other. */

@@ -9,8 +9,6 @@ from collections import OrderedDict
 from collections.abc import Callable
 from time import monotonic
 
-from ._errors import Problem
-
 # All times are in seconds.
 MAX_SLOTS = 1024
 GROWTH = 5  # the slots that one success earns at most
@@ -32,6 +30,7 @@ class Slot:
         self.max_hold = max_hold  # a slot is free again after so long, or after its deadline
         self.wake = wake  # for a caller that waits for other things too
         self.granted = threading.Event()
+        self.is_refused = False  # then its latency says nothing, because a node may refuse at once
 
 
 class Budget:
@@ -87,7 +86,8 @@ class Budget:
 
         if succeeded:
             self._base = min(self._base + 1, self._max_base)
-            self._note_latency(took)
+            if not slot.is_refused:
+                self._note_latency(took)
             self._earned += self._horizon(slot) / took
             self._latency = took
         else:
@@ -96,7 +96,8 @@ class Budget:
 
     def _horizon(self, slot: Slot) -> float:
         """Return at least twice the fastest latency, or the budget could not grow."""
-        return max(min(GROWTH * self._fastest, slot.max_horizon), 2 * self._fastest)
+        fastest = MIN_LATENCY if self._fastest == math.inf else self._fastest
+        return max(min(GROWTH * fastest, slot.max_horizon), 2 * fastest)
 
     def _note_latency(self, took: float) -> None:
         if took <= self._fastest:
@@ -142,7 +143,7 @@ class Lane:
         self.calls = Budget(4, 8)
         self.hedges = Budget(1, 4)  # for calls with more than one open attempt
         self.hedge_lost_at = -math.inf
-        self.obstacle: Problem | None = None  # the latest certain refusal of an attempt, unless one has succeeded since
+        self.obstacle: Exception | None = None  # why the latest attempt has failed, if that could happen to any call
 
 
 class Lanes:
