@@ -162,7 +162,14 @@ func (s *services) capacity(t *testing.T, nodes []*proc.Node) float64 {
 	}
 
 	callers.Wait()
-	return float64(next.Load()) / time.Since(began).Seconds()
+	rate := float64(next.Load()) / time.Since(began).Seconds()
+
+	// On two cores, the one thread of Node.js reaches little more than half of that rate if calls
+	// arrive one by one, because the nodes then interrupt it after each.
+	if s.language == "typescript" {
+		return rate / 2
+	}
+	return rate
 }
 
 // A dueCall counts its time from when it was due, so a late start is slow too.
