@@ -63,6 +63,18 @@ func useEverything(t *testing.T, fs vfs.FS) error {
 	return errors.Join(db.Scan(Links, nil, nil, func(_, _ []byte) bool { return true }), db.Err())
 }
 
+// usesTable reports whether the file at path is one of the state's tables.
+func usesTable(db *DB, path string) bool {
+	for _, level := range check.Must(asDB(db.current.Load().pdb).SSTables()) {
+		for _, table := range level {
+			if strings.HasSuffix(path, table.BackingSSTNum.String()+".sst") {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // Whichever bit flips, CheckFiles sees what stops the store, and Rewrite loses no row.
 func TestRepairSeesWhatStopsTheStore(t *testing.T) {
 	intact, table := storeWithOneTable(t)
@@ -78,7 +90,9 @@ func TestRepairSeesWhatStopsTheStore(t *testing.T) {
 
 		db, err := openRowsOnly(fs)
 		if err == nil {
-			check.ErrorIs(t, db.CheckFiles(), ErrCorrupt)
+			if usesTable(db, table) { // a compaction reads no filter, so it may have replaced the table
+				check.ErrorIs(t, db.CheckFiles(), ErrCorrupt)
+			}
 			err = db.Rewrite()
 			_ = db.Close() // it may report the damage again
 		}

@@ -137,6 +137,7 @@ func TestP5_ARepeatIsAnsweredAfterDomainsHaveChanged(t *testing.T) {
 		for _, request := range requests {
 			must(request)
 		}
+		must(`PATCH /v1/links/moved {"url":"https://a.example/"}`) // a new request may keep the present target
 		must(`POST /v1/domains {"name":"new.example"}`)
 		must(`DELETE /v1/domains/old.example`)
 		for _, request := range requests {
