@@ -22,8 +22,11 @@ type Batch struct {
 	s     *state
 	pb    pebbleBatch    // indexed, so reads see it
 	point pebbleIterator // reused by lookups, see batch_read.go
-	files lookup         // replaces point where that is safe, see unflushed.go
 	near  pebbleIterator // reused by Floor and Ceil
+
+	// files replaces point where that is safe, see unflushed.go. Each table has its own, because an
+	// iterator keeps only one file of each level open, and an import probes three tables in turn.
+	files [lastTable + 1]lookup
 
 	passed  int    // see Passed
 	gaps    gapSet // of the state with the writes of this batch
@@ -62,7 +65,6 @@ func (db *DB) NewBatch() *Batch {
 		s:       s,
 		pb:      asDB(s.pdb).NewIndexedBatch(),
 		added:   asDB(s.pdb).NewBatch(),
-		files:   lookup{skipMemTables: true},
 		applied: *s.applied.Load(),
 		gaps:    s.gaps.forBatch(),
 	}

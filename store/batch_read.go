@@ -41,7 +41,10 @@ func (b *Batch) getFromAll(t Table, key []byte) ([]byte, bool) {
 }
 
 func (b *Batch) getFromFiles(t Table, key []byte) ([]byte, bool) {
-	value, ok, err := b.files.get(b.s.pdb, t, key)
+	files := &b.files[t]
+	files.skipMemTables = true
+
+	value, ok, err := files.get(b.s.pdb, t, key)
 	if b.fail(err) || !ok {
 		return nil, false
 	}
@@ -99,7 +102,10 @@ func (b *Batch) keep(kept *pebbleIterator, o *pebble.IterOptions) pebbleIterator
 }
 
 func (b *Batch) closeIterators() error {
-	err := b.files.close()
+	var err error
+	for t := range b.files {
+		err = errors.Join(err, b.files[t].close())
+	}
 	for _, kept := range []*pebbleIterator{&b.point, &b.near} {
 		if *kept != nil {
 			err = errors.Join(err, (*kept).Close())

@@ -134,6 +134,49 @@ func TestMostLookupsOfRecordsSkipTheMemTables(t *testing.T) {
 	check.AwaitTrue(t, "flushed records are read from files", func() bool { return skipping(0) == records })
 }
 
+func TestProbesOfTwoTablesKeepTheirFilesOpen(t *testing.T) {
+	const rows = 100
+	tables := []Table{Links, Idempotency}
+	db := openFS(t, vfs.NewMem())
+	defer db.Close()
+
+	// Each table gets a file of its own, whose range includes all probed keys.
+	for i, table := range tables {
+		commit(t, db, uint64(i+1), func(b *Batch) {
+			b.Put(table, key64(0), nil)
+			b.Put(table, key64(rows+1), nil)
+		})
+		check.NoError(t, db.Flush())
+	}
+
+	check.AwaitTrue(t, "the flushes are known", func() bool {
+		db.NewBatch().Close()
+		return db.current.Load().unflushed.flushed.Load() == uint64(len(tables))
+	})
+
+	blocksRead := func(probe func(b *Batch)) uint64 {
+		b := db.NewBatch()
+		defer b.Close()
+
+		before := check.Must(db.Stats())
+		probe(b)
+		after := check.Must(db.Stats())
+		return after.BlockHits + after.BlockMisses - before.BlockHits - before.BlockMisses
+	}
+
+	tableByTable := blocksRead(func(b *Batch) {
+		for i := range uint64(2 * rows) {
+			b.Probe(tables[i/rows], key64(1+i%rows))
+		}
+	})
+	inTurns := blocksRead(func(b *Batch) {
+		for i := range uint64(2 * rows) {
+			b.Probe(tables[i%2], key64(1+i/2))
+		}
+	})
+	check.Greater(t, tableByTable+rows/2, inTurns) // Pebble reads a few blocks in the background
+}
+
 func TestATableIsOnlyWatchedWhileItIsProbed(t *testing.T) {
 	db := openFS(t, vfs.NewMem())
 	defer db.Close()
