@@ -93,7 +93,7 @@
 //
 // Lookups use iterators with L6 filters instead of Pebble's Get, which does not use the bloom
 // filters of the last level: looking up an absent key takes 1.4 us instead of 8 us. A batch
-// reuses one such iterator: checking that a key is absent and putting it takes 2.6 us;
+// reuses these iterators: checking that a key is absent and putting it takes 2.6 us;
 // IndexedBatch.Get and Set take 7.8 us. An indexed batch costs 0.11 us per Put. A plain batch
 // with a map beside it costs the same, so the indexed batch stays. Most lookups of idempotency
 // records and new aliases skip the memtables, see unflushed.go.
