@@ -177,6 +177,56 @@ func TestProbesOfTwoTablesKeepTheirFilesOpen(t *testing.T) {
 	check.Greater(t, tableByTable+rows/2, inTurns) // Pebble reads a few blocks in the background
 }
 
+// The iterators of one batch are opened before and after flushes, so they see different files.
+func TestProbesOfSeveralTablesSeeTheLastWrite(t *testing.T) {
+	type row struct {
+		table Table
+		id    uint64
+	}
+	tables := []Table{Keyspaces, UsedKeys, Links, Idempotency, lastTable}
+	db := openFS(t, vfs.NewMem())
+	defer func() { check.NoError(t, db.Close()) }() // Pebble reports leaked iterators
+
+	r := rand.New(rand.NewPCG(3, 4))
+	committed := map[row]string{}
+	for step := range 300 {
+		b := db.NewBatch()
+		defer b.Close()
+
+		open := maps.Clone(committed)
+		for op := range 40 {
+			at := row{tables[r.IntN(len(tables))], r.Uint64N(16)}
+			switch n := r.IntN(200); {
+			case n == 0:
+				b.Clear(at.table)
+				maps.DeleteFunc(open, func(k row, _ string) bool { return k.table == at.table })
+			case n < 6:
+				check.NoError(t, db.Flush())
+			case n < 16:
+				b.Delete(at.table, key64(at.id))
+				delete(open, at)
+			case n < 36:
+				open[at] = fmt.Sprint(step, "/", op)
+				b.Add(at.table, key64(at.id), []byte(open[at]))
+			default:
+				value, _ := b.Probe(at.table, key64(at.id))
+				check.Equal(t, string(value), open[at])
+			}
+			b.EndEntry(b.Applied().Index+1, 1)
+		}
+
+		for _, unknown := range []Table{lastTable + 1, 255} {
+			_, found := b.Probe(unknown, key64(0))
+			check.Equal(t, found, false)
+		}
+		if r.IntN(5) > 0 {
+			check.NoError(t, b.Commit())
+			committed = open
+		}
+		b.Close()
+	}
+}
+
 func TestATableIsOnlyWatchedWhileItIsProbed(t *testing.T) {
 	db := openFS(t, vfs.NewMem())
 	defer db.Close()
