@@ -26,8 +26,25 @@ endDrill() {
 }
 `
 
-// drillVaries matches what differs between the reports of drills.
-const drillVaries = `n\d(, then n\d)+|[\d.ms]+, from [\d:.]+|[\d,]+ (taken|created|deleted)`
+// drillVaries matches what differs between the reports of drills. That includes retries: a drill opens 32
+// connections to each address at once, and repeats a visit if a busy machine needs 3 s for their TLS handshakes.
+const drillVaries = `n\d(, then n\d)+|[\d.ms]+, from [\d:.]+|[\d,]+ (taken|created|deleted)|` +
+	`serves (every link|[\d,]+ of [\d,]+ links only after a retry)`
+
+func TestGuidesAcceptASlowAddressButNoFaultyOne(t *testing.T) {
+	g := guide{varies: []string{drillVaries}}
+	accepts := func(result string) bool {
+		const address = "address https://n1:8080 "
+		return missingLine(g.blur(address+result), g.blur(address+"serves every link")) == ""
+	}
+
+	check.Equal(t, accepts("serves every link"), true)
+	check.Equal(t, accepts("serves 3 of 1,079 links only after a retry"), true)
+
+	check.Equal(t, accepts("is down: connection refused"), false)
+	check.Equal(t, accepts("does not serve 3 links: 503 Service Unavailable"), false)
+	check.Equal(t, accepts("has lost 1 link"), false)
+}
 
 // runningDrill is a process of 'kgs cluster drill' that runs until it is interrupted.
 type runningDrill struct {
