@@ -97,7 +97,7 @@ func TestScreenshots(t *testing.T) {
 	p.shows("#tops", "Germany")
 	p.picture(filepath.Join(dir, "visits.png"), 588)
 
-	kgs("keyspace create gifts --redeemable --restricted --prefix G- --alphabet crockford32 --length 12 --check")
+	kgs("keyspace create gifts --redeemable --restricted --prefix G- --alphabet crockford32 --length 15 --check")
 	kgs("keys take -n 200 --keyspace gifts --label apology")
 	kgs("keys take -n 1 --keyspace gifts --label podcast --uses 500 --ttl 30d")
 	kgs("keys take -n 2500 --keyspace gifts --label newsletter --ttl 60d")
