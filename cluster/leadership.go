@@ -49,6 +49,7 @@ func (n *Node) leaderTasks() []func(context.Context) {
 		n.upkeep.ExpireRecords,
 		n.members.Promote,
 		n.members.RemoveStrays,
+		n.members.CompareLists,
 	}
 	if n.cfg.RemoveDeadAfter > 0 {
 		removeDead := func(ctx context.Context) { n.members.RemoveDead(ctx, n.cfg.RemoveDeadAfter) }
@@ -75,6 +76,7 @@ func (n *Node) prepareTerm(ctx context.Context, term uint64) bool {
 
 	founder := membership.Founder{
 		ID:         n.dir.ID,
+		Roster:     n.roster,
 		Keyspace:   n.cfg.Keyspace,
 		Machine:    n.machine,
 		Peers:      n.peers,

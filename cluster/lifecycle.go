@@ -15,6 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
@@ -121,11 +122,15 @@ func isJoinRefused(err error) bool {
 }
 
 // Bootstrap starts a new raft cluster with the nodes of Config.InitialCluster.
-func (l lifecycleNode) Bootstrap() error {
+func (l lifecycleNode) Bootstrap(founders []*pb.Node) error {
 	n := l.n
+	if err := n.roster.SetFounders(founders); err != nil {
+		return err
+	}
+
 	var initial raft.Configuration
-	for id, addr := range n.cfg.InitialCluster {
-		server := raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(addr)}
+	for _, founder := range founders {
+		server := raft.Server{ID: raft.ServerID(founder.Id), Address: raft.ServerAddress(founder.Cluster)}
 		initial.Servers = append(initial.Servers, server)
 	}
 

@@ -16,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/reads"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 	"github.com/kgs-cluster/kgs/fsm"
 )
 
@@ -42,7 +43,7 @@ func (n *Node) startRaft() error {
 
 	timedFSM := n.raftFSM()
 	log, timedLog := n.raftLog()
-	lastIndex, err := n.dir.LastIndex()
+	logEnd, err := n.dir.LogEnd()
 	if err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
@@ -50,8 +51,12 @@ func (n *Node) startRaft() error {
 	// While a node that reuses an id catches up, old member lists give it the vote of the earlier
 	// member. It must not use that vote. Restrict keeps it out of elections. But if a list makes it
 	// the only voter, it could elect itself, so HideSoleVote shows raft that list without the vote.
-	n.transport.Restrict(raftnet.Electorate{Self: config.LocalID, Supports: n.supportsCandidate})
-	log, membersRead := n.transport.HideSoleVote(log, lastIndex)
+	n.transport.Restrict(raftnet.Electorate{
+		Self:     config.LocalID,
+		Supports: n.supportsCandidate,
+		Lists:    n.roster.Lists,
+	})
+	log, membersRead := n.transport.HideSoleVote(log, logEnd)
 
 	// The transport answers heartbeats while raft waits for the disk to store a term or a vote.
 	stable := n.transport.Stable(n.dir.Stable)
@@ -105,21 +110,19 @@ func (n *Node) raftConfig() *raft.Config {
 	return c
 }
 
-// finishSnapshotRestore cleans up after a snapshot from the leader has replaced the state: it
-// removes the received file, and truncates the log. Otherwise entries that were never committed
-// could remain before the snapshot. It is harmless if no snapshot was received.
+// finishSnapshotRestore makes the log and the transport continue from a snapshot of the leader that has
+// replaced the state.
 func (n *Node) finishSnapshotRestore() error {
-	if err := n.dir.Snapshots.DropRestored(); err != nil {
-		n.log.Warn("cannot remove the received snapshot", "reason", err)
-	}
-	return n.transport.TruncateAfterSnapshot(n.dir.Snapshots, n.dir.Logs)
+	snapshot, err := n.dir.FinishRestore()
+	n.transport.Restored(snapshot)
+	return err
 }
 
 // raftFSM returns the state machine as raft sees it. The outermost wrapper times the applies for
 // the health checks.
 func (n *Node) raftFSM() *health.TimedFSM {
 	n.adaptor = fsm.NewRaft(n.machine, n.dir.DB.Flush, n.dir.Fail)
-	restoring := raftnet.RestoringFSM{BatchingFSM: n.adaptor, Restored: n.finishSnapshotRestore}
+	restoring := raftnet.RestoringFSM{BatchingFSM: n.roster.FSM(n.adaptor), Restored: n.finishSnapshotRestore}
 
 	// This wrapper keeps the node's own snapshots from overlapping with the installation of a
 	// received one.
@@ -136,7 +139,7 @@ func (n *Node) raftLog() (raft.LogStore, *health.TimedLog) {
 	timed := &health.TimedLog{LogStore: n.delays.Log(n.dir.Logs)}
 
 	// If the log rejects entries, as on a full disk, the node no longer counts as caught up.
-	log := n.transport.Log(timed, n.progress.FallBehind)
+	log := n.transport.Log(n.roster.Log(timed), n.progress.FallBehind)
 	if n.cfg.wrapLog != nil {
 		log = n.cfg.wrapLog(log)
 	}
@@ -145,18 +148,19 @@ func (n *Node) raftLog() (raft.LogStore, *health.TimedLog) {
 
 // raftSnapshots returns the snapshots as raft sees them.
 func (n *Node) raftSnapshots() raft.SnapshotStore {
+	snapshots := n.transport.Snapshots(n.dir.Snapshots)
 	if n.cfg.wrapSnapshots != nil {
-		return n.cfg.wrapSnapshots(n.dir.Snapshots)
+		return n.cfg.wrapSnapshots(snapshots)
 	}
-	return n.dir.Snapshots
+	return snapshots
 }
 
 // supportsCandidate reports whether this node may vote for a candidate whose log ends at
-// lastIndex. It may not if the candidate lacks entries that this node has applied, or if this node
+// last. It may not if the candidate lacks entries that this node has applied, or if this node
 // has joined under an id that its state still lists with another disk.
-func (n *Node) supportsCandidate(lastIndex uint64) bool {
+func (n *Node) supportsCandidate(last raftlog.Position) bool {
 	joins := len(n.cfg.Join) > 0
-	return n.roster.Supports(n.dir.ID, joins, lastIndex)
+	return n.roster.Supports(n.dir.ID, joins, last)
 }
 
 // assembleRouting creates the parts that reach the leader and the other nodes, and the reader,

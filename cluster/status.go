@@ -134,6 +134,7 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 		HasState:       n.raft.LastIndex() > 0,
 		InitialCluster: n.cfg.initialCluster(),
 		Leader:         n.router.Current().ID,
+		Members:        n.transport.MemberList(), // before the term, so it is from no later leader
 		Term:           n.raft.CurrentTerm(),
 		Applied:        n.machine.Applied(),
 		LastLog:        n.raft.LastIndex(),

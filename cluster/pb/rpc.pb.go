@@ -777,6 +777,8 @@ type StatusResponse struct {
 	// As in cluster.NodeStatus. Builds before command set 15 send neither.
 	OtherClusters string `protobuf:"bytes,30,opt,name=other_clusters,json=otherClusters,proto3" json:"other_clusters,omitempty"`
 	ExpectsVoters bool   `protobuf:"varint,31,opt,name=expects_voters,json=expectsVoters,proto3" json:"expects_voters,omitempty"`
+	// Releases up to 0.11.0 send none.
+	Members *MemberList `protobuf:"bytes,32,opt,name=members,proto3" json:"members,omitempty"`
 	// Builds before command set 14 send none.
 	Report *Report `protobuf:"bytes,40,opt,name=report,proto3" json:"report,omitempty"`
 	// Unset if the node knows of no running restore job.
@@ -1016,6 +1018,13 @@ func (x *StatusResponse) GetExpectsVoters() bool {
 		return x.ExpectsVoters
 	}
 	return false
+}
+
+func (x *StatusResponse) GetMembers() *MemberList {
+	if x != nil {
+		return x.Members
+	}
+	return nil
 }
 
 func (x *StatusResponse) GetReport() *Report {
@@ -1878,6 +1887,70 @@ func (*TransferResponse) Descriptor() ([]byte, []int) {
 	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{25}
 }
 
+// MemberList describes the member list that a node's raft uses.
+type MemberList struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The log entry with the latest list among those that the node has applied.
+	Index uint64 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	// The last entry that it has applied.
+	UpTo uint64 `protobuf:"varint,2,opt,name=up_to,json=upTo,proto3" json:"up_to,omitempty"`
+	// CRC-32 of the list in use, in raft's encoding. That list may be a later one.
+	Hash          uint32 `protobuf:"fixed32,3,opt,name=hash,proto3" json:"hash,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MemberList) Reset() {
+	*x = MemberList{}
+	mi := &file_cluster_pb_rpc_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemberList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemberList) ProtoMessage() {}
+
+func (x *MemberList) ProtoReflect() protoreflect.Message {
+	mi := &file_cluster_pb_rpc_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemberList.ProtoReflect.Descriptor instead.
+func (*MemberList) Descriptor() ([]byte, []int) {
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *MemberList) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *MemberList) GetUpTo() uint64 {
+	if x != nil {
+		return x.UpTo
+	}
+	return 0
+}
+
+func (x *MemberList) GetHash() uint32 {
+	if x != nil {
+		return x.Hash
+	}
+	return 0
+}
+
 var File_cluster_pb_rpc_proto protoreflect.FileDescriptor
 
 const file_cluster_pb_rpc_proto_rawDesc = "" +
@@ -1924,7 +1997,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\blast_log\x18\x03 \x01(\x04R\alastLog\x12\x10\n" +
 	"\x03fit\x18\x04 \x01(\bR\x03fit\x12\x1b\n" +
 	"\tslow_disk\x18\x05 \x01(\bR\bslowDisk\"\x0f\n" +
-	"\rStatusRequest\"\xdf\a\n" +
+	"\rStatusRequest\"\x95\b\n" +
 	"\x0eStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04disk\x18\x02 \x01(\tR\x04disk\x12\x1d\n" +
@@ -1958,7 +2031,8 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\tslow_disk\x18\x1a \x01(\bR\bslowDisk\x12\x19\n" +
 	"\bcatch_up\x18\x1b \x01(\tR\acatchUp\x12%\n" +
 	"\x0eother_clusters\x18\x1e \x01(\tR\rotherClusters\x12%\n" +
-	"\x0eexpects_voters\x18\x1f \x01(\bR\rexpectsVoters\x12.\n" +
+	"\x0eexpects_voters\x18\x1f \x01(\bR\rexpectsVoters\x124\n" +
+	"\amembers\x18  \x01(\v2\x1a.kgs.cluster.v1.MemberListR\amembers\x12.\n" +
 	"\x06report\x18( \x01(\v2\x16.kgs.cluster.v1.ReportR\x06report\x127\n" +
 	"\arestore\x18< \x01(\v2\x1d.kgs.cluster.v1.RestoreStatusR\arestoreB\v\n" +
 	"\t_write_ms\"\xdc\x04\n" +
@@ -2038,7 +2112,12 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\x0eRemoveResponse\"!\n" +
 	"\x0fTransferRequest\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\tR\x02to\"\x12\n" +
-	"\x10TransferResponseB'Z%github.com/kgs-cluster/kgs/cluster/pbb\x06proto3"
+	"\x10TransferResponse\"K\n" +
+	"\n" +
+	"MemberList\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x13\n" +
+	"\x05up_to\x18\x02 \x01(\x04R\x04upTo\x12\x12\n" +
+	"\x04hash\x18\x03 \x01(\aR\x04hashB'Z%github.com/kgs-cluster/kgs/cluster/pbb\x06proto3"
 
 var (
 	file_cluster_pb_rpc_proto_rawDescOnce sync.Once
@@ -2052,7 +2131,7 @@ func file_cluster_pb_rpc_proto_rawDescGZIP() []byte {
 	return file_cluster_pb_rpc_proto_rawDescData
 }
 
-var file_cluster_pb_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_cluster_pb_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*ProposeRequest)(nil),    // 0: kgs.cluster.v1.ProposeRequest
 	(*Origin)(nil),            // 1: kgs.cluster.v1.Origin
@@ -2080,44 +2159,46 @@ var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*RemoveResponse)(nil),    // 23: kgs.cluster.v1.RemoveResponse
 	(*TransferRequest)(nil),   // 24: kgs.cluster.v1.TransferRequest
 	(*TransferResponse)(nil),  // 25: kgs.cluster.v1.TransferResponse
-	nil,                       // 26: kgs.cluster.v1.BurnResponse.BurnedEntry
-	nil,                       // 27: kgs.cluster.v1.BurnResponse.WaitingEntry
-	(*pb.Command)(nil),        // 28: kgs.fsm.v1.Command
-	(*pb.Result)(nil),         // 29: kgs.fsm.v1.Result
-	(*pb.Grant)(nil),          // 30: kgs.fsm.v1.Grant
-	(*pb.Floor)(nil),          // 31: kgs.fsm.v1.Floor
-	(*pb.ForeignKeys)(nil),    // 32: kgs.fsm.v1.ForeignKeys
-	(*pb.Keyspace)(nil),       // 33: kgs.fsm.v1.Keyspace
-	(*pb.Used)(nil),           // 34: kgs.fsm.v1.Used
+	(*MemberList)(nil),        // 26: kgs.cluster.v1.MemberList
+	nil,                       // 27: kgs.cluster.v1.BurnResponse.BurnedEntry
+	nil,                       // 28: kgs.cluster.v1.BurnResponse.WaitingEntry
+	(*pb.Command)(nil),        // 29: kgs.fsm.v1.Command
+	(*pb.Result)(nil),         // 30: kgs.fsm.v1.Result
+	(*pb.Grant)(nil),          // 31: kgs.fsm.v1.Grant
+	(*pb.Floor)(nil),          // 32: kgs.fsm.v1.Floor
+	(*pb.ForeignKeys)(nil),    // 33: kgs.fsm.v1.ForeignKeys
+	(*pb.Keyspace)(nil),       // 34: kgs.fsm.v1.Keyspace
+	(*pb.Used)(nil),           // 35: kgs.fsm.v1.Used
 }
 var file_cluster_pb_rpc_proto_depIdxs = []int32{
-	28, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
+	29, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
 	1,  // 1: kgs.cluster.v1.ProposeRequest.origins:type_name -> kgs.cluster.v1.Origin
 	3,  // 2: kgs.cluster.v1.ProposeResponse.answers:type_name -> kgs.cluster.v1.ProposeAnswer
-	29, // 3: kgs.cluster.v1.ProposeAnswer.result:type_name -> kgs.fsm.v1.Result
+	30, // 3: kgs.cluster.v1.ProposeAnswer.result:type_name -> kgs.fsm.v1.Result
 	5,  // 4: kgs.cluster.v1.TakeRequest.takes:type_name -> kgs.cluster.v1.TakeOne
 	1,  // 5: kgs.cluster.v1.TakeRequest.origins:type_name -> kgs.cluster.v1.Origin
 	7,  // 6: kgs.cluster.v1.TakeResponse.answers:type_name -> kgs.cluster.v1.TakeAnswer
-	30, // 7: kgs.cluster.v1.TakeAnswer.grants:type_name -> kgs.fsm.v1.Grant
+	31, // 7: kgs.cluster.v1.TakeAnswer.grants:type_name -> kgs.fsm.v1.Grant
 	16, // 8: kgs.cluster.v1.StatusResponse.buffers:type_name -> kgs.cluster.v1.BufferStatus
-	14, // 9: kgs.cluster.v1.StatusResponse.report:type_name -> kgs.cluster.v1.Report
-	15, // 10: kgs.cluster.v1.StatusResponse.restore:type_name -> kgs.cluster.v1.RestoreStatus
-	31, // 11: kgs.cluster.v1.JoinRequest.floors:type_name -> kgs.fsm.v1.Floor
-	20, // 12: kgs.cluster.v1.JoinRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
-	32, // 13: kgs.cluster.v1.JoinRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
-	21, // 14: kgs.cluster.v1.JoinResponse.burn:type_name -> kgs.cluster.v1.BurnResponse
-	31, // 15: kgs.cluster.v1.BurnRequest.floors:type_name -> kgs.fsm.v1.Floor
-	20, // 16: kgs.cluster.v1.BurnRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
-	32, // 17: kgs.cluster.v1.BurnRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
-	33, // 18: kgs.cluster.v1.LoserFloor.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	34, // 19: kgs.cluster.v1.LoserFloor.unless_known:type_name -> kgs.fsm.v1.Used
-	26, // 20: kgs.cluster.v1.BurnResponse.burned:type_name -> kgs.cluster.v1.BurnResponse.BurnedEntry
-	27, // 21: kgs.cluster.v1.BurnResponse.waiting:type_name -> kgs.cluster.v1.BurnResponse.WaitingEntry
-	22, // [22:22] is the sub-list for method output_type
-	22, // [22:22] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	26, // 9: kgs.cluster.v1.StatusResponse.members:type_name -> kgs.cluster.v1.MemberList
+	14, // 10: kgs.cluster.v1.StatusResponse.report:type_name -> kgs.cluster.v1.Report
+	15, // 11: kgs.cluster.v1.StatusResponse.restore:type_name -> kgs.cluster.v1.RestoreStatus
+	32, // 12: kgs.cluster.v1.JoinRequest.floors:type_name -> kgs.fsm.v1.Floor
+	20, // 13: kgs.cluster.v1.JoinRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
+	33, // 14: kgs.cluster.v1.JoinRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
+	21, // 15: kgs.cluster.v1.JoinResponse.burn:type_name -> kgs.cluster.v1.BurnResponse
+	32, // 16: kgs.cluster.v1.BurnRequest.floors:type_name -> kgs.fsm.v1.Floor
+	20, // 17: kgs.cluster.v1.BurnRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
+	33, // 18: kgs.cluster.v1.BurnRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
+	34, // 19: kgs.cluster.v1.LoserFloor.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	35, // 20: kgs.cluster.v1.LoserFloor.unless_known:type_name -> kgs.fsm.v1.Used
+	27, // 21: kgs.cluster.v1.BurnResponse.burned:type_name -> kgs.cluster.v1.BurnResponse.BurnedEntry
+	28, // 22: kgs.cluster.v1.BurnResponse.waiting:type_name -> kgs.cluster.v1.BurnResponse.WaitingEntry
+	23, // [23:23] is the sub-list for method output_type
+	23, // [23:23] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_cluster_pb_rpc_proto_init() }
@@ -2133,7 +2214,7 @@ func file_cluster_pb_rpc_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_cluster_pb_rpc_proto_rawDesc), len(file_cluster_pb_rpc_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   28,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

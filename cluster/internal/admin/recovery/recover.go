@@ -211,9 +211,13 @@ func (s *Stopped) burns(floors fsm.Floors) bool {
 // wasJoining reports whether the only member in the log is an earlier node with this id.
 func (s *Stopped) wasJoining() bool {
 	d := s.dir
-	return d.ID != nil &&
-		d.ID.Followed() &&
-		(s.members.Servers[0].Suffrage != raft.Voter || !identity.NewRoster(d.DB, d.Machine, d.Logs).Supports(d.ID, true, s.logEnd))
+	if d.ID == nil || !d.ID.Followed() {
+		return false
+	}
+
+	roster := identity.NewRoster(d.DB, d.Machine, d.Logs)
+	logEnd := raftlog.Position{Index: s.logEnd, Term: s.last.Term}
+	return s.members.Servers[0].Suffrage != raft.Voter || !roster.Supports(d.ID, true, logEnd)
 }
 
 // termLeap takes the survivor to terms that the lost nodes will not reach. Otherwise their logs

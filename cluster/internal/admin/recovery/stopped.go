@@ -128,13 +128,13 @@ func (s *Stopped) open(nameErr error) (err error) {
 // readLog finds the members, like raft at its start, and the last entry. After a crash, the state
 // may be far behind the log.
 func (s *Stopped) readLog() error {
-	d := s.dir
-	snapshots, err := d.Snapshots.List()
+	snapshot, err := s.dir.FinishRestore()
 	if err != nil {
 		return err
 	}
-	if len(snapshots) > 0 {
-		s.members, s.last = snapshots[0].Configuration, raftlog.Position{Index: snapshots[0].Index, Term: snapshots[0].Term}
+	if snapshot.Index > 0 {
+		s.members = snapshot.Configuration
+		s.last = raftlog.Position{Index: snapshot.Index, Term: snapshot.Term}
 	}
 	return s.readEntries()
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // A node that has lost its disk looks like a new one, and starts with the settings that it has
@@ -48,7 +49,7 @@ func (l *Loop) stepNew() error {
 	case s.unready != nil:
 		l.report(hclog.Info, "waiting for all nodes of the initial cluster", s.unready)
 	case !l.isStartingUp():
-		return l.bootstrap()
+		return l.bootstrap(s.founders)
 	}
 	return nil
 }
@@ -63,6 +64,8 @@ type survey struct {
 	refused error
 	// misconfigured says what is wrong with the settings.
 	misconfigured error
+	// founders are this node and the others that are ready, with their disks.
+	founders []*pb.Node
 }
 
 var errNoAnswer = errors.New("no answer yet")
@@ -70,11 +73,12 @@ var errNoAnswer = errors.New("no answer yet")
 func (l *Loop) surveyInitial() survey {
 	var s survey
 	for _, id := range slices.Sorted(maps.Keys(l.Initial)) {
+		addr := l.Initial[id]
 		if id == l.id {
+			s.founders = append(s.founders, &pb.Node{Id: id, DiskId: l.File.Name().Disk, Cluster: addr})
 			continue
 		}
 
-		addr := l.Initial[id]
 		c := l.contacts[mux.At(id, addr)]
 		switch {
 		case c == nil || !c.hasResult():
@@ -95,12 +99,14 @@ func (l *Loop) surveyInitial() survey {
 		case c.status.InitialCluster != l.InitialList:
 			s.misconfigured = fmt.Errorf("%s and this node have different initial clusters (%s and %s): start all initial nodes with the same list",
 				id, c.status.InitialCluster, l.InitialList)
+		default:
+			s.founders = append(s.founders, &pb.Node{Id: id, DiskId: c.status.Disk, Cluster: addr})
 		}
 	}
 	return s
 }
 
-func (l *Loop) bootstrap() error {
+func (l *Loop) bootstrap(founders []*pb.Node) error {
 	defer l.Nudge()
 
 	err := l.File.Bootstrap()
@@ -109,7 +115,7 @@ func (l *Loop) bootstrap() error {
 		return nil
 	}
 	if err == nil {
-		err = l.Node.Bootstrap()
+		err = l.Node.Bootstrap(founders)
 	}
 	if err != nil {
 		return fmt.Errorf("bootstrap: %w", err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	"github.com/kgs-cluster/kgs/cluster/pb"
+	fsmpb "github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // Config is what a Loop needs of its node.
@@ -43,8 +44,8 @@ type Node interface {
 	// "" is this node. It returns the cluster's id, or an error that is ErrJoinRefused if a retry
 	// cannot help.
 	Join(ctx context.Context, target string, moves bool) (cluster string, err error)
-	// Bootstrap makes the initial nodes the members of a new cluster.
-	Bootstrap() error
+	// Bootstrap makes the initial nodes, with these disks, the members of a new cluster.
+	Bootstrap(founders []*fsmpb.Node) error
 	// End takes the node out of service, and makes the process exit.
 	End(why error)
 }

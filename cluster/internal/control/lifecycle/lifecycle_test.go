@@ -18,6 +18,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 	"github.com/kgs-cluster/kgs/cluster/pb"
+	fsmpb "github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -185,7 +186,7 @@ func (n *fakeNode) Join(_ context.Context, target string, moves bool) (string, e
 	return p.cluster, p.joinErr
 }
 
-func (n *fakeNode) Bootstrap() error {
+func (n *fakeNode) Bootstrap([]*fsmpb.Node) error {
 	n.record("found")
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -23,6 +24,7 @@ import (
 // has decided before whether a node founds a cluster or joins one.
 type Founder struct {
 	ID         *identity.File
+	Roster     *identity.Roster
 	Keyspace   keyspace.Space // the first one
 	Machine    *fsm.Machine
 	Peers      *peers.Poller
@@ -64,7 +66,7 @@ func (f Founder) Form(ctx context.Context, term uint64) bool {
 }
 
 // formOnce gives a new cluster its id, secrets and first key space. It also lists the members
-// with their data directories. From then on, a member with an emptied data directory is refused.
+// with their data directories.
 func (f Founder) formOnce(ctx context.Context) error {
 	if f.Machine.ClusterID() != "" {
 		return nil
@@ -100,16 +102,28 @@ func (f Founder) formOnce(ctx context.Context) error {
 	return nil
 }
 
-// firstMembers returns commands that list the members that answer. Others register themselves.
+// firstMembers returns commands that list the members with the disks that the first entry names. If an
+// older release has written that, it lists the members that answer, and the others register themselves.
 func (f Founder) firstMembers(ctx context.Context) ([]*pb.Command, error) {
 	members, err := f.Peers.Poll(ctx, peers.All)
 	if err != nil {
 		return nil, failure.FromRaft(err)
 	}
+
 	var commands []*pb.Command
 	for _, m := range members {
-		if m.Status.GetDisk() != "" {
-			row := &pb.Node{Id: m.Status.Node, DiskId: m.Status.Disk, Http: m.Status.Http, Cluster: string(m.Address)}
+		record, err := f.Roster.Record(string(m.ID))
+		if err != nil {
+			return nil, err
+		}
+
+		row := &pb.Node{
+			Id:      string(m.ID),
+			DiskId:  cmp.Or(record.Disk, m.Status.GetDisk()),
+			Http:    m.Status.GetHttp(),
+			Cluster: string(m.Address),
+		}
+		if row.DiskId != "" {
 			commands = append(commands, putNode(row))
 		}
 	}

@@ -76,6 +76,7 @@ type Config struct {
 	OwnStatus  func() *clusterpb.StatusResponse
 	Lifecycle  Lifecycle
 	Mux        *mux.Mux
+	Fail       func(error) // stops the node
 }
 
 // Manager changes the members.

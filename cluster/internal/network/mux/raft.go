@@ -26,10 +26,20 @@ func (l *raftLayer) Accept() (net.Conn, error) {
 	return nil, net.ErrClosed
 }
 
-// Dial opens a raft connection to another node.
+// Dialed is a connection that raft has opened, with the ids of the node and the disk that answer.
+type Dialed struct {
+	net.Conn
+	Node string
+	Disk string
+}
+
+// Dial opens a raft connection to another node. The result is a Dialed.
 func (l *raftLayer) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	conn, _, err := l.mux.Dial(Raft, string(addr), timeout)
-	return conn, err
+	conn, peer, err := l.mux.Dial(Raft, string(addr), timeout)
+	if err != nil {
+		return nil, err
+	}
+	return Dialed{Conn: conn, Node: peer.NodeID, Disk: peer.DiskID}, nil
 }
 
 // Addr returns the advertised address.

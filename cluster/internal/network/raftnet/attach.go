@@ -32,6 +32,7 @@ func (t *Transport) Attach(r *raft.Raft, log raft.LogStore, snaps *snapshots.Sto
 	n := node{r, log, &t.snapshot}
 	t.idle.timeout.Store(int64(r.ReloadableConfig().HeartbeatTimeout))
 	t.leads.Store(new(n.leads))
+	t.logEnd.Store(new(n.logEnd))
 	t.raft.Store(r)
 	t.knowsCommitted.Store(&h.KnowsCommitted)
 	t.servers.Store(new(n.servers))
@@ -142,6 +143,7 @@ func (t *Transport) IsAway(id raft.ServerID, term uint64) bool { return t.unreac
 
 // Log returns the log for raft to use. refused is called when entries could not be stored.
 func (t *Transport) Log(log raft.LogStore, refused func()) raft.LogStore {
+	log = emptiedLog{listCountingLog{log, t}, &t.snapshot}
 	return retainingLog{log, t.retention, &t.snapshot, t.storing, func(err error) {
 		t.writing.Store(false)
 		if err != nil {

@@ -70,7 +70,7 @@ func (t *Transport) HandedOver() bool { return t.handedOver.Swap(false) }
 // not take the request before ctx ended.
 func (t *Transport) ElectNow(ctx context.Context, term uint64) bool {
 	if r := t.raft.Load(); r != nil {
-		if !t.supports(r.LastIndex()) {
+		if end := (*t.logEnd.Load())(); !t.supports(end.Index, end.Term) {
 			return false
 		}
 

@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
 // Raft believes the latest member list that it has, and knows members only by id. So while a
@@ -16,16 +18,18 @@ import (
 type Electorate struct {
 	Self raft.ServerID
 	// Supports reports whether this node may vote for a candidate, or for itself, whose log
-	// ends at the index.
-	Supports func(lastIndex uint64) bool
+	// ends there.
+	Supports func(last raftlog.Position) bool
+	// Lists reports whether this node's log gives an id to that disk; see disks.go.
+	Lists func(id, disk string) bool
 }
 
 // Restrict applies the electorate. Call it before raft starts.
 func (t *Transport) Restrict(e Electorate) { t.electorate.Store(&e) }
 
-func (t *Transport) supports(lastIndex uint64) bool {
+func (t *Transport) supports(lastIndex, lastTerm uint64) bool {
 	e := t.electorate.Load()
-	return e == nil || e.Supports(lastIndex)
+	return e == nil || e.Supports(raftlog.Position{Index: lastIndex, Term: lastTerm})
 }
 
 // withoutSoleVote returns an encoded member list without any voter if this node is its only
@@ -46,11 +50,11 @@ func (t *Transport) withoutSoleVote(list []byte) []byte {
 	return raft.EncodeConfiguration(members)
 }
 
-// HideSoleVote returns the log for a raft whose log or snapshot ends at lastIndex. Stored
+// HideSoleVote returns the log for a raft whose log or snapshot ends at last. Stored
 // entries stay as they are. Call started once raft has read its member lists.
-func (t *Transport) HideSoleVote(log raft.LogStore, lastIndex uint64) (_ raft.LogStore, started func()) {
+func (t *Transport) HideSoleVote(log raft.LogStore, last raftlog.Position) (_ raft.LogStore, started func()) {
 	l := &joinerLog{LogStore: log, transport: t}
-	l.hidesOnRead.Store(!t.supports(lastIndex))
+	l.hidesOnRead.Store(!t.supports(last.Index, last.Term))
 	return l, func() { l.hidesOnRead.Store(false) }
 }
 

@@ -52,6 +52,8 @@ func isExpected(msg string, args []any) bool {
 		return true
 	case "failed to get log": // this is how raft finds out that a peer needs a snapshot
 		return errors.Is(cause, raft.ErrLogNotFound)
+	case "failed to create snapshot to install":
+		return errors.Is(cause, errRedundant)
 	case "failed to take snapshot": // raft keeps only the text of the cause
 		return cause != nil && strings.HasSuffix(cause.Error(), errInstalling.Error())
 	}

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"strings"
@@ -74,6 +73,12 @@ func (r *receiver) begin(term uint64) (context.Context, context.CancelFunc, erro
 // install receives a snapshot, has raft install it, and answers the request.
 func (t *Transport) install(r *receiver, rpc raft.RPC, request *raft.InstallSnapshotRequest) {
 	answer, err := t.receiveSnapshot(r, rpc, request)
+	if errors.Is(err, errRedundant) {
+		r.log.Info("snapshot from another node not needed", "index", request.LastLogIndex, "reason", err)
+		rpc.Respond(&raft.InstallSnapshotResponse{Term: request.Term, Success: true}, nil)
+		return
+	}
+
 	if err != nil {
 		r.log.Warn("snapshot from another node not installed", "index", request.LastLogIndex, "bytes", request.Size, "reason", err)
 		endRequest(rpc.Reader)
@@ -104,7 +109,6 @@ func (t *Transport) receiveSnapshot(r *receiver, rpc raft.RPC, request *raft.Ins
 	r.copying.Store(copying)
 	defer r.copying.CompareAndSwap(copying, nil)
 
-	before := r.applied()
 	end := raftlog.Position{Index: request.LastLogIndex, Term: request.LastLogTerm}
 	spool, err := r.snaps.Receive(ctx, end, &countingReader{Reader: rpc.Reader, report: report}, request.Size)
 	if err != nil {
@@ -120,11 +124,13 @@ func (t *Transport) receiveSnapshot(r *receiver, rpc raft.RPC, request *raft.Ins
 	case <-t.closed:
 		return answer, raft.ErrTransportShutdown
 	}
-
-	if now := r.applied(); now != before && now > request.LastLogIndex {
-		return answer, fmt.Errorf("the log has reached index %d in the meantime", now) // raft would go back to the snapshot
-	}
 	return t.offer(r, spool, request)
+}
+
+// offeredSnapshot is a snapshot that has arrived, while raft deals with it.
+type offeredSnapshot struct {
+	isRedundant atomic.Bool   // see redundant.go
+	answered    chan struct{} // closed afterwards
 }
 
 // offer has raft install a snapshot that has arrived, and returns its answer.
@@ -133,6 +139,19 @@ func (t *Transport) offer(r *receiver, spool *snapshots.Received, request *raft.
 
 	r.installing.set(Progress{Phase: Installing, Total: request.Size})
 	defer r.installing.set(Progress{})
+
+	offer := &offeredSnapshot{answered: make(chan struct{})}
+	t.offered.Store(offer)
+	defer t.offered.Store(nil)
+	defer close(offer.answered)
+
+	// An append that was adjusted before the installation must not reach raft after it: raft would
+	// store entries from inside the snapshot, and adopt their member lists.
+	select {
+	case t.pauses <- offer.answered:
+	case <-t.closed:
+		return answer, raft.ErrTransportShutdown
+	}
 
 	request.Configuration = t.withoutSoleVote(request.Configuration)
 	answers := make(chan raft.RPCResponse, 1)
@@ -144,6 +163,10 @@ func (t *Transport) offer(r *receiver, spool *snapshots.Received, request *raft.
 
 	select {
 	case answer = <-answers:
+		if offer.isRedundant.Load() {
+			return answer, errRedundant
+		}
+
 		// At a shutdown, raft answers while the machine may still be restoring. The next start
 		// settles it.
 		if answer.Error != nil && !errors.Is(answer.Error, raft.ErrRaftShutdown) {
@@ -172,7 +195,7 @@ func endRequest(stream io.Reader) {
 // begun.
 type patientLayer struct {
 	raft.StreamLayer
-	dialedAt *sync.Map // see Transport
+	transport *Transport
 }
 
 func (l patientLayer) Accept() (net.Conn, error) {

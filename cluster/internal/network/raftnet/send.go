@@ -107,15 +107,17 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 
 // askForSnapshot sets resp.Success if the peer does not need the snapshot.
 //
-// Raft does not know what the pipeline has sent, and a peer that is past the snapshot would go
-// back to it. So an empty append first asks whether the peer has the snapshot's last entry. A
-// refusal also stops the pipeline. And the leader does not prepare a stream for a peer that is down.
+// Raft does not know what the pipeline has sent, and goes back by one entry for each append that a
+// full disk refuses. So an empty append first asks whether the peer has the snapshot's last entry,
+// which saves a transfer that the peer would refuse in the end (redundant.go). A refusal also stops
+// the pipeline. And the leader does not prepare a stream for a peer that is down.
 func (t *Transport) askForSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse) error {
-	if t.commitIn(args.Term) == 0 {
-		if leads := t.leads.Load(); leads != nil && !(*leads)(args.Term) {
-			return errDeposed
-		}
+	leads := t.leads.Load()
+	if leads == nil {
 		return nil
+	}
+	if !(*leads)(args.Term) {
+		return errDeposed
 	}
 
 	question := &raft.AppendEntriesRequest{
@@ -150,6 +152,9 @@ func (t *Transport) sendSnapshot(tr *transfer, id raft.ServerID, target raft.Ser
 		if err != nil {
 			return err
 		}
+		if err := t.label(args, state); err != nil {
+			return err
+		}
 	}
 
 	tr.set(Progress{Phase: Copying, Total: args.Size})
@@ -163,6 +168,26 @@ func (t *Transport) sendSnapshot(tr *transfer, id raft.ServerID, target raft.Ser
 		},
 	}
 	return t.NetworkTransport.InstallSnapshot(id, memberAddress(id, target), args, resp, stream)
+}
+
+// label makes a request say what its stream carries. Raft has filled it from the note of this node's
+// last snapshot, and the state has moved on since. The receiver compares logs and counts votes by what
+// the request says. Raft continues after the new index, because it reads the metadata again.
+func (t *Transport) label(args *raft.InstallSnapshotRequest, state snapshots.Unmeasured) error {
+	entry := t.entry.Load()
+	if entry == nil {
+		return raft.ErrTransportShutdown
+	}
+	meta, err := state.Label(*entry)
+	if err != nil {
+		return err
+	}
+
+	args.LastLogIndex = meta.Index
+	args.LastLogTerm = meta.Term
+	args.Configuration = raft.EncodeConfiguration(meta.Configuration)
+	args.ConfigurationIndex = meta.ConfigurationIndex
+	return nil
 }
 
 // accepted records that a peer has accepted an append of raft. That may complete its transfer.

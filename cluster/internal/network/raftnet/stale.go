@@ -34,11 +34,14 @@ func (e dialError) Unwrap() error { return e.error }
 
 func (l patientLayer) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	conn, err := l.StreamLayer.Dial(addr, timeout)
+	if err == nil {
+		conn, err = l.transport.bind(conn)
+	}
 	if err != nil {
 		return nil, dialError{err}
 	}
 
-	l.dialedAt.Store(addr, time.Now())
+	l.transport.dialedAt.Store(addr, time.Now())
 	return &dialedConn{Conn: conn}, nil
 }
 

@@ -53,7 +53,7 @@ type Transport struct {
 	followed         followed
 	unmarked         sync.Map                    // peers to which an unmarked append may be in flight; see commit.go
 	unmarkedAt       sync.Map                    // by peer, the time at which the last unmarked append ended
-	dialedAt         *sync.Map                   // by memberAddress, the time at which the newest connection was opened
+	dialedAt         sync.Map                    // by memberAddress, the time at which the newest connection was opened
 	avoidsLeadership atomic.Pointer[func() bool] // this node should not start an election
 	leads            atomic.Pointer[func(term uint64) bool]
 	knowsCommitted   atomic.Pointer[func(term uint64) bool]
@@ -66,8 +66,14 @@ type Transport struct {
 	electorate       atomic.Pointer[Electorate]
 	commit           atomic.Pointer[func(term uint64) uint64] // see commitIn
 	entry            atomic.Pointer[func(index uint64) *raft.Log]
+	logEnd           atomic.Pointer[func() raftlog.Position]
+
+	listChanges atomic.Uint64 // counts the member lists that raft was given; see disks.go
+	applied     appliedList   // see lists.go
 
 	snapshotting chan struct{} // holds a value while raft takes or installs a snapshot; see exclusive.go
+	offered      atomic.Pointer[offeredSnapshot]
+	pauses       chan (<-chan struct{}) // raft gets no request until the channel that is sent here is closed
 
 	requests  chan raft.RPC
 	calls     sync.WaitGroup // see Wait
@@ -84,23 +90,22 @@ func New(layer raft.StreamLayer, logger hclog.Logger) *Transport {
 // newTransport is New with another time limit, which applies to the sending of one RPC and to its
 // answer. Snapshots get more time, depending on their size.
 func newTransport(layer raft.StreamLayer, logger hclog.Logger, timeout time.Duration) *Transport {
-	dialedAt := new(sync.Map)
 	t := &Transport{
-		dialedAt:     dialedAt,
 		quorum:       newReadQuorum(),
 		sender:       newSender(),
 		unreachable:  newUnreachablePeers(),
 		requests:     make(chan raft.RPC),
 		closed:       make(chan struct{}),
 		snapshotting: make(chan struct{}, 1),
-		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-			Stream:          patientLayer{layer, dialedAt},
-			Logger:          logger,
-			MaxPool:         poolSize,
-			MaxRPCsInFlight: maxCalls,
-			Timeout:         timeout,
-		}),
+		pauses:       make(chan (<-chan struct{})),
 	}
+	t.NetworkTransport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+		Stream:          patientLayer{layer, t},
+		Logger:          logger,
+		MaxPool:         poolSize,
+		MaxRPCsInFlight: maxCalls,
+		Timeout:         timeout,
+	})
 
 	t.TimeoutScale /= 2 // raft rounds down, so a snapshot of 511 KiB would get the time for 256
 	t.retention = newRetention(t.unreachable.isWanted)
@@ -133,10 +138,11 @@ func (t *Transport) receive() {
 	defer tick.Stop()
 
 	var waiting []waitingRequest
+	var pause <-chan struct{} // nil unless raft deals with a snapshot
 	for {
 		var next waitingRequest
 		var to chan<- raft.RPC // nil if nothing is waiting
-		if len(waiting) > 0 {
+		if len(waiting) > 0 && pause == nil {
 			next, to = waiting[0], t.requests
 			t.adjust(next.Command)
 		}
@@ -158,8 +164,14 @@ func (t *Transport) receive() {
 				if _, ok := rpc.Command.(*raft.TimeoutNowRequest); ok {
 					t.handedOver.Store(true)
 				}
+				if request, ok := rpc.Command.(*raft.RequestVoteRequest); ok {
+					nameCandidacy(request)
+				}
 				waiting = append(waiting, waitingRequest{rpc, time.Now()})
 			}
+		case pause = <-t.pauses:
+		case <-pause:
+			pause = nil
 		case to <- next.RPC:
 			waiting = slices.Delete(waiting, 0, 1)
 		case <-tick.C:
@@ -196,12 +208,12 @@ func (t *Transport) adjust(request any) {
 			r.PrevLogEntry, r.PrevLogTerm = 0, 0
 		}
 	case *raft.RequestVoteRequest:
-		if !t.supports(r.LastLogIndex) {
+		if !t.supports(r.LastLogIndex, r.LastLogTerm) {
 			r.LastLogIndex, r.LastLogTerm = 0, 0 // raft refuses a shorter log
 		}
 		r.ID = t.asVoter(r.ID, raftlog.Position{Index: r.LastLogIndex, Term: r.LastLogTerm})
 	case *raft.RequestPreVoteRequest:
-		if !t.supports(r.LastLogIndex) {
+		if !t.supports(r.LastLogIndex, r.LastLogTerm) {
 			r.LastLogIndex, r.LastLogTerm = 0, 0
 		}
 		r.ID = t.asVoter(r.ID, raftlog.Position{Index: r.LastLogIndex, Term: r.LastLogTerm})
@@ -232,7 +244,8 @@ func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 // other way to prevent it. This is safe: a node may always decline to be a candidate, and a
 // pre-vote changes no state.
 func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, request *raft.RequestPreVoteRequest, response *raft.RequestPreVoteResponse) error {
-	if avoids := t.avoidsLeadership.Load(); avoids != nil && (*avoids)() || !t.supports(request.LastLogIndex) {
+	avoids := t.avoidsLeadership.Load()
+	if avoids != nil && (*avoids)() || !t.supports(request.LastLogIndex, request.LastLogTerm) {
 		response.Term = request.Term
 		return nil // not granted
 	}

@@ -1,29 +1,30 @@
 package raftnet
 
 import (
+	"errors"
 	"io"
 	"slices"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
-	"github.com/kgs-cluster/kgs/cluster/internal/storage/snapshots"
 )
 
-// After a node has received a snapshot from another node, its log may contain entries before
-// the end of the snapshot that were never committed: those of a deposed leader. Raft only
-// deletes the oldest of them. Two things could go wrong with the rest:
+// When a node installs a snapshot from another node, its log lacks the snapshot's last entry
+// (redundant.go), and may have entries that were never committed: those of a deposed leader. Raft only
+// deletes the oldest of them. The node deletes them all once the machine has the snapshot (Raft,
+// figure 13). Otherwise it could send them as a leader, take a member list from them at its next
+// start, or commit them in a recovery.
 //
-//   - As a leader, the node might later send them to a lagging node as if they were committed.
-//     So they are deleted once the machine has the snapshot (Raft, section 7).
-//   - If the log reaches the end of the snapshot or beyond, and differs there, the node would
-//     reject everything that follows the snapshot, and receive the snapshot again, forever
-//     (raft#697). Letting raft delete the whole log (raft.MonotonicLogStore) does not help,
-//     because raft still believes in its last entry. So the transport tells raft not to compare
-//     the previous entry if a leader's entries directly follow the snapshot. This is safe: the
-//     end of the snapshot is committed, and all later entries are compared one by one.
+// But raft still believes in the last entry that it has stored. If that is beyond the snapshot, it
+// would reject everything that follows the snapshot, and receive the snapshot again, forever
+// (raft#697). So the transport tells raft not to compare the previous entry if a leader's entries
+// directly follow the snapshot. This is safe: the end of the snapshot is committed, and all later
+// entries are compared one by one. And raft finds a placeholder for the first deleted one, which
+// differs from every real entry; see emptiedLog.
 //
-// The second problem also affects a node's own snapshots. The entries before their last one are
+// A node's own snapshots need the former too. The entries before their last one are
 // deleted once enough entries follow, even if those are never committed. A new leader that
 // asked for one was told "not found", went back to older entries, and finally sent a snapshot
 // older than the node's own. The same happens if the leader repeats entries whose answers were
@@ -42,17 +43,37 @@ func (f RestoringFSM) Restore(stream io.ReadCloser) error {
 	return f.Restored()
 }
 
-// TruncateAfterSnapshot makes the log and the transport consistent with the newest snapshot. It is
-// idempotent, and harmless for a snapshot of the node's own. Call it at each start too, in case of
-// an earlier crash before it.
-func (t *Transport) TruncateAfterSnapshot(snaps *snapshots.Store, log raft.LogStore) error {
-	all, err := snaps.List()
-	if err != nil || len(all) == 0 {
+// Restored tells the transport of the snapshot from which raft continues. Call it at the start, and
+// after each restore. The zero value means that there is none.
+func (t *Transport) Restored(snapshot raft.SnapshotMeta) {
+	if snapshot.Index == 0 {
+		return
+	}
+
+	t.SetSnapshot(raftlog.Position{Index: snapshot.Index, Term: snapshot.Term})
+	t.applied.reset(snapshot)
+	t.listChanges.Add(1)
+}
+
+// emptiedLog shows raft an entry of term 0 after the snapshot while the log is empty. Raft only asks
+// for that if it believes in deleted entries, and then replaces them like any that conflict.
+type emptiedLog struct {
+	raft.LogStore
+	snapshot *atomic.Pointer[raftlog.Position]
+}
+
+func (l emptiedLog) GetLog(index uint64, entry *raft.Log) error {
+	err := l.LogStore.GetLog(index, entry)
+	end := l.snapshot.Load()
+	if !errors.Is(err, raft.ErrLogNotFound) || end == nil || index != end.Index+1 {
 		return err
 	}
-	end := raftlog.Position{Index: all[0].Index, Term: all[0].Term}
-	t.SetSnapshot(end)
-	return raftlog.Truncate(log, end)
+
+	if last, lastErr := l.LastIndex(); last > 0 || lastErr != nil {
+		return err
+	}
+	*entry = raft.Log{Index: index, Type: raft.LogNoop}
+	return nil
 }
 
 // SetSnapshot records the end of the newest snapshot that the machine contains.

@@ -161,6 +161,22 @@ func (d *Dir) Open() (err error) {
 	return d.checkLog()
 }
 
+// FinishRestore cleans up after a snapshot from the leader has replaced the state, and returns the
+// newest snapshot. It removes the received file, and the entries that the snapshot supersedes. It is
+// harmless if no snapshot was received. Call it before the log is read too, because the entries may
+// still be on the disk.
+func (d *Dir) FinishRestore() (raft.SnapshotMeta, error) {
+	if err := d.Snapshots.DropRestored(); err != nil {
+		d.cfg.Log.Warn("cannot remove the received snapshot", "reason", err)
+	}
+
+	newest, err := d.Snapshots.Newest()
+	if err != nil || newest.Index == 0 {
+		return newest, err
+	}
+	return newest, raftlog.Truncate(d.Logs, raftlog.Position{Index: newest.Index, Term: newest.Term})
+}
+
 func (d *Dir) stateOptions(files vfs.FS) store.Options {
 	return store.Options{
 		Dir:        d.Path("state"),

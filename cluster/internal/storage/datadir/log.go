@@ -179,11 +179,17 @@ func (d *Dir) LogEntries() uint64 {
 	return last - first + 1
 }
 
-// LastIndex returns the end of raft's entries, or of the snapshot that replaces them.
-func (d *Dir) LastIndex() (uint64, error) {
+// LogEnd returns the position of raft's last entry, or of the snapshot that replaces it.
+func (d *Dir) LogEnd() (raftlog.Position, error) {
 	last, err1 := d.Logs.LastIndex()
 	snapshot, err2 := d.Snapshots.Newest()
-	return max(last, snapshot.Index), errors.Join(err1, err2)
+	if err := errors.Join(err1, err2); err != nil || last <= snapshot.Index {
+		return raftlog.Position{Index: snapshot.Index, Term: snapshot.Term}, err
+	}
+
+	var entry raft.Log
+	err := d.Logs.GetLog(last, &entry)
+	return raftlog.Position{Index: last, Term: entry.Term}, err
 }
 
 // HasState reports whether this node has been part of a cluster. For raft, a stored term is
@@ -191,8 +197,8 @@ func (d *Dir) LastIndex() (uint64, error) {
 // its two writes, the term is all that it leaves, and the cluster would never be formed. The node
 // has promised nothing in such a term, so HasState resets it.
 func (d *Dir) HasState() (bool, error) {
-	if last, err := d.LastIndex(); last > 0 || err != nil {
-		return last > 0, err
+	if last, err := d.LogEnd(); last.Index > 0 || err != nil {
+		return last.Index > 0, err
 	}
 	if voted, err := d.Stable.GetUint64(raftlog.VoteTermKey); err == nil && voted > 0 { // an error means that there is none
 		return true, nil

@@ -3,6 +3,7 @@ package identity
 import (
 	"errors"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
@@ -32,6 +33,9 @@ type Roster struct {
 
 	// rowCache has a cachedRow for each id that Recheck has seen.
 	rowCache sync.Map
+
+	// founders is what SetFounders has encoded, or nil.
+	founders atomic.Pointer[[]byte]
 }
 
 // Record is what a node's log says about an id.
@@ -113,22 +117,28 @@ func (r *Roster) Record(id string) (Record, error) {
 }
 
 // Supports reports whether the node with this file may vote for a candidate whose log ends at
-// lastIndex. joins says that the settings make the node a joiner, in case the file has forgotten
+// last. joins says that the settings make the node a joiner, in case the file has forgotten
 // that.
-func (r *Roster) Supports(f *File, joins bool, lastIndex uint64) bool {
+func (r *Roster) Supports(f *File, joins bool, last raftlog.Position) bool {
 	// A joiner that catches up passes configurations in which its id was that of an earlier disk. It
 	// must not use that member's vote.
-	if joins || f.Followed() {
-		name := f.Name()
-		record, err := r.Record(name.Node)
-		if err != nil || record.Disk != "" && record.Disk != name.Disk {
-			return false
-		}
+	name := f.Name()
+	if (joins || f.Followed()) && !r.Lists(name.Node, name.Disk) {
+		return false
 	}
 
-	// The state may be ahead of the log, and know of the admission first. A candidate with such an
-	// earlier configuration then lacks entries of that state, which no leader may.
-	return lastIndex >= r.db.Applied().Index
+	// An older leader sends a state that is ahead of the snapshot's member list, so the state may know
+	// of an admission first. A log that reaches the state has the removal before that admission: the
+	// removal was committed before the admission was written, so every leader since has it.
+	state := r.db.Applied()
+	return last.Reaches(raftlog.Position{Index: state.Index, Term: state.Term})
+}
+
+// Lists reports whether the log gives an id to this disk. A founding member of a cluster that a release
+// up to 0.11.0 has formed may have no disk yet, and then any will do.
+func (r *Roster) Lists(id, disk string) bool {
+	record, err := r.Record(id)
+	return err == nil && (record.Disk == "" || record.Disk == disk)
 }
 
 // Changed returns the last entry with a change for a client, in the log and in the state. In
@@ -220,8 +230,9 @@ func (r *Roster) cachedRowOf(id string) (cachedRow, error) {
 
 // readLog reads the entries after the applied index that it has not read yet.
 func (r *Roster) readLog(applied uint64) error {
-	last, err := r.log.LastIndex()
-	if err != nil {
+	first, err1 := r.log.FirstIndex()
+	last, err2 := r.log.LastIndex()
+	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
 	if err := r.forgetIfOverwritten(applied); err != nil {
@@ -231,7 +242,8 @@ func (r *Roster) readLog(applied uint64) error {
 		r.pending = r.pending[1:]
 	}
 
-	for index := max(r.lastRead.Index, applied) + 1; index <= last; index++ {
+	// The state does not count raft's own entries, so a snapshot may have replaced some that follow it.
+	for index := max(r.lastRead.Index+1, applied+1, first); index <= last; index++ {
 		var entry raft.Log
 		err := r.log.GetLog(index, &entry)
 		if errors.Is(err, raft.ErrLogNotFound) {
@@ -243,13 +255,10 @@ func (r *Roster) readLog(applied uint64) error {
 		}
 
 		r.lastRead = raftlog.Position{Index: index, Term: entry.Term}
-		if entry.Type != raft.LogCommand {
-			continue
-		}
-		if hasChange(entry.Data) {
+		if entry.Type == raft.LogCommand && hasChange(entry.Data) {
 			r.lastChange = r.lastRead
 		}
-		for _, cmd := range nodeCommands(entry.Data) {
+		for _, cmd := range nodeCommands(commandsIn(&entry)) {
 			r.pending = append(r.pending, nodeCommand{at: r.lastRead, cmd: cmd})
 		}
 	}

@@ -19,7 +19,7 @@ func TestTruncate(t *testing.T) {
 		"up to the snapshot, which agrees":     {logtest.Batch(7, 9, 3), "7@3 8@3 9@3 ", "7@3 8@3 9@3 10@3 "},
 		"beyond the snapshot, which agrees":    {logtest.Batch(8, 11, 3), "8@3 9@3 10@3 11@3 ", "8@3 9@3 10@3 "},
 		"up to the snapshot, which conflicts":  {logtest.Batch(7, 9, 1), "", "10@3 "},
-		"beyond the snapshot, which conflicts": {logtest.Batch(7, 11, 1), "10@1 11@1 ", "10@3 "},
+		"beyond the snapshot, which conflicts": {logtest.Batch(7, 11, 1), "", "10@3 "},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := newGuardUnderTest()

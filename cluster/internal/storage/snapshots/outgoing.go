@@ -6,17 +6,24 @@ import (
 	"io"
 	"sync"
 
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 	"github.com/kgs-cluster/kgs/internal/numtext"
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Unmeasured is a stream whose size takes time to find. The transport needs the exact size, because
-// it sends it before the data.
+// Unmeasured is a stream whose size and position take time to find. The transport needs both
+// exactly, because it sends them before the data.
 type Unmeasured interface {
 	io.ReadCloser
 	// Measure returns the size. Call it at most once, before Read. For progress, see
 	// store.View.MeasureStream.
 	Measure(progress func(bytes int64) error) (int64, error)
+	// Label returns the index, term and member list of the state in the stream, and writes them to
+	// the metadata that Open has returned. Call it after Measure. entry returns an entry of the log,
+	// or nil.
+	Label(entry func(index uint64) *raft.Log) (raft.SnapshotMeta, error)
 }
 
 // outgoing streams the node's state to another node. It sends the files of a checkpoint if it can.
@@ -27,8 +34,10 @@ type Unmeasured interface {
 // checkpoints, so raft's next attempt sends rows.
 type outgoing struct {
 	store  *Store
+	meta   *raft.SnapshotMeta // that of the note, until Label corrects it
 	view   *store.View
-	source source // the view, unless Measure has replaced it
+	source source        // the view, unless Measure has replaced it
+	state  store.Applied // the last entry in source
 
 	pipe    *io.PipeReader // nil until the first Read
 	writing sync.WaitGroup
@@ -54,7 +63,44 @@ func (o *outgoing) Measure(progress func(bytes int64) error) (int64, error) {
 	}
 
 	o.source = checkpoint
+	o.state = checkpoint.Applied()
 	return checkpoint.StreamSize(), o.view.Close()
+}
+
+func (o *outgoing) Label(entry func(index uint64) *raft.Log) (raft.SnapshotMeta, error) {
+	// The state does not count raft's own entries, so it may end before the note that it belongs to.
+	if o.state.Index <= o.meta.Index {
+		return *o.meta, nil
+	}
+
+	if last := entry(o.state.Index); last == nil || last.Term != o.state.Term {
+		return raft.SnapshotMeta{}, fmt.Errorf("the log lacks entry %d, at which the state ends", o.state.Index)
+	}
+	if err := o.findMembers(entry); err != nil {
+		return raft.SnapshotMeta{}, err
+	}
+
+	o.meta.Index = o.state.Index
+	o.meta.Term = o.state.Term
+	return *o.meta, nil
+}
+
+// findMembers replaces the note's member list with the last one between the note and the state, if
+// there is one.
+func (o *outgoing) findMembers(entry func(index uint64) *raft.Log) (err error) {
+	for index := o.state.Index; index > o.meta.Index; index-- {
+		e := entry(index)
+		if e == nil {
+			return fmt.Errorf("the log lacks entry %d, which may change the members", index)
+		}
+
+		if e.Type == raft.LogConfiguration {
+			o.meta.ConfigurationIndex = index
+			o.meta.Configuration, err = raftlog.Configuration(e)
+			return err
+		}
+	}
+	return nil
 }
 
 // checkpoint takes a checkpoint that has at least the entries of the view. If the disk fills up

@@ -28,8 +28,9 @@ import (
 // Store implements raft.SnapshotStore. The state already is on disk in the node's store, so a
 // snapshot of the node's own is only a note of its index ("the store was flushed at this index"),
 // and taking one copies no data. When a follower needs the data, Open streams the current state
-// of the store. It may be ahead of the noted index; the follower's machine then skips the log
-// entries that it already contains.
+// of the store. That is usually ahead of the note, so the stream gets its own index, term and member
+// list (see Unmeasured). Releases up to 0.11.0 send those of the note. The receiver's machine then
+// skips the log entries that it already contains.
 //
 // A snapshot received from another node is a complete stream. It stays in a file until the
 // machine has restored it. From then on, its note is sufficient. If the restore fails, both are
@@ -164,7 +165,7 @@ func (s *Store) Newest() (raft.SnapshotMeta, error) {
 }
 
 // ReceivedUpTo returns the highest applied index of a state that came from another node, or 0.
-// Up to this index, the state may be ahead of the log.
+// If an older release has sent it, the state may be ahead of the log up to this index.
 func (s *Store) ReceivedUpTo() (index uint64, err error) {
 	notes, err := s.notes()
 	for _, n := range notes {
@@ -237,7 +238,14 @@ func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	}
 
 	n.Size = 0
-	return &n.SnapshotMeta, &outgoing{store: s, view: view, source: view}, nil
+	stream := &outgoing{
+		store:  s,
+		meta:   &n.SnapshotMeta,
+		view:   view,
+		source: view,
+		state:  view.Applied(),
+	}
+	return stream.meta, stream, nil
 }
 
 // closeOnce allows raft to close a stream that its machine has already closed.

@@ -1,0 +1,48 @@
+package raftnet
+
+import (
+	"errors"
+
+	"github.com/hashicorp/raft"
+)
+
+// Raft adopts the member list of every snapshot that it installs, and never reads the later lists in
+// its log again. So a node installs no snapshot whose last entry it has. It answers as if it had,
+// because the leader learns the same from either: the node has the log up to that entry.
+//
+// The leader's question (askForSnapshot) cannot ensure this. A snapshot or an append may arrive long
+// after it, and releases up to 0.11.0 do not always ask.
+
+var errRedundant = errors.New("this node has the last entry of the snapshot")
+
+// Snapshots returns the snapshot store for raft to use.
+func (t *Transport) Snapshots(store raft.SnapshotStore) raft.SnapshotStore {
+	return refusingStore{store, t}
+}
+
+// refusingStore refuses the received snapshots that the node does not need.
+type refusingStore struct {
+	raft.SnapshotStore
+	transport *Transport
+}
+
+// Create is raft's first step of an installation. It runs on raft's main loop, so no append comes
+// between the decision and the installation.
+func (s refusingStore) Create(version raft.SnapshotVersion, index, term uint64, members raft.Configuration, membersIndex uint64, peers raft.Transport) (raft.SnapshotSink, error) {
+	// The node takes no snapshot of its own while one is offered; see exclusive.go.
+	if offer := s.transport.offered.Load(); offer != nil && s.transport.hasEntry(index, term) {
+		offer.isRedundant.Store(true)
+		return nil, errRedundant
+	}
+	return s.SnapshotStore.Create(version, index, term, members, membersIndex, peers)
+}
+
+// hasEntry reports whether raft has a committed entry, in its snapshot or in its log.
+func (t *Transport) hasEntry(index, term uint64) bool {
+	if end := t.installed(); end != nil && index <= end.Index {
+		return true
+	}
+
+	entry := (*t.entry.Load())(index)
+	return entry != nil && entry.Term == term
+}
