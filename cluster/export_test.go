@@ -141,3 +141,29 @@ func (n *Node) QueueBarriers(count int) {
 func (n *Node) BeginRemoval(id string) error {
 	return n.raft.RemoveServer(raft.ServerID(id), 0, 0).Error()
 }
+
+// SendSnapshotsLikeOlderReleases makes the node send its state with the index, term and member list of
+// its last note, as releases up to 0.11.0 do.
+func (c *Config) SendSnapshotsLikeOlderReleases() {
+	c.wrapSnapshots = func(inner raft.SnapshotStore) raft.SnapshotStore { return olderSnapshots{inner} }
+}
+
+type olderSnapshots struct{ raft.SnapshotStore }
+
+func (s olderSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	meta, stream, err := s.SnapshotStore.Open(id)
+	if state, ok := stream.(snapshots.Unmeasured); ok {
+		stream = unlabelled{state, *meta}
+	}
+	return meta, stream, err
+}
+
+type unlabelled struct {
+	snapshots.Unmeasured
+	note raft.SnapshotMeta
+}
+
+func (u unlabelled) Label(func(uint64) *raft.Log) (raft.SnapshotMeta, error) { return u.note, nil }
+
+// NewestSnapshot returns what raft knows of the node's newest snapshot.
+func (n *Node) NewestSnapshot() (raft.SnapshotMeta, error) { return n.dir.Snapshots.Newest() }

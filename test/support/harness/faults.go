@@ -91,3 +91,12 @@ func (c *Cluster) TransferTo(t *testing.T, id string) *cluster.Node {
 	})
 	return c.Node(id)
 }
+
+// Split cuts all links between the nodes of one side and those of the other.
+func (c *Cluster) Split(side, other []string) {
+	for _, a := range side {
+		for _, b := range other {
+			c.Net.CutBoth(a, b)
+		}
+	}
+}

@@ -3,8 +3,11 @@ package harness
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"testing"
+	"time"
 
+	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -110,6 +113,20 @@ func (c *Cluster) WaitEqual(t testing.TB) {
 	for _, id := range c.Up() {
 		if err := c.Fatal(id); err != nil {
 			t.Fatalf("%s has failed: %v", id, err)
+		}
+	}
+}
+
+// CheckNeverLeads fails if one of the nodes is elected within many election timeouts.
+func (c *Cluster) CheckNeverLeads(t *testing.T, ids ...string) {
+	t.Helper()
+	isLeaders := func(check cluster.Check) bool { return check.Name == "leading" }
+
+	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+		for _, id := range ids {
+			if slices.ContainsFunc(c.Node(id).Ready(), isLeaders) {
+				t.Fatalf("%s leads without a majority", id)
+			}
 		}
 	}
 }

@@ -175,3 +175,11 @@ func Recover(t *testing.T, cfg cluster.Config) cluster.Survivor {
 	}
 	return stopped.Survivor()
 }
+
+// MustCreateMany creates links one after the other, so that each has a log entry of its own.
+func MustCreateMany(t testing.TB, n *cluster.Node, count int) {
+	t.Helper()
+	for range count {
+		MustCreate(t, n, LinkTo("http://example.com/"))
+	}
+}

@@ -95,3 +95,10 @@ func (c *Cluster) WaitSnapshot(t *testing.T, made map[string]string, ids ...stri
 		})
 	}
 }
+
+// ManualSnapshots makes a node take snapshots only when the test asks, and then retain one entry.
+func ManualSnapshots(cfg *cluster.Config) {
+	cfg.SnapshotInterval = time.Hour
+	cfg.SnapshotThreshold = 1000
+	cfg.TrailingLogs = 1
+}

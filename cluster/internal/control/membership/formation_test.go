@@ -8,6 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
@@ -16,6 +17,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -28,9 +30,17 @@ func newIdentity(t *testing.T) *identity.File {
 	return id
 }
 
+// newRoster returns the roster of a log that no state has applied.
+func newRoster(t *testing.T, c *parttest.Cluster, log raft.LogStore) *identity.Roster {
+	db := check.Must(store.Open(store.Options{Dir: "data", FS: vfs.NewMem()}))
+	t.Cleanup(func() { check.NoError(t, db.Close()) })
+	return identity.NewRoster(db, c.Machine, log)
+}
+
 func newFounder(t *testing.T, c *parttest.Cluster) Founder {
 	return Founder{
 		ID:         newIdentity(t),
+		Roster:     newRoster(t, c, raft.NewInmemStore()),
 		Keyspace:   keyspace.Space{Alphabet: keyspace.Base62, Length: 7},
 		Machine:    c.Machine,
 		Peers:      c.Peers,
@@ -61,6 +71,22 @@ func TestAClusterIsFormedOnceWithTheMembersThatAnswer(t *testing.T) {
 			t.Errorf("the key spaces are %v, %v; want 1 space, spaces[0].Length = 7 and no error",
 				spaces, err)
 		}
+	})
+}
+
+func TestAFounderThatDoesNotAnswerIsListedWithItsSurveyedDisk(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		c := parttest.NewCluster(t, "n1", "n2", "n3")
+		c.Set("n3", parttest.Node{Hangs: true})
+
+		f := newFounder(t, c)
+		log := raft.NewInmemStore()
+		f.Roster = newRoster(t, c, log)
+		check.NoError(t, f.Roster.SetFounders([]*pb.Node{{Id: "n3", DiskId: "surveyed"}}))
+		check.NoError(t, f.Roster.Log(log).StoreLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration}))
+
+		check.True(t, f.Form(t.Context(), 1), "the cluster is formed")
+		check.Equal(t, check.Must(c.Machine.Node("n3")).GetDiskId(), "surveyed")
 	})
 }
 

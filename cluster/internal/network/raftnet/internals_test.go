@@ -129,16 +129,28 @@ func TestRaftReleasesASnapshotLast(t *testing.T) {
 
 func TestRaftFillsASinkThroughReadFrom(t *testing.T) {
 	withBareRaft(t, func(t *testing.T, r *bareRaft) {
-		answer := r.call(&raft.InstallSnapshotRequest{
-			RPCHeader:       headerOf("b", "b"),
-			SnapshotVersion: raft.SnapshotVersionMax,
-			Term:            2,
-			LastLogIndex:    9,
-			LastLogTerm:     2,
-			Configuration:   raft.EncodeConfiguration(votersNamed("a", "b", "c")),
-			Size:            int64(len(arrivedSnapshot)),
-		})
+		answer := r.call(snapshotFromB())
 		check.True(t, answer.(*raft.InstallSnapshotResponse).Success, "raft installs a snapshot that only the sink has")
+	})
+}
+
+func TestRaftContinuesAfterTheIndexInTheMetadata(t *testing.T) {
+	withBareRaft(t, func(t *testing.T, r *bareRaft) {
+		// The log has entry 10 and later ones, and the peers have nothing.
+		r.call(snapshotFromB())
+		check.NoError(t, r.log.DeleteRange(1, 1))
+		var entries []*raft.Log
+		for index := range uint64(10) {
+			entries = append(entries, &raft.Log{Index: 10 + index, Term: 2})
+		}
+		request := appendFromB(entries...)
+		request.PrevLogEntry = 0
+		check.True(t, r.accepts(request), "raft accepts the entries")
+
+		r.relabelTo = 15
+		r.lead()
+		check.AwaitTrue(t, "an append follows the snapshot", func() bool { return r.afterSnapshot.Load() > 0 })
+		check.Equal(t, r.afterSnapshot.Load(), 15)
 	})
 }
 
@@ -146,12 +158,19 @@ func TestRaftFillsASinkThroughReadFrom(t *testing.T) {
 type bareRaft struct {
 	*raft.Raft
 	t          *testing.T
+	log        raft.LogStore
 	requests   chan raft.RPC
 	heartbeats atomic.Int32 // that raft has sent
 
 	stored   func(*raft.Log)  // after an entry is stored
 	setting  func(key []byte) // before a term or a vote is stored
 	released func()           // when raft releases its snapshot
+
+	// If relabelTo is set, the peers need a snapshot, and its metadata gets that index on the way.
+	relabelTo     uint64
+	opened        *raft.SnapshotMeta
+	hasSent       atomic.Bool
+	afterSnapshot atomic.Uint64 // the previous entry of the first append afterwards
 }
 
 func withBareRaft(t *testing.T, test func(*testing.T, *bareRaft)) {
@@ -174,7 +193,8 @@ func withBareRaft(t *testing.T, test func(*testing.T, *bareRaft)) {
 		_, inmem := raft.NewInmemTransport("a")
 		peers := barePeers{inmem, r}
 		store := bareStore{raft.NewInmemStore(), r}
-		snaps := bareSnapshots{raft.NewInmemSnapshotStore()}
+		r.log = store
+		snaps := bareSnapshots{raft.NewInmemSnapshotStore(), r}
 		check.NoError(t, raft.BootstrapCluster(cfg, store, store, snaps, peers, votersNamed("a", "b", "c")))
 
 		r.Raft = check.Must(raft.NewRaft(cfg, bareMachine{r}, store, store, snaps, peers))
@@ -216,6 +236,18 @@ func appendFromB(entries ...*raft.Log) *raft.AppendEntriesRequest {
 	return &raft.AppendEntriesRequest{RPCHeader: headerOf("b", "b"), Term: 2, PrevLogEntry: 1, PrevLogTerm: 1, Entries: entries}
 }
 
+func snapshotFromB() *raft.InstallSnapshotRequest {
+	return &raft.InstallSnapshotRequest{
+		RPCHeader:       headerOf("b", "b"),
+		SnapshotVersion: raft.SnapshotVersionMax,
+		Term:            2,
+		LastLogIndex:    9,
+		LastLogTerm:     2,
+		Configuration:   raft.EncodeConfiguration(votersNamed("a", "b")),
+		Size:            int64(len(arrivedSnapshot)),
+	}
+}
+
 func votersNamed(ids ...string) (members raft.Configuration) {
 	for _, id := range ids {
 		members.Servers = append(members.Servers, raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(id)})
@@ -242,11 +274,23 @@ func (barePeers) RequestVote(_ raft.ServerID, _ raft.ServerAddress, args *raft.R
 func (p barePeers) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if IsHeartbeat(args) {
 		p.hooks.heartbeats.Add(1)
+	} else if p.hooks.hasSent.Load() {
+		p.hooks.afterSnapshot.CompareAndSwap(0, args.PrevLogEntry)
+	} else if p.hooks.relabelTo > 0 {
+		*resp = raft.AppendEntriesResponse{Term: args.Term, LastLog: 1}
+		return nil
 	}
 
 	time.Sleep(10 * time.Millisecond) // raft offers the rest again at once
 	args.Entries = slices.DeleteFunc(slices.Clone(args.Entries), func(e *raft.Log) bool { return e.Index > peersAccept })
 	*resp = raft.AppendEntriesResponse{Term: args.Term, Success: true}
+	return nil
+}
+
+func (p barePeers) InstallSnapshot(_ raft.ServerID, _ raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, _ io.Reader) error {
+	p.hooks.opened.Index = p.hooks.relabelTo
+	p.hooks.hasSent.Store(true)
+	*resp = raft.InstallSnapshotResponse{Term: args.Term, Success: true}
 	return nil
 }
 
@@ -287,7 +331,16 @@ func (m bareMachine) Release()                            { m.hooks.released() }
 const arrivedSnapshot = "arrived before"
 
 // bareSnapshots has sinks that take arrivedSnapshot instead of reading their stream.
-type bareSnapshots struct{ raft.SnapshotStore }
+type bareSnapshots struct {
+	raft.SnapshotStore
+	hooks *bareRaft
+}
+
+func (s bareSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	meta, stream, err := s.SnapshotStore.Open(id)
+	s.hooks.opened = meta
+	return meta, stream, err
+}
 
 func (s bareSnapshots) Create(version raft.SnapshotVersion, index, term uint64, members raft.Configuration, membersIndex uint64, peers raft.Transport) (raft.SnapshotSink, error) {
 	sink, err := s.SnapshotStore.Create(version, index, term, members, membersIndex, peers)

@@ -3,7 +3,6 @@ package raftnet
 import (
 	"errors"
 	"io"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -58,7 +57,6 @@ func TestSnapshotsOnTheirWayIn(t *testing.T) {
 		"arrives":                  {index: 20, arrives: true, most: size},
 		"its sender pauses":        {index: 20, pause: stallTimeout / 2, arrives: true, most: size},
 		"no room":                  {index: 20, room: disk.ErrFull, most: size / 2},
-		"the log went on":          {index: 5, most: size},
 		"its sender falls silent":  {index: 20, stops: size / 2, most: size * 3 / 4},
 		"a later leader sends one": {index: 20, later: true, most: size},
 	} {
@@ -72,8 +70,7 @@ func TestSnapshotsOnTheirWayIn(t *testing.T) {
 					t.Fatal(err)
 				}
 				snaps.Room = func(int64) error { return row.room }
-				var applied atomic.Uint64 // each snapshot has its own goroutine
-				to.receiver.Store(newReceiver(snaps, func() uint64 { return applied.Add(5) }, hclog.NewNullLogger()))
+				to.receiver.Store(newReceiver(snaps, func() uint64 { return 0 }, hclog.NewNullLogger()))
 				installed := 0
 				go func() {
 					for {

@@ -127,10 +127,16 @@ func (r *Roster) Supports(f *File, joins bool, last raftlog.Position) bool {
 		return false
 	}
 
+	// A joiner becomes a voter only after it has caught up. So a candidate that asks an empty one means
+	// an earlier disk. Older releases do not check that.
+	state := r.db.Applied()
+	if stored, err := r.log.LastIndex(); joins && (err != nil || max(stored, state.Index) == 0) {
+		return false
+	}
+
 	// An older leader sends a state that is ahead of the snapshot's member list, so the state may know
 	// of an admission first. A log that reaches the state has the removal before that admission: the
 	// removal was committed before the admission was written, so every leader since has it.
-	state := r.db.Applied()
 	return last.Reaches(raftlog.Position{Index: state.Index, Term: state.Term})
 }
 
