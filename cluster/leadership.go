@@ -50,6 +50,7 @@ func (n *Node) leaderTasks() []func(context.Context) {
 		n.members.Promote,
 		n.members.RemoveStrays,
 		n.members.CompareLists,
+		n.members.RecordUnlisted,
 	}
 	if n.cfg.RemoveDeadAfter > 0 {
 		removeDead := func(ctx context.Context) { n.members.RemoveDead(ctx, n.cfg.RemoveDeadAfter) }

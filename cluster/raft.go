@@ -28,9 +28,8 @@ func (n *Node) startRaft() error {
 	n.transport = raftnet.New(n.mux.RaftLayer(), config.Logger)
 	n.transport.SendSnapshots(n.cfg.CatchUpRate, n.dir.Disk.RoomFor, n.log)
 
-	// A crash may have interrupted the installation of a snapshot.
-	if err := n.finishSnapshotRestore(); err != nil {
-		return fmt.Errorf("log: %w", err)
+	if err := n.continueFromSnapshot(); err != nil {
+		return fmt.Errorf("snapshots: %w", err)
 	}
 	if err := n.dir.Replay(); err != nil {
 		// This stops the node like any other failure to apply an entry.
@@ -110,12 +109,25 @@ func (n *Node) raftConfig() *raft.Config {
 	return c
 }
 
-// finishSnapshotRestore makes the log and the transport continue from a snapshot of the leader that has
-// replaced the state.
-func (n *Node) finishSnapshotRestore() error {
-	snapshot, err := n.dir.FinishRestore()
+// continueFromSnapshot tells the transport of the newest snapshot, which the state has. If that was
+// received, it removes its file.
+func (n *Node) continueFromSnapshot() error {
+	if err := n.dir.Snapshots.DropRestored(); err != nil {
+		n.log.Warn("cannot remove the received snapshot", "reason", err)
+	}
+
+	snapshot, err := n.dir.Snapshots.Newest()
 	n.transport.Restored(snapshot)
 	return err
+}
+
+// finishSnapshotRestore runs when a snapshot from the leader has replaced the state. The log lacks the
+// snapshot's last entry, so none of its entries is needed, and some may never have been committed.
+func (n *Node) finishSnapshotRestore() error {
+	if err := n.continueFromSnapshot(); err != nil {
+		return err
+	}
+	return raftlog.Clear(n.dir.Logs)
 }
 
 // raftFSM returns the state machine as raft sees it. The outermost wrapper times the applies for

@@ -58,16 +58,34 @@ func TestAFollowerWithAnOldMemberListGetsTheRightOne(t *testing.T) {
 	})
 }
 
+// The comparison waits for the silent n3, and a change of the members must not overtake it.
+func TestALeaderWithAnOldMemberListChangesNoMember(t *testing.T) {
+	withForgetfulN1(t, func(t *testing.T, c *harness.Cluster) {
+		c.Kill("n4")
+		c.Kill("n5")
+		c.Isolate("n3")
+		c.Net.CutBoth("n1", "n3")
+		n1 := c.Restart("n1")
+		check.AwaitTrue(t, "n1 leads", func() bool { return c.Leader() == "n1" })
+
+		check.Error(t, n1.Remove(harness.Patient(t), "n3", true), "leads with the member list")
+		check.Equal(t, countMembers(t, c.Node("n2")), 5)
+	})
+}
+
 func TestALeaderWithAnOldMemberListStops(t *testing.T) {
 	withForgetfulN1(t, func(t *testing.T, c *harness.Cluster) {
-		c.Split([]string{"n1", "n2"}, []string{"n3", "n4", "n5"})
+		for _, id := range []string{"n4", "n5", "n3"} {
+			c.Kill(id)
+		}
 		c.Restart("n1")
 		c.WaitFatal(t, "n1", "leads with the member list of log entry 1, but n2 has that of entry")
 		check.Equal(t, countMembers(t, c.Node("n2")), 5)
 
 		// The advice is to start it again.
 		c.Kill("n1")
-		c.Heal()
+		c.Restart("n3")
+		c.Restart("n4")
 		c.WaitLeaderOther("n1")
 		n1 := c.Restart("n1")
 		check.AwaitTrue(t, "n1 knows five members", func() bool { return countMembers(t, n1) == 5 })

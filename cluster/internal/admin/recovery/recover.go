@@ -18,7 +18,7 @@ import (
 // Recover adds two entries to the log. The first is a configuration with only this node, which
 // lets it elect itself and commit all earlier entries. The second is a command that removes the
 // other nodes, and retires the keys that they may have issued in entries that this node does not
-// have. A crash leaves both entries or none.
+// have. A crash leaves both entries or none, and the next Open then completes or forgets the rest.
 //
 // Recover also repairs the Damage that Survivor reports. If the node is the only member and has
 // lost no entry, it does nothing else, unless there is a floor. With a floor, the node wins
@@ -48,15 +48,19 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 	if err != nil {
 		return err
 	}
-	if err := s.appendRecovery(self, entry); err != nil {
-		return fmt.Errorf("log: %w", err)
-	}
 
 	recovery := identity.Recovery{
 		From:    s.last,
+		Term:    s.term + termLeap,
 		Floor:   floors.String() != "",
 		Lost:    lost,
 		Cluster: s.copy,
+	}
+	if err := s.dir.ID.PlanRecovery(recovery); err != nil {
+		return fmt.Errorf("data directory: %w", err)
+	}
+	if err := s.appendRecovery(self, recovery.Term, entry); err != nil {
+		return fmt.Errorf("log: %w", err)
 	}
 	if err := s.dir.ID.Recover(recovery); err != nil {
 		return fmt.Errorf("data directory: %w", err)
@@ -161,8 +165,8 @@ const recoveryOffset = 2
 
 // appendRecovery begins a new term, and adds the configuration and the recovery's entry to the
 // log in one write.
-func (s *Stopped) appendRecovery(self raft.Server, entry []byte) error {
-	d, term := s.dir, s.term+termLeap
+func (s *Stopped) appendRecovery(self raft.Server, term uint64, entry []byte) error {
+	d := s.dir
 	if err := d.Stable.SetUint64(raftlog.CurrentTermKey, term); err != nil {
 		return err
 	}

@@ -128,7 +128,7 @@ func (s *Stopped) open(nameErr error) (err error) {
 // readLog finds the members, like raft at its start, and the last entry. After a crash, the state
 // may be far behind the log.
 func (s *Stopped) readLog() error {
-	snapshot, err := s.dir.FinishRestore()
+	snapshot, err := s.dir.Snapshots.Newest()
 	if err != nil {
 		return err
 	}

@@ -53,6 +53,7 @@ const (
 // Transport is raft's transport. Package raftnet documents the methods.
 type Transport interface {
 	Silence() time.Duration
+	MayCampaign() bool
 	ElectNow(ctx context.Context, term uint64) bool
 }
 
@@ -305,7 +306,7 @@ func (d *Detector) verdict(leader forward.Ref, gone bool) *clusterpb.GoneRespons
 	answer := &clusterpb.GoneResponse{
 		Gone:     gone,
 		LastLog:  d.cfg.Raft.LastIndex(),
-		Fit:      !d.cfg.Health.AvoidsLeadership(),
+		Fit:      !d.cfg.Health.AvoidsLeadership() && d.cfg.Transport.MayCampaign(),
 		SlowDisk: d.cfg.Writes.Speed().IsSlow(),
 	}
 	var last raft.Log

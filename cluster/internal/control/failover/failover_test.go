@@ -37,6 +37,7 @@ type transport struct {
 }
 
 func (t transport) Silence() time.Duration                      { return t.silence }
+func (t transport) MayCampaign() bool                           { return true }
 func (t transport) ElectNow(ctx context.Context, _ uint64) bool { return t.elect(ctx) }
 
 func (s scene) AvoidsLeadership() bool { return s.avoids }

@@ -7,7 +7,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
@@ -24,22 +26,43 @@ const listTick = 5 * time.Second
 // CompareLists corrects the members whose list differs from this leader's, or stops this node if its
 // own is the wrong one.
 func (m *Manager) CompareLists(ctx context.Context) {
-	for members := range m.cfg.Peers.Watch(ctx, listTick) {
-		// This first look may fall into a change, but holds up none.
-		if len(withOtherList(m.cfg.OwnStatus(), members)) == 0 {
+	for range pace.NowAndTicks(ctx, listTick) {
+		term, err := m.cfg.Leadership.Leading()
+		members, pollErr := m.cfg.Peers.Poll(ctx, peers.All)
+		if err != nil || pollErr != nil || ctx.Err() != nil {
 			continue
 		}
 
-		err := m.changeAlone(ctx, func() (func(uint64) error, error) { return m.planCorrection(ctx) })
+		// This first look may fall into a change, but holds up none.
+		if len(withOtherList(m.cfg.OwnStatus(), members)) == 0 {
+			m.comparedIn.Store(term)
+			continue
+		}
+
+		err = m.changeAlone(ctx, func() (func(uint64) error, error) { return m.planCorrection(ctx, term) })
 		if err != nil {
-			m.cfg.Log.Debug("member lists not compared", "reason", err)
+			m.cfg.Log.Debug("member lists not corrected", "reason", err)
 		}
 	}
 }
 
-// planCorrection compares the lists while no change is under way. It returns the change that corrects
-// them, or nil.
-func (m *Manager) planCorrection(ctx context.Context) (change func(term uint64) error, err error) {
+// trustOwnList returns an error unless this node may build on its member list in the term. Everybody
+// would adopt a change of a wrong one. No change may be under way.
+func (m *Manager) trustOwnList(ctx context.Context, term uint64) error {
+	if wrong := m.wrongList.Load(); wrong != nil {
+		return *wrong
+	}
+	if m.comparedIn.Load() == term {
+		return nil
+	}
+
+	_, err := m.compare(ctx, term)
+	return err
+}
+
+// compare returns the members whose list is wrong, or stops this node if its own is. No change may be
+// under way.
+func (m *Manager) compare(ctx context.Context, term uint64) (wrong []peers.Member, err error) {
 	members, err := m.cfg.Peers.Poll(ctx, peers.All)
 	if err != nil {
 		return nil, err
@@ -47,22 +70,32 @@ func (m *Manager) planCorrection(ctx context.Context) (change func(term uint64) 
 
 	// Only a leader that has served all along has applied the list that it uses.
 	own := m.cfg.OwnStatus()
-	term, err := m.cfg.Leadership.Leading()
-	if err != nil || term != own.Term {
-		return nil, err
+	if now, err := m.cfg.Leadership.Leading(); err != nil || now != term {
+		return nil, failure.ErrNotLeader
 	}
 
 	others := withOtherList(own, members)
-	if len(others) == 0 {
-		return nil, nil
-	}
 	if err := checkOwnList(own.Members, members, others); err != nil {
+		m.wrongList.Store(&err)
 		m.cfg.Fail(err)
 		return nil, err
 	}
 
-	for _, other := range others {
-		m.cfg.Log.Warn("a node has a wrong member list, and gets the right one", "node", other.ID)
+	if ctx.Err() == nil {
+		m.comparedIn.Store(term)
+	}
+	return others, nil
+}
+
+// planCorrection returns the change that corrects the lists of other members, or nil.
+func (m *Manager) planCorrection(ctx context.Context, term uint64) (change func(term uint64) error, err error) {
+	wrong, err := m.compare(ctx, term)
+	if err != nil || len(wrong) == 0 {
+		return nil, err
+	}
+
+	for _, member := range wrong {
+		m.cfg.Log.Warn("a node has a wrong member list, and gets the right one", "node", member.ID)
 	}
 	return m.repeatList, nil
 }

@@ -85,6 +85,10 @@ type Manager struct {
 	ctx         context.Context // ends when the node closes
 	changing    ctxlock.Mutex
 	deadRemoved atomic.Uint64
+
+	// See lists.go.
+	comparedIn atomic.Uint64 // the latest term in which no member has shown this node's list to be wrong
+	wrongList  atomic.Pointer[error]
 }
 
 // New returns the Manager of a node. ctx ends when the node closes.
@@ -104,6 +108,9 @@ func (m *Manager) changeAlone(ctx context.Context, check func() (change func(ter
 	term, err := m.cfg.Leadership.Leading()
 	if err == nil { // if the change could not be written, this node would stop
 		err = m.cfg.Disks.CheckSpace()
+	}
+	if err == nil {
+		err = m.trustOwnList(ctx, term)
 	}
 	if err == nil {
 		change, err = check()

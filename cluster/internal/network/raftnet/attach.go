@@ -32,8 +32,8 @@ func (t *Transport) Attach(r *raft.Raft, log raft.LogStore, snaps *snapshots.Sto
 	n := node{r, log, &t.snapshot}
 	t.idle.timeout.Store(int64(r.ReloadableConfig().HeartbeatTimeout))
 	t.leads.Store(new(n.leads))
-	t.logEnd.Store(new(n.logEnd))
 	t.raft.Store(r)
+	t.logEnd.Store(new(n.logEnd))
 	t.knowsCommitted.Store(&h.KnowsCommitted)
 	t.servers.Store(new(n.servers))
 	t.appended.Store(&h.Appended)

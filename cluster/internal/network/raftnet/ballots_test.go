@@ -1,6 +1,7 @@
 package raftnet
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -51,11 +52,23 @@ func TestAVoteBelongsToOneCandidacy(t *testing.T) {
 
 func TestANodeAsksForNoVoteThatItWouldNotGiveItself(t *testing.T) {
 	withVoter(t, func(t *testing.T, leader *rigNode, votesFor func(string, uint64) bool) {
+		var supports atomic.Bool
+		var end atomic.Uint64
+		leader.transport.raft.Store(leader.raft)
+		leader.transport.logEnd.Store(new(func() raftlog.Position { return raftlog.Position{Index: end.Load()} }))
 		leader.transport.Restrict(Electorate{
-			Supports: func(last raftlog.Position) bool { return last.Index > 100 },
+			Supports: func(raftlog.Position) bool { return supports.Load() },
 			Lists:    func(string, string) bool { return true },
 		})
-		check.False(t, votesFor(leader.id, 100), "a log that is too short gets the vote")
-		check.True(t, votesFor(leader.id, 101), "a longer one gets it")
+
+		end.Store(leader.raft.LastIndex())
+		check.False(t, votesFor(leader.id, 100), "a node that does not support itself gets the vote")
+
+		supports.Store(true)
+		end.Store(leader.raft.LastIndex() - 1)
+		check.False(t, votesFor(leader.id, 100), "a node that lacks raft's last entry gets it")
+
+		end.Store(leader.raft.LastIndex())
+		check.True(t, votesFor(leader.id, 100), "any other node gets it")
 	})
 }

@@ -65,12 +65,25 @@ func (t *Transport) HandOver(to raft.Server) error {
 // HandedOver reports whether a leader has asked this node to succeed it since the last call.
 func (t *Transport) HandedOver() bool { return t.handedOver.Swap(false) }
 
+// MayCampaign reports whether this node may ask for votes. It may not while raft believes in entries
+// that a snapshot has replaced (truncate.go), or if it would not vote for itself.
+func (t *Transport) MayCampaign() bool {
+	logEnd := t.logEnd.Load()
+	if logEnd == nil {
+		return true
+	}
+
+	believed := t.raft.Load().LastIndex()
+	end := (*logEnd)()
+	return believed <= end.Index && t.supports(end.Index, end.Term)
+}
+
 // ElectNow makes raft start an election immediately, like a leader that transfers its
 // leadership. It returns false if this node may not be elected, the term is over, or raft did
 // not take the request before ctx ended.
 func (t *Transport) ElectNow(ctx context.Context, term uint64) bool {
 	if r := t.raft.Load(); r != nil {
-		if end := (*t.logEnd.Load())(); !t.supports(end.Index, end.Term) {
+		if !t.MayCampaign() {
 			return false
 		}
 

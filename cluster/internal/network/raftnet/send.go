@@ -101,6 +101,7 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 		return err
 	}
 
+	t.retention.skip(retained, args.LastLogIndex)
 	tr.set(Progress{Phase: CatchingUp, Count: t.committedAfter(args.LastLogIndex, args.Term)})
 	return nil
 }
@@ -112,11 +113,10 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 // which saves a transfer that the peer would refuse in the end (redundant.go). A refusal also stops
 // the pipeline. And the leader does not prepare a stream for a peer that is down.
 func (t *Transport) askForSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse) error {
-	leads := t.leads.Load()
-	if leads == nil {
+	if t.commit.Load() == nil { // not attached
 		return nil
 	}
-	if !(*leads)(args.Term) {
+	if leads := t.leads.Load(); leads != nil && !(*leads)(args.Term) {
 		return errDeposed
 	}
 

@@ -245,7 +245,7 @@ func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 // pre-vote changes no state.
 func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, request *raft.RequestPreVoteRequest, response *raft.RequestPreVoteResponse) error {
 	avoids := t.avoidsLeadership.Load()
-	if avoids != nil && (*avoids)() || !t.supports(request.LastLogIndex, request.LastLogTerm) {
+	if avoids != nil && (*avoids)() || !t.MayCampaign() {
 		response.Term = request.Term
 		return nil // not granted
 	}

@@ -158,23 +158,28 @@ func (d *Dir) Open() (err error) {
 	if err := d.Snapshots.Recover(d.Machine); err != nil {
 		return err
 	}
-	return d.checkLog()
+	if err := d.checkLog(); err != nil {
+		return err
+	}
+	if err := d.truncateLog(); err != nil {
+		return fmt.Errorf("log: %w", err)
+	}
+	return d.settleRecovery()
 }
 
-// FinishRestore cleans up after a snapshot from the leader has replaced the state, and returns the
-// newest snapshot. It removes the received file, and the entries that the snapshot supersedes. It is
-// harmless if no snapshot was received. Call it before the log is read too, because the entries may
-// still be on the disk.
-func (d *Dir) FinishRestore() (raft.SnapshotMeta, error) {
-	if err := d.Snapshots.DropRestored(); err != nil {
-		d.cfg.Log.Warn("cannot remove the received snapshot", "reason", err)
+// settleRecovery completes or forgets a recovery that a crash has interrupted.
+func (d *Dir) settleRecovery() error {
+	end, err := d.LogEnd()
+	if err != nil {
+		return fmt.Errorf("log: %w", err)
 	}
-
-	newest, err := d.Snapshots.Newest()
-	if err != nil || newest.Index == 0 {
-		return newest, err
+	if d.ID == nil {
+		return nil
 	}
-	return newest, raftlog.Truncate(d.Logs, raftlog.Position{Index: newest.Index, Term: newest.Term})
+	if err := d.ID.SettleRecovery(end); err != nil {
+		return fmt.Errorf("data directory: %w", err)
+	}
+	return nil
 }
 
 func (d *Dir) stateOptions(files vfs.FS) store.Options {

@@ -127,6 +127,16 @@ func (d *Dir) checkLog() error {
 	return err
 }
 
+// truncateLog deletes the entries that the newest snapshot has replaced. They may still be on the disk
+// whenever the log is opened.
+func (d *Dir) truncateLog() error {
+	snapshot, err := d.Snapshots.Newest()
+	if err != nil {
+		return err
+	}
+	return raftlog.Truncate(d.Logs, raftlog.Position{Index: snapshot.Index, Term: snapshot.Term})
+}
+
 // logFormat returns the newest format of the log that all builds with this command set can read.
 func logFormat(commands uint32) int {
 	switch {
@@ -163,7 +173,11 @@ func (d *Dir) PrepareLog() error {
 	default:
 		d.cfg.Log.Info("the raft log has a new format, which older builds refuse", "format", format)
 	}
-	return d.openLog()
+
+	if err := d.openLog(); err != nil {
+		return err
+	}
+	return d.truncateLog()
 }
 
 // LogBytes returns the size of the log's files.

@@ -13,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
 )
 
 // Replay applies the entries that are known to be committed. After a crash, those are all that the
@@ -125,10 +126,23 @@ const idleTick = time.Second
 func (d *Dir) NoteCommitted(ctx context.Context) {
 	var seen, noted uint64
 	for range pace.Ticks(ctx, idleTick) {
-		applied := d.Machine.Applied()
-		if applied == seen && applied != noted && d.Stable.SetUint64(raftlog.CommittedKey, applied) == nil { // after an error, the log has reported it
-			noted = applied
+		applied := d.DB.Applied()
+		isDue := applied.Index == seen && applied.Index != noted
+		seen = applied.Index
+		if !isDue || !d.logHas(applied) {
+			continue
 		}
-		seen = applied
+
+		// After an error, the log has reported it.
+		if d.Stable.SetUint64(raftlog.CommittedKey, applied.Index) == nil {
+			noted = applied.Index
+		}
 	}
+}
+
+// logHas reports whether the log has the last entry of a state. Only then are all its entries up to
+// there the committed ones, which a state from another node says nothing about.
+func (d *Dir) logHas(state store.Applied) bool {
+	var entry raft.Log
+	return d.Logs.GetLog(state.Index, &entry) == nil && entry.Term == state.Term
 }

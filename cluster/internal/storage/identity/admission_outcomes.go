@@ -83,6 +83,10 @@ func (a admission) refuseRemoved() *Refusal {
 func (a admission) refuseIDInUse() *Refusal {
 	refusal := refuse(IDInUse, "%s is a member of cluster %s with another data directory; start it with that one, or if that is lost, run kgs cluster replace %[1]s",
 		a.Peer.NodeID, a.self.ClusterID)
+	if a.view.Record.At.Index == 1 { // there may never be a leader that can replace it
+		refusal.Text += "; if the cluster has never served, stop all nodes, and only then empty their data directories"
+	}
+
 	refusal.Final = a.view.Current && !a.peerIsAhead()
 	refusal.MemberAddress = a.view.Address
 	return refusal

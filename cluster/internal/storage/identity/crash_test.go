@@ -236,7 +236,7 @@ func holdsAll(files vfs.FS, dir string, old *File) error {
 		}
 	}
 	h, named, err := read(files, dir)
-	if got := knowledge(&File{history: h}); named != old.Name() || !reflect.DeepEqual(got, knowledge(old)) {
+	if got := knowledge(&File{history: h}); named.Name != old.Name() || !reflect.DeepEqual(got, knowledge(old)) {
 		return fmt.Errorf("%s has the identity %v, %v: %v", dir, named, got, err)
 	}
 	return nil

@@ -25,9 +25,9 @@ type File struct {
 	dir  string
 	lock io.Closer
 
-	// writing is held during a write. It guards storedName, the content of NameFile.
+	// writing is held during a write. It guards inNameFile, the content of that file.
 	writing    sync.Mutex
-	storedName Name
+	inNameFile history
 
 	// mu is never held during a write, so a slow disk delays no handshake. dirty is set if history
 	// differs from the files.
@@ -68,7 +68,7 @@ func Lock(files vfs.FS, dir string) (io.Closer, error) {
 // load reads the identity, or gives a new directory its name. It completes a replacement that a
 // crash has interrupted.
 func (f *File) load(node string) (err error) {
-	f.history, f.storedName, err = read(f.fs, f.dir)
+	f.history, f.inNameFile, err = read(f.fs, f.dir)
 
 	// One of the files may be missing, so the next Sync writes them.
 	f.dirty = true
@@ -79,8 +79,8 @@ func (f *File) load(node string) (err error) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		f.history.Name = Name{Node: node, Disk: RandomID()}
-		f.storedName = f.history.Name
-		return f.write(NameFile, f.storedName)
+		f.inNameFile = f.history.essentials()
+		return f.write(NameFile, f.inNameFile)
 	case err != nil:
 		return err
 	case f.history.Node != node:
@@ -121,19 +121,19 @@ func (f *File) update(change func(*history) error) error {
 		f.dirty = f.dirty || dirtyOnError
 		return err
 	}
-	f.storedName = next.Name
+	f.inNameFile = next.essentials()
 	return change(&f.history)
 }
 
-// writeHistory writes historyFile, and then NameFile if the name has changed.
+// writeHistory writes historyFile, and then NameFile if the name or the lineage has changed.
 func (f *File) writeHistory(h history) error {
 	if err := f.write(historyFile, h); err != nil {
 		return err
 	}
-	if h.Name == f.storedName {
+	if h.Name == f.inNameFile.Name && h.Lineage == f.inNameFile.Lineage {
 		return nil
 	}
-	return f.write(NameFile, h.Name)
+	return f.write(NameFile, h.essentials())
 }
 
 // updateInMemory makes a change that the next Sync writes. change reports whether it has changed

@@ -21,8 +21,7 @@ const (
 	historyFile = "history.json"
 )
 
-// Name says to whom a data directory belongs. It is the content of NameFile, and is written before
-// anything else.
+// Name says to whom a data directory belongs. It is in NameFile, and is written before anything else.
 type Name struct {
 	Node string `json:"node"`
 	Disk string `json:"disk"`
@@ -48,7 +47,20 @@ type history struct {
 	Lost   map[string]string `json:"lost,omitempty"`
 	LostAt time.Time         `json:"lost_at,omitzero"`
 
-	Fenced *Refusal `json:"verdict,omitempty"`
+	Fenced  *Refusal  `json:"verdict,omitempty"`
+	Planned *Recovery `json:"planned_recovery,omitempty"`
+}
+
+// essentials returns the content of NameFile: the name, and a copy of what a recovery has recorded.
+// Without that, the survivor and the nodes that it has left behind could both serve for good.
+func (h history) essentials() history {
+	return history{
+		Name:      h.Name,
+		Lineage:   h.Lineage,
+		Ancestors: h.Ancestors,
+		Lost:      h.Lost,
+		LostAt:    h.LostAt,
+	}
 }
 
 // ErrNameless means that a data directory has data, but no readable name.
@@ -68,12 +80,12 @@ func Read(files vfs.FS, dir string) (Name, error) {
 }
 
 // read returns the identity, and the content of NameFile. Either file is enough for a name.
-func read(files vfs.FS, dir string) (history, Name, error) {
+func read(files vfs.FS, dir string) (h, name history, err error) {
 	if next, ok := replacement(files, dir); ok {
-		return history{Name: next}, Name{}, nil
+		return history{Name: next}, history{}, nil
 	}
 
-	name, nameErr := readJSON[Name](files, dir, NameFile)
+	name, nameErr := readJSON[history](files, dir, NameFile)
 	h, historyErr := readJSON[history](files, dir, historyFile)
 	for _, err := range []error{nameErr, historyErr} {
 		if err != nil && !isMissingOrDamaged(err) {
@@ -84,9 +96,11 @@ func read(files vfs.FS, dir string) (history, Name, error) {
 	switch {
 	case nameErr == nil && h.Disk != name.Disk:
 		// The history is missing, or is that of the directory which this one has replaced.
-		return history{Name: name, Peers: h.peersWithoutProgress()}, name, nil
+		rest := name.essentials()
+		rest.Peers = h.peersWithoutProgress()
+		return rest, name, nil
 	case nameErr == nil:
-		h.Name = name
+		h.Name = name.Name
 		return h, name, nil
 	case historyErr == nil:
 		return h, name, nil

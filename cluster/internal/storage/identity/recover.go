@@ -11,13 +11,44 @@ import (
 // Recovery describes how a node becomes the only member.
 type Recovery struct {
 	// From is the node's last log entry.
-	From raftlog.Position
+	From raftlog.Position `json:"from"`
+	// Term is that of the entries that the recovery adds to the log.
+	Term uint64 `json:"term"`
 	// Floor is set if the admin has given a floor, because clients have keys that the log lacks.
-	Floor bool
+	Floor bool `json:"floor,omitempty"`
 	// Lost has the addresses of the other members, by id.
-	Lost map[string]string
+	Lost map[string]string `json:"lost,omitempty"`
 	// Cluster is set if the node is a copy. It is the id of the copy's own cluster.
-	Cluster string
+	Cluster string `json:"cluster,omitempty"`
+}
+
+// PlanRecovery records a recovery before its entries are written. A node with those entries and its old
+// lineage would lead alone, and tell a serving majority that it was removed.
+func (f *File) PlanRecovery(r Recovery) error {
+	return f.update(func(h *history) error {
+		h.Planned = &r
+		return nil
+	})
+}
+
+// SettleRecovery completes a planned recovery if the log, which ends at logEnd, has its entries.
+// Otherwise it forgets the plan.
+func (f *File) SettleRecovery(logEnd raftlog.Position) error {
+	f.mu.Lock()
+	planned := f.history.Planned
+	f.mu.Unlock()
+
+	switch {
+	case planned == nil:
+		return nil
+	case logEnd.Term >= planned.Term:
+		return f.Recover(*planned)
+	}
+
+	return f.update(func(h *history) error {
+		h.Planned = nil
+		return nil
+	})
 }
 
 // Recover begins a lineage whose only member is this node. The node is no longer fenced afterwards.
@@ -45,6 +76,7 @@ func (f *File) Recover(r Recovery) error {
 
 		h.Peers = nil
 		h.Fenced = nil
+		h.Planned = nil
 		return nil
 	})
 }

@@ -133,7 +133,7 @@ func (f *File) moveAside(next Name) error {
 		return err
 	}
 
-	f.storedName = next
+	f.inNameFile = history{Name: next}
 	f.history = history{Name: next, Peers: old.peersWithoutProgress()}
 	f.dirty = true
 	if err := disk.SyncDir(f.fs, f.dir); err != nil {

@@ -127,17 +127,23 @@ func (r *Roster) Supports(f *File, joins bool, last raftlog.Position) bool {
 		return false
 	}
 
-	// A joiner becomes a voter only after it has caught up. So a candidate that asks an empty one means
-	// an earlier disk. Older releases do not check that.
-	state := r.db.Applied()
-	if stored, err := r.log.LastIndex(); joins && (err != nil || max(stored, state.Index) == 0) {
+	// It becomes a voter only after it has caught up. So a candidate that asks before its log has any
+	// disk for the id means an earlier one. Older releases do not check that.
+	if joins && !r.hasRecord(name.Node) {
 		return false
 	}
 
-	// An older leader sends a state that is ahead of the snapshot's member list, so the state may know
-	// of an admission first. A log that reaches the state has the removal before that admission: the
-	// removal was committed before the admission was written, so every leader since has it.
+	// The state may know of an admission that the member list is older than: an older leader's snapshot
+	// has such a list, and so may uncommitted entries after a snapshot. But a log that reaches the state
+	// has the removal before that admission. The removal was committed before the admission was written,
+	// so every leader since has it.
+	state := r.db.Applied()
 	return last.Reaches(raftlog.Position{Index: state.Index, Term: state.Term})
+}
+
+func (r *Roster) hasRecord(id string) bool {
+	record, err := r.Record(id)
+	return err == nil && record.Disk != ""
 }
 
 // Lists reports whether the log gives an id to this disk. A founding member of a cluster that a release

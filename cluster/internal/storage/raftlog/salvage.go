@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
@@ -18,6 +19,19 @@ type Remains struct {
 	Last    uint64     // index of the last entry, chosen or not
 	Term    uint64     // the stored term, or 0 if it is lost
 	Ends    bool       // nothing suggests that there were entries after Last
+}
+
+// DropReplaced drops the entries that a received snapshot has replaced, like Truncate. The entry at the
+// snapshot's index must have been chosen.
+func (r *Remains) DropReplaced(snapshot Position) {
+	conflicts := func(e raft.Log) bool { return e.Index == snapshot.Index && e.Term != snapshot.Term }
+	if !slices.ContainsFunc(r.Entries, conflicts) {
+		return
+	}
+
+	r.Entries = slices.DeleteFunc(r.Entries, func(e raft.Log) bool {
+		return e.Index <= snapshot.Index || e.Term < snapshot.Term
+	})
 }
 
 // Salvage reads as much as it can of the closed log in a directory, whichever of its files are

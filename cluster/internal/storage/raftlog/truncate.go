@@ -17,23 +17,46 @@ func (e Position) Before(other Position) bool {
 // Reaches reports whether a log that ends at e may contain the entry at other.
 func (e Position) Reaches(other Position) bool { return e.Index >= other.Index && e.Term >= other.Term }
 
-// Truncate deletes the entries that a snapshot supersedes, unless the log contains the snapshot's last
-// entry (Raft, figure 13). If the log has another entry there, then all later ones were never
-// committed either, and it deletes the whole log.
+// Clear deletes the whole log, because a snapshot has just replaced it (Raft, figure 13). The entries
+// leave the disk only with the next write, so a start must call Truncate.
+func Clear(log raft.LogStore) error {
+	first, err1 := log.FirstIndex()
+	last, err2 := log.LastIndex()
+	if err := errors.Join(err1, err2); err != nil || last == 0 {
+		return err
+	}
+	return log.DeleteRange(first, last)
+}
+
+// Truncate deletes the entries of a stored log that the snapshot which ends at end has replaced. It
+// changes nothing if the log has that entry.
+//
+// A conflict at that index does not condemn the later entries. Releases up to 0.11.0 delete the log only
+// up to there and then append to it, and a deleted start may be back after a restart. So later entries
+// go only if their term shows that they cannot follow the snapshot. Those that stay are safe even if
+// they were never committed; see identity.Roster.Supports.
 func Truncate(log raft.LogStore, end Position) error {
 	first, err1 := log.FirstIndex()
 	last, err2 := log.LastIndex()
-	if err := errors.Join(err1, err2); err != nil || last == 0 || first > end.Index {
+	if err := errors.Join(err1, err2); err != nil || last == 0 {
 		return err
 	}
 
 	var entry raft.Log
-	err := log.GetLog(end.Index, &entry)
-	switch {
-	case errors.Is(err, raft.ErrLogNotFound):
-		return log.DeleteRange(first, min(last, end.Index))
-	case err != nil || entry.Term == end.Term:
+	if err := log.GetLog(last, &entry); err != nil {
 		return err
 	}
-	return log.DeleteRange(first, last)
+	if entry.Term < end.Term {
+		return log.DeleteRange(first, last)
+	}
+	if first > end.Index {
+		return nil
+	}
+
+	if err := log.GetLog(end.Index, &entry); err == nil && entry.Term == end.Term {
+		return nil
+	} else if err != nil && !errors.Is(err, raft.ErrLogNotFound) {
+		return err
+	}
+	return log.DeleteRange(first, min(last, end.Index))
 }

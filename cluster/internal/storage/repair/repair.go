@@ -80,11 +80,12 @@ func Examine(d Dir) (*Plan, error) {
 	}
 
 	remains, err := raftlog.Salvage(filepath.Join(d.Path, logDir), func(e *raft.Log) bool {
-		return e.Index > at.Index && e.Term >= at.Term || e.Type == raft.LogConfiguration
+		return e.Index > at.Index && e.Term >= at.Term || e.Type == raft.LogConfiguration || e.Index == note.Index
 	})
 	if err != nil {
 		return nil, err
 	}
+	remains.DropReplaced(raftlog.Position{Index: note.Index, Term: note.Term})
 
 	members, err := newMembers(d.Machine, note)
 	if err != nil {

@@ -1,0 +1,66 @@
+package membership
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Releases up to 0.11.0 form a cluster without the row of a founder that does not answer, and leave it
+// to that node to register. One that cannot dial never does, although it votes. Any disk would then pass
+// for it, also an emptied one.
+
+// unlistedTick is how often the leader looks for members without a row.
+const unlistedTick = time.Second
+
+// RecordUnlisted gives each member without a row the disk with which it answers.
+func (m *Manager) RecordUnlisted(ctx context.Context) {
+	for range pace.Ticks(ctx, unlistedTick) {
+		unlisted, err := m.cfg.Peers.Servers(m.isUnlisted)
+		if err == nil && len(unlisted) == 0 {
+			return // every later member gets its row first
+		}
+
+		for _, member := range m.cfg.Peers.AskAll(ctx, unlisted) {
+			if member.Status.GetDisk() == "" {
+				continue
+			}
+			if err := m.record(ctx, member); err != nil {
+				m.cfg.Log.Debug("member not recorded", "node", member.ID, "reason", err)
+			}
+		}
+	}
+}
+
+func (m *Manager) isUnlisted(s raft.Server) bool {
+	row, err := m.cfg.Machine.Node(string(s.ID))
+	return err != nil || row == nil
+}
+
+// record writes the row of a member, unless it has been removed or has registered meanwhile.
+func (m *Manager) record(ctx context.Context, member peers.Member) error {
+	row := &pb.Node{
+		Id:      string(member.ID),
+		DiskId:  member.Status.Disk,
+		Http:    member.Status.Http,
+		Cluster: string(member.Address),
+	}
+
+	return m.changeAlone(ctx, func() (func(uint64) error, error) {
+		unlisted, err := m.cfg.Peers.Servers(m.isUnlisted)
+		if err != nil || !slices.Contains(unlisted, member.Server) {
+			return nil, err
+		}
+
+		return func(uint64) error {
+			_, err := m.cfg.Proposer.SubmitOwn(m.ctx, putNode(row))
+			return err
+		}, nil
+	})
+}
