@@ -28,6 +28,7 @@ mtype = {
 	count_votes_of_listed_disk,
 	count_copies_of_listed_disk,
 	vote_only_as_listed_disk,
+	empty_disk_does_not_vote,
 	campaign_only_as_listed_disk,
 	hide_sole_vote,
 
@@ -57,7 +58,8 @@ mtype = {
  *   UNSYNCED          entries that the leader may have sent but not synced
  *   SNAPSHOTS         disks at a time whose snapshot has left them in a state that appends cannot
  *   OLDER_SNAPSHOTS   1 if a snapshot may carry a later state than its label says
- *   OLDER_CANDIDATES  1 if candidates rely on the handshake, and do not check disks themselves
+ *   OLDER_CANDIDATES  1 if candidates leave disks to the handshake, and compare only the index of
+ *                     their log with their state
  */
 
 /* Disks and ids. Each disk has the id of its number, except for the new one. */
@@ -139,7 +141,8 @@ hidden byte winners;        /* the candidates for which those are a majority */
 
 #define MAY_ASK_FOR_VOTES(node) ( \
 	(!LISTS_ANOTHER(node) || !RULE(campaign_only_as_listed_disk)) && \
-	(REACHES_STATE(logEnd[node], node) || !RULE(candidate_compares_with_state)))
+	(REACHES_STATE(logEnd[node], node) || !RULE(candidate_compares_with_state) || \
+		OLDER_CANDIDATES && INDEX_AT(logEnd[node]) >= disk[node].state))
 
 /* An only voter asks nobody, so only hiding the list can stop it. */
 #define CAMPAIGNS(node) (HAS(LIST(node), ID(node)) && \
@@ -150,13 +153,14 @@ hidden byte winners;        /* the candidates for which those are a majority */
 
 #define GRANTS(node, candidate) (CONSIDERS(node, candidate) && logEnd[candidate] >= logEnd[node] && \
 	(!LISTS_ANOTHER(node) || !RULE(vote_only_as_listed_disk)) && \
+	(!IS_EMPTY(node) || !RULE(empty_disk_does_not_vote)) && \
 	(REACHES_STATE(logEnd[candidate], node) || !RULE(voter_compares_with_state)))
 
 /* A vote that names no id names an address, which any two candidates may have in turn. */
 #define SAME_NAME(a, b) (!RULE(vote_names_id) || \
 	ID(a) == ID(b) && (logEnd[a] == logEnd[b] || !RULE(vote_names_log_end)))
 
-/* The handshake keeps an older candidate from an empty disk, but not from one that catches up. */
+/* The handshake keeps an older candidate from an unlisted disk only while that is empty. */
 #define COUNTS_VOTE(candidate, node) (ID(node) != ID(candidate) && (LISTS(candidate, node) || \
 	!RULE(count_votes_of_listed_disk) || OLDER_CANDIDATES && node == NEW_DISK && !IS_EMPTY(node)))
 
