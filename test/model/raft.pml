@@ -151,9 +151,15 @@ hidden byte winners;        /* the candidates for which those are a majority */
 #define CONSIDERS(node, candidate) (IS_EMPTY(node) || HAS(LIST(node), ID(candidate)) || \
 	logEnd[candidate] > logEnd[node] && RULE(vote_for_unlisted_longer_log))
 
+/*
+ * Only a node that was started with --join knows that it is no founder, and withholds the vote of
+ * its empty disk. The model assumes that beside older candidates, and nowhere else.
+ */
+#define JOINS OLDER_CANDIDATES
+
 #define GRANTS(node, candidate) (CONSIDERS(node, candidate) && logEnd[candidate] >= logEnd[node] && \
 	(!LISTS_ANOTHER(node) || !RULE(vote_only_as_listed_disk)) && \
-	(!IS_EMPTY(node) || !RULE(empty_disk_does_not_vote)) && \
+	(!IS_EMPTY(node) || !JOINS || !RULE(empty_disk_does_not_vote)) && \
 	(REACHES_STATE(logEnd[candidate], node) || !RULE(voter_compares_with_state)))
 
 /* A vote that names no id names an address, which any two candidates may have in turn. */
