@@ -208,6 +208,10 @@ mutants-sim: ## the same bugs, and former ones, each to be caught by the simulat
 chaos: ## faults at random on real processes, for DURATION (60s)
 	KGS_REPORT_DIR="$(REPORT)" KGS_CHAOS_DURATION=$(DURATION) go test -vet=off ./test/real/chaos -run TestChaos -count=1 -v -timeout 0
 
+.PHONY: model
+model: ## raft's rules in the model checker Spin, with all of them and without each; needs spin and gcc; one history: ARGS=RULE
+	@test/model/check.sh $(ARGS)
+
 shops: ## the example shops of the three clients while leaders are killed, with VOUCHERS (10000) vouchers each
 	KGS_SHOP_VOUCHERS=$(or $(VOUCHERS),10000) go test -vet=off ./test/real/clients -run TestShops -count=1 -v -timeout 0
 

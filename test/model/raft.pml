@@ -33,7 +33,6 @@ mtype = {
 	hide_sole_vote,
 
 	/* These compare the end of a candidate's log with the last entry in a node's state. */
-	compare_with_state, /* all four */
 	voter_compares_with_state,
 	candidate_compares_with_state,
 	compare_index_with_state,
@@ -112,7 +111,7 @@ typedef Disk {
 Disk disk[DISKS];
 byte term;
 byte leader;
-Log  sent;     /* the leader's log, with the entries that it has not synced */
+Log  sent;      /* the leader's log, with the entries that it has not synced */
 Log  committed; /* by any leader */
 
 /* Scratch variables, which mean nothing between steps. */
@@ -133,7 +132,7 @@ hidden byte winners;        /* the candidates for which those are a majority */
 #define LISTS(node, other)    (ID(other) != REUSED_ID || KNOWS_ADMISSION(node) == ((other) == NEW_DISK))
 #define LISTS_ANOTHER(node)   (!IS_EMPTY(node) && !LISTS(node, node))
 
-#define REACHES_STATE(position, node) (!RULE(compare_with_state) || \
+#define REACHES_STATE(position, node) ( \
 	(INDEX_AT(position) >= disk[node].state || !RULE(compare_index_with_state)) && \
 	(TERM_AT(position) >= TERM(committed.entry[disk[node].state]) || !RULE(compare_term_with_state)))
 
@@ -232,6 +231,13 @@ inline checkWinners() {
 }
 
 /*
+ * A node that has stored its own removal does not campaign, and refuses shorter logs. If only it and
+ * a dead leader have that entry, the others may have to wait for that leader. Raft is like that, and
+ * nothing is lost, so checkProgress counts such a node as down.
+ */
+#define IS_LEAVING(node) (!HAS(LIST(node), node) && !HOLDS(committed, disk[node].log, disk[node].log.end))
+
+/*
  * If one node is down, the others can elect a leader, provided that they are a majority of the
  * committed list and of each later one. The model promotes a new disk before it has caught up,
  * which kgs does not, so this only holds without one.
@@ -239,6 +245,10 @@ inline checkWinners() {
 inline checkProgress() {
 	for (voter : 0 .. DISKS - 1) {
 		group = ~ONLY(voter) & (ONLY(DISKS) - 1);
+		for (d : 0 .. DISKS - 1) {
+			WHEN(IS_LEAVING(d), group = group & ~ONLY(d))
+		}
+
 		matched = IS_MOST(group, VOTERS(LAST(committed)));
 		count = 0;
 		for (d : 0 .. DISKS - 1) {
