@@ -46,6 +46,7 @@
 //   - Answers. One order of requests explains them all (Porcupine). Retries get equal answers, and each
 //     request ends by its deadline.
 //   - Replay. An independent model replays the committed log, and must reach the same answers and state.
+//   - Raft. Package raftcheck checks its invariants from the inside, all the time.
 //   - Replicas. All nodes have equal logs and states, and every acknowledged link.
 //   - Progress. After the last fault, there is a leader within 2 s, a write within 3 s, and all nodes catch
 //     up within 30 s. At the end, each node in turn must serve a read, which is retried for 3 s. If all disks

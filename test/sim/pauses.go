@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/support/raftcheck"
 )
 
 // In virtual time, code takes no time. On a real machine, a goroutine may stand still for seconds
@@ -55,20 +56,14 @@ func (g *gate) pass() {
 // addGates puts the gates of a process into its node. Each batch of entries takes some time:
 // else all nodes would apply an entry in the moment that they hear of it, the leader first.
 func (p *process) addGates(cfg *cluster.Config, w *world) {
-	setHook(cfg, "wrapFSM", func(inner raft.BatchingFSM) raft.BatchingFSM {
+	raftcheck.WrapFSM(cfg, func(inner raft.BatchingFSM) raft.BatchingFSM {
 		return gatedMachine{slowRestorer{inner, w, p}, &p.applying, w.plan.applies}
 	})
-	setHook(cfg, "wrapSnapshots", func(inner raft.SnapshotStore) raft.SnapshotStore {
+	raftcheck.WrapSnapshots(cfg, func(inner raft.SnapshotStore) raft.SnapshotStore {
 		sometimesSendRows(inner)
 		return slowScans{inner, w}
 	})
-	setHook(cfg, "wrapLog", func(inner raft.LogStore) raft.LogStore { return gatedLog{inner, &p.reading} })
-}
-
-// setHook sets a field that is not exported, because it is only for tests.
-func setHook(cfg *cluster.Config, name string, hook any) {
-	field := reflect.ValueOf(cfg).Elem().FieldByName(name)
-	reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem().Set(reflect.ValueOf(hook))
+	raftcheck.WrapLog(cfg, func(inner raft.LogStore) raft.LogStore { return gatedLog{inner, &p.reading} })
 }
 
 type gatedMachine struct {

@@ -18,6 +18,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/sim/domains"
 	"github.com/kgs-cluster/kgs/test/support/memnet"
 	"github.com/kgs-cluster/kgs/test/support/oracle"
+	"github.com/kgs-cluster/kgs/test/support/raftcheck"
 )
 
 // world is one simulated cluster with all that is around it. It lives in a
@@ -33,9 +34,13 @@ type world struct {
 	trap    atomic.Pointer[trap]
 	net     *memnet.Net
 	archive *disk.Archive
+	raft    *raftcheck.Judge
 	history *oracle.History
 	counts  *counts
 	log     func(id string) hclog.Logger
+
+	// inside has the first violation that raft's judge has found. The judge may be called with mu held.
+	inside atomic.Pointer[violation]
 
 	slowSnapshots atomic.Bool // see snapshotStep
 
@@ -121,6 +126,7 @@ type process struct {
 	disk *disk.Disk
 	dead chan struct{} // closed at its death: nothing that it says is heard any more
 
+	watched  *raftcheck.Process
 	started  time.Time
 	draining atomic.Bool  // it is being stopped: clients go elsewhere
 	stopped  atomic.Bool  // it has ended gracefully
@@ -151,6 +157,7 @@ func newWorld(p plan, log func(id string) hclog.Logger) *world {
 
 		buffersTurn: make(chan struct{}, 1),
 	}
+	w.raft = raftcheck.New(w.violateInside)
 	w.intruder = &intruder{w: w, random: rand.New(rand.NewPCG(p.seed, 4))}
 	w.receiver = domains.NewReceiver(forDomains{w}, p.seed)
 	return w
@@ -169,6 +176,12 @@ func (w *world) violate(oracle, format string, args ...any) {
 	w.conclude(oracle, "at %s: %s", w.now().Round(time.Millisecond), fmt.Sprintf(format, args...))
 }
 
+// violateInside keeps a violation of raft's invariants until the world closes. Later ones mostly follow from it.
+func (w *world) violateInside(v raftcheck.Violation) {
+	text := fmt.Sprintf("at %s: %s", w.now().Round(time.Millisecond), v.Text)
+	w.inside.CompareAndSwap(nil, &violation{string(v.Check), text})
+}
+
 // conclude reports a violation by the run as a whole.
 func (w *world) conclude(oracle, format string, args ...any) {
 	w.mu.Lock()
@@ -180,7 +193,7 @@ func (w *world) conclude(oracle, format string, args ...any) {
 func (w *world) violated() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return len(w.violations) > 0
+	return len(w.violations) > 0 || w.inside.Load() != nil
 }
 
 // note adds a line to the trace.
@@ -246,7 +259,9 @@ func (w *world) start(m *member) {
 	m.process, p.started = p, time.Now()
 	p.contact.last = p.started
 	p.disk.Faults.OnLogWrite(func(kind disk.WriteKind, next *disk.Fate) bool { return w.spring(p, kind, next) })
-	w.takenDown.Go(func() { w.run(p) })
+
+	cfg := w.configure(p)
+	w.takenDown.Go(func() { w.run(p, cfg) })
 }
 
 // stands notes what the cluster owes the member from now on.
@@ -269,18 +284,25 @@ func (w *world) confirm(m *member) {
 	m.standing, m.certain = settled, true
 }
 
-// run opens the node, and closes it after its death.
-func (w *world) run(p *process) {
+// configure returns the settings of a process, and has raft's judge watch it.
+func (w *world) configure(p *process) cluster.Config {
 	cfg := p.member.cfg
-	cfg.Network, cfg.Disk = p.host, p.disk
+	cfg.Network = p.host
 	cfg.Issued = w.issued.by(p)
 	cfg.Fatal = func(err error) { go w.fatal(p, err) }
 	p.addGates(&cfg, w)
+	p.watched = w.raft.Watch(&cfg, p.disk, nil)
+	return cfg
+}
+
+// run opens the node, and closes it after its death.
+func (w *world) run(p *process, cfg cluster.Config) {
 	node, err := cluster.Open(cfg)
 	if err != nil {
 		w.failed(p, fmt.Errorf("start: %w", err))
 		return
 	}
+	p.watched.Opened(node)
 	for front, auth := range map[**httpapi.Server]bool{&p.http: false, &p.guarded: true} {
 		if *front, err = httpapi.New(httpapi.Config{
 			Service:     node,
@@ -365,6 +387,7 @@ func (w *world) end(p *process, unsynced int) bool {
 		w.violations = append(w.violations, violation{"syncs", p.member.id + " " + broken})
 	}
 	p.host.Kill()
+	p.watched.End()
 	p.member.disk = p.disk.Crash(unsynced, p.member.random)
 	p.disk.Log.KeepIn(disk.NewArchive())
 	p.disk.Faults.Heal() // for what is left of it to end
@@ -480,4 +503,10 @@ func (w *world) close() {
 		w.end(m.process, keepUnsynced)
 	}
 	w.takenDown.Wait()
+
+	if v := w.inside.Load(); v != nil {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.violations = slices.Insert(w.violations, 0, *v)
+	}
 }

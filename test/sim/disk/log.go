@@ -18,8 +18,8 @@ const segmentBytes = 32 << 10
 // Raft's keys in the stable store.
 const (
 	termKey      = "CurrentTerm"
-	voteTermKey  = "LastVoteTerm"
-	candidateKey = "LastVoteCand"
+	VoteTermKey  = "LastVoteTerm"
+	CandidateKey = "LastVoteCand"
 )
 
 // WriteKind is what a write of the log is for.
@@ -122,7 +122,7 @@ func (l *observedLog) SetAll(values map[string][]byte) error {
 		}
 		return false
 	}
-	return l.set(candidateKey, changes, func() error {
+	return l.set(CandidateKey, changes, func() error {
 		return l.Log.(interface{ SetAll(map[string][]byte) error }).SetAll(values)
 	})
 }
@@ -137,7 +137,7 @@ func (l *observedLog) set(key string, changes func() bool, do func() error) erro
 	switch key {
 	case termKey:
 		kind = TermWrite
-	case voteTermKey, candidateKey:
+	case VoteTermKey, CandidateKey:
 		kind = VoteWrite
 	}
 

@@ -28,8 +28,8 @@ type ballot struct {
 
 func ballotOf(log cluster.Log) (b ballot) { // an error means that there is no value
 	b.term, _ = log.GetUint64([]byte(termKey))
-	b.votedIn, _ = log.GetUint64([]byte(voteTermKey))
-	candidate, _ := log.Get([]byte(candidateKey))
+	b.votedIn, _ = log.GetUint64([]byte(VoteTermKey))
+	candidate, _ := log.Get([]byte(CandidateKey))
 	b.votedFor = string(candidate)
 	return b
 }
@@ -103,6 +103,27 @@ func (l *Mirror) last() raft.Log {
 		return raft.Log{}
 	}
 	return l.entries[len(l.entries)-1]
+}
+
+// First returns the index of the oldest entry, or 0.
+func (l *Mirror) First() uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.entries) == 0 {
+		return 0
+	}
+	return l.entries[0].Index
+}
+
+// TermAt returns the term of the entry with the index, or 0 if the log lacks it.
+func (l *Mirror) TermAt(index uint64) uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	at, found := l.at(index)
+	if !found {
+		return 0
+	}
+	return l.entries[at].Term
 }
 
 // UpTo returns a copy of the entries up to an index.

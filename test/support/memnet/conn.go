@@ -17,8 +17,14 @@ type conn struct {
 	once          sync.Once
 }
 
-func (c *conn) Read(p []byte) (int, error)  { return c.in.read(p) }
-func (c *conn) Write(p []byte) (int, error) { return c.out.write(p) }
+func (c *conn) Read(p []byte) (int, error) { return c.in.read(p) }
+
+func (c *conn) Write(p []byte) (int, error) {
+	if stall := c.owner.stall.Load(); stall != nil {
+		c.out.stall((*stall)(p))
+	}
+	return c.out.write(p)
+}
 
 // Close delivers the end of the stream after the data in transit. Later writes of the peer fail as soon
 // as the links let it know.

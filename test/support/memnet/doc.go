@@ -15,6 +15,8 @@
 //   - A delayed link delivers data in order, each byte after the delay.
 //   - A limited link delivers packet by packet, at the same rate for each connection.
 //   - A lossy link holds up a connection for 200 ms for each lost packet, while others overtake it.
+//   - A stalled connection (Host.StallWrites) delivers late, even after its writer has closed it.
+//   - A process can lose its address, or the ability to dial, and keep its connections.
 //   - A node that is down (Net.Down) behaves like a dead process on a running host: its connections are reset,
 //     and dials are refused at once.
 //

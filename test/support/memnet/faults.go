@@ -110,11 +110,7 @@ func (h *Host) Kill() {
 	n := h.net
 	n.mu.Lock()
 	h.dead = true
-	for addr, l := range n.listeners {
-		if l.host == h {
-			delete(n.listeners, addr)
-		}
-	}
+	h.freeAddresses()
 	var conns []*conn
 	for c := range n.conns {
 		if c.owner == h || c.peer.owner == h {
@@ -124,6 +120,35 @@ func (h *Host) Kill() {
 	n.mu.Unlock()
 	for _, c := range conns {
 		c.reset()
+	}
+}
+
+// StallWrites calls stall before each write of this process. The connection then delivers nothing new for as long
+// as stall says, while others overtake it. As with TCP, the data still arrives if the writer has given up and
+// closed its end.
+func (h *Host) StallWrites(stall func(data []byte) time.Duration) { h.stall.Store(&stall) }
+
+// LoseAddress frees the addresses of this process for another one, as when a name in DNS moves. Its connections
+// stay open.
+func (h *Host) LoseAddress() {
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	h.freeAddresses()
+}
+
+// StopDialing makes all further dials of this process fail. Its connections stay open.
+func (h *Host) StopDialing() {
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	h.mute = true
+}
+
+// freeAddresses makes the host's listeners unreachable. The caller holds net.mu.
+func (h *Host) freeAddresses() {
+	for addr, l := range h.net.listeners {
+		if l.host == h {
+			delete(h.net.listeners, addr)
+		}
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -38,6 +39,9 @@ type Host struct {
 	net  *Net
 	id   string
 	dead bool // guarded by net.mu
+	mute bool // guarded by net.mu; see StopDialing
+
+	stall atomic.Pointer[func(data []byte) time.Duration] // see StallWrites
 }
 
 // Listen listens on addr.
@@ -89,7 +93,7 @@ func (n *Net) connect(from *Host, l *listener, out, back *link) (net.Conn, error
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	to := l.host.id
-	if from.dead || n.down[from.id] || n.down[to] || n.listeners[string(l.addr)] != l {
+	if from.dead || from.mute || n.down[from.id] || n.down[to] || n.listeners[string(l.addr)] != l {
 		return nil, opError("dial", string(l.addr), syscall.ECONNREFUSED)
 	}
 	there, here := newStream(out), newStream(back)

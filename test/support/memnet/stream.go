@@ -101,6 +101,19 @@ func (s *stream) tryRead(p []byte) (n int, wait func(), err error) {
 	return 0, s.waiter(relinked, wake), nil
 }
 
+// stall keeps what is written next from leaving before d has passed.
+func (s *stream) stall(d time.Duration) {
+	if d <= 0 {
+		return
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if until := time.Now().Add(d); until.After(s.busy) {
+		s.busy = until
+	}
+}
+
 // write waits until all of p is in transit.
 func (s *stream) write(p []byte) (written int, err error) {
 	for {

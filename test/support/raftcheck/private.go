@@ -1,0 +1,80 @@
+package raftcheck
+
+import (
+	"reflect"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// Package cluster exports nothing for tests alone, so this file reaches its private fields by reflection.
+
+// WrapLog puts a wrapper around the log that raft gets, outside any earlier one.
+func WrapLog(cfg *cluster.Config, wrap func(raft.LogStore) raft.LogStore) {
+	addHook(cfg, "wrapLog", wrap)
+}
+
+// WrapFSM is WrapLog for the state machine.
+func WrapFSM(cfg *cluster.Config, wrap func(raft.BatchingFSM) raft.BatchingFSM) {
+	addHook(cfg, "wrapFSM", wrap)
+}
+
+// WrapSnapshots is WrapLog for the snapshot store.
+func WrapSnapshots(cfg *cluster.Config, wrap func(raft.SnapshotStore) raft.SnapshotStore) {
+	addHook(cfg, "wrapSnapshots", wrap)
+}
+
+func addHook[T any](cfg *cluster.Config, name string, wrap func(T) T) {
+	hook := field[func(T) T](cfg, name)
+	earlier := *hook
+
+	*hook = func(inner T) T {
+		if earlier != nil {
+			inner = earlier(inner)
+		}
+		return wrap(inner)
+	}
+}
+
+// field returns the address of a field, which it finds by following the names. It panics if the type is not T.
+func field[T any](pointer any, names ...string) *T {
+	value := reflect.ValueOf(pointer)
+	for _, name := range names {
+		value = value.Elem().FieldByName(name)
+	}
+	return reflect.NewAt(value.Type(), value.Addr().UnsafePointer()).Interface().(*T)
+}
+
+// realNode implements inside.
+type realNode struct {
+	raft    *raft.Raft
+	db      *store.DB
+	machine *fsm.Machine
+}
+
+func lookInside(node *cluster.Node) realNode {
+	return realNode{
+		raft:    *field[*raft.Raft](node, "raft"),
+		db:      *field[*store.DB](node, "dir", "DB"),
+		machine: node.Machine(),
+	}
+}
+
+func (n realNode) term() uint64 { return n.raft.CurrentTerm() }
+
+func (n realNode) leads() bool { return n.raft.State() == raft.Leader }
+
+func (n realNode) servers() []raft.Server { return n.raft.GetConfiguration().Configuration().Servers }
+
+func (n realNode) state() position {
+	applied := n.db.Applied()
+	return position{applied.Index, applied.Term}
+}
+
+func (n realNode) diskOf(id raft.ServerID) diskID {
+	row, _ := n.machine.Node(string(id)) // after an error, the seat is open to any disk
+	return diskID(row.GetDiskId())
+}

@@ -1,0 +1,137 @@
+package swarm
+
+import (
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/kgs-cluster/kgs/test/support/memnet"
+)
+
+// A cut delays all connections of a link alike. If a single one stalls, its sender gives up and tries another,
+// and the first message arrives after the second has had its effect.
+
+// message is a kind of raft's requests.
+type message string
+
+const (
+	appendRequest   message = "an append"
+	voteRequest     message = "a request for a vote"
+	snapshotRequest message = "a snapshot"
+	timeoutRequest  message = "a transfer of leadership"
+	preVoteRequest  message = "a request for a pre-vote"
+)
+
+// messages are in the order of their first bytes (net_transport.go in hashicorp/raft).
+var messages = []message{appendRequest, voteRequest, snapshotRequest, timeoutRequest, preVoteRequest}
+
+// messageIn returns the request with which a write begins, or "". Its type is followed by a map of MessagePack.
+func messageIn(data []byte) message {
+	const fixMap = 0x80
+	if len(data) < 2 || int(data[0]) >= len(messages) || data[1]&0xf0 != fixMap {
+		return ""
+	}
+	return messages[data[0]]
+}
+
+// lateShare returns how many of these messages are late, in a plan that has late ones.
+func (m message) lateShare() float64 {
+	switch m {
+	case appendRequest:
+		return 0.003
+	case snapshotRequest, timeoutRequest:
+		return 0.6
+	}
+	return 0.15
+}
+
+// Raft gives up on a request after 5 s, so only the long stalls outlast that.
+const (
+	longStallMin = 5100 * time.Millisecond
+	longStallMax = 7 * time.Second
+)
+
+// stalls decides which connections stall. It is safe for concurrent use.
+type stalls struct {
+	plan   plan
+	record *record
+
+	mu       sync.Mutex
+	random   *rand.Rand
+	isActive bool
+	pending  map[string]int // by machine, how many of its next writes stall
+	lastDue  time.Time
+}
+
+func newStalls(p plan, r *record) *stalls {
+	return &stalls{
+		plan:    p,
+		record:  r,
+		random:  rand.New(rand.NewPCG(p.seed, 2)),
+		pending: map[string]int{},
+	}
+}
+
+// watch lets the connections of a process stall.
+func (s *stalls) watch(machine string, host *memnet.Host) {
+	host.StallWrites(func(data []byte) time.Duration { return s.draw(machine, messageIn(data)) })
+}
+
+func (s *stalls) begin() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.isActive = true
+}
+
+// end prevents further stalls, and returns how long it takes until the last message has had its effect.
+func (s *stalls) end() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	s.isActive = false
+	return max(time.Until(s.lastDue.Add(s.plan.heartbeat)), 0)
+}
+
+// hit stalls the next few writes of a machine, whatever they are.
+func (s *stalls) hit(machine string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.pending[machine] = 1 + s.random.IntN(4)
+}
+
+// draw returns for how long a write stalls its connection.
+func (s *stalls) draw(machine string, m message) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	switch {
+	case !s.isActive:
+		return 0
+	case s.pending[machine] > 0:
+		s.pending[machine]--
+		m = "a write"
+	case s.random.Float64() >= s.plan.late[m]:
+		return 0
+	}
+
+	d := spread(s.random, s.plan.heartbeat/4, 4*s.plan.heartbeat)
+	if s.isLong(m) {
+		d = spread(s.random, longStallMin, longStallMax)
+	}
+	if due := time.Now().Add(d); due.After(s.lastDue) {
+		s.lastDue = due
+	}
+
+	s.record.note("  %s of %s is late by %s", m, machine, d.Round(time.Millisecond))
+	s.record.count("late messages")
+	return d
+}
+
+// isLong draws whether a stall outlasts raft's patience. That makes a history longer, so it is rare for the
+// frequent messages.
+func (s *stalls) isLong(m message) bool {
+	if m == snapshotRequest {
+		return s.random.IntN(4) > 0
+	}
+	return s.random.IntN(10) == 0
+}
