@@ -178,7 +178,9 @@ func (m slowRestorer) Restore(stream io.ReadCloser) error {
 // sometimesSendRows makes a third of a node's snapshots consist of rows instead of files, as they do
 // while versions are mixed.
 func sometimesSendRows(store raft.SnapshotStore) {
-	maySendFiles := reflect.ValueOf(store).Elem().FieldByName("MaySendFiles").Addr().Interface().(*func() bool)
+	// The transport wraps the store.
+	inner := reflect.ValueOf(store).FieldByName("SnapshotStore").Elem()
+	maySendFiles := inner.Elem().FieldByName("MaySendFiles").Addr().Interface().(*func() bool)
 	usual := *maySendFiles
 	*maySendFiles = func() bool { return usual() && rand.N(3) > 0 }
 }

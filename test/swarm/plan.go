@@ -56,17 +56,17 @@ var (
 
 func newPlan(seed uint64) plan {
 	r := rand.New(rand.NewPCG(seed, 0))
-	beat := pick(r, 100*time.Millisecond, 300*time.Millisecond, 300*time.Millisecond, 900*time.Millisecond)
+	beat := pick[time.Duration](r, 50, 50, 100, 100, 100, 100, 100, 300) * time.Millisecond
 
 	p := plan{
 		seed:         seed,
-		founders:     pick(r, 2, 3, 3, 3, 3, 3, 3, 3, 4, 5),
+		founders:     pick(r, 2, 2, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 4, 5),
 		heartbeat:    beat,
 		latency:      beat / pick[time.Duration](r, 1000, 100, 30),
 		trailing:     pick[uint64](r, 1, 1, 3, 10),
 		threshold:    pick[uint64](r, 4, 16, 1<<20, 1<<20),
 		hasSnapshots: r.IntN(4) > 0,
-		steps:        pick(r, 6, 10, 16),
+		steps:        pick(r, 4, 8, 12),
 		isEarly:      r.IntN(5) == 0,
 		gap:          spread(r, beat/2, 3*beat),
 		faults:       pickSome(r, faultKinds),

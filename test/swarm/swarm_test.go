@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,9 +25,7 @@ const defaultSeeds = 24
 // KGS_SWARM_STOP leaves out the rest after the first violation. KGS_SWARM_IGNORE lists checks, separated by commas,
 // whose violations do not end a history: that shows what harm follows from them.
 func TestSwarm(t *testing.T) {
-	// Nodes allocate much and keep little, so the collector runs only at the limit.
-	defer debug.SetGCPercent(debug.SetGCPercent(-1))
-	defer debug.SetMemoryLimit(debug.SetMemoryLimit(256 << 20))
+	tuneRuntime(t)
 
 	repeats := os.Getenv("KGS_SWARM_SEED") != ""
 	stops := repeats || os.Getenv("KGS_SWARM_STOP") != ""

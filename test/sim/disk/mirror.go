@@ -3,6 +3,7 @@ package disk
 import (
 	"cmp"
 	"errors"
+	"math"
 	"slices"
 	"sync"
 
@@ -78,10 +79,15 @@ func (l *Mirror) KeepIn(a *Archive) {
 
 // Members returns the newest configuration in the log, and its index: 0 if there is none.
 func (l *Mirror) Members() (servers []raft.Server, index uint64) {
+	return l.MembersUpTo(math.MaxUint64)
+}
+
+// MembersUpTo is Members without the entries after an index.
+func (l *Mirror) MembersUpTo(last uint64) (servers []raft.Server, index uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, e := range slices.Backward(l.entries) {
-		if e.Type == raft.LogConfiguration {
+		if e.Type == raft.LogConfiguration && e.Index <= last {
 			return raft.DecodeConfiguration(e.Data).Servers, e.Index
 		}
 	}

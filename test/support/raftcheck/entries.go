@@ -81,7 +81,7 @@ func seatCheck(l *list) Check {
 
 // storedList returns the latest member list in the log or the snapshot, or nil if the judge does not know it.
 func (p *Process) storedList() *list {
-	_, index := p.drive.Log.Members()
+	_, index := p.drive.Log.MembersUpTo(p.logEnd())
 	if term := p.drive.Log.TermAt(index); term != 0 && index > p.base {
 		return p.history.lists[position{index, term}]
 	}

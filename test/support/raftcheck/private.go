@@ -51,6 +51,7 @@ func field[T any](pointer any, names ...string) *T {
 // realNode implements inside.
 type realNode struct {
 	raft    *raft.Raft
+	log     raft.LogStore
 	db      *store.DB
 	machine *fsm.Machine
 }
@@ -58,6 +59,7 @@ type realNode struct {
 func lookInside(node *cluster.Node) realNode {
 	return realNode{
 		raft:    *field[*raft.Raft](node, "raft"),
+		log:     *field[raft.LogStore](node, "dir", "Logs"),
 		db:      *field[*store.DB](node, "dir", "DB"),
 		machine: node.Machine(),
 	}
@@ -66,6 +68,11 @@ func lookInside(node *cluster.Node) realNode {
 func (n realNode) term() uint64 { return n.raft.CurrentTerm() }
 
 func (n realNode) leads() bool { return n.raft.State() == raft.Leader }
+
+func (n realNode) lastIndex() uint64 {
+	last, _ := n.log.LastIndex() // it is kept in memory
+	return last
+}
 
 func (n realNode) servers() []raft.Server { return n.raft.GetConfiguration().Configuration().Servers }
 

@@ -35,6 +35,7 @@ type Process struct {
 type inside interface {
 	term() uint64
 	leads() bool
+	lastIndex() uint64           // of the log
 	servers() []raft.Server      // the list that raft uses
 	state() position             // the last command in the state
 	diskOf(raft.ServerID) diskID // according to the state; "" if it has no such row
@@ -142,8 +143,18 @@ func (p *Process) isInDoubt() bool { return p.hasFailed || p.writeFailed || p.is
 // covered returns the index up to which snapshots stand for the log.
 func (p *Process) covered() uint64 { return max(p.base+1, p.drive.Log.First()) - 1 }
 
+// logEnd returns the index up to which the entries on the disk count. A node only hides those that it truncates, and
+// removes them with its next write.
+func (p *Process) logEnd() uint64 {
+	if p.node == nil {
+		return math.MaxUint64
+	}
+	return p.node.lastIndex()
+}
+
 // has reports whether the log or a snapshot has a committed entry.
 func (p *Process) has(at position) bool {
 	// In this order, a concurrent compaction cannot hide the entry.
-	return p.drive.Log.TermAt(at.index) == at.term || at.index <= p.covered()
+	isInLog := at.index <= p.logEnd() && p.drive.Log.TermAt(at.index) == at.term
+	return isInLog || at.index <= p.covered()
 }
