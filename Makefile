@@ -4,6 +4,7 @@ VERSION  ?= $(shell git describe --tags --always --dirty --abbrev=8 2>/dev/null 
 DURATION ?= 60s
 FUZZTIME ?= 30s
 SEEDS    ?= 18
+FROM     ?= 0
 KILLS    ?= 50
 ARGS     ?=
 REPORT   := $(CURDIR)/bin/report
@@ -34,7 +35,7 @@ endif
 REAL := github.com/kgs-cluster/kgs/test/real/
 
 .DEFAULT_GOAL := help
-.PHONY: help run build package release test test-quick test-cores test-real test-address test-arm64 test-vm test-kube lint lint-clients vulncheck api-check race microbench bench bench-growth bench-aged bench-large bench-mailing bench-records bench-overload bench-address bench-check bench-against sim soak chaos shops mutants fuzz report reference screenshots proto mutants-sim clean
+.PHONY: help run build package release test test-quick test-cores test-real test-address test-arm64 test-vm test-kube lint lint-clients vulncheck api-check race microbench bench bench-growth bench-aged bench-large bench-mailing bench-records bench-overload bench-address bench-check bench-against sim swarm soak chaos shops mutants fuzz report reference screenshots proto mutants-sim mutants-swarm clean
 
 help:
 	@awk -F ':.*## ' '/^##@ / { print gap substr($$0, 5); gap = "\n" } /^[a-z0-9-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -52,7 +53,7 @@ AT_MOST_FOUR = $(if $(filter 1 2 3,$(or $(GOMAXPROCS),$(shell getconf _NPROCESSO
 TEST = go run $(GOTESTSUM) --format pkgname --format-hide-empty-pkg $(SUMMARY) -- -vet=off $(AT_MOST_FOUR)
 
 # The compiler and clusters in virtual time allocate much and keep little.
-test test-quick test-cores sim soak race lint mutants mutants-sim build: export GOGC ?= 300
+test test-quick test-cores sim swarm soak race lint mutants mutants-sim mutants-swarm build: export GOGC ?= 300
 
 # They also create thousands of small files, which is faster in memory. go test runs its
 # programs there, too. make test-real uses the disk, except for the browser.
@@ -192,8 +193,13 @@ bench-against: ## this tree against the build of COMMIT (HEAD), in turns; fails 
 sim: ## the death of leaders in virtual time: SEEDS (18) runs of 90 virtual seconds
 	KGS_REPORT_DIR="$(REPORT)" KGS_SIM_SEEDS=$(SEEDS) go test -vet=off ./test/sim -run TestSim -count=1 -v -timeout 0
 
+# One core needs the least CPU time for a seed. To use more, run several ranges of seeds.
+swarm: SEEDS = 300
+swarm: ## short histories with lasting faults, checked inside raft: SEEDS (300) from FROM (0) on
+	KGS_SWARM_SEEDS=$(SEEDS) KGS_SWARM_FROM=$(FROM) go test -vet=off ./test/swarm -run TestSwarm -cpu 1 -count=1 -v -timeout 0
+
 # The suites of clusters in one process, and the files with property tests.
-SUITES     = $(filter-out ./test/sim/,$(sort $(dir $(shell grep -rlF check.Bubble --include='*_test.go' ./test))))
+SUITES     = $(filter-out ./test/sim/ ./test/swarm/,$(sort $(dir $(shell grep -rlF check.Bubble --include='*_test.go' ./test))))
 PROPERTIES = $(shell grep -rlF rapid.Check --include='*_test.go' .)
 
 soak: ## new seeds and repeated tests for DURATION (60s), at low priority; failures go to bin/soak; some: ARGS="sim mistakes"
@@ -204,6 +210,9 @@ mutants: ## bugs planted one at a time, each to be seen by a test; ARGS="NAME...
 
 mutants-sim: ## the same bugs, and former ones, each to be caught by the simulation; takes hours; ARGS="-seeds 40 NAME..."
 	KGS_REPORT_DIR="$(REPORT)" go run ./test/tools/mutants -sim $(ARGS)
+
+mutants-swarm: ## bugs in the use of raft, and how many seeds the swarm needs for each; ARGS="-seeds 500 NAME..."
+	KGS_REPORT_DIR="$(REPORT)" go run ./test/tools/mutants -swarm $(ARGS)
 
 chaos: ## faults at random on real processes, for DURATION (60s)
 	KGS_REPORT_DIR="$(REPORT)" KGS_CHAOS_DURATION=$(DURATION) go test -vet=off ./test/real/chaos -run TestChaos -count=1 -v -timeout 0

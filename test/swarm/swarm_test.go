@@ -48,6 +48,26 @@ func TestSwarm(t *testing.T) {
 	for _, what := range slices.Sorted(maps.Keys(total)) {
 		t.Logf("%8d %s", total[what], what)
 	}
+	if !repeats && total["histories"] >= enoughSeeds {
+		checkCoverage(t, total)
+	}
+}
+
+// In enoughSeeds, even the rarest event happens dozens of times.
+const enoughSeeds = 300
+
+// checkCoverage fails if the histories have become tame, or the judge no longer sees what raft does.
+func checkCoverage(t *testing.T, total map[string]int) {
+	wanted := []string{"writes", "removals", "late messages"}
+	for _, event := range events {
+		wanted = append(wanted, string(event))
+	}
+
+	for _, what := range wanted {
+		if total[what] == 0 {
+			t.Errorf("no history has counted %q, so this test has shown nothing of it", what)
+		}
+	}
 }
 
 func liveSeed(t *testing.T, seed uint64) (w *world) {

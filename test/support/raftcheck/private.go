@@ -1,6 +1,7 @@
 package raftcheck
 
 import (
+	"math"
 	"reflect"
 
 	"github.com/hashicorp/raft"
@@ -70,7 +71,10 @@ func (n realNode) term() uint64 { return n.raft.CurrentTerm() }
 func (n realNode) leads() bool { return n.raft.State() == raft.Leader }
 
 func (n realNode) lastIndex() uint64 {
-	last, _ := n.log.LastIndex() // it is kept in memory
+	last, err := n.log.LastIndex()
+	if err != nil { // a write hangs, and the disk has to tell
+		return math.MaxUint64
+	}
 	return last
 }
 

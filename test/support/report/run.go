@@ -63,7 +63,7 @@ type Mutant struct {
 	Seconds float64 `json:"seconds"` // until the bug was detected, without the build
 	Deaths  int     `json:"deaths"`  // leader deaths until then, if it was the simulation
 
-	Trials    int    `json:"trials,omitempty"`    // runs with the bug; with the simulation only, each is one seed
+	Trials    int    `json:"trials,omitempty"`    // runs with the bug; with the simulation or the swarm, each is one seed
 	Violation string `json:"violation,omitempty"` // the first one that the simulation reported
 }
 

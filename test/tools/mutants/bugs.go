@@ -12,6 +12,7 @@ type bug struct {
 	// given profile if only one is likely to see it.
 	pkg, run, profile string
 	hangs             bool // a run does not end
+	swarm             bool // it breaks an invariant of raft, so -swarm tries it
 }
 
 type edit struct{ file, old, new string }

@@ -111,7 +111,7 @@ func (b bug) try(trials []trial, limit time.Duration, c *controls) (report.Mutan
 			break
 		}
 		o, err := t.start(p)
-		m.Trials++
+		m.Trials += max(o.seeds, 1)
 		m.Seconds += o.seconds
 		if err != nil {
 			return m, err

@@ -1,8 +1,9 @@
 // Command mutants proves the proof: it plants bugs in copies of the product, one at a
 // time, and reports which test or oracle detects each of them.
 //
-//	go run ./test/tools/mutants [NAME...]         against the test that is named with the bug
-//	go run ./test/tools/mutants -sim [NAME...]    against the simulation, with all its profiles
+//	go run ./test/tools/mutants [NAME...]          against the test that is named with the bug
+//	go run ./test/tools/mutants -sim [NAME...]     against the simulation, with all its profiles
+//	go run ./test/tools/mutants -swarm [NAME...]   against the swarm; by default, the bugs that are marked for it
 //
 // A bug counts as caught only if the same run passes without it. The working tree is not
 // changed: the go command gets the changed files as an overlay.
@@ -18,6 +19,7 @@
 package main
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -29,21 +31,32 @@ import (
 
 func main() {
 	sim := flag.Bool("sim", false, "try each bug with the simulation, not with the test that is named with it")
-	seeds := flag.Int("seeds", 250, "with -sim: use the seeds below this one")
+	swarm := flag.Bool("swarm", false, "try bugs with the swarm; the column runs says how many seeds it needs")
+	seeds := flag.Int("seeds", 0, "with -sim or -swarm: use the seeds below this one (default 250, and 5000 with -swarm)")
 	tries := flag.Int("tries", 250, "with -sim: the most seeds to try for a bug")
-	skip := flag.Int("skip", 0, "with -sim: leave out this many of those, to continue an earlier run")
+	skip := flag.Int("skip", 0, "with -sim or -swarm: leave out this many seeds, to continue an earlier run")
 	limit := flag.Duration("for", 10*time.Minute, "with -sim: the longest time for a bug")
 	flag.Parse()
+	if *swarm {
+		*seeds = cmp.Or(*seeds, swarmSeeds)
+		*tries = *seeds
+	}
+	*seeds = cmp.Or(*seeds, 250)
 	if *skip < 0 || *skip >= min(*seeds, *tries) {
 		fmt.Fprintln(os.Stderr, "mutants: no seed is left: -skip must be at least 0, and less than -seeds and -tries")
 		os.Exit(2)
 	}
 	var err error
-	if *sim {
+	switch {
+	case *swarm:
+		err = run("mutants-swarm", forSwarm(flag.Args()), flag.Args(), 1, testLimit, func(bug) []trial {
+			return []trial{{pkg: swarmPackage, run: swarmTest, from: *skip, seeds: *seeds - *skip, limit: swarmLimit}}
+		})
+	case *sim:
 		err = run("mutants-sim", slices.Concat(bugs, fixes), flag.Args(), enough, *limit, func(b bug) []trial {
 			return simulated(b, *seeds)[*skip:min(*seeds, *tries)]
 		})
-	} else {
+	default:
 		err = run("mutants", bugs, flag.Args(), 1, testLimit, named)
 	}
 	if err != nil {
@@ -64,7 +77,7 @@ func run(part string, bugs []bug, names []string, least float64, limit time.Dura
 	defer os.RemoveAll(controls.dir)
 	for _, name := range names {
 		if !slices.ContainsFunc(bugs, func(b bug) bool { return b.name == name }) {
-			return fmt.Errorf("no bug is named %q: see test/tools/mutants/bugs.go, and with -sim also fixes.go", name)
+			return fmt.Errorf("no bug is named %q: see test/tools/mutants/bugs.go, and with -sim or -swarm also fixes.go", name)
 		}
 	}
 

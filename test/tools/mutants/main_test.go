@@ -50,6 +50,27 @@ func TestWhatATrialHasShown(t *testing.T) {
 	}
 }
 
+func TestWhatTheSwarmHasShown(t *testing.T) {
+	const begun = "=== RUN   TestSwarm\n=== RUN   TestSwarm/40\n=== RUN   TestSwarm/41\n"
+	for _, c := range []struct {
+		out  string
+		want outcome
+	}{
+		{begun + "    swarm_test.go:75: seed 41 violates one leader: n1 leads in term 3: so did n2\n",
+			outcome{by: "one leader", text: "n1 leads in term 3: so did n2", seed: "41", seeds: 2}},
+		{begun + "panic: index out of range\n", outcome{by: "panic: index out of range", seed: "41", seeds: 2}},
+	} {
+		got := outcome{failed: true}
+		got.read(t.TempDir(), []byte(c.out))
+		got.readSwarm([]byte(c.out))
+
+		c.want.failed = true
+		if got != c.want {
+			t.Errorf("%+v, not %+v, from\n%s", got, c.want, c.out)
+		}
+	}
+}
+
 func TestSwitches(t *testing.T) {
 	t.Chdir(t.TempDir())
 	const program = `package main

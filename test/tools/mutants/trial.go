@@ -23,6 +23,7 @@ const simulation = "./test/sim"
 type trial struct {
 	pkg, run string
 	profile  string        // of the simulation; "": all
+	from     int           // the first seed of the swarm
 	seeds    int           // the most seeds
 	seed     string        // this one alone
 	limit    time.Duration // 0: long enough to tell that it does not end
@@ -73,6 +74,7 @@ type outcome struct {
 	by      string        // the oracle that found a violation, or the test that failed
 	text    string        // of the violation
 	seed    string        // in which the simulation found it
+	seeds   int           // that the swarm has run
 	deaths  int           // of leaders in the simulation until then
 	stuck   time.Duration // how long the test that did not end had been running
 	seconds float64
@@ -96,6 +98,7 @@ func (t trial) start(p program) (outcome, error) {
 	cmd.Dir = t.pkg
 	cmd.Env = append(os.Environ(), "KGS_REPORT_DIR="+dir, "KGS_SIM_STOP=1", "KGS_SIM_FROM=", "KGS_SIM_PROFILE="+t.profile,
 		"KGS_SIM_SEEDS="+strconv.Itoa(t.seeds), "KGS_SIM_SEED="+t.seed, switchVariable+"="+p.bug)
+	cmd.Env = append(cmd.Env, t.swarmSettings()...)
 	// A property test must not save its failure, or later trials would replay it. Nobody reads a shrunk one.
 	cmd.Env = append(cmd.Env, "RAPID_NOFAILFILE=true", "RAPID_SHRINKTIME=1ms")
 	if p.overlay != "" {
@@ -109,6 +112,9 @@ func (t trial) start(p program) (outcome, error) {
 	}
 	if o.failed {
 		o.read(dir, out)
+	}
+	if t.pkg == swarmPackage {
+		o.readSwarm(out)
 	}
 	return o, nil
 }

@@ -48,7 +48,11 @@ func chooseParts(names, concurrentDirs, propertyFiles []string) ([]*part, error)
 		}
 		properties = append(properties, job{name: path.Clean(file), dir: path.Dir(file), tests: tests, cpus: "2"})
 	}
-	all := []*part{{name: "sim", share: 5, next: seeds(0)}, {name: "mistakes", share: 1, next: seeds(firstMistakes)}}
+	all := []*part{
+		{name: "sim", share: 3, next: seeds(0)},
+		{name: "swarm", share: 2, next: swarmSeeds()},
+		{name: "mistakes", share: 1, next: seeds(firstMistakes)},
+	}
 	if len(concurrent) > 0 {
 		all = append(all, &part{name: "concurrent", share: 3, next: inTurns(concurrent)})
 	}
@@ -57,7 +61,7 @@ func chooseParts(names, concurrentDirs, propertyFiles []string) ([]*part, error)
 	}
 	for _, name := range names {
 		if !slices.ContainsFunc(all, func(p *part) bool { return p.name == name }) {
-			return nil, fmt.Errorf("no tests for the part %q; make soak has sim, mistakes, concurrent and properties", name)
+			return nil, fmt.Errorf("no tests for the part %q; make soak has sim, swarm, mistakes, concurrent and properties", name)
 		}
 	}
 	return slices.DeleteFunc(all, func(p *part) bool { return len(names) > 0 && !slices.Contains(names, p.name) }), nil
@@ -78,6 +82,23 @@ func seeds(first int) func() job {
 			tests: "^TestSim$",
 			cpus:  fmt.Sprint(1 + rand.N(2)),
 			seed:  fmt.Sprint("KGS_SIM_SEED=", seed),
+		}
+	}
+}
+
+// swarmBatch is how many seeds of the swarm one process runs. That takes about as long as a seed of the simulation.
+const swarmBatch = 100
+
+// swarmSeeds returns batches of random seeds of the swarm. A batch stops at a violation, so its logs end there.
+func swarmSeeds() func() job {
+	return func() job {
+		from := rand.Uint32()
+		return job{
+			name:  fmt.Sprint("swarm-", from),
+			dir:   "test/swarm",
+			tests: "^TestSwarm$",
+			cpus:  fmt.Sprint(1 + rand.N(2)),
+			seed:  fmt.Sprintf("KGS_SWARM_FROM=%d KGS_SWARM_SEEDS=%d KGS_SWARM_STOP=1", from, swarmBatch),
 		}
 	}
 }

@@ -17,7 +17,7 @@ type job struct {
 	name        string
 	dir         string // of the package
 	tests, cpus string // for -run and -cpu
-	seed        string // as an environment variable
+	seed        string // as environment variables, separated by spaces
 }
 
 // String returns the command that repeats the job.
@@ -80,7 +80,8 @@ func (r *runner) run(ctx context.Context, j job) error {
 	test.Dir = j.dir
 	test.Stdout = out
 	test.Stderr = out
-	test.Env = append(test.Environ(), j.seed, "TMPDIR="+temp, "KGS_TEST_LOG=info", "RAPID_NOFAILFILE=true")
+	test.Env = append(test.Environ(), strings.Fields(j.seed)...)
+	test.Env = append(test.Env, "TMPDIR="+temp, "KGS_TEST_LOG=info", "RAPID_NOFAILFILE=true")
 	failed := errors.Join(test.Run(), out.Close())
 	if failed == nil {
 		return nil
