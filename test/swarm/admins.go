@@ -64,48 +64,58 @@ func (w *world) hasCluster() bool { return w.judge.Committed() > 1 }
 
 // shrink removes a member, which runs until it notices. Little can go wrong in a tiny cluster, so those are rare.
 func (w *world) shrink(m *machine) {
-	if len(w.members()) > 3 || w.random.IntN(4) == 0 {
-		w.remove(m, func() {})
+	if w.mayRemove(m) && (len(w.members()) > 3 || w.random.IntN(4) == 0) {
+		w.remove(m, w.contact(), func(bool) {})
 	}
 }
 
 // replace removes a member, shuts it down, and has a new disk join under its id.
 func (w *world) replace(m *machine) {
-	w.remove(m, func() {
-		w.kill(m, keepUnsynced)
-		w.succeed(m)
-	})
-}
-
-// supplant replaces a member that the admin takes for dead, because the leader cannot reach it. It keeps running,
-// and keeps its other connections, while the successor gets its id and its name in DNS.
-func (w *world) supplant(m *machine) {
-	leader, p := w.leader(), m.process
-	if leader == nil || leader == m || p == nil || m.isLeaving || m.isRemoved {
+	if !w.mayRemove(m) {
 		return
 	}
 
-	// The fault lasts until its process ends, or all is mended.
+	w.remove(m, w.contact(), func(isRemoved bool) {
+		if isRemoved {
+			w.kill(m, keepUnsynced)
+			w.succeed(m)
+		}
+	})
+}
+
+// supplant replaces a member that the admin takes for dead, because it has lost the leader and its name in DNS. It
+// keeps running, and keeps its other connections, while the successor gets its id and that name.
+func (w *world) supplant(m *machine) {
+	leader := w.leader()
+	if m == leader {
+		m = w.victim(nil)
+	}
+
+	p := m.process
+	if leader == nil || leader == m || p == nil || !w.mayRemove(m) {
+		return
+	}
+
+	w.note("  %s is stranded", m.name)
 	leader.cuts[m]++
 	w.rewire()
-	if w.random.IntN(4) > 0 {
+	p.host.LoseAddress()
+	p.hasAddress = false
+	if w.random.IntN(8) > 0 {
 		p.host.StopDialing()
 	}
-	w.harms = append(w.harms, &harm{what: "supplant " + m.name, undo: func() {
+
+	w.remove(m, leader.process, func(isRemoved bool) {
+		if isRemoved {
+			w.succeed(m)
+			return
+		}
+
+		// The admin gives up, and restarts it.
 		leader.cuts[m]--
 		w.rewire()
-		if m.process == p && !m.isRemoved {
-			w.kill(m, keepUnsynced)
-			w.start(m)
-		}
-	}})
-
-	w.remove(m, func() {
-		if old := m.process; old != nil {
-			old.host.LoseAddress()
-			old.hasAddress = false
-		}
-		w.succeed(m)
+		w.kill(m, keepUnsynced)
+		w.start(m)
 	})
 }
 
@@ -116,27 +126,26 @@ func (w *world) succeed(m *machine) {
 	}
 }
 
-// remove asks for the removal of a member, and calls then if it is acknowledged.
-func (w *world) remove(m *machine, then func()) {
-	p := w.contact()
-	if p == nil || m.isLeaving || m.isRemoved || !w.hasCluster() {
-		return
-	}
+func (w *world) mayRemove(m *machine) bool {
+	return !m.isLeaving && !m.isRemoved && w.hasCluster() && len(w.up()) > 0
+}
 
+// remove asks a process for the removal of a member, and tells done whether that is acknowledged.
+func (w *world) remove(m *machine, p *process, done func(isRemoved bool)) {
 	force := w.random.IntN(8) == 0
 	m.isLeaving = true
 	w.hasChanged = true
 
 	w.request(p, func(ctx context.Context) error { return p.node.Remove(ctx, m.id, force) }, func(err error) {
-		m.isLeaving = false
 		if err != nil {
 			w.note("%s is not removed: %.100s", m.name, err)
-			return
+		} else {
+			w.note("%s is removed", m.name)
+			w.count("removals")
 		}
 
-		w.note("%s is removed", m.name)
-		w.count("removals")
-		m.isRemoved = true
-		then()
+		m.isLeaving = false
+		m.isRemoved = err == nil
+		done(m.isRemoved)
 	})
 }

@@ -45,11 +45,9 @@ func (m message) lateShare() float64 {
 	return 0.15
 }
 
-// Raft gives up on a request after 5 s, so only the long stalls outlast that.
-const (
-	longStallMin = 5100 * time.Millisecond
-	longStallMax = 7 * time.Second
-)
+// raftTimeout is when raft gives up on a request. Waiting for that takes much CPU time, so most stalls instead
+// break the connection for the sender.
+const raftTimeout = 5 * time.Second
 
 // stalls decides which connections stall. It is safe for concurrent use.
 type stalls struct {
@@ -74,7 +72,7 @@ func newStalls(p plan, r *record) *stalls {
 
 // watch lets the connections of a process stall.
 func (s *stalls) watch(machine string, host *memnet.Host) {
-	host.StallWrites(func(data []byte) time.Duration { return s.draw(machine, messageIn(data)) })
+	host.StallWrites(func(data []byte) memnet.Stall { return s.draw(machine, messageIn(data)) })
 }
 
 func (s *stalls) begin() {
@@ -99,39 +97,33 @@ func (s *stalls) hit(machine string) {
 	s.pending[machine] = 1 + s.random.IntN(4)
 }
 
-// draw returns for how long a write stalls its connection.
-func (s *stalls) draw(machine string, m message) time.Duration {
+// draw decides whether a write stalls its connection.
+func (s *stalls) draw(machine string, m message) memnet.Stall {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
 	switch {
 	case !s.isActive:
-		return 0
+		return memnet.Stall{}
 	case s.pending[machine] > 0:
 		s.pending[machine]--
 		m = "a write"
 	case s.random.Float64() >= s.plan.late[m]:
-		return 0
+		return memnet.Stall{}
 	}
 
-	d := spread(s.random, s.plan.heartbeat/4, 4*s.plan.heartbeat)
-	if s.isLong(m) {
-		d = spread(s.random, longStallMin, longStallMax)
+	stall := memnet.Stall{
+		Length: spread(s.random, s.plan.heartbeat/2, 8*s.plan.heartbeat),
+		Breaks: s.random.IntN(3) > 0,
 	}
-	if due := time.Now().Add(d); due.After(s.lastDue) {
+	if s.plan.hasLongStalls && !stall.Breaks {
+		stall.Length += raftTimeout
+	}
+	if due := time.Now().Add(stall.Length); due.After(s.lastDue) {
 		s.lastDue = due
 	}
 
-	s.record.note("  %s of %s is late by %s", m, machine, d.Round(time.Millisecond))
+	s.record.note("  %s of %s is late: %+v", m, machine, stall)
 	s.record.count("late messages")
-	return d
-}
-
-// isLong draws whether a stall outlasts raft's patience. That makes a history longer, so it is rare for the
-// frequent messages.
-func (s *stalls) isLong(m message) bool {
-	if m == snapshotRequest {
-		return s.random.IntN(4) > 0
-	}
-	return s.random.IntN(10) == 0
+	return stall
 }

@@ -35,6 +35,8 @@ type plan struct {
 	roaming  float64             // chance that a process starts at another address
 	late     map[message]float64 // chance that it stalls its connection
 
+	hasLongStalls bool // some outlast raft's timeout
+
 	// The clients.
 	writeGap time.Duration
 	burst    int // most writes in flight when a fault hits the leader
@@ -59,26 +61,27 @@ func newPlan(seed uint64) plan {
 	beat := pick[time.Duration](r, 50, 50, 100, 100, 100, 100, 100, 300) * time.Millisecond
 
 	p := plan{
-		seed:         seed,
-		founders:     pick(r, 2, 2, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 4, 5),
-		heartbeat:    beat,
-		latency:      beat / pick[time.Duration](r, 1000, 100, 30),
-		trailing:     pick[uint64](r, 1, 1, 3, 10),
-		threshold:    pick[uint64](r, 4, 16, 1<<20, 1<<20),
-		hasSnapshots: r.IntN(4) > 0,
-		steps:        pick(r, 4, 8, 12),
-		isEarly:      r.IntN(5) == 0,
-		gap:          spread(r, beat/2, 3*beat),
-		faults:       pickSome(r, faultKinds),
-		tasks:        pickSome(r, taskKinds),
-		faultShare:   pick(r, 0.3, 0.5, 0.8),
-		triggers:     map[raftcheck.Event]float64{},
-		lasting:      pick(r, 0.1, 0.5, 0.9),
-		patience:     spread(r, 2*beat, 8*beat),
-		roaming:      pick(r, 0, 0, 0.5, 1),
-		late:         map[message]float64{},
-		writeGap:     spread(r, beat/2, 8*beat),
-		burst:        pick(r, 0, 4, 40),
+		seed:          seed,
+		founders:      pick(r, 2, 2, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 4, 5),
+		heartbeat:     beat,
+		latency:       beat / pick[time.Duration](r, 1000, 100, 30),
+		trailing:      pick[uint64](r, 1, 1, 3, 10),
+		threshold:     pick[uint64](r, 4, 16, 1<<20, 1<<20),
+		hasSnapshots:  r.IntN(4) > 0,
+		steps:         pick(r, 4, 8, 12),
+		isEarly:       r.IntN(5) == 0,
+		gap:           spread(r, beat/2, 3*beat),
+		faults:        pickSome(r, faultKinds),
+		tasks:         pickSome(r, taskKinds),
+		faultShare:    pick(r, 0.3, 0.5, 0.8),
+		triggers:      map[raftcheck.Event]float64{},
+		lasting:       pick(r, 0.1, 0.5, 0.9),
+		patience:      spread(r, 2*beat, 8*beat),
+		roaming:       pick(r, 0, 0, 0.5, 1),
+		late:          map[message]float64{},
+		hasLongStalls: r.IntN(25) == 0,
+		writeGap:      spread(r, beat/2, 8*beat),
+		burst:         pick(r, 0, 0, 4, 30),
 	}
 
 	for _, event := range events {
@@ -86,6 +89,9 @@ func newPlan(seed uint64) plan {
 	}
 	for _, m := range messages {
 		p.late[m] = pick(r, 0, 0, m.lateShare())
+	}
+	if r.IntN(2) == 0 { // few histories have a snapshot at all
+		p.late[snapshotRequest] = snapshotRequest.lateShare()
 	}
 
 	if p.isEarly {

@@ -122,8 +122,8 @@ func (w *world) strike() {
 	}
 
 	w.run(3 * w.plan.heartbeat)
-	w.run(w.stalls.end())
 	w.isHostile = false
+	w.run(w.stalls.end())
 }
 
 // mustProgress reports whether the cluster can do without an admin. A lost disk may have been needed for a

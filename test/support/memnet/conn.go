@@ -3,7 +3,6 @@ package memnet
 import (
 	"net"
 	"sync"
-	"syscall"
 	"time"
 )
 
@@ -20,10 +19,19 @@ type conn struct {
 func (c *conn) Read(p []byte) (int, error) { return c.in.read(p) }
 
 func (c *conn) Write(p []byte) (int, error) {
-	if stall := c.owner.stall.Load(); stall != nil {
-		c.out.stall((*stall)(p))
+	if draw := c.owner.stall.Load(); draw != nil {
+		c.stall((*draw)(p))
 	}
 	return c.out.write(p)
+}
+
+func (c *conn) stall(s Stall) {
+	if s.Length > 0 {
+		c.out.stall(s.Length)
+	}
+	if s.Breaks {
+		c.in.fail()
+	}
 }
 
 // Close delivers the end of the stream after the data in transit. Later writes of the peer fail as soon
@@ -46,13 +54,8 @@ func (c *conn) Close() error {
 
 // reset closes both ends of the connection at once. Data in transit is lost.
 func (c *conn) reset() {
-	for _, s := range []*stream{c.in, c.out} {
-		s.set(func(s *stream) {
-			if s.failed == nil {
-				s.failed = syscall.ECONNRESET
-			}
-		})
-	}
+	c.in.fail()
+	c.out.fail()
 }
 
 func (c *conn) LocalAddr() net.Addr  { return c.local }

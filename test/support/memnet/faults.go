@@ -123,10 +123,16 @@ func (h *Host) Kill() {
 	}
 }
 
-// StallWrites calls stall before each write of this process. The connection then delivers nothing new for as long
-// as stall says, while others overtake it. As with TCP, the data still arrives if the writer has given up and
-// closed its end.
-func (h *Host) StallWrites(stall func(data []byte) time.Duration) { h.stall.Store(&stall) }
+// Stall holds up one connection, while others overtake it. As with TCP, the data still arrives if the writer has
+// given up and closed its end. The zero value holds up nothing.
+type Stall struct {
+	Length time.Duration
+	// Breaks resets the way back at once, like a proxy that drops its client and still passes on what it has.
+	Breaks bool
+}
+
+// StallWrites calls draw before each write of this process.
+func (h *Host) StallWrites(draw func(data []byte) Stall) { h.stall.Store(&draw) }
 
 // LoseAddress frees the addresses of this process for another one, as when a name in DNS moves. Its connections
 // stay open.

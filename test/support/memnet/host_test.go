@@ -15,11 +15,11 @@ func TestAStalledConnectionIsOvertakenAndDeliversAfterItsClose(t *testing.T) {
 		check.NoError(t, err)
 
 		a := n.Node("a")
-		a.StallWrites(func(data []byte) time.Duration {
+		a.StallWrites(func(data []byte) Stall {
 			if string(data) == "late" {
-				return time.Minute
+				return Stall{Length: time.Minute, Breaks: true}
 			}
-			return 0
+			return Stall{}
 		})
 
 		began := time.Now()
@@ -27,6 +27,10 @@ func TestAStalledConnectionIsOvertakenAndDeliversAfterItsClose(t *testing.T) {
 			c, err := a.Dial("b:1", time.Second)
 			check.NoError(t, err)
 			write(t, c, text)
+			if text == "late" {
+				_, err = c.Read(make([]byte, 1))
+				check.ErrorIs(t, err, syscall.ECONNRESET)
+			}
 			check.NoError(t, c.Close())
 		}
 		first, err := l.Accept()

@@ -41,7 +41,7 @@ type Host struct {
 	dead bool // guarded by net.mu
 	mute bool // guarded by net.mu; see StopDialing
 
-	stall atomic.Pointer[func(data []byte) time.Duration] // see StallWrites
+	stall atomic.Pointer[func(data []byte) Stall] // see StallWrites
 }
 
 // Listen listens on addr.

@@ -101,12 +101,13 @@ func (s *stream) tryRead(p []byte) (n int, wait func(), err error) {
 	return 0, s.waiter(relinked, wake), nil
 }
 
+// fail resets the stream. Data in transit is lost.
+func (s *stream) fail() {
+	s.set(func(s *stream) { s.failed = syscall.ECONNRESET })
+}
+
 // stall keeps what is written next from leaving before d has passed.
 func (s *stream) stall(d time.Duration) {
-	if d <= 0 {
-		return
-	}
-
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if until := time.Now().Add(d); until.After(s.busy) {
