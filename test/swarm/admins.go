@@ -1,6 +1,9 @@
 package swarm
 
-import "context"
+import (
+	"context"
+	"strings"
+)
 
 // The limits of a cluster's growth.
 const (
@@ -8,8 +11,10 @@ const (
 	maxMachines = 10
 )
 
-// perform has an admin begin a task.
-func (w *world) perform(kind string, m *machine) {
+// assign has an admin begin a task.
+func (w *world) assign(kind string, m *machine) {
+	w.note("%s %s", strings.ToUpper(kind), m.name)
+
 	switch kind {
 	case "snapshot":
 		w.takeSnapshots(m)
@@ -97,8 +102,7 @@ func (w *world) supplant(m *machine) {
 	}
 
 	w.note("  %s is stranded", m.name)
-	leader.cuts[m]++
-	w.rewire()
+	w.net.KillConnsBetween(leader.name, m.name)
 	p.host.LoseAddress()
 	p.hasAddress = false
 	if w.random.IntN(8) > 0 {
@@ -112,8 +116,6 @@ func (w *world) supplant(m *machine) {
 		}
 
 		// The admin gives up, and restarts it.
-		leader.cuts[m]--
-		w.rewire()
 		w.kill(m, keepUnsynced)
 		w.start(m)
 	})
@@ -121,8 +123,18 @@ func (w *world) supplant(m *machine) {
 
 // succeed starts the successor of a removed machine.
 func (w *world) succeed(m *machine) {
-	if len(w.machines) < maxMachines {
-		w.start(w.addMachine(m.id, m.addr))
+	if len(w.machines) >= maxMachines {
+		return
+	}
+	w.start(w.addMachine(m.id, m.addr))
+
+	// An admin who replaces one machine after the other moves the leadership in between.
+	if w.random.IntN(2) == 0 {
+		w.after(spread(w.random, w.plan.heartbeat/2, 4*w.plan.heartbeat), func() {
+			if w.isHostile {
+				w.assign("transfer", w.victim(nil))
+			}
+		})
 	}
 }
 

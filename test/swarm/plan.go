@@ -16,9 +16,10 @@ type plan struct {
 	founders     int
 	heartbeat    time.Duration
 	latency      time.Duration
-	trailing     uint64 // entries that a snapshot leaves in the log
-	threshold    uint64 // entries from one snapshot to the next
-	hasSnapshots bool   // each node takes one before the first step
+	trailing     uint64        // entries that a snapshot leaves in the log
+	threshold    uint64        // entries from one snapshot to the next
+	hasSnapshots bool          // each node takes one before the first step
+	calm         time.Duration // before the first step; after a second, followers have connected to each other
 
 	// The steps.
 	steps      int  // that follow the clock; as many may follow events
@@ -68,6 +69,7 @@ func newPlan(seed uint64) plan {
 		trailing:      pick[uint64](r, 1, 1, 3, 10),
 		threshold:     pick[uint64](r, 4, 16, 1<<20, 1<<20),
 		hasSnapshots:  r.IntN(4) > 0,
+		calm:          pick(r, 0, 0, 1100*time.Millisecond),
 		steps:         pick(r, 4, 8, 12),
 		isEarly:       r.IntN(5) == 0,
 		gap:           spread(r, beat/2, 3*beat),

@@ -25,12 +25,9 @@ func (w *world) step(faultShare float64, m *machine) {
 
 	if w.random.Float64() < faultShare {
 		w.inflict(pick(w.random, w.plan.faults...), m)
-		return
+	} else {
+		w.assign(pick(w.random, w.plan.tasks...), m)
 	}
-
-	kind := pick(w.random, w.plan.tasks...)
-	w.note("%s %s", strings.ToUpper(kind), m.name)
-	w.perform(kind, m)
 }
 
 // inflict causes a fault, and decides when it is mended.

@@ -97,6 +97,7 @@ func (w *world) awaitFormation() bool {
 			w.takeSnapshot(m)
 		}
 	}
+	w.run(w.plan.calm)
 	return true
 }
 

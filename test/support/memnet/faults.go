@@ -87,6 +87,15 @@ func (n *Net) KillConns(id string) {
 	}
 }
 
+// KillConnsBetween resets the connections between two nodes at both ends.
+func (n *Net) KillConnsBetween(a, b string) {
+	for _, c := range n.connsOf(a) {
+		if c.owner.id == b || c.peer.owner.id == b {
+			c.reset()
+		}
+	}
+}
+
 // Down makes a node behave like a dead process: its connections are reset, and it can
 // neither dial nor be dialed.
 func (n *Net) Down(id string) {
