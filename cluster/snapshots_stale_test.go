@@ -124,6 +124,7 @@ func TestP1_ADeposedLeaderDoesNotCampaignAfterASnapshot(t *testing.T) {
 
 		c.Net.HealBoth("n1", "n2")
 		c.CheckNeverLeads(t, "n1")
+		check.Equal(t, n1.LogEntries(), 0)
 	})
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// Every test that docs/testing/hazards.md or the table of raft's internals names must exist.
+// Every test that docs/testing/hazards.md, docs/raft.md or the table of raft's internals names must exist.
 func TestHazardsHaveTheirTests(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		page, err := os.ReadFile("../../docs/testing/hazards.md")
@@ -23,9 +23,10 @@ func TestHazardsHaveTheirTests(t *testing.T) {
 			t.Errorf("the page names only %d tests, want at least 40", len(named))
 		}
 
-		internals, err := os.ReadFile("../../cluster/internal/network/raftnet/doc.go")
-		check.NoError(t, err)
-		named = append(named, regexp.MustCompile(`\b(Test\w+)`).FindAllStringSubmatch(string(internals), -1)...)
+		for _, path := range []string{"../../cluster/internal/network/raftnet/doc.go", "../../docs/raft.md"} {
+			text := check.Must(os.ReadFile(path))
+			named = append(named, regexp.MustCompile(`\b(Test\w+)`).FindAllStringSubmatch(string(text), -1)...)
+		}
 
 		there := map[string]bool{}
 		function := regexp.MustCompile(`(?m)^func ((?:Test|Benchmark)\w+)\(`)
@@ -44,7 +45,7 @@ func TestHazardsHaveTheirTests(t *testing.T) {
 		}
 		for _, name := range named {
 			if !there[name[1]] {
-				t.Errorf("hazards.md or raftnet/doc.go names %s, which does not exist", name[1])
+				t.Errorf("hazards.md, raft.md or raftnet/doc.go names %s, which does not exist", name[1])
 			}
 		}
 	})

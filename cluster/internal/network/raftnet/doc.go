@@ -6,7 +6,7 @@
 // heartbeat. Large appends are split and small ones extended, entries for an unreachable peer
 // wait until it is back, and the log that the receiver of a snapshot needs next is retained.
 // The transport also knows whether a majority still follows this leader, which linearizable
-// reads rely on.
+// reads rely on. docs/raft.md argues for each of these departures that it keeps raft safe.
 //
 // # Internals of raft
 //
@@ -14,10 +14,64 @@
 // Before you change that version, compare raft's changes with this table, and run the tests of
 // this package and of package await. Add a row if you come to rely on more.
 //
+// The safety of elections depends on these:
+//
 //	WHAT RAFT DOES                      WHY KGS NEEDS IT                    TEST THAT FAILS IF IT CHANGES
+//
+//	Raft admits a candidate by its ID,  A new voter gets the id of a known  TestRaftAdmitsByIDAndVotesByAddress
+//	but stores the vote by its Addr.    one (candidates.go), and Addr gets
+//	                                    the exact candidacy (ballots.go).
+//
+//	A follower decodes a member list    The entry is altered in between,    TestRaftAdoptsMembersAfterStoringThem
+//	after it has stored the entry.      to hide an old vote (joiners.go).
+//
+//	A follower stores a member list     Connections are checked again in    TestRaftAdoptsMembersAfterStoringThem
+//	before it dials by it.              between (disks.go).
+//
+//	The bootstrap stores the first      Package identity adds the disks of  TestP1_AClusterIsNotFormedAgainWithAnEmptiedFounder
+//	entry with StoreLog.                the founders to it.                 in test/cluster/membership
+//
+//	A vote is three writes, with known  Package raftlog combines them, so   TestRaftStoresAVoteInThreeSteps
+//	keys and in a known order.          that no crash splits a vote.
+//
+// The safety of snapshots depends on these:
+//
+//	WHAT RAFT DOES                      WHY KGS NEEDS IT                    TEST THAT FAILS IF IT CHANGES
+//
+//	The leader reads a snapshot's       It must continue after the state    TestRaftContinuesAfterTheIndexInTheMetadata
+//	metadata again after sending it.    that was sent (send.go).
+//
+//	An installation begins with Create, A node refuses a snapshot there     TestP1_ALateSnapshotIsNotInstalled
+//	on the main loop.                   (redundant.go).                     in test/cluster/membership
+//
+//	A follower compares no previous     Entries that follow a snapshot      TestRaftComparesNoPreviousEntryAtIndexZero
+//	entry if its index is 0.            must be accepted (truncate.go).
+//
+//	A follower replaces its entries     A placeholder ends its belief in    TestP8_AStartAppliesNoEntryOfADeposedLeader
+//	from the first of another term on.  deleted entries (truncate.go).      in package cluster
+//
+//	Raft releases its snapshot only     A received snapshot waits for that  TestRaftReleasesASnapshotLast
+//	after it has recorded it.           (exclusive.go).
+//
+// The safety of entries, heartbeats and reads depends on these:
+//
+//	WHAT RAFT DOES                      WHY KGS NEEDS IT                    TEST THAT FAILS IF IT CHANGES
+//
+//	After an append, raft reads from    Appends are shortened and extended  TestRaftCountsOnlyTheEntriesLeftInARequest
+//	the request what was sent.          in place (parts.go).
 //
 //	Without a handler, heartbeats       Only raft's main loop may change    TestTransportHeartbeatsTakeTheConsumer
 //	arrive like other requests.         the term (transport.go).
+//
+//	Raft publishes a term before it     Heartbeats are answered in raft's   TestRaftStoresAVoteInThreeSteps
+//	stores a vote in it.                place while it writes (elect.go).
+//
+// These only affect progress, and the age that local reads report:
+//
+//	WHAT RAFT DOES                      WHY KGS NEEDS IT                    TEST THAT FAILS IF IT CHANGES
+//
+//	Raft decodes a candidate to compare A former leader gets its votes at   TestAVoteBelongsToOneCandidacy
+//	it with its leader.                 once (ballots.go).
 //
 //	A heartbeat has no previous entry   A parked append is sent in its      TestRaftSendsHeartbeatsWithoutIndexes
 //	and no commit index.                place (idle.go).
@@ -29,35 +83,14 @@
 //	the header has Addr.                index is partial (commit.go), and
 //	                                    carries progress (progress.go).
 //
-//	After an append, raft reads from    Appends are shortened and extended  TestRaftCountsOnlyTheEntriesLeftInARequest
-//	the request what was sent.          in place (parts.go).
-//
 //	A full append has 64 entries.       Only full appends are extended      TestADistantPeerCatchesUpInFewRoundTrips
 //	                                    (parts.go).
-//
-//	A follower compares no previous     Entries that follow a snapshot      TestRaftComparesNoPreviousEntryAtIndexZero
-//	entry if its index is 0.            must be accepted (truncate.go).
-//
-//	Raft admits a candidate by its ID,  A new voter gets the id of a known  TestRaftAdmitsByIDAndVotesByAddress
-//	but stores the vote by its Addr.    one (candidates.go).
-//
-//	A follower decodes a member list    The entry is altered in between,    TestRaftAdoptsMembersAfterStoringThem
-//	after it has stored the entry.      to hide an old vote (joiners.go).
 //
 //	Raft obeys a heartbeat and a        They start an election at once      TestACandidateStartsAnElectionWhenAsked
 //	TimeoutNow without a sender.        (elect.go).
 //
 //	A heartbeat or a pre-vote of term   They wait for the main loop, and    TestRaftIgnoresTermZero
 //	0 changes nothing.                  open a connection (elect.go).
-//
-//	Raft publishes a term before it     Heartbeats are answered in raft's   TestRaftStoresAVoteInThreeSteps
-//	stores a vote in it.                place while it writes (elect.go).
-//
-//	A vote is three writes, with known  Package raftlog combines them, so   TestRaftStoresAVoteInThreeSteps
-//	keys and in a known order.          that no crash splits a vote.
-//
-//	Raft releases its snapshot only     A received snapshot waits for that  TestRaftReleasesASnapshotLast
-//	after it has recorded it.           (exclusive.go).
 //
 //	Raft fills a snapshot's sink        The sink takes over a file that     TestRaftFillsASinkThroughReadFrom
 //	through ReadFrom.                   has arrived before (receive.go).
@@ -71,15 +104,19 @@
 //	The leader passes a snapshot's      The transport measures the stream   TestP16_NewNodesNeedOneSlowSnapshot
 //	stream on, and ignores its size.    (send.go).                          in package cluster
 //
-//	Raft logs "failed to get log"       That is no warning, so the logger   TestP16_NewNodesNeedOneSlowSnapshot
-//	before it sends a snapshot.         looks for the words (logger.go).    in package cluster
-//
-//	Raft logs each failed call as an    The logger looks for these words    TestPlannedChangesLogNoWarning
-//	error.                              too (logger.go).                    in test/cluster/membership
-//
 //	At a shutdown, raft ends a restore  The snapshot's file then stays for  TestAStopDoesNotWaitForARestore
 //	with ErrRaftShutdown.               the next start (receive.go).        in package cluster
 //
 //	A future has the field ShutdownCh.  Package await sets it by            TestCloseEndsTheRequestsThatRaftNeverAnswers
 //	                                    reflection, to end a wait.
+//
+// These only affect what is logged:
+//
+//	WHAT RAFT DOES                      WHY KGS NEEDS IT                    TEST THAT FAILS IF IT CHANGES
+//
+//	Raft logs "failed to get log"       That is no warning, so the logger   TestP16_NewNodesNeedOneSlowSnapshot
+//	before it sends a snapshot.         looks for the words (logger.go).    in package cluster
+//
+//	Raft logs each failed call as an    The logger looks for these words    TestPlannedChangesLogNoWarning
+//	error.                              too (logger.go).                    in test/cluster/membership
 package raftnet

@@ -209,6 +209,17 @@ func TestKeptLogIsTruncated(t *testing.T) {
 	check.NoError(t, err)
 	check.Equal(t, last, 59)
 
-	check.NoError(t, raftlog.Truncate(r.log.LogStore, raftlog.Position{Index: 40, Term: 2}))
-	check.Equal(t, r.first(), 41)
+	check.NoError(t, raftlog.Clear(r.log.LogStore))
+	check.Equal(t, r.first(), 0)
+}
+
+// No acknowledged entry may follow that would move the start.
+func TestTheLogIsRetainedFromWhereTheSnapshotReallyEnds(t *testing.T) {
+	r := newRetentionRig(t)
+	k := r.choose("a", 20)
+	r.skip(k, 50)
+	r.end(k, true, 0)
+
+	check.NoError(t, r.log.DeleteRange(1, 60))
+	check.Equal(t, r.first(), 50)
 }

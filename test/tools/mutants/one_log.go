@@ -1,0 +1,162 @@
+package main
+
+// oneLog are the bugs that break what raft assumes; docs/raft.md has the arguments.
+var oneLog = []bug{
+	// A snapshot says what it carries.
+	{
+		name:  "snapshot-understated",
+		words: "a snapshot has the index, term and members of the last note, and a later state",
+		edits: []edit{{"cluster/internal/network/raftnet/send.go", "err := t.label(args, state); err != nil", "err := error(nil); err != nil"}},
+		pkg:   "./cluster",
+		run:   "TestASnapshotSaysWhatItCarries",
+		swarm: true,
+	},
+	{
+		name:  "state-term-ignored",
+		words: "a long log of an old term counts as one that reaches the state",
+		edits: []edit{{"cluster/internal/storage/raftlog/truncate.go", "e.Index >= other.Index && e.Term >= other.Term", "e.Index >= other.Index"}},
+		pkg:   "./cluster/internal/storage/identity",
+		run:   "TestANodeSupportsOnlyLogsThatReachItsState",
+	},
+	{
+		name:  "foreign-state-noted",
+		words: "the index of a received state is noted as committed for the node's own log",
+		edits: []edit{{"cluster/internal/storage/datadir/replay.go", "!isDue || !d.logHas(applied)", "!isDue"}},
+		pkg:   "./cluster/internal/storage/datadir",
+		run:   "TestOnlyAnEntryOfTheLogIsNotedAsCommitted",
+	},
+	// A snapshot replaces the whole log, or nothing.
+	{
+		name:  "redundant-snapshot-installed",
+		words: "a node installs a snapshot whose last entry it has",
+		edits: []edit{{"cluster/internal/network/raftnet/redundant.go", "offer != nil && s.transport.hasEntry(index, term)", "offer != nil && false"}},
+		pkg:   "./test/cluster/membership",
+		run:   "TestP1_ALateSnapshotIsNotInstalled",
+		swarm: true,
+	},
+	{
+		name:  "append-crosses-snapshot",
+		words: "an append that has waited for an installation brings entries from inside the snapshot",
+		edits: []edit{{"cluster/internal/network/raftnet/transport.go", "len(waiting) > 0 && pause == nil", "len(waiting) > 0"}},
+		pkg:   "./cluster/internal/network/raftnet",
+		run:   "TestAnAppendThatWaitsForAnInstallation",
+	},
+	{
+		name:  "stale-log-stays",
+		words: "a deposed leader's entries stay beside the snapshot that has replaced them",
+		edits: []edit{{"cluster/raft.go", "\treturn raftlog.Clear(n.dir.Logs)\n", "\treturn nil\n"}},
+		pkg:   "./cluster",
+		run:   "TestP1_ADeposedLeaderDoesNotCampaignAfterASnapshot",
+	},
+	{
+		name:  "deleted-entries-block",
+		words: "raft waits for ever for the entries that a snapshot has replaced",
+		edits: []edit{{"cluster/internal/network/raftnet/truncate.go", "\t*entry = raft.Log{Index: index, Type: raft.LogNoop}\n\treturn nil\n", "\treturn err\n"}},
+		pkg:   "./cluster",
+		run:   "TestP8_AStartAppliesNoEntryOfADeposedLeader",
+	},
+	{
+		name:  "start-drops-later-entries",
+		words: "a start deletes the entries that an older release has appended after a snapshot",
+		edits: []edit{{"cluster/internal/storage/raftlog/truncate.go", "log.DeleteRange(first, min(last, end.Index))", "log.DeleteRange(first, last)"}},
+		pkg:   "./cluster/internal/storage/raftlog",
+		run:   "TestTruncate",
+	},
+	{
+		name:  "repair-uses-replaced-log",
+		words: "a repair rebuilds the state from entries that a snapshot has replaced",
+		edits: []edit{{"cluster/internal/storage/raftlog/salvage.go", "!slices.ContainsFunc(r.Entries, conflicts)", "true || !slices.ContainsFunc(r.Entries, conflicts)"}},
+		pkg:   "./cluster/internal/storage/raftlog",
+		run:   "TestRemainsLoseWhatASnapshotHasReplaced",
+	},
+	// A vote, a connection and a formation belong to one disk.
+	{
+		name:  "vote-by-address",
+		words: "a vote is repeated to the next node at the candidate's address",
+		edits: []edit{{"cluster/internal/network/raftnet/ballots.go", "mux.At(candidacy, string(r.Addr))", "candidacy[:0] + string(r.Addr)"}},
+		pkg:   "./test/cluster/membership",
+		run:   "TestP1_AVoteIsNotRepeatedToAnotherNodeAtTheAddress",
+		swarm: true,
+	},
+	{
+		name:  "former-leader-unknown",
+		words: "a voter does not recognize its former leader, which costs an election",
+		edits: []edit{{"cluster/internal/network/raftnet/ballots.go", "\treturn raft.ServerAddress(addr)\n", "\treturn raft.ServerAddress(addr[:0] + string(name))\n"}},
+		pkg:   "./cluster/internal/network/raftnet",
+		run:   "TestAVoteBelongsToOneCandidacy",
+	},
+	{
+		name:  "connection-outlives-disk",
+		words: "a removed disk answers for its successor on an old connection",
+		edits: []edit{{"cluster/internal/network/raftnet/disks.go", "c.checkedAt != c.transport.listChanges.Load()", "false"}},
+		pkg:   "./test/cluster/membership",
+		run:   "TestP1_ARemovedDiskDoesNotVoteOnAnOldConnection",
+		swarm: true,
+	},
+	{
+		name:  "any-disk-answers",
+		words: "a node that lags counts the answers of a disk that its log does not list",
+		edits: []edit{{"cluster/internal/network/raftnet/disks.go", "\tif err := bound.check(); err != nil {\n", "\tbound.checkedAt = t.listChanges.Load()\n\tif err := error(nil); err != nil {\n"}},
+		pkg:   "./cluster/internal/network/raftnet",
+		run:   "TestRaftTalksOnlyToTheListedDisk",
+	},
+	{
+		name:  "roster-stops-at-snapshot",
+		words: "the roster reads no log that begins well after the state",
+		edits: []edit{{"cluster/internal/storage/identity/roster.go", "applied+1, first)", "applied+1, min(first, 1))"}},
+		pkg:   "./cluster/internal/storage/identity",
+		run:   "TestRosterReadsALogThatBeginsWellAfterTheState",
+	},
+	{
+		name:  "empty-joiner-votes",
+		words: "a joiner votes before its log names a disk for its id",
+		edits: []edit{{"cluster/internal/storage/identity/roster.go", "joins && !r.hasRecord(name.Node)", "false"}},
+		pkg:   "./cluster/internal/storage/identity",
+		run:   "TestOnlyAFounderVotesWithAnEmptyLog",
+	},
+	{
+		name:  "founders-unnamed",
+		words: "the first entry does not name the disks of the founders",
+		edits: []edit{{"cluster/internal/storage/identity/founders.go", "\t\tentry.Extensions = *founders\n", ""}},
+		pkg:   "./test/cluster/membership",
+		run:   "TestP1_AClusterIsNotFormedAgainWithAnEmptiedFounder",
+		swarm: true,
+	},
+	{
+		name:  "founder-stays-unlisted",
+		words: "a founder that has never registered gets no row",
+		edits: []edit{{"cluster/internal/control/membership/unlisted.go", "member.Status.GetDisk() == \"\"", "true"}},
+		pkg:   "./cluster/internal/control/membership",
+		run:   "TestTheLeaderRecordsAMemberThatHasNotRegistered",
+	},
+	// A wrong member list is noticed.
+	{
+		name:  "wrong-list-stays",
+		words: "a follower keeps an old member list",
+		edits: []edit{{"cluster/internal/control/membership/lists.go", "\treturn m.repeatList, nil\n", "\treturn nil, nil\n"}},
+		pkg:   "./test/cluster/membership",
+		run:   "TestAFollowerWithAnOldMemberListGetsTheRightOne",
+	},
+	{
+		name:  "wrong-list-spreads",
+		words: "a leader changes the members before it has compared its list",
+		edits: []edit{{"cluster/internal/control/membership/manager.go", "err = m.trustOwnList(ctx, term)", "err = nil"}},
+		pkg:   "./test/cluster/membership",
+		run:   "TestALeaderWithAnOldMemberListChangesNoMember",
+	},
+	// A recovery counts entirely, and for good.
+	{
+		name:  "half-a-recovery",
+		words: "a crash leaves the entries of a recovery without its lineage",
+		edits: []edit{{"cluster/internal/admin/recovery/recover.go", "err := s.dir.ID.PlanRecovery(recovery); err != nil", "err := error(nil); err != nil"}},
+		pkg:   "./cluster/internal/admin/recovery",
+		run:   "TestOpenCompletesARecoveryThatHasWrittenOnlyItsEntries",
+	},
+	{
+		name:  "lineage-in-one-file",
+		words: "a survivor that loses history.json forgets its recovery",
+		edits: []edit{{"cluster/internal/storage/identity/file.go", "f.write(NameFile, h.essentials())", "f.write(NameFile, h.Name)"}},
+		pkg:   "./cluster/internal/storage/identity",
+		run:   "TestARecoveryOutlivesTheHistory",
+	},
+}
