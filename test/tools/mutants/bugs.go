@@ -215,12 +215,11 @@ var assorted = []bug{
 		edits: []edit{{"fsm/internal/core/keytable/bind.go", "	if t.bound.isBound(length, pos, key) {\n", "	if false {\n"}},
 	},
 	{
-		name:    "stale-tail-kept",
-		words:   "a node that a snapshot has overtaken keeps the old end of its log",
-		edits:   []edit{{"cluster/internal/storage/raftlog/truncate.go", "err != nil || last == 0 || first > end.Index {", "err != nil || last|1 != 0 || first > end.Index {"}},
-		pkg:     "./cluster/internal/storage/raftlog",
-		run:     "TestTruncate|TestGuardForgetsWhatASnapshotReplaced",
-		profile: "lulls",
+		name:  "stale-tail-kept",
+		words: "a node that a snapshot has overtaken keeps the old end of its log",
+		edits: []edit{{"cluster/internal/storage/raftlog/truncate.go", "\tif entry.Term < end.Term {\n", "\tif false {\n"}},
+		pkg:   "./cluster/internal/storage/raftlog",
+		run:   "TestTruncate|TestGuardForgetsWhatASnapshotReplaced",
 	},
 	{
 		name:    "failed-write-stays",
