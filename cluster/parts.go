@@ -169,7 +169,7 @@ func (n *Node) assembleControl() {
 		OwnStatus:  n.ownStatus,
 		Lifecycle:  n.lifecycle,
 		Mux:        n.mux,
-		Fail:       n.dir.Fail,
+		Stop:       n.lifecycle.Stop,
 	})
 }
 

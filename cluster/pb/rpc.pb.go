@@ -777,7 +777,7 @@ type StatusResponse struct {
 	// As in cluster.NodeStatus. Builds before command set 15 send neither.
 	OtherClusters string `protobuf:"bytes,30,opt,name=other_clusters,json=otherClusters,proto3" json:"other_clusters,omitempty"`
 	ExpectsVoters bool   `protobuf:"varint,31,opt,name=expects_voters,json=expectsVoters,proto3" json:"expects_voters,omitempty"`
-	// Releases up to 0.11.0 send none.
+	// Unset while the node installs a snapshot. Releases up to 0.11.0 send none.
 	Members *MemberList `protobuf:"bytes,32,opt,name=members,proto3" json:"members,omitempty"`
 	// Builds before command set 14 send none.
 	Report *Report `protobuf:"bytes,40,opt,name=report,proto3" json:"report,omitempty"`
@@ -1890,12 +1890,13 @@ func (*TransferResponse) Descriptor() ([]byte, []int) {
 // MemberList describes the member list that a node's raft uses.
 type MemberList struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The log entry with the latest list among those that the node has applied.
+	// The log entry from which the list is.
 	Index uint64 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	// The last entry that it has applied.
-	UpTo uint64 `protobuf:"varint,2,opt,name=up_to,json=upTo,proto3" json:"up_to,omitempty"`
-	// CRC-32 of the list in use, in raft's encoding. That list may be a later one.
-	Hash          uint32 `protobuf:"fixed32,3,opt,name=hash,proto3" json:"hash,omitempty"`
+	// CRC-32 of the list in raft's encoding.
+	Hash uint32 `protobuf:"fixed32,2,opt,name=hash,proto3" json:"hash,omitempty"`
+	// The last entry of the node's log or snapshot.
+	LastIndex     uint64 `protobuf:"varint,3,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
+	LastTerm      uint64 `protobuf:"varint,4,opt,name=last_term,json=lastTerm,proto3" json:"last_term,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1937,16 +1938,23 @@ func (x *MemberList) GetIndex() uint64 {
 	return 0
 }
 
-func (x *MemberList) GetUpTo() uint64 {
+func (x *MemberList) GetHash() uint32 {
 	if x != nil {
-		return x.UpTo
+		return x.Hash
 	}
 	return 0
 }
 
-func (x *MemberList) GetHash() uint32 {
+func (x *MemberList) GetLastIndex() uint64 {
 	if x != nil {
-		return x.Hash
+		return x.LastIndex
+	}
+	return 0
+}
+
+func (x *MemberList) GetLastTerm() uint64 {
+	if x != nil {
+		return x.LastTerm
 	}
 	return 0
 }
@@ -2112,12 +2120,14 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\x0eRemoveResponse\"!\n" +
 	"\x0fTransferRequest\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\tR\x02to\"\x12\n" +
-	"\x10TransferResponse\"K\n" +
+	"\x10TransferResponse\"r\n" +
 	"\n" +
 	"MemberList\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x13\n" +
-	"\x05up_to\x18\x02 \x01(\x04R\x04upTo\x12\x12\n" +
-	"\x04hash\x18\x03 \x01(\aR\x04hashB'Z%github.com/kgs-cluster/kgs/cluster/pbb\x06proto3"
+	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
+	"\x04hash\x18\x02 \x01(\aR\x04hash\x12\x1d\n" +
+	"\n" +
+	"last_index\x18\x03 \x01(\x04R\tlastIndex\x12\x1b\n" +
+	"\tlast_term\x18\x04 \x01(\x04R\blastTermB'Z%github.com/kgs-cluster/kgs/cluster/pbb\x06proto3"
 
 var (
 	file_cluster_pb_rpc_proto_rawDescOnce sync.Once

@@ -16,10 +16,10 @@ import (
 
 // A vote, a connection and a formation each belong to one disk, whoever gets its id or address later.
 
-// pickyDisk refuses log entries of one type while it is told to.
+// pickyDisk refuses log entries of some types while it is told to.
 type pickyDisk struct {
 	*harness.MemDisk
-	dislikes raft.LogType
+	dislikes []raft.LogType
 	refuses  atomic.Bool
 	refused  atomic.Bool
 }
@@ -35,7 +35,7 @@ type pickyLog struct {
 }
 
 func (l pickyLog) StoreLogs(entries []*raft.Log) error {
-	isDisliked := func(entry *raft.Log) bool { return entry.Type == l.disk.dislikes }
+	isDisliked := func(entry *raft.Log) bool { return slices.Contains(l.disk.dislikes, entry.Type) }
 	if l.disk.refuses.Load() && slices.ContainsFunc(entries, isDisliked) {
 		l.disk.refused.Store(true)
 		return errors.New("the disk refuses the entry")
@@ -47,7 +47,7 @@ func TestP1_AVoteIsNotRepeatedToAnotherNodeAtTheAddress(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
-		voterDisk := &pickyDisk{dislikes: raft.LogNoop}
+		voterDisk := &pickyDisk{dislikes: []raft.LogType{raft.LogCommand, raft.LogNoop}}
 		dns := &names{at: map[string]string{}}
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			disks.Tune(cfg)
@@ -133,7 +133,7 @@ func TestP1_AClusterIsNotFormedAgainWithAnEmptiedFounder(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
-		earlyDisk := &pickyDisk{dislikes: raft.LogCommand}
+		earlyDisk := &pickyDisk{dislikes: []raft.LogType{raft.LogCommand}}
 		earlyDisk.refuses.Store(true)
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			disks.Tune(cfg)

@@ -86,7 +86,9 @@ func TestP1_ALateSnapshotIsNotInstalled(t *testing.T) {
 		harness.MustCreateMany(t, n3, 20)
 		check.Await(t, "a snapshot", n3.Snapshot)
 
-		// The leader's first attempt gets stuck, and its second one succeeds.
+		// The leader's first attempt gets stuck, and its second one succeeds. Both have the same state,
+		// because the leader has finished counting the issued keys.
+		time.Sleep(10 * time.Second)
 		c.Restart("n1")
 		check.AwaitTrue(t, "the first attempt", func() bool { return jam.conn.Load() != nil })
 		c.WaitReady(t)

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -68,7 +69,7 @@ func TestALeaderWithAnOldMemberListChangesNoMember(t *testing.T) {
 		n1 := c.Restart("n1")
 		check.AwaitTrue(t, "n1 leads", func() bool { return c.Leader() == "n1" })
 
-		check.Error(t, n1.Remove(harness.Patient(t), "n3", true), "leads with the member list")
+		check.Error(t, n1.Remove(harness.Patient(t), "n3", true))
 		check.Equal(t, countMembers(t, c.Node("n2")), 5)
 	})
 }
@@ -81,6 +82,10 @@ func TestALeaderWithAnOldMemberListStops(t *testing.T) {
 		c.Restart("n1")
 		c.WaitFatal(t, "n1", "leads with the member list of log entry 1, but n2 has that of entry")
 		check.Equal(t, countMembers(t, c.Node("n2")), 5)
+
+		// Its process may take long to exit.
+		time.Sleep(5 * time.Second)
+		c.CheckNeverLeads(t, "n1")
 
 		// The advice is to start it again.
 		c.Kill("n1")

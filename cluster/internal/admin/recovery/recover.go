@@ -18,7 +18,8 @@ import (
 // Recover adds two entries to the log. The first is a configuration with only this node, which
 // lets it elect itself and commit all earlier entries. The second is a command that removes the
 // other nodes, and retires the keys that they may have issued in entries that this node does not
-// have. A crash leaves both entries or none, and the next Open then completes or forgets the rest.
+// have. A crash leaves both entries or none, and the next Open records the lineage if they are there.
+// An interrupted repair or copy must be repeated.
 //
 // Recover also repairs the Damage that Survivor reports. If the node is the only member and has
 // lost no entry, it does nothing else, unless there is a floor. With a floor, the node wins

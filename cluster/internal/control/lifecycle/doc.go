@@ -13,6 +13,7 @@
 //	any       it is fenced because it was removed                   Removed
 //	any       it is fenced for another reason                       Refused
 //	any       its settings or its peers keep it out                 Refused
+//	any       it leads with a wrong member list                     Refused
 //
 // A node starts as a Member if it has a log, and otherwise as New. Removed and Refused stop the
 // process. A fenced node stops again at every start. Any other gets a new chance, because an admin

@@ -38,6 +38,7 @@ type Loop struct {
 	// raftAllowed is closed when the node may take part in raft, and ended when the loop has ended.
 	raftAllowed chan struct{}
 	ended       chan struct{}
+	stopFor     atomic.Pointer[error] // see Stop
 
 	// See probes.go. probeOftenUntil is in Unix nanoseconds. probeRound counts the calls of probeAll.
 	probes          sync.WaitGroup
@@ -115,6 +116,12 @@ func (l *Loop) Run(ctx context.Context) {
 // Wait returns when no probe is in flight after Run. Closing the cluster port ends them.
 func (l *Loop) Wait() { l.probes.Wait() }
 
+// Stop makes the loop end the node. Unlike a fenced one, it may be started again.
+func (l *Loop) Stop(why error) {
+	l.stopFor.Store(&why)
+	l.Nudge()
+}
+
 // Nudge makes the loop take a step.
 func (l *Loop) Nudge() { pace.Wake(l.wake) }
 
@@ -154,6 +161,10 @@ func (l *Loop) loop(ctx context.Context) error {
 func (l *Loop) step(f Facts) error {
 	if fenced := l.File.FenceReason(); fenced != nil {
 		return l.stepFenced(fenced, f)
+	}
+	if why := l.stopFor.Load(); why != nil {
+		l.enter(Refused)
+		return *why
 	}
 
 	var err error

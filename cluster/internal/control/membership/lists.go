@@ -68,7 +68,7 @@ func (m *Manager) compare(ctx context.Context, term uint64) (wrong []peers.Membe
 		return nil, err
 	}
 
-	// Only a leader that has served all along has applied the list that it uses.
+	// The answers only count against a leader that has led all along.
 	own := m.cfg.OwnStatus()
 	if now, err := m.cfg.Leadership.Leading(); err != nil || now != term {
 		return nil, failure.ErrNotLeader
@@ -77,7 +77,7 @@ func (m *Manager) compare(ctx context.Context, term uint64) (wrong []peers.Membe
 	others := withOtherList(own, members)
 	if err := checkOwnList(own.Members, members, others); err != nil {
 		m.wrongList.Store(&err)
-		m.cfg.Fail(err)
+		m.cfg.Stop(err)
 		return nil, err
 	}
 
@@ -112,20 +112,26 @@ func (m *Manager) repeatList(term uint64) error {
 	})
 }
 
-// withOtherList returns the members that follow the leader, have applied the entry with its list, and
-// use another one.
+// withOtherList returns the members that use another list than the leader, although their log is a part of
+// the leader's that includes its list. A log that ends in an earlier term may have a list that was never
+// committed.
 func withOtherList(leader *clusterpb.StatusResponse, members []peers.Member) (others []peers.Member) {
+	own := leader.Members
+	if own == nil {
+		return nil
+	}
+
 	for _, member := range members {
 		list := member.Status.GetMembers()
-		isComparable := list != nil && member.Status.Term == leader.Term && list.UpTo >= leader.Members.Index
-		if isComparable && list.Hash != leader.Members.Hash {
+		follows := member.Status.GetTerm() == leader.Term && list.GetLastTerm() == leader.Term
+		if follows && list.GetLastIndex() >= own.Index && list.GetHash() != own.Hash {
 			others = append(others, member)
 		}
 	}
 	return others
 }
 
-// checkOwnList returns an error if the leader's list is the wrong one: another member has applied a
+// checkOwnList returns an error if the leader's list is the wrong one: another member has a
 // later one, or most voters have another one from the same entry.
 func checkOwnList(own *clusterpb.MemberList, members, others []peers.Member) error {
 	const advice = "start this node again, and the next leader corrects its list"

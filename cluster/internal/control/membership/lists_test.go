@@ -12,26 +12,28 @@ import (
 
 func TestWhoseMemberListIsWrong(t *testing.T) {
 	const term = 4
-	status := func(term, index, upTo uint64, hash uint32) *clusterpb.StatusResponse {
-		return &clusterpb.StatusResponse{Term: term, Members: &clusterpb.MemberList{Index: index, UpTo: upTo, Hash: hash}}
+	status := func(term, index uint64, hash uint32, lastIndex, lastTerm uint64) *clusterpb.StatusResponse {
+		list := &clusterpb.MemberList{Index: index, Hash: hash, LastIndex: lastIndex, LastTerm: lastTerm}
+		return &clusterpb.StatusResponse{Term: term, Members: list}
 	}
-	leader := status(term, 10, 20, 1)
-	older := status(term, 5, 20, 2)
-	damaged := status(term, 10, 20, 2)
+	leader := status(term, 10, 1, 20, term)
+	older := status(term, 5, 2, 20, term)
+	damaged := status(term, 10, 2, 20, term)
 
 	for name, c := range map[string]struct {
 		followers     []*clusterpb.StatusResponse
 		others        int
 		leaderIsWrong bool
 	}{
-		"the same list":                {followers: []*clusterpb.StatusResponse{leader, leader}},
-		"no answer, and an old build":  {followers: []*clusterpb.StatusResponse{nil, {Term: term}}},
-		"a follower that lags":         {followers: []*clusterpb.StatusResponse{leader, status(term, 5, 9, 2)}},
-		"a follower of a later leader": {followers: []*clusterpb.StatusResponse{leader, status(term+1, 30, 30, 2)}},
-		"two with an older list":       {followers: []*clusterpb.StatusResponse{older, older}, others: 2},
-		"one with a later list":        {followers: []*clusterpb.StatusResponse{leader, status(term, 15, 20, 2)}, others: 1, leaderIsWrong: true},
-		"one differs at the entry":     {followers: []*clusterpb.StatusResponse{leader, damaged}, others: 1},
-		"most differ at the entry":     {followers: []*clusterpb.StatusResponse{damaged, damaged}, others: 2, leaderIsWrong: true},
+		"the same list":                 {followers: []*clusterpb.StatusResponse{leader, leader}},
+		"no answer, and an old build":   {followers: []*clusterpb.StatusResponse{nil, {Term: term}}},
+		"a follower that lags":          {followers: []*clusterpb.StatusResponse{leader, status(term, 5, 2, 9, term)}},
+		"a list that was not committed": {followers: []*clusterpb.StatusResponse{leader, status(term, 15, 2, 15, term-1)}},
+		"a follower of a later leader":  {followers: []*clusterpb.StatusResponse{leader, status(term+1, 30, 2, 20, term)}},
+		"two with an older list":        {followers: []*clusterpb.StatusResponse{older, older}, others: 2},
+		"one with a later list":         {followers: []*clusterpb.StatusResponse{leader, status(term, 15, 2, 20, term)}, others: 1, leaderIsWrong: true},
+		"one differs at the entry":      {followers: []*clusterpb.StatusResponse{leader, damaged}, others: 1},
+		"most differ at the entry":      {followers: []*clusterpb.StatusResponse{damaged, damaged}, others: 2, leaderIsWrong: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			members := []peers.Member{{Server: raft.Server{ID: "leader"}, Status: leader}}

@@ -76,7 +76,7 @@ type Config struct {
 	OwnStatus  func() *clusterpb.StatusResponse
 	Lifecycle  Lifecycle
 	Mux        *mux.Mux
-	Fail       func(error) // stops the node
+	Stop       func(error) // takes the node out of raft and of service
 }
 
 // Manager changes the members.

@@ -1,7 +1,9 @@
 package membership
 
 import (
+	"context"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -14,7 +16,9 @@ func TestTheLeaderRecordsAMemberThatHasNotRegistered(t *testing.T) {
 		l.Reconfigure("n3", raft.Server{ID: "n3", Address: raft.ServerAddress(parttest.Address("n3"))})
 		check.True(t, l.row("n3") == nil, "n3 has no row")
 
-		l.m.RecordUnlisted(t.Context())
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		l.m.RecordUnlisted(ctx)
 		check.Equal(t, l.row("n3").GetDiskId(), parttest.DiskID("n3"))
 	})
 }

@@ -143,7 +143,7 @@ func (t *Transport) IsAway(id raft.ServerID, term uint64) bool { return t.unreac
 
 // Log returns the log for raft to use. refused is called when entries could not be stored.
 func (t *Transport) Log(log raft.LogStore, refused func()) raft.LogStore {
-	log = emptiedLog{listCountingLog{log, t}, &t.snapshot}
+	log = emptiedLog{listWatchingLog{log, t}, &t.snapshot}
 	return retainingLog{log, t.retention, &t.snapshot, t.storing, func(err error) {
 		t.writing.Store(false)
 		if err != nil {

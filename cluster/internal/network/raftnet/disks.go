@@ -3,9 +3,6 @@ package raftnet
 import (
 	"errors"
 	"net"
-	"slices"
-
-	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 )
@@ -63,18 +60,3 @@ func (c *boundConn) check() error {
 	c.checkedAt = changes
 	return nil
 }
-
-// listCountingLog counts each member list after it is stored, and before raft adopts it.
-type listCountingLog struct {
-	raft.LogStore
-	transport *Transport
-}
-
-func (l listCountingLog) StoreLogs(entries []*raft.Log) error {
-	if slices.ContainsFunc(entries, isMemberList) {
-		defer l.transport.listChanges.Add(1)
-	}
-	return l.LogStore.StoreLogs(entries)
-}
-
-func isMemberList(entry *raft.Log) bool { return entry.Type == raft.LogConfiguration }

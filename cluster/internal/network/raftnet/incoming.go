@@ -59,15 +59,10 @@ func (t *Transport) noteProgress(command any) {
 	}
 }
 
-// trackedFSM follows the entries that are applied, and the restore of a received snapshot.
+// trackedFSM follows the restore of a received snapshot.
 type trackedFSM struct {
 	raft.BatchingFSM
 	transport *Transport
-}
-
-func (f trackedFSM) ApplyBatch(entries []*raft.Log) []any {
-	f.transport.applied.add(entries)
-	return f.BatchingFSM.ApplyBatch(entries)
 }
 
 // Restore gives up when raft shuts down, because a stop cannot wait for minutes. The next start

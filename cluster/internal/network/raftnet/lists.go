@@ -2,6 +2,7 @@ package raftnet
 
 import (
 	"hash/crc32"
+	"slices"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -9,52 +10,104 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/pb"
 )
 
-// The hash of the state does not cover raft's member list, so nodes compare that separately; see
-// membership.Manager.CompareLists. Raft does not tell where its list is from, so the transport follows
-// the entries that raft applies.
+// Raft does not tell when it adopts a member list, or from which entry. So the transport watches the
+// lists that raft stores. It checks connections again after each (disks.go), and lets the leader compare
+// the nodes' lists, which the hash of the state does not cover (membership.Manager.CompareLists).
 
-// appliedList says which entry has the latest member list among the applied ones.
-type appliedList struct {
-	mu    sync.Mutex
-	index uint64 // of that entry
-	upTo  uint64 // the last applied entry
+// storedLists has the indexes of the latest member lists in the snapshot and the log, oldest first.
+type storedLists struct {
+	mu      sync.Mutex
+	indexes []uint64
 }
 
-func (a *appliedList) reset(snapshot raft.SnapshotMeta) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+// keptLists is enough, because only the latest list can be uncommitted, and so be replaced.
+const keptLists = 2
 
-	a.index = snapshot.ConfigurationIndex
-	a.upTo = snapshot.Index
+func (s *storedLists) reset(index uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.indexes = []uint64{index}
 }
 
-func (a *appliedList) add(entries []*raft.Log) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+// add notes consecutive entries, which replace all from the first one on.
+func (s *storedLists) add(entries ...*raft.Log) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 
+	s.indexes = slices.DeleteFunc(s.indexes, func(index uint64) bool { return index >= entries[0].Index })
 	for _, entry := range entries {
 		if isMemberList(entry) {
-			a.index = entry.Index
+			s.indexes = append(s.indexes, entry.Index)
 		}
-		a.upTo = entry.Index
 	}
+	s.indexes = s.indexes[max(len(s.indexes)-keptLists, 0):]
 }
 
-func (a *appliedList) get() (index, upTo uint64) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.index, a.upTo
+func (s *storedLists) latest() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if len(s.indexes) == 0 {
+		return 0
+	}
+	return s.indexes[len(s.indexes)-1]
 }
 
-// MemberList describes the member list that raft uses. Call it after Attach.
+// listWatchingLog notes each member list after it is stored, and before raft adopts it.
+type listWatchingLog struct {
+	raft.LogStore
+	transport *Transport
+}
+
+func (l listWatchingLog) StoreLog(entry *raft.Log) error {
+	return l.stored([]*raft.Log{entry}, l.LogStore.StoreLog(entry))
+}
+
+func (l listWatchingLog) StoreLogs(entries []*raft.Log) error {
+	return l.stored(entries, l.LogStore.StoreLogs(entries))
+}
+
+func (l listWatchingLog) stored(entries []*raft.Log, err error) error {
+	if err != nil || len(entries) == 0 {
+		return err
+	}
+
+	l.transport.lists.add(entries...)
+	if slices.ContainsFunc(entries, isMemberList) {
+		l.transport.listChanges.Add(1)
+	}
+	return nil
+}
+
+// GetLog notes the lists that raft reads at its start. It reads those after its snapshot last, in order.
+func (l listWatchingLog) GetLog(index uint64, entry *raft.Log) error {
+	err := l.LogStore.GetLog(index, entry)
+	isStarting := l.transport.raft.Load() == nil
+	if err == nil && isStarting && isMemberList(entry) && !l.transport.InSnapshot(index) {
+		l.transport.lists.add(entry)
+	}
+	return err
+}
+
+func isMemberList(entry *raft.Log) bool { return entry.Type == raft.LogConfiguration }
+
+// MemberList describes the member list that raft uses, or returns nil while a snapshot may be replacing
+// it. Call it after Attach.
 func (t *Transport) MemberList() *pb.MemberList {
-	// Raft adopts a list before it applies it. So in this order, the list is not older than the indexes.
-	index, upTo := t.applied.get()
+	if t.offered.Load() != nil {
+		return nil
+	}
+
+	// Raft adopts a list before it moves the end of its log. So in this order, no list up to that end
+	// is missed.
+	end := (*t.logEnd.Load())()
+	index := t.lists.latest()
 	list := t.raft.Load().GetConfiguration().Configuration()
 
 	return &pb.MemberList{
-		Index: index,
-		UpTo:  upTo,
-		Hash:  crc32.ChecksumIEEE(raft.EncodeConfiguration(list)),
+		Index:     index,
+		Hash:      crc32.ChecksumIEEE(raft.EncodeConfiguration(list)),
+		LastIndex: end.Index,
+		LastTerm:  end.Term,
 	}
 }

@@ -69,7 +69,7 @@ type Transport struct {
 	logEnd           atomic.Pointer[func() raftlog.Position]
 
 	listChanges atomic.Uint64 // counts the member lists that raft was given; see disks.go
-	applied     appliedList   // see lists.go
+	lists       storedLists   // see lists.go
 
 	snapshotting chan struct{} // holds a value while raft takes or installs a snapshot; see exclusive.go
 	offered      atomic.Pointer[offeredSnapshot]

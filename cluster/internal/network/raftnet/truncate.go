@@ -51,7 +51,7 @@ func (t *Transport) Restored(snapshot raft.SnapshotMeta) {
 	}
 
 	t.SetSnapshot(raftlog.Position{Index: snapshot.Index, Term: snapshot.Term})
-	t.applied.reset(snapshot)
+	t.lists.reset(snapshot.ConfigurationIndex)
 	t.listChanges.Add(1)
 }
 

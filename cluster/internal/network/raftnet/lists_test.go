@@ -1,0 +1,34 @@
+package raftnet
+
+import (
+	"testing"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+func TestTheLatestStoredListIsKnown(t *testing.T) {
+	list := func(index uint64) *raft.Log { return &raft.Log{Index: index, Type: raft.LogConfiguration} }
+	disk := raft.NewInmemStore()
+	check.NoError(t, disk.StoreLogs([]*raft.Log{list(9), {Index: 10}, list(11), list(12)}))
+
+	var tr Transport
+	log := listWatchingLog{disk, &tr}
+	tr.Restored(raft.SnapshotMeta{Index: 10, ConfigurationIndex: 3})
+
+	// Raft takes no list from before its snapshot, and reads its last entry first.
+	check.NoError(t, log.GetLog(9, &raft.Log{}))
+	check.Equal(t, tr.lists.latest(), 3)
+	for _, index := range []uint64{12, 11, 12} {
+		check.NoError(t, log.GetLog(index, &raft.Log{}))
+	}
+	check.Equal(t, tr.lists.latest(), 12)
+
+	// A new leader replaces the last list.
+	check.NoError(t, log.StoreLogs([]*raft.Log{{Index: 12}}))
+	check.Equal(t, tr.lists.latest(), 11)
+
+	check.NoError(t, log.StoreLogs([]*raft.Log{{Index: 13}, list(14), {Index: 15}}))
+	check.Equal(t, tr.lists.latest(), 14)
+}
