@@ -138,8 +138,12 @@ func (w *world) succeed(m *machine) {
 	}
 }
 
+// mayRemove reports whether an admin would remove the machine now. Its disk must have joined: otherwise the cluster
+// could acknowledge the removal of its predecessor, and admit it afterwards.
 func (w *world) mayRemove(m *machine) bool {
-	return !m.isLeaving && !m.isRemoved && w.hasCluster() && len(w.up()) > 0
+	_, end := m.disk.End()
+	hasJoined := end > 0 || m == w.emptied
+	return hasJoined && !m.isLeaving && !m.isRemoved && w.hasCluster() && len(w.up()) > 0
 }
 
 // remove asks a process for the removal of a member, and tells done whether that is acknowledged.

@@ -123,7 +123,7 @@ func (s *stalls) draw(machine string, m message) memnet.Stall {
 		s.lastDue = due
 	}
 
-	s.record.note("  %s of %s is late: %+v", m, machine, stall)
+	s.record.note("  %s of %s is late by %s; the sender sees a reset: %t", m, machine, stall.Length, stall.Breaks)
 	s.record.count("late messages")
 	return stall
 }

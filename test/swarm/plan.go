@@ -1,6 +1,7 @@
 package swarm
 
 import (
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"time"
@@ -103,6 +104,12 @@ func newPlan(seed uint64) plan {
 		p.roaming = 0 // the founders must agree on their addresses
 	}
 	return p
+}
+
+// String returns what the trace does not show.
+func (p plan) String() string {
+	return fmt.Sprintf("seed %d: heartbeat %s, latency %s, a snapshot after %d entries, which leaves %d; faults %s, tasks %s",
+		p.seed, p.heartbeat, p.latency, p.threshold, p.trailing, p.faults, p.tasks)
 }
 
 func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }

@@ -86,7 +86,7 @@ func liveSeed(t *testing.T, seed uint64) (w *world) {
 // tell fails the test if the history has a violation. Package mutants reads that line.
 func tell(t *testing.T, w *world, isVerbose bool) {
 	if w.violation != nil || isVerbose {
-		t.Logf("%+v\n%s", w.plan, strings.Join(w.trace, "\n"))
+		t.Logf("%s\n%s", w.plan, strings.Join(w.trace, "\n"))
 	}
 	if w.violation != nil {
 		t.Errorf("seed %d violates %s", w.plan.seed, w.violation)

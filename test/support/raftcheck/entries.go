@@ -45,7 +45,13 @@ func (p *Process) stored(entries []*raft.Log, err error) {
 // recordList records an entry if it is a new member list. The first process to store a list is its author.
 func (p *Process) recordList(entry *raft.Log) {
 	h, at := p.history, positionOf(entry)
-	if entry.Type != raft.LogConfiguration || h.lists[at] != nil {
+	if entry.Type != raft.LogConfiguration {
+		return
+	}
+
+	// A founder that has lost the first entry writes it again, perhaps in another order.
+	isLost := at.index == 1 && len(h.holders[at]) == 0
+	if h.lists[at] != nil && !isLost {
 		return
 	}
 
