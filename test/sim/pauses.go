@@ -189,6 +189,7 @@ func sometimesSendRows(store raft.SnapshotStore) {
 type unmeasured interface {
 	io.ReadCloser
 	Measure(progress func(bytes int64) error) (int64, error)
+	Label(entry func(index uint64) *raft.Log) (raft.SnapshotMeta, error)
 }
 
 type slowScans struct {
