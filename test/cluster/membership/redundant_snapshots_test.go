@@ -96,10 +96,10 @@ func TestP1_ALateSnapshotIsNotInstalled(t *testing.T) {
 		c.CheckWrites(t)
 
 		// The leader must have no chance to correct the list.
-		c.Split([]string{"n1"}, []string{"n4", "n5"})
 		check.NoError(t, jam.clear())
 		time.Sleep(10 * time.Millisecond)
 		checkTwoOfFiveElectNobody(t, c)
+		check.Equal(t, countMembers(t, c.Node("n1")), 5)
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -206,6 +207,23 @@ func (h logHook) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
+// olderFounder is a disk that stores the first entry without the founders' disks, like releases up to 0.11.0.
+type olderFounder struct{ cluster.Disk }
+
+func (d olderFounder) OpenLog(dir string) (cluster.Log, error) {
+	log, err := d.Disk.OpenLog(dir)
+	return olderFoundersLog{log}, err
+}
+
+type olderFoundersLog struct{ cluster.Log }
+
+func (l olderFoundersLog) StoreLogs(entries []*raft.Log) error {
+	if entries[0].Index == 1 {
+		entries[0].Extensions = nil
+	}
+	return l.Log.StoreLogs(entries)
+}
+
 // The survivor's own row in the table of nodes has never reached it.
 func TestRecoveryOfANodeThatIsNotRegistered(t *testing.T) {
 	t.Parallel()
@@ -221,6 +239,9 @@ func TestRecoveryOfANodeThatIsNotRegistered(t *testing.T) {
 			disks.Tune(cfg)
 			cfg.BufferMin, cfg.BufferMax = 100, 1000
 			cfg.Logger = hclog.New(&hclog.LoggerOptions{Output: slow})
+			if cfg.NodeID == "n1" {
+				cfg.Disk = olderFounder{cfg.Disk}
+			}
 			if cfg.NodeID == "n3" { // prevents n3 from becoming the first leader
 				cfg.Heartbeat, cfg.Election = 5*time.Second, 5*time.Second
 			}
