@@ -76,6 +76,7 @@ func (n *Node) startRaft() error {
 		KnowsCommitted:   n.leadership.ServesIn,
 		Appended:         n.reads.ObserveAppend,
 		Follower:         n.lifecycle.Follower,
+		State:            n.dir.StateEnd,
 	})
 	return nil
 }

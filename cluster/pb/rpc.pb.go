@@ -1895,8 +1895,10 @@ type MemberList struct {
 	// CRC-32 of the list in raft's encoding.
 	Hash uint32 `protobuf:"fixed32,2,opt,name=hash,proto3" json:"hash,omitempty"`
 	// The last entry of the node's log or snapshot.
-	LastIndex     uint64 `protobuf:"varint,3,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
-	LastTerm      uint64 `protobuf:"varint,4,opt,name=last_term,json=lastTerm,proto3" json:"last_term,omitempty"`
+	LastIndex uint64 `protobuf:"varint,3,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
+	LastTerm  uint64 `protobuf:"varint,4,opt,name=last_term,json=lastTerm,proto3" json:"last_term,omitempty"`
+	// The entry with the latest list that the node knows to be committed.
+	Committed     uint64 `protobuf:"varint,5,opt,name=committed,proto3" json:"committed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1955,6 +1957,13 @@ func (x *MemberList) GetLastIndex() uint64 {
 func (x *MemberList) GetLastTerm() uint64 {
 	if x != nil {
 		return x.LastTerm
+	}
+	return 0
+}
+
+func (x *MemberList) GetCommitted() uint64 {
+	if x != nil {
+		return x.Committed
 	}
 	return 0
 }
@@ -2120,14 +2129,15 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\x0eRemoveResponse\"!\n" +
 	"\x0fTransferRequest\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\tR\x02to\"\x12\n" +
-	"\x10TransferResponse\"r\n" +
+	"\x10TransferResponse\"\x90\x01\n" +
 	"\n" +
 	"MemberList\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\aR\x04hash\x12\x1d\n" +
 	"\n" +
 	"last_index\x18\x03 \x01(\x04R\tlastIndex\x12\x1b\n" +
-	"\tlast_term\x18\x04 \x01(\x04R\blastTermB'Z%github.com/kgs-cluster/kgs/cluster/pbb\x06proto3"
+	"\tlast_term\x18\x04 \x01(\x04R\blastTerm\x12\x1c\n" +
+	"\tcommitted\x18\x05 \x01(\x04R\tcommittedB'Z%github.com/kgs-cluster/kgs/cluster/pbb\x06proto3"
 
 var (
 	file_cluster_pb_rpc_proto_rawDescOnce sync.Once

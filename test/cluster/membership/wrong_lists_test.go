@@ -3,6 +3,7 @@ package membership
 import (
 	"encoding/json"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -13,30 +14,41 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
-// withForgetfulN1 starts five voters, of which n1 is down. Its snapshot has the first three, as a
-// release up to 0.11.0 may have left it.
+func startFiveVoters(t *testing.T) *harness.Cluster {
+	c := harness.Start(t, 3, func(cfg *cluster.Config) {
+		harness.RareHeartbeats(cfg)
+		harness.ManualSnapshots(cfg)
+	})
+	c.TransferTo(t, "n3")
+	growToFiveVoters(t, c)
+	c.CheckWrites(t)
+	return c
+}
+
+// forgetTheGrowth stops a node, and gives its snapshot the first three voters, as a release up to 0.11.0 may
+// have left it.
+func forgetTheGrowth(t *testing.T, c *harness.Cluster, id string) {
+	check.Await(t, "a snapshot", c.Node(id).Snapshot)
+	c.Stop(id)
+
+	path := slices.Max(c.Snapshots(t, id))
+	var note struct {
+		raft.SnapshotMeta
+		Applied uint64
+	}
+	check.NoError(t, json.Unmarshal(check.Must(os.ReadFile(path)), &note))
+
+	note.Configuration.Servers = note.Configuration.Servers[:3]
+	note.ConfigurationIndex = 1
+	check.NoError(t, os.WriteFile(path, check.Must(json.Marshal(note)), 0o600))
+}
+
+// withForgetfulN1 starts five voters, of which n1 is down and has forgotten two.
 func withForgetfulN1(t *testing.T, test func(*testing.T, *harness.Cluster)) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		c := harness.Start(t, 3, func(cfg *cluster.Config) {
-			harness.RareHeartbeats(cfg)
-			harness.ManualSnapshots(cfg)
-		})
-		c.TransferTo(t, "n3")
-		growToFiveVoters(t, c)
-		c.CheckWrites(t)
-		check.Await(t, "a snapshot", c.Node("n1").Snapshot)
-		c.Stop("n1")
-
-		path := c.Snapshots(t, "n1")[0]
-		var note struct {
-			raft.SnapshotMeta
-			Applied uint64
-		}
-		check.NoError(t, json.Unmarshal(check.Must(os.ReadFile(path)), &note))
-		note.Configuration.Servers = note.Configuration.Servers[:3]
-		note.ConfigurationIndex = 1
-		check.NoError(t, os.WriteFile(path, check.Must(json.Marshal(note)), 0o600))
+		c := startFiveVoters(t)
+		forgetTheGrowth(t, c, "n1")
 		test(t, c)
 	})
 }
@@ -95,5 +107,46 @@ func TestALeaderWithAnOldMemberListStops(t *testing.T) {
 		n1 := c.Restart("n1")
 		check.AwaitTrue(t, "n1 knows five members", func() bool { return countMembers(t, n1) == 5 })
 		c.CheckWrites(t)
+	})
+}
+
+// n2 lags so far that it needs a snapshot, which would replace its list before the leader has asked for it.
+func TestASnapshotWithAnOldMemberListIsRefused(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := startFiveVoters(t)
+		c.Stop("n2")
+
+		// n1 catches up by a snapshot, so its log begins after the end of that of n2.
+		c.Stop("n1")
+		harness.MustCreateMany(t, c.Node("n3"), 5)
+		check.Await(t, "a snapshot", c.Node("n3").Snapshot)
+		c.Restart("n1")
+		c.WaitReady(t)
+		c.CheckWrites(t)
+		forgetTheGrowth(t, c, "n1")
+
+		c.Split([]string{"n1", "n2"}, []string{"n3", "n4", "n5"})
+		n1 := c.Restart("n1")
+		n2 := c.Restart("n2")
+		check.Error(t, harness.Create(harness.Patient(t), n1, harness.LinkTo("http://example.com/"), nil).Err)
+		check.Equal(t, countMembers(t, n2), 5)
+	})
+}
+
+// n1 and n2 agree on the wrong list, and n3 is down.
+func TestALeaderAsksTheNodesThatItsListLacks(t *testing.T) {
+	withForgetfulN1(t, func(t *testing.T, c *harness.Cluster) {
+		forgetTheGrowth(t, c, "n2")
+		c.Kill("n3")
+		c.Split([]string{"n1", "n2"}, []string{"n4", "n5"})
+		c.Restart("n1")
+		c.Restart("n2")
+		check.AwaitTrue(t, "n1 or n2 leads", func() bool { return c.Leader() == "n1" || c.Leader() == "n2" })
+		leader := c.Leader()
+
+		c.Heal()
+		c.WaitFatal(t, leader, "leads with the member list of log entry 1")
+		check.NoError(t, c.Fatal("n4"), c.Fatal("n5"))
 	})
 }

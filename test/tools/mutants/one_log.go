@@ -29,7 +29,7 @@ var oneLog = []bug{
 	{
 		name:  "redundant-snapshot-installed",
 		words: "a node installs a snapshot whose last entry it has",
-		edits: []edit{{"cluster/internal/network/raftnet/redundant.go", "offer != nil && s.transport.hasEntry(index, term)", "offer != nil && false"}},
+		edits: []edit{{"cluster/internal/network/raftnet/redundant.go", "if s.transport.hasEntry(index, term) {", "if false {"}, {"cluster/internal/network/raftnet/redundant.go", "membersIndex < committed {", "membersIndex < committed && false {"}},
 		pkg:   "./test/cluster/membership",
 		run:   "TestP1_ALateSnapshotIsNotInstalled",
 		swarm: true,
@@ -143,6 +143,20 @@ var oneLog = []bug{
 		edits: []edit{{"cluster/internal/control/membership/manager.go", "err = m.trustOwnList(ctx, term)", "err = nil"}},
 		pkg:   "./test/cluster/membership",
 		run:   "TestALeaderWithAnOldMemberListChangesNoMember",
+	},
+	{
+		name:  "wrong-list-installed",
+		words: "a snapshot with an old member list replaces a later one",
+		edits: []edit{{"cluster/internal/network/raftnet/redundant.go", "membersIndex < committed {", "membersIndex < committed && false {"}},
+		pkg:   "./test/cluster/membership",
+		run:   "TestASnapshotWithAnOldMemberListIsRefused",
+	},
+	{
+		name:  "forgotten-members-unasked",
+		words: "a leader compares its list only with the nodes in it",
+		edits: []edit{{"cluster/internal/control/membership/lists.go", "			servers = append(servers, known)\n", ""}},
+		pkg:   "./test/cluster/membership",
+		run:   "TestALeaderAsksTheNodesThatItsListLacks",
 	},
 	// A recovery counts entirely, and for good.
 	{

@@ -2,7 +2,9 @@ package membership
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -28,7 +30,7 @@ const listTick = 5 * time.Second
 func (m *Manager) CompareLists(ctx context.Context) {
 	for range pace.NowAndTicks(ctx, listTick) {
 		term, err := m.cfg.Leadership.Leading()
-		members, pollErr := m.cfg.Peers.Poll(ctx, peers.All)
+		members, pollErr := m.pollAllKnown(ctx)
 		if err != nil || pollErr != nil || ctx.Err() != nil {
 			continue
 		}
@@ -63,7 +65,7 @@ func (m *Manager) trustOwnList(ctx context.Context, term uint64) error {
 // compare returns the members whose list is wrong, or stops this node if its own is. No change may be
 // under way.
 func (m *Manager) compare(ctx context.Context, term uint64) (wrong []peers.Member, err error) {
-	members, err := m.cfg.Peers.Poll(ctx, peers.All)
+	members, err := m.pollAllKnown(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -112,19 +114,37 @@ func (m *Manager) repeatList(term uint64) error {
 	})
 }
 
-// withOtherList returns the members that use another list than the leader, although their log is a part of
-// the leader's that includes its list. A log that ends in an earlier term may have a list that was never
-// committed.
-func withOtherList(leader *clusterpb.StatusResponse, members []peers.Member) (others []peers.Member) {
-	own := leader.Members
-	if own == nil {
-		return nil
+// pollAllKnown asks the members, and the nodes that only the table of nodes has. A wrong list may lack
+// just those who know better. They are returned as non-voters.
+func (m *Manager) pollAllKnown(ctx context.Context) ([]peers.Member, error) {
+	servers, err1 := m.cfg.Peers.Servers(peers.All)
+	rows, err2 := m.cfg.Machine.Nodes()
+	if err := errors.Join(err1, err2); err != nil {
+		return nil, err
 	}
 
+	for _, row := range rows {
+		known := raft.Server{ID: raft.ServerID(row.Id), Address: raft.ServerAddress(row.Cluster), Suffrage: raft.Nonvoter}
+		if !slices.ContainsFunc(servers, func(s raft.Server) bool { return s.ID == known.ID }) {
+			servers = append(servers, known)
+		}
+	}
+	return m.cfg.Peers.AskAll(ctx, servers), nil
+}
+
+// withOtherList returns the nodes whose list contradicts the leader's.
+func withOtherList(leader *clusterpb.StatusResponse, members []peers.Member) (others []peers.Member) {
+	own := leader.Members
 	for _, member := range members {
 		list := member.Status.GetMembers()
-		follows := member.Status.GetTerm() == leader.Term && list.GetLastTerm() == leader.Term
-		if follows && list.GetLastIndex() >= own.Index && list.GetHash() != own.Hash {
+		if own == nil || list == nil || list.Hash == own.Hash || member.Status.Term > leader.Term {
+			continue
+		}
+
+		// A log that ends in this term is a part of the leader's. Any other may have a list that was never
+		// committed, or lack the latest one for good reasons.
+		hasLeadersLog := list.LastTerm == leader.Term && list.LastIndex >= own.Index
+		if hasLeadersLog || list.Committed > own.Index {
 			others = append(others, member)
 		}
 	}

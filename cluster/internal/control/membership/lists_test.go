@@ -18,6 +18,8 @@ func TestWhoseMemberListIsWrong(t *testing.T) {
 	}
 	leader := status(term, 10, 1, 20, term)
 	older := status(term, 5, 2, 20, term)
+	laterButBehind := status(term-1, 15, 2, 16, term-1)
+	laterButBehind.Members.Committed = 15
 	damaged := status(term, 10, 2, 20, term)
 
 	for name, c := range map[string]struct {
@@ -25,15 +27,16 @@ func TestWhoseMemberListIsWrong(t *testing.T) {
 		others        int
 		leaderIsWrong bool
 	}{
-		"the same list":                 {followers: []*clusterpb.StatusResponse{leader, leader}},
-		"no answer, and an old build":   {followers: []*clusterpb.StatusResponse{nil, {Term: term}}},
-		"a follower that lags":          {followers: []*clusterpb.StatusResponse{leader, status(term, 5, 2, 9, term)}},
-		"a list that was not committed": {followers: []*clusterpb.StatusResponse{leader, status(term, 15, 2, 15, term-1)}},
-		"a follower of a later leader":  {followers: []*clusterpb.StatusResponse{leader, status(term+1, 30, 2, 20, term)}},
-		"two with an older list":        {followers: []*clusterpb.StatusResponse{older, older}, others: 2},
-		"one with a later list":         {followers: []*clusterpb.StatusResponse{leader, status(term, 15, 2, 20, term)}, others: 1, leaderIsWrong: true},
-		"one differs at the entry":      {followers: []*clusterpb.StatusResponse{leader, damaged}, others: 1},
-		"most differ at the entry":      {followers: []*clusterpb.StatusResponse{damaged, damaged}, others: 2, leaderIsWrong: true},
+		"the same list":                  {followers: []*clusterpb.StatusResponse{leader, leader}},
+		"no answer, and an old build":    {followers: []*clusterpb.StatusResponse{nil, {Term: term}}},
+		"a follower that lags":           {followers: []*clusterpb.StatusResponse{leader, status(term, 5, 2, 9, term)}},
+		"a list that was not committed":  {followers: []*clusterpb.StatusResponse{leader, status(term, 15, 2, 15, term-1)}},
+		"a follower of a later leader":   {followers: []*clusterpb.StatusResponse{leader, status(term+1, 30, 2, 20, term)}},
+		"two with an older list":         {followers: []*clusterpb.StatusResponse{older, older}, others: 2},
+		"one with a later list":          {followers: []*clusterpb.StatusResponse{leader, status(term, 15, 2, 20, term)}, others: 1, leaderIsWrong: true},
+		"one that lags has a later list": {followers: []*clusterpb.StatusResponse{older, laterButBehind}, others: 2, leaderIsWrong: true},
+		"one differs at the entry":       {followers: []*clusterpb.StatusResponse{leader, damaged}, others: 1},
+		"most differ at the entry":       {followers: []*clusterpb.StatusResponse{damaged, damaged}, others: 2, leaderIsWrong: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			members := []peers.Member{{Server: raft.Server{ID: "leader"}, Status: leader}}

@@ -24,6 +24,8 @@ type Hooks struct {
 	// Follower is called before each append. Its result is called with a committed index that
 	// the follower holds.
 	Follower func(id string) (holds func(index uint64))
+	// State returns the last entry that the state machine has applied.
+	State func() raftlog.Position
 }
 
 // Attach connects the transport to the raft node that uses it. Until then, the transport corrects
@@ -40,6 +42,7 @@ func (t *Transport) Attach(r *raft.Raft, log raft.LogStore, snaps *snapshots.Sto
 	t.follower.Store(&h.Follower)
 	t.commit.Store(new(n.commitOfTerm))
 	t.entry.Store(new(n.entry))
+	t.committedUpTo.Store(new(func() uint64 { return n.committedUpTo(h.State()) }))
 	t.unreachable.wanted.Store(new(n.replicatesTo))
 	t.unreachable.setLogger(logger)
 	t.votersID.Store(new(n.votersID))
@@ -79,6 +82,16 @@ func (n node) entry(index uint64) *raft.Log {
 		return nil
 	}
 	return &e
+}
+
+// committedUpTo returns how far this node knows its own log to be committed. Raft forgets that at a restart,
+// but the state does not. A state from another node only counts if the log has its last entry.
+func (n node) committedUpTo(state raftlog.Position) uint64 {
+	known := n.raft.AppliedIndex()
+	if last := n.entry(state.Index); last != nil && last.Term == state.Term {
+		return max(known, state.Index)
+	}
+	return known
 }
 
 // replicatesTo reports whether this node leads in the term and the peer is a member.

@@ -43,14 +43,28 @@ func (s *storedLists) add(entries ...*raft.Log) {
 	s.indexes = s.indexes[max(len(s.indexes)-keptLists, 0):]
 }
 
-func (s *storedLists) latest() uint64 {
+// latest returns the index of the latest list, and of the latest one that is committed, given that the log
+// is committed up to an index. A leader writes a list only once the one before is committed.
+func (s *storedLists) latest(committedUpTo uint64) (stored, committed uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	if len(s.indexes) == 0 {
-		return 0
+	for _, index := range s.indexes {
+		committed, stored = stored, index
 	}
-	return s.indexes[len(s.indexes)-1]
+	if stored <= committedUpTo {
+		committed = stored
+	}
+	return stored, committed
+}
+
+// latestLists calls storedLists.latest with all that this node knows to be committed.
+func (t *Transport) latestLists() (stored, committed uint64) {
+	var upTo uint64
+	if known := t.committedUpTo.Load(); known != nil {
+		upTo = (*known)()
+	}
+	return t.lists.latest(upTo)
 }
 
 // listWatchingLog notes each member list after it is stored, and before raft adopts it.
@@ -101,11 +115,12 @@ func (t *Transport) MemberList() *pb.MemberList {
 	// Raft adopts a list before it moves the end of its log. So in this order, no list up to that end
 	// is missed.
 	end := (*t.logEnd.Load())()
-	index := t.lists.latest()
+	index, committed := t.latestLists()
 	list := t.raft.Load().GetConfiguration().Configuration()
 
 	return &pb.MemberList{
 		Index:     index,
+		Committed: committed,
 		Hash:      crc32.ChecksumIEEE(raft.EncodeConfiguration(list)),
 		LastIndex: end.Index,
 		LastTerm:  end.Term,

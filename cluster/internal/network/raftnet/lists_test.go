@@ -17,18 +17,23 @@ func TestTheLatestStoredListIsKnown(t *testing.T) {
 	log := listWatchingLog{disk, &tr}
 	tr.Restored(raft.SnapshotMeta{Index: 10, ConfigurationIndex: 3})
 
+	latest := func(committedUpTo uint64) [2]uint64 {
+		stored, committed := tr.lists.latest(committedUpTo)
+		return [2]uint64{stored, committed}
+	}
+
 	// Raft takes no list from before its snapshot, and reads its last entry first.
 	check.NoError(t, log.GetLog(9, &raft.Log{}))
-	check.Equal(t, tr.lists.latest(), 3)
+	check.Equal(t, latest(10), [2]uint64{3, 3})
 	for _, index := range []uint64{12, 11, 12} {
 		check.NoError(t, log.GetLog(index, &raft.Log{}))
 	}
-	check.Equal(t, tr.lists.latest(), 12)
+	check.Equal(t, latest(10), [2]uint64{12, 11})
 
 	// A new leader replaces the last list.
 	check.NoError(t, log.StoreLogs([]*raft.Log{{Index: 12}}))
-	check.Equal(t, tr.lists.latest(), 11)
+	check.Equal(t, latest(12), [2]uint64{11, 11})
 
 	check.NoError(t, log.StoreLogs([]*raft.Log{{Index: 13}, list(14), {Index: 15}}))
-	check.Equal(t, tr.lists.latest(), 14)
+	check.Equal(t, latest(12), [2]uint64{14, 11})
 }

@@ -2,6 +2,7 @@ package raftnet
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/hashicorp/raft"
 )
@@ -20,7 +21,7 @@ func (t *Transport) Snapshots(store raft.SnapshotStore) raft.SnapshotStore {
 	return refusingStore{store, t}
 }
 
-// refusingStore refuses the received snapshots that the node does not need.
+// refusingStore refuses the received snapshots that would take the node back.
 type refusingStore struct {
 	raft.SnapshotStore
 	transport *Transport
@@ -30,9 +31,16 @@ type refusingStore struct {
 // between the decision and the installation.
 func (s refusingStore) Create(version raft.SnapshotVersion, index, term uint64, members raft.Configuration, membersIndex uint64, peers raft.Transport) (raft.SnapshotSink, error) {
 	// The node takes no snapshot of its own while one is offered; see exclusive.go.
-	if offer := s.transport.offered.Load(); offer != nil && s.transport.hasEntry(index, term) {
-		offer.isRedundant.Store(true)
-		return nil, errRedundant
+	if offer := s.transport.offered.Load(); offer != nil {
+		if s.transport.hasEntry(index, term) {
+			offer.isRedundant.Store(true)
+			return nil, errRedundant
+		}
+
+		// An older release may have taken the sender back to an old list; see lists.go.
+		if _, committed := s.transport.latestLists(); membersIndex < committed {
+			return nil, fmt.Errorf("it has the member list of log entry %d, but this node has that of entry %d; restart the leader", membersIndex, committed)
+		}
 	}
 	return s.SnapshotStore.Create(version, index, term, members, membersIndex, peers)
 }

@@ -66,6 +66,7 @@ type Transport struct {
 	electorate       atomic.Pointer[Electorate]
 	commit           atomic.Pointer[func(term uint64) uint64] // see commitIn
 	entry            atomic.Pointer[func(index uint64) *raft.Log]
+	committedUpTo    atomic.Pointer[func() uint64]
 	logEnd           atomic.Pointer[func() raftlog.Position]
 
 	listChanges atomic.Uint64 // counts the member lists that raft was given; see disks.go

@@ -206,6 +206,12 @@ func (d *Dir) LogEnd() (raftlog.Position, error) {
 	return raftlog.Position{Index: last, Term: entry.Term}, err
 }
 
+// StateEnd returns the position of the last entry in the state.
+func (d *Dir) StateEnd() raftlog.Position {
+	applied := d.DB.Applied()
+	return raftlog.Position{Index: applied.Index, Term: applied.Term}
+}
+
 // HasState reports whether this node has been part of a cluster. For raft, a stored term is
 // enough to refuse a bootstrap (HasExistingState in its api.go). But if a bootstrap ends between
 // its two writes, the term is all that it leaves, and the cluster would never be formed. The node

@@ -13,7 +13,6 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/store"
 )
 
 // Replay applies the entries that are known to be committed. After a crash, those are all that the
@@ -126,7 +125,7 @@ const idleTick = time.Second
 func (d *Dir) NoteCommitted(ctx context.Context) {
 	var seen, noted uint64
 	for range pace.Ticks(ctx, idleTick) {
-		applied := d.DB.Applied()
+		applied := d.StateEnd()
 		isDue := applied.Index == seen && applied.Index != noted
 		seen = applied.Index
 		if !isDue || !d.logHas(applied) {
@@ -142,7 +141,7 @@ func (d *Dir) NoteCommitted(ctx context.Context) {
 
 // logHas reports whether the log has the last entry of a state. Only then are all its entries up to
 // there the committed ones, which a state from another node says nothing about.
-func (d *Dir) logHas(state store.Applied) bool {
+func (d *Dir) logHas(state raftlog.Position) bool {
 	var entry raft.Log
 	return d.Logs.GetLog(state.Index, &entry) == nil && entry.Term == state.Term
 }
