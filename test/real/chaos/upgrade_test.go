@@ -103,7 +103,7 @@ func (r *run) retire(n *proc.Node) {
 }
 
 // TestP9_UpgradeFromAnOlderBuild upgrades a cluster node by node. It starts with the newest release,
-// and goes back once after the first node. A new version of the command set must not be used before the
+// and goes back once after the first node. In the middle, two nodes get new disks. A new version of the command set must not be used before the
 // last node has been upgraded. At the end, all data are read.
 func TestP9_UpgradeFromAnOlderBuild(t *testing.T) {
 	if testing.Short() {
@@ -133,8 +133,21 @@ func TestP9_UpgradeFromAnOlderBuild(t *testing.T) {
 	})
 
 	r.strike(fault{class: "upgrade of one node", strike: change(first, "")})
-	r.transferTo(first.ID) // a new build leads old ones
+
+	// An old build admits a new one, and then a new build an old one.
+	replace := func(n *proc.Node) func(*run) []*proc.Node {
+		return func(r *run) []*proc.Node {
+			r.replaceDisk(n)
+			return r.others(n)
+		}
+	}
+	r.transferTo(rest[0].ID)
 	r.heal()
+	r.strike(fault{class: "a new disk under an old leader", strike: replace(first)})
+	r.transferTo(first.ID)
+	r.heal()
+	r.strike(fault{class: "a new disk with the old build", strike: replace(rest[1])})
+
 	for _, n := range rest {
 		if oldCommands < fsm.Version && r.commands(first) == fsm.Version {
 			r.violatef(oracleReply, "version %d of the command set is in use, but %s does not support it", fsm.Version, n.ID)
