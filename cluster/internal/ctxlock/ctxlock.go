@@ -13,16 +13,24 @@ func New() Mutex { return make(Mutex, 1) }
 // Lock locks the mutex, or returns an error when ctx ends first. A free mutex is always locked,
 // even if ctx has already ended.
 func (m Mutex) Lock(ctx context.Context) error {
-	select {
-	case m <- struct{}{}:
+	if m.TryLock() {
 		return nil
-	default:
 	}
 	select {
 	case m <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
+	}
+}
+
+// TryLock locks the mutex if it is free, and reports whether it was.
+func (m Mutex) TryLock() bool {
+	select {
+	case m <- struct{}{}:
+		return true
+	default:
+		return false
 	}
 }
 

@@ -3,6 +3,8 @@ package keys
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -48,7 +50,7 @@ func TestP4_AliasesRacingOnAllNodesHaveOneWinner(t *testing.T) {
 	})
 }
 
-// A key that a client has taken, or that is in the leader's buffer, cannot be used as an alias.
+// A key that a client has taken, or that a link has got, cannot be used as an alias.
 func TestP4_AKeyInUseIsNoAlias(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
@@ -67,6 +69,91 @@ func TestP4_AKeyInUseIsNoAlias(t *testing.T) {
 		if o := harness.Create(harness.Patient(t), c.Node("n3"), &pb.CreateLink{TakenKey: taken, Link: &pb.Link{Url: "http://example.org/"}}, nil); o.Err != nil {
 			t.Errorf("bound by the client that took it: %v", o.Err)
 		}
+	})
+}
+
+// claimAll creates a link for each alias, and returns the aliases that were refused as taken.
+func claimAll(t *testing.T, n *cluster.Node, aliases []string) (refused []string) {
+	requests := make([]cluster.CreateRequest, len(aliases))
+	for i, alias := range aliases {
+		requests[i].Create = harness.AliasTo(alias, "http://example.com/"+alias)
+	}
+
+	for i, o := range n.CreateLinks(harness.Patient(t), requests) {
+		if errors.Is(o.Err, fsm.ErrAliasTaken) {
+			refused = append(refused, aliases[i])
+		} else if o.Err != nil {
+			t.Errorf("alias %s: %v", aliases[i], o.Err)
+		}
+	}
+	return refused
+}
+
+// An alias that waits in the leader's buffer is accepted in any spelling, and is never issued.
+func TestP4_ABufferedKeyBecomesAnAlias(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		request := cluster.KeyspaceRequest{Space: orderNumbers}
+		request.Space.CaseInsensitive = true
+		c, all := lastOrders(t, request, 60)
+		taken, _ := harness.MustTakeOf(t, c.Node("n1"), "orders", 1)
+		buffered := slices.DeleteFunc(all, func(key string) bool { return key == taken[0] })
+
+		for i, id := range c.Up() {
+			aliases := []string{buffered[2*i], taken[0], strings.ToLower(buffered[2*i+1])}
+			check.DeepEqual(t, claimAll(t, c.Node(id), aliases), taken)
+		}
+
+		rest, _ := harness.MustTakeOf(t, c.Node("n2"), "orders", len(buffered)-6)
+		wantSameKeys(t, "issued", rest, buffered[6:])
+		_, err := c.Node("n2").TakeKeys(harness.Patient(t), cluster.TakeRequest{Keyspace: "orders", Count: 1})
+		check.ErrorIs(t, err, fsm.ErrKeyspaceExhausted)
+		c.WaitEqual(t)
+	})
+}
+
+// Clients of all nodes take the last keys of a key space, while others claim each of them as an
+// alias. Every key goes to exactly one client.
+func TestP4_AliasesAndTakesRaceForTheBuffer(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c, all := lastOrders(t, cluster.KeyspaceRequest{}, 1200)
+		taken, _ := harness.MustTakeOf(t, c.Node("n1"), "orders", 1)
+		var refused []string
+
+		var mu sync.Mutex
+		var clients sync.WaitGroup
+		for i, id := range c.Up() {
+			node := c.Node(id)
+			clients.Go(func() {
+				// The buffer hands out its keys in the order of all, so both clients want the same ones.
+				for from := 10 * i; from < len(all); from += 30 {
+					var round sync.WaitGroup
+					round.Go(func() {
+						keys, err := node.TakeKeys(harness.Patient(t), cluster.TakeRequest{Keyspace: "orders", Count: 1 + from%7})
+						if err == nil {
+							mu.Lock()
+							taken = append(taken, harness.List(keys)...)
+							mu.Unlock()
+						} else if !errors.Is(err, fsm.ErrKeyspaceExhausted) {
+							t.Error(err)
+						}
+					})
+
+					aliases := claimAll(t, node, all[from:from+10])
+					mu.Lock()
+					refused = append(refused, aliases...)
+					mu.Unlock()
+					round.Wait()
+				}
+			})
+		}
+		clients.Wait()
+
+		// A lease may overtake an alias, which then succeeds at its second attempt.
+		wantSameKeys(t, "refused", claimAll(t, c.Node("n1"), refused), taken)
+		check.Greater(t, len(taken), 10)
+		c.WaitEqual(t)
 	})
 }
 

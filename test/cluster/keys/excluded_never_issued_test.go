@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -21,7 +22,9 @@ var orderNumbers = keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: "O-
 func lastOrders(t *testing.T, r cluster.KeyspaceRequest, left uint64) (_ *harness.Cluster, keys []string) {
 	c := harness.Start(t, 3, nil)
 	c.WaitNewestCommands(t)
-	r.Name, r.Space, r.Floor = "orders", orderNumbers, orderNumbers.Size()-left
+	r.Name = "orders"
+	r.Space = cmp.Or(r.Space, orderNumbers)
+	r.Floor = r.Space.Size() - left
 	harness.MustCreateKeyspace(t, c.Node("n1"), r)
 
 	perm, _, err := c.Node("n1").Machine().Space("orders")

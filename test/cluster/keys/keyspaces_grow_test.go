@@ -21,18 +21,10 @@ import (
 // sixDigits sets the smallest possible key space, one million keys, which grows.
 func sixDigits(cfg *cluster.Config) { cfg.Keyspace = keyspace.Space{Alphabet: "0123456789", Length: 6} }
 
-// claimSixDigits creates an alias of six digits. Any given one may be in the leader's buffer.
+// claimSixDigits creates an alias of six digits.
 func claimSixDigits(t *testing.T, n *cluster.Node) string {
 	t.Helper()
-	for number := 900_000; number < 900_010; number++ {
-		o := harness.Create(harness.Patient(t), n, harness.AliasTo(fmt.Sprint(number), "http://example.com/"), nil)
-		if o.Err == nil {
-			return o.Key
-		}
-		check.ErrorIs(t, o.Err, fsm.ErrAliasTaken)
-	}
-	t.Fatal("ten aliases in a row are taken")
-	return ""
+	return harness.MustCreate(t, n, harness.AliasTo("900000", "http://example.com/"))
 }
 
 // P1: a key space is used up while clients take keys in every way, create aliases of both lengths and return

@@ -21,10 +21,10 @@
 //     in the term of the buffer. It hands out each of them once. It is never stored, and it is
 //     empty when a term begins.
 //  3. A key is reused only if nobody can have it. The leader takes keys out of the buffer
-//     before it returns them through the log (Release, Leftovers). The key of a new link
-//     returns to the buffer only if the log has certainly not used it (Lend). Nobody can create
-//     a link under a guessed key that is in a buffer (Holds). An issued key comes back only if
-//     its holder returns it, and then after a quarantine.
+//     before it returns them through the log (Release, Leftovers, ReleaseAliases). The key of a
+//     new link returns to the buffer only if the log has certainly not used it (Lend). Nobody
+//     can create a link under a guessed key that is in a buffer (Holds). An issued key comes
+//     back only if its holder returns it, and then after a quarantine.
 //  4. In doubt, keys are lost. If the outcome of a lease or release is unknown, or the process
 //     dies, this leader never hands out those keys. At worst they stay used forever. The size
 //     of the buffers bounds this loss.

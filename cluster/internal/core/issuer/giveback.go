@@ -91,7 +91,12 @@ func (is *Issuer) releaseOpenBuffer(ctx context.Context, space string, b *keybuf
 	if len(grants) == 0 {
 		return nil
 	}
+	return is.releaseSurrendered(ctx, space, b, grants)
+}
 
+// releaseSurrendered returns the keys that the buffer has set aside to unused_keys, and ends their
+// surrender. The caller holds Leasing.
+func (is *Issuer) releaseSurrendered(ctx context.Context, space string, b *keybuf.Buffer, grants []*pb.Grant) error {
 	cmd := releaseCommand(&pb.Release{Keyspace: space, Grants: grants})
 	_, err := is.proposeInTerm(ctx, cmd).Get()
 

@@ -27,19 +27,39 @@ func (cs chunks) indexFor(g Grant) int {
 // add adds a grant as a chunk of its own.
 func (cs *chunks) add(g Grant) { *cs = slices.Insert(*cs, cs.indexFor(g), g) }
 
-// holds reports whether a chunk has the position. Positions are only in order within a lease, so
-// it searches each lease separately.
-func (cs chunks) holds(lengthID uint32, pos uint64) bool {
+// holds reports whether a chunk has the position.
+func (cs chunks) holds(lengthID uint32, pos uint64) bool { return cs.find(lengthID, pos) != nil }
+
+// find returns the chunk that has the position, or nil. Positions are only in order within a lease,
+// so it searches each lease separately.
+func (cs chunks) find(lengthID uint32, pos uint64) *Grant {
 	rest := cs.ofLength(lengthID)
 	for len(rest) > 0 {
 		lease := rest.ofFirstLease()
 		at := sort.Search(len(lease), func(i int) bool { return lease[i].From+lease[i].Count > pos })
 		if at < len(lease) && lease[at].From <= pos {
-			return true
+			return &lease[at]
 		}
 		rest = rest[len(lease):]
 	}
-	return false
+	return nil
+}
+
+// remove takes the key at a position out of its chunk. ok is false if no chunk has it.
+func (cs *chunks) remove(lengthID uint32, pos uint64) (key Grant, ok bool) {
+	chunk := cs.find(lengthID, pos)
+	if chunk == nil {
+		return Grant{}, false
+	}
+	at := cs.indexFor(*chunk)
+
+	after := *chunk
+	before := after.Split(pos - after.From)
+	key = after.Split(1)
+
+	rest := slices.DeleteFunc([]Grant{before, after}, func(g Grant) bool { return g.Count == 0 })
+	*cs = slices.Replace(*cs, at, at+1, rest...)
+	return key, true
 }
 
 // ofFirstLease returns the chunks that have the lease of the first one. All of cs must have one

@@ -22,6 +22,6 @@
 //     node, or to a link whose outcome is unknown, may not have reached a client: it is unconfirmed.
 //   - It is part of a [Loan] for new links, and comes back if no link gets it.
 //   - It is taken out for a release. [Buffer.Drain] also closes the buffer, as before a transfer of
-//     leadership. [Buffer.Surrender] leaves it open. [Buffer.Leftover] has the keys of a buffer
-//     that was closed without warning.
+//     leadership. [Buffer.Surrender] and [Buffer.SurrenderKeys] leave it open. [Buffer.Leftover]
+//     has the keys of a buffer that was closed without warning.
 package keybuf

@@ -3,7 +3,7 @@ package keybuf
 import "github.com/kgs-cluster/kgs/fsm/pb"
 
 // A buffer can give its keys back to the log while it stays open: before some of them are
-// excluded, or because an oversize lease needs the last keys of the key space.
+// excluded or become aliases, or because an oversize lease needs the last keys of the key space.
 // Callers that want keys wait meanwhile. Unlike Drain, this needs no pause of the leader.
 
 // Surrender empties the buffer but leaves it open, and returns the keys for the caller to release
@@ -30,7 +30,32 @@ func (b *Buffer) Surrender() []*pb.Grant {
 	return grants
 }
 
-// EndSurrender is called after the attempt to release the keys that Surrender has set aside. It
+// Place identifies a key of the buffer's key space.
+type Place struct {
+	Space    uint32 // identifies the key length, as in Grant
+	Position uint64
+}
+
+// SurrenderKeys is Surrender for those of the places that callers could take now. The other keys
+// stay available, and loans are not affected. If it returns no grants, it needs no EndSurrender.
+func (b *Buffer) SurrenderKeys(places []Place) (grants []*pb.Grant) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	for _, place := range places {
+		key, ok := b.chunks.remove(place.Space, place.Position)
+		if !ok {
+			continue
+		}
+
+		b.available--
+		b.surrendered.add(key)
+		grants = append(grants, key.Positions())
+	}
+	return grants
+}
+
+// EndSurrender is called after the attempt to release the keys that a surrender has set aside. It
 // forgets them, or with takeBack makes them available again. Set takeBack only if the release has
 // certainly failed: otherwise another lease could grant them too, and they would be issued twice.
 func (b *Buffer) EndSurrender(takeBack bool) {

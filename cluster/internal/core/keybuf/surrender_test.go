@@ -1,6 +1,7 @@
 package keybuf
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -63,5 +64,37 @@ func TestASuspendedBufferLeasesOnlyForACaller(t *testing.T) {
 	b.PopForClient(nil, 1)
 	if count, _ := b.NextRefill(time.Time{}); count == 0 {
 		t.Error("it leases no keys for a caller that waits")
+	}
+}
+
+func TestSurrenderKeysLeavesTheOtherKeysAvailable(t *testing.T) {
+	for _, takeBack := range []bool{false, true} {
+		b := filled(t)
+		b.PopForClient(nil, 10)
+
+		// One key is handed out, one is named twice, and two were never leased.
+		places := []Place{{0, 5}, {0, 99}, {0, 50}, {0, 10}, {0, 51}, {0, 50}, {0, 100}, {7, 60}}
+		var surrendered []uint64
+		for _, g := range b.SurrenderKeys(places) {
+			check.Equal(t, g.Count, 1)
+			surrendered = append(surrendered, g.From)
+		}
+		check.DeepEqual(t, surrendered, []uint64{99, 50, 10, 51})
+		check.Equal(t, b.Stats().Available, 86)
+		held, _, _ := b.Holds(0, 50)
+		check.Equal(t, held, true)
+
+		b.EndSurrender(takeBack)
+		var got, want []byte
+		grants, _, _ := b.PopForClient(nil, b.Stats().Available)
+		for _, g := range grants {
+			got = append(got, g.Keys...)
+		}
+		for pos := uint64(10); pos < 100; pos++ {
+			if takeBack || !slices.Contains(surrendered, pos) {
+				want = b.Encoder.Perm.AppendKey(want, pos)
+			}
+		}
+		check.Equal(t, string(got), string(want))
 	}
 }

@@ -67,7 +67,10 @@ func (l *Leader) proposeAll(ctx context.Context, commands []*pb.Command, wait is
 // and returns unused keys to the buffers. It returns an answer for every command.
 func (l *Leader) submit(ctx context.Context, commands []*pb.Command, policy keyPolicy, wait issuer.WaitMode) []propose.Answer {
 	p := l.prepare(ctx, commands, policy, wait)
+
+	allowRefills := l.releaseAliases(ctx, p, wait)
 	fromLog := l.Proposer.Submit(ctx, p.accepted(), p.bytes)
+	allowRefills()
 
 	answers := p.mergeAnswers(fromLog)
 	p.repayLoans(answers)

@@ -13,7 +13,7 @@
 //
 // A new link gets its key in one of three ways:
 //
-//   - The client chooses an alias.
+//   - The client chooses an alias. If that is a key in a buffer, the leader releases it (aliases.go).
 //   - The client names a taken key, which it got from an earlier request for keys. A receipt
 //     from that request can prove this.
 //   - The leader adds a generated key. It borrows the key from its buffer (package issuer), and
