@@ -23,7 +23,7 @@ type columns struct {
 	ruleCode  bool // the column code may contain HTTP statuses instead of short codes
 	typed     bool // JSON members, to which Inert was not applied
 	verbatim  bool // JSON with only members of kgs, whose texts are not trimmed
-	pasted    bool // the URLs may have been copied with characters around them, see pastedURL
+	pasted    bool // the URLs may have been copied with characters around them, see cellURL
 	rejected  bool // the rows are rejected ones, to which inertRow was applied
 	bound     bool // the report has them
 }

@@ -19,10 +19,11 @@ type draft struct {
 	c     *columns
 	cells []string // the row may end before the last column
 
-	link  client.NewLink
-	basis *client.NewLink // link before the first added column, or nil
-	codes codes
-	past  past
+	link     client.NewLink
+	basis    *client.NewLink // link before the first added column, or nil
+	basisURL string          // the URL for Row.Basis, which is trimmed like a line of a list; "" if it is that of basis
+	codes    codes
+	past     past
 
 	locked  bool
 	active  bool // by its status, in a restore
@@ -52,6 +53,11 @@ func (m *mapping) convert(c *columns, cells []string, row *Row) {
 
 	for _, text := range d.notes {
 		m.count(row.Line, text)
+	}
+
+	if d.basisURL != "" && d.basisURL != cmp.Or(d.basis, &d.link).URL {
+		d.keepBasis()
+		d.basis.URL = d.basisURL
 	}
 
 	row.Link, row.basis = d.link, d.basis
@@ -142,12 +148,15 @@ func (d *draft) checkURL() (err error) {
 	case d.link.URL == "":
 		return errNoURL
 	case d.c.pasted:
-		d.link.URL, err = pastedURL(d.link.URL)
+		d.basisURL, _ = pastedURL(d.link.URL)
+
+		var note string
+		d.link.URL, note, err = cellURL(d.link.URL)
+		if note != "" {
+			d.addNote(note)
+		}
 	case !d.c.exact:
 		err = checkScheme(d.link.URL)
-	}
-	if d.basis != nil {
-		d.basis.URL = d.link.URL
 	}
 	return err
 }

@@ -58,7 +58,7 @@ func (p preview) recordEnd(first int, comma byte) int {
 func (m *mapping) openText(l *lineReader, start []byte) (source, error) {
 	p, try := newPreview(start), commas
 	if m.Format == "urls" && !bytes.Equal(p.lines[0], bytes.TrimSpace(urlList{}.Header())) {
-		return urlList{lines: l, exact: true}, m.checkNames()
+		return urlList{m: m, lines: l, exact: true}, m.checkNames()
 	}
 	if sep, found := bytes.CutPrefix(p.lines[0], []byte("sep=")); found && len(sep) == 1 && len(p.lines) > 1 { // written by Excel
 		p, try = p.from(1), string(sep)

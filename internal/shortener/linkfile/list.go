@@ -7,13 +7,16 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
 // urlList reads a list of URLs, one per line. It writes rejected rows as CSV.
 type urlList struct {
+	m     *mapping
 	lines *lineReader
 	exact bool // use each line unchanged
+	cells bool // the lines are the cells of a workbook
 }
 
 func (m *mapping) openList(l *lineReader, p preview) (source, error) {
@@ -39,7 +42,7 @@ func (m *mapping) openList(l *lineReader, p preview) (source, error) {
 		}
 		m.note("the first line is a heading: " + strings.TrimSpace(string(p.lines[0])))
 	}
-	return urlList{lines: l}, m.checkNames()
+	return urlList{m: m, lines: l}, m.checkNames()
 }
 
 func (u urlList) next() (Row, error) {
@@ -49,11 +52,48 @@ func (u urlList) next() (Row, error) {
 	}
 
 	row.Link.URL = string(row.Source)
-	if !u.exact {
-		row.Link.URL, row.Fault = pastedURL(row.Link.URL)
+	if u.exact {
+		return row, nil
+	}
+
+	line := strings.Trim(row.Link.URL, spaces)
+	trimmed, err := pastedURL(row.Link.URL)
+	row.Link.URL, row.Fault = trimmed, err
+
+	// Quotes around the whole line say where the URL ends, as in a table.
+	note := ""
+	if cell := string(unquoted([]byte(line))); u.cells || cell != line {
+		row.Link.URL, note, row.Fault = cellURL(strings.Trim(cell, spaces))
+		row.basis = &client.NewLink{URL: trimmed}
+	}
+	if note == "" && !u.cells && row.Link.URL != line {
+		note = noteTrimmed
+	}
+
+	if note != "" && row.Fault == nil {
+		u.m.count(row.Line, note)
 	}
 	return row, nil
 }
+
+// cellURL returns the target in a cell that a person may have filled, and perhaps a note. The cell is
+// the target, whatever it ends with. Only if something precedes the URL, so that the cell cannot be a
+// target, is it trimmed like a line of a list.
+func cellURL(cell string) (target, note string, err error) {
+	trimmed, err := pastedURL(cell)
+	switch {
+	case trimmed == "" || !strings.HasPrefix(cell, trimmed):
+		return trimmed, noteTrimmed, err
+	case err == errStop, err == nil && trimmed != cell:
+		return cell, notePunctuation, checkScheme(cell)
+	}
+	return cell, "", err
+}
+
+const (
+	noteTrimmed     = "characters around the URL are removed, such as quotes, brackets or a final comma"
+	notePunctuation = "the URL ends with punctuation, which is kept as a part of it"
+)
 
 var (
 	errStop    = errors.New("the URL ends with a full stop: remove it, or write %2E if it belongs to the URL")
@@ -139,6 +179,11 @@ func unwrap(text string) string {
 
 func (urlList) Header() []byte { return textfile.CSVLine(',', reasonColumn, "url") }
 
+// Reject writes the URL without what was around it, because a table would keep that.
 func (urlList) Reject(row Row, reason string) []byte {
-	return inertRow(textfile.CSVLine(',', textfile.Inert(reason), string(row.Source)), ',', true)
+	target := string(row.Source)
+	if row.Fault == nil && row.Link.URL != "" {
+		target = row.Link.URL
+	}
+	return inertRow(textfile.CSVLine(',', textfile.Inert(reason), target), ',', true)
 }

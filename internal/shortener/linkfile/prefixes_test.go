@@ -155,7 +155,7 @@ func TestAPlaceholderIsNoShortURL(t *testing.T) {
 		for _, file := range shortURLFiles("go/wiki", cell, "go/pay") {
 			got := describe(file, Options{KeepCodes: true})
 			check.Equal(t, strings.Count(got, `"alias"`), 2)
-			check.Contains(t, got, "the link gets a new key")
+			check.Contains(t, got, `the link gets a new key, because "`+cell+`" counts as an empty cell`)
 		}
 	}
 }
@@ -167,6 +167,8 @@ func TestAPlaceholderAmongCodes(t *testing.T) {
 		"short_url,long_url,is_custom\nnan,https://a.test/,0\n":          `"alias":"nan"`,
 		`{"Short":"todo","Long":"https://a.test/"}`:                      `"alias":"todo"`,
 		"source,target\nnone,https://a.test/\n":                          `"alias":"none"`,
+		"short_url,url\ntbd,https://a.test/\n":                           `"alias":"tbd"`,
+		"custom_link,url\ntba,https://a.test/\n":                         `"alias":"tba"`,
 		"short_url,url\nna,https://a.test/\n":                            `the key is "na"`,
 		"short_url,url\ntodo,https://a.test/\ngo/wiki,https://a.test/\n": `"alias":"wiki"`,
 		`{"url":"https://a.test/","alias":"-"}`:                          `"alias":"-"`,

@@ -12,7 +12,8 @@ import (
 type codes struct {
 	key, alias, code, short, domain string
 	custom                          []string
-	generated                       bool // an export says that the key is no alias
+	generated                       bool   // an export says that the key is no alias
+	placeholder                     string // a cell that was read as empty
 
 	further []place // the result: the short URLs besides that of the link
 }
@@ -40,7 +41,7 @@ var placeholders = wordSet("none na n.a. <na> (null) tbd tba todo")
 
 // likelyCodes are the spellings of placeholders that people also choose as codes, such as go/todo. To
 // lose a short link is worse than to create a needless one.
-var likelyCodes = wordSet("none na todo")
+var likelyCodes = wordSet("none na tba tbd todo")
 
 func isPlaceholder(cell string) bool {
 	return isDashes(cell) || isBlank(cell) || len(cell) < 10 && placeholders[strings.ToLower(cell)]
@@ -56,9 +57,8 @@ func (d *draft) setCode(field, cell string) {
 
 	switch {
 	case field == fieldDomain || !isPlaceholder(cell):
-	case hasURLs && !likelyCodes[cell]:
-		return
-	case isTyped && isDashes(cell):
+	case hasURLs && !likelyCodes[cell], isTyped && isDashes(cell):
+		d.codes.placeholder = cell
 		return
 	case isTyped && d.m.takes(c, field): // among many codes, one may well be nan
 		d.addNote(fmt.Sprintf("the key is %q, although that may stand for an empty cell", cell))
@@ -190,6 +190,8 @@ func (d *draft) noteMissingCode() error {
 		return ErrNoKey
 	case d.c.product != generic:
 		return errNoCode
+	case d.codes.placeholder != "":
+		d.addNote(fmt.Sprintf("the link gets a new key, because %q counts as an empty cell", clip(d.codes.placeholder)))
 	case d.m.sawCodes:
 		d.addNote("the link gets a new key, because the row has no short code")
 	default:

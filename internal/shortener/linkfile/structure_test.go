@@ -279,7 +279,7 @@ func TestWhichURL(t *testing.T) {
 func TestRowFaults(t *testing.T) {
 	for file, want := range map[string]string{
 		"url,title,tags\nhttps://a.test/,A\rhttps://b.test/,B\nhttps://c.test/,\"C\rc\",\r\n":                "! a line break of another kind is in the row\nhttps://c.test/ |C c||0\n",
-		"url,title\nhttps://a.test/x.,A\nhttps://b.test/x),B\n<https://c.test/>,C\nhttps://d.test/x_(y),D\n": "! the URL ends with a full stop: remove it, or write %2E if it belongs to the URL\nhttps://b.test/x |B||0\nhttps://c.test/ |C||0\nhttps://d.test/x_(y) |D||0\n",
+		"url,title\nhttps://a.test/x.,A\nhttps://b.test/x),B\n<https://c.test/>,C\nhttps://d.test/x_(y),D\n": "https://a.test/x. |A||0\nhttps://b.test/x) |B||0\nhttps://c.test/ |C||0\nhttps://d.test/x_(y) |D||0\n",
 		"keyword,url\nk,https://a.test/x.\n":                                                                                                             "https://a.test/x. k|||0\n",
 		"key,url\nkey,https://a.test/x.\n":                                                                                                               "https://a.test/x. key|||0\n",
 		"url,short_url,title\nhttps://a.test/x.,https://s.test/key,T\n":                                                                                  "https://a.test/x. key|T||0\n",

@@ -86,6 +86,9 @@ func (t *tableRows) nextRecord() (Row, error) {
 			if err == nil {
 				t.m.convert(t.columns, cells, &row)
 			}
+			if row.Fault == nil && t.endsWithSeparator(row.Source) {
+				t.m.count(row.Line, noteTrimmed)
+			}
 			return row, nil
 		}
 		// A stray quote may have joined several records. Reject only the first line, and parse
@@ -186,6 +189,9 @@ func (t *tableRows) cells(record []byte) ([]string, error) {
 	if len(t.fields) == 1 && len(cells) > 1 {
 		line := string(bytes.TrimRight(record, "\r\n"))
 		if cellsIn(line, t.comma) == 0 && line[0] != '"' {
+			if t.endsWithSeparator(record) {
+				line = strings.TrimRight(line, string(t.comma)+blanks)
+			}
 			return []string{line}, nil
 		}
 	}
@@ -200,6 +206,12 @@ func (t *tableRows) cells(record []byte) ([]string, error) {
 		return nil, errCutURL
 	}
 	return cells, nil
+}
+
+// endsWithSeparator reports whether a record of a table with one column ends with a separator outside
+// quotes. That is probably an empty cell, but might belong to the URL.
+func (t *tableRows) endsWithSeparator(record []byte) bool {
+	return t.pasted && len(t.fields) == 1 && bytes.HasSuffix(bytes.TrimRight(record, blanks), []byte{t.comma})
 }
 
 // hasStrayReturn reports whether a record has a carriage return in its middle, and no quotes

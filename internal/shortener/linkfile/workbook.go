@@ -173,6 +173,10 @@ func (t *sheetTable) open(o Options) (*File, error) {
 	f, err := Open(text, o)
 	if err == nil {
 		f.sheet = text
+		if list, isList := f.source.(urlList); isList {
+			list.cells = true
+			f.source = list
+		}
 	}
 	return f, err
 }

@@ -1,0 +1,70 @@
+package linkfile
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/internal/shortener/linkfile/internal/xlsx/xlsxtest"
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+func TestACellIsTheTarget(t *testing.T) {
+	for _, end := range []string{",", ";", "'", ")", "]", ".", "),"} {
+		target := "https://a.test/x" + end
+		book := func(rows ...string) string {
+			return string(xlsxtest.Book{Sheets: []xlsxtest.Sheet{{Name: "Links", Rows: xlsxtest.Rows(rows...)}}}.File())
+		}
+
+		for name, file := range map[string]string{
+			"commas":             fmt.Sprintf("code,url\nk,%q\n", target),
+			"semicolons":         fmt.Sprintf("url;title\n%q;A\n", target),
+			"tabs":               fmt.Sprintf("title\turl\nA\t%s\n", target),
+			"Markdown":           fmt.Sprintf("| url | title |\n|--|--|\n| %s | A |\n", target),
+			"one column":         fmt.Sprintf("url\n%q\n", target),
+			"no header":          fmt.Sprintf("%q\n", target),
+			"an unknown name":    fmt.Sprintf("Ziel,title\n%q,A\n", target),
+			"rejected rows":      fmt.Sprintf("reason,url\nbusy,%q\n", target),
+			"a workbook":         book("url|title", target+"|A"),
+			"a workbook of URLs": book(target),
+		} {
+			t.Run(name+" "+end, func(t *testing.T) {
+				f, rows, err := readRows(strings.NewReader(file), Options{})
+				check.NoError(t, err)
+				check.NoError(t, rows[0].Fault)
+				check.Equal(t, rows[0].Link.URL, target)
+				check.Contains(t, strings.Join(f.Notes(), "\n"), notePunctuation)
+
+				// Earlier releases derived the row's key from the trimmed URL.
+				trimmed, _ := pastedURL(target)
+				check.Equal(t, rows[0].Basis().URL, trimmed)
+			})
+		}
+	}
+}
+
+func TestATrimmedURLGetsANote(t *testing.T) {
+	for _, file := range []string{
+		"https://a.test/\nhttps://a.test/x,\n",
+		"https://a.test/\n- https://a.test/x'\n",
+		"url\nhttps://a.test/x,\n",
+		"url,title\n<https://a.test/x>,A\n",
+	} {
+		got := describe(file, Options{})
+		check.Contains(t, got, `2 {"url":"https://a.test/x"`)
+		check.Contains(t, got, "in line 2, "+noteTrimmed)
+	}
+
+	check.Equal(t, strings.Count(describe(" https://a.test/x_(y) \r\n", Options{}), "note:"), 0)
+}
+
+// The rejected rows of a list are a table, which is not trimmed.
+func TestARejectedLineKeepsItsTarget(t *testing.T) {
+	f, rows, err := readRows(strings.NewReader("https://a.test/x),\n"), Options{})
+	check.NoError(t, err)
+
+	var rejects bytes.Buffer
+	check.NoError(t, f.Rejects(&rejects).Add(rows[0], "busy"))
+	check.Contains(t, describe(rejects.String(), Options{}), `{"url":"https://a.test/x"}`)
+}
