@@ -148,6 +148,10 @@ var golden = map[string]struct {
 	"testdata/v18.drawn.entries": {writeDrawn, func(t *testing.T, d *driver) {
 		check.Equal(t, d.m.Version(), uint32(18))
 	}},
+	"testdata/v18.front.entries": {writeFront, func(t *testing.T, d *driver) {
+		check.Equal(t, d.m.Version(), uint32(18))
+		check.Equal(t, d.state(digits, d.key(digits, 500_000)), "ALIAS")
+	}},
 }
 
 // Logs of earlier versions must remain readable and result in the same state. Otherwise, nodes of two
@@ -270,6 +274,19 @@ func writeDrawn(g *goldenLog) {
 		g.file = append(binary.BigEndian.AppendUint32(g.file, uint32(e.Term-before)<<24|uint32(len(e.Data))), e.Data...)
 		before = e.Term
 	}
+}
+
+// writeFront writes entries of version 18 in which aliases follow direct leases. Each alias makes the
+// entry write the leases' row of unused_keys, whether its own key is unused or not generated yet.
+func writeFront(g *goldenLog) {
+	direct := func() *pb.Command { return cmd(&pb.Lease{Keyspace: digits, Count: 2, Direct: true}) }
+
+	g.apply(cmd(testInit()))
+	g.apply(raise(18))
+	g.apply(generate(digits, 1000))
+	g.apply(direct(), alias(g.key(digits, 500_000)), direct())
+	g.apply(direct(), alias(g.key(digits, 500)), direct())
+	g.apply(direct(), alias(g.key(digits, 10)), direct())
 }
 
 // writeVisits writes a log of version 11 with more days and referrers than fit in a row.

@@ -44,6 +44,13 @@ var assorted = []bug{
 		profile: "partitions",
 	},
 	{
+		name:  "drop-leaves-cached-counts",
+		words: "the counts of a dropped index of tags stay in the cache",
+		edits: []edit{{"fsm/internal/shortener/lists/build.go", "		delete(ix.counts, string(row))\n", ""}},
+		pkg:   "./fsm/internal/shortener/lists",
+		run:   "TestADroppedIndexLeavesNoCounts",
+	},
+	{
 		name:    "hand-over-keeps-buffer",
 		words:   "keys that a hand-over returned stay in the buffer",
 		edits:   []edit{{"cluster/internal/core/keybuf/buffer.go", "	b.reset()\n	b.drained = aside\n", "	b.drained = aside\n"}},

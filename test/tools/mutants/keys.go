@@ -15,6 +15,21 @@ var keys = []bug{
 		profile: "graceful",
 	},
 	{
+		name:  "alias-stays-in-buffer",
+		words: "a buffered key that the leader has released for an alias can still be taken",
+		edits: []edit{{"cluster/internal/core/keybuf/chunks.go", "	*cs = slices.Replace(*cs, at, at+1, rest...)\n", "	_, _ = at, rest\n"}},
+		pkg:   "./cluster/internal/core/issuer",
+		run:   "TestAnAliasLeavesTheBufferWhileCallersTakeKeys",
+	},
+	{
+		name:  "claim-leaves-front-open",
+		words: "an alias above the high-water mark changes the order of an entry's writes",
+		edits: []edit{{"fsm/internal/core/keytable/aliases.go", "	unused := l.unused() //", "	//"},
+			{"fsm/internal/core/keytable/aliases.go", "&& unused.Remove(run)", "&& l.unused().Remove(run)"}},
+		pkg: "./fsm",
+		run: "TestEntriesOfEarlierVersions",
+	},
+	{
 		name:    "maybe-issued-dropped",
 		words:   "the front end does not say which excluded keys may have been issued",
 		edits:   []edit{{"httpapi/internal/core/keys/exclude.go", "respond.List(report.MaybeIssued,", "respond.List(report.MaybeIssued[:0],"}},

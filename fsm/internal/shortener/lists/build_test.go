@@ -120,6 +120,39 @@ func TestFewCountsAreKeptAfterABuild(t *testing.T) {
 	txntest.Equal(t, b.count(), builtLinks+maxKeptCounts+3)
 }
 
+// A cached count of a deleted row would make this replica differ from one that has restarted.
+func TestADroppedIndexLeavesNoCounts(t *testing.T) {
+	b := newBuilder(t)
+	b.finish()
+	for !isComplete(b.indexes.started, visitSums) {
+		b.Apply(func() { b.indexes.Build(&pb.BuildIndex{Index: uint32(visitSums)}) })
+	}
+
+	// The index of an earlier release, as it is after an upgrade.
+	replaced := string([]byte{byte(tagCounts)}) + "a"
+	b.Apply(func() {
+		old := b.indexes.start(tagCounts)
+		for !old.build.Complete {
+			b.indexes.advance([]startedIndex{old})
+		}
+		b.indexes.WriteTagCounts()
+	})
+	txntest.Equal(t, b.indexes.counts[replaced], builtLinks)
+
+	// The entry that drops the index has changed the count before.
+	b.Apply(func() {
+		b.indexes.Update("added", nil, &pb.Link{Url: "u", Tags: []string{"a"}})
+		b.indexes.Build(&pb.BuildIndex{Index: uint32(tagCounts)})
+		b.indexes.WriteTagCounts()
+	})
+
+	_, isStored, err := b.DB.Get(store.LinkLists, []byte(replaced))
+	b.Check(err)
+	txntest.Equal(t, isStored, false)
+	txntest.Equal(t, b.indexes.counts[replaced], 0)
+	txntest.Equal(t, b.count(), builtLinks+1)
+}
+
 // A replica that has restarted has no cache. Its writes must be the same, or the hash chains would differ.
 func TestTheCacheDoesNotChangeTheWrites(t *testing.T) {
 	link := &pb.Link{Url: "u", Tags: []string{"a", "b"}}
