@@ -38,7 +38,8 @@ type Config struct {
 
 	// OwnHosts are additional names ("host" or "host:port") of this service. No link may point
 	// to them, nor to anything below BaseURL. The Host header of a request counts as such a
-	// name, too.
+	// name, too. If BaseURL or the address of a member has such a host and a path, links may point
+	// to the other paths of that host.
 	OwnHosts []string
 
 	// TLS makes Serve speak HTTPS, version 1.2 or later; nil: HTTP. Responses have no

@@ -142,6 +142,7 @@ func TestLinkCannotPointToAnyMember(t *testing.T) {
 		send(t, s, "PATCH", "/v1/links/old", `{"title":"Old",`+atN2+`}`).wantStatus(200)
 		send(t, s, "DELETE", "/v1/links/old", "").wantStatus(204)
 		send(t, s, "POST", "/v1/links", `{"alias":"old",`+atN2+`,"history":{"restore":true}}`).wantStatus(201)
+		send(t, s, "PATCH", "/v1/links/other", `{`+atN2+`,"restore":true}`).wantStatus(200)
 
 		c.Remove(t, "n2")
 		send(t, s, "POST", "/v1/links", `{`+atN2+`}`).wantStatus(201)

@@ -1,9 +1,17 @@
 package main
 
 import (
+	"bytes"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"testing"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestARestoreAcceptsTwoSchemesOnlyFromAStoredLink(t *testing.T) {
@@ -30,4 +38,33 @@ func TestARestoreAcceptsTwoSchemesOnlyFromAStoredLink(t *testing.T) {
 
 	// A row that may edit the link also keeps a later row from it.
 	links("key,url\nold,"+typo+"\nold,https://b.example/", "restore - --all --overwrite", cli.ExitServer, "line 2 has another link")
+}
+
+func TestARestoreOverwritesWithATargetAtANode(t *testing.T) {
+	node := oneNode(t)
+	links := linksAt(t, node)
+	saved := "key,url,created_at\nold," + node + "/ui/,2020-01-01\n"
+
+	links("key,url\nold,https://a.example/wrong\n", "import -", cli.ExitOK, "")
+	links(saved, "import - --overwrite", cli.ExitServer, "points to this service")
+	links(saved, "restore - --all --overwrite", cli.ExitOK, "changes by field: url 1\n")
+}
+
+func TestARestoreOverwritesAtANodeThatKnowsNoRestoreInAnUpdate(t *testing.T) {
+	node := httputil.NewSingleHostReverseProxy(check.Must(url.Parse(oneNode(t))))
+	older := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		if r.Method == http.MethodPatch && bytes.Contains(body, []byte(`"restore"`)) {
+			clitest.Answer(400, `{"status":400,"code":"invalid_request","detail":"unknown field \"restore\""}`)(w, r)
+			return
+		}
+
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		node.ServeHTTP(w, r)
+	}))
+	defer older.Close()
+
+	links := linksAt(t, older.URL)
+	links("key,url\nold,https://a.example/wrong\n", "import -", cli.ExitOK, "")
+	links("key,url\nold,https://a.example/right\n", "restore - --all --overwrite", cli.ExitOK, "changes by field: url 1\n")
 }

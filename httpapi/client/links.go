@@ -72,6 +72,9 @@ type LinkChange struct {
 
 	// AllowExpired lets ExpiresAt be in the past, within the cluster's [Client.Retention].
 	AllowExpired bool `json:"allow_expired,omitempty"`
+	// Restore says that the link has had these values before, so they may be such as kgs refuses for
+	// a new link, like a target at the address of a node. Only admins can set it.
+	Restore bool `json:"restore,omitempty"`
 
 	// IfVersion makes the change fail with CodeLinkChanged if the link has another Version.
 	IfVersion *uint64 `json:"if_version,omitempty"`

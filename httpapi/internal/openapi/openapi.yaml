@@ -2048,7 +2048,7 @@ components:
     Idempotency-Key:
       name: Idempotency-Key
       in: header
-      description: Identifies this change for 24 hours, so that it can be retried safely. Printable ASCII.
+      description: Identifies this change for 24 hours, so that it can be retried safely. A retry must have the same body, byte for byte. Printable ASCII.
       schema: {type: string, minLength: 1, maxLength: 128, pattern: '^[ -~]+$'}
       example: 3f8e2c1d
     X-Kgs-Timeout:
@@ -2486,7 +2486,8 @@ components:
       properties: {url: *url, title: *title, redirect: *redirectStatus, tags: *tags, expires_at: *expires, ttl: *ttl, not_before: *starts, max_visits: *maxVisits, paused: *paused, forward_query: *forwardQuery, rules: *rules, password: *password, password_hash: *passwordHash,
         owner: &new_owner {type: string, maxLength: 64, description: 'The new owner: the name of a token, or the e-mail address of a person. An empty one means nobody. It needs the role `editor`.'},
         if_version: {type: integer, format: int64, minimum: 0, description: *ifVersion},
-        allow_expired: {type: boolean, description: '`expires_at` can be in the past, as far as the cluster keeps expired links.'}}
+        allow_expired: {type: boolean, description: '`expires_at` can be in the past, as far as the cluster keeps expired links.'},
+        restore: {type: boolean, description: 'Only for an admin. The link has had these values before, so they can be such as a new link cannot have, like a target at the address of a node.'}}
     Link:
       type: object
       required: [key, short_url, url, created_at, redirect, alias]

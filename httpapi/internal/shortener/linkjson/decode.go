@@ -232,18 +232,34 @@ func (f *Fields) NewLink(by Creator) (*pb.CreateLink, error) {
 // WantVersion describes if_version in error messages.
 const WantVersion = "the version of the link, or 0 if it has none"
 
+// Update is a request to change a link.
+type Update struct {
+	Changes *pb.UpdateLink
+	// Restore says that the link gets values back that it has had. kgs may have accepted them at that
+	// time, and refuse them as new ones.
+	Restore bool
+}
+
 // DecodeUpdate decodes and checks changes to a link.
-func DecodeUpdate(own *site.Site, body []byte, r *http.Request) (*pb.UpdateLink, error) {
+func DecodeUpdate(own *site.Site, by Creator, body []byte, r *http.Request) (*Update, error) {
 	var f Fields
 	var version *uint64
-	var allowExpired bool
+	var allowExpired, restore bool
 	fields := append(f.appendCommon(nil),
 		strictjson.String("owner", &f.owner),
 		strictjson.Custom("if_version", &version, WantVersion),
-		strictjson.Bool("allow_expired", &allowExpired))
+		strictjson.Bool("allow_expired", &allowExpired),
+		strictjson.Bool("restore", &restore))
 
 	if err := strictjson.Decode(body, strictjson.NullIsWrong, fields...); err != nil {
 		return nil, err
+	}
+	if restore && !by.IsAdmin {
+		return nil, problem.Forbidden.Errorf("restore: only an admin can restore a link").About("restore")
+	}
+
+	if restore {
+		own = nil // the target may be older than the member or the domain to which it points
 	}
 	if err := f.Check(own, r); err != nil {
 		return nil, err
@@ -256,7 +272,7 @@ func DecodeUpdate(own *site.Site, body []byte, r *http.Request) (*pb.UpdateLink,
 
 	update.IfVersion = version
 	update.AllowExpired = allowExpired
-	return update, nil
+	return &Update{Changes: update, Restore: restore}, nil
 }
 
 // Changes returns the checked changes, or nil if there are none.

@@ -135,8 +135,8 @@ func (h *Handler) Find(ctx context.Context, c echo.Context) (key string, link *p
 
 // Update is PATCH /v1/links/{key}.
 func (h *Handler) Update(ctx context.Context, c echo.Context) error {
-	key, link, err := h.UpdateWith(ctx, c, func(body []byte, r *http.Request) (*pb.UpdateLink, error) {
-		return linkjson.DecodeUpdate(h.Site, body, r)
+	key, link, err := h.update(ctx, c, func(body []byte, r *http.Request) (*linkjson.Update, error) {
+		return linkjson.DecodeUpdate(h.Site, h.Creator(c), body, r)
 	})
 	if err != nil {
 		return err
@@ -144,35 +144,39 @@ func (h *Handler) Update(ctx context.Context, c echo.Context) error {
 	return respond.JSON(c, http.StatusOK, linkjson.New(h.Site, c.Request(), key, link))
 }
 
-type updateDecoder = func(body []byte, r *http.Request) (*pb.UpdateLink, error)
-
 // UpdateWith applies the changes that decode returns for the body. If decode returns nil, it
 // only looks up the link.
-func (h *Handler) UpdateWith(ctx context.Context, c echo.Context, decode updateDecoder) (key string, link *pb.Link, err error) {
+func (h *Handler) UpdateWith(ctx context.Context, c echo.Context, decode func([]byte, *http.Request) (*pb.UpdateLink, error)) (key string, link *pb.Link, err error) {
+	return h.update(ctx, c, func(body []byte, r *http.Request) (*linkjson.Update, error) {
+		changes, err := decode(body, r)
+		return &linkjson.Update{Changes: changes}, err
+	})
+}
+
+type updateDecoder = func(body []byte, r *http.Request) (*linkjson.Update, error)
+
+// update implements Update and UpdateWith.
+func (h *Handler) update(ctx context.Context, c echo.Context, decode updateDecoder) (key string, link *pb.Link, err error) {
 	if key, err = access.PathLinkID(c); err != nil {
 		return "", nil, err
 	}
 
-	update, body, idem, err := readChange(h, c, h.keepingTargets(ctx, key, decode))
+	wanted, body, idem, err := readChange(h, c, h.keepingTargets(ctx, key, decode))
 	if err != nil {
 		return "", nil, err
 	}
+	update := wanted.Changes
 	if update == nil {
 		return h.Node.Link(ctx, cluster.Linearizable, key)
 	}
+
 	if err := access.CheckNewOwner(c, "owner", update.Owner); err != nil {
 		return "", nil, err
 	}
-	if err := h.checkChangedTargets(ctx, key, update); err != nil {
-		return "", nil, err
-	}
-
-	err = rules.CheckLanguages(update.Rules, func() ([]*pb.Rule, error) {
-		_, old, err := h.Node.Link(ctx, cluster.Linearizable, key)
-		return old.GetRules(), err
-	})
-	if err != nil {
-		return "", nil, err
+	if !wanted.Restore {
+		if err := h.checkNewValues(ctx, key, update); err != nil {
+			return "", nil, err
+		}
 	}
 	if err := h.hashPassword(ctx, c, body, update.PasswordHash, idem); err != nil {
 		return "", nil, err
@@ -186,7 +190,7 @@ func (h *Handler) UpdateWith(ctx context.Context, c echo.Context, decode updateD
 // keepingTargets returns a decoder that also accepts the link's present targets if they point to
 // this service: many clients send all fields to change one.
 func (h *Handler) keepingTargets(ctx context.Context, key string, decode updateDecoder) updateDecoder {
-	return func(body []byte, r *http.Request) (*pb.UpdateLink, error) {
+	return func(body []byte, r *http.Request) (*linkjson.Update, error) {
 		update, refusal := decode(body, r)
 		if refusal == nil {
 			return update, nil
@@ -201,6 +205,18 @@ func (h *Handler) keepingTargets(ctx context.Context, key string, decode updateD
 		}
 		return decode(body, site.AsChangeOf(r, stored))
 	}
+}
+
+// checkNewValues refuses the targets and languages that a link may only keep, but not get.
+func (h *Handler) checkNewValues(ctx context.Context, key string, update *pb.UpdateLink) error {
+	if err := h.checkChangedTargets(ctx, key, update); err != nil {
+		return err
+	}
+
+	return rules.CheckLanguages(update.Rules, func() ([]*pb.Rule, error) {
+		_, old, err := h.Node.Link(ctx, cluster.Linearizable, key)
+		return old.GetRules(), err
+	})
 }
 
 // checkChangedTargets checks the targets that an update changes. It reads the link only if a new

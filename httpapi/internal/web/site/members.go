@@ -2,6 +2,7 @@ package site
 
 import (
 	"net/url"
+	"strings"
 	"sync/atomic"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -23,39 +24,42 @@ type memberOrigins struct {
 
 type originSet struct {
 	revision uint64
-	origins  map[weburl.Origin]bool
+	paths    map[weburl.Origin][]string
 }
 
-func (m *memberOrigins) has(target weburl.Origin) bool {
+// pathsAt returns the path of each member at an origin, such as "/kgs" behind a proxy, or else "".
+func (m *memberOrigins) pathsAt(target weburl.Origin) []string {
 	if m.members == nil {
-		return false
+		return nil
 	}
 
 	revision := m.members.Revision()
 	set := m.latest.Load()
 	if set == nil || set.revision != revision {
-		nodes, err := m.members.Nodes()
-		if err != nil { // the store has failed or is closed, so this node is stopping
-			return set != nil && set.origins[target]
+		// After an error the store has failed or is closed, so this node is stopping.
+		if nodes, err := m.members.Nodes(); err == nil {
+			set = &originSet{revision, pathsOf(nodes)}
+			m.latest.Store(set)
 		}
-
-		set = &originSet{revision, originsOf(nodes)}
-		m.latest.Store(set)
 	}
-	return set.origins[target]
+
+	if set == nil {
+		return nil
+	}
+	return set.paths[target]
 }
 
-// originsOf leaves out a node that has no valid HTTP address, because no target can name it.
-func originsOf(nodes []*pb.Node) map[weburl.Origin]bool {
-	origins := map[weburl.Origin]bool{}
+// pathsOf leaves out a node that has no valid HTTP address, because no target can name it.
+func pathsOf(nodes []*pb.Node) map[weburl.Origin][]string {
+	paths := map[weburl.Origin][]string{}
 	for _, node := range nodes {
 		address, err := url.Parse(node.Http)
 		if err != nil {
 			continue
 		}
 		if at, err := weburl.ParseAuthority(address.Host); err == nil {
-			origins[at] = true
+			paths[at] = append(paths[at], strings.TrimRight(address.Path, "/"))
 		}
 	}
-	return origins
+	return paths
 }

@@ -30,15 +30,16 @@ type Config struct {
 
 // Site is the service as it appears from outside. It is safe for concurrent use.
 type Site struct {
-	node      Node
-	baseURL   string
-	ownHost   string                   // the first of Config.OwnHosts, or localhost
-	prefix    string                   // the path of baseURL, such as "/go"
-	ownPaths  map[weburl.Origin]string // the origins of the default domain, each with the path that leads to this service
-	members   memberOrigins
-	trusted   []netip.Prefix
-	countryOf func(netip.Addr) string
-	pages     *http.CrossOriginProtection // without authentication: the sites whose pages may send changes
+	node       Node
+	baseURL    string
+	baseOrigin weburl.Origin            // zero without a baseURL
+	ownHost    string                   // the first of Config.OwnHosts, or localhost
+	prefix     string                   // the path of baseURL, such as "/go"
+	ownPaths   map[weburl.Origin]string // the origins of the default domain, each with the path that leads to this service
+	members    memberOrigins
+	trusted    []netip.Prefix
+	countryOf  func(netip.Addr) string
+	pages      *http.CrossOriginProtection // without authentication: the sites whose pages may send changes
 }
 
 // New returns a Site.
@@ -67,6 +68,7 @@ func New(node Node, c Config) (*Site, error) {
 		if err != nil {
 			return nil, err
 		}
+		s.baseOrigin = at
 		s.prefix = strings.TrimRight(base.Path, "/")
 		s.ownPaths[at] = s.prefix // even if the host is in OwnHosts: its other pages may be shortened
 	}

@@ -33,12 +33,28 @@ func (s *Site) CheckTarget(raw string, r *http.Request) error {
 		return nil
 	}
 
-	prefix, isOwn := s.ownPaths[target]
-	isOwn = isOwn || s.members.has(target) || s.isReachedAt(target, r)
-	if isOwn && isBelow(raw, prefix) && !isExcused(raw, r) {
+	if s.isOwn(raw, target, r) && !isExcused(raw, r) {
 		return problem.InvalidURL.Errorf("the URL points to this service itself")
 	}
 	return nil
+}
+
+// isOwn reports whether a valid URL leads to this service. target is its origin. If the base URL or
+// the address of a member has a path, the other pages of that host belong to somebody else.
+func (s *Site) isOwn(raw string, target weburl.Origin, r *http.Request) bool {
+	memberPaths := s.members.pathsAt(target)
+	isBelowMember := func(prefix string) bool { return prefix != "" && isBelow(raw, prefix) }
+	prefix, isOwnHost := s.ownPaths[target]
+
+	switch {
+	case slices.ContainsFunc(memberPaths, isBelowMember):
+		return true
+	case target == s.baseOrigin:
+		return isBelow(raw, prefix)
+	case len(memberPaths) > 0:
+		return slices.Contains(memberPaths, "") || domainAt(s.node.DomainSet(), target.Host) != ""
+	}
+	return isOwnHost || s.isReachedAt(target, r)
 }
 
 // CheckNewTarget is CheckTarget for a URL that is not stored yet. It also refuses two schemes.

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestCheckTarget(t *testing.T) {
@@ -150,3 +152,42 @@ func BenchmarkCheckTarget(b *testing.B) {
 type noDomains struct{}
 
 func (noDomains) DomainSet() *fsm.DomainSet { return nil }
+
+// addresses are the HTTP addresses of members.
+type addresses []string
+
+func (a addresses) Revision() uint64 { return 1 }
+
+func (a addresses) Nodes() (nodes []*pb.Node, err error) {
+	for _, address := range a {
+		nodes = append(nodes, &pb.Node{Http: address})
+	}
+	return nodes, nil
+}
+
+func TestAMemberOwnsOnlyThePagesBelowItsPath(t *testing.T) {
+	own, err := New(noDomains{}, Config{
+		BaseURL:  "https://kgs.example/go",
+		OwnHosts: []string{"proxy.test"},
+		Members:  addresses{"http://proxy.test/n1", "http://proxy.test/n2/", "https://kgs.example/n3", "http://n4.test"},
+	})
+	check.NoError(t, err)
+
+	r := httptest.NewRequest("POST", "http://proxy.test/v1/links", nil)
+	for target, isOwn := range map[string]bool{
+		"http://proxy.test/n1/abc":    true,
+		"http://proxy.test/n2":        true,
+		"http://proxy.test/x/../n2/a": true,
+		"https://kgs.example/go/abc":  true,
+		"https://kgs.example/n3/abc":  true,
+		"http://n4.test/wiki":         true,
+		"http://proxy.test/wiki":      false,
+		"http://proxy.test/n10":       false,
+		"http://proxy.test/":          false,
+		"https://kgs.example/wiki":    false,
+	} {
+		if err := own.CheckTarget(target, r); (err != nil) != isOwn {
+			t.Errorf("CheckTarget(%s) = %v, want an error: %t", target, err, isOwn)
+		}
+	}
+}

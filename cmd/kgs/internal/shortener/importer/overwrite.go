@@ -129,7 +129,14 @@ func (im *importer) overwriteLink(ctx context.Context, link client.Link, want cl
 	}
 
 	err := im.retry(ctx, func(ctx context.Context) (err error) {
-		link, err = im.api.UpdateLink(ctx, name, changeTo(want, fields))
+		change := changeTo(want, fields)
+		link, err = im.api.UpdateLink(ctx, name, change)
+
+		// Nodes up to 0.11.0 do not know Restore, which only rare values need.
+		if change.Restore && client.HasCode(err, client.CodeUpgradePending) {
+			change.Restore = false
+			link, err = im.api.UpdateLink(ctx, name, change)
+		}
 		return err
 	})
 
@@ -144,7 +151,10 @@ func (im *importer) overwriteLink(ctx context.Context, link client.Link, want cl
 
 // changeTo returns the change that gives these fields of a link the values of want.
 func changeTo(want client.NewLink, fields []string) client.LinkChange {
-	change := client.LinkChange{AllowExpired: want.History.Restore || !want.History.CreatedAt.IsZero()}
+	change := client.LinkChange{
+		AllowExpired: want.History.Restore || !want.History.CreatedAt.IsZero(),
+		Restore:      want.History.Restore,
+	}
 	for _, field := range fields {
 		switch field {
 		case "url":
