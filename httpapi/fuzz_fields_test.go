@@ -25,6 +25,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/weburl"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -246,7 +247,8 @@ func FuzzQuery(f *testing.F) {
 		next, cursorErr := base64.RawURLEncoding.DecodeString(cursor)
 		n, limitErr := strconv.Atoi(limit)
 		ok := cursorErr == nil &&
-			len(next) <= paths.MaxKey &&
+			strictjson.Value(request.NewCursor(string(next))) == cursor &&
+			(cursor == "" || request.IsLinkID(string(next))) &&
 			limitErr == nil &&
 			n >= 1 &&
 			n <= 1000 &&
@@ -277,8 +279,8 @@ func FuzzQuery(f *testing.F) {
 			e.wantProblem(400, "invalid_request")
 		}
 		wantFakeUnasked(t, node)
-		if given := request.NewCursor(cursor); given != nil && len(cursor) <= paths.MaxKey {
-			if back, err := request.DecodeCursor(*given); err != nil || back != cursor {
+		if given := request.NewCursor(cursor); given != nil && paths.IsKey(cursor) {
+			if back, err := request.DecodeCursor(*given, request.IsLinkID); err != nil || back != cursor {
 				t.Fatalf("%q came back as %q, %v", cursor, back, err)
 			}
 		}

@@ -4,6 +4,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -13,6 +14,7 @@ import (
 	"github.com/labstack/echo/v4"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
@@ -140,6 +142,9 @@ func (h *Handler) Restore(_ context.Context, c echo.Context) error {
 	answer.Within(maxStall)
 	if body.err != nil && body.err != io.EOF {
 		return request.BodyError(body.err)
+	}
+	if fault := request.EncodingFault(c.Request().Header); fault != "" && errors.Is(err, fsm.ErrBackup) {
+		return fmt.Errorf("%w; %s", err, fault)
 	}
 	if err != nil {
 		return err

@@ -186,7 +186,8 @@ func (h *Handler) SetClock(ctx context.Context, c echo.Context) error {
 		return problem.Field("time").Quoted().Invalidf("want the current time")
 	}
 
-	from, err := request.DecodeCursor(cursor)
+	// A step that ends before the links continues at a zero byte.
+	from, err := request.DecodeCursor(cursor, func(next string) bool { return next == "\x00" || request.IsText(next) })
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package codes
 
 import (
 	"context"
-	"encoding/base64"
 	"net/http"
 	"net/url"
 
@@ -17,7 +16,7 @@ import (
 // Takes is GET /v1/keyspaces/{name}/takes. It sends one page of takes. A take is the batch of
 // codes that one request has issued.
 func (h *Handler) Takes(ctx context.Context, c echo.Context) error {
-	reader, query, err := h.openList(ctx, c)
+	reader, query, err := h.openList(ctx, c, isTake)
 	if err != nil {
 		return err
 	}
@@ -32,7 +31,7 @@ func (h *Handler) Takes(ctx context.Context, c echo.Context) error {
 // Labels is GET /v1/keyspaces/{name}/labels. It sends one page of the labels that batches of codes
 // were issued with, each with the counts of its codes.
 func (h *Handler) Labels(ctx context.Context, c echo.Context) error {
-	reader, query, err := h.openList(ctx, c)
+	reader, query, err := h.openList(ctx, c, request.IsText)
 	if err != nil {
 		return err
 	}
@@ -52,7 +51,7 @@ func (h *Handler) Redemptions(ctx context.Context, c echo.Context) error {
 		return err
 	}
 
-	reader, query, err := h.openList(ctx, c)
+	reader, query, err := h.openList(ctx, c, isRedemption)
 	if err != nil {
 		return err
 	}
@@ -69,9 +68,9 @@ func (h *Handler) Redemptions(ctx context.Context, c echo.Context) error {
 }
 
 // openList returns a reader for the key space in the path, and the page that the query selects.
-// The reader has the consistency level that the request asks for.
-func (h *Handler) openList(ctx context.Context, c echo.Context) (fsm.CodeReader, fsm.CodeQuery, error) {
-	query, err := parseListQuery(c.QueryParams())
+// The reader has the consistency level that the request asks for. isPosition checks the cursor.
+func (h *Handler) openList(ctx context.Context, c echo.Context, isPosition func(string) bool) (fsm.CodeReader, fsm.CodeQuery, error) {
+	query, err := parseListQuery(c.QueryParams(), isPosition)
 	if err != nil {
 		return nil, query, err
 	}
@@ -80,14 +79,25 @@ func (h *Handler) openList(ctx context.Context, c echo.Context) (fsm.CodeReader,
 	return reader, query, err
 }
 
-func parseListQuery(params url.Values) (fsm.CodeQuery, error) {
+// The position of a take is its id, and that of a redemption is its time, its code and its reference.
+// Ids and times have eight bytes, and are too small to need the first one.
+const (
+	takeIDBytes      = 8
+	timeAndCodeBytes = 8 + 12
+)
+
+func isTake(position string) bool { return len(position) == takeIDBytes && position[0] == 0 }
+
+func isRedemption(position string) bool { return len(position) >= timeAndCodeBytes && position[0] == 0 }
+
+func parseListQuery(params url.Values, isPosition func(string) bool) (fsm.CodeQuery, error) {
 	limit, err := request.PageLimit(params)
 	if err != nil {
 		return fsm.CodeQuery{}, err
 	}
-	from, err := base64.RawURLEncoding.DecodeString(params.Get("cursor"))
+	from, err := request.DecodeCursor(params.Get("cursor"), isPosition)
 	if err != nil {
-		return fsm.CodeQuery{}, request.ErrCursor
+		return fsm.CodeQuery{}, err
 	}
 
 	order := params.Get("order")
@@ -97,7 +107,7 @@ func parseListQuery(params url.Values) (fsm.CodeQuery, error) {
 
 	return fsm.CodeQuery{
 		Label:       params.Get("label"),
-		From:        string(from),
+		From:        from,
 		Limit:       limit,
 		NewestFirst: order == "newest",
 	}, nil

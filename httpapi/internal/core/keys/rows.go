@@ -61,7 +61,7 @@ func newRowCursor(row cluster.KeyRow) *string {
 // parseRowCursor returns where a page starts. Without a cursor, that is the start of the table. A
 // cursor encodes "length.position", where length is the number of characters of the keys.
 func parseRowCursor(encoded string) (cluster.KeyPlace, error) {
-	cursor, err := request.DecodeCursor(encoded)
+	cursor, err := request.DecodeCursor(encoded, request.IsText)
 	if err != nil || cursor == "" {
 		return cluster.KeyPlace{}, err
 	}
@@ -74,7 +74,7 @@ func parseRowCursor(encoded string) (cluster.KeyPlace, error) {
 		positionText = cursor
 	}
 
-	length, err := strconv.Atoi(lengthText)
+	length, err := strconv.ParseUint(lengthText, 10, 8)
 	if err != nil {
 		return cluster.KeyPlace{}, request.ErrCursor
 	}
@@ -82,7 +82,7 @@ func parseRowCursor(encoded string) (cluster.KeyPlace, error) {
 	if err != nil {
 		return cluster.KeyPlace{}, request.ErrCursor
 	}
-	return cluster.KeyPlace{Length: length, Position: position}, nil
+	return cluster.KeyPlace{Length: int(length), Position: position}, nil
 }
 
 // rowJSON is a row of unused_keys or used_keys: a range of positions, not the keys at these

@@ -50,15 +50,15 @@ func (rs receiptLines) salvage(line int, data []byte) {
 	if in := receiptIn(data); in.Text != "" {
 		signed, err := keys.DecodeReceipt(in.Text)
 		rs[line] = lineReceipt{signed, err}
-	} else if r, ok := rs[in.Line]; ok {
+	} else if r, ok := rs[int(in.Line)]; ok {
 		rs[line] = r
 	}
 }
 
 // receiptFields are the two ways in which a line gives its receipt.
 type receiptFields struct {
-	Text string `json:"receipt"`
-	Line int    `json:"receipt_line"`
+	Text string  `json:"receipt"`
+	Line float64 `json:"receipt_line"` // may be written as 1.0
 }
 
 // receiptIn returns these fields of a line that has not been checked. Those that it cannot read

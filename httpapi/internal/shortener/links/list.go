@@ -3,7 +3,6 @@ package links
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
 	"net/http"
 	"net/url"
 	"slices"
@@ -139,17 +138,31 @@ func newListCursor(order fsm.Order, next string) *string {
 }
 
 func decodeListCursor(order fsm.Order, cursor string) (string, error) {
-	const head = 1 + 8 // order and rank
-	next, err := base64.RawURLEncoding.DecodeString(cursor)
-	switch {
-	case err != nil || len(next) == 0 || order == fsm.ByKey && next[0] > byte(fsm.ByPeople):
-		return request.DecodeCursor(cursor)
-	case next[0] != byte(order):
+	issuedIn, position, err := splitCursor(cursor)
+	if position != "" && issuedIn != order {
 		return "", problem.Field("cursor").Invalidf("it belongs to a list in another order")
-	case len(next) <= head || !request.FitsKey(next[head:]):
-		return "", request.ErrCursor
 	}
-	return string(next[1:]), nil
+	return position, err
+}
+
+// splitCursor returns the order of the list that has issued a cursor, and the position in it.
+func splitCursor(cursor string) (order fsm.Order, position string, err error) {
+	next, err := request.DecodeCursor(cursor, func(next string) bool { return isRanked(next) || request.IsLinkID(next) })
+	if isRanked(next) {
+		return fsm.Order(next[0]), next[1:], nil
+	}
+	return fsm.ByKey, next, err
+}
+
+// isRanked reports whether a decoded cursor has an order other than by key, a rank and a link.
+func isRanked(next string) bool {
+	const head = 1 + 8 // order and rank
+	if len(next) <= head {
+		return false
+	}
+
+	order := fsm.Order(next[0])
+	return order != fsm.ByKey && order <= fsm.ByPeople && request.IsLinkID(next[head:])
 }
 
 // maxEmptyPages bounds how many empty pages of the service one request reads.

@@ -1,7 +1,6 @@
 package links
 
 import (
-	"encoding/base64"
 	"net/url"
 
 	"github.com/kgs-cluster/kgs/fsm"
@@ -49,31 +48,19 @@ func readWindow(query url.Values, q *fsm.ListQuery) error {
 		return problem.Invalidf("after and before need the order key, and cannot be combined with include=total")
 	}
 
-	order, after, ok := splitCursor(query.Get("after"))
-	if !ok {
+	order, after, err := splitCursor(query.Get("after"))
+	if err != nil || order == fsm.ByKey {
 		return problem.Field("after").Invalidf("want the unchanged cursor of a list in another order than key")
 	}
 
-	orderOfBefore, before, ok := splitCursor(query.Get("before"))
-	if query.Has("before") && (!ok || orderOfBefore != order) {
+	orderOfBefore, before, err := splitCursor(query.Get("before"))
+	if query.Has("before") && (err != nil || orderOfBefore != order) {
 		return problem.Field("before").Invalidf("want an unchanged cursor of the same order as after")
 	}
 
 	q.Window = fsm.ListWindow{Order: order, After: after, Before: before}
 	q.MayScan = true // the caller asked for another order, so it must not cause the build of an index
 	return nil
-}
-
-// splitCursor returns the parts of a cursor of any order but by key.
-func splitCursor(cursor string) (order fsm.Order, position string, ok bool) {
-	raw, err := base64.RawURLEncoding.DecodeString(cursor)
-	if err != nil || len(raw) == 0 {
-		return 0, "", false
-	}
-
-	order = fsm.Order(raw[0])
-	position, err = decodeListCursor(order, cursor)
-	return order, position, err == nil && order != fsm.ByKey && order <= fsm.ByPeople
 }
 
 // readKey adds the parameter key to a query whose domain is set.

@@ -3,7 +3,6 @@ package links
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
 	"net/http"
 	"slices"
 	"unicode/utf8"
@@ -35,14 +34,16 @@ func (h *Handler) ListTags(ctx context.Context, c echo.Context) error {
 		return err
 	}
 
-	after, err := base64.RawURLEncoding.DecodeString(query.Get("cursor"))
-	if err != nil || len(after) > linkjson.MaxTag*utf8.UTFMax {
-		return request.ErrCursor
+	after, err := request.DecodeCursor(query.Get("cursor"), func(tag string) bool {
+		return len(tag) <= linkjson.MaxTag*utf8.UTFMax && request.IsText(tag)
+	})
+	if err != nil {
+		return err
 	}
 
 	counts, next, err := h.Node.TagCounts(ctx, request.Level(c), fsm.TagQuery{
 		Domain: access.Domain(c),
-		After:  string(after),
+		After:  after,
 		Limit:  limit,
 		Text:   query.Get("q"),
 	})

@@ -110,7 +110,7 @@ func (h *Handler) readLinksQuery(c echo.Context) (q visitQuery, links fsm.Visite
 	if links.Limit, err = request.PageLimit(c.QueryParams()); err != nil {
 		return q, links, err
 	}
-	links.After, err = request.DecodeCursor(c.QueryParam("cursor"))
+	links.After, err = request.DecodeCursor(c.QueryParam("cursor"), request.IsLinkID)
 	return q, links, err
 }
 

@@ -88,6 +88,8 @@ func (r errorRow) problem(err error) *Error {
 	switch r.kind {
 	case DomainNotFound, DomainExists:
 		p.Domain = fact
+	case IdempotencyMismatch:
+		p.Detail += "; a retry must send the same bytes, with the members of JSON in the same order, and another request needs a new key"
 	case LinksDue:
 		fact, p.moreDue = strings.CutSuffix(fact, " or more")
 		p.due, _ = strconv.Atoi(fact) // 0 leaves the member out

@@ -80,13 +80,19 @@ func RequireJSON(c echo.Context) ([]byte, error) {
 }
 
 // BoundedBody limits the body to limit bytes. It returns an error at once if Content-Length is
-// larger. Otherwise reading fails at the limit and the connection is closed.
+// larger. Otherwise reading fails at the limit and the connection is closed. Reading also fails if
+// the body is compressed.
 func BoundedBody(c echo.Context, limit int64) (io.Reader, error) {
 	r := c.Request()
 	if r.ContentLength > limit {
 		return nil, &http.MaxBytesError{Limit: limit}
 	}
-	return http.MaxBytesReader(c.Response().Writer, r.Body, limit), nil
+
+	body := http.MaxBytesReader(c.Response().Writer, r.Body, limit)
+	if fault := EncodingFault(r.Header); fault != "" {
+		return &encodedBody{body: body, fault: fault}, nil
+	}
+	return body, nil
 }
 
 // pacedBody fails if the client sends too slowly. Only the time within Read counts, because the

@@ -1,7 +1,6 @@
 package request
 
 import (
-	"encoding/base64"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -9,8 +8,6 @@ import (
 	"github.com/labstack/echo/v4"
 
 	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/httpapi/internal/web/paths"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 )
 
@@ -54,33 +51,6 @@ func PageLimit(query url.Values) (int, error) {
 	}
 	return limit, nil
 }
-
-// NewCursor returns the cursor for the page that starts at next, or nil if next is "". Cursors
-// are opaque to clients.
-func NewCursor(next string) *string {
-	if next == "" {
-		return nil
-	}
-	return new(base64.RawURLEncoding.EncodeToString([]byte(next)))
-}
-
-// DecodeCursor is the inverse of NewCursor.
-func DecodeCursor(cursor string) (string, error) {
-	next, err := base64.RawURLEncoding.DecodeString(cursor)
-	if err != nil || !FitsKey(next) {
-		return "", ErrCursor
-	}
-	return string(next), nil
-}
-
-// FitsKey reports whether a part of a cursor is short enough for the ID of a link.
-func FitsKey(id []byte) bool {
-	domain, key := fsm.SplitID(string(id))
-	return len(domain) <= fsm.MaxDomainName && len(key) <= paths.MaxKey
-}
-
-// ErrCursor refuses a cursor that no page has returned.
-var ErrCursor = problem.Field("cursor").Invalidf("want the unchanged next_cursor of the previous page")
 
 // PathParam returns an unescaped parameter of the path.
 func PathParam(c echo.Context, name string) string {

@@ -38,11 +38,27 @@ func (f Field) Set(raw json.RawMessage, null Nulls) error {
 		return nil
 	case isNull && null == NullClears && f.clear():
 		return nil
-	case isNull || hasNullElement(raw) || json.Unmarshal(raw, f.Into) != nil:
-		return problem.Field(f.Name).Quoted().Invalidf("want %s", f.want)
+	case isNull || hasNullElement(raw):
+		return f.refuse("")
+	case json.Unmarshal(raw, f.Into) == nil:
+		return nil
+	case raw[0] == '"':
+		return f.refuse(", not a string in quotes")
 	}
 
+	integer, isWhole := asInteger(raw)
+	if !isWhole || !f.isInteger() {
+		return f.refuse("")
+	}
+	if json.Unmarshal(integer, f.Into) != nil {
+		return f.refuse("; " + string(raw) + " is out of range")
+	}
 	return nil
+}
+
+// refuse returns an error that says what the member should be. cause may continue the sentence.
+func (f Field) refuse(cause string) error {
+	return problem.Field(f.Name).Quoted().Invalidf("want %s%s", f.want, cause)
 }
 
 // clear sets the member to the value that removes it, if there is one.
