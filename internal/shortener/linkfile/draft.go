@@ -158,6 +158,11 @@ func (d *draft) checkURL() (err error) {
 	case !d.c.exact:
 		err = checkScheme(d.link.URL)
 	}
+
+	// The column of the URL may be an added one.
+	if d.basis != nil {
+		d.basis.URL = d.link.URL
+	}
 	return err
 }
 

@@ -68,3 +68,21 @@ func TestARejectedLineKeepsItsTarget(t *testing.T) {
 	check.NoError(t, f.Rejects(&rejects).Add(rows[0], "busy"))
 	check.Contains(t, describe(rejects.String(), Options{}), `{"url":"https://a.test/x"}`)
 }
+
+// Without the URL, the first rows of all such files would have the same idempotency key.
+func TestTheBasisHasTheURLOfAnyColumn(t *testing.T) {
+	for file, o := range map[string]Options{
+		`{"redirect_to":"https://a.test/x"}`:        {},
+		`{"page":"https://a.test/x"}`:               {Map: map[string]string{"page": "url"}},
+		"full_url,short_url\nhttps://a.test/x,\n":   {},
+		"full_url,title\nhttps://a.test/x,A\n":      {},
+		"url,utm_source\nhttps://a.test/x,letter\n": {},
+	} {
+		t.Run(file, func(t *testing.T) {
+			_, rows, err := readRows(strings.NewReader(file), o)
+			check.NoError(t, err)
+			check.NoError(t, rows[0].Fault)
+			check.Equal(t, rows[0].Basis().URL, "https://a.test/x")
+		})
+	}
+}
