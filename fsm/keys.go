@@ -98,6 +98,12 @@ func (m *Machine) Locate(name, key string) (perm *keyspace.Permutation, space ui
 	return nil, 0, 0, false, nil
 }
 
+// KeyspacesOfAlias returns the names of the key spaces in which an alias may claim a key. Locate
+// tells for sure, but is too slow to try a thousand key spaces.
+func (m *Machine) KeyspacesOfAlias(alias string) []string {
+	return m.keys.Published().OfAlias(alias)
+}
+
 // CountKeyspaces returns the number of key spaces.
 func (m *Machine) CountKeyspaces() int {
 	return len(m.keys.Published().Lengths)

@@ -42,10 +42,13 @@ func (is *Issuer) ReleaseAliases(ctx context.Context, aliases []string, wait Wai
 	}
 
 	// All callers take the locks in the same order.
-	buffers := is.buffersOf(term)
-	places := is.locateAliases(buffers, aliases)
+	places := is.locateAliases(aliases)
 	for _, space := range slices.Sorted(maps.Keys(places)) {
-		b := buffers[space]
+		b := is.bufferIfOpen(term, space)
+		if b == nil {
+			continue
+		}
+
 		isLocked, err := is.awaitLease(ctx, space, b, places[space], wait)
 		if err != nil {
 			return done, err
@@ -68,17 +71,11 @@ func (is *Issuer) ReleaseAliases(ctx context.Context, aliases []string, wait Wai
 	return done, nil
 }
 
-// locateAliases returns the places that the aliases have in the key spaces of the buffers. It omits
-// the key spaces that have none of them.
-func (is *Issuer) locateAliases(buffers map[string]*keybuf.Buffer, aliases []string) map[string][]keybuf.Place {
+// locateAliases returns the places of those aliases that are keys, by key space.
+func (is *Issuer) locateAliases(aliases []string) map[string][]keybuf.Place {
 	places := map[string][]keybuf.Place{}
-	for space := range buffers {
-		// The keys of a standalone key space have nothing to do with aliases.
-		if !is.cfg.Machine.HasLinks(space) {
-			continue
-		}
-
-		for _, alias := range aliases {
+	for _, alias := range aliases {
+		for _, space := range is.cfg.Machine.KeyspacesOfAlias(alias) {
 			_, lengthID, pos, ok, _ := is.cfg.Machine.Locate(space, alias)
 			if ok {
 				places[space] = append(places[space], keybuf.Place{Space: lengthID, Position: pos})
@@ -86,6 +83,17 @@ func (is *Issuer) locateAliases(buffers map[string]*keybuf.Buffer, aliases []str
 		}
 	}
 	return places
+}
+
+// bufferIfOpen returns the buffer of a key space, or nil if it is not open in the term.
+func (is *Issuer) bufferIfOpen(term uint64, space string) *keybuf.Buffer {
+	is.mu.Lock()
+	defer is.mu.Unlock()
+
+	if is.open == nil || is.open.term != term {
+		return nil
+	}
+	return is.open.buffers[space]
 }
 
 // awaitLease takes the Leasing lock of a buffer, so that the keys of a lease in progress have

@@ -1,6 +1,8 @@
 package issuer
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -8,6 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -99,4 +102,38 @@ func TestAnAliasReturnsToTheBufferOnlyIfItsReleaseHasFailed(t *testing.T) {
 			n.takeMany()
 		})
 	}
+}
+
+// A cluster may have a thousand key spaces, and an alias must not cost more for that.
+func TestAnAliasOnlyConcernsItsOwnKeySpace(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		n := c.leader(1)
+		allocations := func() float64 {
+			return testing.AllocsPerRun(100, func() {
+				done, _ := n.ReleaseAliases(t.Context(), []string{"spring-sale"}, NoWait)
+				done()
+			})
+		}
+		withOneSpace := allocations()
+
+		for i := range 20 {
+			name := fmt.Sprintf("t%02d", i)
+			c.Must(&pb.Command{Op: &pb.Command_CreateKeyspace{CreateKeyspace: &pb.CreateKeyspace{Keyspace: &pb.Keyspace{
+				Name:            name,
+				Prefix:          name + "-",
+				Alphabet:        "0123456789",
+				Length:          8,
+				CaseInsensitive: true,
+				PermutationKey:  make([]byte, keyspace.CipherKeySize),
+			}}}})
+			check.Must(n.bufferOf(name))
+		}
+		synctest.Wait()
+		check.Equal(t, allocations(), withOneSpace)
+
+		// The alias finds its buffer in any spelling.
+		taken := split(check.Must(n.Take(t.Context(), "t07", 1)))[0]
+		perm, _, pos, _, _ := c.Machine.Locate("t07", taken)
+		check.NoError(t, n.claim(strings.ToUpper(string(perm.AppendKey(nil, pos+1))), MayWait))
+	})
 }

@@ -23,6 +23,7 @@ type Spaces struct {
 	byID       map[uint32]spacerow.Length
 	blocklists map[*keyspace.Permutation]*keyspace.Blocklist
 	formats    []*pb.Keyspace // the rows, reduced by formatOf
+	index      spacerow.Index // of formats
 	obstacles  sync.Map       // caches the results of Obstacles, by keyspace.Space
 }
 
@@ -42,13 +43,14 @@ func (t *Tables) Publish() {
 		blocklists: map[*keyspace.Permutation]*keyspace.Blocklist{},
 	}
 
-	var toRespell []*keyspace.Permutation
+	var all, toRespell []*keyspace.Permutation
 	for _, length := range t.all {
 		row := length.row
 		spaces.Lengths[row.Name] = append(spaces.Lengths[row.Name], length.describe())
 		spaces.byID[row.Id] = length.describe()
 		spaces.blocklists[length.perm] = length.blocklist
 		spaces.formats = append(spaces.formats, formatOf(row))
+		all = append(all, length.perm)
 
 		// The Speller corrects a typed key without being told its key space. A standalone key space
 		// is left out, because its keys are only looked up under its name.
@@ -56,6 +58,7 @@ func (t *Tables) Publish() {
 			toRespell = append(toRespell, length.perm)
 		}
 	}
+	spaces.index = spacerow.NewIndex(all)
 	spaces.Speller = spacerow.NewSpeller(toRespell, spacerow.NewIndex(toRespell))
 
 	t.readers = spaces
@@ -81,6 +84,16 @@ func (s *Spaces) Name(id uint32) string {
 		}
 	}
 	return ""
+}
+
+// OfAlias returns the names of the key spaces with links that have an alias's length and prefix.
+func (s *Spaces) OfAlias(alias string) (names []string) {
+	for _, i := range s.index.Candidates(alias) {
+		if row := s.formats[i]; spacerow.HasLinks(row) {
+			names = append(names, row.Name)
+		}
+	}
+	return names
 }
 
 // Blocklist returns the blocklist of the key space that has this permutation.
