@@ -54,7 +54,12 @@ func TestACompressedBodyIsRefusedByName(t *testing.T) {
 			send(t, n.s, "PUT", "/v1/cluster/snapshot", body.String(), header).wantStatus(400).wantText(cause)
 		}
 
+		// bzip2 begins with ten letters.
+		const bzip2 = "BZh91AY&SY\xa2\x1d\x63\x5b\x00\x00\x00\x00\x80\x00\x0a\x20"
+		send(t, n.s, "POST", "/v1/links", bzip2, "Content-Encoding: bzip2").wantStatus(415).wantText("Content-Encoding bzip2")
+
 		// Some clients put their character set into the header.
+		send(t, n.s, "POST", "/v1/links", `{"title":"Übersicht","url":"https://a.example/"}`, "Content-Encoding: UTF-8").wantStatus(201)
 		send(t, n.s, "POST", "/v1/links", link, "Content-Encoding: UTF-8").wantStatus(201)
 	})
 }

@@ -3,7 +3,6 @@ package request
 import (
 	"io"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
@@ -20,10 +19,6 @@ func EncodingFault(header http.Header) string {
 	return "Content-Encoding " + problem.Truncate(encoding) + " is not supported: send the body without compression"
 }
 
-// sniffedBytes is how much of a body tells text from compressed data. JSON objects and forms begin
-// with a name in ASCII.
-const sniffedBytes = 8
-
 // encodedBody is a body with a Content-Encoding. It fails unless it begins like text. The header
 // alone proves nothing, because some clients put their character set there.
 type encodedBody struct {
@@ -39,11 +34,21 @@ func (b *encodedBody) Read(p []byte) (int, error) {
 	}
 	b.isKnown = true
 
-	start := strictjson.WithoutMark(p[:n])
-	if slices.ContainsFunc(start[:min(len(start), sniffedBytes)], isBinary) {
+	if !beginsLikeText(strictjson.WithoutMark(p[:n])) {
 		return 0, problem.UnsupportedMediaType.Errorf("%s", b.fault)
 	}
 	return n, err
 }
 
-func isBinary(c byte) bool { return c > '~' || c < ' ' && c != '\t' && c != '\r' && c != '\n' }
+// beginsLikeText tells text from compressed data. JSON objects and forms begin with a name in ASCII.
+// So does bzip2, but control characters follow.
+func beginsLikeText(body []byte) bool {
+	const nameBytes, sniffedBytes = 8, 32
+	for i, c := range body[:min(len(body), sniffedBytes)] {
+		isControl := c < ' ' && c != '\t' && c != '\r' && c != '\n'
+		if isControl || c > '~' && i < nameBytes {
+			return false
+		}
+	}
+	return true
+}
