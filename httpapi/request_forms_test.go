@@ -72,3 +72,13 @@ func TestARetryIsToldToSendTheSameBytes(t *testing.T) {
 		send(t, n.s, "POST", "/v1/keys", `{"keyspace":"default","count":1}`, key).wantStatus(422).wantText("same bytes")
 	})
 }
+
+// Gson writes the numbers of a parsed answer as floats.
+func TestAShlinkRuleMayHaveItsPriorityAsAFloat(t *testing.T) {
+	t.Parallel()
+	withDomains(t, func(t *testing.T, n *listedNode) {
+		const rule = `{"longUrl":"https://b.example/","priority":1.0,"conditions":[{"type":"device","matchValue":"ios"}]}`
+		send(t, n.s, "POST", "/v1/links", `{"url":"https://a.example/","alias":"app"}`).wantStatus(201)
+		send(t, n.s, "POST", "/rest/v3/short-urls/app/redirect-rules", `{"redirectRules":[`+rule+`]}`).wantStatus(200).wantText(`"priority":1,`)
+	})
+}

@@ -24,7 +24,7 @@ type redirectRulesJSON struct {
 
 type ruleJSON struct {
 	LongURL    string          `json:"longUrl"`
-	Priority   int             `json:"priority"` // ignored in requests
+	Priority   float64         `json:"priority"` // ignored in requests, which may write 1.0
 	Conditions []conditionJSON `json:"conditions"`
 }
 
@@ -57,7 +57,7 @@ func (h *Handler) SetRules(ctx context.Context, c echo.Context) error {
 func newRedirectRulesJSON(link *pb.Link) redirectRulesJSON {
 	j := redirectRulesJSON{link.GetUrl(), []ruleJSON{}}
 	for i, rule := range link.GetRules() {
-		j.RedirectRules = append(j.RedirectRules, ruleJSON{rule.Url, i + 1, conditionsOf(rule)})
+		j.RedirectRules = append(j.RedirectRules, ruleJSON{rule.Url, float64(i + 1), conditionsOf(rule)})
 	}
 	return j
 }
