@@ -132,40 +132,51 @@ func (m *Manager) pollAllKnown(ctx context.Context) ([]peers.Member, error) {
 	return m.cfg.Peers.AskAll(ctx, servers), nil
 }
 
-// withOtherList returns the nodes whose list contradicts the leader's.
+// withOtherList returns the nodes whose list contradicts the leader's. The same members from another entry
+// count too, because nodes refuse a snapshot with an older index.
 func withOtherList(leader *clusterpb.StatusResponse, members []peers.Member) (others []peers.Member) {
 	own := leader.Members
 	for _, member := range members {
 		list := member.Status.GetMembers()
-		if own == nil || list == nil || list.Hash == own.Hash || member.Status.Term > leader.Term {
+		if own == nil || list == nil || list.Hash == own.Hash && list.Index == own.Index {
 			continue
 		}
 
 		// A log that ends in this term is a part of the leader's. Any other may have a list that was never
 		// committed, or lack the latest one for good reasons.
-		hasLeadersLog := list.LastTerm == leader.Term && list.LastIndex >= own.Index
-		if hasLeadersLog || list.Committed > own.Index {
+		mayHaveLaterLeader := member.Status.Term > leader.Term
+		hasLeadersLog := !mayHaveLaterLeader && list.LastTerm == leader.Term && list.LastIndex >= own.Index
+
+		// A later leader's list says nothing against a deposed one that has not come so far.
+		leaderMustKnow := !mayHaveLaterLeader || list.Committed <= leader.Applied
+		if hasLeadersLog || list.Committed > own.Index && leaderMustKnow {
 			others = append(others, member)
 		}
 	}
 	return others
 }
 
-// checkOwnList returns an error if the leader's list is the wrong one: another member has a
-// later one, or most voters have another one from the same entry.
+// checkOwnList returns an error if the leader's list is the wrong one: the latest of all has other members,
+// or most voters have other ones from the same entry.
 func checkOwnList(own *clusterpb.MemberList, members, others []peers.Member) error {
 	const advice = "start this node again, and the next leader corrects its list"
 
+	latest := own
+	var holder raft.ServerID
 	against := 0
 	for _, other := range others {
-		index := other.Status.Members.Index
-		if index > own.Index {
-			return fmt.Errorf("this node leads with the member list of log entry %d, but %s has that of entry %d; %s",
-				own.Index, other.ID, index, advice)
+		list := other.Status.Members
+		if list.Index > latest.Index {
+			latest = list
+			holder = other.ID
 		}
-		if index == own.Index && peers.IsVoter(other.Server) {
+		if list.Index == own.Index && peers.IsVoter(other.Server) {
 			against++
 		}
+	}
+	if latest.GetHash() != own.GetHash() {
+		return fmt.Errorf("this node leads with the member list of log entry %d, but %s has that of entry %d; %s",
+			own.Index, holder, latest.Index, advice)
 	}
 
 	voters := 0

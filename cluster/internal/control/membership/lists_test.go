@@ -11,6 +11,7 @@ import (
 )
 
 func TestWhoseMemberListIsWrong(t *testing.T) {
+	type answers = []*clusterpb.StatusResponse
 	const term = 4
 	status := func(term, index uint64, hash uint32, lastIndex, lastTerm uint64) *clusterpb.StatusResponse {
 		list := &clusterpb.MemberList{Index: index, Hash: hash, LastIndex: lastIndex, LastTerm: lastTerm}
@@ -20,23 +21,32 @@ func TestWhoseMemberListIsWrong(t *testing.T) {
 	older := status(term, 5, 2, 20, term)
 	laterButBehind := status(term-1, 15, 2, 16, term-1)
 	laterButBehind.Members.Committed = 15
+	leader.Applied = 20
+	otherSide := status(term+1, 15, 2, 30, term+1)
+	otherSide.Members.Committed = 15
+	successor := status(term+1, 25, 2, 30, term+1)
+	successor.Members.Committed = 25
 	damaged := status(term, 10, 2, 20, term)
 
 	for name, c := range map[string]struct {
-		followers     []*clusterpb.StatusResponse
+		followers     answers
 		others        int
 		leaderIsWrong bool
 	}{
-		"the same list":                  {followers: []*clusterpb.StatusResponse{leader, leader}},
-		"no answer, and an old build":    {followers: []*clusterpb.StatusResponse{nil, {Term: term}}},
-		"a follower that lags":           {followers: []*clusterpb.StatusResponse{leader, status(term, 5, 2, 9, term)}},
-		"a list that was not committed":  {followers: []*clusterpb.StatusResponse{leader, status(term, 15, 2, 15, term-1)}},
-		"a follower of a later leader":   {followers: []*clusterpb.StatusResponse{leader, status(term+1, 30, 2, 20, term)}},
-		"two with an older list":         {followers: []*clusterpb.StatusResponse{older, older}, others: 2},
-		"one with a later list":          {followers: []*clusterpb.StatusResponse{leader, status(term, 15, 2, 20, term)}, others: 1, leaderIsWrong: true},
-		"one that lags has a later list": {followers: []*clusterpb.StatusResponse{older, laterButBehind}, others: 2, leaderIsWrong: true},
-		"one differs at the entry":       {followers: []*clusterpb.StatusResponse{leader, damaged}, others: 1},
-		"most differ at the entry":       {followers: []*clusterpb.StatusResponse{damaged, damaged}, others: 2, leaderIsWrong: true},
+		"the same list":                                      {followers: answers{leader, leader}},
+		"no answer, and an old build":                        {followers: answers{nil, {Term: term}}},
+		"a follower that lags":                               {followers: answers{leader, status(term, 5, 2, 9, term)}},
+		"a list that was not committed":                      {followers: answers{leader, status(term, 15, 2, 15, term-1)}},
+		"a follower of a later leader":                       {followers: answers{leader, status(term+1, 30, 2, 20, term)}},
+		"two with an older list":                             {followers: answers{older, older}, others: 2},
+		"one with a later list":                              {followers: answers{leader, status(term, 15, 2, 20, term)}, others: 1, leaderIsWrong: true},
+		"one that lags has a later list":                     {followers: answers{older, laterButBehind}, others: 2, leaderIsWrong: true},
+		"a later term has a list that the leader has passed": {followers: answers{leader, otherSide}, others: 1, leaderIsWrong: true},
+		"a successor has changed the members":                {followers: answers{leader, successor}},
+		"the same members from an earlier entry":             {followers: answers{leader, status(term, 5, 1, 20, term)}, others: 1},
+		"the latest has the same members":                    {followers: answers{laterButBehind, status(term, 18, 1, 20, term)}, others: 2},
+		"one differs at the entry":                           {followers: answers{leader, damaged}, others: 1},
+		"most differ at the entry":                           {followers: answers{damaged, damaged}, others: 2, leaderIsWrong: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			members := []peers.Member{{Server: raft.Server{ID: "leader"}, Status: leader}}
