@@ -18,16 +18,17 @@ import (
 type quietLogger struct {
 	hclog.Logger
 	said    *pace.Messages
+	appends *failedAppends
 	running context.Context // ends when the node stops, because connections fail then
 }
 
 // NewLogger returns a logger for raft. ctx ends when the node stops.
 func NewLogger(ctx context.Context, l hclog.Logger) hclog.Logger {
-	return quietLogger{l.Named("raft"), &pace.Messages{}, ctx}
+	return quietLogger{l.Named("raft"), &pace.Messages{}, &failedAppends{}, ctx}
 }
 
 func (l quietLogger) Error(msg string, args ...any) {
-	if isExpected(msg, args) || l.running.Err() != nil || !l.said.Allow(msg) {
+	if l.isExpected(msg, args) || l.running.Err() != nil || !l.said.Allow(msg) {
 		l.Debug(msg, args...)
 	} else {
 		l.Logger.Warn(msg, args...)
@@ -35,7 +36,7 @@ func (l quietLogger) Error(msg string, args ...any) {
 }
 
 // isExpected reports whether an error of raft is part of normal operation.
-func isExpected(msg string, args []any) bool {
+func (l quietLogger) isExpected(msg string, args []any) bool {
 	var cause error
 	if len(args) > 0 {
 		cause, _ = args[len(args)-1].(error)
@@ -45,8 +46,9 @@ func isExpected(msg string, args []any) bool {
 	case "peer has newer term, stopping replication": // at each transfer of leadership
 		return true
 	case "failed to appendEntries to":
-		// With a wrong MTU or a narrow link, heartbeats still arrive, so unreachablePeers says nothing.
-		return !hasStalled(cause)
+		// With a wrong MTU, a narrow link or a firewall that cuts large messages, heartbeats still
+		// arrive, so unreachablePeers says nothing.
+		return !l.appends.add(peerIn(args)) && !hasStalled(cause)
 	case "failed to heartbeat to", "failed to make requestVote RPC", "failed to decode incoming command", "failed to flush response":
 		// Each restart and removal breaks connections. unreachablePeers reports a failure that lasts.
 		return true
@@ -58,6 +60,16 @@ func isExpected(msg string, args []any) bool {
 		return cause != nil && strings.HasSuffix(cause.Error(), errInstalling.Error())
 	}
 	return errors.Is(cause, errOvertaken) || errors.Is(cause, errUnwanted)
+}
+
+// peerIn returns the id of the peer that a line of raft's log is about, or "".
+func peerIn(args []any) raft.ServerID {
+	for _, arg := range args {
+		if peer, ok := arg.(raft.Server); ok {
+			return peer.ID
+		}
+	}
+	return ""
 }
 
 // hasStalled reports whether a call has timed out on an open connection, which no orderly stop
@@ -73,11 +85,11 @@ func (l quietLogger) Warn(msg string, args ...any) { l.Debug(msg, args...) }
 func (l quietLogger) Info(msg string, args ...any) { l.Debug(msg, args...) }
 
 func (l quietLogger) Named(name string) hclog.Logger {
-	return quietLogger{l.Logger.Named(name), l.said, l.running}
+	return quietLogger{l.Logger.Named(name), l.said, l.appends, l.running}
 }
 func (l quietLogger) With(args ...any) hclog.Logger {
-	return quietLogger{l.Logger.With(args...), l.said, l.running}
+	return quietLogger{l.Logger.With(args...), l.said, l.appends, l.running}
 }
 func (l quietLogger) ResetNamed(name string) hclog.Logger {
-	return quietLogger{l.Logger.ResetNamed(name), l.said, l.running}
+	return quietLogger{l.Logger.ResetNamed(name), l.said, l.appends, l.running}
 }
