@@ -72,14 +72,8 @@ func (m *Machine) MayRestore(h *pb.BackupHeader, floors Floors) error {
 }
 
 // RestoredSize estimates the disk space of the state that a restore of the backup would build. That
-// is the backup's DiskSize, plus the rows that the restore keeps.
-func (m *Machine) RestoredSize(b Backup) (int64, error) {
-	state, err := m.State()
-	if err != nil {
-		return 0, err
-	}
-	return restore.Size(m.db, state.Links, b)
-}
+// is the backup's DiskSize, plus the rows that the restore keeps. It reads most of the state.
+func (m *Machine) RestoredSize(b Backup) (int64, error) { return restore.Size(m.db, b) }
 
 // RestoreJob is a restore that is running or has ended. Its fields and methods are:
 //

@@ -82,3 +82,62 @@ func TestThePlannedDiskAllowsARestore(t *testing.T) {
 		})
 	}
 }
+
+// The backup is that of an empty cluster, so the new state consists of rows that the restore keeps.
+// They are still in memory when it is estimated.
+func TestTheRestoredSizeHasTheRowsThatTheClusterAdds(t *testing.T) {
+	const rows = 3000
+	createAliases := func(t *testing.T, n *cluster.Node) (aliases []string) {
+		requests := make([]cluster.CreateRequest, rows)
+		for i := range requests {
+			aliases = append(aliases, rand.Text()[:12])
+			requests[i].Create = harness.AliasTo(aliases[i], "https://example.com/")
+		}
+		for _, outcome := range n.CreateLinks(harness.Patient(t), requests) {
+			check.NoError(t, outcome.Err)
+		}
+		return aliases
+	}
+
+	for name, add := range map[string]func(*testing.T, *cluster.Node){
+		"new links": func(t *testing.T, n *cluster.Node) { createAliases(t, n) },
+		"old tombstones": func(t *testing.T, n *cluster.Node) {
+			for _, outcome := range n.DeleteLinks(harness.Patient(t), "", createAliases(t, n)) {
+				check.NoError(t, outcome.Err)
+			}
+		},
+		"exclusions": func(t *testing.T, n *cluster.Node) {
+			keys := make([]string, 3*rows)
+			for i := range keys {
+				keys[i] = rand.Text()[:6]
+			}
+			_, outcome := n.ExcludeKeys(harness.Patient(t), "default", keys, nil)
+			check.NoError(t, outcome.Err)
+		},
+		"idempotency records": func(t *testing.T, n *cluster.Node) {
+			for range rows / 10 {
+				key := harness.Idem(rand.Text() + rand.Text() + rand.Text() + rand.Text())
+				_, outcome := n.ExcludeKeys(harness.Patient(t), "default", []string{"abcdef"}, key)
+				check.NoError(t, outcome.Err)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			check.Bubble(t, func(t *testing.T) {
+				c := harness.Start(t, 1, nil)
+				c.WaitNewestCommands(t)
+				n := c.Node("n1")
+				file := harness.MustBackup(t, n)
+				add(t, n)
+
+				estimate := check.Must(n.Machine().RestoredSize(check.Must(cluster.VerifyBackup(bytes.NewReader(file)))))
+				harness.MustRestore(t, n, file)
+				actual := tableBytes(t, c.Dir("n1"))
+
+				check.Greater(t, estimate*5/4, actual)
+				check.Greater(t, 4*actual, estimate)
+			})
+		})
+	}
+}
