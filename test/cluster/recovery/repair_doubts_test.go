@@ -79,7 +79,8 @@ func TestP1_ARepairedCopyIssuesNoKeyTwice(t *testing.T) {
 			stopped := openDamaged(t, cfg, lose("raft/vote.db"), func(dir string) error {
 				path := filepath.Join(dir, "history.json")
 				data, err := os.ReadFile(path)
-				return errors.Join(err, os.WriteFile(path, bytes.Replace(data, []byte("{"), []byte(`{"verdict": {"reason": "twin"},`), 1), 0o600))
+				data = bytes.Replace(data, []byte(`"crc32"`), []byte(`"verdict": {"reason": "twin"}, "unused"`), 1)
+				return errors.Join(err, os.WriteFile(path, data, 0o600))
 			})
 			obstacle := filepath.Join(cfg.DataDir, "repair.ready")
 			if err := os.WriteFile(obstacle, nil, 0o600); err != nil || stopped.Recover(cluster.Floors{}) == nil {

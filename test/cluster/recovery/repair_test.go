@@ -114,7 +114,8 @@ func TestP1_TheOnlyMemberIsRepaired(t *testing.T) {
 		{name: "term and vote are lost", harms: []harm{lose("raft/vote.db")}},
 		{name: "the state is lost, but the log is complete", harms: []harm{lose("state")}},
 		{name: "the identity is lost", harms: []harm{lose("*.json")}},
-		{name: "the identity is another one", harms: []harm{garble("node.json", `"disk": "`)}},
+		{name: "the identity is damaged", harms: []harm{garble("node.json", `"disk": "`)}, starts: true},
+		{name: "the identity is another one", harms: []harm{garble("node.json", `"disk": "`), garble("node.json", `"crc`)}},
 		{name: "a new entry is damaged", harms: []harm{garble(wal, "example.com/5")}, lost: []int{5}},
 		{name: "the last entry is damaged", harms: []harm{garble(wal, "example.com/7")}, lost: []int{7}},
 		{

@@ -128,7 +128,7 @@ func readJSON[T named](files vfs.FS, dir, file string) (zero T, err error) {
 
 	var content T
 	err = json.Unmarshal(data, &content)
-	if err != nil || content.name().Node == "" || content.name().Disk == "" {
+	if err != nil || disk.FailsChecksum(data) || content.name().Node == "" || content.name().Disk == "" {
 		return zero, fmt.Errorf("%s is %w", path, errDamaged)
 	}
 	return content, nil
@@ -140,7 +140,7 @@ func (f *File) write(file string, content any) error {
 	if err != nil {
 		return err
 	}
-	return disk.ReplaceFile(f.fs, filepath.Join(f.dir, file), append(data, '\n'))
+	return disk.ReplaceFile(f.fs, filepath.Join(f.dir, file), disk.WithChecksum(data))
 }
 
 // WriteName gives a directory a name that it has lost.

@@ -71,7 +71,7 @@ func (k *sink) Close() error {
 	if err != nil {
 		return err
 	}
-	if err := disk.ReplaceFile(k.store.fs, k.store.path(k.note.ID, ".json"), data); err != nil {
+	if err := disk.ReplaceFile(k.store.fs, k.store.path(k.note.ID, ".json"), disk.WithChecksum(data)); err != nil {
 		return err
 	}
 	if k.file == nil {

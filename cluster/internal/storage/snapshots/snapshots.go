@@ -206,6 +206,9 @@ func (s *Store) note(id string) (n note, err error) {
 	if err != nil {
 		return n, err
 	}
+	if disk.FailsChecksum(data) {
+		return n, fmt.Errorf("%w: note %s has a wrong checksum", ErrDamaged, id)
+	}
 	if err := json.Unmarshal(data, &n); err != nil {
 		return n, fmt.Errorf("%w: note %s: %w", ErrDamaged, id, err)
 	}

@@ -1,0 +1,29 @@
+package disk
+
+import (
+	"bytes"
+	"fmt"
+	"hash/crc32"
+)
+
+// JSON with a flipped bit is often still valid, and then has another index or id. So a JSON file ends
+// with the checksum of the bytes before it. The checksum is a member, which older builds ignore.
+const checksumStart = ",\n  \"crc32\": "
+
+// WithChecksum adds a checksum to a JSON object that has at least one member.
+func WithChecksum(object []byte) []byte {
+	members := bytes.TrimSpace(bytes.TrimSuffix(object, []byte("}")))
+	return append(bytes.Clone(members), checksumOf(members)...)
+}
+
+// FailsChecksum reports whether the result of WithChecksum has changed. A file without a checksum,
+// as older builds write it, passes.
+func FailsChecksum(file []byte) bool {
+	at := bytes.LastIndex(file, []byte(checksumStart))
+	return at >= 0 && string(file[at:]) != checksumOf(file[:at])
+}
+
+// checksumOf returns the end of a file with these members.
+func checksumOf(members []byte) string {
+	return fmt.Sprintf("%s\"%08x\"\n}\n", checksumStart, crc32.ChecksumIEEE(members))
+}
