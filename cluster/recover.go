@@ -103,6 +103,7 @@ func RejoinRequested(cfg Config) bool {
 //	FloorCosts(Floors) []FloorCost  estimates how many keys Recover burns
 //	KeyCounts()                     returns the fsm.KeyCounts of each key space, by its name
 //	DeclareCopy() string            makes Recover give the cluster a new id, and returns it
+//	KeepDamagedRows()               lets Recover go on despite Damage.Unreadable
 //	IsCopy() bool                   tells whether DeclareCopy is needed
 //	Close() error                   unlocks the directory
 type Stopped = recovery.Stopped
@@ -145,6 +146,8 @@ type SurvivorMember = recovery.SurvivorMember
 //	Aside         string  the folder with the replaced files, once Recover has replaced any
 //	DivergedFrom  string  the id of a leader whose state differed from this node's, or "";
 //	                      Recover keeps this node's state, and burns keys
+//	Unreadable    string  the tables with rows that nothing can repair, or ""; the node stops
+//	                      whenever it reads them, so it only serves to export the others
 type Damage = recovery.Damage
 
 // OpenStopped opens and locks the data directory in cfg. It only uses the fields DataDir, Disk,

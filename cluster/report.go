@@ -16,9 +16,10 @@ type Report struct {
 	// DiskFull is also set if writes fail despite free space, as under a quota.
 	DiskFull bool
 
-	// Damage says why it could not read or copy a file of its state; "" if it could. A restart writes
-	// the files again. If that has failed, RewriteFailed is set, and Damage says why.
-	Damage        string
+	// Damage says why it could not read or copy a file of its state since its start; "" if it could.
+	// Such a node may not be able to start again.
+	Damage string
+	// RewriteFailed is only set by release 0.11.0, which tries to repair the Damage when it starts.
 	RewriteFailed bool
 
 	// RequiresTokens is its own setting. Status.TokensRequired overrides a false.
@@ -71,8 +72,7 @@ func (n *Node) ownReport() *clusterpb.Report {
 	}
 
 	if damage := n.dir.Damage(); damage != nil {
-		report.Damage = strings.ToValidUTF8(damage.Cause.Error(), "?")
-		report.RewriteFailed = damage.RewriteFailed
+		report.Damage = strings.ToValidUTF8(damage.Error(), "?")
 	}
 	return report
 }

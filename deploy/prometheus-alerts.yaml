@@ -144,7 +144,7 @@ groups:
         annotations:
           runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsdiskdamaged
           summary: "{{ $labels.instance }} could not read a file of its state"
-          description: Check its disk. Save a backup, and restart the node, which then writes its files again.
+          description: Do not just restart it, because it may not start again. Check its disk, save a backup, and do what 'kgs status' says.
 
       - alert: KgsDiskFull
         expr: kgs_disk_full{job="kgs"} == 1

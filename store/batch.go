@@ -278,6 +278,9 @@ func (b *Batch) isWritable(t Table) bool {
 
 // fail records the batch's first error, unless err is nil. It reports whether there was an error.
 func (b *Batch) fail(err error) bool {
+	if isDamage(err) {
+		err = corrupt(b.s.dir, err)
+	}
 	if err != nil && b.err == nil {
 		b.err = fmt.Errorf("store: batch after entry %d: %w", b.applied.Index, err)
 	}

@@ -60,7 +60,7 @@ func (c *Checkpoint) take() error {
 		err = c.readPosition()
 	}
 	if err != nil && !isShortage(err) {
-		c.db.noteDamage(c.s, err)
+		c.s.noteDamage(err)
 	}
 	return err
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"math"
 	"strings"
@@ -17,18 +16,12 @@ import (
 )
 
 // A table holds more than rows: a bloom filter, and ranges that were deleted since. Damage there can
-// stop a lookup, a compaction or a Checkpoint, although a scan still finds every row. So a state
-// remembers that one of its files could not be read, and Rewrite repairs it without a loss. A scan
-// needs a table's index, properties and footer, so damage there counts as that of its rows.
-const (
-	// damageName is the file with that error. It is in the state's directory, so whatever replaces the
-	// state removes it.
-	damageName   = "DAMAGE"
-	damageMaxLen = 1024
-)
+// stop a lookup, a compaction or a Checkpoint, although a scan still finds every row. Rewrite repairs
+// that without a loss. A scan needs a table's index, properties and footer, so damage there counts as
+// that of its rows.
 
-// Damage returns why a file of the current state could not be read, or nil. The error outlasts a
-// restart, and ends when the state is replaced. Until then, Checkpoint fails.
+// Damage returns why a file of the current state could not be read, or nil. The error ends when the
+// state is replaced or closed. Until then, Checkpoint fails.
 func (db *DB) Damage() error {
 	if s := db.current.Load(); s != nil {
 		return s.damage.Err()
@@ -36,38 +29,41 @@ func (db *DB) Damage() error {
 	return nil
 }
 
-// HasDamage reports whether the state in o.Dir has a Damage. It does not open the state, and leaves
-// any other problem to Open.
+// noteDamage keeps the first cause of a state's Damage.
+func (s *state) noteDamage(cause error) {
+	text, _, _ := strings.Cut(cause.Error(), "\n")
+	s.damage.set(errors.New(text))
+}
+
+// HasDamage reports whether a table of the closed state in o.Dir is damaged. It opens the state, and
+// reads all of it. It leaves any other problem to Open.
 func HasDamage(o Options) bool {
 	o = o.withDefaults()
-	n, ok, _ := readPointer(o.FS, o.Dir)
-	return ok && readDamage(o.FS, o.FS.PathJoin(o.Dir, stateName(n))) != nil
+	if _, exists, _ := readPointer(o.FS, o.Dir); !exists {
+		return false
+	}
+
+	o.RowsOnly = true
+	o.OnFatal = func(error) {} // the call that fails reports it
+	db, err := Open(o)
+	if err == nil {
+		err = errors.Join(db.CheckFiles(), db.Close())
+	}
+	return errors.Is(err, ErrCorrupt)
 }
 
-// noteDamage records the first cause of a state's Damage.
-func (db *DB) noteDamage(s *state, cause error) {
-	text, _, _ := strings.Cut(cause.Error(), "\n")
-	if !s.damage.set(errors.New(text)) {
-		return
+// UnreadableTables returns the tables of which a scan cannot read all rows. If there are any, the
+// store accepts no more writes, as after every read of a damaged file.
+func (db *DB) UnreadableTables() (tables []Table, err error) {
+	for t := internal + 1; t <= lastTable; t++ {
+		err := db.Scan(t, nil, nil, func(_, _ []byte) bool { return true })
+		if errors.Is(err, ErrCorrupt) {
+			tables = append(tables, t)
+		} else if err != nil {
+			return nil, err
+		}
 	}
-
-	fsys := db.opts.FS
-	err := writeSynced(fsys, fsys.PathJoin(s.dir, damageName), []byte(text))
-	if err = errors.Join(err, syncDir(fsys, s.dir)); err != nil {
-		db.opts.Logger.Errorf("store: cannot record the damage, so the next start may not repair it: %v", err)
-	}
-}
-
-// readDamage returns what noteDamage has recorded in a directory, or nil.
-func readDamage(fsys vfs.FS, dir string) error {
-	file, err := fsys.Open(fsys.PathJoin(dir, damageName))
-	if err != nil {
-		return nil
-	}
-	defer file.Close()
-
-	text, _ := io.ReadAll(io.LimitReader(file, damageMaxLen))
-	return fmt.Errorf("before the last start: %s", text)
+	return tables, nil
 }
 
 // CheckFiles reads all blocks of the state's tables. So it finds the damage that can stop a lookup or
@@ -163,8 +159,7 @@ func readRowsOnly(p *pebble.Options) {
 // firstError keeps the first error that it is given.
 type firstError struct{ err atomic.Pointer[error] }
 
-// set reports whether err is the first.
-func (f *firstError) set(err error) bool { return f.err.CompareAndSwap(nil, &err) }
+func (f *firstError) set(err error) { f.err.CompareAndSwap(nil, &err) }
 
 func (f *firstError) Err() error {
 	if err := f.err.Load(); err != nil {

@@ -3,7 +3,6 @@ package store
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -86,7 +85,7 @@ func TestRepairSeesWhatStopsTheStore(t *testing.T) {
 		if stopped == nil {
 			continue
 		}
-		check.True(t, HasDamage(smallOptions(fs)), fmt.Sprintf("byte %d: the state remembers %v", at, stopped))
+		check.ErrorIs(t, stopped, ErrCorrupt)
 
 		db, err := openRowsOnly(fs)
 		if err == nil {
@@ -99,6 +98,7 @@ func TestRepairSeesWhatStopsTheStore(t *testing.T) {
 		if err != nil {
 			check.ErrorIs(t, err, ErrCorrupt)
 			check.Equal(t, len(files(t, fs)), 2)
+			check.Equal(t, HasDamage(smallOptions(fs)), true)
 			lost++
 			continue
 		}
@@ -113,6 +113,92 @@ func TestRepairSeesWhatStopsTheStore(t *testing.T) {
 
 	check.Greater(t, repaired, 5)
 	check.Greater(t, lost, 5)
+}
+
+// A compaction could read the damage, and stop the store before Rewrite has saved the rows.
+func TestRowsOnlyNeverCompacts(t *testing.T) {
+	db := check.Must(openRowsOnly(vfs.NewMem()))
+	defer db.Close()
+
+	const flushes = l0StopWrites + 1
+	for i := uint64(1); i <= flushes; i++ {
+		fill(t, db, i, i)
+		check.NoError(t, db.Flush())
+	}
+
+	compactions := asDB(db.current.Load().pdb).Metrics().Compact
+	check.Equal(t, compactions.Count+compactions.NumInProgress, 0)
+}
+
+func TestUnreadableTablesNamesOnlyThoseWithTheDamage(t *testing.T) {
+	intact, table := storeWithOneTable(t)
+	db := check.Must(openRowsOnly(withFlippedBit(t, intact, table, int(check.Must(intact.Stat(table)).Size()/4))))
+	defer db.Close()
+
+	check.DeepEqual(t, check.Must(db.UnreadableTables()), []Table{Links})
+}
+
+// stateFile returns the path of the current state's newest file whose name has the prefix.
+func stateFile(db *DB, prefix string) string {
+	dir := db.current.Load().dir
+	names := slices.DeleteFunc(check.Must(db.opts.FS.List(dir)), func(name string) bool { return !strings.HasPrefix(name, prefix) })
+	return db.opts.FS.PathJoin(dir, slices.Max(names))
+}
+
+// Pebble takes damage in its manifest for the end of the file.
+func TestADamagedManifestNeverOpensADraft(t *testing.T) {
+	fs := vfs.NewCrashableMem()
+	db := filledStore(t, fs, 20)
+	draft := check.Must(db.NewDraft(func(put func(Table, []byte, []byte) error) error {
+		return put(Links, []byte("restored"), nil)
+	}))
+	batch := db.NewBatch()
+	check.NoError(t, batch.Switch(21, 1, draft))
+	batch.Close()
+	manifest := stateFile(db, "MANIFEST-")
+	check.NoError(t, db.Close())
+
+	drafts := 0
+	for at := 0; at < int(check.Must(fs.Stat(manifest)).Size()); at += 7 {
+		db, err := Open(smallOptions(withFlippedBit(t, fs, manifest, at)))
+		if err != nil {
+			check.ErrorIs(t, err, ErrCorrupt)
+			drafts += strings.Count(err.Error(), "no log position")
+			continue
+		}
+
+		_, hasRow, err := db.Get(Links, []byte("restored"))
+		check.Equal(t, hasRow, db.Applied().Index == 21)
+		check.NoError(t, err, db.Close())
+	}
+	check.Greater(t, drafts, 0)
+}
+
+func TestADamagedOptionsFileStopsNothing(t *testing.T) {
+	fs := vfs.NewMem()
+	db := filledStore(t, fs, 20)
+	write(t, fs, stateFile(db, "OPTIONS-"), "no options")
+
+	checkFilled(t, restoredStore(t, filesOf(t, db)), 20)
+	check.NoError(t, db.Close())
+	checkFilled(t, filledStore(t, fs, 0), 20)
+}
+
+func TestRewriteRepairsThePointerToTheOnlyState(t *testing.T) {
+	for _, pointer := range []string{"state-000003\n", "stade-000001\n"} {
+		fs := closedStore(t)
+		write(t, fs, "data/"+pointerName, pointer)
+
+		// With two states, nothing says which one is a leftover.
+		check.NoError(t, fs.MkdirAll("data/state-000007", 0o755))
+		_, err := openRowsOnly(fs)
+		check.ErrorIs(t, err, ErrCorrupt)
+		check.NoError(t, fs.RemoveAll("data/state-000007"))
+
+		db := check.Must(openRowsOnly(fs))
+		check.NoError(t, db.Rewrite(), db.Close())
+		checkFilled(t, filledStore(t, fs, 0), 40)
+	}
 }
 
 func TestCrashDuringRewrite(t *testing.T) {
@@ -157,7 +243,6 @@ func TestFailedCheckpointLeavesTheStoreRunning(t *testing.T) {
 		}
 
 		check.Equal(t, db.Damage() != nil, err != nil)
-		check.Equal(t, HasDamage(smallOptions(fs)), err != nil)
 		fill(t, db, 21, 21)
 		check.NoError(t, db.Flush(), db.Close())
 	}
@@ -194,10 +279,7 @@ func TestAShortageIsNoDamage(t *testing.T) {
 func TestDamageEndsWithItsState(t *testing.T) {
 	fs := vfs.NewMem()
 	db := filledStore(t, fs, 20)
-	db.noteDamage(db.current.Load(), syscall.EIO)
-	check.NoError(t, db.Close())
-
-	db = filledStore(t, fs, 0)
+	db.current.Load().noteDamage(syscall.EIO)
 	check.Contains(t, db.Damage().Error(), syscall.EIO.Error())
 	_, err := db.Checkpoint()
 	check.ErrorIs(t, err, db.Damage())

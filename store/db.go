@@ -88,7 +88,13 @@ func (db *DB) fatal(err error) {
 
 func (db *DB) openCurrent() (*state, error) {
 	fsys, dir := db.opts.FS, db.opts.Dir
-	n, ok, err := readPointer(fsys, dir)
+	n, ok, err := findCurrent(fsys, dir)
+	if errors.Is(err, ErrCorrupt) && db.opts.RowsOnly {
+		// The pointer holds no data if there is only one state. Rewrite writes it again.
+		if states, _ := listStates(fsys, dir); len(states) == 1 {
+			n, ok, err = states[0], true, nil
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -97,32 +103,25 @@ func (db *DB) openCurrent() (*state, error) {
 	if !ok {
 		return db.openFirst()
 	}
-
-	path := fsys.PathJoin(dir, stateName(n))
-	if _, err := fsys.Stat(path); err != nil {
-		return nil, corrupt(dir, fmt.Errorf("%s refers to %s, which is missing: %w", pointerName, stateName(n), err))
-	}
 	if err := db.removeLeftovers(n); err != nil {
 		return nil, err
 	}
-	return db.openState(path, false)
+
+	s, err := db.openState(fsys.PathJoin(dir, stateName(n)), false)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.checkPosition(); err != nil {
+		_ = s.close()
+		return nil, err
+	}
+	return s, nil
 }
 
 // openFirst creates the first state, or continues a creation that was interrupted before the
 // pointer was written. It removes nothing: the pointer may have existed and been lost.
 func (db *DB) openFirst() (*state, error) {
 	fsys, dir := db.opts.FS, db.opts.Dir
-	states, err := listStates(fsys, dir)
-	if err != nil {
-		return nil, err
-	}
-
-	for _, n := range states {
-		if n != firstState {
-			return nil, corrupt(dir, fmt.Errorf("%s exists, but %s is missing", stateName(n), pointerName))
-		}
-	}
-
 	if err := syncDir(fsys, fsys.PathDir(dir)); err != nil {
 		return nil, err
 	}

@@ -38,8 +38,7 @@ var (
 	ErrMisuse = errors.New("store: misuse")
 )
 
-const adviceCorrupt = "unless a restart repairs it: " +
-	"if the cluster has other members, run `kgs cluster rejoin --data-dir DIR`; " +
+const adviceCorrupt = "if the cluster has other members, run `kgs cluster rejoin --data-dir DIR`; " +
 	"if it is the only member, run `kgs cluster recover`"
 
 func corrupt(dir string, cause error) error {

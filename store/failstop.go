@@ -62,6 +62,16 @@ func (f *failStopFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, err
 	return file, err
 }
 
+// Open shows Pebble's file OPTIONS as empty. It holds no data, but Pebble neither opens nor takes a
+// checkpoint if it cannot parse it. Pebble only compares the names of the comparer and the merger,
+// which never change, and then writes a new one.
+func (f *failStopFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
+	if strings.HasPrefix(f.PathBase(name), "OPTIONS-") {
+		return vfs.NewMemFile(nil), nil
+	}
+	return f.FS.Open(name, o...)
+}
+
 func (f *failStopFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
 	if err := f.failure.Err(); err != nil {
 		return nil, err

@@ -14,7 +14,7 @@ import (
 type failure struct {
 	dir       string
 	awaitRoom func(error) bool
-	onDamage  func(error)   // runs before anybody can see the failure, and exit; must not call Pebble
+	onDamage  func(error)   // runs before anybody can see the failure; must not call Pebble
 	done      chan struct{} // closed by the first set
 
 	mu     sync.Mutex
@@ -121,6 +121,8 @@ func watchFailures(f *failure, p *pebble.Options, log Logger) {
 		DataCorruption: func(info pebble.DataCorruptionInfo) {
 			if f.set(fmt.Errorf("%s: %w", info.Path, info.Details)) {
 				log.Errorf("store: damaged file %s: %v", info.Path, info.Details)
+			} else {
+				time.Sleep(retryPause) // Pebble retries to read a table's statistics immediately and forever
 			}
 		},
 		WriteStallBegin: func(info pebble.WriteStallBeginInfo) {

@@ -42,7 +42,8 @@ type Options struct {
 	AwaitRoom func(error) bool
 
 	// RowsOnly opens a state whose files may be damaged outside their rows, for Rewrite. The store
-	// then uses no bloom filters and does not compact, so it is too slow to serve.
+	// then uses no bloom filters and does not compact, so it is too slow to serve. If there is only
+	// one state, it does not need the file that names the current one either.
 	RowsOnly bool
 }
 

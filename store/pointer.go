@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -15,7 +16,7 @@ import (
 //
 //	LOCK             held while open
 //	CURRENT-STATE    "state-000007\n": the name of the current state directory
-//	state-000007/    a Pebble database, and the file DAMAGE if a part of it could not be read
+//	state-000007/    a Pebble database
 //	state-000008/    a Draft, a Checkpoint, being built by a Restore, or left over from these
 const (
 	lockName      = "LOCK"
@@ -32,6 +33,28 @@ func stateName(n uint64) string { return fmt.Sprintf(stateFormat, n) }
 func parseStateName(name string) (n uint64, ok bool) {
 	n, err := strconv.ParseUint(strings.TrimPrefix(name, statePrefix), 10, 64)
 	return n, err == nil && n > 0 && stateName(n) == name
+}
+
+// findCurrent is readPointer, but also checks the result against the directories of the states.
+func findCurrent(fsys vfs.FS, dir string) (n uint64, ok bool, err error) {
+	n, ok, err = readPointer(fsys, dir)
+	if err != nil {
+		return 0, false, err
+	}
+	states, err := listStates(fsys, dir)
+	if err != nil {
+		return 0, false, err
+	}
+
+	if ok && !slices.Contains(states, n) {
+		return 0, false, corrupt(dir, fmt.Errorf("%s refers to %s, which is missing", pointerName, stateName(n)))
+	}
+	for _, found := range states {
+		if !ok && found != firstState {
+			return 0, false, corrupt(dir, fmt.Errorf("%s exists, but %s is missing", stateName(found), pointerName))
+		}
+	}
+	return n, ok, nil
 }
 
 // readPointer returns the number of the current state. ok is false if there is no pointer yet.

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"fmt"
 	"sync/atomic"
 
@@ -33,10 +34,7 @@ func (db *DB) openState(dir string, create bool) (*state, error) {
 	f := newFailure(dir, db.opts.AwaitRoom)
 	s := &state{dir: dir, failure: f, unflushed: newUnflushed(db.opts), idle: make(chan struct{})}
 	s.files = &failStopFS{FS: db.opts.FS, failure: f}
-	f.onDamage = func(cause error) { db.noteDamage(s, cause) }
-	if err := readDamage(db.opts.FS, dir); err != nil {
-		s.damage.set(err)
-	}
+	f.onDamage = s.noteDamage
 
 	p := pebbleOptions(db.opts, db.cache)
 	p.FS = s.files
@@ -67,6 +65,30 @@ func (db *DB) openState(dir string, create bool) (*state, error) {
 	}
 	s.applied.Store(&a)
 	return s, nil
+}
+
+// checkPosition returns an error for a state that has rows, but no log position. Only a Draft is like
+// that. Pebble takes damage in its manifest for the end of the file, so a state can go back to any
+// earlier moment, also to the time when it was a Draft. At any other moment it has the rows of its
+// position, and the caller can compare that with its log.
+func (s *state) checkPosition() error {
+	if s.applied.Load().Index > 0 {
+		return nil
+	}
+
+	it, err := newIterator(s.pdb, &everyRow)
+	if err != nil {
+		return readError(s.dir, err)
+	}
+	hasRows := it.First()
+	if err := it.Close(); err != nil {
+		return readError(s.dir, err)
+	}
+
+	if hasRows {
+		return corrupt(s.dir, errors.New("it has rows, but no log position"))
+	}
+	return nil
 }
 
 // ref takes a reference, unless the last one has been released.

@@ -71,7 +71,10 @@ them, and not on the leader. The recovered node keeps its own state and all its 
 This also repairs the only member of a cluster whose raft log, snapshots or node.json are
 damaged or missing, if its state is intact. It rebuilds a damaged state from its intact rows,
 or from a log that begins at index 1. If acknowledged changes may be lost, it
-says so, and burns keys as above. A damaged survivor is repaired too.`,
+says so, and burns keys as above. A damaged survivor is repaired too.
+
+If rows are damaged and the log is too short, the command names their tables. With --force it
+leaves them as they are, so that you can start the node and export its links to a new cluster.`,
 		Example: `  kgs cluster recover --data-dir /var/lib/kgs
   kgs cluster recover --data-dir /var/lib/kgs --ca ca.crt
   kgs cluster recover --data-dir /var/lib/kgs --yes`,
@@ -83,7 +86,7 @@ says so, and burns keys as above. A damaged survivor is repaired too.`,
 
 	cmd.Flags().StringVar(&r.dataDir, "data-dir", "", "data `DIR` of the survivor")
 	cmd.Flags().BoolVar(&r.yes, "yes", false, "recover; without it, nothing is changed")
-	cmd.Flags().BoolVar(&r.force, "force", false, "recover even if another member answers, or this node's state is probably wrong")
+	cmd.Flags().BoolVar(&r.force, "force", false, "recover even if another member answers, or this node's state is probably wrong, or has damaged rows")
 	cmd.Flags().StringVar(&r.knownHost, "known-host", "", "`NAME` that resolves only where the members' names do; if it resolves, members without an address count as stopped, as in Kubernetes and Compose")
 	cmd.Flags().BoolVar(&r.copy, "copy", false, "the directory is a copy: give it a new cluster id, so that it cannot disturb its original")
 	r.floors.Register(cmd)
@@ -122,6 +125,7 @@ type damageView struct {
 	Nameless     bool   `json:"-"`
 	Aside        string `json:"set_aside,omitempty"`
 	DivergedFrom string `json:"diverged_from,omitempty"`
+	Unreadable   string `json:"unreadable_tables,omitempty"`
 }
 
 type memberView struct {
@@ -165,6 +169,10 @@ func (r *recovery) run(ctx context.Context, s *remote.Session, cfg cluster.Confi
 	}
 	if err := cmp.Or(view.checkMajorityLost(), view.checkNotOutvoted()); err != nil && !r.force && !isCopy {
 		return err
+	}
+
+	if r.force {
+		stopped.KeepDamagedRows()
 	}
 
 	before := stopped.KeyCounts()
@@ -418,7 +426,7 @@ func (v survivorView) repairText(t *display.Table) {
 	if v.Damage.Lossy {
 		t.Line("Log entries may be missing, so acknowledged changes may be lost, also later ones that depend on them. The repair")
 		t.Line("burns the keys that they may have issued, up to the limit in 'kgs cluster recover --help'; --floor burns more.")
-	} else if !burns {
+	} else if !burns && !v.hasDamagedRows() {
 		t.Line("No change is lost, and no key is burned.")
 	}
 
@@ -426,10 +434,23 @@ func (v survivorView) repairText(t *display.Table) {
 		t.Line("The old files are in %s. Delete them when you no longer need them.", v.Damage.Aside)
 	}
 
+	if v.hasDamagedRows() {
+		t.Line("The damaged rows cannot be repaired, and %s stops whenever it reads them. So it only serves to export its links.", v.Node)
+	}
+
 	switch {
-	case !alone && !v.Recovered:
+	case v.Recovered:
+	case !alone:
 		t.Line("If the other members still have a majority, run 'kgs cluster rejoin' on this directory instead.")
-	case !v.Recovered:
+		if v.hasDamagedRows() {
+			t.Line("Otherwise prefer any intact survivor, even an older one. This one also needs --force.")
+		}
+	case v.hasDamagedRows():
+		t.Line("Nothing was changed. Run this with --yes --force, and follow the steps that it prints.")
+	default:
 		t.Line("Nothing was changed. Run this with --yes to repair %s.", v.Node)
 	}
 }
+
+// hasDamagedRows reports whether the state has damage that a recovery leaves in it.
+func (v survivorView) hasDamagedRows() bool { return v.Damage != nil && v.Damage.Unreadable != "" }

@@ -33,6 +33,10 @@ func (r *recovery) warn(s *remote.Session, v survivorView) {
 func (v survivorView) remainingSteps(found cluster.Survivor) []string {
 	const check = "Run 'kgs status --check', and do what its warnings say."
 
+	if v.hasDamagedRows() {
+		return append(v.stepsForExport(), check)
+	}
+
 	steps := []string{fmt.Sprintf("Start %s as before.", v.Node)}
 	if len(v.Costs) == 0 { // only files were repaired
 		return append(steps, check)
@@ -59,6 +63,24 @@ func (v survivorView) remainingSteps(found cluster.Survivor) []string {
 		steps = append(steps, "Webhooks are paused. Run 'kgs webhooks resume ID' for each one in 'kgs webhooks list'.")
 	}
 	return append(steps, "Take a backup: 'kgs snapshot save FILE'.", check)
+}
+
+// stepsForExport returns how the links of a node with damaged rows get into a new cluster.
+func (v survivorView) stepsForExport() []string {
+	start := fmt.Sprintf("Start %s as before, but keep all clients and other nodes away from it.", v.Node)
+	if v.copy != "" {
+		start = fmt.Sprintf("Start %s with addresses of its own, and keep all clients away from it.", v.Node)
+	}
+
+	return []string{
+		start,
+		"Run 'kgs links export >links.jsonl'. If the node stops first, the links that neither this file nor a backup has are lost.",
+		fmt.Sprintf("Stop %s, keep its data directory, and start a new cluster with empty ones. "+
+			"If you have a backup, run 'kgs snapshot restore FILE --floor auto' there.", v.Node),
+		"Add any missing domains, and run 'kgs links restore links.jsonl --all --overwrite'. Links that were deleted since the backup are back.",
+		"Create your tokens and webhooks again. Key spaces, exclusions, redemptions and statistics are those of the backup, or lost. " +
+			"Without a backup, also run 'kgs keys exclude' with the keys that you have in use, or kgs can issue them again.",
+	}
 }
 
 // stepsForOthers returns how the other nodes come back. lost also has those of earlier
@@ -93,6 +115,8 @@ func (v survivorView) stepsForOthers(lost []string) (steps []string) {
 // stepsText ends the output of a recovery or a repair.
 func (v survivorView) stepsText(t *display.Table) {
 	switch {
+	case v.hasDamagedRows():
+		t.Line("%s can now start alone, but is still damaged. Next:", v.Node)
 	case v.copy != "":
 		t.Line("%s is now a separate cluster. Any webhooks are paused. Next:", v.Node)
 	case len(v.Members) == 1 && v.Damage != nil:

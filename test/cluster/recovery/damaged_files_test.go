@@ -3,10 +3,12 @@ package recovery
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
@@ -14,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/store"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
@@ -87,8 +90,7 @@ func reportOf(t *testing.T, c *harness.Cluster, id string) (report *cluster.Repo
 	return report
 }
 
-// Neither of two voters could rejoin, so the repair must not need the other one.
-func TestP13_ANodeWithAnUnreadableFileSendsRowsAndWarnsUntilItsRestart(t *testing.T) {
+func TestP13_ANodeWithAnUnreadableFileSendsRowsAndWarnsUntilItRejoins(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		var failing atomic.Bool
@@ -107,20 +109,16 @@ func TestP13_ANodeWithAnUnreadableFileSendsRowsAndWarnsUntilItsRestart(t *testin
 		check.Contains(t, reportOf(t, c, "n1").Damage, syscall.EIO.Error())
 		check.Equal(t, reportOf(t, c, "n2").Damage, "")
 
-		// Without room for new files, the node starts with the old ones.
+		// One of two voters must leave while it runs, or the other one has no majority to take it back.
 		failing.Store(false)
+		c.WaitHealthy(t)
+		check.NoError(t, c.Node("n2").Remove(harness.Patient(t), "n1", false))
+		c.WaitFatal(t, "n1", "was removed")
 		c.Stop("n1")
-		disks.Fill(harness.DiskFull, "n1")
-		c.Restart("n1")
-		disks.Fill(harness.DiskRoomy, "n1")
-		check.Equal(t, reportOf(t, c, "n1").RewriteFailed, true)
-		check.Contains(t, reportOf(t, c, "n1").Damage, "to write the state again")
+		c.Net.Up("n1")
+		rejoins(t, c, "n1", made)
 
-		c.Stop("n1")
-		c.Restart("n1")
 		check.Equal(t, reportOf(t, c, "n1").Damage, "")
-		c.CheckLinks(t, made)
-		c.WaitEqual(t)
 	})
 }
 
@@ -131,12 +129,10 @@ func TestEachRepairSeesADamagedFilter(t *testing.T) {
 		nodes  int
 		repair func(*testing.T, *harness.Cluster, links)
 	}{
-		"a restart": {1, func(t *testing.T, c *harness.Cluster, _ links) {
+		"the only member": {1, func(t *testing.T, c *harness.Cluster, _ links) {
 			_, err := c.TryRun(c.Config("n1"))
 			check.ErrorIs(t, err, store.ErrCorrupt)
-			c.Restart("n1")
-		}},
-		"the only member": {1, func(t *testing.T, c *harness.Cluster, _ links) {
+
 			damage := repairNode(t, c.Config("n1"))
 			check.Contains(t, damage.Problem, "all rows are intact")
 			check.Equal(t, damage.Lossy, false)
@@ -185,4 +181,59 @@ func TestARecoverySeesTheDamagedRowsOfASurvivor(t *testing.T) {
 		c.Restart("n1")
 		c.CheckLinks(t, made)
 	})
+}
+
+// shortenLog drops the entries that the state of a stopped only member has. Raft's own truncation
+// leaves them in the log's first file, where a repair would find them.
+func shortenLog(t *testing.T, c *harness.Cluster) {
+	t.Helper()
+	check.NoError(t, lose("raft/vote.db")(c.Dir("n1")))
+	check.NoError(t, os.RemoveAll(repairNode(t, c.Config("n1")).Aside))
+}
+
+// A restore leaves the links in one table, so that the test can choose which of them it damages.
+func TestANodeWithDamagedRowsStartsForAnExport(t *testing.T) {
+	for name, readsDamage := range map[string]bool{"intact entries": false, "an entry reads the damage": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			check.Bubble(t, func(t *testing.T) {
+				c := harness.Start(t, 1, nil)
+				c.WaitNewestCommands(t)
+				keys := linked(t, c.Node("n1"), 100)
+				slices.Sort(keys)
+				harness.MustRestore(t, c.Node("n1"), harness.MustBackup(t, c.Node("n1")))
+				c.Stop("n1")
+				shortenLog(t, c)
+
+				// The survivor has these entries only in its log.
+				n := c.Restart("n1")
+				c.RunJoining("n2", nil)
+				c.WaitRole(t, "n2", harness.Voter)
+				check.NoError(t, n.DeleteLink(harness.Patient(t), "", keys[0], nil).Err)
+				if readsDamage {
+					n.DeleteLinks(harness.Patient(t), "", keys[20:80])
+				}
+				c.Kill("n1")
+				c.Kill("n2")
+				time.Sleep(time.Second)
+				flipBits(t, c.Dir("n1"), inLinks)
+
+				stopped := check.Must(cluster.OpenStopped(c.Config("n1")))
+				defer stopped.Close()
+				damage := stopped.Survivor().Damage
+				check.Equal(t, damage.Unreadable, "links")
+				check.Equal(t, damage.Lossy, readsDamage)
+
+				// Only an admin who knows of the damage gets a recovery.
+				check.ErrorIs(t, stopped.Recover(cluster.Floors{}), cluster.ErrRefused)
+				stopped.KeepDamagedRows()
+				check.NoError(t, stopped.Recover(cluster.Floors{}), stopped.Close())
+
+				n = c.Restart("n1")
+				c.WaitLeader()
+				page := check.Must(n.Links(harness.Patient(t), cluster.Linearizable, fsm.LinkQuery{Limit: 10}))
+				check.Equal(t, page.Links[0].Key, keys[1])
+			})
+		})
+	}
 }

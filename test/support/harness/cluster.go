@@ -206,6 +206,13 @@ func (c *Cluster) Stop(id string) {
 	close(m.closed)
 }
 
+// Crash shuts a node down that has reported a fatal error, which its Close may return again.
+func (c *Cluster) Crash(id string) {
+	m, node := c.takeDown(id)
+	_ = node.Close()
+	close(m.closed)
+}
+
 // Kill simulates kill -9, within the limits that the package documentation describes.
 func (c *Cluster) Kill(id string) {
 	c.Net.Down(id)

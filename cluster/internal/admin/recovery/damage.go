@@ -31,6 +31,9 @@ type Damage struct {
 	// DivergedFrom is the id of a leader whose hashes in the log differ from those of this node's
 	// state, or "". Recover then keeps this node's state, and burns keys, even on the only member.
 	DivergedFrom string
+	// Unreadable names the tables with rows that nothing can repair, as in "links, link_tags", or
+	// is "". Recover then needs a call of KeepDamagedRows.
+	Unreadable string
 }
 
 // damaged is the repair that a Stopped has prepared. It has changed no file yet.
@@ -39,6 +42,16 @@ type damaged struct {
 	plan  *repair.Plan
 	files bool           // the state or raft's files are damaged
 	name  *identity.Name // nil if the identity is intact
+
+	keepsRows bool // see KeepDamagedRows
+}
+
+// KeepDamagedRows lets Recover go on although Damage.Unreadable is set. The node then stops whenever
+// it reads those rows, so it only serves to export the others.
+func (s *Stopped) KeepDamagedRows() {
+	if s.damage != nil {
+		s.damage.keepsRows = true
+	}
 }
 
 // openOrExamine opens the state and the log. If they, the snapshots or the identity are
@@ -89,6 +102,7 @@ func (s *Stopped) openOrExamine(nameErr error) error {
 	}
 
 	s.damage.Lossy = problem != nil && plan.Lossy
+	s.damage.Unreadable = joinTables(plan.Unreadable)
 	if row := plan.Only(); nameErr != nil && row == nil {
 		return fmt.Errorf("this is one of several members, and nothing says which: %w", nameErr)
 	} else if nameErr != nil {
@@ -117,15 +131,30 @@ func (s *Stopped) openOrExamine(nameErr error) error {
 // the store's advice.
 func (s *Stopped) describeStateRepair(plan *repair.Plan, problem error) error {
 	state := s.dir.Path("state")
+	var finding error
 	switch {
 	case plan.ReplacesState:
 		return fmt.Errorf("%s is damaged; the repair rebuilds it from the log", state)
-	case !plan.RewritesState:
+	case plan.RewritesState:
+		finding = fmt.Errorf("a file in %s is damaged, but all rows are intact; the repair writes the files again", state)
+	case len(plan.Unreadable) > 0:
+		finding = fmt.Errorf("rows of %s in %s are damaged, and the log is too short to rebuild them", joinTables(plan.Unreadable), state)
+	default:
 		return problem
-	case errors.Is(problem, store.ErrCorrupt):
-		problem = nil
 	}
-	return errors.Join(problem, fmt.Errorf("a file in %s is damaged, but all rows are intact; the repair writes the files again", state))
+
+	if errors.Is(problem, store.ErrCorrupt) {
+		return finding
+	}
+	return errors.Join(problem, finding)
+}
+
+func joinTables(tables []store.Table) string {
+	names := make([]string, len(tables))
+	for i, t := range tables {
+		names[i] = t.String()
+	}
+	return strings.Join(names, ", ")
 }
 
 // addPeers adds the members that the identity remembers. They may have joined in entries that

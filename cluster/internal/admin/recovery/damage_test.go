@@ -44,7 +44,7 @@ func TestACompleteLogReplacesADamagedState(t *testing.T) {
 	}{
 		"a table":      {"state/*/*.sst", []string{"n1"}},
 		"the manifest": {"state/*/MANIFEST-*", []string{"n1"}},
-		"a survivor":   {"state/CURRENT-STATE", []string{"n1", "n2"}},
+		"a survivor":   {"state/*/*.sst", []string{"n1", "n2"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cfg := stoppedMember(t, c.members...)

@@ -93,6 +93,10 @@ func (s *Stopped) checkRecovery(self raft.Server, floors fsm.Floors) error {
 	if self.Address == "" {
 		return fmt.Errorf("%w: %s is no member of the cluster any more", failure.ErrRefused, self.ID)
 	}
+	if d := s.damage; d != nil && d.Unreadable != "" && !d.keepsRows {
+		return fmt.Errorf("%w: %s; use another member if one has survived, or add --force to start this node for an export of its links",
+			failure.ErrRefused, d.Problem)
+	}
 	if s.damage == nil && !s.burns(floors) {
 		return fmt.Errorf("%w: %s is the only member already; start it, or add --floor auto if its disk was rolled back",
 			failure.ErrRefused, self.ID)

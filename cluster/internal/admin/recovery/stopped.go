@@ -22,6 +22,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
 )
 
 // Stopped is the data directory of a node that is not running. With it, one node can continue
@@ -281,6 +282,9 @@ func (s *Stopped) Close() (err error) {
 	s.closed.Do(func() {
 		s.stop()
 		err = s.dir.Close()
+		if s.damage != nil && s.damage.Unreadable != "" && errors.Is(err, store.ErrCorrupt) {
+			err = nil // Survivor has reported it
+		}
 	})
 	return err
 }

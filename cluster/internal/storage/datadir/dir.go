@@ -64,8 +64,6 @@ type Dir struct {
 	running  atomic.Pointer[raft.Raft] // see Attach
 	stalled  atomic.Pointer[error]
 	fault    atomic.Pointer[error]
-
-	rewriteErr atomic.Pointer[error] // see Damage
 }
 
 // New returns a directory without opening it. ctx must end before Close is called.
@@ -97,6 +95,9 @@ func (d *Dir) Fault() error { return load(&d.fault) }
 
 // Stall returns why raft's log accepts no writes, or nil.
 func (d *Dir) Stall() error { return load(&d.stalled) }
+
+// Damage returns why the node could not read a file of its state, although it still runs, or nil.
+func (d *Dir) Damage() error { return d.Pinned.Explain(d.DB.Damage()) }
 
 func load(err *atomic.Pointer[error]) error {
 	if p := err.Load(); p != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/repair"
+	"github.com/kgs-cluster/kgs/internal/numtext"
 	"github.com/kgs-cluster/kgs/store"
 )
 
@@ -62,7 +63,7 @@ func (d *Dir) RequireLog() error {
 }
 
 // PlanRepair closes the log, and works out a new one from the state and from what is left. It
-// changes no file.
+// changes no file. Of the ways to treat a damaged state, it takes the first that is possible.
 func (d *Dir) PlanRepair() (*repair.Plan, error) {
 	if end := d.endLogs; end != nil {
 		d.endLogs = nil
@@ -71,47 +72,122 @@ func (d *Dir) PlanRepair() (*repair.Plan, error) {
 		}
 	}
 
-	options := d.stateOptions(d.cfg.Files)
-	plan, err := d.examine(options)
-	if !errors.Is(err, store.ErrCorrupt) {
-		return plan, err
-	}
-
-	d.Machine = nil // the damage may lie outside the rows
-	options.RowsOnly = true
-	if plan, err = d.examine(options); err == nil {
-		plan.RewritesState = true
+	plan, err := d.planWithIntactState()
+	if errors.Is(err, store.ErrCorrupt) {
+		plan, err = d.planWithIntactRows()
 	}
 	if !errors.Is(err, store.ErrCorrupt) {
 		return plan, err
 	}
 
-	d.Machine = nil // an empty state in memory stands in for the damaged one
-	if plan, err = d.examine(d.stateOptions(vfs.NewMem())); err != nil {
+	plan, err = d.planWithoutState()
+	if errors.Is(err, repair.ErrStateLost) {
+		if plan, keepErr := d.planWithDamagedRows(); keepErr == nil {
+			return plan, nil
+		}
+		d.closeState()
+	}
+	return plan, err
+}
+
+func (d *Dir) planWithIntactState() (*repair.Plan, error) {
+	if d.Machine == nil {
+		if err := d.reopenState(d.stateOptions(d.cfg.Files)); err != nil {
+			return nil, err
+		}
+	}
+	if err := repair.ReadState(d.DB); err != nil {
+		return nil, err
+	}
+	return repair.Examine(d.repairDir())
+}
+
+// planWithIntactRows is for damage outside the rows, as in a bloom filter.
+func (d *Dir) planWithIntactRows() (*repair.Plan, error) {
+	if err := d.reopenRows(); err != nil {
+		return nil, err
+	}
+	if err := repair.ReadRows(d.DB); err != nil {
+		return nil, err
+	}
+
+	plan, err := repair.Examine(d.repairDir())
+	if err != nil {
+		return nil, err
+	}
+	plan.RewritesState = true
+	return plan, nil
+}
+
+// planWithoutState lets an empty state in memory stand in for the damaged one.
+func (d *Dir) planWithoutState() (*repair.Plan, error) {
+	if err := d.reopenState(d.stateOptions(vfs.NewMem())); err != nil {
+		return nil, err
+	}
+
+	plan, err := repair.Examine(d.repairDir())
+	if err != nil {
 		return nil, fmt.Errorf("%s is damaged, and without it, %w", d.Path("state"), err)
 	}
-
 	plan.ReplacesState = true
 	return plan, nil
 }
 
-// examine plans a repair. Unless a machine is open, it opens the state with these options.
-func (d *Dir) examine(options store.Options) (*repair.Plan, error) {
-	if d.Machine == nil {
-		if d.DB != nil {
-			_ = d.DB.Close() // it would report its damage again
-		}
-		if err := d.openMachine(options); err != nil {
-			return nil, err
-		}
+// planWithDamagedRows keeps a state that nothing can repair, so that its other rows can be exported.
+// Each step that may read the damage stops the store, so the next one opens it again.
+func (d *Dir) planWithDamagedRows() (*repair.Plan, error) {
+	if err := d.reopenRows(); err != nil {
+		return nil, err
+	}
+	plan, err := repair.Examine(d.repairDir())
+	if err != nil {
+		return nil, err
+	}
+	if err := plan.DropEntriesThatReadDamage(d.Machine); err != nil {
+		return nil, err
 	}
 
-	if !options.RowsOnly {
-		if err := d.DB.CheckFiles(); err != nil {
-			return nil, err
-		}
+	if plan.Unreadable, err = d.DB.UnreadableTables(); err != nil {
+		return nil, err
 	}
-	return repair.Examine(d.repairDir())
+	if len(plan.Unreadable) == 0 {
+		return nil, errors.New("the damage is in no table")
+	}
+	return plan, d.reopenRows()
+}
+
+// reopenRows opens the state so that only a read of damaged rows stops it.
+func (d *Dir) reopenRows() error {
+	options := d.stateOptions(d.cfg.Files)
+	options.RowsOnly = true
+	return d.reopenState(options)
+}
+
+func (d *Dir) reopenState(options store.Options) error {
+	d.closeState()
+	return d.openMachine(options)
+}
+
+func (d *Dir) closeState() {
+	if d.DB != nil {
+		_ = d.DB.Close() // it would report its damage again
+	}
+	d.DB = nil
+	d.Machine = nil
+}
+
+// RewriteState repairs the open state for a plan with RewritesState.
+func (d *Dir) RewriteState() error {
+	stats, err := d.DB.Stats()
+	if err != nil {
+		return d.Pinned.Explain(err)
+	}
+
+	size := int64(stats.DiskBytes)
+	if err := d.Disk.RoomFor(size); err != nil {
+		return fmt.Errorf("%w, and another %s to write the state again", err, numtext.Bytes(size))
+	}
+	return d.Pinned.Explain(d.DB.Rewrite())
 }
 
 // Repair writes the log of a plan to the disk, and returns the folder with the files that it

@@ -8,7 +8,8 @@
 // the node never starts from a shorter log without that recovery.
 //
 // An empty state replaces a damaged one in the same step, if the log still begins with the
-// cluster's first entry.
+// cluster's first entry. Otherwise a state with damaged rows can only be kept as it is, for an
+// export of the other rows.
 package repair
 
 import (
@@ -38,7 +39,7 @@ const (
 )
 
 // ErrStateLost means that the state and the log together are too little to continue from.
-var ErrStateLost = errors.New("this node cannot be repaired: keep its data directory, start a node with a new one, and restore a backup with `kgs snapshot restore`")
+var ErrStateLost = errors.New("this node cannot be repaired: keep its data directory, start a node with a new one, and restore a backup with `kgs snapshot restore FILE --floor auto`; the changes since that backup are lost")
 
 // Dir is a locked data directory on the operating system's file system, with its open state.
 type Dir struct {
@@ -59,14 +60,13 @@ type Plan struct {
 
 	ReplacesState bool // the state on disk is damaged, and the caller has examined an empty one instead
 	RewritesState bool // its files are damaged, but not its rows; the caller writes them again
+
+	Unreadable []store.Table // have damaged rows, which stay in the state
 }
 
-// Examine reads all rows of the state, and what is readable of the closed log and the snapshots.
+// Examine reads what is readable of the closed log and the snapshots. It reads few rows of the
+// state, so the caller must check that.
 func Examine(d Dir) (*Plan, error) {
-	if err := readRows(d.DB); err != nil {
-		return nil, err
-	}
-
 	at := d.DB.Applied()
 	p := &Plan{
 		Cluster: d.Machine.ClusterID(),
@@ -141,16 +141,41 @@ func (p *Plan) DropChecks() error {
 	return err
 }
 
+// DropEntriesThatReadDamage ends the log before the first entry that the machine cannot apply
+// because it needs damaged rows. That entry would stop the node at every start.
+func (p *Plan) DropEntriesThatReadDamage(machine *fsm.Machine) error {
+	last, err := p.Log.LastIndex()
+	if err != nil {
+		return err
+	}
+
+	var e raft.Log
+	_, err = machine.KeyspacesAfter(func(apply func(fsm.LogEntry) bool) {
+		for index := p.Base.Index + 1; p.Log.GetLog(index, &e) == nil; index++ {
+			if e.Type == raft.LogCommand && !apply(fsm.LogEntry{Index: index, Term: e.Term, Data: e.Data}) {
+				return
+			}
+		}
+	})
+	if !errors.Is(err, store.ErrCorrupt) || e.Index == 0 {
+		return err
+	}
+
+	p.Lossy = true
+	return p.Log.DeleteRange(e.Index, last)
+}
+
 // ReadState returns an error if the state is damaged. It reads all that a running node may read, so
 // that a repair sees whatever has stopped the node.
 func ReadState(db *store.DB) error {
 	if err := db.CheckFiles(); err != nil {
 		return err
 	}
-	return readRows(db)
+	return ReadRows(db)
 }
 
-func readRows(db *store.DB) (err error) {
+// ReadRows returns an error if rows of the state are damaged.
+func ReadRows(db *store.DB) (err error) {
 	view, err := db.View()
 	if err != nil {
 		return err

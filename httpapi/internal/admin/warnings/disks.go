@@ -37,30 +37,56 @@ func (l *List) checkDisks(f Facts) {
 	}
 }
 
-// checkDamage warns about the nodes that run with a damaged file. It asks for a backup first, because a
-// running node does not need some files, such as Pebble's manifest, without which it cannot start.
+// checkDamage warns about the nodes that run with a damaged file. A running node does not need some
+// files, such as Pebble's manifest, without which it cannot start. So its data must be elsewhere before
+// it stops.
 func (l *List) checkDamage(f Facts) {
 	for _, n := range f.Status.Nodes {
 		if n.Report == nil || n.Report.Damage == "" {
 			continue
 		}
 
-		advice, command := "save a backup, and restart the node, which then writes its files again", saveCommand
-		if n.Report.RewriteFailed {
-			advice, command = "a restart has not repaired it, and the node's log says why", logCommand
-		}
-
 		l.warnings = append(l.warnings, warning{
 			Warning: client.Warning{
-				Name:    diskDamaged,
-				Message: fmt.Sprintf("the disk of %s may be failing, because a file of its state could not be read: %s", n.ID, advice),
-				Command: command,
+				Name: diskDamaged,
+				Message: fmt.Sprintf("the disk of %s may be failing, because a file of its state could not be read, and it may not start again: %s",
+					n.ID, damageAdvice(n, f.Status.Nodes)),
+				Command: saveCommand,
 				Node:    n.ID,
 			},
 			source: inMetrics,
 			cause:  n.Report.Damage,
 		})
 	}
+}
+
+// damageAdvice says how to repair a running node. A rejoin needs a majority without the node. One of
+// two voters has that only if it has left while it ran.
+func damageAdvice(damaged cluster.NodeStatus, nodes []cluster.NodeStatus) string {
+	var others, healthy int
+	for _, n := range nodes {
+		// A node that is being sent the state is usually about to become a voter.
+		isReplica := n.Role == cluster.RoleNonvoter && n.CatchUp != "running"
+		if n.ID == damaged.ID || isReplica {
+			continue
+		}
+
+		others++
+		if n.Healthy {
+			healthy++
+		}
+	}
+
+	const rejoin = "run 'kgs cluster rejoin --data-dir DIR' on its machine, and start it"
+	switch {
+	case others == 0:
+		return "stop your clients, and save a backup while it still runs; then stop it, and run 'kgs cluster recover --data-dir DIR' on its machine"
+	case healthy < others:
+		return "save a backup, and keep it running until the other nodes are healthy"
+	case others == 1 && damaged.Role != cluster.RoleNonvoter:
+		return fmt.Sprintf("save a backup, and run 'kgs cluster replace %s' through the other voter while both run; once it has exited, %s", damaged.ID, rejoin)
+	}
+	return "save a backup, stop it, " + rejoin
 }
 
 // majorityHasRoom reports whether most voters answer, and have no full disk.

@@ -194,14 +194,43 @@ func TestDisks(t *testing.T) {
 	})
 }
 
-func TestDamageAsksForOneRestart(t *testing.T) {
-	w := newWorld()
-	w.n2.Report.Damage = "000007.sst: input/output error"
-	check.Contains(t, Find(w.Facts).For(admin)[0].Message, "restart the node, which then writes its files again (000007.sst")
-	check.Equal(t, strings.Contains(Find(w.Facts).For(Viewer{})[0].Message, "000007.sst"), false)
+func TestTheAdviceForDamageDependsOnTheOtherVoters(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		change func(*world)
+		want   string
+	}{
+		{"three voters", func(*world) {}, "stop it, run 'kgs cluster rejoin"},
+		{"one is away", func(w *world) { silence(w.n3) }, "keep it running"},
+		{"two voters", func(w *world) { w.n3.Role = cluster.RoleNonvoter }, "'kgs cluster replace n2' through the other voter"},
+		{"a node is joining", func(w *world) {
+			w.Status.Nodes = w.Status.Nodes[:2]
+			w.n1.Role = cluster.RoleNonvoter
+			w.n1.Healthy = false
+			w.n1.CatchUp = "running"
+		}, "keep it running"},
+		{"a replica of one voter", func(w *world) {
+			w.n2.Role = cluster.RoleNonvoter
+			w.n3.Role = cluster.RoleNonvoter
+		}, "stop it, run 'kgs cluster rejoin"},
+		{"the only voter", func(w *world) {
+			w.n1.Role = cluster.RoleNonvoter
+			w.n3.Role = cluster.RoleNonvoter
+		}, "save a backup while it still runs; then stop it, and run 'kgs cluster recover"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			w := newWorld()
+			w.n2.Report.Damage = "000007.sst: input/output error"
+			c.change(w)
 
-	w.n2.Report.RewriteFailed = true
-	check.Contains(t, Find(w.Facts).For(admin)[0].Message, "a restart has not repaired it")
+			messageFor := func(v Viewer) string {
+				found := Find(w.Facts).For(v)
+				return found[slices.IndexFunc(found, func(w client.Warning) bool { return w.Name == diskDamaged })].Message
+			}
+			check.Contains(t, messageFor(admin), c.want, "(000007.sst")
+			check.Equal(t, strings.Contains(messageFor(Viewer{}), "000007.sst"), false)
+		})
+	}
 }
 
 func TestClocks(t *testing.T) {
