@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"math"
 	"strings"
@@ -21,7 +22,7 @@ import (
 // that of its rows.
 
 // Damage returns why a file of the current state could not be read, or nil. The error ends when the
-// state is replaced or closed. Until then, Checkpoint fails.
+// state is replaced or closed, but see KeepDamage. Until then, Checkpoint fails.
 func (db *DB) Damage() error {
 	if s := db.current.Load(); s != nil {
 		return s.damage.Err()
@@ -33,6 +34,41 @@ func (db *DB) Damage() error {
 func (s *state) noteDamage(cause error) {
 	text, _, _ := strings.Cut(cause.Error(), "\n")
 	s.damage.set(errors.New(text))
+}
+
+// keptDamageName is the file with the cause of KeepDamage. It is in the state's directory, so whatever
+// replaces the state removes it.
+const keptDamageName = "DAMAGED-ROWS"
+
+// KeepDamage marks a state whose damaged rows nothing can repair, so that the others can be read. Each
+// later Open reports the cause as its Damage, and acts as with Options.RowsOnly. Otherwise a compaction
+// that is due would read the damage, and Open would fail every time.
+func (db *DB) KeepDamage(cause string) error {
+	s, err := db.acquire()
+	if err != nil {
+		return err
+	}
+	defer s.unref()
+
+	fsys := db.opts.FS
+	if err := writeSynced(fsys, fsys.PathJoin(s.dir, keptDamageName), []byte(cause)); err != nil {
+		return err
+	}
+	return syncDir(fsys, s.dir)
+}
+
+// keptDamage returns the cause that KeepDamage has recorded in a state's directory, or nil.
+func keptDamage(fsys vfs.FS, dir string) error {
+	const maxLen = 1024
+
+	file, err := fsys.Open(fsys.PathJoin(dir, keptDamageName))
+	if err != nil {
+		return nil
+	}
+	defer file.Close()
+
+	cause, _ := io.ReadAll(io.LimitReader(file, maxLen))
+	return errors.New(string(cause))
 }
 
 // HasDamage reports whether a table of the closed state in o.Dir is damaged. It opens the state, and
@@ -75,6 +111,11 @@ func (db *DB) CheckFiles() error {
 		return err
 	}
 	defer s.unref()
+
+	// If the rows can be read after all, a Rewrite removes the mark.
+	if cause := keptDamage(db.opts.FS, s.dir); cause != nil {
+		return corrupt(s.dir, cause)
+	}
 
 	levels, err := asDB(s.pdb).SSTables()
 	if err != nil {

@@ -289,6 +289,22 @@ func TestDamageEndsWithItsState(t *testing.T) {
 	checkFilled(t, restoredStore(t, filesOf(t, db)), 20)
 }
 
+// The disk may read the rows again, as with a new cable.
+func TestKeptDamageLastsUntilARewrite(t *testing.T) {
+	fs := vfs.NewMem()
+	db := filledStore(t, fs, 20)
+	check.NoError(t, db.KeepDamage("bad rows"), db.Close())
+
+	db = openFS(t, fs)
+	check.Contains(t, db.Damage().Error(), "bad rows")
+	check.ErrorIs(t, db.CheckFiles(), ErrCorrupt)
+	check.NoError(t, db.Rewrite(), db.Close())
+
+	db = filledStore(t, fs, 0)
+	check.NoError(t, db.Damage(), db.CheckFiles())
+	checkFilled(t, db, 20)
+}
+
 func TestAFailedReceiverIsNoDamage(t *testing.T) {
 	db := filledStore(t, vfs.NewMem(), 20)
 	c := check.Must(db.Checkpoint())

@@ -35,11 +35,16 @@ func (db *DB) openState(dir string, create bool) (*state, error) {
 	s := &state{dir: dir, failure: f, unflushed: newUnflushed(db.opts), idle: make(chan struct{})}
 	s.files = &failStopFS{FS: db.opts.FS, failure: f}
 	f.onDamage = s.noteDamage
+	if !create {
+		if cause := keptDamage(db.opts.FS, dir); cause != nil {
+			s.noteDamage(cause)
+		}
+	}
 
 	p := pebbleOptions(db.opts, db.cache)
 	p.FS = s.files
 	p.ErrorIfNotExists = !create
-	if db.opts.RowsOnly {
+	if db.opts.RowsOnly || s.damage.Err() != nil {
 		readRowsOnly(p)
 	}
 	watchFailures(f, p, db.opts.Logger)

@@ -237,3 +237,40 @@ func TestANodeWithDamagedRowsStartsForAnExport(t *testing.T) {
 		})
 	}
 }
+
+// A compaction reads rows that nobody asks for, so it is often the first to find damage. It is still
+// due when the node starts for the export.
+func TestNoCompactionStopsTheExportOfANodeWithDamagedRows(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 1, nil)
+		c.WaitNewestCommands(t)
+		keys := linked(t, c.Node("n1"), 100)
+		harness.MustRestore(t, c.Node("n1"), harness.MustBackup(t, c.Node("n1")))
+		c.Stop("n1")
+		shortenLog(t, c)
+		flipBits(t, c.Dir("n1"), inLinks)
+
+		n := c.Restart("n1")
+		c.WaitLeader()
+		check.AwaitTrue(t, "a compaction stops n1", func() bool {
+			n.ExcludeKeys(harness.Patient(t), "default", []string{"abcdef"}, nil)
+			_ = n.Snapshot() // it flushes, and fails once the node has stopped
+			return c.Fatal("n1") != nil
+		})
+		c.Crash("n1")
+
+		stopped := check.Must(cluster.OpenStopped(c.Config("n1")))
+		defer stopped.Close()
+		stopped.KeepDamagedRows()
+		check.NoError(t, stopped.Recover(cluster.Floors{}), stopped.Close())
+
+		n = c.Restart("n1")
+		c.WaitLeader()
+		time.Sleep(time.Minute)
+		page := check.Must(n.Links(harness.Patient(t), cluster.Linearizable, fsm.LinkQuery{Limit: 10}))
+		check.Equal(t, page.Links[0].Key, slices.Min(keys))
+		check.Contains(t, reportOf(t, c, "n1").Damage, "rows of links")
+		check.NoError(t, c.Fatal("n1"))
+	})
+}

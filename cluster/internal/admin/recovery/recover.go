@@ -29,10 +29,8 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 	if err := s.checkRecovery(self, floors); err != nil {
 		return err
 	}
-	if s.damage != nil && s.damage.plan.RewritesState {
-		if err := s.dir.RewriteState(); err != nil {
-			return fmt.Errorf("state: %w", err)
-		}
+	if err := s.prepareState(); err != nil {
+		return fmt.Errorf("state: %w", err)
 	}
 	if err := s.prepareIdentity(); err != nil {
 		return err
@@ -103,6 +101,19 @@ func (s *Stopped) checkRecovery(self raft.Server, floors fsm.Floors) error {
 	}
 	if err := floors.Fit(s.spaces); err != nil {
 		return fmt.Errorf("%w: %w", failure.ErrRefused, err)
+	}
+	return nil
+}
+
+// prepareState writes damaged files of the state again, or marks the state if that is impossible.
+func (s *Stopped) prepareState() error {
+	switch d := s.damage; {
+	case d == nil:
+	case d.plan.RewritesState:
+		return s.dir.RewriteState()
+	case d.Unreadable != "":
+		cause := fmt.Sprintf("rows of %s cannot be repaired, so this node only serves `kgs links export`, for a new cluster", d.Unreadable)
+		return s.dir.Pinned.Explain(s.dir.DB.KeepDamage(cause))
 	}
 	return nil
 }
