@@ -103,19 +103,15 @@ func (db *DB) openCurrent() (*state, error) {
 	if !ok {
 		return db.openFirst()
 	}
+
+	path := fsys.PathJoin(dir, stateName(n))
+	if err := db.checkPosition(path); err != nil {
+		return nil, err
+	}
 	if err := db.removeLeftovers(n); err != nil {
 		return nil, err
 	}
-
-	s, err := db.openState(fsys.PathJoin(dir, stateName(n)), false)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.checkPosition(); err != nil {
-		_ = s.close()
-		return nil, err
-	}
-	return s, nil
+	return db.openState(path, false)
 }
 
 // openFirst creates the first state, or continues a creation that was interrupted before the

@@ -87,7 +87,7 @@
 //	a read or write of a Checkpoint       an error, and Damage unless the disk is full; the store goes on
 //	a checksum or a missing file at Open  ErrCorrupt, with the advice to rejoin or recover the node
 //	a checksum in the manifest, at Open   the same, or the state of an earlier Flush, which the caller must
-//	                                      compare with its log
+//	                                      compare with its log; see Options.CheckPosition
 //
 // # Design decisions and measurements
 //

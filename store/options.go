@@ -45,6 +45,11 @@ type Options struct {
 	// then uses no bloom filters and does not compact, so it is too slow to serve. If there is only
 	// one state, it does not need the file that names the current one either.
 	RowsOnly bool
+
+	// CheckPosition is called with the position of an existing state, before Open changes any of its
+	// files. If it returns an error, so does Open. A damaged manifest can take a state back to an
+	// earlier position, and Open would then delete the tables with all later rows. nil: no check.
+	CheckPosition func(Applied) error
 }
 
 const (

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -72,26 +73,50 @@ func (db *DB) openState(dir string, create bool) (*state, error) {
 	return s, nil
 }
 
-// checkPosition returns an error for a state that has rows, but no log position. Only a Draft is like
-// that. Pebble takes damage in its manifest for the end of the file, so a state can go back to any
-// earlier moment, also to the time when it was a Draft. At any other moment it has the rows of its
-// position, and the caller can compare that with its log.
-func (s *state) checkPosition() error {
-	if s.applied.Load().Index > 0 {
-		return nil
+// checkPosition checks the log position of a closed state. Pebble takes damage in its manifest for the
+// end of the file, so a state can go back to any earlier moment. The check only reads, because Pebble
+// would otherwise delete the later tables, which may have the only copy of their rows.
+func (db *DB) checkPosition(dir string) error {
+	f := newFailure(dir, db.opts.AwaitRoom)
+	p := pebbleOptions(db.opts, db.cache)
+	p.FS = &failStopFS{FS: db.opts.FS, failure: f}
+	p.ReadOnly = true
+	readRowsOnly(p)
+	watchFailures(f, p, db.opts.Logger)
+
+	pdb, err := pebble.Open(dir, p)
+	if err != nil {
+		return openError(dir, err)
 	}
 
-	it, err := newIterator(s.pdb, &everyRow)
+	at, err := readApplied(pdb)
+	if err == nil && at.Index == 0 {
+		err = refuseDraft(dir, pdb)
+	}
+	if err := cmp.Or(err, pdb.Close()); err != nil {
+		return openError(dir, err)
+	}
+
+	if db.opts.CheckPosition == nil {
+		return nil
+	}
+	return db.opts.CheckPosition(at)
+}
+
+// refuseDraft returns an error if a state without a log position has rows. Only a Draft is like that.
+// At any other moment a state has the rows of its position, and the caller can compare that with its log.
+func refuseDraft(dir string, state pebbleReader) error {
+	it, err := newIterator(state, &everyRow)
 	if err != nil {
-		return readError(s.dir, err)
+		return err
 	}
 	hasRows := it.First()
 	if err := it.Close(); err != nil {
-		return readError(s.dir, err)
+		return err
 	}
 
 	if hasRows {
-		return corrupt(s.dir, errors.New("it has rows, but no log position"))
+		return corrupt(dir, errors.New("it has rows, but no log position"))
 	}
 	return nil
 }

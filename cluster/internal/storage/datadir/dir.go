@@ -184,7 +184,7 @@ func (d *Dir) settleRecovery() error {
 }
 
 func (d *Dir) stateOptions(files vfs.FS) store.Options {
-	return store.Options{
+	options := store.Options{
 		Dir:        d.Path("state"),
 		FS:         files,
 		Logger:     storeLogger{d.cfg.Log},
@@ -192,6 +192,10 @@ func (d *Dir) stateOptions(files vfs.FS) store.Options {
 		OnFatal:    d.Fail,
 		AwaitRoom:  d.Disk.Await,
 	}
+	if d.onOSDisk() {
+		options.CheckPosition = d.checkPosition
+	}
+	return options
 }
 
 // storeLogger is a store.Logger.

@@ -6,10 +6,12 @@ import (
 	"io/fs"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/repair"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/snapshots"
 	"github.com/kgs-cluster/kgs/internal/numtext"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -60,6 +62,21 @@ func (d *Dir) RequireLog() error {
 		err = fmt.Errorf("%w: %s is missing or empty", raftlog.ErrCorrupt, d.logDir())
 	}
 	return err
+}
+
+// checkPosition refuses a state that has gone back so far that the log cannot continue it. Its files
+// then stay as they are. Otherwise the log has all rows of the tables that Pebble deletes.
+func (d *Dir) checkPosition(at store.Applied) error {
+	_, flushed, err := snapshots.Salvage(d.cfg.Files, d.Path("snapshots"))
+	if err != nil || at.Index >= flushed {
+		return err
+	}
+
+	remains, err := raftlog.Salvage(d.logDir(), func(e *raft.Log) bool { return e.Index == at.Index+1 })
+	if err != nil || len(remains.Entries) > 0 {
+		return err
+	}
+	return fmt.Errorf("%w: it is at index %d, but was flushed at %d%s", store.ErrCorrupt, at.Index, flushed, raftlog.Advice)
 }
 
 // PlanRepair closes the log, and works out a new one from the state and from what is left. It
