@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
@@ -128,6 +129,20 @@ func TestRowsOnlyNeverCompacts(t *testing.T) {
 
 	compactions := asDB(db.current.Load().pdb).Metrics().Compact
 	check.Equal(t, compactions.Count+compactions.NumInProgress, 0)
+}
+
+// Pebble starts a compaction that is due while it opens. If that made its Open fail, it would leave
+// the compaction running, or panic.
+func TestDamageStopsNoWriteOfPebblesOpen(t *testing.T) {
+	f := newFailure(".", nil)
+	files := &failStopFS{FS: vfs.NewMem(), failure: f}
+
+	f.whileOpening(func() {
+		f.set(pebble.ErrCorruption)
+		check.NoError(t, writeSynced(files, "OPTIONS-000002", nil))
+	})
+	check.ErrorIs(t, f.Err(), ErrCorrupt)
+	check.ErrorIs(t, writeSynced(files, "000003.sst", nil), ErrFailed)
 }
 
 func TestUnreadableTablesNamesOnlyThoseWithTheDamage(t *testing.T) {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"fmt"
 	"sync"
 	"time"
@@ -21,6 +22,9 @@ type failure struct {
 	cause  error
 	err    error // ErrFailed with the cause
 	notify func(error)
+
+	opening   bool  // see whileOpening
+	postponed error // the first damage that was found meanwhile
 }
 
 func newFailure(dir string, awaitRoom func(error) bool) *failure {
@@ -35,6 +39,11 @@ func (f *failure) set(cause error) bool {
 	if f.err != nil {
 		return false
 	}
+	if isDamage(cause) && f.opening {
+		isFirst := f.postponed == nil
+		f.postponed = cmp.Or(f.postponed, cause)
+		return isFirst
+	}
 	if isDamage(cause) {
 		f.onDamage(cause)
 		cause = corrupt(f.dir, cause)
@@ -47,6 +56,26 @@ func (f *failure) set(cause error) bool {
 		go f.notify(f.err)
 	}
 	return true
+}
+
+// whileOpening runs open, and only then records any damage that was found meanwhile. Pebble starts
+// compactions and other jobs before its Open has written all files. If we refused those writes, it
+// would leave the jobs running, or panic.
+func (f *failure) whileOpening(open func()) {
+	f.mu.Lock()
+	f.opening = true
+	f.mu.Unlock()
+
+	open()
+
+	f.mu.Lock()
+	f.opening = false
+	damage := f.postponed
+	f.mu.Unlock()
+
+	if damage != nil {
+		f.set(damage)
+	}
 }
 
 // retryPause throttles Pebble after a failure, because Pebble retries the failed flush or

@@ -55,7 +55,9 @@ func (db *DB) openState(dir string, create bool) (*state, error) {
 	// Removing the WAL would save those seconds. But the flush also makes the manifest of a killed
 	// process durable, before Pebble deletes the files that it no longer lists. The files of a
 	// Checkpoint arrive without a WAL, and are durable already.
-	pdb, err := pebble.Open(dir, p)
+	var pdb *pebble.DB
+	var err error
+	f.whileOpening(func() { pdb, err = pebble.Open(dir, p) })
 	if err != nil {
 		return nil, openError(dir, err)
 	}
