@@ -27,7 +27,8 @@ const maxBytesSending = 128 << 20
 const maxBytesWaiting = 128 << 20
 
 // maxBytesInStreams limits the memory of the HTTP/2 requests without a token. It is enough for about
-// 2,500 visits, which proxies may have collected during a stall.
+// 2,500 visits, which proxies may have collected during a stall. Errors that are still unread may
+// take as much again.
 const maxBytesInStreams = 96 << 20
 
 // memoryPerCore is about the most that requests of one kind need in the slots of one core.

@@ -61,6 +61,7 @@ type streamClient struct {
 	t         *testing.T
 	transport *http.Transport
 	dials     atomic.Int32
+	refusals  atomic.Int32 // responses with the status 503
 }
 
 // send sends requests at the same time. read takes their responses, and returns one of the errors.
@@ -79,6 +80,9 @@ func (c *streamClient) send(count int, method, path, header string) (read func()
 			response, err := c.transport.RoundTrip(r)
 			if err == nil {
 				defer response.Body.Close()
+				if response.StatusCode == http.StatusServiceUnavailable {
+					c.refusals.Add(1)
+				}
 				<-mayRead
 				_, err = io.Copy(io.Discard, response.Body)
 			}
@@ -119,13 +123,57 @@ func TestP16_UnreadResponsesTakeBoundedMemory(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			overHTTP2(t, withTokens, func(t *testing.T, connect func() *streamClient) {
 				readOlder := connect().send(tt.count, "GET", tt.path, tt.header)
-				readNewer := connect().send(tt.count, "GET", tt.path, tt.header)
+				time.Sleep(10 * time.Second)
+				newer := connect()
+				readNewer := newer.send(tt.count, "GET", tt.path, tt.header)
 
 				check.NoError(t, readNewer())
+				check.Equal(t, newer.refusals.Load(), 0)
 				check.Error(t, readOlder())
 			})
 		})
 	}
+}
+
+// A visit that is cut off may have been counted, so new visits are refused instead.
+func TestP16_RecentVisitsKeepTheirConnections(t *testing.T) {
+	t.Parallel()
+	overHTTP2(t, withTokens, func(t *testing.T, connect func() *streamClient) {
+		older, newer := connect(), connect()
+		readOlder := older.send(50, "GET", "/no-such-link", "")
+		time.Sleep(2 * time.Second)
+		readNewer := newer.send(50, "GET", "/no-such-link", "")
+
+		check.NoError(t, readNewer())
+		check.NoError(t, readOlder())
+		check.Equal(t, older.refusals.Load(), 0)
+		check.NotEqual(t, newer.refusals.Load(), 0)
+
+		// The room comes back.
+		time.Sleep(time.Second)
+		check.NoError(t, older.send(50, "GET", "/no-such-link", "")())
+		check.Equal(t, older.refusals.Load(), 0)
+	})
+}
+
+// A refusal has no body, so it does not stay in the server, however small the client's window is.
+func TestP16_RefusalsTakeNoMemory(t *testing.T) {
+	t.Parallel()
+	overHTTP2(t, withTokens, func(t *testing.T, connect func() *streamClient) {
+		readServed := connect().send(80, "GET", "/no-such-link", "")
+
+		// The connection is reused, although it has room for only 250 open streams.
+		refused := connect()
+		var reads []func() error
+		for range 3 {
+			reads = append(reads, refused.send(200, "GET", "/no-such-link", ""))
+		}
+		check.Equal(t, refused.dials.Load(), 1)
+
+		for _, read := range append(reads, readServed) {
+			check.NoError(t, read())
+		}
+	})
 }
 
 // Only open streams count, and the first of each connection does not.

@@ -188,7 +188,7 @@ type countedConn struct {
 	paused atomic.Bool
 	// hasFreeStream is set from the time the connection is idle until Streams lets a request use it.
 	hasFreeStream atomic.Bool
-	isEvicted     bool // guarded by Streams.mu
+	isEvicted     atomic.Bool // by Streams
 }
 
 // Read ends a displaced connection unless something has already arrived: a busy machine may

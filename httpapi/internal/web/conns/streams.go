@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -14,64 +15,99 @@ const (
 	streamSize = 30 << 10
 	// fieldSize is about the memory of a header field without its text.
 	fieldSize = 100
+
+	// servingTime is twice the time for which a request waits by default. If its stream is still open
+	// after that, the client is not taking the response, or not sending the body.
+	servingTime = 10 * time.Second
+	// sweepPause keeps a full pool from scanning its streams for each request that it refuses.
+	sweepPause = 10 * time.Millisecond
 )
 
 // Streams bounds the memory of HTTP/2 requests. A connection can have hundreds of them open, and
-// each stays in memory until the client has taken its response. Refusing further requests would
-// not help: the refusals would stay too, and slow clients would lock out the others. So beyond the
-// limit, Streams closes the connections with the oldest requests. It is safe for concurrent use.
+// each stays in memory until the client has taken its response. Beyond the limit, new requests are
+// refused, because closing a connection would cut off requests that may have had an effect. Only
+// connections with requests older than servingTime are closed, so that slow clients cannot keep their room.
 //
-// net/http answers malformed requests without calling a handler. Only the limits of their
-// connection and the server's WriteTimeout bound those.
+// Errors for which no handler runs, such as those for a missing token, have a limit of their own.
+// Beyond it, the connections with the oldest are closed. Streams is safe for concurrent use.
+//
+// net/http answers malformed requests without calling a handler. Only the limits of their connection
+// and the server's WriteTimeout bound those, and the refusals of a client that reads nothing at all.
 type Streams struct {
-	limit, window int64
-	evicted       prometheus.Counter
+	served, failed pool
+	evicted        prometheus.Counter
+}
 
-	mu      sync.Mutex
-	charged []stream // the oldest first; only evict removes those that have closed
-	atMost  int64    // bytes in charged
+// A pool is a limit that some streams share.
+type pool struct {
+	limit, window int64
+	grace         time.Duration // for which a stream does not lose its connection
+
+	mu        sync.Mutex
+	charged   []stream // the oldest first; only sweep removes those that have closed
+	atMost    int64    // bytes in charged
+	sweptAt   time.Time
+	sweptSize int64 // atMost after that sweep
 }
 
 type stream struct {
 	conn       *countedConn
 	closed     <-chan bool // has a value once the stream is closed
+	began      time.Time
 	size, body int64
 }
 
-// NewStreams returns a bound of limit bytes, which counts the connections that it closes in
-// evicted. window is the most that a connection can send of bodies that nobody reads.
+// NewStreams returns a bound of limit bytes for requests, and as many for errors. It counts the connections
+// that it closes in evicted. window is the most that a connection can send of bodies that nobody reads.
 func NewStreams(limit, window int64, evicted prometheus.Counter) *Streams {
-	return &Streams{limit: limit, window: window, evicted: evicted}
+	return &Streams{
+		served:  pool{limit: limit, window: window, grace: servingTime},
+		failed:  pool{limit: limit, window: window},
+		evicted: evicted,
+	}
 }
 
-// Charge counts a request until its stream is closed. Only the request's handler may call it, with
-// the ResponseWriter of net/http. It ignores HTTP/1.1, where the limit on connections is enough.
+// Admit reports whether there is room to serve a request, and then counts it until its stream is closed.
+// Otherwise the caller must refuse it without a body. Only the request's handler may call it, with the
+// ResponseWriter of net/http. It ignores HTTP/1.1, where the limit on connections is enough.
+func (s *Streams) Admit(w http.ResponseWriter, r *http.Request) bool {
+	return s.charge(&s.served, w, r)
+}
+
+// Charge is Admit for a request that is not served, but only gets a short response such as an error.
 func (s *Streams) Charge(w http.ResponseWriter, r *http.Request) {
+	s.charge(&s.failed, w, r)
+}
+
+// charge reports whether the request fits into the pool.
+func (s *Streams) charge(p *pool, w http.ResponseWriter, r *http.Request) bool {
 	if r.ProtoMajor != 2 {
-		return
+		return true
 	}
 
 	conn, _ := r.Context().Value(connKey{}).(*countedConn)
 	//lint:ignore SA1019 net/http cancels the request's context before it sends a small response
 	notifier, canNotify := w.(http.CloseNotifier)
 	if conn == nil || !canNotify {
-		return
+		return true
 	}
 
 	// One request at a time needs no more than in HTTP/1.1. So most visits cost nothing here.
 	if r.ContentLength == 0 && conn.hasFreeStream.Swap(false) {
-		return
+		return true
 	}
 
 	body := r.ContentLength
-	if body < 0 || body > s.window { // negative means unknown
-		body = s.window
+	if body < 0 || body > p.window { // negative means unknown
+		body = p.window
 	}
 
-	for _, victim := range s.add(stream{conn, notifier.CloseNotify(), sizeOf(r), body}) {
+	fits, victims := p.add(stream{conn, notifier.CloseNotify(), time.Now(), sizeOf(r), body})
+	for _, victim := range victims {
 		s.evicted.Inc()
 		victim.Close() // below TLS, which would wait for the client to read its alert
 	}
+	return fits
 }
 
 // sizeOf estimates the memory of a request without its body.
@@ -85,43 +121,51 @@ func sizeOf(r *http.Request) int64 {
 	return int64(size)
 }
 
-// add appends a stream, and returns the connections that must make room for it.
-func (s *Streams) add(newest stream) (victims []*countedConn) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+// add appends a stream if it fits, and returns the connections that must make room.
+func (p *pool) add(newest stream) (fits bool, victims []*countedConn) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 
-	s.charged = append(s.charged, newest)
-	s.atMost += newest.size + newest.body
-	if s.atMost <= s.limit {
-		return nil
+	size := newest.size + newest.body
+	mayHaveRoom := p.atMost+size > p.sweptSize+p.limit/8 || time.Since(p.sweptAt) >= sweepPause
+	if p.atMost+size > p.limit && mayHaveRoom {
+		victims = p.sweep()
 	}
-	return s.evict()
+	if p.atMost+size > p.limit && p.grace > 0 {
+		return false, victims
+	}
+
+	p.charged = append(p.charged, newest)
+	p.atMost += size
+	return true, victims
 }
 
-// evict returns the connections with the oldest open streams, as many as must close. It leaves an
-// eighth of the limit free, because it scans all streams.
-func (s *Streams) evict() (victims []*countedConn) {
-	s.charged = slices.DeleteFunc(s.charged, func(old stream) bool { return len(old.closed) > 0 || old.conn.isEvicted })
+// sweep forgets the closed streams, and returns the connections with the oldest open ones, as many as
+// must and may close. It tries to leave an eighth of the limit free, because it scans all streams.
+func (p *pool) sweep() (victims []*countedConn) {
+	p.charged = slices.DeleteFunc(p.charged, func(old stream) bool { return len(old.closed) > 0 || old.conn.isEvicted.Load() })
 
-	s.atMost = 0
+	p.atMost = 0
 	sizes := map[*countedConn]int64{}
 	bodies := map[*countedConn]int64{} // those of a connection share one window
-	for _, open := range s.charged {
-		body := min(open.body, s.window-bodies[open.conn])
+	for _, open := range p.charged {
+		body := min(open.body, p.window-bodies[open.conn])
 		sizes[open.conn] += open.size
 		bodies[open.conn] += body
-		s.atMost += open.size + body
+		p.atMost += open.size + body
 	}
 
-	for _, oldest := range s.charged {
-		if s.atMost <= s.limit/8*7 {
+	for _, oldest := range p.charged {
+		if p.atMost <= p.limit/8*7 || time.Since(oldest.began) < p.grace {
 			break
 		}
-		if conn := oldest.conn; !conn.isEvicted {
-			conn.isEvicted = true
-			s.atMost -= sizes[conn] + bodies[conn]
+		if conn := oldest.conn; !conn.isEvicted.Swap(true) {
+			p.atMost -= sizes[conn] + bodies[conn]
 			victims = append(victims, conn)
 		}
 	}
+
+	p.sweptAt = time.Now()
+	p.sweptSize = p.atMost
 	return victims
 }

@@ -52,7 +52,7 @@ func New(registry *prometheus.Registry, version string) (*Set, error) {
 		Watchers:        gauge("kgs_http_watchers", "Open streams of GET /v1/watch and /v1/cluster/watch; at most 64, and 32 per client."),
 		Connections:     gauge("kgs_http_connections", "Open client connections."),
 		MaxConnections:  gauge("kgs_http_connections_limit", "Maximum number of open client connections; further ones displace idle ones, or wait."),
-		Evicted:         counter("kgs_http_connections_evicted_total", "HTTP/2 connections that were closed because requests without a token took more than 96 MiB."),
+		Evicted:         counter("kgs_http_connections_evicted_total", "HTTP/2 connections that were closed because their clients left too many responses to requests without a token unread."),
 		Problems:        counters("kgs_http_problems_total", "Requests answered with an error, by problem code.", "code"),
 		VisitsLost:      counter("kgs_visits_lost_total", "Visits that were not counted, because the log took no writes and this node had no room to keep them."),
 		VisitsHeld:      counter("kgs_visits_held_total", "Redirects that waited, for up to a second, because the journal of visits was full."),
