@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -25,11 +26,19 @@ const (
 
 // untilRetry returns how long to wait before the next attempt.
 func (r *runningCall) untilRetry() time.Duration {
-	if r.attempts%len(r.errs) > 0 || r.attempts == 0 {
+	if r.attempts == 0 {
 		return 0
 	}
 
 	untilLastRound := r.untilLastRound()
+	if r.attempts%len(r.errs) > 0 {
+		// The last round goes on only while responses come quickly enough.
+		if untilLastRound <= 0 && timeLeft(r.ctx) < 2*time.Since(r.attemptedAt) {
+			return never
+		}
+		return 0
+	}
+
 	if untilLastRound <= 0 {
 		return never
 	}
@@ -71,6 +80,12 @@ func (r *runningCall) hasNoRoundLeft() bool {
 // quick refusal would cost a connection, and no other node has had a leader either.
 func (c *Client) awaitsLeader(attempts int) bool {
 	return attempts >= max(balancerTries, len(c.nodes))
+}
+
+// hasTimeToBeHeld reports whether a node that holds the next attempt refuses it well before the
+// deadline. A later refusal might not arrive, which would turn a certain failure into an unknown outcome.
+func (r *runningCall) hasTimeToBeHeld() bool {
+	return r.call.isTransfer() || timeLeft(r.ctx) > cmp.Or(r.call.hold, attemptTimeout)+slack
 }
 
 // backoff returns the pause after a round. It grows with each round and has jitter.

@@ -27,6 +27,7 @@ type model struct {
 	addresses int
 	protocol  protocol
 	roundTrip time.Duration
+	maxCalls  int // of its clients; 0: the default
 	// requestCost and connCost are CPU times. They are spent even if the client has left.
 	requestCost, connCost time.Duration
 	// respond may answer a request to an address, or delay it. It reports whether it has answered.
@@ -88,10 +89,14 @@ func (m *model) run(t *testing.T, test func(*testing.T)) {
 
 func hostOf(address int) string { return fmt.Sprintf("example.com:%d", 1+address) }
 
+func (m *model) setRoundTrip(address int, roundTrip time.Duration) {
+	m.net.Delay("client", hostOf(address), roundTrip/2)
+	m.net.Delay(hostOf(address), "client", roundTrip/2)
+}
+
 func (m *model) serve(address int, config *tls.Config) {
 	host := hostOf(address)
-	m.net.Delay("client", host, m.roundTrip/2)
-	m.net.Delay(host, "client", m.roundTrip/2)
+	m.setRoundTrip(address, m.roundTrip)
 	listener, err := m.net.Node(host).Listen(host)
 	if err != nil {
 		m.t.Fatal(err)
@@ -180,7 +185,7 @@ func (c *costlyConn) Read(p []byte) (int, error) {
 
 // client returns a client for all addresses.
 func (m *model) client(timeout time.Duration) *Client {
-	config := Config{Timeout: timeout}
+	config := Config{Timeout: timeout, MaxCalls: m.maxCalls}
 	if m.protocol != plainHTTP1 {
 		config.TLS = m.trust
 	}
@@ -228,6 +233,15 @@ func createLink(ctx context.Context, c *Client) error {
 	return err
 }
 
+// within gives each call of op a deadline.
+func within(timeout time.Duration, op operation) operation {
+	return func(ctx context.Context, c *Client) error {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		return op(ctx, c)
+	}
+}
+
 // call runs one call.
 func (m *model) call(c *Client, op operation) *callCost {
 	cost := &callCost{began: m.elapsed()}
@@ -272,6 +286,9 @@ func (m *model) arrive(clients []*Client, span time.Duration, rate func() float6
 	return all
 }
 
+// steady is a rate for arrive.
+func steady(rate float64) func() float64 { return func() float64 { return rate } }
+
 type calls []*callCost
 
 // since returns the calls that began at that time or later.
@@ -287,6 +304,7 @@ func (all calls) since(then time.Duration) (later calls) {
 type totals struct {
 	calls, failed, slow, requests, dials int
 	mostRequests, mostDials              int // of one call
+	longest                              time.Duration
 	firstErr                             error
 }
 
@@ -296,6 +314,7 @@ func (all calls) sum() (sum totals) {
 		dials := int(c.dials.Load())
 
 		sum.calls++
+		sum.longest = max(sum.longest, c.took)
 		sum.requests += requests
 		sum.dials += dials
 		sum.mostRequests = max(sum.mostRequests, requests)
@@ -311,10 +330,20 @@ func (all calls) sum() (sum totals) {
 	return sum
 }
 
-// atMost reports a count that is over its limit.
-func atMost(t *testing.T, what string, got, limit int) {
+// atMost reports a count or a time that is over its limit.
+func atMost[T int | time.Duration](t *testing.T, what string, got, limit T) {
 	t.Helper()
 	if got > limit {
-		t.Errorf("%s: got %d, want at most %d", what, got, limit)
+		t.Errorf("%s: got %v, want at most %v", what, got, limit)
 	}
+}
+
+// allSucceed reports failed calls, and calls that took longer than limit.
+func allSucceed(t *testing.T, all calls, limit time.Duration) {
+	t.Helper()
+	sum := all.sum()
+	if sum.failed > 0 {
+		t.Errorf("%d of %d calls have failed, such as: %v", sum.failed, sum.calls, sum.firstErr)
+	}
+	atMost(t, "the longest call", sum.longest, limit)
 }

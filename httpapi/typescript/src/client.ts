@@ -1,11 +1,11 @@
 import { createHash, randomUUID } from "node:crypto";
 import { Batch } from "./batch.js";
-import { Lanes } from "./budget.js";
 import { Call, type Cluster } from "./call.js";
 import type { Code, CodeQuery, CodeTerms, Label, Redemption, Revoked, Take, Undone } from "./codes.js";
 import { explainOldNode, FailedError, KgsError, UnknownOutcomeError } from "./errors.js";
 import { addExclusion, emptyExclusion, splitKeys, type ExcludeOptions, type Exclusion } from "./exclusion.js";
-import { EarlyHedging } from "./hedge.js";
+import { Gate } from "./gate.js";
+import { EarlyHedging, HedgeThrottle } from "./hedge.js";
 import { encode, idText, withVersion } from "./json.js";
 import { withCounts, type Keyspace, type KeyState } from "./keyspaces.js";
 import { readOptions } from "./options.js";
@@ -17,6 +17,8 @@ export interface ClientOptions {
   timeout?: number;
   /** The domain of the links. Default: that of the token, or else the default domain. */
   domain?: string;
+  /** Limits the calls that run at a time, like the size of a database pool; further ones wait. Default: 1,024. */
+  maxCalls?: number;
 }
 
 export interface ReadOptions {
@@ -52,13 +54,14 @@ export class Client {
 
   /** Each address is a URL or `host:port`. The client does not connect yet. */
   constructor(addresses: string | readonly string[], options: ClientOptions = {}) {
-    const { token, timeout = 15_000, domain } = readOptions(options, "token", "timeout", "domain");
+    const { token, timeout = 15_000, domain, maxCalls = 1024 } = readOptions(options, "token", "timeout", "domain", "maxCalls");
     const list = [addresses].flat().map((address) => baseURL(address.trim()));
     if (list.length === 0) throw new TypeError("no address");
     if (token && !/^[ -~]+$/.test(token)) throw new TypeError("the token contains a line break or another invalid character");
     if (!(timeout > 0 && timeout < 2 ** 31)) throw new RangeError(`timeout ${timeout}: want a positive number of milliseconds`);
+    if (!(Number.isInteger(maxCalls) && maxCalls > 0)) throw new RangeError(`maxCalls ${maxCalls}: want a positive integer`);
     this.timeout = timeout;
-    this.#cluster = { addresses: list, token, timeout, current: 0, early: new EarlyHedging(), lanes: new Lanes() };
+    this.#cluster = { addresses: list, token, timeout, current: 0, gate: new Gate(maxCalls), hedges: new HedgeThrottle(), early: new EarlyHedging() };
     this.#domain = domain || undefined;
     this.#ordinary.set("", !token); // a token may have a key space of its own
   }

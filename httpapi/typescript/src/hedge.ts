@@ -5,11 +5,29 @@ export const maxHedgeDelay = 3000; // an election takes less
 export const hedgesPerDelay = 8; // the number of open attempts after which the delay doubles
 // Larger bodies go to one node at a time, because their copies would compete for a slow connection.
 export const maxHedged = 64 << 10;
+const freeHedgeTime = 1000; // how long hedges are not throttled after one has won
 const earlyHedgeTime = 30_000; // how long a client remembers that its only address leads to a silent node too
 
 /** Returns how long a node may be silent, so that each node gets its share of the time. */
 export function hedgeDelay(timeout: number, addresses: number): number {
   return Math.max(minHedgeDelay, Math.min(maxHedgeDelay, timeout / (addresses + 1)));
+}
+
+/** Keeps hedges from multiplying the load while all nodes are slow. */
+export class HedgeThrottle {
+  /** When an attempt has last beaten an older one. */
+  wonAt = -Infinity;
+  #allowedAt = -Infinity;
+
+  /** Reports whether a hedge may start now: one in each minHedgeDelay, or any soon after a win. */
+  allow(): boolean {
+    const now = performance.now();
+    if (now - this.wonAt < freeHedgeTime) return true;
+    if (now - this.#allowedAt < minHedgeDelay) return false;
+
+    this.#allowedAt = now;
+    return true;
+  }
 }
 
 /**

@@ -35,6 +35,7 @@ func TestConformance(t *testing.T) {
 					s.driver = startDriver(t, in.dir, in.command("driver")...)
 					cases.run("readme", func(t *testing.T) { in.runReadme(t, s.cluster) })
 					cases.run("values", func(t *testing.T) { s.runProgram(t, in, "values") })
+					cases.run("gate", func(t *testing.T) { s.runProgram(t, in, "gate") })
 					cases.run("frameworks", func(t *testing.T) { s.runProgram(t, in, "frameworks") })
 					if name == "python" {
 						cases.run("fork", func(t *testing.T) { s.fork(t, in) })
@@ -52,7 +53,7 @@ func TestConformance(t *testing.T) {
 				s.origins(&cases, front)
 				s.messages(&cases, front)
 				s.oneAddress(&cases, front)
-				s.budgets(&cases, front)
+				s.waitingCalls(&cases, front)
 				s.faults(&cases, front)
 				cases.Wait()
 				t.Run("outage", func(t *testing.T) { s.endure(t, outage, arrive, &ready) })

@@ -13,12 +13,13 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
-// order is one call of a client. Orders with the same addresses, token and timeout share a client.
+// order is one call of a client. Orders with the same addresses, token, timeout and limit share a client.
 type order struct {
 	ID        int      `json:"id"`
 	Addrs     []string `json:"addrs"`
 	Token     string   `json:"token"`      // default: the admin's
 	TimeoutMS int64    `json:"timeout_ms"` // default: patience
+	MaxCalls  int      `json:"max_calls,omitempty"`
 
 	Op             string           `json:"op"`
 	IdempotencyKey string           `json:"idempotency_key,omitempty"`

@@ -17,14 +17,15 @@ func goDriver(t *testing.T) driver {
 	var pools sync.Map // those that outlive an order, by their names
 	return func(o order) result {
 		fresh, err := client.New(client.Config{
-			Addrs:   o.Addrs,
-			Token:   o.Token,
-			Timeout: time.Duration(o.TimeoutMS) * time.Millisecond,
+			Addrs:    o.Addrs,
+			Token:    o.Token,
+			Timeout:  time.Duration(o.TimeoutMS) * time.Millisecond,
+			MaxCalls: o.MaxCalls,
 		})
 		if err != nil {
 			return result{Outcome: "crashed", Message: err.Error()}
 		}
-		c, _ := clients.LoadOrStore(fmt.Sprint(o.Addrs, o.Token, o.TimeoutMS), fresh)
+		c, _ := clients.LoadOrStore(fmt.Sprint(o.Addrs, o.Token, o.TimeoutMS, o.MaxCalls), fresh)
 		r, err := runInGo(t.Context(), c.(*client.Client), &pools, o)
 		return judged(r, err)
 	}

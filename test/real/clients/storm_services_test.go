@@ -36,6 +36,10 @@ type numberedCall func(number int) error
 
 func newServices(t *testing.T, row stormRow, c *proc.Cluster) *services {
 	s := &services{stormRow: row, cluster: c}
+	if row.transport == http1TLS {
+		t.Setenv("GODEBUG", "http2client=0") // unlike a transport of our own, this keeps the client's dialer
+	}
+
 	install := map[string]func(*testing.T) installation{"python": installPython, "typescript": installTypeScript}[row.language]
 	if install != nil {
 		in := install(t)
@@ -70,10 +74,11 @@ func (s *services) inDriver(addrs []string) numberedCall {
 	trial := s.trials
 	return func(number int) error {
 		r := s.driver(order{
-			Op:    "create",
-			Links: []client.NewLink{{URL: fmt.Sprint("https://example.org/", number)}},
-			Addrs: addrs,
-			Token: s.cluster.Token,
+			Op:       "create",
+			Links:    []client.NewLink{{URL: fmt.Sprint("https://example.org/", number)}},
+			Addrs:    addrs,
+			Token:    s.cluster.Token,
+			MaxCalls: s.maxCalls,
 			// The driver has one client for each timeout.
 			TimeoutMS: client.DefaultTimeout.Milliseconds() + int64(trial*s.clients+number%s.clients),
 		})
@@ -87,8 +92,8 @@ func (s *services) inDriver(addrs []string) numberedCall {
 func (s *services) inGo(t *testing.T, addrs []string, calls int) numberedCall {
 	clients := make([]*client.Client, s.clients)
 	for i := range clients {
-		config := client.Config{Addrs: addrs, Token: s.cluster.Token}
-		if s.hasTLS {
+		config := client.Config{Addrs: addrs, Token: s.cluster.Token, MaxCalls: s.maxCalls}
+		if s.hasTLS() {
 			config.TLS = s.cluster.Trust()
 		}
 		clients[i] = check.Must(client.New(config))

@@ -5,6 +5,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -42,29 +43,47 @@ var stormFaults = []stormFault{
 type stormRow struct {
 	language, kind string
 	clients        int
-	hasTLS         bool
+	transport      transport
+	maxCalls       int // of each client; 0: the default
 }
 
+// A transport is how the clients of a row reach the nodes.
+type transport string
+
+const (
+	plain    transport = "plain"
+	withTLS  transport = "tls" // Go then uses HTTP/2, and the other clients HTTP/1.1
+	http1TLS transport = "http1-tls"
+)
+
+func (r stormRow) hasTLS() bool { return r.transport != plain }
+
 func (r stormRow) id() string {
-	transport := "plain"
-	if r.hasTLS {
-		transport = "tls"
+	id := fmt.Sprintf("storm-%s-%s-%d-%s", r.language, r.kind, r.clients, r.transport)
+	if r.maxCalls > 0 {
+		id += fmt.Sprint("-max", r.maxCalls)
 	}
-	return fmt.Sprintf("storm-%s-%s-%d-%s", r.language, r.kind, r.clients, transport)
+	return id
 }
 
 func stormRows() (rows []stormRow) {
 	for _, kind := range []string{"keys", "links", "redemptions"} {
 		for _, clients := range []int{4, 100} {
-			rows = append(rows, stormRow{"go", kind, clients, true}, stormRow{"go", kind, clients, false})
+			rows = append(rows, stormRow{"go", kind, clients, withTLS, 0}, stormRow{"go", kind, clients, plain, 0})
 		}
 	}
-	return append(rows, stormRow{"python", "links", 4, true}, stormRow{"typescript", "links", 4, true})
+
+	return append(rows,
+		stormRow{"go", "links", 30, http1TLS, 16},
+		stormRow{"python", "links", 4, withTLS, 0},
+		stormRow{"typescript", "links", 4, withTLS, 0},
+	)
 }
 
 // TestP9_Storms implements the rows of make bench-overload that use the real clients. Calls keep
 // arriving at half of the capacity while a fault comes and goes. From recoveryTime after its end,
 // hardly any call may fail or be slow, and a lost leader must not fail any call at all.
+// KGS_BENCH_MAX_CALLS replaces the limit of each row's clients; 0 is their default.
 func TestP9_Storms(t *testing.T) {
 	if os.Getenv("KGS_BENCH_OVERLOAD") == "" {
 		t.Skip("make bench-overload runs this")
@@ -73,6 +92,10 @@ func TestP9_Storms(t *testing.T) {
 
 	var table []string
 	for _, row := range stormRows() {
+		if limit := os.Getenv("KGS_BENCH_MAX_CALLS"); limit != "" {
+			row.maxCalls = check.Must(strconv.Atoi(limit))
+		}
+
 		faults := slices.DeleteFunc(slices.Clone(stormFaults), func(f stormFault) bool {
 			return !only.MatchString(row.id() + "/" + f.name)
 		})
@@ -94,7 +117,7 @@ func TestP9_Storms(t *testing.T) {
 
 // run returns a line of the table for each fault.
 func (r stormRow) run(t *testing.T, faults []stormFault) (lines []string) {
-	c := proc.Layout{Nodes: 3, TLS: r.hasTLS, Args: []string{"--auth", "on", "--memory-mib", "768"}}.Start(t)
+	c := proc.Layout{Nodes: 3, TLS: r.hasTLS(), Args: []string{"--auth", "on", "--memory-mib", "768"}}.Start(t)
 	c.AwaitToken()
 	services := newServices(t, r, c)
 	capacity := services.capacity(t, leaderFirst(c))

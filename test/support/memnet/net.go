@@ -145,7 +145,7 @@ func (address) Network() string  { return "mem" }
 func (a address) String() string { return string(a) }
 
 // backlog is the maximum number of connections that wait for Accept.
-const backlog = 128
+const backlog = 1024
 
 type listener struct {
 	host   *Host

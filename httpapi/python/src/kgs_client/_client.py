@@ -28,6 +28,8 @@ from ._codes import (
 )
 from ._errors import FailedError, KgsError, UnknownOutcomeError, explain_old_node
 from ._exclusion import Exclusion, add_exclusion, decode_exclusion, split_keys
+from ._fork import PerProcess
+from ._gate import Gate
 from ._keyspaces import Keyspace, KeyState, decode_key_state, decode_keyspace
 from ._node import Node
 from ._types import BatchLink, Keys, Link, LinkChanges, LinkOptions, LinkQuery, build, decode_link
@@ -58,8 +60,12 @@ class Client:
         timeout: float | timedelta = 15.0,
         domain: str | None = None,
         tls: ssl.SSLContext | None = None,
+        max_calls: int = 1024,
     ) -> None:
-        """Each address is a URL or host:port. `timeout` limits each call with all its retries, in seconds."""
+        """Each address is a URL or host:port. `timeout` limits each call with all its retries, in seconds.
+
+        `max_calls` limits the calls that run at a time, like the size of a database pool; further ones wait.
+        """
         listed = [addresses] if isinstance(addresses, str) else list(addresses)
         nodes = [Node(address, tls, is_only=len(listed) == 1) for address in listed]
         if not nodes:
@@ -70,7 +76,9 @@ class Client:
             timeout = timeout.total_seconds()
         if not 0 < timeout < math.inf:
             raise ValueError(f"timeout {timeout}: want a positive number of seconds")
-        self._cluster = Cluster(nodes, token, timeout)
+        if not (isinstance(max_calls, int) and max_calls > 0):
+            raise ValueError(f"max_calls {max_calls!r}: want a positive integer")
+        self._cluster = Cluster(nodes, token, timeout, PerProcess(lambda: Gate(max_calls)))
         self._domain = domain or None
         # By the name in take: the key space is not redeemable. A token may have a key space of its own.
         self._ordinary = {"default": True, "": not token}

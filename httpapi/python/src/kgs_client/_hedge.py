@@ -6,6 +6,7 @@ from time import monotonic
 MIN_HEDGE_DELAY = 0.2
 MAX_HEDGE_DELAY = 3.0  # an election takes less
 HEDGES_PER_DELAY = 8  # the number of open attempts after which the delay doubles
+FREE_HEDGE_TIME = 1.0  # how long hedges are not throttled after one has won
 EARLY_HEDGE_TIME = 30.0  # how long a client remembers that its only address leads to a silent node too
 # Larger bodies go to one node at a time, because their copies would compete for a slow connection.
 MAX_HEDGED = 64 << 10
@@ -14,6 +15,25 @@ MAX_HEDGED = 64 << 10
 def hedge_delay(timeout: float, addresses: int) -> float:
     """Return how long a node may be silent, so that each node gets its share of the time."""
     return max(MIN_HEDGE_DELAY, min(MAX_HEDGE_DELAY, timeout / (addresses + 1)))
+
+
+class HedgeThrottle:
+    """Keeps hedges from multiplying the load while all nodes are slow."""
+
+    def __init__(self) -> None:
+        self.won_at = -math.inf  # when an attempt has last beaten an older one
+        self._allowed_at = -math.inf
+
+    def allow(self) -> bool:
+        """Report whether a hedge may start now: one in each MIN_HEDGE_DELAY, or any soon after a win."""
+        now = monotonic()
+        if now - self.won_at < FREE_HEDGE_TIME:
+            return True
+        if now - self._allowed_at < MIN_HEDGE_DELAY:
+            return False
+
+        self._allowed_at = now
+        return True
 
 
 class EarlyHedging:

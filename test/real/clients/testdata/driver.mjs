@@ -84,8 +84,8 @@ const clients = new Map();
 
 createInterface({ input: process.stdin }).on("line", async (text) => {
   const order = JSON.parse(text);
-  const name = `${order.addrs} ${order.token} ${order.timeout_ms}`;
-  if (!clients.has(name)) clients.set(name, new Client(order.addrs, { token: order.token, timeout: order.timeout_ms }));
+  const name = `${order.addrs} ${order.token} ${order.timeout_ms} ${order.max_calls}`;
+  if (!clients.has(name)) clients.set(name, new Client(order.addrs, { token: order.token, timeout: order.timeout_ms, maxCalls: order.max_calls }));
   const result = await operations[order.op](clients.get(name), order, { idempotencyKey: order.idempotency_key }).catch(verdict);
   console.log(JSON.stringify({ id: order.id, outcome: "ok", ...result }));
 });

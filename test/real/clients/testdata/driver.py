@@ -123,8 +123,9 @@ def use_codes(kgs, order, keyspace):
 
 
 @functools.cache
-def connect(addrs, token, timeout_ms):
-    return Client(addrs, token=token, timeout=timeout_ms / 1000, domain="")  # as in Link.domain
+def connect(addrs, token, timeout_ms, max_calls):
+    limit = {"max_calls": max_calls} if max_calls else {}
+    return Client(addrs, token=token, timeout=timeout_ms / 1000, domain="", **limit)  # as in Link.domain
 
 
 def plain(value: object) -> object:
@@ -142,5 +143,5 @@ def serve(kgs, order):
 
 output = threading.Lock()
 for order in map(json.loads, sys.stdin):
-    kgs = connect(tuple(order["addrs"]), order["token"], order["timeout_ms"])
+    kgs = connect(tuple(order["addrs"]), order["token"], order["timeout_ms"], order.get("max_calls"))
     threading.Thread(target=serve, args=(kgs, order)).start()

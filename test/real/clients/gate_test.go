@@ -1,65 +1,63 @@
 package clients
 
 import (
+	"cmp"
 	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// baseCalls is the number of calls of one kind that a client runs while none succeeds.
-const baseCalls = 8
+// waitingCalls checks which calls wait in the client while a node is silent.
+func (s subject) waitingCalls(cases *group, front *proxy) {
+	const calls = 40
 
-// budgets checks that calls wait in the client while a node is silent.
-func (s subject) budgets(cases *group, front *proxy) {
-	cases.run("calls wait for the budget", func(t *testing.T) {
-		const calls = baseCalls + 8
-		var deleted sync.Map
-		var reached atomic.Int32
-		thaw := make(chan struct{})
-		script := front.script(func(w http.ResponseWriter, r *http.Request, forward func() response) {
-			if r.Method != http.MethodDelete {
-				pass(w, r, forward)
-				return
-			}
+	for name, maxCalls := range map[string]int{"stuck calls hold up no others": 0, "calls wait at the limit": 4} {
+		cases.run(name, func(t *testing.T) {
+			var deleted sync.Map
+			var reached atomic.Int32
+			thaw := make(chan struct{})
+			script := front.script(func(w http.ResponseWriter, r *http.Request, _ func() response) {
+				if _, isRetry := deleted.LoadOrStore(r.Header.Get("Idempotency-Key"), true); !isRetry {
+					reached.Add(1)
+				}
+				select {
+				case <-thaw:
+					w.WriteHeader(http.StatusNoContent)
+				case <-r.Context().Done():
+				}
+			})
 
-			if _, isRetry := deleted.LoadOrStore(r.Header.Get("Idempotency-Key"), true); !isRetry {
-				reached.Add(1)
+			var running sync.WaitGroup
+			results := make([]result, calls)
+			for i := range results {
+				running.Go(func() {
+					results[i] = s.do(t, order{Op: "delete", Key: "a", Version: 1, Addrs: script.addrs[:1], MaxCalls: maxCalls})
+				})
+				time.Sleep(25 * time.Millisecond) // so that the later calls find a silence
 			}
-			select {
-			case <-thaw:
-				w.WriteHeader(http.StatusNoContent)
-			case <-r.Context().Done():
+			release := sync.OnceFunc(func() {
+				close(thaw)
+				running.Wait()
+			})
+			defer release()
+
+			want := int32(cmp.Or(maxCalls, calls))
+			check.Until(t, patience, func() (bool, string) { return reached.Load() >= want, "too few calls run" })
+			check.Equal(t, reached.Load(), want)
+
+			release()
+			for _, r := range results {
+				check.Equal(t, r.Outcome, ok)
 			}
 		})
-
-		var running sync.WaitGroup
-		results := make([]result, calls)
-		for i := range results {
-			running.Go(func() { results[i] = s.do(t, order{Op: "delete", Key: "a", Version: 1, Addrs: script.addrs[:1]}) })
-		}
-		release := sync.OnceFunc(func() {
-			close(thaw)
-			running.Wait()
-		})
-		defer release()
-
-		// The waiting calls do not starve a take.
-		check.Until(t, patience, func() (bool, string) { return reached.Load() >= baseCalls, "too few calls run" })
-		s.want(t, order{Op: "take", Count: 1, Addrs: script.addrs[:1]}, ok, "")
-		check.Equal(t, reached.Load(), baseCalls)
-
-		release()
-		for _, r := range results {
-			check.Equal(t, r.Outcome, ok)
-		}
-	})
+	}
 
 	cases.run("a call that was not sent says so", func(t *testing.T) {
-		const calls = 3 * baseCalls
 		var reached sync.Map
 		script := front.script(func(w http.ResponseWriter, r *http.Request, _ func() response) {
 			reached.Store(r.URL.Path[strings.LastIndex(r.URL.Path, "/")+1:], true)
@@ -71,7 +69,7 @@ func (s subject) budgets(cases *group, front *proxy) {
 		alias := func(i int) string { return strings.Repeat("a", 1+i) }
 		for i := range results {
 			running.Go(func() {
-				results[i] = s.do(t, order{Op: "delete", Key: alias(i), Version: 1, Addrs: script.addrs[:1], TimeoutMS: 2000})
+				results[i] = s.do(t, order{Op: "delete", Key: alias(i), Version: 1, Addrs: script.addrs[:1], TimeoutMS: 2000, MaxCalls: 4})
 			})
 		}
 		running.Wait()

@@ -5,69 +5,91 @@ import (
 	"errors"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 )
 
-// room returns how many more operations the budget would start now.
-func room(t *testing.T, b *budget) (count int) {
-	for {
-		s := b.request(t.Context(), limits{shortPath, time.Hour})
-		defer s.release(neutral)
-		if s.queued != nil {
-			return count
-		}
-		count++
-	}
+// closeGate starts calls that the nodes must not answer, and returns once further calls would wait.
+func (m *model) closeGate(c *Client, op operation) {
+	go m.burst(c, minCalls, op)
+	time.Sleep(maxSilence)
 }
 
-func wantRoom(t *testing.T, when string, b *budget, want int) {
-	t.Helper()
-	if got := room(t, b); got != want {
-		t.Errorf("%s: the budget has room for %d, want %d", when, got, want)
-	}
-}
-
-// runTogether runs operations that all take so long.
-func runTogether(t *testing.T, b *budget, count int, took time.Duration, o outcome) {
-	var slots []*slot
-	for range count {
-		slots = append(slots, b.request(t.Context(), limits{shortPath, time.Hour}))
-	}
-
-	time.Sleep(took)
-	for _, s := range slots {
-		s.release(o)
-	}
-}
-
-func TestABudgetFollowsItsOperations(t *testing.T) {
+func TestAGateFollowsTheAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // not check.Bubble, as in model.run
-		b := newBudget(2, 8)
-		wantRoom(t, "at first", b, 8)
+		g := &gate{maxCalls: DefaultMaxCalls}
+		enter := func(count int) (turns []*turn) {
+			for range count {
+				turns = append(turns, g.enter(t.Context()))
+			}
+			return turns
+		}
+		wantWaiting := func(when string, want int) {
+			t.Helper()
+			synctest.Wait()
+			g.mu.Lock()
+			defer g.mu.Unlock()
+			if got := g.waiting.Len(); got != want {
+				t.Errorf("%s: %d calls wait, want %d", when, got, want)
+			}
+		}
 
-		runTogether(t, b, 8, time.Millisecond, success)
-		wantRoom(t, "after quick successes", b, 8+8*growth)
+		enter(minCalls - 1)
+		time.Sleep(time.Minute)
+		first := enter(100)
+		wantWaiting("in a burst beside a few slow calls", 0)
 
-		time.Sleep(time.Second)
-		wantRoom(t, "after a silence", b, 8)
+		time.Sleep(maxSilence)
+		enter(50)
+		wantWaiting("after a silence and its first probe", 49)
 
-		runTogether(t, b, 8, 4*growth*shortPath, success)
-		wantRoom(t, "after successes that took four horizons", b, 8+2)
+		time.Sleep(3 * probeInterval)
+		wantWaiting("after three more probes", 46)
 
-		time.Sleep(fastestMemory)
-		runTogether(t, b, 8, longPath, success)
-		wantRoom(t, "on a path that has become longer", b, 8+8*growth)
+		first[growEvery].leave(false)
+		wantWaiting("after a failure", 46)
+
+		for _, answered := range first[:growEvery] {
+			answered.leave(true)
+		}
+		wantWaiting("after eight answers", 37)
+
+		for _, overtaking := range enter(10) {
+			overtaking.leave(true)
+		}
+		wantWaiting("after new calls and their answers", 37)
 
 		time.Sleep(time.Minute)
-		runTogether(t, b, 3, time.Second, failure)
-		wantRoom(t, "after failures", b, 2)
+		wantWaiting("in the end", 0)
 	})
 }
 
+func TestMaxCallsLimitsTheRunningCalls(t *testing.T) {
+	const (
+		count   = 120
+		latency = time.Second
+	)
+
+	for _, limit := range []int{10, 40} {
+		var running atomic.Int32
+		m := &model{maxCalls: limit}
+		m.respond = func(_ int, _ http.ResponseWriter, r *http.Request) bool {
+			defer running.Add(-1)
+			atMost(t, "running calls", int(running.Add(1)), limit)
+			return pause(r, latency)
+		}
+
+		m.run(t, func(t *testing.T) {
+			allSucceed(t, m.burst(m.client(0), count, createLink), time.Duration(count/limit)*latency)
+		})
+	}
+}
+
+// At the limit, new calls cannot overtake those that wait.
 func TestABacklogThatDrainsTooSlowlyLetsNewCallsPass(t *testing.T) {
-	m := &model{requestCost: 10 * time.Millisecond}
+	m := &model{requestCost: 10 * time.Millisecond, maxCalls: 64}
 	m.run(t, func(t *testing.T) {
 		const stall = 10 * time.Second
 		time.AfterFunc(time.Second, func() { m.work(stall) })
@@ -121,7 +143,7 @@ func TestBlockedWritesStarveNoOtherCalls(t *testing.T) {
 			var running sync.WaitGroup
 			defer running.Wait()
 			for _, op := range blocked {
-				running.Go(func() { m.burst(c, 2*baseCalls, op) })
+				running.Go(func() { m.burst(c, 2*minCalls, op) })
 			}
 
 			time.Sleep(time.Second)
@@ -136,17 +158,6 @@ func TestBlockedWritesStarveNoOtherCalls(t *testing.T) {
 	})
 }
 
-func TestAQuickRefusalDoesNotShortenTheHorizon(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // not check.Bubble, as in model.run
-		b := newBudget(2, 8)
-		runTogether(t, b, 1, time.Millisecond, refused)
-		time.Sleep(time.Second)
-
-		runTogether(t, b, 8, time.Second, success)
-		wantRoom(t, "after slow successes", b, 8+8*growth)
-	})
-}
-
 func TestAHedgeWinsWithARefusalToo(t *testing.T) {
 	m := &model{addresses: 2}
 	m.respond = func(address int, w http.ResponseWriter, r *http.Request) bool {
@@ -158,27 +169,25 @@ func TestAHedgeWinsWithARefusalToo(t *testing.T) {
 	}
 
 	m.run(t, func(t *testing.T) {
-		for _, call := range m.burst(m.client(0), baseCalls, createLink) {
-			if call.took != maxHedgeDelay {
-				t.Errorf("a call took %v, want %v", call.took, maxHedgeDelay)
-			}
+		for _, call := range m.burst(m.client(0), minCalls, createLink) {
+			atMost(t, "a call's time", call.took, maxHedgeDelay+minHedgeDelay)
 		}
 	})
 }
 
 func TestCallsWithAShortDeadlineWaitToo(t *testing.T) {
-	m := &model{roundTrip: time.Millisecond}
+	m := &model{roundTrip: time.Millisecond, maxCalls: minCalls}
 	m.run(t, func(t *testing.T) {
-		atMost(t, "failed calls", m.burst(m.client(30*time.Millisecond), 2*baseCalls, takeOne).sum().failed, 0)
+		atMost(t, "failed calls", m.burst(m.client(30*time.Millisecond), 2*minCalls, takeOne).sum().failed, 0)
 	})
 }
 
 func TestAnObstacleSaysNothingAboutAnotherRequest(t *testing.T) {
-	l := newLanes()[writeKind]
-	l.noteFailure(&node{}, &Error{Status: http.StatusServiceUnavailable, Code: CodeBusy, Returned: 7})
-	l.noteFailure(&node{}, &Error{Status: http.StatusGatewayTimeout})
+	o := new(obstacle)
+	o.note(&node{}, &Error{Status: http.StatusServiceUnavailable, Code: CodeBusy, Returned: 7})
+	o.note(&node{}, &Error{Status: http.StatusGatewayTimeout})
 
-	got, _ := errors.AsType[*Error](l.notSent(t.Context()))
+	got, _ := errors.AsType[*Error](o.notSent(t.Context()))
 	if got == nil || got.Code != CodeBusy || got.Returned != 0 {
 		t.Errorf("got %#v, want busy without returned keys", got)
 	}
@@ -190,8 +199,11 @@ func TestACallThatWasNotSentNamesTheObstacle(t *testing.T) {
 		m.net.Down(hostOf(0))
 		m.net.Down(hostOf(1))
 
+		c := m.client(0)
+		m.closeGate(c, createLink)
+
 		notSent := 0
-		for _, call := range m.burst(m.client(0), 2*baseCalls, createLink) {
+		for _, call := range m.burst(c, 2*minCalls, within(time.Second, createLink)) {
 			if !errors.Is(call.err, ErrUnreachable) || errors.Is(call.err, ErrOutcomeUnknown) {
 				t.Errorf("got %v, want ErrUnreachable as a certain failure", call.err)
 			}
@@ -206,7 +218,7 @@ func TestACallThatWasNotSentNamesTheObstacle(t *testing.T) {
 	})
 }
 
-func TestHandshakesThatHangGiveUpTheirSlots(t *testing.T) {
+func TestHandshakesThatHangHoldUpNoOthers(t *testing.T) {
 	m := &model{protocol: secureHTTP2}
 	m.isFrozen = func(int) bool { return m.elapsed() < time.Second }
 

@@ -1,0 +1,78 @@
+"""Checks the rules for waiting calls and hedges in virtual time, with the same steps as the Go client's test."""
+
+import math
+
+from kgs_client import Client, _gate, _hedge
+
+now = 0.0
+_gate.monotonic = _hedge.monotonic = lambda: now
+
+
+def enter(gate, count, timeout=math.inf):
+    turns = [_gate.Turn(now + timeout) for _ in range(count)]
+    for turn in turns:
+        gate.enter(turn, latest_start=now)  # returns at once, but keeps the place
+    return turns
+
+
+def sleep(gate, seconds):
+    """Pass the time as the waiting calls would."""
+    global now
+    for _ in range(round(seconds / 0.1)):
+        now += 0.1001
+        gate._probe()
+
+
+def want_waiting(gate, when, want):
+    assert len(gate._waiting) == want, f"{when}: {len(gate._waiting)} calls wait, want {want}"
+
+
+gate = _gate.Gate(1024)
+enter(gate, 15)
+sleep(gate, 60)
+first = enter(gate, 100)
+want_waiting(gate, "in a burst beside a few slow calls", 0)
+
+sleep(gate, 0.5)
+held = enter(gate, 50)
+sleep(gate, 0.4)
+want_waiting(gate, "after a silence and four probes", 46)
+assert held[-1].started.is_set(), "a probe must start the newest call"
+
+gate.leave(first[8], is_answered=False)
+want_waiting(gate, "after a failure", 46)
+
+for answered in first[:8]:
+    gate.leave(answered, is_answered=True)
+want_waiting(gate, "after eight answers", 37)
+assert held[0].started.is_set(), "an answer must start the oldest call"
+
+for overtaking in enter(gate, 10):
+    gate.leave(overtaking, is_answered=True)
+want_waiting(gate, "after new calls and their answers", 37)
+
+sleep(gate, 60)
+want_waiting(gate, "in the end", 0)
+
+# Calls that never leave lose their turns at their deadline.
+gate = _gate.Gate(4)
+enter(gate, 4, timeout=15)
+enter(gate, 4)
+sleep(gate, 14)
+want_waiting(gate, "at the limit", 4)
+sleep(gate, 2)
+want_waiting(gate, "after the deadline of the running calls", 0)
+
+hedges = _hedge.HedgeThrottle()
+assert [hedges.allow(), hedges.allow()] == [True, False]
+hedges.won_at = now
+assert [hedges.allow(), hedges.allow()] == [True, True]
+now += 1.1
+assert [hedges.allow(), hedges.allow()] == [True, False]
+
+for wrong in 0, -1, 1.5, "64":
+    try:
+        Client("localhost:8080", max_calls=wrong)
+    except ValueError:
+        continue
+    raise AssertionError(f"max_calls={wrong!r} was accepted")
