@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -226,4 +227,11 @@ func TestHandshakesThatHangHoldUpNoOthers(t *testing.T) {
 		all := m.arrive([]*Client{m.client(time.Second)}, 4*time.Second, func() float64 { return 50 }, takeOne)
 		atMost(t, "failed calls", all.since(2500*time.Millisecond).sum().failed, 0)
 	})
+}
+
+func TestANegativeMaxCallsIsAMistake(t *testing.T) {
+	err := Config{Addrs: []string{hostOf(0)}, MaxCalls: -1}.Validate()
+	if err == nil || !strings.Contains(err.Error(), "MaxCalls") {
+		t.Errorf("Validate = %v, want an error about MaxCalls", err)
+	}
 }

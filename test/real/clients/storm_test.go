@@ -74,7 +74,7 @@ func stormRows() (rows []stormRow) {
 	}
 
 	return append(rows,
-		stormRow{"go", "links", 30, http1TLS, 16},
+		stormRow{"go", "links", 30, http1TLS, 4},
 		stormRow{"python", "links", 4, withTLS, 0},
 		stormRow{"typescript", "links", 4, withTLS, 0},
 	)
