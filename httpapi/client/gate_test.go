@@ -88,7 +88,38 @@ func TestMaxCallsLimitsTheRunningCalls(t *testing.T) {
 	}
 }
 
-// At the limit, new calls cannot overtake those that wait.
+// Each worker calls again at once. After a canceled call, it must not keep its place from the others.
+func TestMoreWorkersThanMaxCallsTakeTurns(t *testing.T) {
+	const workers = 100
+
+	m := &model{maxCalls: 40}
+	m.respond = func(_ int, _ http.ResponseWriter, r *http.Request) bool { return pause(r, 333*time.Millisecond) }
+
+	m.run(t, func(t *testing.T) {
+		c := m.client(0)
+		m.call(c, takeOne)
+
+		var running sync.WaitGroup
+		for i := range workers {
+			running.Go(func() {
+				if i < m.maxCalls {
+					m.call(c, within(time.Duration(100+i)*time.Millisecond, takeOne))
+				} else {
+					time.Sleep(time.Millisecond)
+				}
+
+				var all calls
+				for m.elapsed() < 6*time.Second {
+					all = append(all, m.call(c, takeOne))
+				}
+				allSucceed(t, all, 2*time.Second)
+			})
+		}
+		running.Wait()
+	})
+}
+
+// At the limit, new calls wait behind the others.
 func TestABacklogThatDrainsTooSlowlyLetsNewCallsPass(t *testing.T) {
 	m := &model{requestCost: 10 * time.Millisecond, maxCalls: 64}
 	m.run(t, func(t *testing.T) {

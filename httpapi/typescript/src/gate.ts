@@ -47,12 +47,14 @@ export class Gate {
 
   /** Ends the turn. Only the first call has an effect. */
   leave(turn: Turn, isAnswered: boolean): void {
+    const wasFull = this.#running.size >= this.maxCalls;
     turn.isWaiting = false;
     if (!this.#running.delete(turn)) return;
     if (isAnswered) this.#quietSince = performance.now();
 
     // A call that has overtaken passes on no turn, or the running calls would grow with each new one.
-    if (isAnswered && !turn.hasOvertaken) {
+    // At the limit it does, or a caller that calls again at once would keep its place for ever.
+    if (isAnswered && (wasFull || !turn.hasOvertaken)) {
       this.#answers++;
       this.#admit(this.#answers % growEvery === 0 ? 2 : 1);
     } else {

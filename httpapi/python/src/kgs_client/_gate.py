@@ -72,12 +72,14 @@ class Gate:
             if turn not in self._running:
                 return
 
+            was_full = len(self._running) >= self._max_calls
             self._running.pop(turn, None)
             if is_answered:
                 self._quiet_since = monotonic()
 
             # A call that has overtaken passes on no turn, or the running calls would grow with each new one.
-            if is_answered and not turn.has_overtaken:
+            # At the limit it does, or a caller that calls again at once would keep its place for ever.
+            if is_answered and (was_full or not turn.has_overtaken):
                 self._answers += 1
                 self._admit(2 if self._answers % GROW_EVERY == 0 else 1)
             else:

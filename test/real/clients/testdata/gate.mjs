@@ -53,6 +53,13 @@ wantWaiting("after new calls and their answers", 37);
 sleep(60_000);
 wantWaiting("in the end", 0);
 
+// At the limit, every answer starts a waiting call, or workers that call again at once would keep their places.
+gate = new Gate(20);
+gate.leave(enter(30)[0], false);
+gate.leave(enter(1)[0], true);
+wantWaiting("after an answer at the limit", 9);
+turns.length = 0;
+
 // Calls that a Worker has dropped never leave. They lose their turns at their deadline.
 gate = new Gate(4);
 enter(4, 15_000);

@@ -54,6 +54,13 @@ want_waiting(gate, "after new calls and their answers", 37)
 sleep(gate, 60)
 want_waiting(gate, "in the end", 0)
 
+# At the limit, every answer starts a waiting call, or workers that call again at once would keep their places.
+gate = _gate.Gate(20)
+first = enter(gate, 30)
+gate.leave(first[0], is_answered=False)
+gate.leave(enter(gate, 1)[0], is_answered=True)
+want_waiting(gate, "after an answer at the limit", 9)
+
 # Calls that never leave lose their turns at their deadline.
 gate = _gate.Gate(4)
 enter(gate, 4, timeout=15)
