@@ -46,21 +46,22 @@ func TestAGateFollowsTheAnswers(t *testing.T) {
 		enter(50)
 		wantWaiting("after a silence and its first probe", 49)
 
-		time.Sleep(3 * probeInterval)
-		wantWaiting("after three more probes", 46)
+		time.Sleep(5 * probeInterval)
+		wantWaiting("after five more probes", 44)
+		enter(20)
 
 		first[growEvery].leave(false)
-		wantWaiting("after a failure", 46)
+		wantWaiting("after a failure", 64)
 
 		for _, answered := range first[:growEvery] {
 			answered.leave(true)
 		}
-		wantWaiting("after eight answers", 37)
+		wantWaiting("after eight answers, of which the first starts the recent calls", 35)
 
 		for _, overtaking := range enter(10) {
 			overtaking.leave(true)
 		}
-		wantWaiting("after new calls and their answers", 37)
+		wantWaiting("after new calls and their answers", 35)
 
 		time.Sleep(time.Minute)
 		wantWaiting("in the end", 0)

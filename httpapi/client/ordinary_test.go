@@ -156,6 +156,23 @@ func TestABurstStartsAtOnce(t *testing.T) {
 	})
 }
 
+func TestSlowCallsDelayABurstOnlyUntilAnAnswer(t *testing.T) {
+	forEach(t, []time.Duration{30 * time.Millisecond, 200 * time.Millisecond}, func(t *testing.T, roundTrip time.Duration) {
+		m := &model{roundTrip: roundTrip}
+		m.respond = func(_ int, _ http.ResponseWriter, r *http.Request) bool {
+			return r.URL.Path == "/v1/links" && pause(r, 10*time.Second)
+		}
+
+		m.run(t, func(t *testing.T) {
+			c := m.client(0)
+			m.closeGate(c, createLink)
+
+			// The probe and the others each need a connection.
+			allSucceed(t, m.burst(c, 200, within(5*roundTrip, takeOne)), 4*roundTrip)
+		})
+	})
+}
+
 func TestRefusalsAreAnswers(t *testing.T) {
 	forEach(t, []int{900, 3 * DefaultMaxCalls}, func(t *testing.T, count int) {
 		m := &model{roundTrip: 300 * time.Millisecond}

@@ -13,8 +13,8 @@ export interface Turn {
   /** The gate calls this when the call may start. */
   readonly wake: () => void;
   isWaiting: boolean;
-  /** It has started at once although others were waiting. */
-  readonly hasOvertaken: boolean;
+  /** It has started like a new call although others were waiting. */
+  hasOvertaken: boolean;
 }
 
 /** Holds back new calls while no node answers, and then starts them at the pace of the answers. */
@@ -50,7 +50,7 @@ export class Gate {
     const wasFull = this.#running.size >= this.maxCalls;
     turn.isWaiting = false;
     if (!this.#running.delete(turn)) return;
-    if (isAnswered) this.#quietSince = performance.now();
+    if (isAnswered) this.#endSilence();
 
     // A call that has overtaken passes on no turn, or the running calls would grow with each new one.
     // At the limit it does, or a caller that calls again at once would keep its place for ever.
@@ -81,6 +81,20 @@ export class Gate {
     const limit = Math.min(Math.max(this.#running.size + count, minCalls), this.maxCalls);
     while (this.#trimWaiting() && this.#running.size < limit) {
       this.#start(this.#prefersNewest() ? this.#waiting.pop()! : this.#waiting.shift()!);
+    }
+  }
+
+  /** Notes an answer. If that ends a silence, the calls that have only just come start like new ones. */
+  #endSilence(): void {
+    const now = performance.now();
+    const wasSilent = now - this.#quietSince >= maxSilence;
+    this.#quietSince = now;
+
+    while (wasSilent && this.#trimWaiting() && this.#running.size < this.maxCalls) {
+      const newest = this.#waiting.at(-1)!;
+      if (now - newest.enteredAt >= maxSilence) return;
+      newest.hasOvertaken = true;
+      this.#start(this.#waiting.pop()!);
     }
   }
 

@@ -20,7 +20,7 @@ class Turn:
         self.entered_at = monotonic()
         self.deadline = deadline
         self.started = threading.Event()
-        self.has_overtaken = False  # it has started at once although others were waiting
+        self.has_overtaken = False  # it has started like a new call although others were waiting
 
 
 class Gate:
@@ -75,7 +75,7 @@ class Gate:
             was_full = len(self._running) >= self._max_calls
             self._running.pop(turn, None)
             if is_answered:
-                self._quiet_since = monotonic()
+                self._end_silence()
 
             # A call that has overtaken passes on no turn, or the running calls would grow with each new one.
             # At the limit it does, or a caller that calls again at once would keep its place for ever.
@@ -99,6 +99,18 @@ class Gate:
         limit = min(max(len(self._running) + count, MIN_CALLS), self._max_calls)
         while self._waiting and len(self._running) < limit:
             self._start(newest=self._prefers_newest())
+
+    def _end_silence(self) -> None:
+        """Note an answer. If that ends a silence, the calls that have only just come start like new ones."""
+        was_silent = monotonic() - self._quiet_since >= MAX_SILENCE
+        self._quiet_since = monotonic()
+
+        while was_silent and self._waiting and len(self._running) < self._max_calls:
+            newest = next(reversed(self._waiting))
+            if monotonic() - newest.entered_at >= MAX_SILENCE:
+                return
+            newest.has_overtaken = True
+            self._start(newest=True)
 
     def _start(self, newest: bool) -> None:
         turn, _ = self._waiting.popitem(last=newest)

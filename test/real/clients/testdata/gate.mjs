@@ -36,19 +36,20 @@ wantWaiting("in a burst beside a few slow calls", 0);
 
 sleep(500);
 const held = enter(50);
-sleep(400);
-wantWaiting("after a silence and four probes", 46);
+sleep(600);
+wantWaiting("after a silence and six probes", 44);
 assert(!held.at(-1).isWaiting, "a probe must start the newest call");
 
+enter(20);
 gate.leave(first[8], false);
-wantWaiting("after a failure", 46);
+wantWaiting("after a failure", 64);
 
 for (const answered of first.slice(0, 8)) gate.leave(answered, true);
-wantWaiting("after eight answers", 37);
+wantWaiting("after eight answers, of which the first starts the recent calls", 35);
 assert(!held[0].isWaiting, "an answer must start the oldest call");
 
 for (const overtaking of enter(10)) gate.leave(overtaking, true);
-wantWaiting("after new calls and their answers", 37);
+wantWaiting("after new calls and their answers", 35);
 
 sleep(60_000);
 wantWaiting("in the end", 0);

@@ -35,21 +35,22 @@ want_waiting(gate, "in a burst beside a few slow calls", 0)
 
 sleep(gate, 0.5)
 held = enter(gate, 50)
-sleep(gate, 0.4)
-want_waiting(gate, "after a silence and four probes", 46)
+sleep(gate, 0.6)
+want_waiting(gate, "after a silence and six probes", 44)
 assert held[-1].started.is_set(), "a probe must start the newest call"
 
+enter(gate, 20)
 gate.leave(first[8], is_answered=False)
-want_waiting(gate, "after a failure", 46)
+want_waiting(gate, "after a failure", 64)
 
 for answered in first[:8]:
     gate.leave(answered, is_answered=True)
-want_waiting(gate, "after eight answers", 37)
+want_waiting(gate, "after eight answers, of which the first starts the recent calls", 35)
 assert held[0].started.is_set(), "an answer must start the oldest call"
 
 for overtaking in enter(gate, 10):
     gate.leave(overtaking, is_answered=True)
-want_waiting(gate, "after new calls and their answers", 37)
+want_waiting(gate, "after new calls and their answers", 35)
 
 sleep(gate, 60)
 want_waiting(gate, "in the end", 0)
