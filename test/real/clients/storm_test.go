@@ -66,10 +66,11 @@ func (r stormRow) id() string {
 	return id
 }
 
+// stormRows gives a limit to the rows of HTTP/1.1 that are known to stay overloaded without one.
 func stormRows() (rows []stormRow) {
 	for _, kind := range []string{"keys", "links", "redemptions"} {
 		for _, clients := range []int{4, 100} {
-			rows = append(rows, stormRow{"go", kind, clients, withTLS, 0}, stormRow{"go", kind, clients, plain, 0})
+			rows = append(rows, stormRow{"go", kind, clients, withTLS, 0}, stormRow{"go", kind, clients, plain, 64})
 		}
 	}
 
