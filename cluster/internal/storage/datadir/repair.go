@@ -67,6 +67,11 @@ func (d *Dir) RequireLog() error {
 // checkPosition refuses a state that has gone back so far that the log cannot continue it. Its files
 // then stay as they are. Otherwise the log has all rows of the tables that Pebble deletes.
 func (d *Dir) checkPosition(at store.Applied) error {
+	// Earlier notes say nothing then, because a received snapshot can take the state back.
+	if snapshots.AwaitsRestore(d.cfg.Files, d.Path("snapshots")) {
+		return nil
+	}
+
 	_, flushed, err := snapshots.Salvage(d.cfg.Files, d.Path("snapshots"))
 	if err != nil || at.Index >= flushed {
 		return err

@@ -43,6 +43,20 @@ func Salvage(files vfs.FS, dir string) (meta raft.SnapshotMeta, applied uint64, 
 	return raft.SnapshotMeta{}, 0, nil
 }
 
+// AwaitsRestore reports whether the newest snapshot in a directory still has its data file. The state
+// is then either that of the snapshot, or about to be replaced by it.
+func AwaitsRestore(files vfs.FS, dir string) bool {
+	names, _ := files.List(dir) // Salvage and New report any error
+	slices.Sort(names)
+
+	for _, name := range slices.Backward(names) {
+		if id, isNote := strings.CutSuffix(name, ".json"); isNote {
+			return slices.Contains(names, id+".data")
+		}
+	}
+	return false
+}
+
 // Note records a snapshot at a log position that the state already includes. A repair calls it, so
 // that raft starts from there and needs no earlier entries.
 func (s *Store) Note(at raftlog.Position, members raft.Configuration) error {
