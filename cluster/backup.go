@@ -2,16 +2,24 @@ package cluster
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/admin/restore"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
 )
 
 // Backup writes a backup of everything acknowledged so far. It works on any node. ctx limits
 // only the wait for this node to catch up; to cancel the writing, make w fail.
+//
+// A node whose recovery has kept damaged rows returns ErrRefused, because reading them would stop it.
 func (n *Node) Backup(ctx context.Context, w io.Writer) error {
+	if damage := n.dir.Damage(); errors.Is(damage, store.ErrDamagedRows) {
+		return fmt.Errorf("%w: a backup would stop this node: %v", ErrRefused, damage)
+	}
 	if err := n.reads.AwaitFormed(ctx); err != nil {
 		return err
 	}

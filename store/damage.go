@@ -41,8 +41,8 @@ func (s *state) noteDamage(cause error) {
 const keptDamageName = "DAMAGED-ROWS"
 
 // KeepDamage marks a state whose damaged rows nothing can repair, so that the others can be read. Each
-// later Open reports the cause as its Damage, and acts as with Options.RowsOnly. Otherwise a compaction
-// that is due would read the damage, and Open would fail every time.
+// later Open reports ErrDamagedRows and the cause as its Damage, and acts as with Options.RowsOnly.
+// Otherwise a compaction that is due would read the damage, and Open would fail every time.
 func (db *DB) KeepDamage(cause string) error {
 	s, err := db.acquire()
 	if err != nil {
@@ -68,7 +68,7 @@ func keptDamage(fsys vfs.FS, dir string) error {
 	defer file.Close()
 
 	cause, _ := io.ReadAll(io.LimitReader(file, maxLen))
-	return errors.New(string(cause))
+	return fmt.Errorf("%w: %s", ErrDamagedRows, cause)
 }
 
 // HasDamage reports whether a table of the closed state in o.Dir is damaged. It opens the state, and

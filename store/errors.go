@@ -23,6 +23,9 @@ var (
 	ErrUnwritable = errors.New("store: directory cannot be written")
 	// ErrCorrupt: files are damaged or missing. Retrying does not help; see adviceCorrupt.
 	ErrCorrupt = errors.New("store: state on disk is damaged")
+	// ErrDamagedRows is the Damage of a state after KeepDamage. A Report of package cluster recognizes
+	// it by this text.
+	ErrDamagedRows = errors.New("damaged rows were kept")
 	// ErrVersion: the state or stream was written by a version of kgs that this one does not know.
 	ErrVersion = errors.New("store: written by another version of kgs; upgrade this node: run the version that wrote it, or a later one")
 	// ErrStream: a snapshot stream is truncated, damaged, or not a snapshot stream.

@@ -38,7 +38,7 @@ func (db *DB) openState(dir string, create bool) (*state, error) {
 	f.onDamage = s.noteDamage
 	if !create {
 		if cause := keptDamage(db.opts.FS, dir); cause != nil {
-			s.noteDamage(cause)
+			s.damage.set(cause)
 		}
 	}
 
