@@ -5,6 +5,7 @@ import (
 	"time"
 
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/store"
 )
 
 // Report is what a node says about the things that an admin looks after.
@@ -19,6 +20,9 @@ type Report struct {
 	// Damage says why it could not read or copy a file of its state since its start; "" if it could.
 	// Such a node may not be able to start again.
 	Damage string
+	// DamagedRows means that the Damage is in rows that a recovery has kept. The node only serves to
+	// export its links.
+	DamagedRows bool
 	// RewriteFailed is only set by release 0.11.0, which tries to repair the Damage when it starts.
 	RewriteFailed bool
 
@@ -92,6 +96,7 @@ func reportOf(status *clusterpb.StatusResponse) *Report {
 		Uptime:      time.Duration(status.UptimeMs) * time.Millisecond,
 
 		Damage:        r.Damage,
+		DamagedRows:   strings.HasPrefix(r.Damage, store.ErrDamagedRows.Error()),
 		RewriteFailed: r.RewriteFailed,
 
 		RequiresTokens: status.RequiresTokens,

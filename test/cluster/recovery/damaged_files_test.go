@@ -272,6 +272,7 @@ func TestNoCompactionStopsTheExportOfANodeWithDamagedRows(t *testing.T) {
 		page := check.Must(n.Links(harness.Patient(t), cluster.Linearizable, fsm.LinkQuery{Limit: 10}))
 		check.Equal(t, page.Links[0].Key, slices.Min(keys))
 		check.Contains(t, reportOf(t, c, "n1").Damage, "rows of links")
+		check.Equal(t, reportOf(t, c, "n1").DamagedRows, true)
 
 		// A scheduled backup begins a second after the start.
 		check.ErrorIs(t, n.Backup(harness.Patient(t), io.Discard), cluster.ErrRefused)

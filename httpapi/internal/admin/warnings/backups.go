@@ -20,10 +20,11 @@ const (
 // saveCommand protects the data until the schedule works again.
 const saveCommand = "kgs snapshot save manual.backup"
 
-// checkBackups warns only about nodes that schedule backups.
+// checkBackups warns only about nodes that schedule backups. A node with damaged rows cannot save any,
+// so it only gets the advice of checkDamage.
 func (l *List) checkBackups(f Facts) {
 	for _, n := range f.Status.Nodes {
-		if n.Report == nil || n.Report.Process.BackupFailure == "" {
+		if n.Report == nil || n.Report.Process.BackupFailure == "" || n.Report.DamagedRows {
 			continue
 		}
 		l.warnings = append(l.warnings, warning{
@@ -52,7 +53,7 @@ func (l *List) checkBackupAge(f Facts) {
 	var findings []string
 	for _, n := range f.Status.Nodes {
 		switch {
-		case n.Report == nil, !isBackupOverdue(n.Report, f.now()):
+		case n.Report == nil, n.Report.DamagedRows, !isBackupOverdue(n.Report, f.now()):
 		case !n.Healthy: // checkHealth names the cause
 		case someHaveRecent && n.Report.Uptime < minBackupDelay: // it makes up for the time that it was down
 		case n.Report.Process.LastBackup.IsZero():

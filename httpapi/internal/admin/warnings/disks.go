@@ -46,17 +46,17 @@ func (l *List) checkDamage(f Facts) {
 			continue
 		}
 
-		l.warnings = append(l.warnings, warning{
-			Warning: client.Warning{
-				Name: diskDamaged,
-				Message: fmt.Sprintf("the disk of %s may be failing, because a file of its state could not be read, and it may not start again: %s",
-					n.ID, damageAdvice(n, f.Status.Nodes)),
-				Command: saveCommand,
-				Node:    n.ID,
-			},
-			source: inMetrics,
-			cause:  n.Report.Damage,
-		})
+		w := client.Warning{Name: diskDamaged, Node: n.ID}
+		if n.Report.DamagedRows {
+			w.Message = n.ID + " has damaged rows, and stops if it reads them: keep clients and other nodes away, export its links, " +
+				"and run 'kgs links restore links.jsonl --all --overwrite' in a new cluster"
+			w.Command = "kgs links export >links.jsonl"
+		} else {
+			w.Message = fmt.Sprintf("the disk of %s may be failing, because a file of its state could not be read, and it may not start again: %s",
+				n.ID, damageAdvice(n, f.Status.Nodes))
+			w.Command = saveCommand
+		}
+		l.warnings = append(l.warnings, warning{Warning: w, source: inMetrics, cause: n.Report.Damage})
 	}
 }
 

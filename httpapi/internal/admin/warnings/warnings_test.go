@@ -233,6 +233,20 @@ func TestTheAdviceForDamageDependsOnTheOtherVoters(t *testing.T) {
 	}
 }
 
+func TestANodeWithDamagedRowsIsToldToExport(t *testing.T) {
+	w := newWorld()
+	w.n2.Report.Damage = "rows of links cannot be repaired"
+	w.n2.Report.DamagedRows = true
+	w.n2.Report.Process.BackupInterval = time.Hour
+	w.n2.Report.Process.LastBackup = now.Add(-24 * time.Hour)
+	w.n2.Report.Process.BackupFailure = "refused"
+
+	found := Find(w.Facts).For(admin)
+	check.Equal(t, len(found), 1)
+	check.Equal(t, found[0].Command, "kgs links export >links.jsonl")
+	check.Equal(t, strings.Contains(found[0].Message, "backup"), false)
+}
+
 func TestClocks(t *testing.T) {
 	checkCases(t, []findCase{
 		{"at the limit", func(w *world) { w.n2.ClockAhead = 30 * time.Second }, ""},
