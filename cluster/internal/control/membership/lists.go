@@ -70,9 +70,10 @@ func (m *Manager) compare(ctx context.Context, term uint64) (wrong []peers.Membe
 		return nil, err
 	}
 
-	// The answers only count against a leader that has led all along.
+	// The answers only count against a leader that has led all along. Raft knows of a later term
+	// before Leading does.
 	own := m.cfg.OwnStatus()
-	if now, err := m.cfg.Leadership.Leading(); err != nil || now != term {
+	if now, err := m.cfg.Leadership.Leading(); err != nil || now != term || own.Term != term {
 		return nil, failure.ErrNotLeader
 	}
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -59,4 +60,13 @@ func TestWhoseMemberListIsWrong(t *testing.T) {
 			check.Equal(t, checkOwnList(leader.Members, members, others) != nil, c.leaderIsWrong)
 		})
 	}
+}
+
+// Its successor's list would count against it.
+func TestALeaderThatRaftHasDeposedComparesNoLists(t *testing.T) {
+	withLeader(t, "n1 n2 n3", func(t *testing.T, l *leader) {
+		l.raftTerm = 2
+		_, err := l.m.compare(t.Context(), 1)
+		check.ErrorIs(t, err, failure.ErrNotLeader)
+	})
 }

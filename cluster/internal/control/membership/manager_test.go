@@ -27,8 +27,9 @@ type leader struct {
 
 	leadership *parttest.Leadership
 	mover
-	diskErr error
-	commit  time.Duration // how long a change of the configuration takes
+	raftTerm uint64 // if raft is ahead of leadership
+	diskErr  error
+	commit   time.Duration // how long a change of the configuration takes
 }
 
 // withLeader runs a test in a bubble. voters is a list of ids, like "n1 n2".
@@ -54,10 +55,16 @@ func withLeader(t *testing.T, voters string, test func(*testing.T, *leader)) {
 			Transfers:  &l.mover,
 			Disks:      l,
 			Lifecycle:  l,
-			OwnStatus:  func() *clusterpb.StatusResponse { return l.Status("n1") },
+			OwnStatus:  l.ownStatus,
 		})
 		test(t, l)
 	})
+}
+
+func (l *leader) ownStatus() *clusterpb.StatusResponse {
+	status := l.Status("n1")
+	status.Term = max(l.leadership.Term.Load(), l.raftTerm)
+	return status
 }
 
 func (l *leader) AddNonvoter(id raft.ServerID, addr raft.ServerAddress, _ uint64, _ time.Duration) raft.IndexFuture {
