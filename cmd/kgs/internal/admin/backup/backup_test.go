@@ -38,7 +38,7 @@ func golden(t *testing.T) []byte {
 func goldenTable(path, sha string) string {
 	state := ""
 	if sha != "" {
-		state = "state      1193 bytes\n"
+		state = "state      3023 bytes\n"
 		sha = "sha256     " + sha + "\n"
 	}
 	return "file       " + path + ", 590 bytes\n" + sha + "cluster    cae9609a01ac59aa\nlog index  11, term 2\n" +
@@ -49,7 +49,7 @@ func goldenTable(path, sha string) string {
 func goldenJSON(path, sha string) string {
 	state := ""
 	if sha != "" {
-		state = `,"state_bytes":239,"state_disk_bytes":1193`
+		state = `,"state_bytes":239,"state_disk_bytes":3023`
 		sha = `"sha256":"` + sha + `",`
 	}
 	return `{"file":"` + path + `","bytes":590,` + sha + `"cluster_id":"cae9609a01ac59aa","index":11,"term":2,` +
