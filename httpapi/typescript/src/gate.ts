@@ -89,8 +89,9 @@ export class Gate {
     const now = performance.now();
     const wasSilent = now - this.#quietSince >= maxSilence;
     this.#quietSince = now;
+    if (!wasSilent) return;
 
-    while (wasSilent && this.#trimWaiting() && this.#running.size < this.maxCalls) {
+    while (this.#trimWaiting() && this.#running.size < this.maxCalls) {
       const newest = this.#waiting.at(-1)!;
       if (now - newest.enteredAt >= maxSilence) return;
       newest.hasOvertaken = true;

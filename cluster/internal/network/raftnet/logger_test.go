@@ -4,7 +4,6 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -27,7 +26,7 @@ func TestOnlyAppendsThatKeepFailingAreAWarning(t *testing.T) {
 		"several restart in turn": {12, 5 * time.Second, []raft.ServerID{"n2", "n3", "n4"}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				var out strings.Builder
 				log := NewLogger(t.Context(), hclog.New(&hclog.LoggerOptions{Output: &out, Level: hclog.Warn}))
 
