@@ -14,7 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
-// A vote, a connection and a formation each belong to one disk, whoever gets its id or address later.
+// A vote, a connection and a formation each belong to one disk, and not to a later one with its id or address.
 
 // pickyDisk refuses log entries of some types while it is told to.
 type pickyDisk struct {
