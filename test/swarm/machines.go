@@ -206,6 +206,11 @@ func (w *world) config(m *machine) cluster.Config {
 			cfg.Join = append(cfg.Join, other.addr)
 		}
 	}
+
+	// The last member still needs the setting, although nobody answers there.
+	if len(cfg.Join) == 0 {
+		cfg.Join = []string{"gone:9080"}
+	}
 	return cfg
 }
 
