@@ -54,6 +54,7 @@ func newStaleCluster(t *testing.T, isOlder bool) *staleCluster {
 	time.Sleep(10 * time.Second)
 	harness.MustCreateMany(t, n1, 20)
 	time.Sleep(time.Second)
+	check.Await(t, "a snapshot in the term of n1", c.Node("n3").Snapshot)
 
 	c.Split([]string{"n1"}, []string{"n2", "n3", "n4"})
 	for i := range staleEntries {
@@ -64,7 +65,6 @@ func newStaleCluster(t *testing.T, isOlder bool) *staleCluster {
 	c.Kill("n1")
 
 	c.leader = c.TransferTo(t, "n3")
-	c.writeAndSnapshot(c.leader)
 	return c
 }
 
@@ -94,7 +94,7 @@ func (c *staleCluster) checkLooksLonger(than *cluster.Node) {
 	check.Greater(c.t, check.Must(c.disks["n1"].Log.LastIndex()), than.Machine().Applied())
 }
 
-// The member list of n1 still has n2 as one of three voters.
+// The member list of n1 still has n2 as one of three voters, and the last note of n3 is from its term.
 func TestP1_ANewDiskDoesNotElectADeposedLeader(t *testing.T) {
 	withStaleLog(t, func(t *testing.T, c *staleCluster) {
 		n2 := c.replaceN2()
@@ -111,6 +111,7 @@ func TestP1_ANewDiskDoesNotElectADeposedLeader(t *testing.T) {
 // The state that n1 receives has the new disk of n2, which is empty and would vote for anybody.
 func TestP1_ADeposedLeaderDoesNotCampaignAfterASnapshot(t *testing.T) {
 	withStaleLog(t, func(t *testing.T, c *staleCluster) {
+		c.writeAndSnapshot(c.leader)
 		c.replaceN2()
 		check.AwaitTrue(t, "n2 is admitted", func() bool { return !check.Must(c.leader.Machine().Node("n2")).Removed })
 		c.Split([]string{"n2"}, []string{"n3", "n4"})
@@ -131,6 +132,7 @@ func TestP1_ADeposedLeaderDoesNotCampaignAfterASnapshot(t *testing.T) {
 // n1 gets the state of n3, and then meets n2, which has a later note and an earlier state.
 func TestP8_AStartAppliesNoEntryOfADeposedLeader(t *testing.T) {
 	withStaleLog(t, func(t *testing.T, c *staleCluster) {
+		c.writeAndSnapshot(c.leader)
 		c.writeAndSnapshot(c.Node("n2"))
 		time.Sleep(3 * time.Second)
 
