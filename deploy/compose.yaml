@@ -26,7 +26,7 @@ name: kgs
 x-node: &node
   image: kgs
   pull_policy: never # n1 builds it
-  restart: unless-stopped
+  restart: unless-stopped # never gives up, so stop a node that you have removed
   stop_grace_period: 60s # a leader returns its keys and hands over
   mem_limit: 1g # a node sizes its caches by this
   read_only: true

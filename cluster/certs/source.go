@@ -131,7 +131,7 @@ func (s *Source) parse(c *content) error {
 	if s.files.CA == "" {
 		c.expires = pair.Leaf.NotAfter
 		if time.Now().After(c.expires) && (!s.spare || s.current.Load().pair != nil) {
-			return fmt.Errorf("TLS certificate %s expired at %s: renew it", s.files.Cert, c.expires.Format(time.RFC3339))
+			return datesError("TLS certificate "+s.files.Cert, pair.Leaf)
 		}
 		return nil
 	}
@@ -146,7 +146,11 @@ func (s *Source) parse(c *content) error {
 	}
 
 	for _, use := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
-		if c.expires, err = Verify(chain, c.roots, use); err != nil {
+		c.expires, err = Verify(chain, c.roots, use)
+		if explained := explainDates(s.files.Cert, err); explained != nil {
+			return explained
+		}
+		if err != nil {
 			return fmt.Errorf("TLS certificate %s: %w; want one of the CA in %s, for clients and servers, as kgs tls init makes them", s.files.Cert, err, s.files.CA)
 		}
 	}

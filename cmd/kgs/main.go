@@ -62,6 +62,9 @@ func main() {
 	if !slices.Contains(endedBySignal, cmd.CommandPath()) {
 		interrupt.Reraise(ctx)
 	}
+	if isNode {
+		os.Exit(serve.ExitCode(err))
+	}
 	os.Exit(cli.ExitCode(err))
 }
 

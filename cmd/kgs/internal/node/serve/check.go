@@ -21,12 +21,14 @@ import (
 func (f *nodeFlags) check() (cluster.Config, nodeTLS, error) {
 	config, err := f.clusterConfig()
 	if err != nil {
-		return config, nodeTLS{}, err
+		return config, nodeTLS{}, wrongSetting(err)
 	}
+
+	// Faults of files are not permanent: the clock may be wrong, or a tool may be renewing them.
 	certificates, err := f.tls.open(f.nodeID, f.acme.email != "")
 	_, badRoots := f.acme.roots()
 	_, badSignIn := f.signInConfig()
-	return config, certificates, errors.Join(err, badRoots, f.traces.CheckFiles(), f.checkOpen(), f.checkDataDir(), f.geo.open(), badSignIn)
+	return config, certificates, errors.Join(err, badRoots, f.traces.CheckFiles(), f.checkOpen(), wrongSetting(f.checkDataDir()), f.geo.open(), badSignIn)
 }
 
 // checkDataDir refuses a data directory that is a file or belongs to another node.

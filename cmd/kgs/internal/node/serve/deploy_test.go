@@ -265,6 +265,12 @@ func TestSystemdUnit(t *testing.T) {
 	if !strings.Contains(unit, "\nRestart=always\n") {
 		t.Error("a node that a signal ended may stay down")
 	}
+	if !strings.Contains(unit, "\nStartLimitIntervalSec=0\n") {
+		t.Error("a fault that passes may stop the node for good")
+	}
+	if !strings.Contains(unit, "\nEnvironment="+permanentExitVariable+"=78\nRestartPreventExitStatus=78\n") {
+		t.Error("a removed node restarts for ever")
+	}
 	if strings.Contains(unit, "\nType=notify\n") &&
 		!regexp.MustCompile(`(?m)^RestrictAddressFamilies=.*\bAF_UNIX\b`).MatchString(unit) {
 		t.Error("the node cannot say that it has started")
@@ -297,7 +303,7 @@ func TestPackagedSettings(t *testing.T) {
 
 // TestKGSNamesInDeploy: all mentioned settings exist.
 func TestKGSNamesInDeploy(t *testing.T) {
-	known := append([]string{"KGS_UPDATE"}, clientSettings...)
+	known := append([]string{"KGS_UPDATE", permanentExitVariable}, clientSettings...)
 	_, flags := newNodeFlags()
 	flags.VisitAll(func(flag *pflag.Flag) { known = append(known, settings.EnvName(flag.Name)) })
 	files, err := filepath.Glob("../../../../../deploy/*")

@@ -72,7 +72,7 @@ process immediately. The pid is in DIR/kgs.pid.`,
 			hangups := catchHangups() // before reading the settings, so that no change is missed
 			from, err := settings.Apply(cmd.Flags())
 			if err != nil {
-				return err
+				return wrongSetting(err)
 			}
 
 			log := f.newLogger("", f.logLevel, stderr)
@@ -108,6 +108,9 @@ process immediately. The pid is in DIR/kgs.pid.`,
 	}
 
 	f.register(cmd.Flags())
+	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		return wrongSetting(cmd.Parent().FlagErrorFunc()(cmd, err))
+	})
 	return cmd
 }
 
@@ -197,8 +200,13 @@ func (p *process) run(ctx context.Context) (err error) {
 			err = fmt.Errorf("%w. Keys burned on the other side: %s", err, burned)
 		}
 		if unsent != nil {
+			// This is not permanent, because the next start tries to send them again.
 			return fmt.Errorf("%w. Warning: %w", err, unsent)
 		}
+	}
+
+	if cluster.IsPermanent(err) {
+		return permanentError{err}
 	}
 	return err
 }

@@ -73,6 +73,8 @@ func (f *nodeFlags) signInConfig() (*httpapi.SignIn, error) {
 		faults = append(faults, errors.New("--oidc-issuer needs --auth on: without tokens, everybody is an admin"))
 	}
 
+	faults = []error{wrongSetting(errors.Join(faults...))}
+
 	if secretFile != "" {
 		var err error
 		if c.ClientSecret, err = readSecret(secretFile); err != nil {

@@ -1,0 +1,43 @@
+package serve
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"strconv"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+)
+
+// A supervisor should restart a node after any fault that can pass: an address, a name or a mount
+// that is not there yet, a wrong clock, a busy port. A needless restart costs a line in the log,
+// and a missing one an outage. So a fault counts as permanent only if it is known to be.
+
+// permanentExitVariable holds the exit code for permanent faults. A supervisor has to ask for one,
+// because scripts rely on the code 1.
+const permanentExitVariable = "KGS_PERMANENT_EXIT_CODE"
+
+// permanentError is a fault that comes again at each start, until a person acts on this machine.
+type permanentError struct{ error }
+
+func (e permanentError) Unwrap() error { return e.error }
+
+// wrongSetting marks a mistake in the settings as permanent, unless a file could not be read: its
+// volume may not be mounted yet. wrongSetting(nil) is nil.
+func wrongSetting(err error) error {
+	if err == nil || errors.As(err, new(*fs.PathError)) {
+		return err
+	}
+	return permanentError{err}
+}
+
+// ExitCode is cli.ExitCode for 'kgs serve'.
+func ExitCode(err error) int {
+	code, parseErr := strconv.ParseUint(os.Getenv(permanentExitVariable), 10, 8)
+	isRequested := parseErr == nil && code != cli.ExitOK
+
+	if isRequested && errors.As(err, new(permanentError)) {
+		return int(code)
+	}
+	return cli.ExitCode(err)
+}
