@@ -67,6 +67,30 @@ func TestDistantNodesTakeOverFromANearbyOne(t *testing.T) {
 	})
 }
 
+func TestShortTimeoutsGetPastASilentNearbyNode(t *testing.T) {
+	const timeout = 2 * time.Second
+	programs := map[string]func(*model, *Client) calls{
+		"steady": func(m *model, c *Client) calls { return m.arrive([]*Client{c}, 3*time.Second, steady(100), createLink) },
+		"burst":  func(m *model, c *Client) calls { return m.burst(c, 200, createLink) },
+	}
+
+	for name, program := range programs {
+		t.Run(name, func(t *testing.T) {
+			forEach(t, protocols, func(t *testing.T, protocol protocol) {
+				m := &model{addresses: 3, protocol: protocol, roundTrip: 300 * time.Millisecond}
+				m.run(t, func(t *testing.T) {
+					m.setRoundTrip(0, 0)
+					c := m.client(timeout)
+					m.call(c, createLink)
+
+					m.net.CutBoth("client", hostOf(0))
+					allSucceed(t, program(m, c), timeout)
+				})
+			})
+		})
+	}
+}
+
 func TestALatencyThatRisesAndStaysFailsNoCall(t *testing.T) {
 	type history struct {
 		rate             float64

@@ -5,7 +5,7 @@ export const maxHedgeDelay = 3000; // an election takes less
 export const hedgesPerDelay = 8; // the number of open attempts after which the delay doubles
 // Larger bodies go to one node at a time, because their copies would compete for a slow connection.
 export const maxHedged = 64 << 10;
-const freeHedgeTime = 1000; // how long hedges are not throttled after one has won
+const freeHedgeTime = 1000; // how long the throttle of hedges stays lifted
 const earlyHedgeTime = 30_000; // how long a client remembers that its only address leads to a silent node too
 
 /** Returns how long a node may be silent, so that each node gets its share of the time. */
@@ -15,14 +15,21 @@ export function hedgeDelay(timeout: number, addresses: number): number {
 
 /** Keeps hedges from multiplying the load while all nodes are slow. */
 export class HedgeThrottle {
-  /** When an attempt has last beaten an older one. */
-  wonAt = -Infinity;
+  /** An attempt that beats an older one lifts the throttle. */
+  liftedAt = -Infinity;
   #allowedAt = -Infinity;
+  #urgentAt = -Infinity; // when a call with a short timeout has last asked
 
-  /** Reports whether a hedge may start now: one in each minHedgeDelay, or any soon after a win. */
-  allow(): boolean {
+  /** Reports whether a hedge may start now: one in each minHedgeDelay, or any while the throttle is lifted. */
+  allow(delay: number): boolean {
     const now = performance.now();
-    if (now - this.wonAt < freeHedgeTime) return true;
+    if (delay < maxHedgeDelay) {
+      // Such calls have no time to wait for a winner, so the first of a series lifts it.
+      if (now - this.#urgentAt >= freeHedgeTime) this.liftedAt = now;
+      this.#urgentAt = now;
+    }
+
+    if (now - this.liftedAt < freeHedgeTime) return true;
     if (now - this.#allowedAt < minHedgeDelay) return false;
 
     this.#allowedAt = now;

@@ -71,10 +71,16 @@ sleep(2000);
 wantWaiting("after the deadline of the running calls", 0);
 
 const hedges = new HedgeThrottle();
-assert.deepEqual([hedges.allow(), hedges.allow()], [true, false]);
-hedges.wonAt = now;
-assert.deepEqual([hedges.allow(), hedges.allow()], [true, true]);
+assert.deepEqual([hedges.allow(3000), hedges.allow(3000)], [true, false]);
+hedges.liftedAt = now;
+assert.deepEqual([hedges.allow(3000), hedges.allow(3000)], [true, true]);
 now += 1100;
-assert.deepEqual([hedges.allow(), hedges.allow()], [true, false]);
+assert.deepEqual([hedges.allow(3000), hedges.allow(3000)], [true, false]);
+
+// Calls with a short timeout hedge freely, but only in the first second of a series.
+for (const [pause, isFree] of [[0, true], [600, true], [600, false], [600, false], [1100, true]]) {
+  now += pause;
+  assert.deepEqual([hedges.allow(500), hedges.allow(500)], [true, isFree]);
+}
 
 for (const maxCalls of [0, -1, 1.5, "64"]) assert.throws(() => new Client("localhost:8080", { maxCalls }), RangeError);

@@ -72,11 +72,16 @@ sleep(gate, 2)
 want_waiting(gate, "after the deadline of the running calls", 0)
 
 hedges = _hedge.HedgeThrottle()
-assert [hedges.allow(), hedges.allow()] == [True, False]
-hedges.won_at = now
-assert [hedges.allow(), hedges.allow()] == [True, True]
+assert [hedges.allow(3), hedges.allow(3)] == [True, False]
+hedges.lifted_at = now
+assert [hedges.allow(3), hedges.allow(3)] == [True, True]
 now += 1.1
-assert [hedges.allow(), hedges.allow()] == [True, False]
+assert [hedges.allow(3), hedges.allow(3)] == [True, False]
+
+# Calls with a short timeout hedge freely, but only in the first second of a series.
+for pause, is_free in (0, True), (0.6, True), (0.6, False), (0.6, False), (1.1, True):
+    now += pause
+    assert [hedges.allow(0.5), hedges.allow(0.5)] == [True, is_free]
 
 for wrong in 0, -1, 1.5, "64":
     try:
