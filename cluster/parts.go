@@ -254,6 +254,7 @@ func (n *Node) startTasks() {
 
 	// Watch the network, the disks and the clock.
 	n.spawn(n.reachability.Run)
+	n.spawn(n.health.Ports.Run)
 	n.spawn(func(ctx context.Context) { n.health.Run(ctx, n.log) })
 	n.spawn(n.disks.Run)
 	n.spawn(n.watchClock)

@@ -231,6 +231,14 @@ func (n *Node) assembleHealth(timedFSM *health.TimedFSM, timedLog *health.TimedL
 		Log:       n.log,
 	}
 
+	ports := &health.Ports{
+		Self:   raft.ServerID(n.cfg.NodeID),
+		Peers:  n.peers,
+		Client: n.client,
+		Mux:    n.mux,
+		Log:    n.log,
+	}
+
 	n.health = &health.Monitor{
 		Node:         n.cfg.NodeID,
 		Heartbeat:    n.cfg.Heartbeat,
@@ -247,6 +255,7 @@ func (n *Node) assembleHealth(timedFSM *health.TimedFSM, timedLog *health.TimedL
 		Writes:       timedLog,
 		Raft:         n.raft,
 		Reachability: n.reachability,
+		Ports:        ports,
 		Router:       n.router,
 	}
 }

@@ -35,7 +35,14 @@ func (n *Node) Status(ctx context.Context) (Status, error) {
 
 	status.Nodes = make([]NodeStatus, len(members))
 	for i, problem := range peers.Problems(members, leader.ID) {
+		// The next leader needs new connections, so a port that is closed to a voter is a problem.
+		closed := members[i].ClosedPort(members, peers.All)
+		if problem == nil && members[i].ClosedPort(members, peers.IsVoter) != "" {
+			problem = errors.New(closed)
+		}
+
 		status.Nodes[i] = n.nodeStatus(members[i], problem, leader.ID)
+		status.Nodes[i].ClosedPort = closed
 	}
 	return status, nil
 }

@@ -264,6 +264,9 @@ type NodeStatus struct {
 	// CatchUp is "running" if its Problem is that it is being sent the whole state, "retrying" if
 	// an attempt at that has failed, and otherwise "".
 	CatchUp string
+	// ClosedPort describes, for people, which members reach it only over old connections; "" if
+	// there are none. If one of them votes, it is not healthy.
+	ClosedPort string
 	// Silent is set if it has not answered. Problem says why.
 	Silent bool
 	// Diverged is set for ten minutes after it has stopped because its state differs from the

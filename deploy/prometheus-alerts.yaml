@@ -406,7 +406,9 @@ groups:
 
       - alert: KgsPeerCallsFail
         # A follower calls a silent voter only every second or two.
-        expr: sum by (job, instance, peer) (rate(kgs_rpc_failures_total{job="kgs"}[5m])) > 0.2
+        expr: >-
+          sum by (job, instance, peer) (rate(kgs_rpc_failures_total{job="kgs"}[5m])) > 0.2
+          or max by (job, instance, peer) (kgs_peer_port_closed{job="kgs"}) == 1
         for: 10m
         labels: {severity: warning}
         annotations:

@@ -779,6 +779,9 @@ type StatusResponse struct {
 	ExpectsVoters bool   `protobuf:"varint,31,opt,name=expects_voters,json=expectsVoters,proto3" json:"expects_voters,omitempty"`
 	// Unset while the node installs a snapshot. Releases up to 0.11.0 send none.
 	Members *MemberList `protobuf:"bytes,32,opt,name=members,proto3" json:"members,omitempty"`
+	// Why its new connections fail, by the id of each member that answers over an old one. Releases up
+	// to 0.11.0 send none.
+	ClosedPorts map[string]string `protobuf:"bytes,33,rep,name=closed_ports,json=closedPorts,proto3" json:"closed_ports,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Builds before command set 14 send none.
 	Report *Report `protobuf:"bytes,40,opt,name=report,proto3" json:"report,omitempty"`
 	// Unset if the node knows of no running restore job.
@@ -1023,6 +1026,13 @@ func (x *StatusResponse) GetExpectsVoters() bool {
 func (x *StatusResponse) GetMembers() *MemberList {
 	if x != nil {
 		return x.Members
+	}
+	return nil
+}
+
+func (x *StatusResponse) GetClosedPorts() map[string]string {
+	if x != nil {
+		return x.ClosedPorts
 	}
 	return nil
 }
@@ -2014,7 +2024,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\blast_log\x18\x03 \x01(\x04R\alastLog\x12\x10\n" +
 	"\x03fit\x18\x04 \x01(\bR\x03fit\x12\x1b\n" +
 	"\tslow_disk\x18\x05 \x01(\bR\bslowDisk\"\x0f\n" +
-	"\rStatusRequest\"\x95\b\n" +
+	"\rStatusRequest\"\xa9\t\n" +
 	"\x0eStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04disk\x18\x02 \x01(\tR\x04disk\x12\x1d\n" +
@@ -2049,9 +2059,13 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\bcatch_up\x18\x1b \x01(\tR\acatchUp\x12%\n" +
 	"\x0eother_clusters\x18\x1e \x01(\tR\rotherClusters\x12%\n" +
 	"\x0eexpects_voters\x18\x1f \x01(\bR\rexpectsVoters\x124\n" +
-	"\amembers\x18  \x01(\v2\x1a.kgs.cluster.v1.MemberListR\amembers\x12.\n" +
+	"\amembers\x18  \x01(\v2\x1a.kgs.cluster.v1.MemberListR\amembers\x12R\n" +
+	"\fclosed_ports\x18! \x03(\v2/.kgs.cluster.v1.StatusResponse.ClosedPortsEntryR\vclosedPorts\x12.\n" +
 	"\x06report\x18( \x01(\v2\x16.kgs.cluster.v1.ReportR\x06report\x127\n" +
-	"\arestore\x18< \x01(\v2\x1d.kgs.cluster.v1.RestoreStatusR\arestoreB\v\n" +
+	"\arestore\x18< \x01(\v2\x1d.kgs.cluster.v1.RestoreStatusR\arestore\x1a>\n" +
+	"\x10ClosedPortsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\v\n" +
 	"\t_write_ms\"\xdc\x04\n" +
 	"\x06Report\x12\x1b\n" +
 	"\tdisk_free\x18\x01 \x01(\x03R\bdiskFree\x12\x1d\n" +
@@ -2151,7 +2165,7 @@ func file_cluster_pb_rpc_proto_rawDescGZIP() []byte {
 	return file_cluster_pb_rpc_proto_rawDescData
 }
 
-var file_cluster_pb_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
+var file_cluster_pb_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
 var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*ProposeRequest)(nil),    // 0: kgs.cluster.v1.ProposeRequest
 	(*Origin)(nil),            // 1: kgs.cluster.v1.Origin
@@ -2180,45 +2194,47 @@ var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*TransferRequest)(nil),   // 24: kgs.cluster.v1.TransferRequest
 	(*TransferResponse)(nil),  // 25: kgs.cluster.v1.TransferResponse
 	(*MemberList)(nil),        // 26: kgs.cluster.v1.MemberList
-	nil,                       // 27: kgs.cluster.v1.BurnResponse.BurnedEntry
-	nil,                       // 28: kgs.cluster.v1.BurnResponse.WaitingEntry
-	(*pb.Command)(nil),        // 29: kgs.fsm.v1.Command
-	(*pb.Result)(nil),         // 30: kgs.fsm.v1.Result
-	(*pb.Grant)(nil),          // 31: kgs.fsm.v1.Grant
-	(*pb.Floor)(nil),          // 32: kgs.fsm.v1.Floor
-	(*pb.ForeignKeys)(nil),    // 33: kgs.fsm.v1.ForeignKeys
-	(*pb.Keyspace)(nil),       // 34: kgs.fsm.v1.Keyspace
-	(*pb.Used)(nil),           // 35: kgs.fsm.v1.Used
+	nil,                       // 27: kgs.cluster.v1.StatusResponse.ClosedPortsEntry
+	nil,                       // 28: kgs.cluster.v1.BurnResponse.BurnedEntry
+	nil,                       // 29: kgs.cluster.v1.BurnResponse.WaitingEntry
+	(*pb.Command)(nil),        // 30: kgs.fsm.v1.Command
+	(*pb.Result)(nil),         // 31: kgs.fsm.v1.Result
+	(*pb.Grant)(nil),          // 32: kgs.fsm.v1.Grant
+	(*pb.Floor)(nil),          // 33: kgs.fsm.v1.Floor
+	(*pb.ForeignKeys)(nil),    // 34: kgs.fsm.v1.ForeignKeys
+	(*pb.Keyspace)(nil),       // 35: kgs.fsm.v1.Keyspace
+	(*pb.Used)(nil),           // 36: kgs.fsm.v1.Used
 }
 var file_cluster_pb_rpc_proto_depIdxs = []int32{
-	29, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
+	30, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
 	1,  // 1: kgs.cluster.v1.ProposeRequest.origins:type_name -> kgs.cluster.v1.Origin
 	3,  // 2: kgs.cluster.v1.ProposeResponse.answers:type_name -> kgs.cluster.v1.ProposeAnswer
-	30, // 3: kgs.cluster.v1.ProposeAnswer.result:type_name -> kgs.fsm.v1.Result
+	31, // 3: kgs.cluster.v1.ProposeAnswer.result:type_name -> kgs.fsm.v1.Result
 	5,  // 4: kgs.cluster.v1.TakeRequest.takes:type_name -> kgs.cluster.v1.TakeOne
 	1,  // 5: kgs.cluster.v1.TakeRequest.origins:type_name -> kgs.cluster.v1.Origin
 	7,  // 6: kgs.cluster.v1.TakeResponse.answers:type_name -> kgs.cluster.v1.TakeAnswer
-	31, // 7: kgs.cluster.v1.TakeAnswer.grants:type_name -> kgs.fsm.v1.Grant
+	32, // 7: kgs.cluster.v1.TakeAnswer.grants:type_name -> kgs.fsm.v1.Grant
 	16, // 8: kgs.cluster.v1.StatusResponse.buffers:type_name -> kgs.cluster.v1.BufferStatus
 	26, // 9: kgs.cluster.v1.StatusResponse.members:type_name -> kgs.cluster.v1.MemberList
-	14, // 10: kgs.cluster.v1.StatusResponse.report:type_name -> kgs.cluster.v1.Report
-	15, // 11: kgs.cluster.v1.StatusResponse.restore:type_name -> kgs.cluster.v1.RestoreStatus
-	32, // 12: kgs.cluster.v1.JoinRequest.floors:type_name -> kgs.fsm.v1.Floor
-	20, // 13: kgs.cluster.v1.JoinRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
-	33, // 14: kgs.cluster.v1.JoinRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
-	21, // 15: kgs.cluster.v1.JoinResponse.burn:type_name -> kgs.cluster.v1.BurnResponse
-	32, // 16: kgs.cluster.v1.BurnRequest.floors:type_name -> kgs.fsm.v1.Floor
-	20, // 17: kgs.cluster.v1.BurnRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
-	33, // 18: kgs.cluster.v1.BurnRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
-	34, // 19: kgs.cluster.v1.LoserFloor.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	35, // 20: kgs.cluster.v1.LoserFloor.unless_known:type_name -> kgs.fsm.v1.Used
-	27, // 21: kgs.cluster.v1.BurnResponse.burned:type_name -> kgs.cluster.v1.BurnResponse.BurnedEntry
-	28, // 22: kgs.cluster.v1.BurnResponse.waiting:type_name -> kgs.cluster.v1.BurnResponse.WaitingEntry
-	23, // [23:23] is the sub-list for method output_type
-	23, // [23:23] is the sub-list for method input_type
-	23, // [23:23] is the sub-list for extension type_name
-	23, // [23:23] is the sub-list for extension extendee
-	0,  // [0:23] is the sub-list for field type_name
+	27, // 10: kgs.cluster.v1.StatusResponse.closed_ports:type_name -> kgs.cluster.v1.StatusResponse.ClosedPortsEntry
+	14, // 11: kgs.cluster.v1.StatusResponse.report:type_name -> kgs.cluster.v1.Report
+	15, // 12: kgs.cluster.v1.StatusResponse.restore:type_name -> kgs.cluster.v1.RestoreStatus
+	33, // 13: kgs.cluster.v1.JoinRequest.floors:type_name -> kgs.fsm.v1.Floor
+	20, // 14: kgs.cluster.v1.JoinRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
+	34, // 15: kgs.cluster.v1.JoinRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
+	21, // 16: kgs.cluster.v1.JoinResponse.burn:type_name -> kgs.cluster.v1.BurnResponse
+	33, // 17: kgs.cluster.v1.BurnRequest.floors:type_name -> kgs.fsm.v1.Floor
+	20, // 18: kgs.cluster.v1.BurnRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
+	34, // 19: kgs.cluster.v1.BurnRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
+	35, // 20: kgs.cluster.v1.LoserFloor.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	36, // 21: kgs.cluster.v1.LoserFloor.unless_known:type_name -> kgs.fsm.v1.Used
+	28, // 22: kgs.cluster.v1.BurnResponse.burned:type_name -> kgs.cluster.v1.BurnResponse.BurnedEntry
+	29, // 23: kgs.cluster.v1.BurnResponse.waiting:type_name -> kgs.cluster.v1.BurnResponse.WaitingEntry
+	24, // [24:24] is the sub-list for method output_type
+	24, // [24:24] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_cluster_pb_rpc_proto_init() }
@@ -2234,7 +2250,7 @@ func file_cluster_pb_rpc_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_cluster_pb_rpc_proto_rawDesc), len(file_cluster_pb_rpc_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   29,
+			NumMessages:   30,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

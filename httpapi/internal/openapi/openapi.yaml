@@ -1656,7 +1656,7 @@ paths:
       tags: [health]
       operationId: readyz
       summary: Check that the node can serve requests
-      x-headers: [X-Kgs-Cluster, X-Kgs-Voters, X-Kgs-Other-Side, X-Kgs-Catch-Up]
+      x-headers: [X-Kgs-Cluster, X-Kgs-Voters, X-Kgs-Other-Side, X-Kgs-Catch-Up, X-Kgs-Closed-Ports]
       parameters: [Verbose]
       responses:
         '200':
@@ -2064,6 +2064,7 @@ components:
     X-Kgs-Cluster: {description: 'The id of the cluster, once the node has one.', schema: {type: string}, example: c65064f829aa5668}
     X-Kgs-Other-Side: {description: 'Present if the node has no leader, and knows that another side of a split brain runs. Start no further node then.', schema: {type: string}, example: 'true'}
     X-Kgs-Catch-Up: {description: '`running` while the node is being sent the whole state, or `retrying` if an attempt at that has failed. Otherwise absent.', schema: {type: string}, example: running}
+    X-Kgs-Closed-Ports: {description: 'The members that the node reaches only over old connections, each with its cluster port. Absent if there are none.', schema: {type: string}, example: 'n2=9080,n3=9080'}
     X-Kgs-Voters: {description: 'The ids of the voters that the node knows, separated by commas.', schema: {type: string}, example: 'n1,n2,n3'}
     X-Kgs-Index: {description: 'The log index of the change or of its refusal. For a list, the log index up to which it is complete.', schema: {type: integer, format: int64}, example: 12}
     X-Kgs-Age: {description: 'Sent by nodes that are not the leader: how old their state can be, in milliseconds.', schema: {type: integer, format: int64}, example: 42}

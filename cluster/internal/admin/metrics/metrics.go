@@ -52,7 +52,7 @@ type Sources struct {
 // again with the same registry.
 func Register(registry prometheus.Registerer, s Sources) (unregister func()) {
 	all := slices.Concat(s.gauges(), s.counters(), s.Proposer.Collectors())
-	all = append(all, s.Leadership.Collector(), s.Delays.Counts, s.Divergence,
+	all = append(all, s.Leadership.Collector(), s.Delays.Counts, s.Divergence, s.Health.Ports,
 		keyspaceCollector{s.Dir.Machine, s.Issuer, s.Leadership.Serves, s.Clock.Now}, storeCollector{s.Dir.DB}, peerCollector{s.Client}, checkCollector{s.Health})
 	registry.MustRegister(all...)
 	return func() {

@@ -7,7 +7,8 @@
 // A node that lacks this refuses the requests that another node could serve (outlook.go).
 //
 // Besides the Monitor, which makes these checks, Disks reacts to full disks, Delays warns about
-// a slow machine or network, and Divergence reports members whose state is wrong.
+// a slow machine or network, Divergence reports members whose state is wrong, and Ports those that
+// accept no new connections.
 //
 // The status of the cluster differs from readiness. A short election makes no node unhealthy there. A node is
 // unhealthy while it stops, or if the answering node cannot reach it, and so is one of two followers that
@@ -51,6 +52,10 @@ type Check struct {
 	OtherSide  bool // not OK while another side of a split brain runs, which starting more voters could stop
 
 	CatchUp string // peers.CatchUpRunning or CatchUpRetrying if Detail describes a snapshot for this node
+
+	// ClosedPorts lists the members that this node reaches only over old connections, as
+	// "ID=PORT,...". It does not affect OK.
+	ClosedPorts string
 
 	// private replaces Detail in the status, which needs a token, and in the log. It quotes an
 	// error of the disk or the network, which can name paths and addresses.
@@ -119,6 +124,7 @@ type Monitor struct {
 	Writes       *TimedLog
 	Raft         Raft
 	Reachability Network
+	Ports        *Ports
 	Disk         *disk.Guard
 	Machine      *fsm.Machine
 	Clock        *clocks.Clock
@@ -264,6 +270,12 @@ func (m *Monitor) checkJoined() Check {
 	if reason := m.Lifecycle.JoinRefusal(); reason != "" {
 		c.Detail = "not joined yet: " + reason
 	}
+
+	c.ClosedPorts = m.Ports.publicList()
+	if c.ClosedPorts != "" {
+		c.Remark = "new connections to these cluster ports fail: " + c.ClosedPorts
+	}
+
 	m.explainTransfer(&c)
 	return c
 }
@@ -366,6 +378,11 @@ func (m *Monitor) Report(s *clusterpb.StatusResponse) {
 	}
 	s.DiskFull, _ = m.Disk.Fullness()
 	s.CannotCall = slices.Sorted(maps.Keys(m.Reachability.Broken()))
+
+	s.ClosedPorts = map[string]string{}
+	for member, cause := range m.Ports.Closed() {
+		s.ClosedPorts[string(member.ID)] = cause
+	}
 
 	speed := m.Writes.Speed()
 	s.WriteMs = new(speed.Write.Milliseconds())

@@ -65,6 +65,7 @@ func newMonitor(t *testing.T, f facts) *Monitor {
 		Router:       f,
 		Raft:         f,
 		Reachability: f,
+		Ports:        &Ports{},
 		Writes:       &TimedLog{},
 		Transport:    f,
 		Lifecycle:    f,

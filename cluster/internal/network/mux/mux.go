@@ -268,10 +268,7 @@ func (m *Mux) DialTimeout() time.Duration {
 // Dial connects to a target (see At) and performs the handshake within timeout. If either side
 // refuses the connection, the error is a *RefusedError; if TLS fails, a *tlsError.
 func (m *Mux) Dial(kind Kind, target string, timeout time.Duration) (net.Conn, Identity, error) {
-	id, addr := Split(target)
-	if id != "" && m.cfg.Resolve != nil {
-		addr = m.cfg.Resolve(id, addr)
-	}
+	id, addr := m.resolve(target)
 	conn, h, err := m.dial(kind, id, addr, timeout)
 	return conn, h.Peer, err
 }
@@ -284,6 +281,25 @@ func (m *Mux) Probe(target string, timeout time.Duration) (identity.Handshake, e
 		conn.Close()
 	}
 	return h, err
+}
+
+// CheckPort opens a connection to the address that Dial would use, and closes it. It makes no
+// handshake, so the other kernel answers, however busy the node is.
+func (m *Mux) CheckPort(target string) error {
+	_, addr := m.resolve(target)
+	conn, err := m.connect(addr, m.DialTimeout())
+	if err == nil {
+		conn.Close()
+	}
+	return err
+}
+
+func (m *Mux) resolve(target string) (id, addr string) {
+	id, addr = Split(target)
+	if id != "" && m.cfg.Resolve != nil {
+		addr = m.cfg.Resolve(id, addr)
+	}
+	return id, addr
 }
 
 func (m *Mux) dial(kind Kind, id, addr string, timeout time.Duration) (_ net.Conn, h identity.Handshake, _ error) {

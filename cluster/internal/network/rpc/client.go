@@ -111,6 +111,14 @@ func (c *Client) HeardWithin(addr string, d time.Duration) bool {
 	return p != nil && p.conn != nil && time.Since(time.Unix(0, p.conn.heard.Load())) < d
 }
 
+// IsConnected reports whether there is a connection to addr.
+func (c *Client) IsConnected(addr string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p := c.peers[addr]
+	return p != nil && p.conn != nil
+}
+
 // Failures returns how many calls each address did not answer.
 func (c *Client) Failures() map[string]uint64 {
 	c.mu.Lock()

@@ -16,10 +16,9 @@ import (
 var withoutWarning = map[string]string{
 	"KgsDown": "it is about Prometheus; without a node, there is no status",
 
-	"KgsLagging":       "it is a cause of " + nodeNotReady,
-	"KgsLogStalled":    "it is a cause of " + nodeNotReady,
-	"KgsPeerCallsFail": "it is a cause of " + nodeNotReady + " or " + nodeDown,
-	"KgsBufferEmpty":   "it follows from " + keysNearlyExhausted + " or " + diskFull,
+	"KgsLagging":     "it is a cause of " + nodeNotReady,
+	"KgsLogStalled":  "it is a cause of " + nodeNotReady,
+	"KgsBufferEmpty": "it follows from " + keysNearlyExhausted + " or " + diskFull,
 
 	"KgsKeysGetLonger": "it needs nobody",
 	"KgsKeysLost":      "it needs nobody",
@@ -98,6 +97,7 @@ func TestWarningsHaveTheThresholdsOfAlerts(t *testing.T) {
 		{certificateEnds, `- time() < %v * 86400`, int(renewBefore / day)},
 		{linesDropped, `kgs_stderr_dropped_lines_total{job="kgs"}[%vm]) > 0`, dropNotice.Minutes()},
 		{webhookBehind, `== 1) > %v`, maxBacklogAge.Seconds()},
+		{peerCallsFail, `kgs_peer_port_closed{job="kgs"}) == %v`, 1},
 		{webhookFails, `kgs_webhook_failures{job="kgs"} > %v`, 0},
 	} {
 		// The spaces keep 30 from matching 300.

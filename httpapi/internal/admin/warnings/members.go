@@ -13,11 +13,12 @@ import (
 // watchCommand shows the progress of a repair that no command of kgs can make.
 const watchCommand = "kgs status --watch"
 
-// checkMembers warns about the leader, unhealthy nodes, a split brain and mixed versions.
+// checkMembers warns about the leader, unhealthy nodes, closed ports, a split brain and mixed versions.
 func (l *List) checkMembers(f Facts) {
 	l.checkLeader(f.Self, f.Status)
 	for _, n := range f.Status.Nodes {
 		l.checkHealth(n, f.Status)
+		l.checkPort(n)
 	}
 	l.checkOtherSides(f.Status.Nodes)
 	l.checkVersions(f.Status.Nodes)
@@ -126,11 +127,27 @@ func (l *List) checkHealth(n cluster.NodeStatus, status cluster.Status) {
 		w.Command = "journalctl -u kgs -n 20"
 	case n.Report != nil && n.Report.DiskFull:
 		return // checkDisks names the cause
+	case n.ClosedPort != "" && n.Problem == n.ClosedPort:
+		return // checkPort names the cause
 	default:
 		w.Name = nodeNotReady
 		w.Message = n.ID + " runs, but is not healthy: " + n.Problem
 	}
 	l.add(inStatus, w)
+}
+
+// checkPort warns if other members reach the node only over old connections.
+func (l *List) checkPort(n cluster.NodeStatus) {
+	if n.ClosedPort == "" {
+		return
+	}
+
+	l.add(inStatus, client.Warning{
+		Name:    peerCallsFail,
+		Node:    n.ID,
+		Message: n.ID + " answers, but " + n.ClosedPort + ": open that port in the firewalls, and restart no node until then",
+		Command: watchCommand,
+	})
 }
 
 // isLeaderlessSide reports whether the nodes are one side of a split brain, and have no leader.

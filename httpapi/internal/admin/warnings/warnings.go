@@ -35,6 +35,7 @@ const (
 
 	nodeDown              = "KgsNodeDown"
 	nodeNotReady          = "KgsNodeNotReady"
+	peerCallsFail         = "KgsPeerCallsFail"
 	tooFewVoters          = "KgsTooFewVoters"
 	keysNearlyExhausted   = "KgsKeysNearlyExhausted"
 	diskDamaged           = "KgsDiskDamaged"
@@ -59,8 +60,8 @@ var byUrgency = []string{
 	noLeader, otherSide, otherCluster, diverged, diskFull, clusterClockAhead, redemptionsLost,
 	certificateExpired, nodeOpen,
 
-	nodeDown, nodeNotReady, tooFewVoters, keysNearlyExhausted, diskDamaged, diskLow, clockWrong,
-	backupsFail, backupOld, certificateEnds, certificateOrderFails, tokenEnds, settingWrong,
+	nodeDown, nodeNotReady, peerCallsFail, tooFewVoters, keysNearlyExhausted, diskDamaged, diskLow,
+	clockWrong, backupsFail, backupOld, certificateEnds, certificateOrderFails, tokenEnds, settingWrong,
 	linesDropped, keysLow, webhookPaused, webhookFails, webhookBehind, mixedVersions,
 }
 

@@ -139,6 +139,17 @@ func TestMembers(t *testing.T) {
 		{"a silent node", func(w *world) { silence(w.n2) }, "KgsNodeDown n2, incomplete"},
 		{"an unhealthy node", func(w *world) { w.n2.Healthy = false }, "KgsNodeNotReady n2"},
 		{"the answering node is unhealthy", func(w *world) { w.n1.Healthy = false }, "KgsNodeNotReady n1, incomplete"},
+		{"a port that is closed to a read replica", func(w *world) { w.n2.ClosedPort = "closed" }, "KgsPeerCallsFail n2"},
+		{"a closed port", func(w *world) {
+			w.n2.Healthy = false
+			w.n2.Problem = "closed"
+			w.n2.ClosedPort = "closed"
+		}, "KgsPeerCallsFail n2"},
+		{"a closed port and another problem", func(w *world) {
+			w.n2.Healthy = false
+			w.n2.Problem = "stuck"
+			w.n2.ClosedPort = "closed"
+		}, "KgsNodeNotReady n2, KgsPeerCallsFail n2"},
 		{"it has not joined", func(w *world) { w.Status = cluster.Status{} }, "KgsNoLeader, incomplete"},
 		{"it cannot read its state", func(w *world) { w.StateUnread = true }, "incomplete"},
 		{"no majority", func(w *world) {

@@ -49,6 +49,9 @@ func (h *Handler) Ready(_ context.Context, c echo.Context) error {
 	status, summary := http.StatusOK, "ok"
 	var verbose []byte
 	for _, check := range checks {
+		if check.ClosedPorts != "" {
+			c.Response().Header().Set("X-Kgs-Closed-Ports", check.ClosedPorts)
+		}
 		if check.OK {
 			verbose = fmt.Appendf(verbose, "[+]%s ok\n", check.Name)
 			if check.Remark != "" {

@@ -52,6 +52,11 @@ func TestReadyNamesACatchUp(t *testing.T) {
 	serve(t, node, conns.NewDrain()).Send("GET", "/readyz", "").WantHeader("X-Kgs-Catch-Up", "running")
 }
 
+func TestReadyNamesClosedPorts(t *testing.T) {
+	node := &fakenode.Node{Checks: []cluster.Check{{Name: "cluster", OK: true, ClosedPorts: "n2=9080"}}}
+	serve(t, node, conns.NewDrain()).Send("GET", "/readyz", "").WantStatus(200).WantHeader("X-Kgs-Closed-Ports", "n2=9080")
+}
+
 // A load balancer drops a node only while it is starting or stopping, or if it cannot go on.
 func TestRedirectsReady(t *testing.T) {
 	node := &fakenode.Node{Checks: []cluster.Check{{Name: "caught-up", Starting: true}}}

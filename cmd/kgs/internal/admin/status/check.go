@@ -101,6 +101,8 @@ type readiness struct {
 	cluster string   // "" if the node has none yet, or runs an earlier release
 	voters  []string // nodes of earlier releases name none
 	err     error    // nil if the node is ready
+
+	closedPorts []string // of other members, as ID=PORT
 }
 
 // await returns the answers once the update may begin, or once waiting is of no more use.
@@ -148,6 +150,8 @@ func readinessAt(ctx context.Context, web *http.Client, addr string) readiness {
 		cluster: header.Get("X-Kgs-Cluster"),
 		voters:  settings.SplitList(header.Get("X-Kgs-Voters")),
 		err:     err,
+
+		closedPorts: settings.SplitList(header.Get("X-Kgs-Closed-Ports")),
 	}
 }
 
@@ -211,10 +215,13 @@ func (r rollout) judge(answers []readiness) (ready []string, err error) {
 		}
 	}
 
+	portErr := checkPorts(answers)
 	majority := len(voters)/2 + 1
 	switch {
 	case len(dropped) > 0:
 		return nil, fmt.Errorf("%w (%s): keep them, or first run 'kgs cluster remove ID' for each", errDeletesVoters, strings.Join(dropped, ", "))
+	case portErr != nil:
+		return nil, portErr
 	case len(ready) == 0:
 		return nil, withCaveat(noneReady(answers), answers)
 	case len(voters)-len(down) > majority:

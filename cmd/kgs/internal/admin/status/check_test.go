@@ -15,11 +15,15 @@ import (
 )
 
 // fakeNodes returns the addresses of n1, n2 and so on. Each has one letter: it is ready, waiting, stopped, or has no name.
+// With c, it is ready, and finds the port of n1 closed.
 func fakeNodes(t *testing.T, states, voters string) string {
 	var addrs []string
 	for i, state := range states {
 		readyz := func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("X-Kgs-Node", fmt.Sprint("n", i+1))
+			if state == 'c' {
+				w.Header().Set("X-Kgs-Closed-Ports", "n1=9080")
+			}
 			if state == 'w' {
 				w.Header().Set("X-Kgs-Voters", "n1,n2,n3,n4,n5") // outdated
 				w.WriteHeader(http.StatusServiceUnavailable)
@@ -67,6 +71,8 @@ func TestCheck(t *testing.T) {
 		{"one of five is stopped", "rrrrs", five, "", ""},
 		{"two of five are stopped", "rrr--", five, "", "not ready: n4, n5"},
 		{"a ready node does not vote", "srrr-", three, "", "not ready: n1"},
+		{"a closed port", "rcc", three, "", "cluster port fail (9080 of n1)"},
+		{"one of five finds a closed port", "rrrrc", five, "--first n1", "(9080 of n1)"},
 		{"one voter", "r", "n1", "", "n1 is the only voter"},
 		{"two voters", "rr", "n1,n2", "", "only voters are n1 and n2"},
 		{"growing", "rrr--", three, "--keep " + five, ""},

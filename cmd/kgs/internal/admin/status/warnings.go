@@ -62,7 +62,7 @@ func needsAttention(status client.ClusterStatus) error {
 		}
 	}
 	for _, w := range status.Warnings {
-		findings = append(findings, w.Name)
+		findings = append(findings, nameWithPort(w, status.Nodes))
 	}
 	if status.WarningsIncomplete {
 		findings = append(findings, "the list of warnings is incomplete")

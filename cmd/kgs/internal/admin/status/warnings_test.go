@@ -14,13 +14,15 @@ import (
 func TestWarningsAndCheck(t *testing.T) {
 	const (
 		healthy   = `{"cluster_id":"c1","leader":"n1","nodes":[{"id":"n1","role":"leader","healthy":true}]`
-		unhealthy = `{"cluster_id":"c1","leader":"n1","nodes":[{"id":"n1","role":"leader","problem":"stuck"}]`
+		unhealthy = `{"cluster_id":"c1","leader":"n1","nodes":[{"id":"n1","role":"leader","cluster":"n1:9080","problem":"stuck"}]`
 		low       = `{"name":"KgsKeysLow","message":"few\u001b left","command":"kgs grow"}`
+		closed    = `{"name":"KgsPeerCallsFail","node":"n1","message":"closed","command":"kgs status"}`
 	)
 	for _, tt := range []struct{ name, answer, ending, complaint string }{
 		{"nothing to do", healthy + `,"warnings":[]}`, "add nodes to have 3 or 5\n", ""},
 		{"warnings", healthy + `,"warnings":[` + low + "," + low + `]}`, " left\n    kgs grow\n", "needs attention: KgsKeysLow\n"},
 		{"an unhealthy node", unhealthy + `,"warnings":[]}`, "n1: stuck\n", "n1 is unhealthy"},
+		{"a closed port", unhealthy + `,"warnings":[` + closed + `]}`, "closed\n    kgs status\n", "KgsPeerCallsFail at n1:9080\n"},
 		{"an older member", healthy + `,"warnings":[],"warnings_incomplete":true}`, "or has just started\n", "incomplete"},
 		{"an older node answers", healthy + `}`, "an older version, which has none\n", "incomplete"},
 	} {
