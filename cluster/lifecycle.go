@@ -36,6 +36,7 @@ func (n *Node) newLifecycle() *lifecycle.Loop {
 		Roster:      n.roster,
 		Node:        lifecycleNode{n},
 		Probe:       probe,
+		Lookup:      n.cfg.lookup(),
 		Address:     n.cfg.ClusterAdvertise,
 		Initial:     n.cfg.InitialCluster,
 		InitialList: n.cfg.initialCluster(),

@@ -2,7 +2,10 @@ package cluster
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net"
+	"syscall"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
@@ -36,6 +39,31 @@ func (TCP) Listen(addr string) (net.Listener, error) {
 func (TCP) Dial(addr string, timeout time.Duration) (net.Conn, error) {
 	dialer := net.Dialer{Timeout: timeout, KeepAliveConfig: keepAlive}
 	return dialer.Dial("tcp", addr)
+}
+
+// lookup returns the resolver of the node's network. Any other than TCP has names of its own.
+func (c Config) lookup() mux.Lookup {
+	if _, isReal := c.Network.(TCP); isReal {
+		return net.DefaultResolver.LookupHost
+	}
+	return nil
+}
+
+// listenError adds the cause and the cure to an error from listening on the cluster port.
+func listenError(addr string, err error) error {
+	advice := "choose another address"
+	switch {
+	case errors.Is(err, syscall.EADDRINUSE):
+		advice = "is another node running there? choose another address or stop that one"
+	case errors.Is(err, syscall.EADDRNOTAVAIL):
+		advice = "this machine does not have that address, or its network is not up yet; " +
+			"set --cluster-addr to one that it has, and behind NAT, --cluster-advertise to the public one"
+	case errors.Is(err, syscall.EACCES):
+		advice = "this user is not allowed to listen there; choose a port above 1023"
+	case errors.As(err, new(*net.DNSError)):
+		advice = "the name does not resolve; check DNS and /etc/hosts, or set --cluster-addr to an IP address"
+	}
+	return fmt.Errorf("cluster address %s: %w; %s", addr, err, advice)
 }
 
 // Credentials are the certificate of a node with TLS and the roots that it trusts. The interface

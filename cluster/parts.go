@@ -130,6 +130,7 @@ func (n *Node) assembleControl() {
 	n.seeds = seeds.New(n.cfg.NodeID, n.cfg.ClusterAdvertise, seeds.Config{
 		Initial:   n.cfg.InitialCluster,
 		Join:      n.cfg.Join,
+		Lookup:    n.cfg.lookup(),
 		Port:      n.mux,
 		Lifecycle: n.lifecycle,
 		Peers:     n.peers,
@@ -283,6 +284,8 @@ func (n *Node) registrar() membership.Registrar {
 		HTTP:     n.cfg.HTTPAdvertise,
 		Address:  n.cfg.ClusterAdvertise,
 		NonVoter: n.cfg.NonVoter,
+		Peers:    n.peers,
+		Log:      n.log,
 		Machine:  n.machine,
 		Reads:    n.reads,
 		Writes:   n.writes,

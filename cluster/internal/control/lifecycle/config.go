@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	"github.com/kgs-cluster/kgs/cluster/pb"
 	fsmpb "github.com/kgs-cluster/kgs/fsm/pb"
@@ -20,6 +21,8 @@ type Config struct {
 	// Probe makes a handshake with a target (mux.At), and closes the connection. The error is nil
 	// if each node accepts the other.
 	Probe func(target string) (identity.Handshake, error)
+	// Lookup resolves the names of seeds.
+	Lookup mux.Lookup
 
 	// Address is the one that the node advertises.
 	Address string

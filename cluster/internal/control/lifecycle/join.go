@@ -40,7 +40,12 @@ func (l *Loop) seedEndpoints() []endpoint {
 }
 
 // probeAndJoin probes a seed, and asks it to add this node if it is a member.
-func (l *Loop) probeAndJoin(ctx context.Context, _, addr string) result {
+func (l *Loop) probeAndJoin(ctx context.Context, _, seed string) result {
+	return l.probeEach(ctx, seed, func(addr string) result { return l.joinAt(ctx, seed, addr) })
+}
+
+// joinAt is probeAndJoin for one address of the seed.
+func (l *Loop) joinAt(ctx context.Context, seed, addr string) result {
 	r := l.probe("", addr)
 	peer := r.handshake.Peer
 
@@ -52,7 +57,10 @@ func (l *Loop) probeAndJoin(ctx context.Context, _, addr string) result {
 	case !isInCluster(peer):
 		r.err = fmt.Errorf("%s at %s is in no cluster either", peer.NodeID, addr)
 	default:
-		r.requestErr = l.joinThrough(ctx, peer.NodeID, addr)
+		r.requestErr = l.checkAdvertised(peer, seed)
+		if r.requestErr == nil {
+			r.requestErr = l.joinThrough(ctx, peer.NodeID, addr)
+		}
 	}
 	return r
 }

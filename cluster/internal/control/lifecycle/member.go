@@ -35,6 +35,12 @@ func (l *Loop) logMembership(f Facts) {
 
 	members := strings.Join(slices.Sorted(maps.Keys(f.Members)), ",")
 	l.Log.Info("this node is a member, and has caught up", "cluster", l.File.Name().Cluster, "members", members)
+
+	// That is normal once the members have changed, but an admin may expect the list to change them.
+	if len(l.Initial) > 0 && !maps.Equal(l.Initial, f.Members) {
+		l.Log.Info("--initial-cluster differs from the members, and does not change them: " +
+			"add a node with --join, move one with its --cluster-addr, and remove one with kgs cluster remove")
+	}
 }
 
 // checkOwnAddress warns if the cluster fails to record this node's new address.
@@ -121,10 +127,10 @@ func (l *Loop) memberProber(f Facts) prober {
 	mustReport := l.mustReportAddress(f) && f.HasLeader
 
 	return func(ctx context.Context, id, addr string) result {
-		r := l.probe(id, addr)
 		if id == "" {
-			return r
+			return l.probeEach(ctx, addr, func(addr string) result { return l.probe("", addr) })
 		}
+		r := l.probe(id, addr)
 
 		// An only member has nobody to ask but itself.
 		if id == l.id {

@@ -136,6 +136,8 @@ func newRegistrar(t *testing.T, c *parttest.Cluster, fatal *[]error) Registrar {
 		ID:      newIdentity(t),
 		HTTP:    "http://n1",
 		Address: "n1:1",
+		Peers:   c.Peers,
+		Log:     hclog.NewNullLogger(),
 		Machine: c.Machine,
 		Reads:   &parttest.Reads{},
 		Writes:  c.Log,

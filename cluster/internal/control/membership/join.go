@@ -38,6 +38,12 @@ func (m *Manager) Join(ctx context.Context, r *clusterpb.JoinRequest) error {
 		return err
 	}
 
+	if at == "" {
+		if err := m.checkLoopback(ctx, r); err != nil {
+			return err
+		}
+	}
+
 	if r.Replaces != "" {
 		if err := m.checkReplaced(ctx, r, at); err != nil {
 			return err

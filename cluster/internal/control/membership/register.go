@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
@@ -22,6 +24,8 @@ type Registrar struct {
 	ID            *identity.File
 	HTTP, Address string // as advertised
 	NonVoter      bool
+	Peers         *peers.Poller
+	Log           hclog.Logger
 	Machine       *fsm.Machine
 	Reads         reads.Waiter
 	Writes        writes.Committer
@@ -72,19 +76,41 @@ func (r Registrar) registerOnce(ctx context.Context) error {
 		return err
 	}
 
+	asVoter, err := r.Peers.Servers(func(s raft.Server) bool { return peers.IsVoter(s) && string(s.ID) == r.ID.Name().Node })
+	if err != nil {
+		return err
+	}
+	votes := len(asVoter) > 0
+
 	row := &pb.Node{
 		Id:       r.ID.Name().Node,
 		DiskId:   r.ID.Name().Disk,
 		Http:     r.HTTP,
 		Cluster:  r.Address,
-		NonVoter: old.GetNonVoter() || r.NonVoter,
+		NonVoter: !votes && (old.GetNonVoter() || r.NonVoter),
 	}
-	if proto.Equal(old, row) {
-		return nil
+	if !proto.Equal(old, row) {
+		if _, err := r.Writes.WriteOne(ctx, putNode(row)); err != nil {
+			return err
+		}
 	}
 
-	_, err = r.Writes.WriteOne(ctx, putNode(row))
-	return err
+	r.warnIfRoleDiffers(row)
+	return nil
+}
+
+// warnIfRoleDiffers says so if the node's setting has no effect. A restart keeps the role, because a
+// forgotten flag must not change the size of the majority.
+func (r Registrar) warnIfRoleDiffers(row *pb.Node) {
+	if row.NonVoter == r.NonVoter {
+		return
+	}
+
+	what := "--non-voter has no effect, because this node is a voter already; unset it, or to make the node a read replica"
+	if row.NonVoter {
+		what = "this node stays a read replica, although --non-voter is not set; to make it a voter"
+	}
+	r.Log.Warn(what + ", run kgs cluster replace " + row.Id + ", and once it has exited, start it with an empty data directory")
 }
 
 func putNode(row *pb.Node) *pb.Command {

@@ -36,6 +36,7 @@ type Config struct {
 	// Initial has the addresses of the initial nodes, by id.
 	Initial map[string]string
 	Join    []string
+	Lookup  mux.Lookup
 
 	Port interface {
 		Identify(addr string) (mux.Identity, error)
@@ -103,7 +104,7 @@ func (w *Watcher) watch(ctx context.Context, addr string, known seed) {
 	for range pace.NowAndTicks(ctx, interval) {
 		// An entry of initial-cluster stands for its node again once others have left the address.
 		lastID := cmp.Or(configuredID, known.id)
-		known = w.ask(addr)
+		known = w.ask(ctx, addr)
 		known.id = cmp.Or(known.id, lastID)
 		known.isReplica = w.isReplica(known.id)
 
@@ -119,7 +120,7 @@ func (w *Watcher) watch(ctx context.Context, addr string, known seed) {
 }
 
 // ask finds out who is at addr now. The result has no id unless that is a node of this cluster.
-func (w *Watcher) ask(addr string) seed {
+func (w *Watcher) ask(ctx context.Context, addr string) seed {
 	// A node without members has no cluster to compare with.
 	members, err := w.cfg.Peers.Servers(peers.All)
 	if err != nil || len(members) == 0 {
@@ -133,6 +134,22 @@ func (w *Watcher) ask(addr string) seed {
 		}
 	}
 
+	// If the name stands for several nodes, a stranger counts most, and then another voter.
+	var found seed
+	for _, one := range w.cfg.Lookup.Expand(ctx, addr) {
+		next := w.identify(one)
+		if next.stranger != "" {
+			return next
+		}
+		if found.id == "" || found.id == w.self || w.isReplica(found.id) {
+			found.id = cmp.Or(next.id, found.id)
+		}
+	}
+	return found
+}
+
+// identify asks the node at one address who it is.
+func (w *Watcher) identify(addr string) seed {
 	peer, err := w.cfg.Port.Identify(addr)
 	refusal, isRefused := errors.AsType[*mux.RefusedError](err)
 	self := w.cfg.Lifecycle.Hello()

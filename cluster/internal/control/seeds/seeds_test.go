@@ -2,6 +2,7 @@ package seeds
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"strings"
 	"sync"
@@ -153,4 +154,12 @@ func TestAGuestAtAnOldAddressLeavesNoTrace(t *testing.T) {
 			check.Equal(t, watcher.ExpectsVoters(), false)
 		})
 	}
+}
+
+func TestEachAddressOfANameIsAsked(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		lookup := func(context.Context, string) ([]string, error) { return []string{"n1.example", "gone", "other"}, nil }
+		watcher, _ := start(t, Config{Join: []string{"all:1"}, Lookup: lookup})
+		check.Equal(t, watcher.OtherClusters(), "n1 of cluster theirs at other:1")
+	})
 }

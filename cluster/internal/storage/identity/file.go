@@ -10,6 +10,7 @@ import (
 	"maps"
 	"path/filepath"
 	"sync"
+	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -58,6 +59,11 @@ func Lock(files vfs.FS, dir string) (io.Closer, error) {
 	lock, err := files.Lock(filepath.Join(dir, "LOCK"))
 	if errors.As(err, new(*fs.PathError)) {
 		return nil, fmt.Errorf("data directory is not writable: %w; make it writable for the user that runs kgs, or choose another one", err)
+	}
+
+	// POSIX has these two errors for a lock that another process holds.
+	if errno, ok := errors.AsType[syscall.Errno](err); ok && errno != syscall.EAGAIN && errno != syscall.EACCES {
+		return nil, fmt.Errorf("lock data directory %s: %w", dir, err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("data directory %s is in use by another process; stop that process, or choose another directory", dir)

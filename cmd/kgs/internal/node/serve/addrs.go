@@ -22,6 +22,10 @@ func (at listenAddr) listen() (net.Listener, error) {
 		return nil, fmt.Errorf("HTTP address %s is in use: stop the program that listens there, or choose another address with %s", at.addr, at.flag)
 	case errors.Is(err, syscall.EACCES):
 		return nil, fmt.Errorf("this user is not allowed to listen on HTTP address %s: choose a port above 1023 with %s, or give kgs the capability CAP_NET_BIND_SERVICE", at.addr, at.flag)
+	case errors.Is(err, syscall.EADDRNOTAVAIL):
+		return nil, fmt.Errorf("HTTP address %s: %w; this machine does not have that address, or its network is not up yet; choose an address of this machine with %s", at.addr, err, at.flag)
+	case errors.As(err, new(*net.DNSError)):
+		return nil, fmt.Errorf("HTTP address %s: %w; the name does not resolve; check DNS and /etc/hosts, or set %s to an IP address", at.addr, err, at.flag)
 	}
 	return nil, fmt.Errorf("HTTP address %s: %w; choose an address of this machine with %s", at.addr, err, at.flag)
 }

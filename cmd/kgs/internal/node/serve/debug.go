@@ -23,9 +23,9 @@ func (f *nodeFlags) startDebug() (end func() error, err error) {
 		return func() error { return nil }, nil
 	}
 
-	listener, err := net.Listen("tcp", f.debugAddr)
+	listener, err := listenAddr{"--debug-addr", f.debugAddr}.listen()
 	if err != nil {
-		return nil, fmt.Errorf("--debug-addr %s: %w", f.debugAddr, err)
+		return nil, err
 	}
 
 	mux := http.NewServeMux()

@@ -264,6 +264,7 @@ func (p *process) runNode(ctx context.Context, listener net.Listener) error {
 	p.checkBaseURL()
 
 	endBackups := p.flags.backups.Start(p.running, node, p.log, p.registry)
+	go p.warnAboutAddrs(node)
 	go warnWithoutLeader(p.running, node.Ready, p.log)
 	p.manager.serving()
 

@@ -1,0 +1,71 @@
+package lifecycle
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+)
+
+// probeEach probes all addresses of a seed's name at once, so that a silent one delays no other.
+// It returns the result that has got furthest.
+func (l *Loop) probeEach(ctx context.Context, seed string, probe func(addr string) result) result {
+	addrs := l.Lookup.Expand(ctx, seed)
+	results := make(chan result, len(addrs))
+	for _, addr := range addrs {
+		go func() { results <- probe(addr) }()
+	}
+
+	best := <-results
+	for range addrs[1:] {
+		if next := <-results; next.rank() > best.rank() {
+			best = next
+		}
+	}
+	return best
+}
+
+// rank orders results by how much they say about the cluster.
+func (r result) rank() int {
+	switch {
+	case r.handshake.PeerRefusal.Has(identity.SelfDial):
+		return 0
+	case !isInCluster(r.handshake.Peer):
+		return 1
+	case r.err != nil:
+		return 2
+	case r.requestErr != nil:
+		return 3
+	}
+	return 4
+}
+
+// checkAdvertised returns an error unless a member that has answered at dialed also answers at the
+// address that it advertises. After its join, this node would use only that one, and never serve.
+// Only a probe can tell: a loopback address works on one machine, or through a tunnel.
+func (l *Loop) checkAdvertised(member identity.Hello, dialed string) error {
+	id, advertised := member.NodeID, member.Address
+
+	// See probeElsewhere for the addresses at which a member is found too. Early releases tell none.
+	if advertised == "" || dialed == advertised || dialed == l.Initial[id] {
+		return nil
+	}
+
+	r := l.probe(id, advertised)
+	if r.handshake.ReachedTarget() && r.handshake.Peer.ClusterID == member.ClusterID {
+		return nil
+	}
+	if peers.IsLoopback(advertised) {
+		return fmt.Errorf("%w: %s", failure.ErrRefused, peers.ExplainLoopback(id, advertised))
+	}
+
+	cause := "another node answers"
+	if r.err != nil && r.handshake.Peer.NodeID == "" {
+		cause = peers.Cause(r.err)
+	}
+	return fmt.Errorf("%w: %s answers at %s, but not at the address that it advertises, %s (%s); "+
+		"make that address work from this machine, or restart %[2]s with another --cluster-advertise",
+		failure.ErrRefused, id, dialed, advertised, cause)
+}

@@ -1,0 +1,38 @@
+package mux
+
+import (
+	"context"
+	"net"
+	"time"
+)
+
+// lookupTimeout bounds the resolution of one name.
+const lookupTimeout = 2 * time.Second
+
+// Lookup returns the IP addresses of a host. A nil Lookup resolves nothing.
+type Lookup func(ctx context.Context, host string) ([]string, error)
+
+// Expand returns a HOST:PORT for each IP address of addr's host. One name may stand for all nodes,
+// and dialing it reaches only the first that listens, which may be the dialer itself.
+//
+// Unless there are several addresses, Expand returns addr, whose dial then reports any error.
+func (lookup Lookup) Expand(ctx context.Context, addr string) []string {
+	host, port, err := net.SplitHostPort(addr)
+	if err != nil || lookup == nil {
+		return []string{addr}
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+
+	ips, err := lookup(ctx, host)
+	if err != nil || len(ips) < 2 {
+		return []string{addr}
+	}
+
+	var addrs []string
+	for _, ip := range ips {
+		addrs = append(addrs, net.JoinHostPort(ip, port))
+	}
+	return addrs
+}

@@ -1,0 +1,47 @@
+package cluster
+
+import (
+	"io"
+	"net"
+	"syscall"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+func TestListenErrors(t *testing.T) {
+	for cause, want := range map[error]string{
+		syscall.EADDRINUSE:    "is another node running",
+		syscall.EADDRNOTAVAIL: "this machine does not have that address",
+		syscall.EACCES:        "above 1023",
+		&net.DNSError{}:       "/etc/hosts",
+	} {
+		check.ErrorIs(t, listenError("n1:1", &net.OpError{Op: "listen", Err: cause}), cause, want)
+	}
+}
+
+// unlockableFS fails to lock any file.
+type unlockableFS struct {
+	vfs.FS
+	err error
+}
+
+func (fs unlockableFS) Lock(string) (io.Closer, error) { return nil, fs.err }
+
+func TestLockErrors(t *testing.T) {
+	for cause, want := range map[error]string{
+		syscall.EAGAIN:  "in use by another process",
+		syscall.EACCES:  "in use by another process",
+		syscall.ENOLCK:  "local disk",
+		syscall.EINVAL:  "local disk",
+		syscall.ENOTSUP: "local disk",
+		syscall.EIO:     "kernel's log",
+	} {
+		_, err := identity.Lock(unlockableFS{err: cause}, "data")
+		check.Error(t, disk.Advise(err), want)
+	}
+}
