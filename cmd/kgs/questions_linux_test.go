@@ -250,6 +250,14 @@ func TestP15_ReplacingAHealthyMemberAsks(t *testing.T) {
 	wantNoQuestion(t, cli.ExitOK, "cluster replace n9")
 }
 
+func TestP15_ReplacingAMemberBehindAClosedPortAsks(t *testing.T) {
+	const answer = `{"nodes":[{"id":"n1","role":"leader","healthy":true},{"id":"n2","role":"follower"}],
+		"warnings":[{"name":"KgsPeerCallsFail","node":"n2"}]}`
+	t.Setenv("KGS_ADDR", clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster": clitest.Answer(200, answer)}))
+
+	check.Contains(t, declined(t, "cluster replace n2"), "n2 is a running follower")
+}
+
 func TestP15_DeletingVisitsAsks(t *testing.T) {
 	var deleted atomic.Bool
 	visits := func(w http.ResponseWriter, r *http.Request) {

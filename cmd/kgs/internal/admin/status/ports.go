@@ -9,6 +9,15 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
+const closedPortWarning = "KgsPeerCallsFail"
+
+// HasClosedPort reports whether a member answers, but new connections to it fail.
+func HasClosedPort(status client.ClusterStatus, id string) bool {
+	return slices.ContainsFunc(status.Warnings, func(w client.Warning) bool {
+		return w.Name == closedPortWarning && w.Node == id
+	})
+}
+
 // checkPorts returns an error if a node cannot open new connections to a member. Spare voters do not
 // help, because a rolling update restarts that member too.
 func checkPorts(answers []readiness) error {
@@ -31,7 +40,7 @@ func checkPorts(answers []readiness) error {
 // nameWithPort returns the name of a warning. If that is about a closed port, it adds the address.
 func nameWithPort(w client.Warning, nodes []client.Node) string {
 	at := slices.IndexFunc(nodes, func(n client.Node) bool { return n.ID == w.Node })
-	if w.Name != "KgsPeerCallsFail" || at < 0 {
+	if w.Name != closedPortWarning || at < 0 {
 		return w.Name
 	}
 	return w.Name + " at " + nodes[at].Cluster
