@@ -313,13 +313,14 @@ type JoinRequest struct {
 
 // Check is one thing that a node needs in order to serve. Its fields are:
 //
-//	Name        string  what is checked, such as "leader" or "disk"
-//	OK          bool    whether the node has it
-//	Detail      string  what is missing, unless OK is set; NodeStatus.Problem adds the raw error
-//	Remark      string  a warning that does not affect OK, or ""
-//	Starting    bool    not OK because the node has yet to catch up after its start
-//	Leaderless  bool    not OK for longer than an election takes, so waiting is no use
-//	Failed      bool    not OK until a restart: the node has called Config.Fatal
-//	OtherSide   bool    not OK while another side of a split brain runs, so start no further node
-//	CatchUp     string  not OK while the node is being sent the whole state; see NodeStatus.CatchUp
+//	Name         string  what is checked, such as "leader" or "disk"
+//	OK           bool    whether the node has it
+//	Detail       string  what is missing, unless OK is set; NodeStatus.Problem adds the raw error
+//	Remark       string  a warning that does not affect OK, or ""
+//	Starting     bool    not OK because the node has yet to catch up after its start
+//	Leaderless   bool    not OK for longer than an election takes, so waiting is no use
+//	Failed       bool    not OK until a restart: the node has called Config.Fatal
+//	OtherSide    bool    not OK while another side of a split brain runs, so start no further node
+//	CatchUp      string  not OK while the node is being sent the whole state; see NodeStatus.CatchUp
+//	ClosedPorts  string  the members that it reaches only over old connections, as "ID=PORT,..."
 type Check = health.Check
