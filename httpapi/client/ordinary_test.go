@@ -91,6 +91,20 @@ func TestShortTimeoutsGetPastASilentNearbyNode(t *testing.T) {
 	}
 }
 
+func TestSlowNodesDoNotSendTheClientBackToASilentOne(t *testing.T) {
+	const latency = 700 * time.Millisecond // more than a node's share of the timeout
+	m := &model{addresses: 3}
+	m.respond = func(address int, _ http.ResponseWriter, r *http.Request) bool {
+		return address == 0 && pause(r, time.Hour) || pause(r, latency)
+	}
+
+	m.run(t, func(t *testing.T) {
+		all := m.arrive([]*Client{m.client(2 * time.Second)}, 10*time.Second, steady(100), createLink)
+		allSucceed(t, all, 2*time.Second)
+		allSucceed(t, all.since(2*time.Second), latency)
+	})
+}
+
 func TestALatencyThatRisesAndStaysFailsNoCall(t *testing.T) {
 	type history struct {
 		rate             float64
