@@ -36,6 +36,7 @@ func TestConformance(t *testing.T) {
 					cases.run("readme", func(t *testing.T) { in.runReadme(t, s.cluster) })
 					cases.run("values", func(t *testing.T) { s.runProgram(t, in, "values") })
 					cases.run("gate", func(t *testing.T) { s.runProgram(t, in, "gate") })
+					cases.run("ordinary", func(t *testing.T) { s.runProgram(t, in, "ordinary") })
 					cases.run("frameworks", func(t *testing.T) { s.runProgram(t, in, "frameworks") })
 					if name == "python" {
 						cases.run("fork", func(t *testing.T) { s.fork(t, in) })

@@ -53,7 +53,7 @@ func packTypeScript(t *testing.T) installation {
 	needNode(t)
 	source := copyOf(t, typescript, "tsconfig.json", "README.md", "src")
 	addNodeTools(t, source)
-	dir := copyOf(t, "testdata", "driver.mjs", "values.mjs", "frameworks.mjs", "gate.mjs")
+	dir := copyOf(t, "testdata", "driver.mjs", "values.mjs", "frameworks.mjs", "gate.mjs", "ordinary.mjs", "ordinary.json")
 	run(t, source, "npm", "pack", "--pack-destination", dir)
 	write(t, dir, "package.json", `{"type":"module"}`)
 	run(t, dir, "npm", "install", "--offline", "--no-audit", "--no-fund", only(t, dir, "*.tgz"))
@@ -67,7 +67,8 @@ func packPython(t *testing.T) installation {
 	python := cmp.Or(os.Getenv("KGS_PYTHON"), "python3")
 	need(t, python, "-c", "import sys; sys.exit(sys.version_info < (3, 10))")
 	source := copyOf(t, "../../../httpapi/python", "pyproject.toml", "README.md", "src")
-	dir := copyOf(t, "testdata", "driver.py", "prefork.py", "exiting.py", "event_loop.py", "values.py", "frameworks.py", "one_address.py", "gate.py")
+	dir := copyOf(t, "testdata", "driver.py", "prefork.py", "exiting.py", "event_loop.py", "values.py", "frameworks.py", "one_address.py",
+		"gate.py", "ordinary.py", "ordinary.json", "virtual_time.py")
 	built := false
 	t.Run("wheel", func(t *testing.T) {
 		need(t, python, "-c", "import flit_core, pip")
