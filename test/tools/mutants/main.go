@@ -57,7 +57,7 @@ func main() {
 			return simulated(b, *seeds)[*skip:min(*seeds, *tries)]
 		})
 	default:
-		err = run("mutants", slices.Concat(bugs, repairs), flag.Args(), 1, testLimit, named)
+		err = run("mutants", slices.Concat(bugs, repairs, clients), flag.Args(), 1, testLimit, named)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "mutants:", err)

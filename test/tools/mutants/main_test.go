@@ -18,7 +18,7 @@ func TestEachBugCanBePlanted(t *testing.T) {
 		t.Errorf("only %d bugs, want at least 20", len(bugs))
 	}
 	names := map[string]bool{}
-	for _, b := range slices.Concat(bugs, fixes, repairs) {
+	for _, b := range slices.Concat(bugs, fixes, repairs, clients) {
 		if names[b.name] || b.words == "" {
 			t.Errorf("%s: a name of its own and words are wanted", b.name)
 		}
