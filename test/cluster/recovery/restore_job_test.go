@@ -247,7 +247,14 @@ func TestARestoreSaysHowMuchRoomItNeeds(t *testing.T) {
 		follower := r.Followers(leader)[0]
 		room := roomOn(follower)
 		job := r.ends(r.start(follower).Job.ID(), pb.RestoreJob_NOT_PREPARED)
-		check.Contains(t, job.Detail, "another "+numtext.Bytes(room)+" for the new state")
+
+		// The job's own row can take the estimate into the next kB.
+		asksFor := func(size int64) bool {
+			return strings.Contains(job.Detail, "another "+numtext.Bytes(size)+" for the new state")
+		}
+		if !asksFor(room) && !asksFor(room+1000) {
+			t.Errorf("got %q, want a need for another %s", job.Detail, numtext.Bytes(room))
+		}
 	})
 }
 
