@@ -30,7 +30,7 @@ func TestOnlyRoutesAndFilesAreReserved(t *testing.T) {
 }
 
 func TestReservedAliasesAreListed(t *testing.T) {
-	for _, path := range []string{"../docs/links.md", "internal/openapi/openapi.yaml"} {
+	for _, path := range []string{"../docs/shortener/links.md", "internal/openapi/openapi.yaml"} {
 		text, err := os.ReadFile(path)
 		check.NoError(t, err)
 		for _, word := range ReservedAliases {
