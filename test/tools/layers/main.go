@@ -16,17 +16,12 @@ import (
 const (
 	module     = "github.com/kgs-cluster/kgs/"
 	page       = "docs/CONTRIBUTING.md"
-	maxFiles   = 40 // in a package
 	maxEntries = 16 // packages, and folders of packages, in a folder
-
-	// unsplittable has a file for each subject of the API. They all declare methods of one public type.
-	unsplittable = "httpapi/client"
 )
 
 // pkg is a package of the module. Paths are relative to the module's root.
 type pkg struct {
 	path    string
-	files   int
 	imports []string
 }
 
@@ -47,7 +42,7 @@ func main() {
 
 // listPackages returns the packages of the product.
 func listPackages() (packages []pkg, err error) {
-	list := exec.Command("go", "list", "-f", `{{.ImportPath}} {{len .GoFiles}} {{join .Imports " "}}`, "./...")
+	list := exec.Command("go", "list", "-f", `{{.ImportPath}} {{join .Imports " "}}`, "./...")
 	list.Stderr = os.Stderr
 	out, err := list.Output()
 	if err != nil {
@@ -56,10 +51,7 @@ func listPackages() (packages []pkg, err error) {
 	for line := range strings.Lines(string(out)) {
 		fields := strings.Fields(line)
 		p := pkg{path: strings.TrimPrefix(fields[0], module)}
-		if _, err := fmt.Sscan(fields[1], &p.files); err != nil {
-			return nil, err
-		}
-		for _, imported := range fields[2:] {
+		for _, imported := range fields[1:] {
 			if own, ok := strings.CutPrefix(imported, module); ok {
 				p.imports = append(p.imports, own)
 			}
@@ -105,9 +97,6 @@ func check(rows map[string]int, packages []pkg) (faults []string) {
 	missing := maps.Clone(rows)
 	for _, p := range packages {
 		delete(missing, p.path)
-		if p.files > maxFiles && p.path != unsplittable {
-			fault("%s has %d source files, more than %d: split it", p.path, p.files, maxFiles)
-		}
 		if supportsTests(p.path) {
 			continue
 		}

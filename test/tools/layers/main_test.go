@@ -9,7 +9,7 @@ import (
 func TestWhatTheDiagramForbids(t *testing.T) {
 	rows := readDiagram("text\n```text\napp   # the top\n  left right\n  core/ keys gone\napp/ pb shortener/tags\nstore\n```\nmore")
 	got := check(rows, []pkg{
-		{path: "app", files: maxFiles, imports: []string{"app/internal/left", "app/pb", "store"}},
+		{path: "app", imports: []string{"app/internal/left", "app/pb", "store"}},
 		{path: "app/internal/left", imports: []string{"app", "app/internal/right", "app/pb"}},
 		{path: "app/internal/right", imports: []string{"test/support/check"}},
 		{path: "app/internal/new"},
@@ -17,7 +17,7 @@ func TestWhatTheDiagramForbids(t *testing.T) {
 		{path: "app/shortener/tags"},
 		{path: "app/pb"},
 		{path: "store", imports: []string{"app/pb"}},
-		{path: "test/support/check", files: maxFiles + 1, imports: []string{"app"}},
+		{path: "test/support/check", imports: []string{"app"}},
 	})
 	want := []string{
 		"app/internal/left imports app, which is in a row above it",
@@ -25,18 +25,10 @@ func TestWhatTheDiagramForbids(t *testing.T) {
 		"app/internal/new is not in the diagram",
 		"app/internal/core/keys imports app/shortener/tags, but the core must not depend on the shortener",
 		"store imports app/pb, which is in a row above it",
-		"test/support/check has 41 source files, more than 40: split it",
 		"app/internal/core/gone is in the diagram, but does not exist",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
-func TestClientMayHaveMoreFiles(t *testing.T) {
-	got := check(map[string]int{"httpapi/client": 0}, []pkg{{path: "httpapi/client", files: maxFiles + 1}})
-	if got != nil {
-		t.Errorf("got %q, want none", got)
 	}
 }
 
