@@ -46,22 +46,22 @@ func TestAGateFollowsTheAnswers(t *testing.T) {
 		enter(50)
 		wantWaiting("after a silence and its first probe", 49)
 
-		time.Sleep(5 * probeInterval)
-		wantWaiting("after five more probes", 44)
+		time.Sleep(recentTime)
+		wantWaiting("after ten more probes", 39)
 		enter(20)
 
 		first[growEvery].leave(false)
-		wantWaiting("after a failure", 64)
+		wantWaiting("after a failure", 59)
 
 		for _, answered := range first[:growEvery] {
 			answered.leave(true)
 		}
-		wantWaiting("after eight answers, of which the first starts the recent calls", 35)
+		wantWaiting("after eight answers, of which the first starts the recent calls", 30)
 
 		for _, overtaking := range enter(10) {
 			overtaking.leave(true)
 		}
-		wantWaiting("after new calls and their answers", 35)
+		wantWaiting("after new calls and their answers", 30)
 
 		time.Sleep(time.Minute)
 		wantWaiting("in the end", 0)

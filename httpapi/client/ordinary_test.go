@@ -26,6 +26,13 @@ func lookUp(key string) operation {
 	}
 }
 
+func notFound(w http.ResponseWriter) bool {
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(http.StatusNotFound)
+	fmt.Fprintf(w, `{"code":%q}`, CodeLinkNotFound)
+	return true
+}
+
 // forEach runs a parallel subtest for each value.
 func forEach[T any](t *testing.T, values []T, test func(*testing.T, T)) {
 	for _, value := range values {
@@ -102,6 +109,22 @@ func TestSlowNodesDoNotSendTheClientBackToASilentOne(t *testing.T) {
 		all := m.arrive([]*Client{m.client(2 * time.Second)}, 10*time.Second, steady(100), createLink)
 		allSucceed(t, all, 2*time.Second)
 		allSucceed(t, all.since(2*time.Second), latency)
+	})
+}
+
+// A node that is cut off still knows its links, but needs the leader to say that a key is unknown.
+func TestTheClientLeavesANodeThatHoldsOnlyUnknownKeys(t *testing.T) {
+	m := &model{addresses: 3}
+	m.respond = func(address int, w http.ResponseWriter, r *http.Request) bool {
+		return strings.HasSuffix(r.URL.Path, "/typo") && (address == 0 && pause(r, time.Hour) || notFound(w))
+	}
+
+	m.run(t, func(t *testing.T) {
+		c := m.client(0)
+		go m.arrive([]*Client{c}, 10*time.Second, steady(20), lookUp("my-link"))
+
+		m.call(c, lookUp("typo"))
+		atMost(t, "the second lookup", m.call(c, lookUp("typo")).took, 0)
 	})
 }
 
@@ -195,7 +218,7 @@ func TestABurstStartsAtOnce(t *testing.T) {
 }
 
 func TestSlowCallsDelayABurstOnlyUntilAnAnswer(t *testing.T) {
-	forEach(t, []time.Duration{30 * time.Millisecond, 200 * time.Millisecond}, func(t *testing.T, roundTrip time.Duration) {
+	forEach(t, []time.Duration{30 * time.Millisecond, 300 * time.Millisecond}, func(t *testing.T, roundTrip time.Duration) {
 		m := &model{roundTrip: roundTrip}
 		m.respond = func(_ int, _ http.ResponseWriter, r *http.Request) bool {
 			return r.URL.Path == "/v1/links" && pause(r, 10*time.Second)
@@ -214,12 +237,7 @@ func TestSlowCallsDelayABurstOnlyUntilAnAnswer(t *testing.T) {
 func TestRefusalsAreAnswers(t *testing.T) {
 	forEach(t, []int{900, 3 * DefaultMaxCalls}, func(t *testing.T, count int) {
 		m := &model{roundTrip: 300 * time.Millisecond}
-		m.respond = func(_ int, w http.ResponseWriter, _ *http.Request) bool {
-			w.Header().Set("Content-Type", "application/problem+json")
-			w.WriteHeader(http.StatusNotFound)
-			fmt.Fprintf(w, `{"code":%q}`, CodeLinkNotFound)
-			return true
-		}
+		m.respond = func(_ int, w http.ResponseWriter, _ *http.Request) bool { return notFound(w) }
 
 		m.run(t, func(t *testing.T) {
 			all := m.burst(m.client(0), count, lookUp("free"))

@@ -61,7 +61,7 @@ export class Client {
     if (!(timeout > 0 && timeout < 2 ** 31)) throw new RangeError(`timeout ${timeout}: want a positive number of milliseconds`);
     if (!(Number.isInteger(maxCalls) && maxCalls > 0)) throw new RangeError(`maxCalls ${maxCalls}: want a positive integer`);
     this.timeout = timeout;
-    this.#cluster = { addresses: list, token, timeout, current: 0, succeededAt: 0, gate: new Gate(maxCalls), hedges: new HedgeThrottle(), early: new EarlyHedging() };
+    this.#cluster = { addresses: list, token, timeout, current: 0, answeredAt: 0, gate: new Gate(maxCalls), hedges: new HedgeThrottle(), early: new EarlyHedging() };
     this.#domain = domain || undefined;
     this.#ordinary.set("", !token); // a token may have a key space of its own
   }

@@ -3,6 +3,7 @@
 // All times are in milliseconds.
 const minCalls = 16; // may always run
 const maxSilence = 500;
+const recentTime = 1000; // see #endSilence
 const probeInterval = 100;
 const growEvery = 8; // answers
 
@@ -93,7 +94,7 @@ export class Gate {
 
     while (this.#trimWaiting() && this.#running.size < this.maxCalls) {
       const newest = this.#waiting.at(-1)!;
-      if (now - newest.enteredAt >= maxSilence) return;
+      if (now - newest.enteredAt >= recentTime) return;
       newest.hasOvertaken = true;
       this.#start(this.#waiting.pop()!);
     }

@@ -5,6 +5,7 @@ export const maxHedgeDelay = 3000; // an election takes less
 export const hedgesPerDelay = 8; // the number of open attempts after which the delay doubles
 // Larger bodies go to one node at a time, because their copies would compete for a slow connection.
 export const maxHedged = 64 << 10;
+const urgentTimeout = 5000; // such calls have no time to wait for a winner, so the first of a series lifts the throttle
 const freeHedgeTime = 1000; // how long the throttle of hedges stays lifted
 const earlyHedgeTime = 30_000; // how long a client remembers that its only address leads to a silent node too
 
@@ -18,22 +19,21 @@ export class HedgeThrottle {
   /** An attempt that beats an older one lifts the throttle. */
   liftedAt = -Infinity;
   #allowedAt = -Infinity;
-  #urgentAt = -Infinity; // when a call with a short timeout has last asked
+  #urgentAt = -Infinity; // when an urgent call has last found the one hedge taken
 
   /** Reports whether a hedge may start now: one in each minHedgeDelay, or any while the throttle is lifted. */
-  allow(delay: number): boolean {
+  allow(timeout: number): boolean {
     const now = performance.now();
-    if (delay < maxHedgeDelay) {
-      // Such calls have no time to wait for a winner, so the first of a series lifts it.
+    if (now - this.#allowedAt >= minHedgeDelay) {
+      this.#allowedAt = now;
+      return true;
+    }
+
+    if (timeout <= urgentTimeout) {
       if (now - this.#urgentAt >= freeHedgeTime) this.liftedAt = now;
       this.#urgentAt = now;
     }
-
-    if (now - this.liftedAt < freeHedgeTime) return true;
-    if (now - this.#allowedAt < minHedgeDelay) return false;
-
-    this.#allowedAt = now;
-    return true;
+    return now - this.liftedAt < freeHedgeTime;
   }
 }
 

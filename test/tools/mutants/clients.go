@@ -13,7 +13,7 @@ var clients = []bug{
 	{
 		name:  "hedges-unthrottled",
 		words: "every call hedges while all nodes are slow",
-		edits: []edit{{"httpapi/client/hedge.go", "if now.Sub(h.allowedAt) < minHedgeDelay {", "if false {"}},
+		edits: []edit{{"httpapi/client/hedge.go", "if now.Sub(h.allowedAt) >= minHedgeDelay {", "if true {"}},
 		pkg:   "./httpapi/client",
 		run:   "TestP9_TheOutageEndsWithTheFault",
 	},
@@ -34,7 +34,7 @@ var clients = []bug{
 	{
 		name:  "urgent-hedges-wait",
 		words: "calls with a short timeout wait until another hedge has won",
-		edits: []edit{{"httpapi/client/hedge.go", "if delay < maxHedgeDelay {", "if false {"}},
+		edits: []edit{{"httpapi/client/hedge.go", "if isUrgent {", "if false {"}},
 		pkg:   "./httpapi/client",
 		run:   "TestShortTimeoutsGetPastASilentNearbyNode",
 	},

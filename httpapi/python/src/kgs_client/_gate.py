@@ -9,6 +9,7 @@ from time import monotonic
 # All times are in seconds.
 MIN_CALLS = 16  # may always run
 MAX_SILENCE = 0.5
+RECENT_TIME = 1.0  # see _end_silence
 PROBE_INTERVAL = 0.1
 GROW_EVERY = 8  # answers
 
@@ -107,7 +108,7 @@ class Gate:
 
         while was_silent and self._waiting and len(self._running) < self._max_calls:
             newest = next(reversed(self._waiting))
-            if monotonic() - newest.entered_at >= MAX_SILENCE:
+            if monotonic() - newest.entered_at >= RECENT_TIME:
                 return
             newest.has_overtaken = True
             self._start(newest=True)

@@ -6,6 +6,7 @@ from time import monotonic
 MIN_HEDGE_DELAY = 0.2
 MAX_HEDGE_DELAY = 3.0  # an election takes less
 HEDGES_PER_DELAY = 8  # the number of open attempts after which the delay doubles
+URGENT_TIMEOUT = 5.0  # such calls have no time to wait for a winner, so the first of a series lifts the throttle
 FREE_HEDGE_TIME = 1.0  # how long the throttle of hedges stays lifted
 EARLY_HEDGE_TIME = 30.0  # how long a client remembers that its only address leads to a silent node too
 # Larger bodies go to one node at a time, because their copies would compete for a slow connection.
@@ -23,23 +24,20 @@ class HedgeThrottle:
     def __init__(self) -> None:
         self.lifted_at = -math.inf  # an attempt that beats an older one lifts the throttle
         self._allowed_at = -math.inf
-        self._urgent_at = -math.inf  # when a call with a short timeout has last asked
+        self._urgent_at = -math.inf  # when an urgent call has last found the one hedge taken
 
-    def allow(self, delay: float) -> bool:
+    def allow(self, timeout: float) -> bool:
         """Report whether a hedge may start now: one in each MIN_HEDGE_DELAY, or any while the throttle is lifted."""
         now = monotonic()
-        if delay < MAX_HEDGE_DELAY:  # such calls have no time to wait for a winner, so the first of a series lifts it
+        if now - self._allowed_at >= MIN_HEDGE_DELAY:
+            self._allowed_at = now
+            return True
+
+        if timeout <= URGENT_TIMEOUT:
             if now - self._urgent_at >= FREE_HEDGE_TIME:
                 self.lifted_at = now
             self._urgent_at = now
-
-        if now - self.lifted_at < FREE_HEDGE_TIME:
-            return True
-        if now - self._allowed_at < MIN_HEDGE_DELAY:
-            return False
-
-        self._allowed_at = now
-        return True
+        return now - self.lifted_at < FREE_HEDGE_TIME
 
 
 class EarlyHedging:

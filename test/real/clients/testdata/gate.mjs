@@ -36,20 +36,20 @@ wantWaiting("in a burst beside a few slow calls", 0);
 
 sleep(500);
 const held = enter(50);
-sleep(600);
-wantWaiting("after a silence and six probes", 44);
+sleep(1100);
+wantWaiting("after a silence and eleven probes", 39);
 assert(!held.at(-1).isWaiting, "a probe must start the newest call");
 
 enter(20);
 gate.leave(first[8], false);
-wantWaiting("after a failure", 64);
+wantWaiting("after a failure", 59);
 
 for (const answered of first.slice(0, 8)) gate.leave(answered, true);
-wantWaiting("after eight answers, of which the first starts the recent calls", 35);
+wantWaiting("after eight answers, of which the first starts the recent calls", 30);
 assert(!held[0].isWaiting, "an answer must start the oldest call");
 
 for (const overtaking of enter(10)) gate.leave(overtaking, true);
-wantWaiting("after new calls and their answers", 35);
+wantWaiting("after new calls and their answers", 30);
 
 sleep(60_000);
 wantWaiting("in the end", 0);
@@ -71,16 +71,16 @@ sleep(2000);
 wantWaiting("after the deadline of the running calls", 0);
 
 const hedges = new HedgeThrottle();
-assert.deepEqual([hedges.allow(3000), hedges.allow(3000)], [true, false]);
+assert.deepEqual([hedges.allow(15_000), hedges.allow(15_000)], [true, false]);
 hedges.liftedAt = now;
-assert.deepEqual([hedges.allow(3000), hedges.allow(3000)], [true, true]);
+assert.deepEqual([hedges.allow(15_000), hedges.allow(15_000)], [true, true]);
 now += 1100;
-assert.deepEqual([hedges.allow(3000), hedges.allow(3000)], [true, false]);
+assert.deepEqual([hedges.allow(15_000), hedges.allow(15_000)], [true, false]);
 
 // Calls with a short timeout hedge freely, but only in the first second of a series.
 for (const [pause, isFree] of [[0, true], [600, true], [600, false], [600, false], [1100, true]]) {
   now += pause;
-  assert.deepEqual([hedges.allow(500), hedges.allow(500)], [true, isFree]);
+  assert.deepEqual([hedges.allow(2000), hedges.allow(2000)], [true, isFree]);
 }
 
 for (const maxCalls of [0, -1, 1.5, "64"]) assert.throws(() => new Client("localhost:8080", { maxCalls }), RangeError);

@@ -35,22 +35,22 @@ want_waiting(gate, "in a burst beside a few slow calls", 0)
 
 sleep(gate, 0.5)
 held = enter(gate, 50)
-sleep(gate, 0.6)
-want_waiting(gate, "after a silence and six probes", 44)
+sleep(gate, 1.1)
+want_waiting(gate, "after a silence and eleven probes", 39)
 assert held[-1].started.is_set(), "a probe must start the newest call"
 
 enter(gate, 20)
 gate.leave(first[8], is_answered=False)
-want_waiting(gate, "after a failure", 64)
+want_waiting(gate, "after a failure", 59)
 
 for answered in first[:8]:
     gate.leave(answered, is_answered=True)
-want_waiting(gate, "after eight answers, of which the first starts the recent calls", 35)
+want_waiting(gate, "after eight answers, of which the first starts the recent calls", 30)
 assert held[0].started.is_set(), "an answer must start the oldest call"
 
 for overtaking in enter(gate, 10):
     gate.leave(overtaking, is_answered=True)
-want_waiting(gate, "after new calls and their answers", 35)
+want_waiting(gate, "after new calls and their answers", 30)
 
 sleep(gate, 60)
 want_waiting(gate, "in the end", 0)
@@ -72,16 +72,16 @@ sleep(gate, 2)
 want_waiting(gate, "after the deadline of the running calls", 0)
 
 hedges = _hedge.HedgeThrottle()
-assert [hedges.allow(3), hedges.allow(3)] == [True, False]
+assert [hedges.allow(15), hedges.allow(15)] == [True, False]
 hedges.lifted_at = now
-assert [hedges.allow(3), hedges.allow(3)] == [True, True]
+assert [hedges.allow(15), hedges.allow(15)] == [True, True]
 now += 1.1
-assert [hedges.allow(3), hedges.allow(3)] == [True, False]
+assert [hedges.allow(15), hedges.allow(15)] == [True, False]
 
 # Calls with a short timeout hedge freely, but only in the first second of a series.
 for pause, is_free in (0, True), (0.6, True), (0.6, False), (0.6, False), (1.1, True):
     now += pause
-    assert [hedges.allow(0.5), hedges.allow(0.5)] == [True, is_free]
+    assert [hedges.allow(2), hedges.allow(2)] == [True, is_free]
 
 for wrong in 0, -1, 1.5, "64":
     try:

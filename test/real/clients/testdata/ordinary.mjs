@@ -69,12 +69,12 @@ function arrive(client, { kind, name = "mine", count, from = 0, rate = Infinity 
 }
 
 for (const [name, program] of Object.entries(JSON.parse(readFileSync("ordinary.json")))) {
-  const { addresses = 1, timeout = 15, rules, others, calls, mayFail = 0, longest = Infinity } = program;
+  const { addresses = 1, timeout = 15, rules, others = [], calls, mayFail = 0, longest = Infinity } = program;
   const client = new Client(Array.from({ length: addresses }, (_, at) => `node${at}:80`), { timeout: timeout * 1000 });
   globalThis.fetch = fetchBy(rules);
   now = 0;
 
-  const [results] = await Promise.all([arrive(client, calls), others && arrive(client, others), fireTimers()]);
+  const [results] = await Promise.all([arrive(client, calls), ...others.map((more) => arrive(client, more)), fireTimers()]);
 
   const failed = results.filter(({ error }) => error);
   assert(failed.length <= mayFail, `${name}: ${failed.length} calls have failed, such as: ${failed[0]?.error}`);

@@ -77,8 +77,8 @@ for name, program in json.loads(Path("ordinary.json").read_text()).items():
     _node.Attempt.send = send_by(program["rules"])
 
     times, errors = arrive(client, program["calls"])
-    if "others" in program:
-        arrive(client, program["others"])
+    for others in program.get("others", []):
+        arrive(client, others)
     virtual_time.run()
 
     assert len(times) == program["calls"]["count"], f"{name}: only {len(times)} calls have ended"
