@@ -100,10 +100,13 @@ func isInCluster(peer identity.Hello) bool {
 // isFailedHandshake reports whether something has accepted the connection of a probe, but has not
 // answered like a node.
 func isFailedHandshake(err error) bool {
-	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
-		return false
-	}
-	return err != nil && !errors.As(err, new(*mux.RefusedError))
+	return err != nil && !isFailedDial(err) && !errors.As(err, new(*mux.RefusedError))
+}
+
+// isFailedDial reports whether nothing has accepted the connection of a probe.
+func isFailedDial(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "dial"
 }
 
 // stepJoining logs why the node has not joined yet. It returns an error if the cluster will never

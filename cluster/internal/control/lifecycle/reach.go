@@ -32,14 +32,16 @@ func (r result) rank() int {
 	switch {
 	case r.handshake.PeerRefusal.Has(identity.SelfDial):
 		return 0
-	case !isInCluster(r.handshake.Peer):
+	case isFailedDial(r.err):
 		return 1
-	case r.err != nil:
+	case !isInCluster(r.handshake.Peer):
 		return 2
-	case r.requestErr != nil:
+	case r.err != nil:
 		return 3
+	case r.requestErr != nil:
+		return 4
 	}
-	return 4
+	return 5
 }
 
 // checkAdvertised returns an error unless a member that has answered at dialed also answers at the

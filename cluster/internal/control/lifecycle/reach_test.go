@@ -2,7 +2,12 @@ package lifecycle
 
 import (
 	"context"
+	"io"
+	"net"
+	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -26,6 +31,23 @@ func TestAJoinTriesEachAddressOfAName(t *testing.T) {
 
 		n.set(fakePeer{cluster: "c"}, "n2:1", "n3:1")
 		n.expectAfter(long, "join")
+	})
+}
+
+// A name often has an IPv6 address at which nothing listens, and that dial fails first.
+func TestAFailedDialHidesNoAnswer(t *testing.T) {
+	withNode(t, "n1", func(n *fakeNode) {
+		n.Lookup = func(context.Context, string) ([]string, error) { return []string{"closed", "http"}, nil }
+		n.Probe = func(target string) (identity.Handshake, error) {
+			if strings.HasSuffix(target, "closed:1") {
+				return identity.Handshake{}, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+			}
+			time.Sleep(time.Millisecond)
+			return identity.Handshake{}, io.EOF
+		}
+
+		r := n.probeAndJoin(n.t.Context(), "", "both:1")
+		check.Error(n.t, r.err, "not its HTTP port")
 	})
 }
 
