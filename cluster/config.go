@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"slices"
 	"strings"
@@ -272,8 +273,9 @@ func (c Config) checkInitialCluster(faults *faultList) {
 	}
 
 	// Once a node is a member, it may move to another address.
-	if listed && addr != c.ClusterAdvertise && !c.hasJoined() {
-		faults.addf("the initial cluster has %s at %s, but this node advertises %s: correct one of them",
+	if listed && addr != c.ClusterAdvertise && c.isNew() {
+		faults.addf("the initial cluster has %s at %s, but this node advertises %s: correct one of them, "+
+			"unless the node has moved and its data directory is not mounted",
 			c.NodeID, addr, c.ClusterAdvertise)
 	}
 
@@ -318,12 +320,15 @@ func (c Config) checkCatchUpRate(faults *faultList) {
 	}
 }
 
-// hasJoined reports whether the data directory belongs to a cluster, or has replaced a directory
-// that did, as after Rejoin.
-func (c Config) hasJoined() bool {
-	// If the file cannot be read, Open reports that.
-	name, _ := identity.Read(c.Disk.Files(), c.DataDir)
-	return name.Cluster != "" || name.Replaces != ""
+// isNew reports whether the data directory is known to belong to no cluster, and to have replaced
+// no directory that did, as after Rejoin.
+func (c Config) isNew() bool {
+	name, err := identity.Read(c.Disk.Files(), c.DataDir)
+	if err != nil {
+		// Open reports any other error, which is no mistake in the settings.
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	return name.Cluster == "" && name.Replaces == ""
 }
 
 // initialCluster returns InitialCluster as a text that is the same on every node. The initial

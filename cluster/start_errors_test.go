@@ -3,6 +3,8 @@ package cluster
 import (
 	"io"
 	"net"
+	"os"
+	"path/filepath"
 	"syscall"
 	"testing"
 
@@ -44,4 +46,18 @@ func TestLockErrors(t *testing.T) {
 		_, err := identity.Lock(unlockableFS{err: cause}, "data")
 		check.Error(t, disk.Advise(err), want)
 	}
+}
+
+func TestAMovedNodeWithoutItsData(t *testing.T) {
+	c := Config{
+		NodeID:         "n1",
+		DataDir:        t.TempDir(),
+		ClusterAddr:    "127.0.0.1:2",
+		InitialCluster: map[string]string{"n1": "127.0.0.1:1"},
+	}
+	check.Error(t, c.Validate(), "not mounted")
+
+	// Not even root can read a directory as a file.
+	check.NoError(t, os.Mkdir(filepath.Join(c.DataDir, identity.NameFile), 0o700))
+	check.NoError(t, c.Validate())
 }
