@@ -32,7 +32,6 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/internal/shortener/linkfile/internal/template"
 )
 
 // MaxLine is the maximum size of a row in bytes. It is also the API's limit for a line of a batch.
@@ -172,8 +171,8 @@ func (f *File) Next() (row Row, err error) {
 	if m.tidyLink(&row.Link) {
 		m.count(row.Line, fmt.Sprintf("the title is shortened to %d characters", maxTitle))
 	}
-	if !f.IsExport() && template.IsIn(row.Link) {
-		m.count(row.Line, template.Note)
+	if !f.IsExport() && hasTemplate(row.Link) {
+		m.count(row.Line, noteTemplate)
 	}
 	if row.basis != nil {
 		m.tidyLink(row.basis)
