@@ -70,9 +70,10 @@ func main() {
 
 // Groups of commands in the help.
 const (
-	partUse     = "use"
+	partKeys    = "keys"
 	partOperate = "operate"
 	partRun     = "run"
+	partLinks   = "links"
 	partMore    = "more"
 )
 
@@ -140,9 +141,9 @@ func newRoot() *cobra.Command {
 a cluster, which keeps working if one of its nodes fails.
 
 First steps:
-  kgs dev                             run a cluster on this machine; Ctrl-C stops it
-  kgs links create https://go.dev/    in another terminal, create a short link
-  kgs cluster status --watch          see who leads; kill that node and watch the election`,
+  kgs dev                       run a cluster on this machine; Ctrl-C stops it
+  kgs keys take                 in another terminal, take a key
+  kgs cluster status --watch    see who leads; kill that node and watch the election`,
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true}, // replaced by newCompletion
 		PersistentPreRun:  noteMisreadFlags,
 	}
@@ -153,9 +154,10 @@ First steps:
 		id, title string
 		members   []*cobra.Command
 	}{
-		{partUse, "Use a cluster", []*cobra.Command{newLinks(), newTags(), newVisits(), newDomains(), newKeys(), newCodes(), newKeyspace()}},
+		{partKeys, "Issue keys", []*cobra.Command{newKeys(), newKeyspace(), newCodes()}},
 		{partOperate, "Operate a cluster", []*cobra.Command{newStatus(), newCluster(), newToken(), newWebhooks(), backup.NewCommand(), newHealth(), bench.NewCommand()}},
 		{partRun, "Run a cluster", []*cobra.Command{dev.NewCommand(node.Flags()), node, serve.NewConfigCommand(), newTLS()}},
+		{partLinks, "Shorten links", []*cobra.Command{newLinks(), newTags(), newVisits(), newDomains()}},
 		{partMore, "More", []*cobra.Command{newCompletion(), newVersion()}},
 	} {
 		root.AddGroup(&cobra.Group{ID: part.id, Title: part.title})

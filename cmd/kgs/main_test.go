@@ -15,6 +15,19 @@ import (
 
 var kgs = clitest.Program(newRoot)
 
+func TestHelpOpensWithKeys(t *testing.T) {
+	help := kgs.Run(t, "", "--help").Stdout
+
+	rest := help
+	for _, start := range []string{"kgs dev", "kgs keys take", "keys", "cluster", "links"} {
+		_, after, found := strings.Cut(rest, "\n  "+start+" ")
+		if !found {
+			t.Fatalf("the line that starts with %q is missing or too early:\n%s", start, help)
+		}
+		rest = after
+	}
+}
+
 func TestUsageErrors(t *testing.T) {
 	for _, tt := range []struct {
 		args string
@@ -63,9 +76,9 @@ func TestGuessesLeadToCommands(t *testing.T) {
 		{"Voucher", "did you mean 'kgs codes'?"},
 		{"codes create -n 5", "did you mean 'kgs codes issue'?"},
 		{"cluster backup", "did you mean 'kgs snapshot save'?"},
-		{"restore", "did you mean 'kgs links restore' or 'kgs snapshot restore'?"},
+		{"restore", "did you mean 'kgs snapshot restore' or 'kgs links restore'?"},
 		{"take", "did you mean 'kgs keys take'?"},
-		{"pause", "did you mean 'kgs links pause' or 'kgs webhooks pause'?; see 'kgs help'"},
+		{"pause", "did you mean 'kgs webhooks pause' or 'kgs links pause'?; see 'kgs help'"},
 		{"links add https://go.dev/ --alias go", "did you mean 'kgs links create'?"},
 		{"token delete", "did you mean 'kgs token revoke'?"},
 		{"tokn", "did you mean 'kgs token'?"},
