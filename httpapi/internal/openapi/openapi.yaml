@@ -36,13 +36,19 @@ servers:
   - url: /
 tags:
   - {name: keys, description: Unique keys. Each one is issued once.}
-  - {name: codes, description: 'Vouchers and invitations: keys that are redeemed exactly once.'}
-  - {name: links, description: Short links.}
-  - {name: visits, description: 'How often links are followed, by hour, day and country.'}
-  - {name: redirects, description: What visitors see when they follow a link.}
-  - {name: domains, description: Host names with their own links.}
   - {name: key spaces, description: A key space defines which keys exist. Each has its own alphabet and length.}
+  - {name: codes, description: 'Vouchers and invitations: keys that are redeemed exactly once.'}
   - {name: cluster, description: 'Nodes, backups and restores.'}
+  - {name: health, description: For load balancers and monitoring.}
+  - {name: tokens, description: 'Access control. Tokens are checked with `--auth on`.'}
+  - {name: links, description: Short links.}
+  - {name: redirects, description: What visitors see when they follow a link.}
+  - {name: visits, description: 'How often links are followed, by hour, day and country.'}
+  - {name: domains, description: Host names with their own links.}
+  - name: webhooks
+    description: |
+      The cluster posts link changes and visit counts to other services: in order, at least once, and signed as
+      [Standard Webhooks](https://www.standardwebhooks.com) specifies. The body of each request is a `WebhookEvent`.
   - name: shlink
     description: |
       Version 3 of the [Shlink](https://shlink.io) REST API, for programs written for Shlink, such as its PHP and JavaScript SDKs. The paths of
@@ -50,12 +56,6 @@ tags:
       (`tags[0]=a&tags[1]=b`), forms, and JSON sent as `text/plain`. Times may lack the time zone (UTC) or the time of day (midnight).
       If Shlink has an equivalent error, errors have its type, title, status and `invalidElements`. They always have the `code` of kgs.
       Features that kgs lacks are refused, usually with 501 `not_supported`. A list reads at most 100,000 links, and its pages end at item 10,000.
-  - {name: tokens, description: 'Access control. Tokens are checked with `--auth on`.'}
-  - name: webhooks
-    description: |
-      The cluster posts link changes and visit counts to other services: in order, at least once, and signed as
-      [Standard Webhooks](https://www.standardwebhooks.com) specifies. The body of each request is a `WebhookEvent`.
-  - {name: health, description: For load balancers and monitoring.}
   - {name: pages, description: The web interface and this document.}
 
 paths:

@@ -162,7 +162,7 @@ func TestAccess(t *testing.T) {
 	visit(t, node.URL+"/"+key, "https://news.example/")
 	for _, width := range widths {
 		t.Run(fmt.Sprint(width), func(t *testing.T) {
-			p := open(t, width, node.URL+"/ui/")
+			p := open(t, width, node.URL+"/ui/#links")
 			p.enter("#secret", "kgs_wrong")
 			p.shows("#sign-in .fault", "unknown")
 			p.accessible("sign-in")

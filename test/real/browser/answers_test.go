@@ -6,7 +6,7 @@ import "testing"
 // temporarily, the page retries it and shows that it is waiting.
 func TestLostAnswers(t *testing.T) {
 	t.Parallel()
-	p := open(t, 1280, single(t).URL+"/ui/")
+	p := open(t, 1280, single(t).URL+"/ui/#links")
 	p.lists("#link-count", "0 links")
 	p.run(`const later = setTimeout;
 		window.attempt = 0;
@@ -36,7 +36,7 @@ func TestRareAnswers(t *testing.T) {
 	for _, key := range []string{"first", "second"} {
 		command(t, node, "", "links", "create", "https://go.dev/", "--alias", key)
 	}
-	p := open(t, 1280, node.URL+"/ui/")
+	p := open(t, 1280, node.URL+"/ui/#links")
 	p.lists(firstKey, "/second")
 
 	p.intercept(`if (/order=newest|if_version/.test(url + options.body)) return refuse(409, { code: "upgrade_pending" })`)

@@ -19,7 +19,7 @@ func TestCluster(t *testing.T) {
 	own := c.Leader()
 	others := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *proc.Node) bool { return n == own })
 	leader := others[0]
-	p := open(t, 360, own.URL+"/")
+	p := open(t, 360, own.URL+"/#links")
 	p.shows("#health[data-state=good]", "Healthy")
 	p.click("#health")
 	p.shows("#verdict", "can lose 1 more node")
@@ -122,7 +122,7 @@ func TestClusterWithTwoSides(t *testing.T) {
 	}
 	survivor.WaitReady(30 * time.Second)
 
-	p := open(t, 360, survivor.URL+"/")
+	p := open(t, 360, survivor.URL+"/#links")
 	p.shows("#health", "warning")
 	p.click("#health")
 	p.shows("#warnings", "KgsOtherSide")

@@ -329,7 +329,7 @@ func TestUnsavedCodesAndSigningOut(t *testing.T) {
 	p.choose("dialog", "Cancel")
 
 	// Signing out in another tab hides the codes until their owner is back.
-	other := openTab(t, p.ctx, 1280, node.URL+"/ui/")
+	other := openTab(t, p.ctx, 1280, node.URL+"/ui/#links")
 	other.shows("#role", "admin")
 	other.signOut()
 	p.until(`$("#sign-in") && !$("#issued li")`)

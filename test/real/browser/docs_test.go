@@ -29,6 +29,8 @@ func TestDocs(t *testing.T) {
 			p.until(`document.querySelector("#codes")`)
 			p.fits()
 			p.shoot("docs-" + theme)
+			p.until(`[...document.querySelectorAll(".group")].map((group) => group.id).join(" ")
+				.startsWith("conventions keys key-spaces codes cluster ")`)
 			runExamples(p)
 			evaluate[int](p, `location.hash = "takeKeys", 0`)
 			p.until(`document.querySelector("#takeKeys .try")`)
@@ -47,7 +49,7 @@ func TestDocs(t *testing.T) {
 				t.Error("a table is shown as Markdown source")
 			}
 			// Endless streams and files are only available with curl.
-			if ops := evaluate[string](p, `[...document.querySelectorAll(".op:not(:has(.try .primary))")].map((op) => op.id).join(" ")`); ops != "watchLinks redirectPost redirectPut redirectPatch redirectDelete watchCluster saveSnapshot restoreSnapshot" {
+			if ops := evaluate[string](p, `[...document.querySelectorAll(".op:not(:has(.try .primary))")].map((op) => op.id).join(" ")`); ops != "watchCluster saveSnapshot restoreSnapshot watchLinks redirectPost redirectPut redirectPatch redirectDelete" {
 				t.Errorf("operations without a Send button: %s", ops)
 			}
 			p.quiet()
@@ -58,7 +60,7 @@ func TestDocs(t *testing.T) {
 // runExamples pastes the commands at the top of the page into a shell. The node must send the fields that the page shows.
 func runExamples(p *page) {
 	p.t.Helper()
-	p.lists("main > section:first-of-type h2", "Shorten a URL|Take two unique keys")
+	p.lists("main > section:first-of-type h2", "Take two unique keys|Shorten a URL")
 	if _, err := exec.LookPath("curl"); err != nil {
 		p.t.Log("not running the examples: curl is not installed")
 		return

@@ -60,7 +60,7 @@ func TestImportIntoDomains(t *testing.T) {
 	t.Parallel()
 	node := single(t)
 	const file = "key,url,alias,domain\njobs,https://go.dev/,true,go.example.com\nblog,https://go.dev/blog,true,\n"
-	p := open(t, 1280, node.URL+"/ui/")
+	p := open(t, 1280, node.URL+"/ui/#links")
 	p.importFile(file, "go.example.com does not exist")
 	p.lists("#link-list .short b", "/blog")
 

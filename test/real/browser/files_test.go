@@ -10,7 +10,7 @@ func TestImportAndExport(t *testing.T) {
 	node := single(t)
 	command(t, node, "", "links", "create", "https://go.dev/a,b;=1", "--alias", "007", "--title", `=1+1;@x, "é"`,
 		"--tag", "a;b", "--tag", "-c", "--ttl", "24h", "--max-visits", "5")
-	p := open(t, 1280, node.URL+"/ui/")
+	p := open(t, 1280, node.URL+"/ui/#links")
 
 	// A link exists before only if it equals the row in every field. The page and the command read each other's files.
 	for _, format := range []string{"csv", "jsonl"} {

@@ -28,7 +28,10 @@ func TestFrame(t *testing.T) {
 		t.Run(fmt.Sprint(width), func(t *testing.T) {
 			p := open(t, width, node.URL+"/ui/")
 			p.signIn(admin, "admin")
-			p.lists(".top nav a", "Links|Visits|Tags|Keys|Vouchers|Administration")
+			p.lists(".top nav a", "Keys|Vouchers|Cluster|Links|Visits|Tags")
+			p.lists("main h1", "Keys")
+
+			p.part("links")
 			p.lists("#visits-column", "Visits")
 			want := evaluate[string](p, frame)
 
@@ -42,13 +45,28 @@ func TestFrame(t *testing.T) {
 				}
 
 				current, subtabs := p.text("main h1"), ""
+				if view == "cluster" {
+					current = "Status"
+				}
 				if slices.Contains(administration, view) {
-					current, subtabs = "Administration|"+current, "Cluster|Domains|Webhooks|Tokens|API"
+					current, subtabs = "Cluster|"+current, "Status|Domains|Webhooks|Tokens|API"
 				}
 				p.lists("nav [aria-current]", current)
 				p.lists(".subtabs a", subtabs)
 			}
 			p.quiet("status of 401", "status of 503")
 		})
+	}
+}
+
+// People have bookmarked the addresses of the views, so these stay when the tabs move.
+func TestAddressesOfViews(t *testing.T) {
+	t.Parallel()
+	p := open(t, 1280, single(t).URL+"/")
+	p.lists("main h1", "Keys")
+
+	for _, view := range []string{"links", "visits", "tags", "keys", "vouchers", "cluster", "domains", "webhooks"} {
+		p.run(fmt.Sprintf(`location.hash = %q`, view))
+		p.until(fmt.Sprintf(`$("main > section").id === %q`, view))
 	}
 }

@@ -93,7 +93,7 @@ func importLikeTheCommand(p *page, node *proc.Node) {
 func TestImportOfUnknownColumns(t *testing.T) {
 	t.Parallel()
 	for _, width := range []int64{360, 1100} {
-		p := open(t, width, single(t).URL+"/ui/")
+		p := open(t, width, single(t).URL+"/ui/#links")
 		p.preview("Source,Landing page,Valid until,Max visits\n/teaser,TBD,,\n" +
 			"/spring,https://go.dev/spring,2099-03-14,5\n/jobs,https://go.dev/jobs,,\n")
 		p.shows(".import-notes", "The links get new keys")
@@ -121,7 +121,7 @@ func TestImportOfUnknownColumns(t *testing.T) {
 func TestImportDialog(t *testing.T) {
 	t.Parallel()
 	node := single(t)
-	p := open(t, 360, node.URL+"/ui/")
+	p := open(t, 360, node.URL+"/ui/#links")
 
 	// A corrected file keeps its name. The first node behind the load balancer is too old for the route.
 	p.click("#files")

@@ -35,7 +35,7 @@ func duplicateForAnotherChannel(t *testing.T, width int64) {
 		`"url":"https://shop.example/?utm_source=mail&utm_campaign=sale","title":"Sale","tags":["sale","a,b"],`+
 		`"redirect":307,"max_visits":9,"forward_query":true,"expires_at":"2099-01-31T12:00:00Z","password":"sesame",`+
 		`"rules":[{"device":"ios","url":"https://app.example/"}]}`))
-	p := open(t, width, node.URL+"/ui/")
+	p := open(t, width, node.URL+"/ui/#links")
 
 	// The copy differs only in what the user changes, and in what the page says.
 	p.act(mail, "Duplicate")
@@ -78,7 +78,7 @@ func TestEditingUTMParameters(t *testing.T) {
 	t.Parallel()
 	node := single(t)
 	command(t, node, "", "links", "create", "https://shop.example/?x=%7e&utm_source=a+b&utm_term=t", "--alias", "sale")
-	p := open(t, 360, node.URL+"/ui/")
+	p := open(t, 360, node.URL+"/ui/#links")
 
 	p.act("sale", "Edit")
 	p.until(`$("dialog [name=utm_source]").value === "a b"`)
@@ -110,7 +110,7 @@ func TestPuttingALinkBack(t *testing.T) {
 	}
 	command(t, node, admin, "links", "delete", menu, "--yes")
 
-	p := open(t, 360, node.URL+"/ui/")
+	p := open(t, 360, node.URL+"/ui/#links")
 	shortenAs := func(token, role, alias string) {
 		p.signIn(token, role)
 		p.click("#show-options")
@@ -151,7 +151,7 @@ func TestTwoSchemes(t *testing.T) {
 	response.Body.Close()
 	check.Equal(t, response.StatusCode, http.StatusCreated)
 
-	p := open(t, 360, node.URL+"/ui/")
+	p := open(t, 360, node.URL+"/ui/#links")
 	p.lists("#link-list .name", url)
 
 	p.enter("#create [name=url]", url)

@@ -14,7 +14,7 @@ import (
 func TestLink(t *testing.T) {
 	t.Parallel()
 	node := single(t)
-	p := open(t, 360, node.URL+"/")
+	p := open(t, 360, node.URL+"/#links")
 	p.shows("#no-links", "No links yet. Paste a URL above.")
 	p.press(kb.Tab + kb.Enter) // the first tab stop skips the navigation
 	p.focused("main")
@@ -73,7 +73,7 @@ func TestMistakes(t *testing.T) {
 	t.Parallel()
 	node := single(t)
 	command(t, node, "", "links", "create", "https://go.dev/", "--alias", "taken", "--title", "\u202egpj.exe")
-	p := open(t, 360, node.URL+"/ui/")
+	p := open(t, 360, node.URL+"/ui/#links")
 	p.lists("#link-list .name", `\u202egpj.exe`) // a title cannot turn text around
 	p.click("#show-options")
 	for _, tt := range []struct{ field, value, want string }{

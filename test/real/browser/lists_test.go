@@ -17,7 +17,7 @@ func TestOrdersAndFilters(t *testing.T) {
 	seed(t, node, 60)
 	visit(t, node.URL+"/k007", "")
 	command(t, node, "", "links", "create", "https://go.dev/", "--alias", "latest", "--title", "The Go blog", "--ttl", "1ms")
-	p := open(t, 1280, node.URL+"/ui/")
+	p := open(t, 1280, node.URL+"/ui/#links")
 	p.lists(firstKey, "/latest")
 	p.click(".mark") // the browser must not scroll to the element with the id in the address
 	p.until(`location.hash === "#links" && scrollY === 0`)

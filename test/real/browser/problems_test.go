@@ -11,7 +11,7 @@ import (
 // sentence may have any wording.
 func TestProblemsOfOlderAndNewerNodes(t *testing.T) {
 	t.Parallel()
-	p := open(t, 1280, single(t).URL+"/ui/")
+	p := open(t, 1280, single(t).URL+"/ui/#links")
 	p.lists("#link-count", "0 links")
 	p.run(`import(new URL("problem.js", document.querySelector("script[type=module]").src)).then((module) => { window.problem = module.problem })`)
 	p.until("window.problem")

@@ -36,7 +36,7 @@ func TestTeam(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	anns := openTab(t, browser, 1280, site.url+"/ui/", chromedp.WithNewBrowserContext())
+	anns := openTab(t, browser, 1280, site.url+"/ui/#links", chromedp.WithNewBrowserContext())
 	idp.signIn(anns, ann)
 	anns.until(fmt.Sprintf("isSecureContext && location.origin === %q", site.url))
 	anns.importFile("Long URL,Slug\nhttps://example.org/spring,sale\nhttps://example.org/blog,news\n", "Imported 2 links.")

@@ -19,16 +19,16 @@ func TestRoles(t *testing.T) {
 		tokens[role], ids[role] = tokenOf(t, node, admin, role)
 	}
 	command(t, node, tokens["write"], "links", "create", "https://go.dev/", "--alias", "writers")
-	p := open(t, 1280, node.URL+"/ui/")
+	p := open(t, 1280, node.URL+"/ui/#links")
 	const look, change = "Visits and QR code|Copy short link", "Visits and QR code|Copy short link|Duplicate|Edit|Redirect rules|Pause|Delete"
 	for _, tt := range []struct{ role, nav, forms, own, others string }{
-		{"admin", "Keys|Vouchers|Cluster|Domains|Webhooks|Tokens|", "new-space take-keys create", change, change},
-		{"write", "Keys|Vouchers|Cluster|", "take-keys create", change, look + "|Duplicate"},
-		{"keys", "Keys|Vouchers|Cluster|", "take-keys", look, look},
-		{"read", "Keys|Vouchers|Cluster|", "", look, look},
+		{"admin", "Status|Domains|Webhooks|Tokens|", "new-space take-keys create", change, change},
+		{"write", "Status|", "take-keys create", change, look + "|Duplicate"},
+		{"keys", "Status|", "take-keys", look, look},
+		{"read", "Status|", "", look, look},
 	} {
 		p.signIn(tokens[tt.role], tt.role)
-		p.offers("Links|Visits|Tags|" + tt.nav + "API")
+		p.offers("Keys|Vouchers|Links|Visits|Tags|" + tt.nav + "API")
 		p.part("keys")
 		p.until(`$("#spaces tr")`)
 		const forms = `$$("#create, #new-space, #take-keys").map((el) => el.id)`
@@ -62,7 +62,7 @@ func TestLimitedTokens(t *testing.T) {
 	}
 	p := open(t, 360, node.URL+"/ui/#links/sale")
 	p.signIn(limited("--keyspace", "gifts"), "keys")
-	p.offers("Keys|Vouchers|Cluster|API")
+	p.offers("Keys|Vouchers|Status|API")
 	p.lists("#health-text, #spaces .name", "Healthy|gifts")
 	p.part("cluster")
 	p.shows("#warnings", "only some warnings")
@@ -86,7 +86,7 @@ func TestLimitedTokens(t *testing.T) {
 	p.signOut()
 
 	p.signIn(limited("--keyspace", "gifts", "--checkout"), "keys")
-	p.offers("Vouchers|Cluster|API")
+	p.offers("Vouchers|Status|API")
 	p.part("vouchers")
 	p.lists("#health-text, #vouchers button", "Healthy|Look up")
 	p.enter("#check-code [name=code]", code)
@@ -102,7 +102,7 @@ func TestLimitedTokens(t *testing.T) {
 
 	p.signIn(limited("--domain", "default"), "keys")
 	p.part("keys")
-	p.offers("Links|Visits|Tags|Keys|Cluster|API")
+	p.offers("Keys|Links|Visits|Tags|Status|API")
 	p.click("#take-keys")
 	p.lists("dialog h2", "Take keys of default")
 	p.shoot("domain-token")
@@ -138,7 +138,7 @@ func TestTokens(t *testing.T) {
 	p.signOut()
 	p.click("[name=remember]")
 	p.signIn(admin, "admin")
-	other := openTab(t, p.ctx, 1280, node.URL+"/ui/")
+	other := openTab(t, p.ctx, 1280, node.URL+"/ui/#links")
 	other.shows("#role", "admin")
 	docs := openTab(t, p.ctx, 1280, node.URL+"/docs")
 	docs.until(`document.getElementById("token").value`)

@@ -182,7 +182,7 @@ func (p *page) part(name string) {
 	p.focused("#" + name + " *")
 }
 
-// offers waits until the page has these tabs, including those that Administration opens.
+// offers waits until the page has these tabs, including those that Cluster opens.
 func (p *page) offers(tabs string) {
 	p.t.Helper()
 	p.until(fmt.Sprintf(`[...document.querySelectorAll(":is(.top nav, .subtabs) a:not([hidden], #administration)")]

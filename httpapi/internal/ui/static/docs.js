@@ -112,18 +112,18 @@ function example({ title, path, body, response, operationId }) {
 
 const examples = [
   {
-    title: "Shorten a URL",
-    path: "/v1/links",
-    body: { url: "https://go.dev/doc/" },
-    response: { key: "4fTq9X", short_url: `${base}/4fTq9X`, url: "https://go.dev/doc/" },
-    operationId: "createLink",
-  },
-  {
     title: "Take two unique keys",
     path: "/v1/keys",
     body: { count: 2 },
     response: { keyspace: "default", keys: ["9KrSOU", "ZDDlP5"] },
     operationId: "takeKeys",
+  },
+  {
+    title: "Shorten a URL",
+    path: "/v1/links",
+    body: { url: "https://go.dev/doc/" },
+    response: { key: "4fTq9X", short_url: `${base}/4fTq9X`, url: "https://go.dev/doc/" },
+    operationId: "createLink",
   },
 ];
 

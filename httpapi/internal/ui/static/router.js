@@ -36,7 +36,7 @@ export function refresh() {
   const { id, tab, key, params } = route();
   const before = current;
   before?.abort.abort();
-  current = { id, hash: location.hash || "#links", abort: new AbortController() };
+  current = { id, hash: location.hash || `#${id}`, abort: new AbortController() };
   if (before?.id !== id) {
     if (before) leave(before);
     $(id).hidden = false;
@@ -50,7 +50,7 @@ export function refresh() {
 // tabs returns the links to the views that the token allows: those for daily work, then those for administration.
 const tabs = () => [...document.querySelectorAll(":is(.top nav, .subtabs) a:not([hidden], #administration)")];
 
-// markTab highlights a tab. The tabs for administration appear only while one of them is open.
+// markTab highlights a tab. The tabs for administration appear below Cluster, while one of them is open.
 function markTab(name) {
   for (const a of tabs()) a.ariaCurrent = a.hash === `#${name}` ? "page" : null;
 
