@@ -14,10 +14,13 @@ import (
 func TestLink(t *testing.T) {
 	t.Parallel()
 	node := single(t)
-	p := open(t, 360, node.URL+"/#links")
-	p.shows("#no-links", "No links yet. Paste a URL above.")
+	p := open(t, 360, node.URL+"/")
+	p.lists("main h1", "Keys")
 	p.press(kb.Tab + kb.Enter) // the first tab stop skips the navigation
 	p.focused("main")
+
+	p.part("links")
+	p.shows("#no-links", "No links yet. Paste a URL above.")
 	p.enter("#create [name=url]", " example.com/my page?q=<b>&é\u00a0x ")
 	p.until(`!$("#progress") && $("#link-count").textContent === "1 link"`)
 	p.focused("#link-list .new [title=Copy]")

@@ -19,7 +19,7 @@ func TestOrdersAndFilters(t *testing.T) {
 	command(t, node, "", "links", "create", "https://go.dev/", "--alias", "latest", "--title", "The Go blog", "--ttl", "1ms")
 	p := open(t, 1280, node.URL+"/ui/#links")
 	p.lists(firstKey, "/latest")
-	p.click(".mark") // the browser must not scroll to the element with the id in the address
+	p.click(`nav [href="#links"]`) // the browser must not scroll to the element with the id in the address
 	p.until(`location.hash === "#links" && scrollY === 0`)
 	p.until(`$$("#link-list tr")[7].getBoundingClientRect().bottom <= innerHeight`)
 	p.click("#next")
