@@ -43,6 +43,10 @@ func explain(s raft.Server, err error) error {
 // Cause says briefly why a call has failed. It leaves out at which step that was, and the ports
 // of the connection, which differ from call to call.
 func Cause(err error) string {
+	if lookup, ok := errors.AsType[*net.DNSError](err); ok && lookup.IsTimeout {
+		return "lookup " + lookup.Name + " timed out"
+	}
+
 	var op *net.OpError
 	switch {
 	case mux.IsTLSMismatch(err):
