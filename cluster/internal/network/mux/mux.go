@@ -7,6 +7,7 @@ import (
 	"container/list"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"sync"
@@ -233,6 +234,10 @@ func (m *Mux) displace() bool {
 }
 
 func (m *Mux) logRefusal(remote net.Addr, peer Identity, err error) {
+	if errors.Is(err, io.EOF) && peer.NodeID == "" { // usually the CheckPort of a member
+		return
+	}
+
 	if insecure, ok := errors.AsType[*tlsError](err); ok && insecure.kind != errHandshake {
 		host, _, _ := net.SplitHostPort(remote.String())
 		if m.warned.Allow(host + "\x00" + insecure.kind.Error()) {
