@@ -142,10 +142,11 @@ func (l *List) checkPort(n cluster.NodeStatus) {
 		return
 	}
 
+	const advice = "open that port in the firewalls, or repair DNS if a lookup fails; until then, restart no node, and do not transfer leadership"
 	l.add(inStatus, client.Warning{
 		Name:    peerCallsFail,
 		Node:    n.ID,
-		Message: n.ID + " answers, but " + n.ClosedPort + ": open that port in the firewalls, and restart no node until then",
+		Message: n.ID + " answers, but " + n.ClosedPort + ": " + advice,
 		Command: watchCommand,
 	})
 }
