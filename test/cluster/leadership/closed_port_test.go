@@ -172,3 +172,21 @@ func TestOtherFaultsAreNoClosedPort(t *testing.T) {
 		wantNone("a stopped node behind a firewall", time.Second)
 	})
 }
+
+// The other voters could not keep a new leader. Removing a follower needs no new connection.
+func TestClosedPortsPreventOnlyTheRemovalOfTheLeader(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		c, rules := startFirewalled(t, "n1", "n2", "n3", "n4")
+		for _, id := range c.Up() {
+			rules.Store(harness.Addr(id), errDropped)
+		}
+		time.Sleep(12 * time.Second)
+
+		follower := c.Node("n2")
+		err := follower.Remove(harness.Patient(t), "n1", false)
+		check.ErrorIs(t, err, cluster.ErrRefused, "cluster port n2:9080")
+
+		check.NoError(t, follower.Remove(harness.Patient(t), "n3", false))
+		check.NoError(t, write(t, follower))
+	})
+}
