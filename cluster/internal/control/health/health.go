@@ -248,7 +248,7 @@ func (m *Monitor) checkCommits() Check {
 
 func (m *Monitor) checkContact(leader string) Check {
 	if err := m.Reachability.Broken()[leader]; err != nil {
-		const detail = "it cannot call the leader; check the firewall"
+		const detail = "it cannot call the leader; check the address that the leader advertises, and the firewall"
 		return Check{
 			Name:       "leader-contact",
 			Leaderless: true,
