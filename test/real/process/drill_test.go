@@ -12,20 +12,6 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
-// patientDrill lets a guide's drill wait for events, where a reader waits for a few seconds.
-const patientDrill = `
-drillSays() { grep -qs "$1" "$TMPDIR/drill.log"; }
-awaitDrill() { until drillSays "$1"; do kill -0 $! || { cat "$TMPDIR/drill.log"; return 1; }; sleep 0.1; done; }
-
-startDrill() { exec kgs cluster drill "$@" --duration 4m --timeout 1m 2>"$TMPDIR/drill.log"; }
-awaitLoad() { awaitDrill 'The leader is'; }
-endDrill() {
-	awaitDrill 'The new leader is'
-	kill $!
-	wait $! || { cat "$TMPDIR/drill.log"; return 1; }
-}
-`
-
 // drillVaries matches what differs between the reports of drills. That includes retries: a drill opens 32
 // connections to each address at once, and repeats a visit if a busy machine needs 3 s for their TLS handshakes.
 const drillVaries = `n\d(, then n\d)+|[\d.ms]+, from [\d:.]+|[\d,]+ (taken|created|deleted)|` +

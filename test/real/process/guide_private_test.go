@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
 // privateMachines stands in for three machines with systemd. Each has a loopback address of its own, so clients
@@ -88,7 +90,7 @@ func TestGuidePrivateCluster(t *testing.T) {
 	guide{
 		page:    "docs/guides/private-cluster.md",
 		omit:    missingLanguages(t, root, python),
-		prelude: variables + privateMachines + clientTools + patientDrill,
+		prelude: variables + privateMachines + clientTools + proc.PatientDrill,
 		leaves:  []string{"root@127.0.0.11", "root@127.0.0.12", "root@127.0.0.13"},
 		varies: []string{
 			`\d{4}-\d\d-\d\d \d\d:\d\d:\d\d`,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/support/pebble"
+	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
 func TestReadme(t *testing.T) {
@@ -19,7 +20,7 @@ func TestReadme(t *testing.T) {
 			`(?m)^[0-9A-Za-z]{6}$`, `\["[0-9A-Za-z]{6}"\]`,
 			`"(receipt|created_at)":"[^"]+"`, drillVaries,
 		},
-		prelude: patientAdmin + patientDrill + "export PATH=$PWD/bin:$PATH",
+		prelude: patientAdmin + proc.PatientDrill + "export PATH=$PWD/bin:$PATH",
 		replace: []string{
 			"LEADER_PID", "$(sed -n 's/^ *kill -9 //p' .dev.log)",
 			"bin/kgs cluster drill", "startDrill",

@@ -23,12 +23,16 @@ const released = "1f41eddb"
 //go:embed debian.sh
 var debianScript string
 
+//go:embed server.sh
+var serverScript string
+
 // checkTools fails unless this machine can build and run a guest.
 func checkTools(t *testing.T) {
 	t.Setenv("PATH", os.Getenv("PATH")+":/usr/sbin") // for mkfs.ext4
 	tools := [][2]string{
 		{"qemu-system-x86_64", "qemu-system-x86"}, {"qemu-img", "qemu-utils"}, {"mmdebstrap", "mmdebstrap"},
 		{"fakeroot", "fakeroot"}, {"mkfs.ext4", "e2fsprogs"}, {"git", "git"}, {"npm", "npm"},
+		{"ip", "iproute2"}, {"ssh", "openssh-client"},
 	}
 	if os.Geteuid() != 0 {
 		tools = append(tools, [2]string{"newuidmap", "uidmap"})
@@ -77,6 +81,11 @@ func cached(t *testing.T, name, script string, args ...string) string {
 // debian returns the directory with the files of debian.sh.
 func debian(t *testing.T) string {
 	return cached(t, fmt.Sprintf("debian-%.6x", sha256.Sum256([]byte(debianScript))), debianScript)
+}
+
+// serverImage returns the directory with the files of server.sh.
+func serverImage(t *testing.T) string {
+	return cached(t, fmt.Sprintf("server-%.6x", sha256.Sum256([]byte(serverScript))), serverScript)
 }
 
 // packFiles writes files.tar into dir. It has the package and the image of this tree, and the released package.

@@ -173,6 +173,12 @@ func (g *guest) checkCluster() {
 	}
 	_, err := g.ledger.use(g.t.Context(), g.api)
 	check.NoError(g.t, err)
+	g.checkRepeats()
+}
+
+// checkRepeats checks that no key was issued twice.
+func (g *guest) checkRepeats() {
+	g.t.Helper()
 	if _, repeated := g.ledger.copy(); len(repeated) > 0 {
 		g.t.Fatalf("%d keys were issued twice, such as %s; want len(repeated) = 0",
 			len(repeated), repeated[0])

@@ -3,13 +3,9 @@
 package vm
 
 import (
-	"context"
-	"fmt"
-	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -34,31 +30,17 @@ var testedBlocks = map[string]int{
 
 // A new block of commands needs a step in TestKube.
 func TestKubeKnowsTheGuide(t *testing.T) {
-	for heading, blocks := range blocksOf(t, "sh") {
+	for heading, blocks := range blocksOf(t, kubeGuide, "sh") {
 		if len(blocks) != testedBlocks[heading] {
 			t.Errorf("%q has %d blocks of commands, and %d are tested", heading, len(blocks), testedBlocks[heading])
 		}
 	}
 }
 
-// blocksOf returns the guide's code blocks in a language, by heading.
-func blocksOf(t *testing.T, language string) map[string][]string {
-	block := regexp.MustCompile("(?ms)^```" + language + "\n(.*?)^```")
-	blocks := map[string][]string{}
-	for section := range strings.SplitSeq(read(t, kubeGuide), "\n## ") {
-		heading, text, _ := strings.Cut(section, "\n")
-		blocks[heading] = nil
-		for _, match := range block.FindAllStringSubmatch(text, -1) {
-			blocks[heading] = append(blocks[heading], match[1])
-		}
-	}
-	return blocks
-}
-
 // follow runs a block of the guide as printed. The first one in a section has the number 1.
 func (k *kube) follow(heading string, number int) string {
 	k.t.Helper()
-	return k.admin(blocksOf(k.t, "sh")[heading][number-1])
+	return k.admin(blocksOf(k.t, kubeGuide, "sh")[heading][number-1])
 }
 
 // admin runs commands that must succeed, on the admin's machine.
@@ -92,23 +74,4 @@ func (k *kube) awaitOutput(script, pattern string) {
 	})
 }
 
-// session makes the shells of all commands one: each gets the variables and functions of the last.
-const session = `
-	touch session
-	source session
-	trap '{ export -p; declare -f; } >session' EXIT
-	set -eo pipefail
-`
-
-func (k *kube) tryAsAdmin(script string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), 3*patience)
-	defer cancel()
-
-	cmd := exec.CommandContext(ctx, "bash", "-c", session+script)
-	cmd.Dir, cmd.WaitDelay = k.dir, time.Minute
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		err = fmt.Errorf("%w\n%s", err, out)
-	}
-	return strings.TrimSpace(string(out)), err
-}
+func (k *kube) tryAsAdmin(script string) (string, error) { return inSession(k.dir, script) }

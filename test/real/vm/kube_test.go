@@ -57,12 +57,12 @@ kgs() {
 // The guest's clock counts instructions, and runs at about a fifth of the real one. So pods find that DNS
 // caches expire sooner than usual, and the test accepts a kgs cluster remove that has timed out but worked.
 func TestKube(t *testing.T) {
-	dir := os.Getenv(kubeDirVariable)
+	dir := os.Getenv(isolatedDirVariable)
 	if dir == "" && os.Getenv("KGS_KUBE") == "" {
 		t.Skip("make test-kube runs this test")
 	}
 	if dir == "" {
-		runIsolated(t)
+		isolateKube(t)
 		return
 	}
 
@@ -117,7 +117,7 @@ func (k *kube) explainFailure() {
 }
 
 func (k *kube) install() {
-	values := blocksOf(k.t, "yaml")["Install"][0] + oneSmallMachine
+	values := blocksOf(k.t, kubeGuide, "yaml")["Install"][0] + oneSmallMachine
 	check.NoError(k.t, os.WriteFile(k.dir+"/values.yaml", []byte(values), 0o600))
 
 	k.admin("kubectl version; helm version --short")
@@ -295,7 +295,7 @@ func testRollingUpgrade(k *kube) {
 // 'kubectl drain' evicts pods in this way.
 func testDrill(k *kube) {
 	// The emulated guest is too slow for the default rate.
-	block := blocksOf(k.t, "sh")["Test the failover"][0]
+	block := blocksOf(k.t, kubeGuide, "sh")["Test the failover"][0]
 	out := k.admin(strings.Replace(block, "cluster drill", "cluster drill --rate 10", 1))
 	check.Contains(k.t, out, "passed:")
 	k.check(3)

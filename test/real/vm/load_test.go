@@ -62,11 +62,11 @@ func (l *ledger) copy() (urls map[string]string, repeated []string) {
 }
 
 // lostLinks returns the keys of the acknowledged links that are missing or have another URL.
-func (g *guest) lostLinks() (lost []string) {
+func (g *guest) lostLinks(opts ...client.Option) (lost []string) {
 	g.t.Helper()
 	issued, _ := g.ledger.copy()
 	stored := map[string]string{}
-	for link, err := range g.api.Links(g.t.Context(), client.LinkQuery{Limit: 1000}) {
+	for link, err := range g.api.Links(g.t.Context(), client.LinkQuery{Limit: 1000}, opts...) {
 		check.NoError(g.t, err)
 		stored[link.Key] = link.URL
 	}

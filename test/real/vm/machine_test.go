@@ -36,7 +36,7 @@ type machine struct {
 	reader *bufio.Reader // of output
 }
 
-// newMachine boots a guest that can reach nothing outside.
+// newMachine returns a machine that can reach nothing outside. It is not started yet.
 func newMachine(t *testing.T) *machine {
 	m := &machine{
 		dir:     t.TempDir(),
@@ -49,15 +49,13 @@ func newMachine(t *testing.T) *machine {
 		m.network += fmt.Sprintf(",hostfwd=tcp:%s-:%d", addr, firstRelay+i)
 	}
 
-	packFiles(t, m.dir)
-	m.start(t, "systemd docker.io docker-compose")
+	t.Cleanup(m.cutPower)
 	return m
 }
 
 // start boots from a new disk, and unpacks files.tar of m.dir. It logs the versions of some packages.
 func (m *machine) start(t *testing.T, packages string) {
-	onHost(t, m.dir, `ln -s "$1/kernel" . && qemu-img create -f qcow2 -F raw -b "$1/disk" disk`, debian(t))
-	t.Cleanup(m.cutPower)
+	m.newDisk(t, debian(t))
 	m.boot(t)
 
 	versions, err := m.shell("tar -xf /dev/vda; uname -r; dpkg-query -W " + packages)
@@ -65,41 +63,58 @@ func (m *machine) start(t *testing.T, packages string) {
 	t.Log(versions)
 }
 
+// newDisk gives the machine the kernel and a copy of the disk in the directory image.
+func (m *machine) newDisk(t *testing.T, image string) {
+	onHost(t, m.dir, `ln -s "$1/kernel" . && qemu-img create -f qcow2 -F raw -b "$1/disk" disk`, image)
+}
+
 func (m *machine) boot(t *testing.T) {
 	t.Helper()
 	// With -icount, the guest's clock counts instructions. So it sees a processor of ordinary speed, however slow the
 	// emulator is, and nodes can run with their default timeouts.
-	qemu := exec.Command("qemu-system-x86_64", "-icount", "shift=1", "-cpu", "qemu64,+rdrand", "-m", m.memory,
+	m.switchOn(t, "systemd.unit=shell.service", "-icount", "shift=1", "-drive", "file=files.tar,format=raw,if=virtio,readonly=on")
+	m.awaitShell(t)
+
+	_, err := m.shell("ip address add " + m.address + " dev eth0; ip link set eth0 up")
+	check.NoError(t, err)
+}
+
+// switchOn starts QEMU, with further arguments for the kernel and for QEMU.
+func (m *machine) switchOn(t *testing.T, kernelArgs string, args ...string) {
+	t.Helper()
+	qemu := exec.Command("qemu-system-x86_64", "-cpu", "qemu64,+rdrand", "-m", m.memory,
 		"-nodefaults", "-display", "none", "-no-reboot",
 		"-kernel", "kernel", "-serial", "file:console",
-		"-append", "root=/dev/nvme0n1 rootwait rw console=ttyS0 quiet panic=-1 systemd.unit=shell.service "+faster,
+		"-append", "root=/dev/nvme0n1 rootwait rw console=ttyS0 quiet panic=-1 "+kernelArgs+" "+faster,
 		"-drive", "file=disk,format=qcow2,if=none,id=disk", "-device", "nvme,drive=disk,serial=disk",
-		"-drive", "file=files.tar,format=raw,if=virtio,readonly=on",
 		"-nic", m.network+",model=virtio-net-pci",
 		"-device", "virtio-serial", "-chardev", "stdio,id=shell", "-device", "virtserialport,chardev=shell,name=shell")
+	qemu.Args = append(qemu.Args, args...)
+
 	stdin, input, err := os.Pipe()
 	check.NoError(t, err)
 	output, stdout, err := os.Pipe()
 	check.NoError(t, err)
-	var stderr strings.Builder
 	qemu.Dir = m.dir
 	qemu.Stdin = stdin
 	qemu.Stdout = stdout
-	qemu.Stderr = &stderr
+	qemu.Stderr = os.Stderr
 	qemu.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	check.NoError(t, qemu.Start())
 	stdin.Close()
 	stdout.Close()
 	m.qemu, m.input, m.output, m.reader = qemu, input, output, bufio.NewReader(output)
+}
 
-	output.SetReadDeadline(time.Now().Add(patience))
+// awaitShell waits until the guest has booted.
+func (m *machine) awaitShell(t *testing.T) {
+	t.Helper()
+	m.output.SetReadDeadline(time.Now().Add(patience))
 	if _, err := m.reader.ReadString('\n'); err != nil {
 		m.cutPower()
 		console, _ := os.ReadFile(m.dir + "/console")
-		t.Fatalf("the guest did not boot: %v\n%s%s", err, &stderr, console)
+		t.Fatalf("the guest did not boot: %v\n%s", err, console)
 	}
-	_, err = m.shell("ip address add " + m.address + " dev eth0; ip link set eth0 up")
-	check.NoError(t, err)
 }
 
 // cutPower kills QEMU. The guest's page cache is lost, and with it all that has not reached the disk.

@@ -6,11 +6,13 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
+// stopWriteback keeps the kernel from writing of its own accord, which could hide a missing sync.
+const stopWriteback = "sysctl vm.dirty_writeback_centisecs=0; mount -o remount,commit=3600 /; sync"
+
 // cutPowerUnderLoad kills the machine while clients write, and boots it. systemd must start the nodes.
 func (g *guest) cutPowerUnderLoad() {
 	g.t.Helper()
-	// From here on, the kernel writes nothing of its own accord, which could hide a missing sync.
-	g.run("sysctl vm.dirty_writeback_centisecs=0; mount -o remount,commit=3600 /; sync")
+	g.run(stopWriteback)
 	g.underLoad(g.cutPower)
 	g.boot(g.t)
 	g.startRelays()

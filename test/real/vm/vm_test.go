@@ -1,14 +1,15 @@
 //go:build linux
 
 // Package vm runs what a release ships in a virtual machine: the package under systemd, the image under Docker, and
-// Compose. It also cuts the machine's power. Only make test-vm runs that, and only make test-kube runs the chart under a
-// kubelet in the same machine.
+// Compose. It also cuts the machine's power, and runs a cluster on three machines. Only make test-vm runs that, and only
+// make test-kube runs the chart under a kubelet.
 package vm
 
 import (
 	"os"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -21,8 +22,9 @@ const (
 	patience = 10 * time.Minute
 )
 
-// TestVM boots one guest. Each subtest can run alone.
+// TestVM boots three guests for its first subtest, and one for all others. Each subtest can run alone.
 //
+//   - servers: Follows the guide for a private cluster, and cuts power, cables and clocks; see testServers.
 //   - package: Installs, checks the settings, reloads, kills the node, removes and purges.
 //   - credentials: Serves TLS on port 443 with keys that only root can read, and renews them.
 //   - node/backups, node/repair: Restores a scheduled and a manual backup; repairs the only node.
@@ -37,11 +39,18 @@ const (
 //     all.
 //   - upgrade: Upgrades three nodes from the package of the newest release, under load. No request may fail.
 func TestVM(t *testing.T) {
+	if os.Getenv(isolatedDirVariable) != "" {
+		t.Run("servers", testServers)
+		return
+	}
 	if os.Getenv("KGS_VM") == "" {
 		t.Skip("make test-vm runs this test")
 	}
 	checkTools(t)
+	t.Run("servers", isolateServers)
+
 	m := newMachine(t)
+	var start sync.Once // only if a subtest is selected
 	for _, s := range []subtest{
 		{"compose", testCompose},
 		{"image", testImage},
@@ -52,7 +61,13 @@ func TestVM(t *testing.T) {
 		{"package", testPackage},
 		{"upgrade", testUpgrade},
 	} {
-		t.Run(s.name, func(t *testing.T) { s.run(newGuest(t, m)) })
+		t.Run(s.name, func(t *testing.T) {
+			start.Do(func() {
+				packFiles(t, m.dir)
+				m.start(t, "systemd docker.io docker-compose")
+			})
+			s.run(newGuest(t, m))
+		})
 	}
 }
 
