@@ -95,7 +95,7 @@ test-address: ## clients and visitors behind proxies while a node is off, frozen
 test-arm64: ## an arm64 node under qemu-aarch64 in a cluster with amd64 nodes
 	KGS_ARM64=1 go test -vet=off -count=1 -v -timeout 0 ./test/real/arm64
 
-test-vm: ## the package, the image, Compose and power cuts in QEMU; some: ONLY=cluster/replace
+test-vm: ## the package, the image, Compose and three machines in QEMU; some: ONLY=servers, ONLY='image|servers/reboot'
 	KGS_VM=1 go test -vet=off -count=1 -v -timeout 0 ./test/real/vm -run 'TestVM/$(subst |,|TestVM/,$(value ONLY))'
 
 test-kube: ## docs/guides/kubernetes.md under a real kubelet in QEMU; some steps: ONLY='replace|recover'

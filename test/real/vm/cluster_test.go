@@ -65,7 +65,7 @@ func (g *guest) awaitReady(n int) {
 func (g *guest) damage() {
 	g.t.Helper()
 	g.run("systemctl stop kgs; shred -n 1 /var/lib/kgs/raft/log/*.wal")
-	g.exhaustStarts()
+	g.startDamaged()
 }
 
 func testReplace(g *guest) {

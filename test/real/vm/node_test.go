@@ -100,17 +100,16 @@ func testBackups(g *guest) {
 // Root repairs the only node, which must then own the new files.
 func testRepair(g *guest) {
 	g.run("systemctl stop kgs; rm /var/lib/kgs/raft/vote.db")
-	g.exhaustStarts()
+	g.startDamaged()
 	g.run("journalctl -u kgs --grep 'kgs cluster recover'")
 	g.run(procedure(g.t, "kgs.service", "lost for good"))
 	g.checkCluster()
 }
 
-// exhaustStarts starts a node that cannot run until systemd gives up, which is how an admin finds it.
-func (g *guest) exhaustStarts() {
+// startDamaged starts a node whose data needs a person. systemd must leave it down, which is how an admin finds it.
+func (g *guest) startDamaged() {
 	g.t.Helper()
-	// The unit's own 20 starts would take the emulator minutes.
-	g.write("/run/systemd/system/kgs.service.d/limit.conf", "[Unit]\nStartLimitIntervalSec=1h\nStartLimitBurst=2\n")
-	g.run("systemctl daemon-reload; systemctl reset-failed kgs; systemctl start --no-block kgs")
+	g.run("systemctl start --no-block kgs")
 	g.await("systemctl is-failed kgs")
+	g.expect("systemctl show --value --property ExecMainStatus kgs", "^78$")
 }

@@ -75,12 +75,12 @@ func testPause(s *site) {
 	s.setClock(v, 0)
 }
 
-// If the cluster's clock followed the leader's, the status would keep failing with KgsClusterClockAhead.
+// The leader hands over. If it had moved the cluster's clock, the status would keep failing with KgsClusterClockAhead.
 func testClockJump(s *site) {
 	for _, offset := range []time.Duration{time.Hour, -time.Hour} {
 		v := s.leader()
 		s.setClock(v, offset)
-		s.awaitRefusal("kgs status --check", "KgsClockWrong")
+		s.awaitRefusal("kgs status --check", `(?s)follower +https://`+v.ip+`.*KgsClockWrong`)
 		s.awaitWrites()
 
 		s.setClock(v, 0)

@@ -4,6 +4,7 @@ package vm
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -13,7 +14,10 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
-const privateGuide = "docs/guides/private-cluster.md"
+const (
+	privateGuide    = "docs/guides/private-cluster.md"
+	programsHeading = "8. Connect your program"
+)
 
 // adminShell keeps ssh away from the user's own settings and keys, which it finds without $HOME. Commands get time
 // for a busy machine.
@@ -31,7 +35,7 @@ ssh() { command ssh -F ~/ssh_config "$@"; }
 scp() { command scp -F ~/ssh_config "$@"; }
 ssh-keygen() { command ssh-keygen -f ~/known_hosts "$@"; }
 
-export PATH=~/kgs/bin:$PATH
+export PATH=~/kgs/bin:$PATH PYTHONPATH=~/kgs/httpapi/python/src
 kgs() {
 	case "$1 $2" in
 	'keys take' | *' create' | 'snapshot save') command kgs "$@" --timeout 5m ;;
@@ -82,6 +86,22 @@ func buildAsPrinted(t *testing.T, home string) {
 	onHost(t, home+"/kgs", guideStep(t, 2))
 }
 
+// installClients saves the programs of step 8, and runs the first line of their commands, which needs a registry.
+// It leaves out pip, so that the test works without PyPI. Python finds the client through PYTHONPATH.
+func installClients(t *testing.T, home string) {
+	dir := home + "/kgs-admin"
+	for language, file := range map[string]string{"go": "main.go", "ts": "main.mts", "python": "main.py"} {
+		program := blocksOf(t, privateGuide, language)[programsHeading][0]
+		check.NoError(t, os.WriteFile(filepath.Join(dir, file), []byte(program), 0o600))
+	}
+
+	for _, block := range blocksOf(t, privateGuide, "sh")[programsHeading] {
+		install, _, _ := strings.Cut(block, "\n")
+		install, _, _ = strings.Cut(install, " && .venv/bin/pip")
+		onHost(t, dir, install)
+	}
+}
+
 // installAsPrinted follows the guide up to step 6.
 func (s *site) installAsPrinted() {
 	_, err := s.tryAsAdmin("image=" + quote(serverImage(s.t)) + adminShell + proc.PatientDrill)
@@ -112,9 +132,14 @@ func (s *site) openPorts(v *server) {
 	s.admin(strings.Replace(guideStep(s.t, 1), "address in 10.0.0.1 10.0.0.2 10.0.0.3", "address in "+v.ip, 1))
 }
 
-// Step 8 is left out, because it needs registries. TestGuidePrivateCluster in package process runs its programs.
 func testRestOfGuide(s *site) {
-	s.expectOutput(guideStep(s.t, 7), `(?m)^[0-9A-Z]{10}$`)
+	const orderNumber = `(?m)^[0-9A-Z]{10}$`
+	s.expectOutput(guideStep(s.t, 7), orderNumber)
+	for _, block := range blocksOf(s.t, privateGuide, "sh")[programsHeading] {
+		_, run, _ := strings.Cut(block, "\n")
+		s.expectOutput(run, orderNumber)
+	}
+
 	s.expectOutput(guideStep(s.t, 9), `(?s)restored +at log index.*orders, length 10`)
 	s.expectOutput(guideStep(s.t, 10), `(?s)(the nodes can restart one at a time.*){3}`)
 

@@ -8,7 +8,9 @@ import (
 	"crypto/x509"
 	"fmt"
 	"os"
+	"os/exec"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -30,7 +32,18 @@ func isolateServers(t *testing.T) {
 	home := t.TempDir()
 	serverImage(t)
 	buildAsPrinted(t, home)
-	runIsolated(t, home, "TMPDIR="+home)
+	if !t.Run("guide", func(t *testing.T) { installClients(t, home) }) { // only that history needs them
+		return
+	}
+
+	// The guide's program in Go needs the user's modules and toolchain.
+	env := []string{"TMPDIR=" + home}
+	for _, name := range []string{"GOPATH", "GOMODCACHE", "GOCACHE", "GOFLAGS", "GOTOOLCHAIN", "CGO_ENABLED"} {
+		value, err := exec.CommandContext(t.Context(), "go", "env", name).Output()
+		check.NoError(t, err)
+		env = append(env, name+"="+strings.TrimSpace(string(value)))
+	}
+	runIsolated(t, home, env...)
 }
 
 // testServers follows docs/guides/private-cluster.md on three machines, each with its own kernel, disk and clock.
