@@ -232,11 +232,12 @@ func (n *Node) assembleHealth(timedFSM *health.TimedFSM, timedLog *health.TimedL
 	}
 
 	ports := &health.Ports{
-		Self:   raft.ServerID(n.cfg.NodeID),
-		Peers:  n.peers,
-		Client: n.client,
-		Mux:    n.mux,
-		Log:    n.log,
+		Self:     raft.ServerID(n.cfg.NodeID),
+		Peers:    n.peers,
+		Client:   n.client,
+		Mux:      n.mux,
+		Log:      n.log,
+		Stopping: n.stopping.Load,
 	}
 
 	n.health = &health.Monitor{

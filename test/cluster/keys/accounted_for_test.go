@@ -393,6 +393,7 @@ func TestP7_AStoppingFollowerAsksASilentLeaderOnce(t *testing.T) {
 		// The stop also waits for a periodic call that has begun meanwhile, which would look like a second question if
 		// it began at the end of the first.
 		time.Sleep(700 * time.Millisecond)
+		synctest.Wait()
 		c.Net.CutBoth(leader, follower)
 		began := time.Now()
 		c.Stop(follower)

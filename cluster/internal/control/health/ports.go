@@ -37,6 +37,8 @@ type Ports struct {
 	Mux    *mux.Mux
 	Log    hclog.Logger
 
+	Stopping func() bool
+
 	mu      sync.Mutex
 	failing map[raft.Server]failedDials
 }
@@ -50,6 +52,10 @@ type failedDials struct {
 // Run dials the members until ctx ends.
 func (p *Ports) Run(ctx context.Context) {
 	for range pace.Ticks(ctx, dialInterval) {
+		if p.Stopping() { // a dial cannot be canceled, so one to a silent member would delay the stop
+			return
+		}
+
 		members := p.connected()
 
 		p.mu.Lock()
