@@ -66,17 +66,18 @@ func (r stormRow) id() string {
 	return id
 }
 
-// stormRows gives a limit to the rows of HTTP/1.1 that are known to stay overloaded without one.
+// stormRows gives a limit to the rows that can stay overloaded without one: those with many clients,
+// and those in which each running call costs a TLS handshake.
 func stormRows() (rows []stormRow) {
 	for _, kind := range []string{"keys", "links", "redemptions"} {
-		for _, clients := range []int{4, 100} {
-			rows = append(rows, stormRow{"go", kind, clients, withTLS, 0}, stormRow{"go", kind, clients, plain, 64})
+		for _, over := range []transport{withTLS, plain} {
+			rows = append(rows, stormRow{"go", kind, 4, over, 0}, stormRow{"go", kind, 100, over, 8})
 		}
 	}
 
 	return append(rows,
 		stormRow{"go", "links", 30, http1TLS, 4},
-		stormRow{"python", "links", 4, withTLS, 0},
+		stormRow{"python", "links", 4, withTLS, 16},
 		stormRow{"typescript", "links", 4, withTLS, 0},
 	)
 }
