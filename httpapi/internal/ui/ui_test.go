@@ -51,7 +51,7 @@ func TestFilesOfThePage(t *testing.T) {
 // The menu of /docs has the sections of the web page, except the one that exists only with --auth on.
 func TestDocsHasTheMenuOfTheWebPage(t *testing.T) {
 	sections := func(page Asset) (names []string) {
-		menus := regexp.MustCompile(`(?s)<nav [^>]*aria-label="(Sections|Administration)".*?</nav>`)
+		menus := regexp.MustCompile(`(?s)<nav [^>]*aria-label="(Sections|Cluster)".*?</nav>`)
 		menu := strings.Join(menus.FindAllString(string(page.data), -1), "")
 		for _, link := range regexp.MustCompile(`<a href="(?:ui/)?#(\w+)"([^>]*)>`).FindAllStringSubmatch(menu, -1) {
 			if !strings.Contains(link[2], "data-auth") {

@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
@@ -88,6 +89,20 @@ func TestDrillPassesACrashAndSparesOtherLinks(t *testing.T) {
 	left := check.Must(api.ListLinks(t.Context(), client.LinkQuery{})).Links
 	check.Equal(t, len(left), 1)
 	check.Equal(t, left[0].Key, "ours")
+}
+
+func TestDrillPassesAFrozenLeader(t *testing.T) {
+	t.Parallel()
+	c := proc.Start(t, 3)
+	d := startDrill(t, c)
+
+	leader := c.Leader()
+	leader.Signal(syscall.SIGSTOP)
+	d.await("The new leader is")
+	leader.Signal(syscall.SIGCONT)
+	leader.WaitReady(patience)
+
+	check.Equal(t, d.interrupt(), 0)
 }
 
 func TestDrillFindsALinkThatIsGone(t *testing.T) {
