@@ -5,6 +5,7 @@ import (
 	"slices"
 	"syscall"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/control/lifecycle"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/snapshots"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -12,10 +13,11 @@ import (
 )
 
 // IsPermanent reports whether an error from Open or for Config.Fatal will come again at each start,
-// until an admin repairs the data directory: the node was removed or left behind, or its data is
-// damaged. After any other error, a supervisor should start the node again.
+// until an admin acts: the node was removed or left behind, has the id of a running member, or has
+// damaged data. After any other error, a supervisor should start the node again.
 func IsPermanent(err error) bool {
-	return isFenced(err) || errors.Is(err, fsm.ErrDiverged) || errors.As(err, new(unusableDataError))
+	isDamaged := errors.Is(err, fsm.ErrDiverged) || errors.As(err, new(unusableDataError))
+	return isFenced(err) || errors.Is(err, lifecycle.ErrNamesake) || isDamaged
 }
 
 // isFenced reports whether err is a refusal that the data directory remembers. The exception is a

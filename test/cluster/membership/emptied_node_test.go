@@ -56,23 +56,28 @@ func TestANamesakeIsToldWhereTheMemberRuns(t *testing.T) {
 				cfg.Join = []string{harness.Addr("n2")}
 			}
 
-			lastWords := func() string {
+			exitError := func() error {
 				node, err := cluster.Open(cfg)
 				check.NoError(t, err)
 				defer node.Close()
 				check.AwaitTrue(t, "the namesake fails", func() bool { return len(failed) > 0 })
-				return (<-failed).Error()
+				return <-failed
 			}
 
-			got := lastWords()
+			err := exitError()
+			got := err.Error()
 			if !strings.Contains(got, "n1 already runs at "+harness.Addr("n1")) || strings.Contains(got, "replace") {
 				t.Errorf("got %q, want the address of n1, and no advice to replace it", got)
 			}
+			check.Equal(t, cluster.IsPermanent(err), true)
 			c.WaitHealthy(t)
 
+			// Now this may be n1 itself, whose volume is not mounted yet.
 			c.Kill("n1")
 			c.WaitLeaderOther("n1")
-			check.Contains(t, lastWords(), "kgs cluster replace n1")
+			err = exitError()
+			check.Contains(t, err.Error(), "kgs cluster replace n1")
+			check.Equal(t, cluster.IsPermanent(err), false)
 		})
 	}
 }

@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"cmp"
+	"errors"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
@@ -30,6 +31,9 @@ func (l *Loop) checkKeptOut(f Facts) error {
 	return nil
 }
 
+// ErrNamesake means that another member runs with this node's id. That is a mistake in the settings.
+var ErrNamesake = errors.New("another node runs with this id")
+
 // findNamesake returns an error if the member whose id this node claims is running. The peers do
 // not know that, and their advice to replace the member would stop a healthy node.
 func (l *Loop) findNamesake() error {
@@ -42,7 +46,8 @@ func (l *Loop) findNamesake() error {
 		// One probe is enough, and each can take a dial timeout.
 		h := l.probe(l.id, refusal.MemberAddress).handshake
 		if h.OwnRefusal.Has(identity.DuplicateID) && h.Peer.HasLog() {
-			return &mux.RefusedError{Addr: c.addr, Reason: identity.Namesake(h.Peer, refusal.MemberAddress).Text, ByPeer: true}
+			reason := identity.Namesake(h.Peer, refusal.MemberAddress).Text
+			return &mux.RefusedError{Addr: c.addr, Reason: reason, ByPeer: true, Err: ErrNamesake}
 		}
 		return nil
 	}
