@@ -48,6 +48,20 @@ func Problems(members []Member, leader string) []error {
 		if worst < 0 {
 			return problems
 		}
-		problems[worst] = fmt.Errorf("calls between it and %s fail; check the network and the firewalls", strings.Join(most, " and "))
+		problems[worst] = fmt.Errorf("calls between it and %s fail; %s", strings.Join(most, " and "), linkAdvice(members[worst], members))
 	}
+}
+
+// linkAdvice says how to repair the broken links of m. The leader admits a node with a loopback
+// address if that runs on its own machine.
+func linkAdvice(m Member, members []Member) string {
+	for _, other := range members {
+		for _, call := range []struct{ from, to Member }{{other, m}, {m, other}} {
+			addr := string(call.to.Address)
+			if call.from.CannotCall(call.to) && IsLoopback(addr) && !IsLoopback(string(call.from.Address)) {
+				return ExplainLoopback(string(call.to.ID), addr)
+			}
+		}
+	}
+	return "check the network and the firewalls"
 }
