@@ -128,6 +128,25 @@ func TestTheClientLeavesANodeThatHoldsOnlyUnknownKeys(t *testing.T) {
 	})
 }
 
+// With HTTP/2 and one address, a hedge would use the same connection as the silent attempt.
+func TestHedgesLeaveAConnectionThatDiesAfterSomeAnswers(t *testing.T) {
+	var requests atomic.Int32
+	m := &model{protocol: secureHTTP2, roundTrip: 10 * time.Millisecond}
+	m.respond = func(_ int, _ http.ResponseWriter, r *http.Request) bool {
+		isOnFirstConn := m.net.Dials("client", hostOf(0)) == 1
+		return isOnFirstConn && requests.Add(1) > 5 && pause(r, time.Hour)
+	}
+
+	m.run(t, func(t *testing.T) {
+		const timeout = 3 * time.Second
+		c := m.client(timeout)
+		m.call(c, createLink)
+
+		twice := func(ctx context.Context, c *Client) error { return errors.Join(createLink(ctx, c), createLink(ctx, c)) }
+		allSucceed(t, m.burst(c, 10, twice), timeout)
+	})
+}
+
 func TestALatencyThatRisesAndStaysFailsNoCall(t *testing.T) {
 	type history struct {
 		rate             float64
