@@ -44,7 +44,13 @@ func forEach[T any](t *testing.T, values []T, test func(*testing.T, T)) {
 }
 
 func TestAFrozenNodeBehindAProxyFailsNoCall(t *testing.T) {
-	forEach(t, []float64{5, 60, 300}, func(t *testing.T, rate float64) {
+	type history struct {
+		rate    float64
+		timeout time.Duration
+	}
+	histories := []history{{5, DefaultTimeout}, {60, DefaultTimeout}, {300, DefaultTimeout}, {60, 2 * time.Second}, {60, 6 * time.Second}}
+
+	forEach(t, histories, func(t *testing.T, h history) {
 		var requests atomic.Int32
 		m := &model{roundTrip: time.Millisecond}
 		m.respond = func(_ int, _ http.ResponseWriter, r *http.Request) bool {
@@ -52,7 +58,7 @@ func TestAFrozenNodeBehindAProxyFailsNoCall(t *testing.T) {
 		}
 
 		m.run(t, func(t *testing.T) {
-			sum := m.arrive([]*Client{m.client(0)}, 10*time.Second, steady(rate), takeTen).sum()
+			sum := m.arrive([]*Client{m.client(h.timeout)}, 10*time.Second, steady(h.rate), takeTen).sum()
 
 			// One call in 243 meets the frozen node with each of its five attempts.
 			atMost(t, "failed calls", sum.failed, 1+sum.calls/50)

@@ -90,9 +90,6 @@ func (c *call) hedged() bool { return c.repeatable() && !c.alone && c.size <= ma
 // isLong reports whether the call may take long even at a healthy node.
 func (c *call) isLong() bool { return c.hold != 0 || c.alone || c.size > maxHedged }
 
-// mayHedgeEarly reports whether the call is quick, and a needless hedge wastes at most one key.
-func (c *call) mayHedgeEarly() bool { return !c.isLong() && c.takes <= 1 }
-
 // isTransfer reports whether the call moves a backup, so that Config.Timeout does not limit it.
 func (c *call) isTransfer() bool { return c.stream || c.endless }
 

@@ -145,7 +145,7 @@ func (c *Client) watchAt(ctx context.Context, at int, w *watching, awaitsLeader 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	silence := c.hedgeDelay(ctx)
+	silence := hedgeDelay(timeLeft(ctx), len(c.nodes))
 	get := &call{method: http.MethodGet, path: "/v1/watch", stream: true, hold: silence / 10 * 9} // lets the node report why it cannot serve
 	if w.after != "" {
 		get.query = url.Values{"after": {w.after}}
