@@ -104,6 +104,20 @@ func TestShortTimeoutsGetPastASilentNearbyNode(t *testing.T) {
 	}
 }
 
+func TestTheClientGetsPastTwoSilentNodesOfFive(t *testing.T) {
+	forEach(t, []time.Duration{6 * time.Second, 10 * time.Second}, func(t *testing.T, timeout time.Duration) {
+		m := &model{addresses: 5, roundTrip: 10 * time.Millisecond}
+		m.respond = func(address int, _ http.ResponseWriter, r *http.Request) bool {
+			return address < 2 && pause(r, time.Hour)
+		}
+
+		m.run(t, func(t *testing.T) {
+			all := m.arrive([]*Client{m.client(timeout)}, 3*time.Second, steady(200), createLink)
+			allSucceed(t, all, timeout/2)
+		})
+	})
+}
+
 func TestSlowNodesDoNotSendTheClientBackToASilentOne(t *testing.T) {
 	const latency = 700 * time.Millisecond // more than a node's share of the timeout
 	m := &model{addresses: 3}
