@@ -38,7 +38,8 @@ func (f *nodeFlags) checkOpen() error {
 	if !f.isOpen() || f.initialCluster == "" || nodedir.HasNode(f.dataDir) {
 		return nil
 	}
-	return fmt.Errorf("without tokens, anybody who can reach --http-addr %s is an admin of the new cluster: set --auth on, or add --insecure if you trust the whole network", f.httpAddr)
+	return wrongSetting(fmt.Errorf("without tokens, anybody who can reach --http-addr %s is an admin of the new cluster: "+
+		"set --auth on, or add --insecure if you trust the whole network", f.httpAddr))
 }
 
 // explainTokens logs what may surprise an operator about tokens when the node starts.

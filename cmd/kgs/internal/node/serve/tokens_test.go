@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -24,8 +25,8 @@ func TestANewReachableClusterNeedsTokens(t *testing.T) {
 		dataDir:        t.TempDir(),
 		auth:           "off",
 	}
-	if open.checkOpen() == nil {
-		t.Error("an open cluster is formed")
+	if err := open.checkOpen(); !errors.As(err, new(permanentError)) {
+		t.Errorf("an open cluster gets %v, want a permanent error", err)
 	}
 	for name, change := range map[string]func(*nodeFlags){
 		"--auth on":           func(f *nodeFlags) { f.auth = "on" },
