@@ -147,8 +147,8 @@ func testRestOfGuide(s *site) {
 	s.admin(createToken)
 	s.awaitSuccess(monitor)
 
-	// The default rate overloads emulated nodes.
-	patient := strings.NewReplacer("kgs cluster drill", "startDrill --rate 4", "sleep 5", "awaitLoad", "wait $!", "endDrill")
+	// The drill keeps its rate while requests hang, so even 4 a second can overload emulated nodes for good.
+	patient := strings.NewReplacer("kgs cluster drill", "startDrill --rate 2", "sleep 5", "awaitLoad", "wait $!", "endDrill")
 	s.expectOutput(patient.Replace(guideStep(s.t, 12)), "passed: the leader changed")
 }
 
