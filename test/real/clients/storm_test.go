@@ -78,7 +78,7 @@ func stormRows() (rows []stormRow) {
 	return append(rows,
 		stormRow{"go", "links", 30, http1TLS, 4},
 		stormRow{"python", "links", 4, withTLS, 16},
-		stormRow{"typescript", "links", 4, withTLS, 0},
+		stormRow{"typescript", "links", 4, withTLS, 16},
 	)
 }
 
