@@ -38,8 +38,9 @@ func (f *nodeFlags) checkOpen() error {
 	if !f.isOpen() || f.initialCluster == "" || nodedir.HasNode(f.dataDir) {
 		return nil
 	}
-	return wrongSetting(fmt.Errorf("without tokens, anybody who can reach --http-addr %s is an admin of the new cluster: "+
-		"set --auth on, or add --insecure if you trust the whole network", f.httpAddr))
+
+	// This is not permanent: the node may be an old one whose volume is not mounted yet.
+	return fmt.Errorf("without tokens, anybody who can reach --http-addr %s is an admin of the new cluster: set --auth on, or add --insecure if you trust the whole network", f.httpAddr)
 }
 
 // explainTokens logs what may surprise an operator about tokens when the node starts.

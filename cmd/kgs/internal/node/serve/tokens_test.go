@@ -25,8 +25,8 @@ func TestANewReachableClusterNeedsTokens(t *testing.T) {
 		dataDir:        t.TempDir(),
 		auth:           "off",
 	}
-	if err := open.checkOpen(); !errors.As(err, new(permanentError)) {
-		t.Errorf("an open cluster gets %v, want a permanent error", err)
+	if err := open.checkOpen(); err == nil || errors.As(err, new(permanentError)) {
+		t.Errorf("an open cluster gets %v, want an error after which the unit restarts the node", err)
 	}
 	for name, change := range map[string]func(*nodeFlags){
 		"--auth on":           func(f *nodeFlags) { f.auth = "on" },
