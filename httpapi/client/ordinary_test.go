@@ -224,7 +224,9 @@ func TestStuckWritesHoldUpNoOthers(t *testing.T) {
 }
 
 func TestMistypedKeysBlockNoLookupWithoutAMajority(t *testing.T) {
-	forEach(t, []float64{2, 10, 50}, func(t *testing.T, typos float64) {
+	type rates struct{ typos, good float64 }
+
+	forEach(t, []rates{{2, 10}, {10, 10}, {50, 10}, {50, 1}}, func(t *testing.T, rate rates) {
 		m := &model{roundTrip: time.Millisecond}
 		m.respond = func(_ int, w http.ResponseWriter, r *http.Request) bool {
 			return strings.HasSuffix(r.URL.Path, "/typo") && awaitLeader(w, r, time.Hour)
@@ -232,11 +234,11 @@ func TestMistypedKeysBlockNoLookupWithoutAMajority(t *testing.T) {
 
 		m.run(t, func(t *testing.T) {
 			c := m.client(0)
-			go m.arrive([]*Client{c}, 20*time.Second, steady(typos), lookUp("typo"))
+			go m.arrive([]*Client{c}, 20*time.Second, steady(rate.typos), lookUp("typo"))
 			time.Sleep(10 * time.Second)
 
-			all := m.arrive([]*Client{c}, 20*time.Second, steady(10), within(2*time.Second, lookUp("my-link")))
-			allSucceed(t, all, time.Second)
+			all := m.arrive([]*Client{c}, 20*time.Second, steady(rate.good), within(2*time.Second, lookUp("my-link")))
+			allSucceed(t, all, probeInterval)
 		})
 	})
 }

@@ -3,7 +3,7 @@
 // All times are in milliseconds.
 const minCalls = 16; // may always run
 const maxSilence = 500;
-const recentTime = 1000; // see #endSilence
+const recentTime = 1000; // see endSilence
 const probeInterval = 100;
 const growEvery = 8; // answers
 
@@ -25,7 +25,7 @@ export class Gate {
   readonly #running = new Set<Turn>();
   readonly #waiting: Turn[] = []; // the oldest first; one that has ended stays until it is at an end
   #answers = 0;
-  #quietSince = -Infinity; // the latest answer, or the latest call that found fewer than minCalls running
+  #quietSince = -Infinity; // the latest answer or no_leader, or the latest call that found fewer than minCalls running
   #emptyAt = -Infinity; // when a call has last found #waiting empty
   #probedAt = -Infinity;
 
@@ -51,7 +51,7 @@ export class Gate {
     const wasFull = this.#running.size >= this.maxCalls;
     turn.isWaiting = false;
     if (!this.#running.delete(turn)) return;
-    if (isAnswered) this.#endSilence();
+    if (isAnswered) this.endSilence();
 
     // A call that has overtaken passes on no turn, or the running calls would grow with each new one.
     // At the limit it does, or a caller that calls again at once would keep its place for ever.
@@ -85,14 +85,13 @@ export class Gate {
     }
   }
 
-  /** Notes an answer. If that ends a silence, the calls that have only just come start like new ones. */
-  #endSilence(): void {
+  /** Notes an answer or a no_leader. After a silence, the calls that have only just come start like new ones. */
+  endSilence(): void {
     const now = performance.now();
     const wasSilent = now - this.#quietSince >= maxSilence;
     this.#quietSince = now;
-    if (!wasSilent) return;
 
-    while (this.#trimWaiting() && this.#running.size < this.maxCalls) {
+    while (wasSilent && this.#trimWaiting() && this.#running.size < this.maxCalls) {
       const newest = this.#waiting.at(-1)!;
       if (now - newest.enteredAt >= recentTime) return;
       newest.hasOvertaken = true;

@@ -29,14 +29,17 @@ type stormFault struct {
 	signal syscall.Signal
 	nodes  int     // that get the signal
 	load   float64 // during the fault, as a part of the capacity
+
+	// plainLimit replaces the default limit of clients without TLS, where each running call needs a connection.
+	plainLimit int
 }
 
 var stormFaults = []stormFault{
-	{"killed leader", 0, syscall.SIGKILL, 1, stormLoad},
-	{"silent leader", 0, syscall.SIGSTOP, 1, stormLoad},
-	{"stall", 5 * time.Second, syscall.SIGSTOP, 3, stormLoad},
-	{"no majority", 10 * time.Second, syscall.SIGSTOP, 2, stormLoad},
-	{"twice the capacity", 5 * time.Second, 0, 0, 2},
+	{name: "killed leader", signal: syscall.SIGKILL, nodes: 1, load: stormLoad},
+	{name: "silent leader", signal: syscall.SIGSTOP, nodes: 1, load: stormLoad},
+	{name: "stall", length: 5 * time.Second, signal: syscall.SIGSTOP, nodes: 3, load: stormLoad},
+	{name: "no majority", length: 10 * time.Second, signal: syscall.SIGSTOP, nodes: 2, load: stormLoad, plainLimit: 64},
+	{name: "twice the capacity", length: 5 * time.Second, load: 2},
 }
 
 // A stormRow is one kind of call from some clients. Its trials share a cluster.
@@ -66,6 +69,14 @@ func (r stormRow) id() string {
 	return id
 }
 
+// during returns the row with the limit that it needs for a fault.
+func (r stormRow) during(f stormFault) stormRow {
+	if r.maxCalls == 0 && !r.hasTLS() {
+		r.maxCalls = f.plainLimit
+	}
+	return r
+}
+
 // stormRows gives a limit to the rows that can stay overloaded without one: those with many clients,
 // and those in which each running call costs a TLS handshake.
 func stormRows() (rows []stormRow) {
@@ -85,7 +96,7 @@ func stormRows() (rows []stormRow) {
 // TestP9_Storms implements the rows of make bench-overload that use the real clients. Calls keep
 // arriving at half of the capacity while a fault comes and goes. From recoveryTime after its end,
 // hardly any call may fail or be slow, and a lost leader must not fail any call at all.
-// KGS_BENCH_MAX_CALLS replaces the limit of each row's clients; 0 is their default.
+// KGS_BENCH_MAX_CALLS replaces the limit of each row's clients; their default is 1024.
 func TestP9_Storms(t *testing.T) {
 	if os.Getenv("KGS_BENCH_OVERLOAD") == "" {
 		t.Skip("make bench-overload runs this")
@@ -125,6 +136,7 @@ func (r stormRow) run(t *testing.T, faults []stormFault) (lines []string) {
 	capacity := services.capacity(t, leaderFirst(c))
 
 	for _, fault := range faults {
+		services.stormRow = r.during(fault)
 		nodes := leaderFirst(c)
 		schedule := fault.schedule(capacity)
 		call := services.start(t, nodes, len(schedule))
@@ -138,7 +150,7 @@ func (r stormRow) run(t *testing.T, faults []stormFault) (lines []string) {
 		<-ended
 		fault.repair(nodes)
 
-		line := fmt.Sprintf("| %s | %.0f | %s | %s |", r.id(), stormLoad*capacity, fault.name, result)
+		line := fmt.Sprintf("| %s | %.0f | %s | %s |", services.id(), stormLoad*capacity, fault.name, result)
 		t.Log(line)
 		lines = append(lines, line)
 	}

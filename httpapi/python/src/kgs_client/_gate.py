@@ -9,7 +9,7 @@ from time import monotonic
 # All times are in seconds.
 MIN_CALLS = 16  # may always run
 MAX_SILENCE = 0.5
-RECENT_TIME = 1.0  # see _end_silence
+RECENT_TIME = 1.0  # see end_silence
 PROBE_INTERVAL = 0.1
 GROW_EVERY = 8  # answers
 
@@ -20,7 +20,7 @@ class Turn:
     def __init__(self, deadline: float) -> None:
         self.entered_at = monotonic()
         self.deadline = deadline
-        self.started = threading.Event()
+        self.woken = threading.Event()  # it may start, or has become the newest waiting call
         self.has_overtaken = False  # it has started like a new call although others were waiting
 
 
@@ -34,7 +34,7 @@ class Gate:
         self._running: OrderedDict[Turn, None] = OrderedDict()
         self._waiting: OrderedDict[Turn, None] = OrderedDict()  # the oldest first
         self._answers = 0
-        self._quiet_since = -math.inf  # the latest answer, or the latest call that found fewer than MIN_CALLS running
+        self._quiet_since = -math.inf  # the latest end_silence, or call that found fewer than MIN_CALLS running
         self._empty_at = -math.inf  # when a call has last found _waiting empty
         self._probed_at = -math.inf
 
@@ -57,10 +57,15 @@ class Gate:
             self._waiting[turn] = None
 
         while (left := latest_start - monotonic()) > 0:
-            self._probe()
-            pause = PROBE_INTERVAL * (1 + len(self._waiting) / 100)  # in a long queue, the others probe too
-            if turn.started.wait(min(pause, left)):
-                return True
+            with self._lock:
+                self._probe()
+                turn.woken = threading.Event()
+                if turn not in self._waiting:
+                    return True
+
+                # Only the newest call probes, because each wake-up takes the interpreter from the running calls.
+                pause = min(PROBE_INTERVAL, left) if turn is self._newest() else left
+            turn.woken.wait(pause)
         return False
 
     def leave(self, turn: Turn, is_answered: bool) -> None:
@@ -69,14 +74,14 @@ class Gate:
             return
 
         with self._lock:
-            self._waiting.pop(turn, None)
+            self._dequeue(turn)
             if turn not in self._running:
                 return
 
             was_full = len(self._running) >= self._max_calls
             self._running.pop(turn, None)
             if is_answered:
-                self._end_silence()
+                self.end_silence()
 
             # A call that has overtaken passes on no turn, or the running calls would grow with each new one.
             # At the limit it does, or a caller that calls again at once would keep its place for ever.
@@ -86,41 +91,52 @@ class Gate:
             else:
                 self._admit(0)
 
+    def end_silence(self) -> None:
+        """Note an answer or a no_leader. After a silence, the calls that have only just come start like new ones."""
+        if sys.is_finalizing():
+            return
+
+        with self._lock:
+            was_silent = monotonic() - self._quiet_since >= MAX_SILENCE
+            self._quiet_since = monotonic()
+
+            while was_silent and (newest := self._newest()) and len(self._running) < self._max_calls:
+                if monotonic() - newest.entered_at >= RECENT_TIME:
+                    return
+                newest.has_overtaken = True
+                self._start(newest)
+
     def _probe(self) -> None:
         """Start the newest waiting call in each PROBE_INTERVAL. The older ones may be stuck like the running ones."""
-        with self._lock:
-            self._expire()
-            is_due = monotonic() - self._probed_at >= PROBE_INTERVAL
-            if is_due and self._waiting and len(self._running) < self._max_calls:
-                self._probed_at = monotonic()
-                self._start(newest=True)
+        self._expire()
+        is_due = monotonic() - self._probed_at >= PROBE_INTERVAL
+        if is_due and (newest := self._newest()) and len(self._running) < self._max_calls:
+            self._probed_at = monotonic()
+            self._start(newest)
 
     def _admit(self, count: int) -> None:
         """Start so many waiting calls, or more if fewer than MIN_CALLS would run."""
         limit = min(max(len(self._running) + count, MIN_CALLS), self._max_calls)
-        while self._waiting and len(self._running) < limit:
-            self._start(newest=self._prefers_newest())
+        while (newest := self._newest()) and len(self._running) < limit:
+            oldest = next(iter(self._waiting))
+            self._start(newest if self._is_stale(oldest) else oldest)
 
-    def _end_silence(self) -> None:
-        """Note an answer. If that ends a silence, the calls that have only just come start like new ones."""
-        was_silent = monotonic() - self._quiet_since >= MAX_SILENCE
-        self._quiet_since = monotonic()
-
-        while was_silent and self._waiting and len(self._running) < self._max_calls:
-            newest = next(reversed(self._waiting))
-            if monotonic() - newest.entered_at >= RECENT_TIME:
-                return
-            newest.has_overtaken = True
-            self._start(newest=True)
-
-    def _start(self, newest: bool) -> None:
-        turn, _ = self._waiting.popitem(last=newest)
+    def _start(self, turn: Turn) -> None:
+        self._dequeue(turn)
         self._running[turn] = None
-        turn.started.set()
+        turn.woken.set()
 
-    def _prefers_newest(self) -> bool:
+    def _dequeue(self, turn: Turn) -> None:
+        was_newest = turn is self._newest()
+        self._waiting.pop(turn, None)
+        if was_newest and (successor := self._newest()):
+            successor.woken.set()
+
+    def _newest(self) -> Turn | None:
+        return next(reversed(self._waiting), None)
+
+    def _is_stale(self, oldest: Turn) -> bool:
         """Report whether the oldest call has spent half of its time in a backlog that has lasted for all of it."""
-        oldest = next(iter(self._waiting))
         left = oldest.deadline - monotonic()
         waited = monotonic() - oldest.entered_at
         return waited > left and monotonic() - self._empty_at > waited + left

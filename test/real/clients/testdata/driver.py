@@ -144,4 +144,5 @@ def serve(kgs, order):
 output = threading.Lock()
 for order in map(json.loads, sys.stdin):
     kgs = connect(tuple(order["addrs"]), order["token"], order["timeout_ms"], order.get("max_calls"))
-    threading.Thread(target=serve, args=(kgs, order)).start()
+    # Python 3.10 scans all threads that are not daemons whenever it starts another one.
+    threading.Thread(target=serve, args=(kgs, order), daemon=True).start()

@@ -37,7 +37,7 @@ sleep(gate, 0.5)
 held = enter(gate, 50)
 sleep(gate, 1.1)
 want_waiting(gate, "after a silence and eleven probes", 39)
-assert held[-1].started.is_set(), "a probe must start the newest call"
+assert held[-1] in gate._running, "a probe must start the newest call"
 
 enter(gate, 20)
 gate.leave(first[8], is_answered=False)
@@ -46,7 +46,7 @@ want_waiting(gate, "after a failure", 59)
 for answered in first[:8]:
     gate.leave(answered, is_answered=True)
 want_waiting(gate, "after eight answers, of which the first starts the recent calls", 30)
-assert held[0].started.is_set(), "an answer must start the oldest call"
+assert held[0] in gate._running, "an answer must start the oldest call"
 
 for overtaking in enter(gate, 10):
     gate.leave(overtaking, is_answered=True)
