@@ -37,7 +37,7 @@ type stormFault struct {
 var stormFaults = []stormFault{
 	{name: "killed leader", signal: syscall.SIGKILL, nodes: 1, load: stormLoad},
 	{name: "silent leader", signal: syscall.SIGSTOP, nodes: 1, load: stormLoad},
-	{name: "stall", length: 5 * time.Second, signal: syscall.SIGSTOP, nodes: 3, load: stormLoad},
+	{name: "stall", length: 5 * time.Second, signal: syscall.SIGSTOP, nodes: 3, load: stormLoad, plainLimit: 64},
 	{name: "no majority", length: 10 * time.Second, signal: syscall.SIGSTOP, nodes: 2, load: stormLoad, plainLimit: 64},
 	{name: "twice the capacity", length: 5 * time.Second, load: 2},
 }
