@@ -87,13 +87,13 @@ export class Gate {
 
   /** Notes an answer or a no_leader. After a silence, the calls that have only just come start like new ones. */
   endSilence(): void {
-    const now = performance.now();
-    const wasSilent = now - this.#quietSince >= maxSilence;
-    this.#quietSince = now;
+    const wasSilent = performance.now() - this.#quietSince >= maxSilence;
+    this.#quietSince = performance.now();
+    if (!wasSilent) return;
 
-    while (wasSilent && this.#trimWaiting() && this.#running.size < this.maxCalls) {
+    while (this.#trimWaiting() && this.#running.size < this.maxCalls) {
       const newest = this.#waiting.at(-1)!;
-      if (now - newest.enteredAt >= recentTime) return;
+      if (performance.now() - newest.enteredAt >= recentTime) return;
       newest.hasOvertaken = true;
       this.#start(this.#waiting.pop()!);
     }
