@@ -64,9 +64,13 @@ class Gate:
                     return True
 
                 # Only the newest call probes, because each wake-up takes the interpreter from the running calls.
+                # If a signal handler stops its thread, the others wait for an answer or a newer call, or fail unsent.
                 pause = min(PROBE_INTERVAL, left) if turn is self._newest() else left
             turn.woken.wait(pause)
-        return False
+
+        # The turn may have come in time while this thread was waiting for the interpreter.
+        with self._lock:
+            return turn in self._running
 
     def leave(self, turn: Turn, is_answered: bool) -> None:
         """End the turn. Only the first call has an effect."""

@@ -1,6 +1,7 @@
 """Checks the rules for waiting calls and hedges in virtual time, with the same steps as the Go client's test."""
 
 import math
+from unittest import mock
 
 from kgs_client import Client, _gate, _hedge
 
@@ -70,6 +71,20 @@ sleep(gate, 14)
 want_waiting(gate, "at the limit", 4)
 sleep(gate, 2)
 want_waiting(gate, "after the deadline of the running calls", 0)
+
+# A call that gets its turn in time starts, even if its thread wakes up late.
+gate = _gate.Gate(1)
+first = enter(gate, 1)
+
+
+def wake_up_late(event, timeout):
+    gate.leave(first[0], is_answered=True)
+    sleep(gate, 2)
+
+
+with mock.patch("threading.Event.wait", wake_up_late):
+    assert gate.enter(_gate.Turn(math.inf), latest_start=now + 1), "a call with a turn must start"
+    assert not gate.enter(_gate.Turn(math.inf), latest_start=now + 1), "a call without a turn must not start"
 
 hedges = _hedge.HedgeThrottle()
 assert [hedges.allow(15), hedges.allow(15)] == [True, False]
