@@ -66,6 +66,26 @@ func (n *Node) isOverdue(state fsm.CodeState) bool {
 	return false
 }
 
+// ListCodes returns a page of the issued codes of a key space; see [fsm.Machine.ListCodes]. At level
+// Linearizable, each state is the one that VerifyCode returns. So it too writes an entry if a
+// batch has started or expired only by this node's clock.
+func (n *Node) ListCodes(ctx context.Context, level Level, space string, q fsm.CodeListQuery) (fsm.CodePage, error) {
+	if err := n.CatchUp(ctx, level); err != nil {
+		return fsm.CodePage{}, err
+	}
+
+	page, err := n.machine.ListCodes(space, q)
+	isOverdue := page.StaleAt != 0 && page.StaleAt <= n.cfg.Now().UnixMilli()
+	if err != nil || !isOverdue || level == Local {
+		return page, err
+	}
+
+	if err := n.advanceClock(ctx, space); err != nil {
+		return fsm.CodePage{}, err
+	}
+	return n.machine.ListCodes(space, q)
+}
+
 // advanceClock brings the replicated clock up to date, with an update of a key space that changes
 // nothing.
 func (n *Node) advanceClock(ctx context.Context, space string) error {

@@ -50,6 +50,27 @@ type Redemption = codes.Redemption
 //	Counts *pb.CodeCounts // the codes of all batches with this label
 type CodeLabel = codes.Label
 
+// CodeListQuery selects a page of [Machine.ListCodes]. A code must match all filters that are set.
+// Its fields are:
+//
+//	Take    uint64   // the id of a batch; 0 selects all
+//	Label   string   // "" selects all
+//	Refusal *pb.Code // the state, as in CodeState; nil selects all
+//
+//	From  string // Next of the previous page; "" for the first one
+//	Limit int    // the most codes on the page; at least 1
+type CodeListQuery = codes.ListQuery
+
+// ListedCode is a code in a list. It has the fields Code, Refusal, Take and UsesLeft of [CodeState].
+type ListedCode = codes.Listed
+
+// CodePage is a page of [Machine.ListCodes]. Its fields are:
+//
+//	Codes   []ListedCode
+//	Next    string // CodeListQuery.From for the next page; "" at the end
+//	StaleAt int64  // when a batch that the page has looked at next starts or expires; 0 if none does
+type CodePage = codes.ListPage
+
 // CodeReader reads the codes of one redeemable key space. Each call sees one committed state.
 type CodeReader interface {
 	// Space returns the counts of the key space, and whether it is suspended.
@@ -67,12 +88,36 @@ type CodeReader interface {
 // Codes returns the reader of a redeemable key space. Do not keep it: it does not know lengths
 // that are added later.
 func (m *Machine) Codes(space string) (CodeReader, error) {
-	lengths, err := m.publishedLengths(space)
+	reader, err := m.codeReader(space)
 	if err != nil {
 		return nil, err
 	}
+	return reader, nil
+}
+
+// ListCodes returns a page of the issued codes of a redeemable key space, with their states by the
+// replicated clock. The codes of a batch come in the order in which they were issued. A page does
+// a limited amount of work, so a short or empty one need not be the last.
+func (m *Machine) ListCodes(space string, q CodeListQuery) (CodePage, error) {
+	reader, err := m.codeReader(space)
+	if err != nil {
+		return CodePage{}, err
+	}
+
+	page, isUnknownTake, err := reader.List(q)
+	if err == nil && isUnknownTake {
+		err = fmt.Errorf("%w: %d", ErrTakeNotFound, q.Take)
+	}
+	return page, err
+}
+
+func (m *Machine) codeReader(space string) (codes.Reader, error) {
+	lengths, err := m.publishedLengths(space)
+	if err != nil {
+		return codes.Reader{}, err
+	}
 	if !lengths[0].Redeemable {
-		return nil, fmt.Errorf("%w: %q", ErrNotRedeemable, cmp.Or(space, DefaultKeyspace))
+		return codes.Reader{}, fmt.Errorf("%w: %q", ErrNotRedeemable, cmp.Or(space, DefaultKeyspace))
 	}
 	return codes.NewReader(m.db, lengths), nil
 }

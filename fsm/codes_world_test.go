@@ -152,6 +152,13 @@ func (d *driver) compareCodes(m *refmodel.Model) {
 			check.Equal(d.t, len(state.Redemptions), int(known.Standing(code)))
 			check.Equal(d.t, state.Suspended, known.Suspended)
 		}
+
+		listed, _ := d.listCodes(name, CodeListQuery{Limit: 10})
+		check.Equal(d.t, len(listed), len(known.Issued))
+		for _, got := range listed {
+			check.Equal(d.t, got.Take.Id, known.Issued[got.Code])
+			check.Equal(d.t, got.Refusal, known.Refusal(got.Code, m.State.Clock))
+		}
 	}
 }
 

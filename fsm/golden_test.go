@@ -177,7 +177,8 @@ func TestEntriesOfEarlierVersions(t *testing.T) {
 	}
 }
 
-func (d *driver) replayGolden(t *testing.T, name string) {
+// replayGolden applies the entries of a file, and returns them with their results.
+func (d *driver) replayGolden(t *testing.T, name string) (h history) {
 	file, err := os.ReadFile(name)
 	check.NoError(t, err)
 	r := bytes.NewReader(file)
@@ -192,14 +193,18 @@ func (d *driver) replayGolden(t *testing.T, name string) {
 		check.NoError(t, binary.Read(r, binary.BigEndian, data))
 		d.term += elections
 		d.index += elections + 1 // each new leader starts with an entry of raft's own
-		_, err := d.m.Apply([]LogEntry{{Index: d.index, Term: d.term, Data: data}})
+		entry := LogEntry{Index: d.index, Term: d.term, Data: data}
+		results, err := d.m.Apply([]LogEntry{entry})
 		check.NoError(t, err)
+		h.entries = append(h.entries, entry)
+		h.results = append(h.results, results[0])
 	}
 	var want uint64
 	check.NoError(t, binary.Read(r, binary.BigEndian, &want))
 	if _, chain := d.m.Position(); chain != want {
 		t.Errorf("chain %x, was %x", chain, want)
 	}
+	return h
 }
 
 // Backups written by version 3 remain readable.

@@ -1,6 +1,7 @@
 package refmodel
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -116,6 +117,9 @@ func (m *Model) takeCodes(op *pb.TakeCodes) *pb.Result {
 		for _, g := range leased.Grants {
 			issued, r.Grants = append(issued, s.allowedKeys(g.From, g.From+g.Count)...), append(r.Grants, g)
 		}
+	}
+	if m.since(19) {
+		slices.SortFunc(r.Grants, func(a, b *pb.Grant) int { return cmp.Compare(a.From, b.From) })
 	}
 
 	c := m.codesOf(s.Row.Name)

@@ -1,6 +1,7 @@
 package codes
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -156,6 +157,10 @@ func (t *Table) lease(op *pb.TakeCodes, last spacerow.Length) (result *pb.Result
 		}
 	}
 
+	// Each lease is in ascending order, but a later one may have wrapped around to position 0.
+	if t.tx.Uses(cmdset.OrderedCodes) {
+		slices.SortFunc(result.Grants, func(a, b *pb.Grant) int { return cmp.Compare(a.From, b.From) })
+	}
 	return result, spans
 }
 

@@ -1,0 +1,231 @@
+package codes
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// kgs stores no codes, but the runs of positions that each batch has issued. A list walks those
+// runs in ascending order, and spells each position again. Excluded keys lie in no run, and keys
+// with a blocked word are left out, as in locate. So a code is listed if and only if Verify finds it.
+//
+// A batch issues its codes in ascending order too, so its list equals the issued file. Before
+// command set 19 there was one exception: a batch that needed several leases, and passed the end of
+// its tier. It may have issued the positions 990 to 999, and then 0 to 9. Its list has the same
+// codes, but starts at 0.
+//
+// No index leads from a batch to its runs, because older releases have written none. A list
+// passes over the runs of other batches instead, which takes milliseconds for maxScanned of them.
+
+// listStep is the number of positions that a list spells at a time.
+const listStep = 1000
+
+// ListQuery selects a page of codes. A code must match all filters that are set.
+type ListQuery struct {
+	Take    uint64   // the id of a batch; 0 selects all
+	Label   string   // "" selects all
+	Refusal *pb.Code // the state, as in State; nil selects all
+
+	From  string // Next of the previous page; "" for the first one
+	Limit int
+}
+
+// Listed is a code in a list. Its fields are those of [State].
+type Listed struct {
+	Code     string
+	Refusal  pb.Code
+	Take     *pb.Take // the codes of a batch share it
+	UsesLeft uint64
+}
+
+// ListPage is a page of codes.
+type ListPage struct {
+	Codes []Listed
+	Next  string // ListQuery.From for the next page; "" at the end
+
+	// StaleAt is the next time after the replicated clock at which a batch of this page starts or
+	// expires, or 0. Batches whose codes were left out because of their state count too.
+	StaleAt int64
+}
+
+// List returns a page of the issued codes. It looks at no more than maxScanned runs and positions,
+// so a short or even an empty page need not be the last. isUnknownTake reports that q.Take names
+// no batch.
+func (r Reader) List(q ListQuery) (_ ListPage, isUnknownTake bool, err error) {
+	// The id of its first tier identifies the whole key space.
+	space := r.lengths[0].ID
+	start := codeID{space: space}
+	if len(q.From) == codeIDSize {
+		start, _ = decodeID(append(rowPrefix(runRows, space), q.From...), prefixSize)
+	}
+
+	list := lister{query: q, tiers: r.lengths}
+	err = r.view(func(rows *viewRows, l *ledger) {
+		isUnknownTake = q.Take != 0 && l.take(space, q.Take) == nil
+		if isUnknownTake {
+			return
+		}
+
+		cluster := &pb.ClusterState{}
+		l.fail(schema.ReadRow(rows, store.Meta, schema.StateKey, cluster))
+
+		list.rows = rows
+		list.ledger = l
+		list.clock = cluster.Clock
+		list.fill(start)
+	})
+	return list.page, isUnknownTake, err
+}
+
+// lister fills one page of codes from one committed state.
+type lister struct {
+	query  ListQuery
+	tiers  []spacerow.Length
+	rows   *viewRows
+	ledger *ledger
+	clock  int64 // the replicated clock
+
+	page    ListPage
+	scanned int // runs and positions
+}
+
+// fill adds the codes from start on, until the page is full or has done its share of work.
+func (l *lister) fill(start codeID) {
+	// The previous page may have ended within a run.
+	firstRun := start
+	if around := l.ledger.runBefore(start); around.has(start) {
+		firstRun.pos = around.From
+	}
+
+	row := &pb.CodeRun{}
+	from, to := firstRun.key(runRows), rowPrefix(runRows, start.space+1)
+	l.rows.Scan(store.Codes, from, to, func(key, value []byte) bool {
+		next, _ := decodeID(key, prefixSize)
+		if next == firstRun {
+			next = start
+		}
+		if l.scanned >= maxScanned {
+			l.endAt(next)
+			return false
+		}
+
+		l.scanned++
+		l.ledger.fail(proto.Unmarshal(value, row))
+		if take := l.selectedTake(next.space, row.Take); take != nil {
+			l.addRun(next, row.To, take)
+		}
+		return l.page.Next == ""
+	})
+}
+
+// selectedTake returns the batch with this id, or nil if the query does not select it.
+func (l *lister) selectedTake(space uint32, id uint64) *pb.Take {
+	if l.query.Take != 0 && l.query.Take != id {
+		return nil
+	}
+
+	take := l.ledger.take(space, id)
+	if l.query.Label != "" && l.query.Label != take.GetLabel() {
+		return nil
+	}
+	return take
+}
+
+// addRun adds the codes of a batch from next up to the position end, or as many as fit.
+func (l *lister) addRun(next codeID, end uint64, take *pb.Take) {
+	// A tier is unknown if it was added after the Reader was created. Its codes are newer than the
+	// request then.
+	at := slices.IndexFunc(l.tiers, func(tier spacerow.Length) bool { return tier.ID == next.length })
+	if at < 0 {
+		return
+	}
+	tier := l.tiers[at]
+	end = min(end, tier.Perm.Size())
+
+	l.noteChange(take.NotBefore)
+	l.noteChange(take.ExpiresAt)
+
+	for next.pos < end {
+		if l.isFull() || l.scanned >= maxScanned {
+			l.endAt(next)
+			return
+		}
+		next.pos = l.addStep(tier, next, min(end, next.pos+listStep), take)
+	}
+}
+
+// addStep is addRun for up to listStep positions. It returns the first position that it has not
+// looked at.
+func (l *lister) addStep(tier spacerow.Length, first codeID, end uint64, take *pb.Take) uint64 {
+	step := keyspace.Run{From: first.pos, To: end}
+	keys := tier.Perm.AppendKeys(nil, step.From, step.Len())
+	uses := l.readUses(first, end)
+
+	pos := step.From
+	for key := range slices.Chunk(keys, tier.Perm.Space().KeyLength()) {
+		if l.isFull() {
+			break
+		}
+		if !tier.Blocklist.Blocks(key) {
+			l.addCode(key, take, uses[pos])
+		}
+		l.scanned++
+		pos++
+	}
+	return pos
+}
+
+// untouched stands for the row of a code that has none.
+var untouched = &pb.CodeUse{}
+
+// addCode adds a code if the query selects its state. use is nil if the code has no row.
+func (l *lister) addCode(code []byte, take *pb.Take, use *pb.CodeUse) {
+	if use == nil {
+		use = untouched
+	}
+
+	refusal := validity(take, use, l.clock)
+	if l.query.Refusal != nil && *l.query.Refusal != refusal {
+		return
+	}
+	l.page.Codes = append(l.page.Codes, Listed{
+		Code:     string(code),
+		Refusal:  refusal,
+		Take:     take,
+		UsesLeft: usesLeft(take, use),
+	})
+}
+
+// readUses returns the rows of the codes from first up to the position end, by their position.
+// Most codes have no row, so one scan is faster than a lookup for each.
+func (l *lister) readUses(first codeID, end uint64) map[uint64]*pb.CodeUse {
+	uses := map[uint64]*pb.CodeUse{}
+	after := codeID{space: first.space, length: first.length, pos: end}
+	l.rows.Scan(store.Codes, first.key(useRows), after.key(useRows), func(key, value []byte) bool {
+		use := &pb.CodeUse{}
+		l.ledger.fail(proto.Unmarshal(value, use))
+		id, _ := decodeID(key, prefixSize)
+		uses[id.pos] = use
+		return true
+	})
+	return uses
+}
+
+// noteChange records a time at which a batch starts or expires, unless it has passed.
+func (l *lister) noteChange(at int64) {
+	if at > l.clock && (l.page.StaleAt == 0 || at < l.page.StaleAt) {
+		l.page.StaleAt = at
+	}
+}
+
+func (l *lister) isFull() bool { return len(l.page.Codes) >= l.query.Limit }
+
+// endAt ends the page. The next one starts at next.
+func (l *lister) endAt(next codeID) { l.page.Next = string(next.appendTo(nil)) }
