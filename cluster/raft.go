@@ -26,6 +26,7 @@ func (n *Node) startRaft() error {
 	config := n.raftConfig()
 	n.leadership.Observe(config)
 	n.transport = raftnet.New(n.mux.RaftLayer(), config.Logger)
+	n.transport.OnListChange(n.mux.Rebind)
 	n.transport.SendSnapshots(n.cfg.CatchUpRate, n.dir.Disk.RoomFor, n.log)
 
 	if err := n.continueFromSnapshot(); err != nil {
@@ -53,7 +54,6 @@ func (n *Node) startRaft() error {
 	n.transport.Restrict(raftnet.Electorate{
 		Self:     config.LocalID,
 		Supports: n.supportsCandidate,
-		Lists:    n.roster.Lists,
 	})
 	log, membersRead := n.transport.HideSoleVote(log, logEnd)
 

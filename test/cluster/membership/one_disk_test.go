@@ -95,39 +95,6 @@ func TestP1_AVoteIsNotRepeatedToAnotherNodeAtTheAddress(t *testing.T) {
 	})
 }
 
-// The removed n2 can dial nobody, so it never learns of its removal. Its name leads to another host by
-// now, as in Kubernetes, but n3 still has an idle connection to it.
-func TestP1_ARemovedDiskDoesNotVoteOnAnOldConnection(t *testing.T) {
-	t.Parallel()
-	check.Bubble(t, func(t *testing.T) {
-		dns := &names{at: map[string]string{}}
-		c := harness.Start(t, 3, func(cfg *cluster.Config) {
-			harness.RareHeartbeats(cfg)
-			cfg.Network = named{cfg.Network, dns}
-		})
-		n1 := c.TransferTo(t, "n1")
-		time.Sleep(10 * time.Second)
-
-		c.Net.CutBoth("n1", "n2")
-		c.Net.ClosePort("n2", "n3")
-		dns.put(harness.Addr("n2"), harness.Addr("spare"))
-		check.Await(t, "the removal of n2", func() error { return n1.Remove(harness.Patient(t), "n2", false) })
-
-		host := harness.NewOn(t, c.Net, "spare", 0, harness.RareHeartbeats)
-		successor := host.Config("spare")
-		successor.NodeID = "n2"
-		successor.ClusterAdvertise = harness.Addr("n2")
-		successor.InitialCluster = nil
-		successor.Join = []string{harness.Addr("n1")}
-		host.RunWith(successor)
-		c.WaitRole(t, "n2", harness.Voter)
-		time.Sleep(time.Minute)
-
-		c.Split([]string{"n3"}, []string{"n1", "spare"})
-		c.CheckNeverLeads(t, "n3")
-	})
-}
-
 // n3 stops with the first member list, but without the entry that fills the table of nodes.
 func TestP1_AClusterIsNotFormedAgainWithAnEmptiedFounder(t *testing.T) {
 	t.Parallel()

@@ -88,7 +88,7 @@ var oneLog = []bug{
 	{
 		name:  "connection-outlives-disk",
 		words: "a removed disk answers for its successor on an old connection",
-		edits: []edit{{"cluster/internal/network/raftnet/disks.go", "c.checkedAt != c.transport.listChanges.Load()", "false"}},
+		edits: []edit{{"cluster/internal/network/mux/bind.go", "c.checkedAt != c.mux.listChanges.Load()", "false"}},
 		pkg:   "./test/cluster/membership",
 		run:   "TestP1_ARemovedDiskDoesNotVoteOnAnOldConnection",
 		swarm: true,
@@ -96,9 +96,32 @@ var oneLog = []bug{
 	{
 		name:  "any-disk-answers",
 		words: "a node that lags counts the answers of a disk that its log does not list",
-		edits: []edit{{"cluster/internal/network/raftnet/disks.go", "\tif err := bound.check(); err != nil {\n", "\tbound.checkedAt = t.listChanges.Load()\n\tif err := error(nil); err != nil {\n"}},
-		pkg:   "./cluster/internal/network/raftnet",
+		edits: []edit{{"cluster/internal/network/mux/mux.go", "\tif kind == Raft {\n", "\tif false {\n"}},
+		pkg:   "./cluster/internal/network/mux",
 		run:   "TestRaftTalksOnlyToTheListedDisk",
+	},
+	{
+		name:  "calls-reach-removed-disk",
+		words: "only the connections of raft are bound to a disk",
+		edits: []edit{{"cluster/internal/network/mux/mux.go", "\treturn bound, h.Peer, nil\n", "\tif kind == RPC {\n\t\treturn conn, h.Peer, nil\n\t}\n\treturn bound, h.Peer, nil\n"}},
+		pkg:   "./test/cluster/membership",
+		run:   "TestP13_AFollowerCallsTheSuccessorOfARemovedDisk",
+		swarm: true,
+	},
+	{
+		name:  "joiner-probed-on-old-connection",
+		words: "the leader takes the last process at an address for the node that joins there",
+		edits: []edit{{"cluster/internal/control/membership/address.go", "\t\tm.cfg.Client.HangUp(r.Cluster)\n", ""}},
+		pkg:   "./test/cluster/membership",
+		run:   "TestANodeJoinsAtTheAddressOfARemovedOne",
+		swarm: true,
+	},
+	{
+		name:  "any-process-is-the-leader",
+		words: "a follower is ready as long as any process answers its calls of the leader",
+		edits: []edit{{"cluster/internal/control/health/reachability.go", "m.Status.Term < leader.Term {", "false {"}},
+		pkg:   "./cluster/internal/control/health",
+		run:   "TestOnlyTheLeadersAnswerShowsThatItCanBeCalled",
 	},
 	{
 		name:  "roster-stops-at-snapshot",
@@ -128,6 +151,21 @@ var oneLog = []bug{
 		edits: []edit{{"cluster/internal/control/membership/unlisted.go", "member.Status.GetDisk() == \"\"", "true"}},
 		pkg:   "./cluster/internal/control/membership",
 		run:   "TestTheLeaderRecordsAMemberThatHasNotRegistered",
+	},
+	// A candidate needs a majority of its current list.
+	{
+		name:  "stale-quorum",
+		words: "a candidate wins with the majority of a member list that it no longer has",
+		edits: []edit{{"cluster/internal/network/raftnet/ballots.go", " || t.hasForfeited(args.Term)", ""}},
+		pkg:   "./cluster/internal/network/raftnet",
+		run:   "TestACandidateWhoseListChangesDoesNotWin",
+	},
+	{
+		name:  "replaced-list-unnoticed",
+		words: "a candidate goes on after its latest member list was truncated",
+		edits: []edit{{"cluster/internal/network/raftnet/lists.go", "entries[0].Index <= latest ||", "latest < 0 ||"}},
+		pkg:   "./cluster/internal/network/raftnet",
+		run:   "TestACandidateWhoseListChangesDoesNotWin",
 	},
 	// A wrong member list is noticed.
 	{

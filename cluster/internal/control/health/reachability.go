@@ -25,6 +25,8 @@ const (
 	brokenAfter = 3               // calls in a row without an answer; a pause of this process costs only one
 )
 
+var errOtherProcess = errors.New("another process answers with the leader's id; stop that process")
+
 // Reachability finds out which voters this node can call. Raft only shows that the leader can call
 // the others. But requests need the opposite direction, and the next election needs the connections
 // between followers.
@@ -100,6 +102,13 @@ func follows(m peers.Member, leader forward.Ref) bool {
 
 func (r *Reachability) call(ctx context.Context, s raft.Server, to *probe, leader forward.Ref) {
 	m := r.Peers.Ask(ctx, s)
+
+	// The leader's heartbeats arrive on other connections, so they say nothing about who answers calls.
+	// A leader's term never goes back.
+	if m.Err == nil && string(s.ID) == leader.ID && m.Status.Term < leader.Term {
+		m.Status, m.Err = nil, errOtherProcess
+	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	to.Member, to.calling = m, false
@@ -149,7 +158,7 @@ func (r *Reachability) isBroken(to *probe) bool {
 		return false
 	}
 	// On a busy connection, these calls time out behind others that succeed.
-	return !r.Client.HeardWithin(peers.Target(to.Server), limit)
+	return to.Err == errOtherProcess || !r.Client.HeardWithin(peers.Target(to.Server), limit)
 }
 
 // Uncallable reports whether a majority of the voters says that it cannot call this one.

@@ -24,6 +24,9 @@ func (m *Manager) probeJoiner(ctx context.Context, r *clusterpb.JoinRequest) err
 	if r.Id != m.cfg.Self || r.Cluster != m.cfg.Address {
 		m.cfg.Client.ResetBackoff(r.Cluster) // the node may just have started, or been readmitted
 		status, err = m.cfg.Peers.StatusAt(ctx, r.Cluster)
+
+		// The next node with this address may be another one, while this process still runs.
+		m.cfg.Client.HangUp(r.Cluster)
 	}
 	if own := new(identity.Refusal); errors.As(err, &own) && own.Reason == identity.SelfDial {
 		status, err = m.cfg.OwnStatus(), nil

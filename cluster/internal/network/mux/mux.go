@@ -11,6 +11,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -65,6 +66,8 @@ type Config struct {
 	AfterHandshake func(identity.Handshake) error
 	// Resolve returns the address that Dial uses for a target with an id. nil: that of the target.
 	Resolve func(id, addr string) string
+	// Lists reports whether this node's log gives an id to that disk id; see bind.go. nil: it always does.
+	Lists func(id, disk string) bool
 	// Ready is closed when the other functions may be called. Until then, connections wait.
 	// nil: at once.
 	Ready <-chan struct{}
@@ -88,6 +91,8 @@ type Mux struct {
 	warned pace.Messages
 	closed chan struct{}
 	wg     sync.WaitGroup // accept loop and handshakes
+
+	listChanges atomic.Uint64 // counts the calls of Rebind
 
 	mu         sync.Mutex
 	conns      map[*trackedConn]struct{} // nil once closed
@@ -271,11 +276,23 @@ func (m *Mux) DialTimeout() time.Duration {
 }
 
 // Dial connects to a target (see At) and performs the handshake within timeout. If either side
-// refuses the connection, the error is a *RefusedError; if TLS fails, a *tlsError.
+// refuses the connection, the error is a *RefusedError; if TLS fails, a *tlsError. The connection is bound to
+// the disk that has answered; see bind.go.
 func (m *Mux) Dial(kind Kind, target string, timeout time.Duration) (net.Conn, Identity, error) {
+	changes := m.listChanges.Load() // before the handshake, which may miss a list that arrives meanwhile
 	id, addr := m.resolve(target)
 	conn, h, err := m.dial(kind, id, addr, timeout)
-	return conn, h.Peer, err
+	if err != nil {
+		return nil, h.Peer, err
+	}
+
+	bound := &boundConn{Conn: conn, mux: m, node: h.Peer.NodeID, disk: h.Peer.DiskID, checkedAt: changes}
+	if kind == Raft {
+		if err := bound.check(); err != nil {
+			return nil, h.Peer, errors.Join(err, conn.Close())
+		}
+	}
+	return bound, h.Peer, nil
 }
 
 // Probe is like Dial for the handshake alone. It dials the very address of the target.

@@ -26,20 +26,10 @@ func (l *raftLayer) Accept() (net.Conn, error) {
 	return nil, net.ErrClosed
 }
 
-// Dialed is a connection that raft has opened, with the ids of the node and the disk that answer.
-type Dialed struct {
-	net.Conn
-	Node string
-	Disk string
-}
-
-// Dial opens a raft connection to another node. The result is a Dialed.
+// Dial opens a raft connection to another node.
 func (l *raftLayer) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	conn, peer, err := l.mux.Dial(Raft, string(addr), timeout)
-	if err != nil {
-		return nil, err
-	}
-	return Dialed{Conn: conn, Node: peer.NodeID, Disk: peer.DiskID}, nil
+	conn, _, err := l.mux.Dial(Raft, string(addr), timeout)
+	return conn, err
 }
 
 // Addr returns the advertised address.

@@ -285,7 +285,7 @@ func TestWireTLSRotation(t *testing.T) {
 	server, _ := secured(t, "n1", source)
 	client, _ := secured(t, "n2", ca.node("n2"))
 	serial := func(conn net.Conn) string {
-		return conn.(*tls.Conn).ConnectionState().PeerCertificates[0].SerialNumber.String()
+		return conn.(*boundConn).Conn.(*tls.Conn).ConnectionState().PeerCertificates[0].SerialNumber.String()
 	}
 	dial := func() (near, far net.Conn) {
 		near, _, err := client.Dial(RPC, server.cfg.Advertise, 5*time.Second)

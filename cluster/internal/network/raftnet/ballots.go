@@ -64,7 +64,7 @@ func (t *Transport) DecodePeer(name []byte) raft.ServerAddress {
 // then the voter may have stored its vote, and repeats it without a write.
 func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	// No pre-vote precedes an election that a TimeoutNow has started.
-	if !t.MayCampaign() {
+	if !t.MayCampaign() || t.hasForfeited(args.Term) {
 		resp.Term = args.Term
 		return nil // not granted
 	}

@@ -56,10 +56,7 @@ func TestANodeAsksForNoVoteThatItWouldNotGiveItself(t *testing.T) {
 		var end atomic.Uint64
 		leader.transport.raft.Store(leader.raft)
 		leader.transport.logEnd.Store(new(func() raftlog.Position { return raftlog.Position{Index: end.Load()} }))
-		leader.transport.Restrict(Electorate{
-			Supports: func(raftlog.Position) bool { return supports.Load() },
-			Lists:    func(string, string) bool { return true },
-		})
+		leader.transport.Restrict(Electorate{Supports: func(raftlog.Position) bool { return supports.Load() }})
 
 		end.Store(leader.raft.LastIndex())
 		check.False(t, votesFor(leader.id, 100), "a node that does not support itself gets the vote")

@@ -26,7 +26,10 @@
 //	after it has stored the entry.      to hide an old vote (joiners.go).
 //
 //	A follower stores a member list     Connections are checked again in    TestRaftAdoptsMembersAfterStoringThem
-//	before it dials by it.              between (disks.go).
+//	before it dials by it.              between (mux/bind.go).
+//
+//	A candidate computes its majority   A new list must end that election   TestRaftCountsVotesByItsListBeforeThePreVote
+//	once, before the pre-vote.          (forfeit.go).
 //
 //	The bootstrap stores the first      Package identity adds the disks of  TestP1_AClusterIsNotFormedAgainWithAnEmptiedFounder
 //	entry with StoreLog.                the founders to it.                 in test/cluster/membership

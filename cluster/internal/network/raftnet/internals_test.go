@@ -83,6 +83,22 @@ func TestRaftAdoptsMembersAfterStoringThem(t *testing.T) {
 	})
 }
 
+// Only b and c vote, so raft leads with three votes of seven.
+func TestRaftCountsVotesByItsListBeforeThePreVote(t *testing.T) {
+	withBareRaft(t, func(t *testing.T, r *bareRaft) {
+		r.call(appendFromB())
+		for r.State() != raft.Candidate {
+			time.Sleep(time.Minute) // its timeouts are an hour
+		}
+
+		r.call(&raft.TimeoutNowRequest{RPCHeader: anonymous})
+		check.True(t, r.accepts(appendFromB(listEntry(2, 2, votersNamed("a", "b", "c", "d", "e", "f", "g")))), "raft accepts the list")
+		close(r.preVotes)
+		synctest.Wait()
+		check.Equal(t, r.State(), raft.Leader)
+	})
+}
+
 func TestRaftIgnoresTermZero(t *testing.T) {
 	withBareRaft(t, func(t *testing.T, r *bareRaft) {
 		r.call(appendFromB())
@@ -160,7 +176,8 @@ type bareRaft struct {
 	t          *testing.T
 	log        raft.LogStore
 	requests   chan raft.RPC
-	heartbeats atomic.Int32 // that raft has sent
+	heartbeats atomic.Int32  // that raft has sent
+	preVotes   chan struct{} // they are granted once it is closed
 
 	stored   func(*raft.Log)  // after an entry is stored
 	setting  func(key []byte) // before a term or a vote is stored
@@ -178,6 +195,7 @@ func withBareRaft(t *testing.T, test func(*testing.T, *bareRaft)) {
 		r := &bareRaft{
 			t:        t,
 			requests: make(chan raft.RPC),
+			preVotes: make(chan struct{}),
 			stored:   func(*raft.Log) {},
 			setting:  func([]byte) {},
 			released: func() {},
@@ -258,7 +276,7 @@ func votersNamed(ids ...string) (members raft.Configuration) {
 // peersAccept is the last index that barePeers leave in an append.
 const peersAccept = 5
 
-// barePeers grant every vote, and accept every append after they have shortened it.
+// barePeers accept every append after they have shortened it. b and c grant every vote.
 type barePeers struct {
 	*raft.InmemTransport
 	hooks *bareRaft
@@ -266,8 +284,14 @@ type barePeers struct {
 
 func (p barePeers) Consumer() <-chan raft.RPC { return p.hooks.requests }
 
-func (barePeers) RequestVote(_ raft.ServerID, _ raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	*resp = raft.RequestVoteResponse{Term: args.Term, Granted: true}
+func (p barePeers) RequestPreVote(_ raft.ServerID, _ raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	<-p.hooks.preVotes
+	*resp = raft.RequestPreVoteResponse{Term: args.Term, Granted: true}
+	return nil
+}
+
+func (barePeers) RequestVote(id raft.ServerID, _ raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	*resp = raft.RequestVoteResponse{Term: args.Term, Granted: id == "b" || id == "c"}
 	return nil
 }
 

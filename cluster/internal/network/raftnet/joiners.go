@@ -20,8 +20,6 @@ type Electorate struct {
 	// Supports reports whether this node may vote for a candidate, or for itself, whose log
 	// ends there.
 	Supports func(last raftlog.Position) bool
-	// Lists reports whether this node's log gives an id to that disk; see disks.go.
-	Lists func(id, disk string) bool
 }
 
 // Restrict applies the electorate. Call it before raft starts.

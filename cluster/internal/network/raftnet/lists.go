@@ -11,8 +11,9 @@ import (
 )
 
 // Raft does not tell when it adopts a member list, or from which entry. So the transport watches the
-// lists that raft stores. It checks connections again after each (disks.go), and lets the leader compare
-// the nodes' lists, which the hash of the state does not cover (membership.Manager.CompareLists).
+// lists that raft stores. A change ends a candidacy (forfeit.go), and has the connections checked again
+// (mux.Mux.Rebind). The leader also compares the nodes' lists, which the hash of the state does not cover
+// (membership.Manager.CompareLists).
 
 // storedLists has the indexes of the latest member lists in the snapshot and the log, oldest first.
 type storedLists struct {
@@ -67,6 +68,18 @@ func (t *Transport) latestLists() (stored, committed uint64) {
 	return t.lists.latest(upTo)
 }
 
+// OnListChange sets a function that is called before raft uses another member list. It must not block.
+// Call OnListChange before raft starts.
+func (t *Transport) OnListChange(f func()) { t.onListChange = f }
+
+// listChanged must be called before raft uses another member list.
+func (t *Transport) listChanged() {
+	t.forfeitIfCandidate()
+	if t.onListChange != nil {
+		t.onListChange()
+	}
+}
+
 // listWatchingLog notes each member list after it is stored, and before raft adopts it.
 type listWatchingLog struct {
 	raft.LogStore
@@ -82,15 +95,20 @@ func (l listWatchingLog) StoreLogs(entries []*raft.Log) error {
 }
 
 func (l listWatchingLog) stored(entries []*raft.Log, err error) error {
-	if err != nil || len(entries) == 0 {
+	if len(entries) == 0 {
 		return err
 	}
 
-	l.transport.lists.add(entries...)
-	if slices.ContainsFunc(entries, isMemberList) {
-		l.transport.listChanges.Add(1)
+	// If the entries replace the latest list, raft has gone back to the one before, even if the write has failed.
+	latest, _ := l.transport.lists.latest(0)
+	if entries[0].Index <= latest || slices.ContainsFunc(entries, isMemberList) {
+		l.transport.listChanged()
 	}
-	return nil
+
+	if err == nil {
+		l.transport.lists.add(entries...)
+	}
+	return err
 }
 
 // GetLog notes the lists that raft reads at its start. It reads those after its snapshot last, in order.

@@ -37,3 +37,19 @@ func TestTheLatestStoredListIsKnown(t *testing.T) {
 	check.NoError(t, log.StoreLogs([]*raft.Log{{Index: 13}, list(14), {Index: 15}}))
 	check.Equal(t, latest(12), [2]uint64{14, 11})
 }
+
+func TestEachChangeOfTheListIsReported(t *testing.T) {
+	changes := 0
+	transport := &Transport{}
+	transport.OnListChange(func() { changes++ })
+	log := listWatchingLog{raft.NewInmemStore(), transport}
+
+	check.NoError(t, log.StoreLog(&raft.Log{Index: 1, Type: raft.LogConfiguration}))
+	check.Equal(t, changes, 1)
+
+	check.NoError(t, log.StoreLog(&raft.Log{Index: 2}))
+	check.Equal(t, changes, 1)
+
+	transport.Restored(raft.SnapshotMeta{Index: 9})
+	check.Equal(t, changes, 2)
+}

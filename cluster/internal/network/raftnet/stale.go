@@ -34,9 +34,6 @@ func (e dialError) Unwrap() error { return e.error }
 
 func (l patientLayer) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	conn, err := l.StreamLayer.Dial(addr, timeout)
-	if err == nil {
-		conn, err = l.transport.bind(conn)
-	}
 	if err != nil {
 		return nil, dialError{err}
 	}

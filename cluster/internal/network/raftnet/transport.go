@@ -43,6 +43,7 @@ type Transport struct {
 	heard      atomic.Pointer[time.Time] // see answerWhileWriting
 	handedOver atomic.Bool               // see HandedOver
 	muted      atomic.Uint64             // a term; see Mute
+	forfeited  atomic.Uint64             // a term; see forfeit.go
 
 	quorum           *readQuorum
 	pipelines        *pipelines
@@ -69,8 +70,8 @@ type Transport struct {
 	committedUpTo    atomic.Pointer[func() uint64]
 	logEnd           atomic.Pointer[func() raftlog.Position]
 
-	listChanges atomic.Uint64 // counts the member lists that raft was given; see disks.go
-	lists       storedLists   // see lists.go
+	lists        storedLists // see lists.go
+	onListChange func()      // may be nil
 
 	snapshotting chan struct{} // holds a value while raft takes or installs a snapshot; see exclusive.go
 	offered      atomic.Pointer[offeredSnapshot]

@@ -52,7 +52,7 @@ func (t *Transport) Restored(snapshot raft.SnapshotMeta) {
 
 	t.SetSnapshot(raftlog.Position{Index: snapshot.Index, Term: snapshot.Term})
 	t.lists.reset(snapshot.ConfigurationIndex)
-	t.listChanges.Add(1)
+	t.listChanged()
 }
 
 // emptiedLog shows raft an entry of term 0 after the snapshot while the log is empty. Raft only asks

@@ -103,6 +103,16 @@ func (c *Client) ResetBackoff(addr string) {
 	}
 }
 
+// HangUp closes the connection to addr, unless a call is waiting on it. The next call dials again.
+func (c *Client) HangUp(addr string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if p := c.peers[addr]; p != nil && p.conn != nil && p.conn.isIdle() {
+		p.conn.fail(errConnClosed)
+		p.conn = nil
+	}
+}
+
 // HeardWithin reports whether the connection to addr has received anything within d.
 func (c *Client) HeardWithin(addr string, d time.Duration) bool {
 	c.mu.Lock()

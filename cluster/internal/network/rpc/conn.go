@@ -160,6 +160,12 @@ func (c *clientConn) forget(id uint64) {
 	c.mu.Unlock()
 }
 
+func (c *clientConn) isIdle() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.pending) == 0
+}
+
 // read passes answers to their callers, and drops those that nobody waits for.
 func (c *clientConn) read() error {
 	r := bufio.NewReaderSize(heardReader{c}, bufferSize)

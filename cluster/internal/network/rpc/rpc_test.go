@@ -113,6 +113,21 @@ func TestRPCConcurrentCalls(t *testing.T) {
 	}
 }
 
+func TestHangUpSparesAWaitingCall(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		p := newPair(t, memnet.New().Node("a"), "a")
+		check.Must(p.client.Call(t.Context(), p.addr, mEcho, nil))
+		p.client.HangUp(p.addr)
+		check.False(t, p.client.IsConnected(p.addr), "the idle connection is open")
+
+		go p.client.Call(t.Context(), p.addr, mHang, nil)
+		<-p.hung
+		p.client.HangUp(p.addr)
+		check.True(t, p.client.IsConnected(p.addr), "the connection of the call is open")
+		check.Equal(t, p.dials.Load(), 2)
+	})
+}
+
 func TestRPCErrorsOfHandlers(t *testing.T) {
 	check.Leaks(t)
 	p := newPair(t, muxtest.TCP{}, "127.0.0.1:0")
