@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/hashicorp/raft"
 
@@ -17,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
+	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
 // lifecycleNode is a node as package lifecycle sees it. That package decides when the node founds
@@ -176,7 +176,7 @@ func (l lifecycleNode) End(why error) {
 // explainRefusal returns the error that the operator sees when another node has refused this one.
 func (l lifecycleNode) explainRefusal(refusal *identity.Refusal) error {
 	// With the real path, the command in the advice is ready to be pasted.
-	reason := strings.ReplaceAll(refusal.Plain(), "--data-dir DIR", "--data-dir "+l.n.dir.Path())
+	reason := shelltext.FillDataDir(refusal.Plain(), l.n.dir.Path())
 	refused := &RefusedError{Addr: refusal.By, Reason: reason, ByPeer: true, Err: refusal}
 
 	if refusal.Reason == identity.Removed {

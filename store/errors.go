@@ -42,7 +42,7 @@ var (
 )
 
 const adviceCorrupt = "if the cluster has other members, run `kgs cluster rejoin --data-dir DIR`; " +
-	"if it is the only member, run `kgs cluster recover`"
+	"if it is the only member, run `kgs cluster recover --data-dir DIR`"
 
 func corrupt(dir string, cause error) error {
 	if errors.Is(cause, ErrCorrupt) {

@@ -156,7 +156,7 @@ func (s *Source) parse(c *content) error {
 	}
 
 	if id := NodeID(chain[0]); id != s.node {
-		return fmt.Errorf("TLS certificate %s is not that of node %q: it must have the one URI %s as a subject alternative name and has %v; make one with kgs tls init --nodes %s",
+		return fmt.Errorf("TLS certificate %s is not that of node %q: it must have the one URI %s as a subject alternative name and has %v; make one with kgs tls init --dir DIR --nodes %s, where DIR is the directory of the CA",
 			s.files.Cert, s.node, NodeURI(s.node), chain[0].URIs, s.node)
 	}
 	return nil

@@ -22,6 +22,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
 func newClusterRecover(f *remote.Flags) *cobra.Command {
@@ -114,9 +115,10 @@ type survivorView struct {
 	Damage    *damageView        `json:"damage,omitempty"`
 	Outvoted  bool               `json:"outvoted,omitempty"`
 	Steps     []string           `json:"next_steps,omitempty"`
-	copy      string             // the new cluster id
-	isCounted bool               // Costs has the figures of the counters, and not estimates
-	upgrades  bool               // see cluster.Survivor
+	dataDir   string
+	copy      string // the new cluster id
+	isCounted bool   // Costs has the figures of the counters, and not estimates
+	upgrades  bool   // see cluster.Survivor
 }
 
 type damageView struct {
@@ -148,6 +150,7 @@ func (r *recovery) run(ctx context.Context, s *remote.Session, cfg cluster.Confi
 
 	within := max(remote.ProbeTimeout, r.TimeoutOr(s.Cmd, remote.ProbeTimeout)) // a shorter timeout could mistake a slow member for a lost one
 	view := newSurvivorView(ctx, r.HTTPClient(), stopped.Survivor(), within)
+	view.dataDir = cfg.DataDir
 	if r.knownHost != "" {
 		if err := view.trustResolver(ctx, r.HTTPClient(), r.knownHost, within); err != nil {
 			return err
@@ -233,7 +236,7 @@ func (v survivorView) checkMajorityLost() (err error) {
 	case v.Damage.Nameless:
 		instead = "run 'kgs cluster replace ID', and start this node with an empty data directory"
 	default:
-		instead = "run 'kgs cluster rejoin' on this directory"
+		instead = "run " + v.rejoinCommand()
 		ifMajority = " If there is one, " + instead + "."
 	}
 
@@ -441,7 +444,7 @@ func (v survivorView) repairText(t *display.Table) {
 	switch {
 	case v.Recovered:
 	case !alone:
-		t.Line("If the other members still have a majority, run 'kgs cluster rejoin' on this directory instead.")
+		t.Line("If the other members still have a majority, run %s instead.", v.rejoinCommand())
 		if v.hasDamagedRows() {
 			t.Line("Otherwise prefer any intact survivor, even an older one. This one also needs --force.")
 		}
@@ -450,6 +453,11 @@ func (v survivorView) repairText(t *display.Table) {
 	default:
 		t.Line("Nothing was changed. Run this with --yes to repair %s.", v.Node)
 	}
+}
+
+// rejoinCommand returns the command that lets this node rejoin, in quotes.
+func (v survivorView) rejoinCommand() string {
+	return "`kgs cluster rejoin " + shelltext.DataDirFlag(v.dataDir) + "`"
 }
 
 // hasDamagedRows reports whether the state has damage that a recovery leaves in it.

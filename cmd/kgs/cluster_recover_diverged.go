@@ -26,7 +26,7 @@ func (v survivorView) divergenceText(t *display.Table) {
 	hasLeader := slices.ContainsFunc(v.Members, func(m memberView) bool { return m.ready })
 	switch {
 	case v.Outvoted && hasLeader:
-		t.Line("Nothing was changed. The cluster works without %s, so run 'kgs cluster rejoin' on this directory.", v.Node)
+		t.Line("Nothing was changed. The cluster works without %s, so run %s.", v.Node, v.rejoinCommand())
 
 	case v.Outvoted:
 		t.Line("Nothing was changed. Most voters have stopped because their states differ from that of %s, so this node", v.Node)
@@ -38,11 +38,11 @@ func (v survivorView) divergenceText(t *display.Table) {
 
 	case hasLeader:
 		t.Line("Nothing was changed. The cluster works without %s. If no other node has stopped with this hash, run", v.Node)
-		t.Line("'kgs cluster rejoin' on this directory. Otherwise, or if it has just joined, see KgsDiverged in the manual.")
+		t.Line("%s. Otherwise, or if it has just joined, see KgsDiverged in the manual.", v.rejoinCommand())
 
 	default:
 		t.Line("Nothing was changed. Stop all nodes, and run this on each. If several show the same hash, %s was", v.Damage.DivergedFrom)
 		t.Line("damaged. Of the nodes with that hash, take the one with the newest last entry, and run this there with --yes.")
-		t.Line("If only this node shows that hash, start the others, and run 'kgs cluster rejoin' on this directory.")
+		t.Line("If only this node shows that hash, start the others, and run %s.", v.rejoinCommand())
 	}
 }

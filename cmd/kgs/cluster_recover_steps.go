@@ -79,7 +79,7 @@ func (v survivorView) stepsForExport() []string {
 			"If you have a backup, run 'kgs snapshot restore FILE --floor auto' there.", v.Node),
 		"Add any missing domains, and run 'kgs links restore links.jsonl --all --overwrite'. Links that were deleted since the backup are back.",
 		"Create your tokens and webhooks again. Key spaces, exclusions, redemptions and statistics are those of the backup, or lost. " +
-			"Without a backup, also run 'kgs keys exclude' with the keys that you have in use, or kgs can issue them again.",
+			"Without a backup, also run 'kgs keys exclude FILE' with the keys that you have in use, or kgs can issue them again.",
 	}
 }
 

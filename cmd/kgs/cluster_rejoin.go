@@ -77,5 +77,5 @@ func inDataDir(s *remote.Session, dataDir string, work func(cluster.Config) erro
 
 	log := hclog.New(&hclog.LoggerOptions{Level: hclog.Warn, Output: s.Stderr})
 	err := work(cluster.Config{DataDir: dataDir, Logger: log})
-	return errors.Join(err, nodedir.RestoreOwner(dataDir))
+	return errors.Join(nodedir.FillIn(err, dataDir), nodedir.RestoreOwner(dataDir))
 }

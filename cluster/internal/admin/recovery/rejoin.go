@@ -154,17 +154,17 @@ func rejoin(ctx context.Context, m Member, id *identity.File, requested bool) er
 		return fmt.Errorf("data directory: %w", err)
 	}
 	m.Dir.Log.Warn("the old data is kept; delete it once this node is ready, unless it has the only copy of changes that the cluster lacks; "+
-		"to export those, run kgs cluster recover --copy on it", "kept", aside)
+		"to export those, see kgs help cluster rejoin", "kept", aside)
 	return nil
 }
 
 func errOnlyMember(node string) error {
-	return fmt.Errorf("%w: there is no other node that could take %s back; the only member of a cluster is repaired by kgs cluster recover --yes", failure.ErrRefused, node)
+	return fmt.Errorf("%w: there is no other node that could take %s back; the only member of a cluster is repaired by kgs cluster recover --data-dir DIR --yes", failure.ErrRefused, node)
 }
 
 func errNotTakenBack(why error) error {
 	return fmt.Errorf("no member of the cluster takes this node back: %w; if the cluster runs elsewhere, name a member with --join; "+
-		"if no majority of intact nodes is left, stop all nodes and run kgs cluster recover on them", why)
+		"if no majority of intact nodes is left, stop all nodes and run kgs cluster recover --data-dir DIR, and the same on the others", why)
 }
 
 // examine returns why the directory cannot be a member, or nil. It reads all of it, and returns

@@ -5,6 +5,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
 // If a majority of the disks is rolled back, those nodes form a working cluster, and the node that
@@ -23,7 +24,7 @@ func (m Member) viewOf(peer identity.Hello) identity.View {
 // errRolledBack returns the refusal to rejoin through a member that is an old copy.
 func (m Member) errRolledBack(member string) error {
 	return fmt.Errorf("%w: %s was rolled back to an old copy of its data directory, so %s may have the only copy of later changes, "+
-		"and the cluster may issue keys twice. To keep those changes, stop all nodes, and run kgs cluster recover --data-dir %s --floor auto --yes. "+
-		"To give them up, run kgs cluster rejoin --data-dir %[4]s --force",
-		failure.ErrRefused, member, m.Dir.Node, m.Dir.Path)
+		"and the cluster may issue keys twice. To keep those changes, stop all nodes, and run kgs cluster recover %s --floor auto --yes. "+
+		"To give them up, run kgs cluster rejoin %[4]s --force",
+		failure.ErrRefused, member, m.Dir.Node, shelltext.DataDirFlag(m.Dir.Path))
 }

@@ -262,7 +262,9 @@ func (d *Dir) Close() error {
 func (d *Dir) RefusePeersFile() error {
 	for _, path := range []string{d.Path("peers.json"), d.Path("raft", "peers.json")} {
 		if _, err := d.cfg.Files.Stat(path); err == nil {
-			return fmt.Errorf("%s: kgs does not read this file; if a majority is lost for good, `kgs cluster recover` goes on with one node; remove the file", path)
+			return fmt.Errorf("%s: kgs does not read this file, so remove it; "+
+				"if the addresses have changed, start one node with the new ones in --join, in place of any initial cluster; "+
+				"only if a majority is lost for good, `kgs cluster recover --data-dir DIR` goes on with one node", path)
 		}
 	}
 	return nil

@@ -74,7 +74,7 @@ func (f fencing) isOldCopy() bool {
 func (f fencing) keepRunning() *Refusal { return nil }
 
 func (f fencing) stopAsClone() *Refusal {
-	return refuse(Clone, "this data directory is a clone: %s runs at its address %s; delete the clone, or make a cluster of its own from it with kgs cluster recover --yes --copy",
+	return refuse(Clone, "this data directory is a clone: %s runs at its address %s; delete the clone, or make a cluster of its own from it with kgs cluster recover --data-dir DIR --yes --copy",
 		f.self.NodeID, f.Dialed).final()
 }
 

@@ -64,7 +64,7 @@ func (h history) essentials() history {
 }
 
 // ErrNameless means that a data directory has data, but no readable name.
-var ErrNameless = errors.New("the only member of a cluster is repaired by kgs cluster recover --yes; for any other node, run kgs cluster replace ID, and start it with an empty data directory")
+var ErrNameless = errors.New("the only member of a cluster is repaired by kgs cluster recover --data-dir DIR --yes; for any other node, run kgs cluster replace ID, and start it with an empty data directory")
 
 var errDamaged = errors.New("damaged")
 

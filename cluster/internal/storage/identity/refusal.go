@@ -191,7 +191,7 @@ func Namesake(member Hello, addr string) *Refusal {
 // to prove that, even against a majority that was rolled back together and has served since.
 func oldCopy(id string, lacked Progress) *Refusal {
 	refusal := refuse(OldCopy, "%s has an old copy of its data directory, which lacks its later votes and log entries. "+
-		"If a majority was rolled back, it may have the only copy of changes since then, which kgs cluster recover --floor auto keeps. "+
+		"If a majority was rolled back, it may have the only copy of changes since then, which kgs cluster recover --data-dir DIR --floor auto keeps. "+
 		"Otherwise %s", id, adviseRejoin).final()
 	refusal.Progress = lacked
 	return refusal

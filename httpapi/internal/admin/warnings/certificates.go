@@ -6,6 +6,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/domains"
+	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
 // renewBefore is how long before its end a certificate file should be replaced.
@@ -67,7 +68,7 @@ func describeExpiry(end, now time.Time) string {
 // alone needs nobody.
 func (l *List) checkOrder(c domains.Served) {
 	w := warning{source: inDomains, domain: c.Domain}
-	w.Command = command("kgs", "domains", "retry", c.RetryAs)
+	w.Command = shelltext.Join("kgs", "domains", "retry", c.RetryAs)
 
 	switch {
 	case c.State == client.CertificateExpired:
@@ -87,7 +88,7 @@ func (l *List) checkOrder(c domains.Served) {
 
 	// The cluster renews the certificate of a former host even after its DNS record is gone.
 	if isFormerHost := c.RetryAs != c.Domain; isFormerHost {
-		w.Message += "; if you have given up this former host, run " + command("kgs", "domains", "delete", c.RetryAs)
+		w.Message += "; if you have given up this former host, run " + shelltext.Join("kgs", "domains", "delete", c.RetryAs)
 	}
 	l.warnings = append(l.warnings, w)
 }

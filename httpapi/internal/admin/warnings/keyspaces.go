@@ -10,6 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/numtext"
+	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
 const (
@@ -88,9 +89,9 @@ func (l *List) checkKeysLeft(space cluster.KeyspaceStats, now time.Time) {
 func keyspaceCommand(verb, name string, flags ...string) string {
 	start := []string{"kgs", "keyspace", verb}
 	if strings.HasPrefix(name, "-") {
-		return command(slices.Concat(start, flags, []string{"--", name})...)
+		return shelltext.Join(slices.Concat(start, flags, []string{"--", name})...)
 	}
-	return command(slices.Concat(start, []string{name}, flags)...)
+	return shelltext.Join(slices.Concat(start, []string{name}, flags)...)
 }
 
 // runsOutSoon reports whether a forecast that deserves trust is too short.

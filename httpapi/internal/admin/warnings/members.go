@@ -8,6 +8,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
 // watchCommand shows the progress of a repair that no command of kgs can make.
@@ -64,7 +65,7 @@ func statusCommand(status cluster.Status, ids []string) string {
 	}
 
 	slices.Sort(addrs)
-	return command("kgs", "status", "--addr", strings.Join(addrs, ","))
+	return shelltext.Join("kgs", "status", "--addr", strings.Join(addrs, ","))
 }
 
 // staysLeaderless reports whether there is no leader. It ignores a short election, in which a
@@ -103,7 +104,7 @@ func missingMajority(status cluster.Status) []string {
 func (l *List) checkHealth(n cluster.NodeStatus, status cluster.Status) {
 	w := client.Warning{Node: n.ID, Command: watchCommand}
 	if n.HTTP != "" {
-		w.Command = command("kgs", "health", "--addr", n.HTTP)
+		w.Command = shelltext.Join("kgs", "health", "--addr", n.HTTP)
 	}
 
 	switch {

@@ -11,7 +11,6 @@ package warnings
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -151,20 +150,6 @@ func isIncomplete(f Facts) bool {
 		}
 	}
 	return f.StateUnread || !isCurrent
-}
-
-// command joins words into a line that a shell splits into the same words.
-func command(words ...string) string {
-	const safe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:="
-
-	quoted := make([]string, len(words))
-	for i, word := range words {
-		quoted[i] = word
-		if strings.Trim(word, safe) != "" {
-			quoted[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
-	}
-	return strings.Join(quoted, " ")
 }
 
 // timeText returns a time as the API writes it, to the second.

@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/domains"
+	"github.com/kgs-cluster/kgs/internal/shelltext"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -509,7 +510,7 @@ func TestCommandKeepsItsWords(t *testing.T) {
 	}
 
 	for _, word := range []string{"pins", "http://[::1]:8080", "http://h/a b", "it's", "a$HOME;b", "a*b"} {
-		out, err := exec.Command("sh", "-c", command("printf", "<%s>", word)).Output()
+		out, err := exec.Command("sh", "-c", shelltext.Join("printf", "<%s>", word)).Output()
 		check.NoError(t, err)
 		check.Equal(t, string(out), "<"+word+">")
 	}

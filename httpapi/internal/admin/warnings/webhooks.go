@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
 // maxBacklogAge is how long an event may wait for its delivery.
@@ -24,7 +25,7 @@ var pausedBy = map[pb.Webhook_Pause]string{
 func (l *List) checkWebhooks(f Facts) {
 	for _, hook := range f.Webhooks {
 		w := warning{source: inMetrics}
-		w.Command = command("kgs", "webhooks", "resume", hook.Id)
+		w.Command = shelltext.Join("kgs", "webhooks", "resume", hook.Id)
 		oldest := time.UnixMilli(hook.Oldest)
 
 		switch {
@@ -51,8 +52,8 @@ func (l *List) checkWebhooks(f Facts) {
 // speedUp returns the advice and the command for a webhook that is behind.
 func speedUp(hook *pb.Webhook) (advice, helps string) {
 	if hook.BatchSize >= largeBatch {
-		return "make its receiver faster", command("kgs", "webhooks", "get", hook.Id)
+		return "make its receiver faster", shelltext.Join("kgs", "webhooks", "get", hook.Id)
 	}
 	return "if its receiver understands batches, send larger ones",
-		command("kgs", "webhooks", "update", hook.Id, "--batch-size", fmt.Sprint(largeBatch))
+		shelltext.Join("kgs", "webhooks", "update", hook.Id, "--batch-size", fmt.Sprint(largeBatch))
 }

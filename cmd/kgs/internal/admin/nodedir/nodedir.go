@@ -9,6 +9,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
 // identityFile is in the data directory of every node that was ever started.
@@ -77,4 +80,13 @@ func RemovePID(dir *os.Root) error {
 		return err
 	}
 	return nil
+}
+
+// FillIn puts dir into the commands that err advises, so that they run as printed. FillIn returns
+// nil for nil.
+func FillIn(err error, dir string) error {
+	if err == nil || dir == "" {
+		return err
+	}
+	return display.Reword(err, shelltext.FillDataDir(err.Error(), dir))
 }

@@ -5,8 +5,11 @@ import (
 	"io/fs"
 	"os"
 	"strconv"
+	"strings"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/nodedir"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 )
 
 // A supervisor should restart a node after any fault that can pass: an address, a name or a mount
@@ -29,6 +32,17 @@ func wrongSetting(err error) error {
 		return err
 	}
 	return permanentError{err}
+}
+
+// completeAdvice puts this node's id and data directory into the commands that err advises.
+// completeAdvice(nil) is nil.
+func (f *nodeFlags) completeAdvice(err error) error {
+	if err == nil {
+		return nil
+	}
+
+	text := strings.ReplaceAll(err.Error(), "kgs cluster replace ID,", "kgs cluster replace "+f.nodeID+",")
+	return nodedir.FillIn(display.Reword(err, text), f.dataDir)
 }
 
 // ExitCode is cli.ExitCode for 'kgs serve'.

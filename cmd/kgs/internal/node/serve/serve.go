@@ -103,7 +103,7 @@ process immediately. The pid is in DIR/kgs.pid.`,
 				manager: manager,
 				faults:  faults,
 			}
-			return from.Explain(p.run(cmd.Context()))
+			return from.Explain(f.completeAdvice(p.run(cmd.Context())))
 		},
 	}
 
@@ -297,7 +297,7 @@ func (p *process) awaitRemoval(ctx context.Context, node *cluster.Node) error {
 // should start again.
 func (p *process) shutDown(ctx context.Context, node *cluster.Node, dataDir *os.Root, err error) error {
 	if cause := p.fatal(); cause != nil {
-		p.log.Error("this node must stop", "error", cause)
+		p.log.Error("this node must stop", "error", p.flags.completeAdvice(cause))
 		err = cause
 	}
 

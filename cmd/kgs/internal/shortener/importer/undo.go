@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
 // maxUndoKeys is how many keys the advice names. More go to a file.
@@ -41,7 +43,7 @@ func (k *newKeys) undoAdvice() string {
 	if err != nil {
 		return fmt.Sprintf("%s; their keys could not be saved: %v", advice, err)
 	}
-	return fmt.Sprintf("%s; with your flags for address and token:\n  xargs kgs links delete -- < '%s'", advice, path)
+	return fmt.Sprintf("%s; with your flags for address and token:\n  xargs kgs links delete -- < %s", advice, shelltext.Join(path))
 }
 
 // save writes the names to a new file in the temporary directory.

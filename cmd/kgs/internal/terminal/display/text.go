@@ -21,6 +21,17 @@ func OneLine(err error) string {
 	return strings.Join(lines, "; ")
 }
 
+// Reword returns an error that wraps err, but has another text.
+func Reword(err error, text string) error { return rewordedError{err, text} }
+
+type rewordedError struct {
+	error
+	text string
+}
+
+func (e rewordedError) Error() string { return e.text }
+func (e rewordedError) Unwrap() error { return e.error }
+
 // Plural returns a count with its noun, such as "1 link" or "2 links".
 func Plural[N int | int64 | uint32 | uint64](n N, one string) string {
 	if n == 1 {

@@ -13,6 +13,8 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 )
 
 // ConfigFlag names the configuration file. It is the only setting that the file cannot contain.
@@ -55,26 +57,27 @@ func (s Sources) Name(flag string) string {
 	return "--" + flag
 }
 
-var flagName = regexp.MustCompile(`--[a-z][a-z-]*[a-z]`)
+// flagOrCommand matches a flag that stands by itself, or a whole command of kgs with its flags. A
+// command ends at punctuation that is not inside a quoted word. Neither begins inside a path.
+var flagOrCommand = regexp.MustCompile(`(?:^|[\s('"\x60])(?:` +
+	`(--[a-z][a-z0-9-]*[a-z0-9])|` +
+	`kgs(?: (?:(?:'[^']*'|\\')+|[^\s,;'"\x60()]*[^\s,;:.'"\x60()]))+)`)
 
 // Explain replaces the flags in an error by the names that the user has used for these settings.
+// The flags of a command, as in "run kgs cluster rejoin --data-dir /data", stay as they are.
 func (s Sources) Explain(err error) error {
 	if err == nil {
 		return nil
 	}
-	return explainedError{err, flagName.ReplaceAllStringFunc(err.Error(), func(name string) string {
-		return s.Name(name[2:])
-	})}
-}
 
-// explainedError is an error with another text.
-type explainedError struct {
-	error
-	text string
+	return display.Reword(err, flagOrCommand.ReplaceAllStringFunc(err.Error(), func(match string) string {
+		flag := flagOrCommand.FindStringSubmatch(match)[1]
+		if flag == "" {
+			return match
+		}
+		return strings.TrimSuffix(match, flag) + s.Name(flag[len("--"):])
+	}))
 }
-
-func (e explainedError) Error() string { return e.text }
-func (e explainedError) Unwrap() error { return e.error }
 
 // Apply sets the flags that are not on the command line from the environment and the file. Each
 // error names its source.

@@ -179,3 +179,21 @@ func TestWithoutPassword(t *testing.T) {
 		}
 	}
 }
+
+func TestExplainLeavesCommandsAndPathsAlone(t *testing.T) {
+	from := Sources{"data-dir": fromEnv + "KGS_DATA_DIR", "join": fromFile + "kgs.yaml:2", "s3-endpoint": fromEnv + "KGS_S3_ENDPOINT"}
+	for text, want := range map[string]string{
+		"run kgs cluster rejoin --data-dir /data, and set --join":       "run kgs cluster rejoin --data-dir /data, and set join (kgs.yaml:2)",
+		"run kgs cluster rejoin --data-dir /data. Or set --join":        "run kgs cluster rejoin --data-dir /data. Or set join (kgs.yaml:2)",
+		"(run `kgs cluster recover --yes --data-dir DIR`) with --join":  "(run `kgs cluster recover --yes --data-dir DIR`) with join (kgs.yaml:2)",
+		"see 'kgs help serve' for --data-dir or '--join'":               "see 'kgs help serve' for KGS_DATA_DIR or 'join (kgs.yaml:2)'",
+		`kgs cluster rejoin --data-dir '/a'\''s, --join' --force; stop`: `kgs cluster rejoin --data-dir '/a'\''s, --join' --force; stop`,
+		"--data-dir /var/lib/kgs differs from --join":                   "KGS_DATA_DIR /var/lib/kgs differs from join (kgs.yaml:2)",
+		"--data-dir /srv/a--join is a file":                             "KGS_DATA_DIR /srv/a--join is a file",
+		"--s3-endpoint is wrong":                                        "KGS_S3_ENDPOINT is wrong",
+	} {
+		if got := from.Explain(errors.New(text)).Error(); got != want {
+			t.Errorf("Explain(%q) = %q, want %q", text, got, want)
+		}
+	}
+}
