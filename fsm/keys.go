@@ -239,6 +239,15 @@ func (m *Machine) Key(space, key string) (KeyState, error) {
 	return state, err
 }
 
+// IsHandedOut reports whether a caller may have received a key of a key space with links, and has
+// not returned it. That includes the keys in the leader's buffer. A nil Machine has no keys.
+func (m *Machine) IsHandedOut(key string) (bool, error) {
+	if m == nil {
+		return false, nil
+	}
+	return m.keys.Published().IsHandedOut(m.db, key)
+}
+
 // Keyspaces returns the rows of all key spaces, including their secret permutation keys.
 func (m *Machine) Keyspaces() ([]*pb.Keyspace, error) {
 	var rows []*pb.Keyspace

@@ -1,14 +1,11 @@
 package redirect
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/labstack/echo/v4"
@@ -33,23 +30,9 @@ func (h *Handler) lookUp(ctx context.Context, c echo.Context, key string, isVisi
 		}
 	}
 
-	typed := key
 	at, link, err = h.visitedLink(ctx, c, key)
 	if neverExisted(err) {
-		if bare := paths.BareKey(strings.TrimRight(key, "_-")); bare != key && paths.IsKey(bare) {
-			key = bare
-			at, link, err = h.visitedLink(ctx, c, key)
-		}
-	}
-
-	if neverExisted(err) { // the leader has confirmed that no alias has this spelling
-		if meant := h.node.Machine().Respell(key); meant != key {
-			at, link, err = h.visitedLink(ctx, c, meant)
-		}
-	}
-
-	if neverExisted(err) {
-		at, link, err = h.tryLowerCase(at, err, typed, key)
+		at, link, err = h.fallBack(ctx, c, key, at, err)
 	}
 
 	h.markAge(c.Response().Header())
@@ -57,7 +40,7 @@ func (h *Handler) lookUp(ctx context.Context, c echo.Context, key string, isVisi
 		link, err = h.checkLimits(ctx, at, link, isVisit, c.Request())
 	}
 
-	if err != nil && errors.Is(err, fsm.ErrLinkNotFound) && !paths.IsSiteFile(key) {
+	if err != nil && errors.Is(err, fsm.ErrLinkNotFound) && !paths.IsSiteFile(trimmed(key)) {
 		if h.missLimits != nil {
 			h.missLimits.Charge(limits.ClientAt(h.Site.ClientAddress(c.Request())), time.Now())
 		}
@@ -68,28 +51,6 @@ func (h *Handler) lookUp(ctx context.Context, c echo.Context, key string, isVisi
 
 func neverExisted(err error) bool {
 	return err != nil && errors.Is(err, fsm.ErrLinkNotFound) && !errors.Is(err, fsm.ErrLinkDeleted)
-}
-
-// tryLowerCase finds the first of these keys that is an alias in lower case, if the domain of
-// the ID missed asks for that. Otherwise it returns missed and miss. This node has just caught
-// up to confirm the miss, so its own state decides.
-func (h *Handler) tryLowerCase(missed string, miss error, keys ...string) (at string, link *pb.Link, err error) {
-	domain, _ := fsm.SplitID(missed)
-	m := h.node.Machine()
-	if m == nil || !m.DomainSet().Get(cmp.Or(domain, fsm.DefaultDomain)).GetTryLowerCase() {
-		return missed, nil, miss
-	}
-
-	for _, key := range slices.Compact(keys) {
-		at, link, err = m.Find(fsm.LinkID(domain, strings.ToLower(key)))
-
-		// Other spellings of a generated key are other keys, and would make it easier to guess.
-		isGenerated := err == nil && (!link.Alias || link.WasGenerated)
-		if !neverExisted(err) && !isGenerated {
-			return at, link, err
-		}
-	}
-	return missed, nil, miss
 }
 
 // checkLimits returns the link if it currently redirects. If its visits are limited and isVisit

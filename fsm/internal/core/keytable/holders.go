@@ -1,0 +1,125 @@
+package keytable
+
+import (
+	"cmp"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// IsHandedOut reports whether a caller may hold a key of a key space with links: the key is leased,
+// or was leased when a restore burned it. A key in the leader's buffer counts too, because only
+// the leader knows which of its leased keys have left the buffer.
+func (s *Spaces) IsHandedOut(db *store.DB, key string) (bool, error) {
+	view, err := db.View()
+	if err != nil {
+		return false, err
+	}
+	defer view.Close()
+
+	for _, i := range s.index.Candidates(key) {
+		format := s.formats[i]
+		length := s.byID[format.Id]
+		pos, hasPosition := length.Perm.Position(key)
+		if !hasPosition || !spacerow.HasLinks(format) {
+			continue
+		}
+
+		row, err := readHolderRow(view, length.ID, pos)
+		if err != nil {
+			return false, err
+		}
+		if row != nil && row.Purpose == pb.Purpose_LEASE {
+			passedOver, err := s.isPassedOver(view, format, key, pos)
+			return !passedOver, err
+		}
+	}
+	return false, nil
+}
+
+// isPassedOver reports whether a leased key was not granted, because it has a blocked word or was
+// excluded before its lease. format is the row of the key's tier.
+func (s *Spaces) isPassedOver(view *store.View, format *pb.Keyspace, key string, pos uint64) (bool, error) {
+	length := s.byID[format.Id]
+	canonical, _ := length.Perm.Canonical(key)
+	if length.Blocklist.Blocks([]byte(canonical)) {
+		return true, nil
+	}
+
+	first := s.Lengths[format.Name][0]
+	nth := int(format.Length) - first.Perm.Space().Length
+	value, found, err := view.Get(store.ExcludedKeys, schema.ExcludedKey(first.ID, nth, pos))
+	return schema.ExcludedRow(value, found) == schema.NeverIssued, err
+}
+
+// WasReturned reports whether a caller has returned any key that a direct lease has granted. result
+// is that of the lease, and firstID the id of the first tier of its key space.
+func WasReturned(db *store.DB, firstID uint32, result *pb.Result) (bool, error) {
+	view, err := db.View()
+	if err != nil {
+		return false, err
+	}
+	defer view.Close()
+
+	state := &pb.ClusterState{}
+	rows := view.Cursor()
+	defer rows.Close()
+	if err := schema.ReadRow(rows, store.Meta, schema.StateKey, state); err != nil {
+		return false, err
+	}
+
+	for _, grant := range result.Grants {
+		for pos := grant.From; pos < grant.From+grant.Count; {
+			row, err := readHolderRow(view, cmp.Or(grant.Space, firstID), pos)
+			if err != nil {
+				return false, err
+			}
+			if !isLeasedAs(row, grant.Lease) && !mayHideLease(row, result.Index, state) {
+				return true, nil
+			}
+			pos = row.To
+		}
+	}
+	return false, nil
+}
+
+// mayHideLease reports whether the positions of a row may have been burned while the lease of the
+// entry leasedAt still had them, without a row in held_keys. row may be nil.
+//
+// Floors, reports and recoveries leave leases alone, so they burn a leased key only after its
+// return. Only a restore that keeps no leases burns it without one, and such a restore records a
+// break in the log (package lostlog). A recovery records one too, but its rows have the index of the
+// break, whereas those of a restore have the earlier index of its job.
+//
+// So a return goes unnoticed if, say, a floor burns the key and a recovery follows. The key is then
+// burned, and no other caller gets it.
+func mayHideLease(row *pb.Used, leasedAt uint64, state *pb.ClusterState) bool {
+	if row.GetPurpose() != pb.Purpose_BLOCKED {
+		return false
+	}
+	if cmdset.Of(state) < cmdset.HeldKeys {
+		return true
+	}
+
+	lastBreak := lostlog.LastRecovery(state)
+	return leasedAt < lastBreak && row.Index != lastBreak
+}
+
+// readHolderRow is readUsedRow, but for a burned position it prefers the lease that a restore has
+// kept in held_keys.
+func readHolderRow(view *store.View, id uint32, pos uint64) (*pb.Used, error) {
+	row, err := readUsedRow(view, id, pos)
+	if row.GetPurpose() != pb.Purpose_BLOCKED {
+		return row, err
+	}
+
+	key, value, ok, err := view.Floor(store.HeldKeys, schema.SpaceKey(id), schema.PositionKey(id, pos))
+	if run, held, ok := schema.UsedRow(key, value, ok); ok && run.Contains(pos) {
+		return held, nil
+	}
+	return row, err
+}
