@@ -150,6 +150,7 @@ func (w *world) mayRemove(m *machine) bool {
 func (w *world) remove(m *machine, p *process, done func(isRemoved bool)) {
 	force := w.random.IntN(8) == 0
 	m.isLeaving = true
+	m.mayBeRemoved = true
 	w.hasChanged = true
 
 	w.request(p, func(ctx context.Context) error { return p.node.Remove(ctx, m.id, force) }, func(err error) {

@@ -16,6 +16,7 @@ var errKilled = errors.New("the process was killed before it answered")
 // for a moment, on a disk that is discarded, so its answers do not count.
 func (w *world) request(p *process, call func(context.Context) error, done func(error)) {
 	w.tasks.Go(func() {
+		p.pauser.wait()
 		ctx, cancel := context.WithTimeout(w.ctx, 3*w.plan.heartbeat)
 		defer cancel()
 
@@ -63,16 +64,22 @@ func (w *world) write(p *process) {
 		return
 	}
 
-	// The aliases are so few that both sides of a split brain would create the same ones.
-	alias := fmt.Sprint("alias-", w.random.IntN(10+w.counted("writes")*2))
-	call := func(ctx context.Context) error { return createAlias(ctx, p, alias) }
 	if w.random.IntN(3) == 0 {
-		call = func(ctx context.Context) error { return takeKey(ctx, p) }
+		w.request(p, func(ctx context.Context) error { return takeKey(ctx, p) }, func(err error) {
+			if err == nil {
+				w.count("writes")
+			}
+		})
+		return
 	}
 
-	w.request(p, call, func(err error) {
+	// The aliases are so few that both sides of a split brain would create the same ones.
+	alias := fmt.Sprint("alias-", w.random.IntN(10+w.counted("writes")*2))
+	w.request(p, func(ctx context.Context) error { return createAlias(ctx, p, alias) }, func(err error) {
 		if err == nil {
 			w.count("writes")
+			w.latestAlias = alias
+			w.readEverywhere()
 		}
 	})
 }

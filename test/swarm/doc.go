@@ -10,7 +10,7 @@
 // all kinds in each run (Groce et al., Swarm Testing, ISSTA 2012).
 //
 // Admins make no mistakes: they wipe a disk only after its removal was acknowledged. At the end all faults are
-// mended, and the cluster must accept a write.
+// mended. Then each member must become healthy and accept a write, and the cluster must outlive its leader.
 //
 // A seed does not fix raft's timeouts or the order of goroutines, so a failed seed may need many runs to fail again.
 //
@@ -19,8 +19,12 @@
 //	machines.go  hosts, their processes and addresses
 //	steps.go     when something happens, and to whom
 //	faults.go    what breaks
+//	pause.go     processes that stand still
 //	late.go      messages that arrive late
 //	admins.go    changes of members
 //	clients.go   writes
+//	reads.go     linearizable reads
+//	alarms.go    exits and warnings that must not happen
+//	recovery.go  what the mended cluster must do
 //	record.go    the steps and the verdict
 package swarm

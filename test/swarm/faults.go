@@ -15,6 +15,8 @@ func (w *world) cause(kind string, m *machine) (undo func()) {
 		return w.cutPower(m)
 	case "stop":
 		return w.stop(m)
+	case "pause":
+		return w.pause(m)
 	case "empty":
 		return w.empty(m)
 	case "side":
@@ -65,8 +67,8 @@ func (w *world) cutPower(m *machine) (undo func()) {
 
 // stop stops a process gracefully, and keeps its machine down.
 func (w *world) stop(m *machine) (undo func()) {
-	p := m.process
-	if p == nil || p.node == nil {
+	p := m.openProcess()
+	if p == nil {
 		return nil
 	}
 

@@ -1,17 +1,13 @@
 package swarm
 
 import (
-	"errors"
 	"fmt"
-	"os"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
-
 	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/test/sim/disk"
 	"github.com/kgs-cluster/kgs/test/support/memnet"
 	"github.com/kgs-cluster/kgs/test/support/raftcheck"
@@ -31,6 +27,9 @@ type machine struct {
 	isLeaving  bool // an admin waits for its removal
 	isRemoved  bool // it is not started again
 
+	// mayBeRemoved is set once an admin has asked for its removal. Even a request that fails may take effect.
+	mayBeRemoved bool
+
 	// What is wrong with it. Faults overlap, so most are counted.
 	isAside bool             // it is on the other side of the partition
 	cuts    map[*machine]int // of the links from it
@@ -43,9 +42,18 @@ type process struct {
 	host    *memnet.Host
 	watched *raftcheck.Process
 	node    *cluster.Node // nil until it has opened
+	pauser  *pauser
 	killed  chan struct{}
 
 	hasAddress bool
+}
+
+// openProcess returns the machine's process if its node is open, and otherwise nil.
+func (m *machine) openProcess() *process {
+	if m.process == nil || m.process.node == nil {
+		return nil
+	}
+	return m.process
 }
 
 // keepUnsynced is the share of unsynced blocks, in percent, that outlives a process if the power stays on.
@@ -84,7 +92,7 @@ func (w *world) members() []*machine {
 
 // up returns the machines whose nodes are open.
 func (w *world) up() []*machine {
-	return filter(w.machines, func(m *machine) bool { return m.process != nil && m.process.node != nil })
+	return filter(w.machines, func(m *machine) bool { return m.openProcess() != nil })
 }
 
 // leader returns the machine that leads in the latest term, or nil.
@@ -98,10 +106,12 @@ func (w *world) leader() (leader *machine) {
 	return leader
 }
 
+const clusterPort = ":9080"
+
 // freeAddress returns an address that no member has.
 func (w *world) freeAddress() string {
 	for i := 1; ; i++ {
-		addr := fmt.Sprintf("host%d:9080", i)
+		addr := fmt.Sprint("host", i, clusterPort)
 		hasIt := func(m *machine) bool { return m.addr == addr }
 		if !slices.ContainsFunc(w.members(), hasIt) && !w.isInUse(addr) {
 			return addr
@@ -143,6 +153,7 @@ func (w *world) start(m *machine) {
 	w.count("starts")
 
 	p := &process{host: w.net.Node(m.name), killed: make(chan struct{}), hasAddress: true}
+	p.pauser = &pauser{plan: w.plan, killed: p.killed, random: rand.New(rand.NewPCG(w.random.Uint64(), 3))}
 	m.process = p
 	w.stalls.watch(m.name, p.host)
 	w.spoilDisk(m)
@@ -156,6 +167,7 @@ func (w *world) start(m *machine) {
 		w.note("  %s %s", m.name, event)
 		w.post(func() { w.follow(event, m) })
 	})
+	p.pauser.attach(&cfg)
 
 	w.tasks.Go(func() { w.serve(p, cfg) })
 }
@@ -191,9 +203,7 @@ func (w *world) config(m *machine) cluster.Config {
 		SnapshotInterval:  w.plan.heartbeat,
 		SnapshotThreshold: w.plan.threshold,
 		TrailingLogs:      w.plan.trailing,
-	}
-	if level := hclog.LevelFromString(os.Getenv("KGS_TEST_LOG")); level != hclog.NoLevel {
-		cfg.Logger = hclog.New(&hclog.LoggerOptions{Name: m.name, Level: level, TimeFn: time.Now})
+		Logger:            w.logger(m),
 	}
 
 	if m.isFounder {
@@ -209,7 +219,7 @@ func (w *world) config(m *machine) cluster.Config {
 
 	// The last member still needs the setting, although nobody answers there.
 	if len(cfg.Join) == 0 {
-		cfg.Join = []string{"gone:9080"}
+		cfg.Join = []string{"gone" + clusterPort}
 	}
 	return cfg
 }
@@ -253,9 +263,7 @@ func (w *world) exited(m *machine, p *process, err error) {
 	}
 
 	w.note("%s exits: %.200s", m.name, err)
-	if errors.Is(err, fsm.ErrDiverged) || errors.Is(err, fsm.ErrDamaged) || errors.Is(err, cluster.ErrLogCorrupt) {
-		w.violate(noDamage, "%s exits: %v", m.name, err)
-	}
+	w.checkExit(m, err)
 
 	w.kill(m, keepUnsynced)
 	w.after(time.Second<<min(m.exits, 3), func() { w.start(m) })

@@ -20,6 +20,7 @@ type plan struct {
 	trailing     uint64        // entries that a snapshot leaves in the log
 	threshold    uint64        // entries from one snapshot to the next
 	hasSnapshots bool          // each node takes one before the first step
+	hasPast      bool          // it has grown to three members after many writes; see world.age
 	calm         time.Duration // before the first step; after a second, followers have connected to each other
 
 	// The steps.
@@ -48,7 +49,7 @@ type plan struct {
 var (
 	faultKinds = []string{
 		"crash", "crash", "crash", "power", "power", "stop", "side", "side", "side",
-		"link", "reset", "stall", "full", "sick", "dying", "slow",
+		"link", "reset", "stall", "full", "sick", "dying", "slow", "pause", "pause", "pause",
 	}
 	taskKinds = []string{"snapshot", "transfer", "transfer", "join", "join", "remove", "replace", "replace", "supplant", "supplant"}
 
@@ -102,6 +103,15 @@ func newPlan(seed uint64) plan {
 		p.faults = append(p.faults, "empty")
 		p.triggers[pick(r, raftcheck.Votes, raftcheck.Leads, raftcheck.StoresList)] = 0.7
 		p.roaming = 0 // the founders must agree on their addresses
+	}
+
+	if !p.isEarly && r.IntN(8) == 0 {
+		p.hasPast = true
+		p.founders = pick(r, 1, 1, 2, 3)
+		p.hasSnapshots = false
+		p.threshold = 1 << 20
+		p.tasks = append(p.tasks, "replace")
+		p.triggers[raftcheck.StoresList] = 0.7
 	}
 	return p
 }

@@ -11,9 +11,13 @@ import (
 
 // The checks of this package, in addition to those of raftcheck.
 const (
-	equalLogs raftcheck.Check = "equal logs"
-	noDamage  raftcheck.Check = "no damage"
-	progress  raftcheck.Check = "progress"
+	equalLogs      raftcheck.Check = "equal logs"
+	freshRead      raftcheck.Check = "fresh read"
+	noDamage       raftcheck.Check = "no damage"
+	noNeedlessExit raftcheck.Check = "no needless exit"
+	noAlarm        raftcheck.Check = "no alarm"
+	progress       raftcheck.Check = "progress"
+	allRecover     raftcheck.Check = "all recover"
 )
 
 // record is what has happened in a history, up to its first violation. It is safe for concurrent use.

@@ -53,6 +53,10 @@ func (w *world) inflict(kind string, m *machine) {
 // follow may let a step follow an event, at once or within two round trips. It mostly hits the same machine.
 func (w *world) follow(event raftcheck.Event, m *machine) {
 	w.count(string(event))
+	if event == raftcheck.Leads {
+		w.readAtDeposed()
+	}
+
 	if !w.isHostile || w.triggered >= w.plan.steps || w.random.Float64() >= w.plan.triggers[event] {
 		return
 	}

@@ -58,7 +58,10 @@ const enoughSeeds = 300
 
 // checkCoverage fails if the histories have become tame, or the judge no longer sees what raft does.
 func checkCoverage(t *testing.T, total map[string]int) {
-	wanted := []string{"writes", "removals", "late messages"}
+	wanted := []string{"writes", "removals", "reads", "reads at a deposed leader", "pauses", "last crashes"}
+	for _, m := range messages {
+		wanted = append(wanted, "late: "+string(m))
+	}
 	for _, event := range events {
 		wanted = append(wanted, string(event))
 	}

@@ -2,7 +2,6 @@ package swarm
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -36,10 +35,10 @@ type world struct {
 	hasMoved   bool // a member has got another address
 	hasChanged bool // an admin has tried to add or remove a member
 	emptied    *machine
-}
 
-// progressWithin is far more than a healthy cluster needs, also after raft has backed off for long.
-const progressWithin = time.Minute
+	latestAlias string // the last one that was acknowledged
+	ailment     string // see awaitHealth
+}
 
 // newWorld returns a world without machines. Call it in a synctest bubble.
 func newWorld(p plan, ignored []raftcheck.Check) *world {
@@ -70,8 +69,9 @@ func (w *world) live() {
 
 	w.strike()
 	w.mendAll()
-	if !w.isViolated() && w.mustProgress() {
-		w.demandWrite()
+	if !w.isViolated() {
+		w.startAll()
+		w.demandRecovery()
 	}
 }
 
@@ -92,6 +92,11 @@ func (w *world) awaitFormation() bool {
 		return false
 	}
 
+	if w.plan.hasPast && !w.age() {
+		w.violate(progress, "the cluster does not grow: %s", w.ailment)
+		return false
+	}
+
 	if w.plan.hasSnapshots {
 		for _, m := range w.up() {
 			w.takeSnapshot(m)
@@ -99,6 +104,23 @@ func (w *world) awaitFormation() bool {
 	}
 	w.run(w.plan.calm)
 	return true
+}
+
+// pastWrites are more entries than one append of raft holds.
+const pastWrites = 70
+
+// age gives the cluster a long log, and then a third member. A node that joins later gets that log in several
+// appends, so a fault can leave it with only the first member list. age reports whether all members are healthy.
+func (w *world) age() bool {
+	for range pastWrites {
+		w.write(w.contact())
+		w.run(2*w.plan.latency + time.Millisecond)
+	}
+
+	for range 3 - w.plan.founders {
+		w.join()
+	}
+	return w.awaitHealth()
 }
 
 // isFormed reports whether each node knows all the others.
@@ -115,6 +137,7 @@ func (w *world) strike() {
 	w.isHostile = true
 	w.stalls.begin()
 	w.keepWriting()
+	w.keepReading()
 	w.mendIfStuck(0)
 
 	for range w.plan.steps {
@@ -125,49 +148,6 @@ func (w *world) strike() {
 	w.run(3 * w.plan.heartbeat)
 	w.isHostile = false
 	w.run(w.stalls.end())
-}
-
-// mustProgress reports whether the cluster can do without an admin. A lost disk may have been needed for a
-// majority. And if it is that of the first founder, the others may be waiting for the cluster that it has begun.
-func (w *world) mustProgress() bool {
-	return w.emptied == nil || !w.hasChanged && w.plan.founders > 2 && w.emptied != w.machines[0]
-}
-
-// demandWrite checks that the mended cluster accepts a write.
-func (w *world) demandWrite() {
-	if w.awaitWrite() {
-		return
-	}
-
-	// If most members have moved, they find each other only through their settings.
-	if w.hasMoved {
-		w.count("restarts with new addresses")
-		for _, m := range w.machines {
-			w.kill(m, keepUnsynced)
-		}
-		if w.awaitWrite() {
-			return
-		}
-	}
-	w.violate(progress, "all faults are mended, and no write succeeds within %s", progressWithin)
-}
-
-func (w *world) awaitWrite() bool {
-	for _, m := range w.machines {
-		m.exits = 0
-		w.start(m)
-	}
-
-	// A key would prove less, because the leader has some in its buffer.
-	hasWritten := false
-	return w.runUntil(progressWithin, func() bool {
-		if p := w.contact(); p != nil && !hasWritten {
-			alias := fmt.Sprint("last-", w.random.Uint32())
-			create := func(ctx context.Context) error { return createAlias(ctx, p, alias) }
-			w.request(p, create, func(err error) { hasWritten = hasWritten || err == nil })
-		}
-		return hasWritten
-	})
 }
 
 // close stops all processes, and waits for all goroutines.

@@ -29,6 +29,9 @@ func (c *conn) stall(s Stall) {
 	if s.Length > 0 {
 		c.out.stall(s.Length)
 	}
+	if s.Until != nil {
+		c.out.set(func(out *stream) { out.held = s.Until })
+	}
 	if s.Breaks {
 		c.in.fail()
 	}

@@ -136,6 +136,8 @@ func (h *Host) Kill() {
 // given up and closed its end. The zero value holds up nothing.
 type Stall struct {
 	Length time.Duration
+	// Until, if set, holds up the connection at least until it is closed.
+	Until <-chan struct{}
 	// Breaks resets the way back at once, like a proxy that drops its client and still passes on what it has.
 	Breaks bool
 }

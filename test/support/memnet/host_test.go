@@ -75,3 +75,20 @@ func TestAStrandedHostKeepsItsConnections(t *testing.T) {
 		read(t, far, "still there")
 	})
 }
+
+func TestAHeldConnectionDeliversWhenItIsReleased(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		n := New()
+		l := check.Must(n.Node("b").Listen("b:1"))
+
+		released := make(chan struct{})
+		a := n.Node("a")
+		a.StallWrites(func([]byte) Stall { return Stall{Until: released} })
+		write(t, check.Must(a.Dial("b:1", time.Second)), "held")
+
+		began := time.Now()
+		time.AfterFunc(time.Hour, func() { close(released) })
+		check.Must(check.Must(l.Accept()).Read(make([]byte, 4)))
+		check.Equal(t, time.Since(began), time.Hour)
+	})
+}

@@ -28,6 +28,8 @@ type stream struct {
 	writeEnd bool      // the writer has closed its end
 	readBy   time.Time // deadlines
 	writeBy  time.Time
+
+	held <-chan struct{} // nothing arrives before it is closed; may be nil
 }
 
 // segment is data that arrives together. A segment without data is the end of the stream.
@@ -78,6 +80,9 @@ func (s *stream) tryRead(p []byte) (n int, wait func(), err error) {
 	case !s.readBy.IsZero() && !now.Before(s.readBy):
 		return 0, nil, os.ErrDeadlineExceeded
 	}
+	if s.isHeld() {
+		return 0, s.waiter(s.held, s.readBy), nil
+	}
 	wake := s.readBy
 	if len(s.queue) > 0 && !cut && !s.link.drops(s.calls, len(s.queue[0].data)) {
 		head := &s.queue[0]
@@ -99,6 +104,16 @@ func (s *stream) tryRead(p []byte) (n int, wait func(), err error) {
 		}
 	}
 	return 0, s.waiter(relinked, wake), nil
+}
+
+// isHeld needs the lock.
+func (s *stream) isHeld() bool {
+	select {
+	case <-s.held:
+		return false
+	default:
+		return s.held != nil
+	}
 }
 
 // fail resets the stream. Data in transit is lost.

@@ -187,3 +187,54 @@ func TestSnapshots(t *testing.T) {
 		s.n3.store(command(7, 2))
 	}, LatestList)
 }
+
+func TestAppends(t *testing.T) {
+	play(t, "a deposed leader sends an entry of its successor", func(s *stage) {
+		check.NoError(s.t, s.n3.log.StoreLog(command(4, 3)))
+	}, OwnTerm)
+
+	play(t, "a member list overtakes the leader's write", func(s *stage) {
+		list := memberList(4, 2, "n1", "n2")
+		s.n1.observe(func() { s.n1.storing([]*raft.Log{list}) })
+		s.n2.store(list)
+	}, ListAfterAuthor)
+}
+
+func TestReads(t *testing.T) {
+	elect := func(s *stage) {
+		s.n2.campaign(3, s.n3)
+		s.n2.lead(3)
+	}
+
+	play(t, "an election during the read", func(s *stage) {
+		succeeded := s.n1.BeginRead()
+		elect(s)
+		succeeded()
+	})
+
+	play(t, "a deposed leader asks its successor", func(s *stage) {
+		elect(s)
+		succeeded := s.n1.BeginRead()
+		s.n1.isLeader = false
+		succeeded()
+	})
+
+	play(t, "a deposed leader answers by itself", func(s *stage) {
+		elect(s)
+		s.n1.BeginRead()()
+	}, ConfirmedRead)
+}
+
+func TestANodeHasJoinedOnceItsListIsCommitted(t *testing.T) {
+	play(t, "n4", func(s *stage) {
+		s.rows["n4"] = "first-n4"
+		n4, list := s.add("n4", "first-n4"), memberList(4, 2, "n1", "n2", "n3", "n4")
+		s.n1.store(list)
+		n4.store(founding, noop(2, 2), command(3, 2), list)
+		check.False(s.t, n4.HasJoined(), "it has joined with an uncommitted list")
+
+		s.n2.store(list)
+		s.n1.apply(list)
+		check.True(s.t, n4.HasJoined(), "it has joined")
+	})
+}

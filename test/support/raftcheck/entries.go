@@ -16,7 +16,23 @@ func (p *Process) storing(entries []*raft.Log) {
 	p.checkList()
 
 	for _, entry := range entries {
+		p.checkReceived(entry)
 		p.recordList(entry)
+	}
+}
+
+// checkReceived checks that a leader may have sent an entry. The founders write the first one themselves.
+func (p *Process) checkReceived(entry *raft.Log) {
+	if p.node == nil || p.node.leads() || entry.Index == 1 {
+		return
+	}
+
+	at := positionOf(entry)
+	if term := p.node.term(); at.term > term {
+		p.violate(OwnTerm, "stores %s in term %d", at, term)
+	}
+	if l := p.history.lists[at]; l != nil && len(p.history.holders[at]) == 0 {
+		p.violate(ListAfterAuthor, "stores the list %s, which its author has not stored", l)
 	}
 }
 

@@ -49,6 +49,21 @@ func field[T any](pointer any, names ...string) *T {
 	return reflect.NewAt(value.Type(), value.Addr().UnsafePointer()).Interface().(*T)
 }
 
+// HoldMainLoop stops raft's main loop between two steps, until wait returns. It gives up if over is closed
+// before the main loop is free.
+func HoldMainLoop(node *cluster.Node, over <-chan struct{}, wait func()) {
+	// Raft ignores a heartbeat of term 0, but waits until somebody takes its answer.
+	answer := make(chan raft.RPCResponse)
+	heartbeat := &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
+
+	select {
+	case *field[chan raft.RPC](node, "transport", "requests") <- raft.RPC{Command: heartbeat, RespChan: answer}:
+		wait()
+		<-answer
+	case <-over:
+	}
+}
+
 // realNode implements inside.
 type realNode struct {
 	raft    *raft.Raft

@@ -3,6 +3,7 @@ package raftcheck
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/hashicorp/raft"
 
@@ -67,6 +68,15 @@ func (p *Process) Leads() (term uint64) {
 		}
 	})
 	return term
+}
+
+// HasJoined reports whether a committed member list has had a seat for the process's disk.
+func (p *Process) HasJoined() (hasJoined bool) {
+	p.observe(func() {
+		isSeated := func(l *list) bool { return l.seats[p.id] == p.disk }
+		hasJoined = p.history != nil && slices.ContainsFunc(p.history.inForce, isSeated)
+	})
+	return hasJoined
 }
 
 // Acknowledged records that the process has given a key or an alias to a client.
