@@ -258,6 +258,7 @@ func (n *Node) startTasks() {
 	n.spawn(n.health.Ports.Run)
 	n.spawn(func(ctx context.Context) { n.health.Run(ctx, n.log) })
 	n.spawn(n.disks.Run)
+	n.spawn(n.dir.DB.RecheckDamage)
 	n.spawn(n.watchClock)
 	n.spawn(n.delays.Run)
 

@@ -123,6 +123,36 @@ func TestP13_ANodeWithAnUnreadableFileSendsRowsAndWarnsUntilItRejoins(t *testing
 	})
 }
 
+// A start reads few rows, so it does not find the damage that has stopped the node.
+func TestP13_ANodeWarnsOfDamageAfterARestartUntilItsFilesAreIntact(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 1, nil)
+		c.WaitNewestCommands(t)
+		linked(t, c.Node("n1"), 100)
+		harness.MustRestore(t, c.Node("n1"), harness.MustBackup(t, c.Node("n1")))
+		c.Stop("n1")
+		shortenLog(t, c)
+		flipBits(t, c.Dir("n1"), inLinks)
+
+		// A read stops the node.
+		check.ErrorIs(t, c.Restart("n1").Backup(harness.Patient(t), io.Discard), store.ErrCorrupt)
+		c.WaitFatal(t, "n1", "checksum")
+		c.Crash("n1")
+
+		// Its check of all files finds the damage again.
+		c.Restart("n1")
+		time.Sleep(time.Second)
+		check.Contains(t, reportOf(t, c, "n1").Damage, "checksum")
+		c.Stop("n1")
+
+		// The disk reads the right bit again.
+		flipBits(t, c.Dir("n1"), inLinks)
+		c.Restart("n1")
+		check.AwaitTrue(t, "the end of the warning", func() bool { return reportOf(t, c, "n1").Damage == "" })
+	})
+}
+
 // A damaged bloom filter stops a lookup, but no scan.
 func TestEachRepairSeesADamagedFilter(t *testing.T) {
 	type links = map[string]string

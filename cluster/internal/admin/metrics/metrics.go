@@ -112,7 +112,7 @@ func (s Sources) gauges() []prometheus.Collector {
 	gauge("disk_reserve_bytes", "Free space below which the node takes no commands as the leader.", func() float64 {
 		return float64(s.Dir.Disk.Reserve())
 	})
-	gauge("disk_damaged", "1 if the node could not read or copy a file of its state since its start.", func() float64 {
+	gauge("disk_damaged", "1 if the node could not read or copy a file of its state, and no repair or check has cleared that.", func() float64 {
 		return oneIf(s.Dir.Damage() != nil)
 	})
 	gauge("disk_full", "1 while the disk is too full for new commands.", func() float64 {

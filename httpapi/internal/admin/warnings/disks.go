@@ -61,7 +61,8 @@ func (l *List) checkDamage(f Facts) {
 }
 
 // damageAdvice says how to repair a running node. A rejoin needs a majority without the node. One of
-// two voters has that only if it has left while it ran.
+// two voters has that only if it has left while it ran. A backup reads all rows, so it stops a node
+// whose rows are damaged.
 func damageAdvice(damaged cluster.NodeStatus, nodes []cluster.NodeStatus) string {
 	var others, healthy int
 	for _, n := range nodes {
@@ -84,9 +85,9 @@ func damageAdvice(damaged cluster.NodeStatus, nodes []cluster.NodeStatus) string
 	case healthy < others:
 		return "save a backup, and keep it running until the other nodes are healthy"
 	case others == 1 && damaged.Role != cluster.RoleNonvoter:
-		return fmt.Sprintf("save a backup, and run 'kgs cluster replace %s' through the other voter while both run; once it has exited, %s", damaged.ID, rejoin)
+		return fmt.Sprintf("save a backup and run 'kgs cluster replace %s' through the other voter while both run; once it has exited, %s", damaged.ID, rejoin)
 	}
-	return "save a backup, stop it, " + rejoin
+	return fmt.Sprintf("save a backup through another node, stop %s, %s", damaged.ID, rejoin)
 }
 
 // majorityHasRoom reports whether most voters answer, and have no full disk.

@@ -212,7 +212,7 @@ func TestTheAdviceForDamageDependsOnTheOtherVoters(t *testing.T) {
 		change func(*world)
 		want   string
 	}{
-		{"three voters", func(*world) {}, "stop it, run 'kgs cluster rejoin"},
+		{"three voters", func(*world) {}, "through another node, stop n2, run 'kgs cluster rejoin"},
 		{"one is away", func(w *world) { silence(w.n3) }, "keep it running"},
 		{"two voters", func(w *world) { w.n3.Role = cluster.RoleNonvoter }, "'kgs cluster replace n2' through the other voter"},
 		{"a node is joining", func(w *world) {
@@ -224,7 +224,7 @@ func TestTheAdviceForDamageDependsOnTheOtherVoters(t *testing.T) {
 		{"a replica of one voter", func(w *world) {
 			w.n2.Role = cluster.RoleNonvoter
 			w.n3.Role = cluster.RoleNonvoter
-		}, "stop it, run 'kgs cluster rejoin"},
+		}, "through another node, stop n2, run 'kgs cluster rejoin"},
 		{"the only voter", func(w *world) {
 			w.n1.Role = cluster.RoleNonvoter
 			w.n3.Role = cluster.RoleNonvoter
