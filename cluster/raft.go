@@ -3,8 +3,10 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -284,9 +286,13 @@ func newRaft(
 	return raft.NewRaft(config, machine, logs, stable, snapshots, transport)
 }
 
-// raftPanicError returns the error for a panic of raft.NewRaft. Unless a write has failed, the
-// panic means that the log is damaged.
+// raftPanicError returns the error for a panic of raft.NewRaft. Unless a write or a read has failed,
+// the panic means that the log is damaged.
 func raftPanicError(cause any) error {
+	if err, ok := cause.(error); ok && errors.As(err, new(syscall.Errno)) {
+		return err
+	}
+
 	err := fmt.Errorf("%v", cause)
 	if strings.HasPrefix(err.Error(), "failed to save current term") {
 		return err

@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -9,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
@@ -60,4 +63,28 @@ func TestAMovedNodeWithoutItsData(t *testing.T) {
 	// Not even root can read a directory as a file.
 	check.NoError(t, os.Mkdir(filepath.Join(c.DataDir, identity.NameFile), 0o700))
 	check.NoError(t, c.Validate())
+}
+
+func TestOnlyDataThatWasReadIsUnusable(t *testing.T) {
+	for cause, want := range map[error]bool{
+		io.ErrUnexpectedEOF: true,
+		syscall.ENOENT:      true,
+		syscall.EIO:         false,
+		syscall.ESTALE:      false,
+	} {
+		err := fmt.Errorf("%w: %w", ErrLogCorrupt, &os.PathError{Op: "read", Path: "vote.db", Err: cause})
+		if got := isUnusableData(err); got != want {
+			t.Errorf("isUnusableData = %t for the cause %q, want %t", got, cause, want)
+		}
+	}
+}
+
+// Raft panics with the error of GetLog. A log of format 1 has no checksums, so an entry that cannot
+// be decoded is its only sign of damage.
+func TestAPanicOfRaftMeansDamageUnlessAReadHasFailed(t *testing.T) {
+	check.ErrorIs(t, raftPanicError(raft.ErrLogNotFound), ErrLogCorrupt)
+	check.ErrorIs(t, raftPanicError(errors.New("msgpack decode error")), ErrLogCorrupt)
+
+	failedRead := fmt.Errorf("read entry 7: %w", syscall.ESTALE)
+	check.Equal(t, raftPanicError(failedRead), failedRead)
 }

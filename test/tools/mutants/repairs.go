@@ -18,6 +18,20 @@ var repairs = []bug{
 		run:   "TestADamagedManifestNeverOpensADraft",
 	},
 	{
+		name:  "damage-forgotten",
+		words: "a restart ends the warning about a damaged file",
+		edits: []edit{{"store/damage_record.go", "	if exists {\n", "	if false && exists {\n"}},
+		pkg:   "./store",
+		run:   "TestDamageOutlastsRestartsUntilTheFilesAreIntact",
+	},
+	{
+		name:  "read-error-counts-as-damage",
+		words: "a start that fails to read an intact file stops the node for good",
+		edits: []edit{{"cluster/permanent.go", "ok && errno != syscall.ENOENT {", "ok && errno == syscall.ENOENT {"}},
+		pkg:   "./cluster",
+		run:   "TestOnlyDataThatWasReadIsUnusable",
+	},
+	{
 		name:  "restored-size-omits-kept-rows",
 		words: "the check of disk space for a restore counts only the rows of the backup",
 		edits: []edit{{"fsm/internal/admin/restore/size.go", "	return max(own.DiskBytes-backed.DiskBytes, 0), err\n", "	return 0 * own.DiskBytes, err\n"}},

@@ -103,9 +103,12 @@ func viewBolt(path string, view func(*bbolt.Tx) error) error {
 		return openError(path, err)
 	}
 
-	if err = checkBoltTree(path); err != nil {
+	switch err = checkBoltTree(path); {
+	case errors.Is(err, errBadPage):
 		err = fmt.Errorf("%s: %w: %w", path, ErrCorrupt, err)
-	} else {
+	case err != nil:
+		err = fmt.Errorf("check %s: %w", path, err)
+	default:
 		err = db.View(view)
 	}
 	return errors.Join(err, db.Close())

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"runtime/debug"
+	"syscall"
 )
 
 // The layout of a bbolt file (go.etcd.io/bbolt/internal/common, version 2):
@@ -51,7 +52,7 @@ type boltTree struct {
 // checkBoltTree checks that bbolt can walk the file and that raft-boltdb can use its rows.
 // Neither validates what it reads, and damage makes them panic or fault on a goroutine where
 // nothing can recover. The caller holds bbolt's lock on the file.
-func checkBoltTree(path string) (err error) {
+func checkBoltTree(path string) error {
 	file, err := os.Open(path)
 	if err != nil {
 		return err
@@ -67,11 +68,20 @@ func checkBoltTree(path string) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, munmap(data)) }()
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true)) // for this goroutine: an unreadable disk block is a SIGBUS
+	return errors.Join(checkBoltPages(data), munmap(data))
+}
+
+// checkBoltPages is checkBoltTree for a mapped file. A page that the disk fails to read is a bad
+// page, so that a repair replaces the file. It is also EIO, because the next start may read it.
+func checkBoltPages(data []byte) (err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true)) // for this goroutine: a failed read is a SIGBUS
 
 	defer func() {
-		if r := recover(); r != nil {
+		switch r := recover().(type) {
+		case nil:
+		case interface{ Addr() uintptr }:
+			err = fmt.Errorf("%w: %w", errBadPage, syscall.EIO)
+		default:
 			err = fmt.Errorf("%w: %v", errBadPage, r)
 		}
 	}()

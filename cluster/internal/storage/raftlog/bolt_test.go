@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -207,6 +208,22 @@ func TestLogCorrupt(t *testing.T) {
 		try("wrong bytes", data, false)
 	}
 	try("intact", good, false)
+}
+
+// The kernel reports a failed read of a mapped page as it reports a page beyond the file's end.
+func TestAnUnreadablePageIsAnErrorOfTheDisk(t *testing.T) {
+	dir := t.TempDir()
+	check.NoError(t, check.Must(openBolt(dir)).Close())
+
+	file := check.Must(os.OpenFile(filepath.Join(dir, FileName), os.O_RDWR, 0))
+	defer file.Close()
+	data := check.Must(mmap(file, int(check.Must(file.Stat()).Size())))
+	defer munmap(data)
+	check.NoError(t, checkBoltPages(data))
+
+	check.NoError(t, file.Truncate(0))
+	check.ErrorIs(t, checkBoltPages(data), syscall.EIO)
+	check.ErrorIs(t, checkBoltPages(data), errBadPage)
 }
 
 func BenchmarkLogOpen(b *testing.B) {
