@@ -4,6 +4,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/datadir"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
@@ -26,6 +27,17 @@ type Log raftlog.Log
 // no bbolt files, so it is not for directories that the default Disk has used.
 func OpenLog(files vfs.FS, dir string, segmentBytes int64) (Log, error) {
 	return raftlog.OpenWAL(files, dir, segmentBytes)
+}
+
+// NodeIDIn returns the id of the node that a data directory belongs to, as Open would read it. It
+// returns "" if the directory is unused, or if its identity is damaged or cannot be read. It changes
+// nothing, so the node may be running.
+func NodeIDIn(dataDir string) string {
+	name, err := identity.Read(vfs.Default, dataDir)
+	if err != nil {
+		return ""
+	}
+	return name.Node
 }
 
 // osDisk is the operating system's file system.

@@ -16,6 +16,9 @@ func WithChecksum(object []byte) []byte {
 	return append(bytes.Clone(members), checksumOf(members)...)
 }
 
+// HasChecksum reports whether a file is the result of WithChecksum. Older builds write no checksum.
+func HasChecksum(file []byte) bool { return bytes.Contains(file, []byte(checksumStart)) }
+
 // FailsChecksum reports whether the result of WithChecksum has changed. A file without a checksum,
 // as older builds write it, passes.
 func FailsChecksum(file []byte) bool {

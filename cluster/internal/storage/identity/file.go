@@ -82,6 +82,12 @@ func (f *File) load(node string) (err error) {
 		f.Damage = historyErr
 	}
 
+	// Sync leaves an unchanged NameFile alone. That of an older release must be written once more,
+	// or a flipped bit in it would pass for another id.
+	if data, _ := disk.ReadFile(f.fs, filepath.Join(f.dir, NameFile)); !disk.HasChecksum(data) {
+		f.inNameFile = history{}
+	}
+
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		f.history.Name = Name{Node: node, Disk: RandomID()}

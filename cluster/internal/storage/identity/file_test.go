@@ -149,3 +149,17 @@ func TestIdentitySurvivesAPowerLoss(t *testing.T) {
 		t.Errorf("%+v became %+v, %v", id.Name(), again.Name(), err)
 	}
 }
+
+// Releases up to 0.11.0 wrote no checksum, and the name never changes afterwards.
+func TestANameWithoutAChecksumGetsOne(t *testing.T) {
+	dir := t.TempDir()
+	path := filepath.Join(dir, NameFile)
+	check.NoError(t, os.WriteFile(path, []byte(`{"node": "n1", "disk": "d1", "cluster": "c1"}`), 0o600))
+
+	id := mustOpen(t, dir, "n1")
+	check.NoError(t, id.Sync(), id.Close())
+
+	flipped := strings.Replace(string(check.Must(os.ReadFile(path))), "n1", "n3", 1)
+	check.NoError(t, os.WriteFile(path, []byte(flipped), 0o600))
+	check.Equal(t, check.Must(Read(vfs.Default, dir)), Name{Node: "n1", Disk: "d1", Cluster: "c1"})
+}

@@ -3,7 +3,6 @@
 package nodedir
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -51,16 +50,6 @@ func HasNode(dataDir string) bool {
 
 // AdminTokenFile contains the admin token that a node has created.
 const AdminTokenFile = "admin.token"
-
-// NodeID returns the id of the node that the directory belongs to, or "" if it cannot be read.
-func NodeID(dataDir string) string {
-	var identity struct{ Node string }
-	data, err := os.ReadFile(filepath.Join(dataDir, identityFile))
-	if err != nil || json.Unmarshal(data, &identity) != nil {
-		return ""
-	}
-	return identity.Node
-}
 
 const pidFile = "kgs.pid"
 

@@ -49,16 +49,15 @@ func TestMakePrivate(t *testing.T) {
 	want(map[string]fs.FileMode{state: 0o600, identity: 0o600, later: 0o600, notes: 0o644, outside: 0o644})
 }
 
-func TestIdentity(t *testing.T) {
+func TestHasNode(t *testing.T) {
 	dir := t.TempDir()
-	if HasNode(dir) || NodeID(dir) != "" {
+	if HasNode(dir) {
 		t.Error("an empty directory has a node")
 	}
-	for content, want := range map[string]string{`{"node":"n2","cluster":"c"}`: "n2", `{"node":"n2`: ""} {
-		write(t, dir, identityFile, content)
-		if !HasNode(dir) || NodeID(dir) != want {
-			t.Errorf("%s: got %t, %q; want true and %q", content, HasNode(dir), NodeID(dir), want)
-		}
+
+	write(t, dir, identityFile, `{"node":"n2`)
+	if !HasNode(dir) {
+		t.Error("a directory with a damaged identity has no node")
 	}
 }
 

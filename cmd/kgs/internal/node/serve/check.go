@@ -12,7 +12,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/nodedir"
 	"github.com/kgs-cluster/kgs/httpapi"
 )
 
@@ -37,7 +36,7 @@ func (f *nodeFlags) checkDataDir() error {
 	if errors.Is(err, syscall.ENOTDIR) || err == nil && !info.IsDir() {
 		return fmt.Errorf("--data-dir %s is a file, or below one: want a data directory", f.dataDir)
 	}
-	if id := nodedir.NodeID(f.dataDir); id != "" && id != f.nodeID {
+	if id := cluster.NodeIDIn(f.dataDir); id != "" && id != f.nodeID {
 		return fmt.Errorf("--data-dir %s belongs to node %s, not to --node-id %s: correct one of them", f.dataDir, id, f.nodeID)
 	}
 	return nil // if this user cannot read the id, the one that runs the node may

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // TestConfigPrint: the command shows the settings of serve and their sources.
@@ -55,13 +56,30 @@ func TestConfigPrint(t *testing.T) {
 // Package cluster would refuse this data directory, but only after the node has started to listen.
 func TestConfigPrintOtherNode(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "node.json"), []byte(`{"node":"n2"}`), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "node.json"), []byte(`{"node":"n2","disk":"d"}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	got := kgs.Run(t, "", "config", "print", "--node-id", "n1", "--data-dir", dir, "--initial-cluster", "n1=127.0.0.1:9080")
 	if want := "belongs to node n2"; got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, want) {
 		t.Errorf("got %+v, want Code = %v and %q in Stderr", got, cli.ExitLocal, want)
 	}
+}
+
+// The id in a node.json that fails its checksum says nothing. The node takes the one in history.json.
+func TestConfigPrintDamagedID(t *testing.T) {
+	dir := t.TempDir()
+	for name, content := range map[string]string{
+		"node.json":    "{\n  \"node\": \"n3\",\n  \"disk\": \"d\",\n  \"crc32\": \"00000000\"\n}\n",
+		"history.json": `{"node":"n1","disk":"d"}`,
+	} {
+		check.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
+	}
+
+	got := kgs.Run(t, "", "config", "print", "--node-id", "n1", "--data-dir", dir, "--initial-cluster", "n1=127.0.0.1:9080")
+	check.Equal(t, got.Code, cli.ExitOK)
+
+	got = kgs.Run(t, "", "config", "print", "--node-id", "n3", "--data-dir", dir, "--initial-cluster", "n3=127.0.0.1:9080")
+	check.Contains(t, got.Stderr, "belongs to node n1")
 }
 
 // The members can be a mapping, as people expect in YAML.
