@@ -94,6 +94,7 @@ var (
 	ErrDomainInUse     = newRefusal(pb.Code_DOMAIN_IN_USE, "the domain is in use")
 	ErrTooManyDomains  = newRefusal(pb.Code_TOO_MANY_DOMAINS, "too many domains")
 	ErrWebhookNotFound = newRefusal(pb.Code_WEBHOOK_NOT_FOUND, "no such webhook")
+	ErrWebhookExists   = newRefusal(pb.Code_WEBHOOK_EXISTS, "a webhook with this URL or name exists")
 	ErrTooManyWebhooks = newRefusal(pb.Code_TOO_MANY_WEBHOOKS, "too many webhooks")
 
 	// ErrCertificatesLocked refuses a change of certificates whose sender does not hold their lock.
@@ -107,6 +108,9 @@ var (
 	ErrNodeBarred     = newRefusal(pb.Code_NODE_BARRED, "an admin removed the node, and must readmit it before it can join")
 	ErrClocksDiffer   = newRefusal(pb.Code_CLOCKS_DIFFER, "the leader's clock differs from the caller's; correct the one that is wrong")
 	ErrTokenNotFound  = newRefusal(pb.Code_TOKEN_NOT_FOUND, "no such token")
+	ErrTokenExists    = newRefusal(pb.Code_TOKEN_EXISTS, "the token conflicts with one that the cluster knows")
+	ErrTokenRevoked   = newRefusal(pb.Code_TOKEN_REVOKED, "the token was revoked, and stays revoked")
+	ErrTokenExpired   = newRefusal(pb.Code_TOKEN_EXPIRED, "the token has expired, and cannot be renewed")
 	ErrTooManyTokens  = newRefusal(pb.Code_TOO_MANY_TOKENS, "too many tokens; revoke unused ones")
 	ErrLastAdmin      = newRefusal(pb.Code_LAST_ADMIN, "the last admin token cannot be revoked; create another one first")
 	ErrNotStaged      = withCode(pb.Code_NOT_STAGED, restore.ErrNotStaged)

@@ -38,6 +38,8 @@ func (d *driver) touchEveryTable(round uint64) {
 		cmd(&pb.PutNode{Node: &pb.Node{Id: name, DiskId: name}}),
 		cmd(&pb.PutDomain{Name: name + ".example", Create: true}),
 		createToken(fmt.Sprint("AAAAAAA", round), pb.Role_READ, 0),
+		createToken(fmt.Sprint("BBBBBBB", round), pb.Role_READ, 0),
+		revokeToken(fmt.Sprint("BBBBBBB", round)),
 		addWebhook(name, allEvents),
 		putCertificateClient(name, "ca"),
 		buildSums(),

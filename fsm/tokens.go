@@ -22,6 +22,13 @@ func NewToken() (text string) { return tokens.Generate() }
 // token.
 func ParseToken(text string) (id string, hash [sha256.Size]byte, ok bool) { return tokens.Parse(text) }
 
+// CheckSuppliedToken returns an error if text is not a token, or if its secret is obviously not
+// random. The error does not quote the text.
+func CheckSuppliedToken(text string) error { return tokens.CheckSupplied(text) }
+
+// WasTokenRevoked reports whether the state remembers that the token with this text was revoked.
+func (m *Machine) WasTokenRevoked(text string) (bool, error) { return tokens.WasRevoked(m.db, text) }
+
 // Bearer is the identity and the rights of a client with a token. Its fields are:
 //
 //	Role     pb.Role // NO_ROLE if the token is not valid

@@ -313,3 +313,22 @@ func TestWebhookReplicasAreEqual(t *testing.T) {
 		check.Equal(t, d.count(store.Webhooks), 0)
 	}
 }
+
+func TestAUniqueWebhookSharesNeitherURLNorName(t *testing.T) {
+	unique := func(id, url, name string) *pb.Command {
+		c := addWebhook(id, allEvents)
+		op := c.GetPutWebhook()
+		op.Url, op.Name, op.Unique = &url, &name, true
+		return c
+	}
+
+	d := newDriver(t)
+	d.ok(unique("a", "https://a.example/", "crm"))
+	d.refused(pb.Code_WEBHOOK_EXISTS, unique("b", "https://a.example/", ""))
+	d.refused(pb.Code_WEBHOOK_EXISTS, unique("b", "https://b.example/", "crm"))
+	d.ok(unique("b", "https://b.example/", ""))
+	d.ok(unique("c", "https://c.example/", ""))
+
+	d.ok(cmd(&pb.DeleteWebhook{Id: "a"}))
+	d.ok(unique("d", "https://a.example/", "crm"))
+}

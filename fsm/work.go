@@ -50,6 +50,9 @@ func Work(cmd *pb.Command) int {
 	case *pb.Command_DeleteDomain: // looks at every token
 		return 10
 	case *pb.Command_CreateToken:
+		if op.CreateToken.GetSupplied() { // also looks at every ended token
+			return 100
+		}
 		if op.CreateToken.GetPerson() != "" { // looks at every token
 			return 10
 		}

@@ -57,7 +57,7 @@ func (w *world) withRareFields(plain *pb.Command) *pb.Command {
 			w.addVisitors(add.Visits)
 		}
 	case *pb.Command_CreateToken:
-		w.fill(op.CreateToken, "max_links")
+		w.fill(op.CreateToken, "max_links", "supplied")
 	case *pb.Command_ChangeCertificates:
 		put := op.ChangeCertificates.GetPut()
 		w.fill(put, "chain", "private_key", "issuer", "expires_at", "renew_at", "check_at")

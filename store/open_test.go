@@ -287,11 +287,12 @@ func TestTablesKeepTheirNumbers(t *testing.T) {
 		HeldKeys:          28,
 		ExcludedKeys:      29,
 		ForeignKeys:       30,
+		EndedTokens:       31,
 	}
 	for table, want := range numbers {
 		if got := byte(table); got != want {
 			t.Errorf("the table %s has the number %d, but existing data has it under %d", table, got, want)
 		}
 	}
-	check.Equal(t, (lastTable + 1).String(), "table(31)")
+	check.Equal(t, (lastTable + 1).String(), "table(32)")
 }

@@ -18,7 +18,7 @@ type state struct {
 	dir       string
 	pdb       pebbleReader
 	failure   *failure
-	damage    *damageRecord // see DB.Damage
+	damage    firstError // see DB.Damage
 	files     *failStopFS
 	applied   atomic.Pointer[Applied] // of the last commit
 	gaps      sharedGaps
@@ -35,21 +35,17 @@ func (db *DB) openState(dir string, create bool) (*state, error) {
 	f := newFailure(dir, db.opts.AwaitRoom)
 	s := &state{dir: dir, failure: f, unflushed: newUnflushed(db.opts), idle: make(chan struct{})}
 	s.files = &failStopFS{FS: db.opts.FS, failure: f}
-	s.damage = &damageRecord{fs: db.opts.FS, dir: dir, log: db.opts.Logger}
-	f.onDamage = s.damage.note
-
-	hasKeptRows := false
+	f.onDamage = s.noteDamage
 	if !create {
-		var err error
-		if hasKeptRows, err = s.damage.load(); err != nil {
-			return nil, openError(dir, err)
+		if cause := keptDamage(db.opts.FS, dir); cause != nil {
+			s.damage.set(cause)
 		}
 	}
 
 	p := pebbleOptions(db.opts, db.cache)
 	p.FS = s.files
 	p.ErrorIfNotExists = !create
-	if db.opts.RowsOnly || hasKeptRows {
+	if db.opts.RowsOnly || s.damage.Err() != nil {
 		readRowsOnly(p)
 	}
 	watchFailures(f, p, db.opts.Logger)

@@ -37,9 +37,10 @@ const (
 	HeldKeys
 	ExcludedKeys
 	ForeignKeys
+	EndedTokens
 
 	internal  Table = 0 // the applied row, which belongs to the store
-	lastTable       = ForeignKeys
+	lastTable       = EndedTokens
 )
 
 var tableNames = [...]string{
@@ -74,6 +75,7 @@ var tableNames = [...]string{
 	HeldKeys:          "held_keys",
 	ExcludedKeys:      "excluded_keys",
 	ForeignKeys:       "foreign_keys",
+	EndedTokens:       "ended_tokens",
 }
 
 func (t Table) String() string {

@@ -60,6 +60,11 @@ const (
 	Code_LAST_ADMIN Code = 24
 	// The node is barred.
 	Code_NODE_BARRED Code = 25
+	// Another token has the id or the secret of a supplied one, or the token has other terms.
+	Code_TOKEN_EXISTS Code = 26
+	// The supplied token is no longer valid.
+	Code_TOKEN_REVOKED Code = 27
+	Code_TOKEN_EXPIRED Code = 28
 	// A different key space has this name.
 	Code_KEYSPACE_EXISTS Code = 40
 	// Some string could be a key of both the new key space and an existing one.
@@ -114,6 +119,7 @@ const (
 	Code_LINK_CHANGED      Code = 70
 	Code_WEBHOOK_NOT_FOUND Code = 110
 	Code_TOO_MANY_WEBHOOKS Code = 111
+	Code_WEBHOOK_EXISTS    Code = 112
 )
 
 // Enum value maps for Code.
@@ -145,6 +151,9 @@ var (
 		23:  "TOKEN_NOT_FOUND",
 		24:  "LAST_ADMIN",
 		25:  "NODE_BARRED",
+		26:  "TOKEN_EXISTS",
+		27:  "TOKEN_REVOKED",
+		28:  "TOKEN_EXPIRED",
 		40:  "KEYSPACE_EXISTS",
 		41:  "KEYSPACES_MEET",
 		42:  "INVALID_KEYSPACE",
@@ -184,6 +193,7 @@ var (
 		70:  "LINK_CHANGED",
 		110: "WEBHOOK_NOT_FOUND",
 		111: "TOO_MANY_WEBHOOKS",
+		112: "WEBHOOK_EXISTS",
 	}
 	Code_value = map[string]int32{
 		"OK":                     0,
@@ -212,6 +222,9 @@ var (
 		"TOKEN_NOT_FOUND":        23,
 		"LAST_ADMIN":             24,
 		"NODE_BARRED":            25,
+		"TOKEN_EXISTS":           26,
+		"TOKEN_REVOKED":          27,
+		"TOKEN_EXPIRED":          28,
 		"KEYSPACE_EXISTS":        40,
 		"KEYSPACES_MEET":         41,
 		"INVALID_KEYSPACE":       42,
@@ -251,6 +264,7 @@ var (
 		"LINK_CHANGED":           70,
 		"WEBHOOK_NOT_FOUND":      110,
 		"TOO_MANY_WEBHOOKS":      111,
+		"WEBHOOK_EXISTS":         112,
 	}
 )
 
@@ -3750,9 +3764,11 @@ type CreateToken struct {
 	// TTL in milliseconds; 0 means that the token never expires.
 	Ttl int64 `protobuf:"varint,5,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	// As in Token.
-	MaxLinks      uint64 `protobuf:"varint,6,opt,name=max_links,json=maxLinks,proto3" json:"max_links,omitempty"`
-	Domain        string `protobuf:"bytes,80,opt,name=domain,proto3" json:"domain,omitempty"`
-	Checkout      bool   `protobuf:"varint,121,opt,name=checkout,proto3" json:"checkout,omitempty"`
+	MaxLinks uint64 `protobuf:"varint,6,opt,name=max_links,json=maxLinks,proto3" json:"max_links,omitempty"`
+	Domain   string `protobuf:"bytes,80,opt,name=domain,proto3" json:"domain,omitempty"`
+	Checkout bool   `protobuf:"varint,121,opt,name=checkout,proto3" json:"checkout,omitempty"`
+	// An admin has chosen the token. If it exists with the same terms, the command succeeds and returns it.
+	Supplied      bool `protobuf:"varint,7,opt,name=supplied,proto3" json:"supplied,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3853,6 +3869,13 @@ func (x *CreateToken) GetDomain() string {
 func (x *CreateToken) GetCheckout() bool {
 	if x != nil {
 		return x.Checkout
+	}
+	return false
+}
+
+func (x *CreateToken) GetSupplied() bool {
+	if x != nil {
+		return x.Supplied
 	}
 	return false
 }
@@ -4536,7 +4559,7 @@ type Result struct {
 	// BurnKeys: the number of keys that it has burned, and of those that wait for their length, by key space.
 	Burned  map[string]uint64 `protobuf:"bytes,44,rep,name=burned,proto3" json:"burned,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	Waiting map[string]uint64 `protobuf:"bytes,45,rep,name=waiting,proto3" json:"waiting,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	// CreateLink: the link already existed.
+	// CreateLink, CreateToken: the link or token already existed.
 	Found bool `protobuf:"varint,30,opt,name=found,proto3" json:"found,omitempty"`
 	// SetClock: the value of from for the next command, or "" if the work is done.
 	Next string `protobuf:"bytes,50,opt,name=next,proto3" json:"next,omitempty"`
@@ -5228,7 +5251,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"auto_floor\x18\x15 \x01(\bR\tautoFloor\"?\n" +
 	"\x05Floor\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x1a\n" +
-	"\bposition\x18\x02 \x01(\x04R\bposition\"\x83\x02\n" +
+	"\bposition\x18\x02 \x01(\x04R\bposition\"\x9f\x02\n" +
 	"\vCreateToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\bkeyspace\x18x \x01(\tR\bkeyspace\x12\x12\n" +
@@ -5239,7 +5262,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x03ttl\x18\x05 \x01(\x03R\x03ttl\x12\x1b\n" +
 	"\tmax_links\x18\x06 \x01(\x04R\bmaxLinks\x12\x16\n" +
 	"\x06domain\x18P \x01(\tR\x06domain\x12\x1a\n" +
-	"\bcheckout\x18y \x01(\bR\bcheckout\"\x1d\n" +
+	"\bcheckout\x18y \x01(\bR\bcheckout\x12\x1a\n" +
+	"\bsupplied\x18\a \x01(\bR\bsupplied\"\x1d\n" +
 	"\vRevokeToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"\xf9\x01\n" +
 	"\x0eRecoverCluster\x12$\n" +
@@ -5339,7 +5363,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x0fhigh_water_mark\x18\x03 \x01(\x04R\rhighWaterMark\x12\x16\n" +
 	"\x06margin\x18\x04 \x01(\x04R\x06margin\x12\x12\n" +
 	"\x04left\x18\x05 \x01(\x04R\x04left\x12\x16\n" +
-	"\x06length\x18\x06 \x01(\rR\x06length*\x99\n" +
+	"\x06length\x18\x06 \x01(\rR\x06length*\xe5\n" +
 	"\n" +
 	"\x04Code\x12\x06\n" +
 	"\x02OK\x10\x00\x12\x13\n" +
@@ -5370,7 +5394,10 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x0fTOKEN_NOT_FOUND\x10\x17\x12\x0e\n" +
 	"\n" +
 	"LAST_ADMIN\x10\x18\x12\x0f\n" +
-	"\vNODE_BARRED\x10\x19\x12\x13\n" +
+	"\vNODE_BARRED\x10\x19\x12\x10\n" +
+	"\fTOKEN_EXISTS\x10\x1a\x12\x11\n" +
+	"\rTOKEN_REVOKED\x10\x1b\x12\x11\n" +
+	"\rTOKEN_EXPIRED\x10\x1c\x12\x13\n" +
 	"\x0fKEYSPACE_EXISTS\x10(\x12\x12\n" +
 	"\x0eKEYSPACES_MEET\x10)\x12\x14\n" +
 	"\x10INVALID_KEYSPACE\x10*\x12\x16\n" +
@@ -5412,7 +5439,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x13CERTIFICATES_LOCKED\x10\x82\x01\x12\x10\n" +
 	"\fLINK_CHANGED\x10F\x12\x15\n" +
 	"\x11WEBHOOK_NOT_FOUND\x10n\x12\x15\n" +
-	"\x11TOO_MANY_WEBHOOKS\x10oB#Z!github.com/kgs-cluster/kgs/fsm/pbb\x06proto3"
+	"\x11TOO_MANY_WEBHOOKS\x10o\x12\x12\n" +
+	"\x0eWEBHOOK_EXISTS\x10pB#Z!github.com/kgs-cluster/kgs/fsm/pbb\x06proto3"
 
 var (
 	file_fsm_pb_command_proto_rawDescOnce sync.Once

@@ -1776,7 +1776,9 @@ type Token struct {
 	// The only domain whose links the token can read and change; "" means all.
 	Domain string `protobuf:"bytes,80,opt,name=domain,proto3" json:"domain,omitempty"`
 	// The token can only verify, redeem and undo the codes of its key space.
-	Checkout      bool `protobuf:"varint,121,opt,name=checkout,proto3" json:"checkout,omitempty"`
+	Checkout bool `protobuf:"varint,121,opt,name=checkout,proto3" json:"checkout,omitempty"`
+	// An admin has supplied the token's text. That decides how long the cluster remembers the token after its end.
+	Supplied      bool `protobuf:"varint,7,opt,name=supplied,proto3" json:"supplied,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1877,6 +1879,13 @@ func (x *Token) GetDomain() string {
 func (x *Token) GetCheckout() bool {
 	if x != nil {
 		return x.Checkout
+	}
+	return false
+}
+
+func (x *Token) GetSupplied() bool {
+	if x != nil {
+		return x.Supplied
 	}
 	return false
 }
@@ -2930,7 +2939,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\acluster\x18\x04 \x01(\tR\acluster\x12\x1b\n" +
 	"\tnon_voter\x18\x05 \x01(\bR\bnonVoter\x12\x18\n" +
 	"\aremoved\x18\x06 \x01(\bR\aremoved\x12\x16\n" +
-	"\x06barred\x18\a \x01(\bR\x06barred\"\x99\x02\n" +
+	"\x06barred\x18\a \x01(\bR\x06barred\"\xb5\x02\n" +
 	"\x05Token\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\fR\x04hash\x12$\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x10.kgs.fsm.v1.RoleR\x04role\x12\x12\n" +
@@ -2943,7 +2952,8 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\tmax_links\x18\x06 \x01(\x04R\bmaxLinks\x12\x1a\n" +
 	"\bkeyspace\x18x \x01(\tR\bkeyspace\x12\x16\n" +
 	"\x06domain\x18P \x01(\tR\x06domain\x12\x1a\n" +
-	"\bcheckout\x18y \x01(\bR\bcheckout\"\xaf\x05\n" +
+	"\bcheckout\x18y \x01(\bR\bcheckout\x12\x1a\n" +
+	"\bsupplied\x18\a \x01(\bR\bsupplied\"\xaf\x05\n" +
 	"\fClusterState\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12%\n" +

@@ -838,7 +838,9 @@ type PutWebhook struct {
 	// Replaces the queued events with a notice.
 	Discard bool `protobuf:"varint,13,opt,name=discard,proto3" json:"discard,omitempty"`
 	// Replaces all headers.
-	Headers       *WebhookHeaders `protobuf:"bytes,14,opt,name=headers,proto3" json:"headers,omitempty"`
+	Headers *WebhookHeaders `protobuf:"bytes,14,opt,name=headers,proto3" json:"headers,omitempty"`
+	// With create: no other webhook may have the URL or the name.
+	Unique        bool `protobuf:"varint,15,opt,name=unique,proto3" json:"unique,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -969,6 +971,13 @@ func (x *PutWebhook) GetHeaders() *WebhookHeaders {
 		return x.Headers
 	}
 	return nil
+}
+
+func (x *PutWebhook) GetUnique() bool {
+	if x != nil {
+		return x.Unique
+	}
+	return false
 }
 
 type DeleteWebhook struct {
@@ -1260,7 +1269,7 @@ const file_fsm_pb_webhooks_proto_rawDesc = "" +
 	"\bRESTORED\x10\x06\x12\r\n" +
 	"\tRECOVERED\x10\a\x12\x11\n" +
 	"\rCODE_REDEEMED\x10\b\x12\x0f\n" +
-	"\vCODE_UNDONE\x10\t\"\xf5\x03\n" +
+	"\vCODE_UNDONE\x10\t\"\x8d\x04\n" +
 	"\n" +
 	"PutWebhook\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
@@ -1278,7 +1287,8 @@ const file_fsm_pb_webhooks_proto_rawDesc = "" +
 	"\x06secret\x18\v \x01(\fR\x06secret\x12\x18\n" +
 	"\aoverlap\x18\f \x01(\x03R\aoverlap\x12\x18\n" +
 	"\adiscard\x18\r \x01(\bR\adiscard\x124\n" +
-	"\aheaders\x18\x0e \x01(\v2\x1a.kgs.fsm.v1.WebhookHeadersR\aheadersB\x06\n" +
+	"\aheaders\x18\x0e \x01(\v2\x1a.kgs.fsm.v1.WebhookHeadersR\aheaders\x12\x16\n" +
+	"\x06unique\x18\x0f \x01(\bR\x06uniqueB\x06\n" +
 	"\x04_urlB\a\n" +
 	"\x05_nameB\b\n" +
 	"\x06_typesB\t\n" +

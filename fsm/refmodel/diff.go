@@ -56,6 +56,9 @@ func Diff(got, want *Model) error {
 	if err := diffRows("token", got.Tokens, want.Tokens); err != nil {
 		return err
 	}
+	if !maps.EqualFunc(got.endedTokens, want.endedTokens, slices.Equal) {
+		return fmt.Errorf("ended tokens %v, want %v", got.endedTokens, want.endedTokens)
+	}
 	if (got.Staged == nil) != (want.Staged == nil) || got.Staged != nil &&
 		(!proto.Equal(got.Staged.Row, want.Staged.Row) || !bytes.Equal(got.Staged.Data, want.Staged.Data)) {
 		return fmt.Errorf("staged %v, want %v", got.Staged, want.Staged)

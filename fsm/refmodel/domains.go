@@ -104,8 +104,9 @@ func (m *Model) deleteDomain(name string) *pb.Result {
 		return code(pb.Code_DOMAIN_NOT_FOUND)
 	}
 
-	for id, t := range m.Tokens {
-		if m.since(7) && t.Domain == name {
+	for _, id := range slices.Sorted(maps.Keys(m.Tokens)) {
+		if m.since(7) && m.Tokens[id].Domain == name {
+			m.rememberToken(id, true)
 			delete(m.Tokens, id)
 		}
 	}

@@ -39,6 +39,8 @@ type Model struct {
 	excluded exclusions
 	foreign  map[string]*pb.ForeignKeys // by permutation
 
+	endedTokens map[endedKind][]endedToken // oldest first
+
 	journal []journalRow // of visits, oldest first
 	batches []batchID    // latest first
 
@@ -73,6 +75,7 @@ func New() *Model {
 		Certificates: map[string]proto.Message{},
 		excluded:     exclusions{},
 		foreign:      map[string]*pb.ForeignKeys{},
+		endedTokens:  map[endedKind][]endedToken{},
 	}
 }
 

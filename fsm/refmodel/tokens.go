@@ -3,6 +3,7 @@ package refmodel
 import (
 	"maps"
 	"regexp"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -21,7 +22,15 @@ func (m *Model) createToken(op *pb.CreateToken) *pb.Result {
 	if op.Keyspace != "" && m.Space(op.Keyspace) == nil {
 		return code(pb.Code_KEYSPACE_NOT_FOUND)
 	}
-	if !m.isValidToken(op) || !limitsFitRole(op) || m.Tokens[op.Id] != nil {
+	if !m.isValidToken(op) || !limitsFitRole(op) {
+		return code(pb.Code_INVALID)
+	}
+	if op.Supplied {
+		if r := m.supplyKnown(op); r != nil {
+			return r
+		}
+	}
+	if m.Tokens[op.Id] != nil {
 		return code(pb.Code_INVALID)
 	}
 	if !m.hasDomain(op.Domain) {
@@ -33,20 +42,13 @@ func (m *Model) createToken(op *pb.CreateToken) *pb.Result {
 		return code(pb.Code_TOO_MANY_TOKENS)
 	}
 
-	t := &pb.Token{
-		Hash:      op.Hash,
-		Role:      op.Role,
-		Name:      op.Name,
-		CreatedAt: m.State.Clock,
-		MaxLinks:  op.MaxLinks,
-		Domain:    op.Domain,
-		Keyspace:  op.Keyspace,
-		Checkout:  op.Checkout,
-		Person:    op.Person,
+	for _, id := range slices.Sorted(maps.Keys(m.Tokens)) {
+		if left[id] == nil {
+			m.rememberToken(id, true)
+		}
 	}
-	if op.Ttl != 0 {
-		t.ExpiresAt = m.State.Clock + op.Ttl
-	}
+
+	t := newToken(op, m.State.Clock)
 	left[op.Id] = t
 	m.Tokens = left
 
@@ -55,9 +57,28 @@ func (m *Model) createToken(op *pb.CreateToken) *pb.Result {
 	return &pb.Result{Token: told}
 }
 
+func newToken(op *pb.CreateToken, now int64) *pb.Token {
+	t := &pb.Token{
+		Hash:      op.Hash,
+		Role:      op.Role,
+		Name:      op.Name,
+		CreatedAt: now,
+		MaxLinks:  op.MaxLinks,
+		Domain:    op.Domain,
+		Keyspace:  op.Keyspace,
+		Checkout:  op.Checkout,
+		Person:    op.Person,
+		Supplied:  op.Supplied,
+	}
+	if op.Ttl != 0 {
+		t.ExpiresAt = now + op.Ttl
+	}
+	return t
+}
+
 // isValidToken reports whether the fields of a new token are within their bounds.
 func (m *Model) isValidToken(op *pb.CreateToken) bool {
-	if op.Person != "" && (op.Name == "" || op.Ttl == 0 || len(op.Person) > maxTokenName) {
+	if op.Person != "" && (op.Name == "" || op.Ttl == 0 || len(op.Person) > maxTokenName || op.Supplied) {
 		return false
 	}
 
@@ -114,6 +135,7 @@ func (m *Model) revokeToken(id string) *pb.Result {
 		return code(pb.Code_LAST_ADMIN)
 	}
 
+	m.rememberToken(id, false)
 	delete(m.Tokens, id)
 	return &pb.Result{}
 }

@@ -47,6 +47,8 @@
 //	certificates        3, node id                                       pb.CertificateClient
 //	nodes               node id                                          pb.Node
 //	tokens              token id                                         pb.Token
+//	ended_tokens        expired (1), supplied (1)                        the ring's next slot (2)
+//	ended_tokens        expired (1), supplied (1), slot (2)              token id (8), hash of its secret (32)
 //	webhooks            0, id, 0                                         pb.Webhook
 //	webhooks            1, id, 0, position (8)                           pb.WebhookEvent
 //	webhooks            2, id, 0, period (8), key                        pb.WebhookVisits

@@ -43,8 +43,9 @@ func (t *Table) makeRoom(op *pb.CreateToken) *pb.Result {
 func (t *Table) endOldestSession(name string) {
 	own := t.find(func(row *pb.Token) bool { return isSession(row) && row.Name == name })
 	if len(own) >= maxOwnSessions {
-		t.delete(slices.MinFunc(own, func(a, b string) int {
+		oldest := slices.MinFunc(own, func(a, b string) int {
 			return cmp.Or(cmp.Compare(t.rows[a].CreatedAt, t.rows[b].CreatedAt), cmp.Compare(a, b))
-		}))
+		})
+		t.delete(oldest, asRevoked)
 	}
 }

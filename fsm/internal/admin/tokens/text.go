@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
+	"errors"
 	"strings"
 
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
@@ -42,6 +43,30 @@ func Parse(text string) (id string, hash [sha256.Size]byte, ok bool) {
 	var secret [textLength - end - 1]byte // avoids a copy on the heap
 	copy(secret[:], text[end+1:])
 	return text[len(prefix):end], sha256.Sum256(secret[:]), true
+}
+
+// minPairs is how many of the 42 pairs of adjacent characters in a supplied secret must differ. A
+// random secret has about 42 different pairs, and about 39 if it is hexadecimal. "passwordpassword..."
+// has 8.
+const minPairs = 21
+
+// CheckSupplied returns why an admin cannot supply this text as a token. It catches placeholders, but
+// cannot prove that a secret is random. The error does not quote the text.
+func CheckSupplied(text string) error {
+	_, _, ok := Parse(text)
+	if !ok || strings.Trim(text, keyspace.Base62+"-_") != "" {
+		return errors.New("want only a token: kgs_, 8 letters or digits, _, and 43 letters, digits, - or _")
+	}
+
+	secret := text[len(prefix)+idLength+1:]
+	pairs := map[string]bool{}
+	for i := range len(secret) - 1 {
+		pairs[secret[i:i+2]] = true
+	}
+	if len(pairs) < minPairs {
+		return errors.New("the token's secret repeats itself, so it can be guessed: want 43 random characters")
+	}
+	return nil
 }
 
 func isID(id string) bool {

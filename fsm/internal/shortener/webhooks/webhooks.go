@@ -154,9 +154,13 @@ func (t *Table) add(op *pb.PutWebhook, clock int64) (*webhook, *pb.Result) {
 
 	count := 0
 	for _, other := range t.all {
-		if !other.Deleted {
-			count++
+		if other.Deleted {
+			continue
 		}
+		if op.Unique && isAlike(other.Webhook, op) {
+			return nil, refusal.New(pb.Code_WEBHOOK_EXISTS, "%s", other.Id)
+		}
+		count++
 	}
 
 	if count >= Max {
@@ -166,6 +170,11 @@ func (t *Table) add(op *pb.PutWebhook, clock int64) (*webhook, *pb.Result) {
 	h = &webhook{Webhook: &pb.Webhook{Id: op.Id, CreatedAt: clock, Interval: time.Minute.Milliseconds(), BatchSize: 1}}
 	t.all = slices.Insert(t.all, at, h)
 	return h, nil
+}
+
+// isAlike reports whether a webhook has the URL or the name of a new one.
+func isAlike(h *pb.Webhook, op *pb.PutWebhook) bool {
+	return h.Url == op.GetUrl() || h.Name != "" && h.Name == op.GetName()
 }
 
 // Put adds or changes a webhook. The result has the secret only if the command has set it, and

@@ -1,0 +1,100 @@
+package tokens
+
+import (
+	"bytes"
+	"encoding/binary"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// The table ended_tokens remembers tokens that were revoked or have expired, so that a script that
+// supplies such a token again does not make it valid again.
+//
+// The table has four rings, for revoked and expired tokens that were supplied or generated. Each
+// ring has maxEnded slots, and a full ring overwrites its oldest token. So a program that gets a new
+// token every minute never makes the cluster forget a supplied token that an admin has revoked.
+//
+// Sessions are not remembered: no script can have supplied the token of a session.
+const maxEnded = 10_000
+
+// ending is the reason why a token was deleted, and the first byte of its ring's key. The second
+// byte is 1 for supplied tokens.
+type ending byte
+
+const (
+	asRevoked ending = iota
+	asExpired
+)
+
+const ringKeySize = 2
+
+// remember adds a token to its ring. The row with the key of the ring alone has the next slot.
+func (t *Table) remember(id string, row *pb.Token, why ending) {
+	if isSession(row) || !t.tx.Uses(cmdset.SuppliedTokens) {
+		return
+	}
+
+	ring := []byte{byte(why), 0}
+	if row.Supplied {
+		ring[1] = 1
+	}
+
+	var slot uint16
+	if next, ok := t.tx.Batch.Get(store.EndedTokens, ring); ok {
+		slot = binary.BigEndian.Uint16(next)
+	}
+
+	t.tx.Batch.Put(store.EndedTokens, binary.BigEndian.AppendUint16(ring, slot), append([]byte(id), row.Hash...))
+	t.tx.Batch.Put(store.EndedTokens, ring, binary.BigEndian.AppendUint16(nil, (slot+1)%maxEnded))
+}
+
+// endedSearch looks for an ended token that has the id or the secret of a supplied token.
+type endedSearch struct {
+	id      string
+	hash    []byte
+	refused *pb.Result // nil until a token is found
+}
+
+// visit takes a row of ended_tokens, and reports whether the search continues.
+func (s *endedSearch) visit(key, value []byte) bool {
+	if len(key) == ringKeySize {
+		return true // the next slot of a ring
+	}
+
+	id, hash := value[:idLength], value[idLength:]
+	switch {
+	case bytes.Equal(hash, s.hash) && ending(key[0]) == asRevoked:
+		s.refused = refusal.New(pb.Code_TOKEN_REVOKED, "%s", id)
+		return false
+	case bytes.Equal(hash, s.hash):
+		s.refused = refusal.New(pb.Code_TOKEN_EXPIRED, "%s", id)
+		return false
+	case string(id) == s.id:
+		// The leader knows the token of a request only by its id. With a new token under this id, it
+		// would accept the old token's changes from a node that lags.
+		s.refused = refusal.New(pb.Code_TOKEN_EXISTS, "an earlier token had the id %s", id)
+	}
+	return true
+}
+
+// refuseEnded refuses a supplied token that has the id or the secret of a remembered one.
+func (t *Table) refuseEnded(op *pb.CreateToken) *pb.Result {
+	search := endedSearch{id: op.Id, hash: op.Hash}
+	t.tx.Batch.Scan(store.EndedTokens, nil, nil, search.visit)
+	return search.refused
+}
+
+// WasRevoked reports whether the state remembers that the token with this text was revoked.
+func WasRevoked(db *store.DB, text string) (bool, error) {
+	id, hash, ok := Parse(text)
+	if !ok {
+		return false, nil
+	}
+
+	search := endedSearch{id: id, hash: hash[:]}
+	err := db.Scan(store.EndedTokens, nil, nil, search.visit)
+	return search.refused.GetCode() == pb.Code_TOKEN_REVOKED, err
+}
