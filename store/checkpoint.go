@@ -60,7 +60,7 @@ func (c *Checkpoint) take() error {
 		err = c.readPosition()
 	}
 	if err != nil && !isShortage(err) {
-		c.s.noteDamage(err)
+		c.s.damage.note(err)
 	}
 	return err
 }

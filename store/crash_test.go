@@ -153,6 +153,14 @@ func (c *crasher) Lock(name string) (io.Closer, error) {
 	return c.mem.Lock(name)
 }
 
+// Link is like Lock, because MemFS.Link also read-locks twice.
+func (c *crasher) Link(oldname, newname string) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.take(oldname)
+	return c.mem.Link(oldname, newname)
+}
+
 func (c *crasher) take(op string) {
 	if !c.recording {
 		return

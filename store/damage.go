@@ -4,11 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"math"
-	"strings"
-	"sync/atomic"
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -21,8 +18,9 @@ import (
 // that without a loss. A scan needs a table's index, properties and footer, so damage there counts as
 // that of its rows.
 
-// Damage returns why a file of the current state could not be read, or nil. The error ends when the
-// state is replaced or closed, but see KeepDamage. Until then, Checkpoint fails.
+// Damage returns why a file of the current state could not be read, or nil. The error outlasts a
+// restart. It ends when the state is replaced, or when RecheckDamage finds the files intact. Until
+// then, Checkpoint fails.
 func (db *DB) Damage() error {
 	if s := db.current.Load(); s != nil {
 		return s.damage.Err()
@@ -30,15 +28,36 @@ func (db *DB) Damage() error {
 	return nil
 }
 
-// noteDamage keeps the first cause of a state's Damage.
-func (s *state) noteDamage(cause error) {
-	text, _, _ := strings.Cut(cause.Error(), "\n")
-	s.damage.set(errors.New(text))
-}
+// RecheckDamage reads all files of a state whose Damage is from before Open, and logs the result. If
+// they are intact, as after a loose cable was replaced, the Damage ends. RecheckDamage does nothing
+// for any other state. Reads and writes go on meanwhile. It returns early if ctx ends.
+func (db *DB) RecheckDamage(ctx context.Context) {
+	s, err := db.acquire()
+	if err != nil {
+		return
+	}
+	defer s.unref()
 
-// keptDamageName is the file with the cause of KeepDamage. It is in the state's directory, so whatever
-// replaces the state removes it.
-const keptDamageName = "DAMAGED-ROWS"
+	damage := s.damage.earlier.Err()
+	if damage == nil {
+		return
+	}
+
+	log := db.opts.Logger
+	log.Infof("store: checking all files, because one could not be read %v", damage)
+	err = s.checkFiles(ctx)
+	if err == nil {
+		err = s.damage.forgetEarlier()
+	}
+
+	switch {
+	case ctx.Err() != nil:
+	case err != nil:
+		log.Errorf("store: the check of all files has failed: %v", err)
+	case s.damage.Err() == nil:
+		log.Infof("store: all files are intact")
+	}
+}
 
 // KeepDamage marks a state whose damaged rows nothing can repair, so that the others can be read. Each
 // later Open reports ErrDamagedRows and the cause as its Damage, and acts as with Options.RowsOnly.
@@ -50,25 +69,7 @@ func (db *DB) KeepDamage(cause string) error {
 	}
 	defer s.unref()
 
-	fsys := db.opts.FS
-	if err := writeSynced(fsys, fsys.PathJoin(s.dir, keptDamageName), []byte(cause)); err != nil {
-		return err
-	}
-	return syncDir(fsys, s.dir)
-}
-
-// keptDamage returns the cause that KeepDamage has recorded in a state's directory, or nil.
-func keptDamage(fsys vfs.FS, dir string) error {
-	const maxLen = 1024
-
-	file, err := fsys.Open(fsys.PathJoin(dir, keptDamageName))
-	if err != nil {
-		return nil
-	}
-	defer file.Close()
-
-	cause, _ := io.ReadAll(io.LimitReader(file, maxLen))
-	return fmt.Errorf("%w: %s", ErrDamagedRows, cause)
+	return s.damage.write(keptDamageName, cause)
 }
 
 // HasDamage reports whether a table of the closed state in o.Dir is damaged. It opens the state, and
@@ -112,8 +113,12 @@ func (db *DB) CheckFiles() error {
 	}
 	defer s.unref()
 
+	return s.checkFiles(context.Background())
+}
+
+func (s *state) checkFiles(ctx context.Context) error {
 	// If the rows can be read after all, a Rewrite removes the mark.
-	if cause := keptDamage(db.opts.FS, s.dir); cause != nil {
+	if cause := s.damage.Err(); errors.Is(cause, ErrDamagedRows) {
 		return corrupt(s.dir, cause)
 	}
 
@@ -124,7 +129,11 @@ func (db *DB) CheckFiles() error {
 
 	for _, level := range levels {
 		for _, table := range level {
-			err := checkTable(db.opts.FS, s.dir, table.BackingSSTNum.String()+".sst")
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+
+			err := checkTable(s.files.FS, s.dir, table.BackingSSTNum.String()+".sst")
 			switch {
 			case err == nil:
 			case errors.Is(err, fs.ErrNotExist): // Open has found it, so a compaction has replaced it
@@ -195,16 +204,4 @@ func readRowsOnly(p *pebble.Options) {
 	p.DisableTableStats = true
 	p.DisableAutomaticCompactions = true
 	p.L0StopWritesThreshold = math.MaxInt32 // no compaction would end the stall
-}
-
-// firstError keeps the first error that it is given.
-type firstError struct{ err atomic.Pointer[error] }
-
-func (f *firstError) set(err error) { f.err.CompareAndSwap(nil, &err) }
-
-func (f *firstError) Err() error {
-	if err := f.err.Load(); err != nil {
-		return *err
-	}
-	return nil
 }

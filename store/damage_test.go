@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"slices"
@@ -294,7 +295,7 @@ func TestAShortageIsNoDamage(t *testing.T) {
 func TestDamageEndsWithItsState(t *testing.T) {
 	fs := vfs.NewMem()
 	db := filledStore(t, fs, 20)
-	db.current.Load().noteDamage(syscall.EIO)
+	db.current.Load().damage.note(syscall.EIO)
 	check.Contains(t, db.Damage().Error(), syscall.EIO.Error())
 	_, err := db.Checkpoint()
 	check.ErrorIs(t, err, db.Damage())
@@ -302,6 +303,73 @@ func TestDamageEndsWithItsState(t *testing.T) {
 	check.Must(db.Restore(bytes.NewReader(streamOf(t, db))))
 	check.NoError(t, db.Damage())
 	checkFilled(t, restoredStore(t, filesOf(t, db)), 20)
+}
+
+// stoppedByAFlippedBit returns the files of a store that has read a flipped bit in a table and then
+// lost its power, and a function that flips the bit back.
+func stoppedByAFlippedBit(t *testing.T) (fs *vfs.MemFS, flipBack func()) {
+	intact, table := storeWithOneTable(t)
+	content := check.Must(intact.UnsafeGetFileDataBuffer(table))
+	running := withFlippedBit(t, intact, table, len(content)/4)
+	check.NoError(t, syncDir(running, running.PathDir(table)))
+
+	db := check.Must(openRowsOnly(running))
+	check.NoError(t, db.Damage())
+	check.ErrorIs(t, db.Scan(Links, nil, nil, func(_, _ []byte) bool { return true }), ErrCorrupt)
+
+	fs = running.CrashClone(vfs.CrashCloneCfg{})
+	_ = db.Close() // it reports the damage again
+	return fs, func() { check.NoError(t, writeSynced(fs, table, bytes.Clone(content))) }
+}
+
+func TestDamageOutlastsRestartsUntilTheFilesAreIntact(t *testing.T) {
+	fs, flipBack := stoppedByAFlippedBit(t)
+	for range 2 {
+		db := check.Must(openRowsOnly(fs)) // so that no compaction finds the damage first
+		db.RecheckDamage(t.Context())
+		check.Error(t, db.Damage(), "before the last start", "checksum")
+		check.NoError(t, db.Err(), db.Close())
+	}
+
+	// Only a complete check ends the damage.
+	flipBack()
+	db := openFS(t, fs)
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	db.RecheckDamage(ended)
+	check.Error(t, db.Damage(), "checksum")
+
+	db.RecheckDamage(t.Context())
+	check.NoError(t, db.Damage(), db.Close())
+	check.NoError(t, openFS(t, fs).Damage())
+}
+
+// A checkpoint also copies the manifest, which the check does not read.
+func TestACheckEndsNoDamageSinceOpen(t *testing.T) {
+	fs, flipBack := stoppedByAFlippedBit(t)
+	flipBack()
+
+	db := openFS(t, fs)
+	db.current.Load().damage.note(syscall.EIO)
+	db.RecheckDamage(t.Context())
+	check.NoError(t, db.Close())
+
+	check.Error(t, openFS(t, fs).Damage(), syscall.EIO.Error())
+}
+
+// Unlike a node with kept rows, the node goes on serving, so its reads must stay fast.
+func TestAStateWithEarlierDamageCompacts(t *testing.T) {
+	fs := vfs.NewMem()
+	db := filledStore(t, fs, 1)
+	db.current.Load().damage.note(syscall.EIO)
+	check.NoError(t, db.Close())
+
+	db = openFS(t, fs)
+	for i := uint64(2); i <= l0StopWrites+2; i++ {
+		fill(t, db, i, i)
+		check.NoError(t, db.Flush())
+	}
+	check.AwaitTrue(t, "a compaction", func() bool { return asDB(db.current.Load().pdb).Metrics().Compact.Count > 0 })
 }
 
 // The disk may read the rows again, as with a new cable.

@@ -82,8 +82,9 @@
 //	a write or sync of a flush or a       ErrFailed: OnFatal is called, and every later Commit and Flush fails.
 //	compaction                            Reads still work. Nothing more is written, even if the disk has
 //	                                      space again: the next Open finds a prefix
-//	a checksum, when reading              ErrCorrupt for the reader, and ErrFailed as above. If the rows are
-//	                                      intact, Rewrite repairs it after an Open with RowsOnly
+//	a checksum, when reading              ErrCorrupt for the reader, ErrFailed as above, and Damage, also after
+//	                                      the next Open. If the rows are intact, Rewrite repairs it after an
+//	                                      Open with RowsOnly
 //	a read or write of a Checkpoint       an error, and Damage unless the disk is full; the store goes on
 //	a checksum or a missing file at Open  ErrCorrupt, with the advice to rejoin or recover the node
 //	a checksum in the manifest, at Open   the same, or the state of an earlier Flush, which the caller must

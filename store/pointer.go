@@ -16,7 +16,7 @@ import (
 //
 //	LOCK             held while open
 //	CURRENT-STATE    "state-000007\n": the name of the current state directory
-//	state-000007/    a Pebble database, and the file DAMAGED-ROWS after KeepDamage
+//	state-000007/    a Pebble database, and the files of its damageRecord
 //	state-000008/    a Draft, a Checkpoint, being built by a Restore, or left over from these
 const (
 	lockName      = "LOCK"

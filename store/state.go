@@ -18,7 +18,7 @@ type state struct {
 	dir       string
 	pdb       pebbleReader
 	failure   *failure
-	damage    firstError // see DB.Damage
+	damage    *damageRecord // see DB.Damage
 	files     *failStopFS
 	applied   atomic.Pointer[Applied] // of the last commit
 	gaps      sharedGaps
@@ -35,17 +35,21 @@ func (db *DB) openState(dir string, create bool) (*state, error) {
 	f := newFailure(dir, db.opts.AwaitRoom)
 	s := &state{dir: dir, failure: f, unflushed: newUnflushed(db.opts), idle: make(chan struct{})}
 	s.files = &failStopFS{FS: db.opts.FS, failure: f}
-	f.onDamage = s.noteDamage
+	s.damage = &damageRecord{fs: db.opts.FS, dir: dir, log: db.opts.Logger}
+	f.onDamage = s.damage.note
+
+	hasKeptRows := false
 	if !create {
-		if cause := keptDamage(db.opts.FS, dir); cause != nil {
-			s.damage.set(cause)
+		var err error
+		if hasKeptRows, err = s.damage.load(); err != nil {
+			return nil, openError(dir, err)
 		}
 	}
 
 	p := pebbleOptions(db.opts, db.cache)
 	p.FS = s.files
 	p.ErrorIfNotExists = !create
-	if db.opts.RowsOnly || s.damage.Err() != nil {
+	if db.opts.RowsOnly || hasKeptRows {
 		readRowsOnly(p)
 	}
 	watchFailures(f, p, db.opts.Logger)

@@ -69,7 +69,7 @@ func (c *Checkpoint) WriteTo(w io.Writer) (int64, error) {
 	for _, f := range c.files {
 		err := c.writeFile(out, f)
 		if err != nil && !out.failed && !isShortage(err) {
-			c.s.noteDamage(err)
+			c.s.damage.note(err)
 		}
 		if err != nil {
 			return out.n, err
