@@ -11,7 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// Every test that docs/testing/hazards.md, docs/raft.md or the table of raft's internals names must exist.
+// Every test that hazards.md, raft.md, older-releases.md or the table of raft's internals names must exist.
 func TestHazardsHaveTheirTests(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		page, err := os.ReadFile("../../docs/testing/hazards.md")
@@ -23,7 +23,7 @@ func TestHazardsHaveTheirTests(t *testing.T) {
 			t.Errorf("the page names only %d tests, want at least 40", len(named))
 		}
 
-		for _, path := range []string{"../../cluster/internal/network/raftnet/doc.go", "../../docs/raft.md"} {
+		for _, path := range []string{"../../cluster/internal/network/raftnet/doc.go", "../../docs/raft.md", "../../docs/reference/older-releases.md"} {
 			text := check.Must(os.ReadFile(path))
 			named = append(named, regexp.MustCompile(`\b(Test\w+)`).FindAllStringSubmatch(string(text), -1)...)
 		}
@@ -45,7 +45,7 @@ func TestHazardsHaveTheirTests(t *testing.T) {
 		}
 		for _, name := range named {
 			if !there[name[1]] {
-				t.Errorf("hazards.md, raft.md or raftnet/doc.go names %s, which does not exist", name[1])
+				t.Errorf("hazards.md, raft.md, older-releases.md or raftnet/doc.go names %s, which does not exist", name[1])
 			}
 		}
 	})

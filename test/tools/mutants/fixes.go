@@ -153,6 +153,7 @@ var fixes = []bug{
 		pkg:     "./cluster/internal/network/raftnet",
 		run:     "TestRaftDeposedLeaderSendsNoTornLog",
 		profile: "lulls",
+		swarm:   true,
 	},
 	{
 		name:  "half-a-vote",

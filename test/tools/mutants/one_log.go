@@ -69,6 +69,13 @@ var oneLog = []bug{
 		pkg:   "./cluster/internal/storage/raftlog",
 		run:   "TestRemainsLoseWhatASnapshotHasReplaced",
 	},
+	{
+		name:  "campaign-on-deleted-entries",
+		words: "a node campaigns with the entries that a snapshot has replaced",
+		edits: []edit{{"cluster/internal/network/raftnet/elect.go", "believed <= end.Index &&", "believed >= 0 &&"}},
+		pkg:   "./cluster/internal/network/raftnet",
+		run:   "TestANodeAsksForNoVoteThatItWouldNotGiveItself",
+	},
 	// A vote, a connection and a formation belong to one disk.
 	{
 		name:  "vote-by-address",
@@ -138,6 +145,22 @@ var oneLog = []bug{
 		run:   "TestOnlyAFounderVotesWithAnEmptyLog",
 	},
 	{
+		name:  "predecessors-vote-used",
+		words: "a joiner votes while its log gives its id to another disk",
+		edits: []edit{{"cluster/internal/storage/identity/roster.go", "if (joins || f.Followed()) &&", "if false &&"}},
+		pkg:   "./test/cluster/membership",
+		run:   "TestJoinersDoNotInheritVotes",
+		swarm: true,
+	},
+	{
+		name:  "sole-vote-shown",
+		words: "an old member list makes a joiner the only voter",
+		edits: []edit{{"cluster/internal/network/raftnet/joiners.go", "\tif e == nil {\n\t\treturn list\n", "\tif true {\n\t\treturn list\n"}},
+		pkg:   "./test/cluster/membership",
+		run:   "TestJoinersDoNotInheritVotes",
+		swarm: true,
+	},
+	{
 		name:  "founders-unnamed",
 		words: "the first entry does not name the disks of the founders",
 		edits: []edit{{"cluster/internal/storage/identity/founders.go", "\t\tentry.Extensions = *founders\n", ""}},
@@ -166,6 +189,31 @@ var oneLog = []bug{
 		edits: []edit{{"cluster/internal/network/raftnet/lists.go", "entries[0].Index <= latest ||", "latest < 0 ||"}},
 		pkg:   "./cluster/internal/network/raftnet",
 		run:   "TestACandidateWhoseListChangesDoesNotWin",
+	},
+	// A deposed leader confirms no read, and a member list waits for its leader's write.
+	{
+		name:  "deposed-heartbeat-answered",
+		words: "a node that is writing answers a heartbeat although it knows a later term",
+		edits: []edit{{"cluster/internal/network/raftnet/elect.go", " || r.CurrentTerm() > request.Term {", " {"}},
+		pkg:   "./cluster/internal/network/raftnet",
+		run:   "TestAWritingNodeAnswersNoHeartbeatOfAnEarlierTerm",
+		swarm: true,
+	},
+	{
+		name:  "old-round-confirms-read",
+		words: "answers to messages from before a read confirm it",
+		edits: []edit{{"cluster/internal/network/raftnet/quorum.go", " && got.round >= want.round {", " {"}},
+		pkg:   "./test/cluster/requests",
+		run:   "TestP6_AnswersFromBeforeAPauseProveNothing",
+		swarm: true,
+	},
+	{
+		name:  "list-sent-early",
+		words: "a member list travels before the leader has written it",
+		edits: []edit{{"cluster/internal/network/raftnet/pipeline.go", "!leads || e.Type == raft.LogConfiguration {", "!leads {"}},
+		pkg:   "./cluster/internal/network/raftnet",
+		run:   "TestPipelineSendsNothingElse",
+		swarm: true,
 	},
 	// A wrong member list is noticed.
 	{

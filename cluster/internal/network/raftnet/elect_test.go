@@ -2,10 +2,12 @@ package raftnet
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog/logtest"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -55,5 +57,35 @@ func TestNoElectionWhileAVoteIsBeingStored(t *testing.T) {
 		if n.transport.ElectNow(t.Context(), term) {
 			t.Error("the node competes with a candidate that has asked first")
 		}
+	})
+}
+
+// An answer in the leader's term would confirm its reads.
+func TestAWritingNodeAnswersNoHeartbeatOfAnEarlierTerm(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		r := newRig(t, rigConfig{timeout: Timeout, tune: rarely})
+		defer r.stop()
+		leader := r.leader(time.Minute)
+		time.Sleep(time.Second) // all nodes know the term
+		term := leader.raft.CurrentTerm()
+
+		n := r.follower()
+		n.transport.raft.Store(n.raft)
+		n.disk.Plan(logtest.Fault{Before: time.Second})
+		leader.raft.Apply(nil, 0)
+		synctest.Wait()
+
+		heartbeat := func(term uint64) (answer raft.AppendEntriesResponse) {
+			request := &raft.AppendEntriesRequest{RPCHeader: headerOf(leader.id, leader.id), Term: term}
+			check.NoError(t, leader.transport.AppendEntries(raft.ServerID(n.id), raft.ServerAddress(n.id), request, &answer))
+			return answer
+		}
+
+		check.True(t, heartbeat(term).Success, "the leader's heartbeat is accepted")
+		check.True(t, n.transport.writing.Load(), "the node is still writing")
+
+		answer := heartbeat(term - 1)
+		check.False(t, answer.Success, "a deposed leader's heartbeat is accepted")
+		check.Equal(t, answer.Term, term)
 	})
 }
