@@ -32,6 +32,7 @@ var leastRoles = map[string]pb.Role{
 	"PATCH /v1/keyspaces/:name/takes/:id": pb.Role_ADMIN,
 	"POST /v1/keys/exclude":               pb.Role_ADMIN,
 	"GET /v1/keyspaces/:name/labels":      pb.Role_READ,
+	"GET /v1/keyspaces/:name/codes":       pb.Role_ADMIN,
 	"GET /v1/keyspaces/:name/redemptions": pb.Role_KEYS,
 
 	"POST /v1/links":               pb.Role_WRITE,

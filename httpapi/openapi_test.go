@@ -182,7 +182,7 @@ func TestOpenAPISchemasAreTheTypes(t *testing.T) {
 		"Restored": "backup.restoredJSON", "Backup": "backup.backupJSON", "RestoredKeyspace": "client.RestoredKeyspace",
 		"Webhook": "webhooks.webhookJSON", "WebhookTest": "webhooks.webhookTestJSON", "WebhookEvent": "webhooks.webhookEventJSON",
 		"CodeState": "codes.stateJSON", "CodeUse": "codes.useJSON", "Redemption": "codes.redemptionJSON", "Take": "codes.takeJSON",
-		"Label": "client.Label", "CodeCounts": "client.CodeCounts", "UpdatedTake": "codes.updatedTakeJSON",
+		"Label": "client.Label", "ListedCode": "client.ListedCode", "CodeCounts": "client.CodeCounts", "UpdatedTake": "codes.updatedTakeJSON",
 		"Token": "tokens.tokenJSON", "LinkDomain": "domains.domainJSON", "Certificate": "domains.certificateJSON",
 		"ShortUrl": "shlink.shortURLJSON", "ShortUrlMeta": "shlink.shortURLMetaJSON", "VisitsSummary": "shlink.visitsSummaryJSON",
 		"Pagination": "shlink.paginationJSON", "TagStats": "shlink.tagStatsJSON", "RedirectRules": "shlink.redirectRulesJSON",

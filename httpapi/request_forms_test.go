@@ -19,6 +19,7 @@ func TestEveryListRefusesAForeignCursor(t *testing.T) {
 			"links?", "links?order=newest&", "links?order=visits&", "tags?", "visits/links?",
 			"keyspaces/default/used?", "keyspaces/default/unused?",
 			"keyspaces/gifts/takes?", "keyspaces/gifts/takes?order=newest&", "keyspaces/gifts/labels?", "keyspaces/gifts/redemptions?",
+			"keyspaces/gifts/codes?",
 		} {
 			for _, word := range words {
 				s.send("GET /v1/"+list+"cursor="+word, "").wantStatus(400).wantText("next_cursor of the previous page")
@@ -28,7 +29,7 @@ func TestEveryListRefusesAForeignCursor(t *testing.T) {
 
 		// The cursors of other lists.
 		const ofLinks, ofTakes = "YWJj", "AAAAAAAAAAE"
-		for _, path := range []string{"takes?cursor=" + ofLinks, "redemptions?cursor=" + ofLinks, "redemptions?cursor=" + ofTakes, "labels?cursor=" + ofTakes} {
+		for _, path := range []string{"takes?cursor=" + ofLinks, "redemptions?cursor=" + ofLinks, "redemptions?cursor=" + ofTakes, "labels?cursor=" + ofTakes, "codes?cursor=" + ofTakes} {
 			s.send("GET /v1/keyspaces/gifts/"+path, "").wantStatus(400)
 		}
 	})

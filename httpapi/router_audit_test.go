@@ -14,8 +14,8 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// The log names the author of every change that requires an admin, and of every backup. It contains no other
-// requests and no secrets.
+// The log names the author of every change that requires an admin, and of every backup and list of codes. It
+// contains no other requests and no secrets.
 func TestAdminActionsAreLogged(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
@@ -43,7 +43,7 @@ func TestAdminActionsAreLogged(t *testing.T) {
 					r = r.WithContext(ctx)
 				}
 				s.ServeHTTP(httptest.NewRecorder(), r)
-				want := token == admin && least == pb.Role_ADMIN && (method != "GET" || path == "/v1/cluster/snapshot")
+				want := token == admin && least == pb.Role_ADMIN && (method != "GET" || path == "/v1/cluster/snapshot" || strings.HasSuffix(path, "/codes"))
 				line := log.String()
 				if got := strings.Contains(line, "admin action"); got != want {
 					t.Errorf("%s: logged %v, want %v: %s", route, got, want, line)

@@ -111,8 +111,49 @@ func (c *Client) Redemptions(ctx context.Context, keyspace, label string, opts .
 	return codeList(ctx, c, keyspace, "redemptions", label, opts, func(p codePage) []Redemption { return p.Redemptions })
 }
 
-// codePage is a page of any of the three lists.
+// CodeQuery selects codes. A code must match all fields that are set.
+type CodeQuery struct {
+	Take  string // the id of a batch
+	Label string
+	State string // StateValid, StateRedeemed, StateExpired, StateNotYet or StateRevoked
+}
+
+// ListedCode is an issued code. Its fields are those of [CodeState].
+type ListedCode struct {
+	Code     string `json:"code"`
+	Take     string `json:"take"`
+	Label    string `json:"label,omitempty"`
+	State    string `json:"state"`
+	UsesLeft uint64 `json:"uses_left"`
+}
+
+// Codes returns the issued codes of a redeemable key space that match q. It needs the role admin.
+// The codes of a batch come in the order in which Take returned them, but the batches in no
+// particular order.
+//
+// It reads pages as the loop needs them, so each state is that of the moment when its page was
+// read. An error ends the sequence. At a node of an older release, it has CodeUpgradePending.
+func (c *Client) Codes(ctx context.Context, keyspace string, q CodeQuery, opts ...Option) iter.Seq2[ListedCode, error] {
+	const pageSize = 10_000
+
+	all := pages("", func(cursor string) (page codePage, next string, err error) {
+		query := pageQuery(pageSize, cursor)
+		setNonEmpty(query, "take", q.Take)
+		setNonEmpty(query, "label", q.Label)
+		setNonEmpty(query, "state", q.State)
+
+		page, err = read[codePage](ctx, c, "/v1/keyspaces/"+url.PathEscape(keyspace)+"/codes", query, opts)
+		if refusal, ok := errors.AsType[*Error](err); ok && refusal.Code == CodeNotFound {
+			refusal.needUpgrade("This node cannot list codes")
+		}
+		return page, page.Next, err
+	})
+	return itemsOf(all, func(p codePage) []ListedCode { return p.Codes })
+}
+
+// codePage is a page of any of the four lists.
 type codePage struct {
+	Codes       []ListedCode `json:"codes"`
 	Takes       []Take       `json:"takes"`
 	Labels      []Label      `json:"labels"`
 	Redemptions []Redemption `json:"redemptions"`

@@ -51,6 +51,11 @@ func (n *Node) Codes(ctx context.Context, l cluster.Level, space string) (fsm.Co
 	return codes{}, n.enter(ctx, "Codes", l, space)
 }
 
+func (n *Node) ListCodes(ctx context.Context, l cluster.Level, space string, q fsm.CodeListQuery) (fsm.CodePage, error) {
+	listed := fsm.ListedCode{Code: "V-1", Take: take(), UsesLeft: 1}
+	return fsm.CodePage{Codes: []fsm.ListedCode{listed}}, n.enter(ctx, "ListCodes", l, space, q)
+}
+
 func (n *Node) VerifyCode(ctx context.Context, space, code string) (fsm.CodeState, error) {
 	state, _ := codes{}.Verify(code)
 	return state, n.enter(ctx, "VerifyCode", space, code)

@@ -282,6 +282,21 @@ paths:
           description: A page.
           content:
             application/json: {schema: LabelPage, example: {labels: [{label: spring, codes: *codeCounts}], next_cursor: null}}
+  /v1/keyspaces/{name}/codes:
+    get:
+      tags: [codes]
+      operationId: listCodes
+      summary: List the issued codes
+      description: |
+        A code must meet all filters. The codes of a batch come in the order of issue, and the batches in no particular order. A page can be
+        short or empty although more pages follow. On the last page, `next_cursor` is null. The node writes each request to its audit log.
+      parameters: [KeyspaceName, CodeLimit, PageCursor, OfTake, WithLabel, InState, Consistency]
+      x-codes: [keyspace_not_found, not_redeemable, take_not_found, upgrade_pending]
+      responses:
+        '200':
+          description: A page.
+          content:
+            application/json: {schema: CodePage, example: {codes: [{code: G-4VB67BAJEEGM93SV, take: '1795554857000000', label: spring, state: valid, uses_left: 1}], next_cursor: null}}
   /v1/keyspaces/{name}/redemptions:
     get:
       tags: [codes]
@@ -1972,6 +1987,9 @@ components:
         and work without a leader.
       schema: {type: string, enum: [linearizable, local], default: linearizable}
     WithLabel: {name: label, in: query, description: 'Only those with this label. A page can then be short or empty, and still have a `next_cursor`.', schema: {type: string}}
+    OfTake: {name: take, in: query, description: Only the codes of the batch with this id., schema: {type: string, minLength: 1}}
+    InState: {name: state, in: query, description: Only codes in this state., schema: {type: string, enum: &listedStates [revoked, redeemed, expired, not_yet, valid]}}
+    CodeLimit: {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 10000, default: 100}}
     TakeOrder: {name: order, in: query, description: Which batch comes first. A cursor belongs to one order., schema: {type: string, enum: [oldest, newest], default: oldest}}
     Limit: {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 1000, default: 100}}
     PageCursor: {name: cursor, in: query, description: The unchanged `next_cursor` of the previous page., schema: {type: string}}
@@ -2274,6 +2292,21 @@ components:
       required: [labels, next_cursor]
       properties:
         labels: {type: array, items: Label}
+        next_cursor: {$ref: '#/components/schemas/Cursor'}
+    ListedCode:
+      type: object
+      required: [code, take, state, uses_left]
+      properties:
+        code: *issuedCode
+        take: {type: string}
+        label: {type: string}
+        state: {type: string, enum: *listedStates, description: As in the response of verifying.}
+        uses_left: {type: integer, format: int64}
+    CodePage:
+      type: object
+      required: [codes, next_cursor]
+      properties:
+        codes: {type: array, items: ListedCode}
         next_cursor: {$ref: '#/components/schemas/Cursor'}
     RedemptionPage:
       type: object

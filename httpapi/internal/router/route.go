@@ -41,10 +41,12 @@ func (r Route) IsLimited() bool {
 // one looks for them.
 func (r Route) isTraced() bool { return r.IsLimited() || r.Path == "/:key" }
 
-// isAudited reports whether calls of the route are logged: changes by admins, and backups,
-// because they contain the secrets of the key spaces.
+// isAudited reports whether calls of the route are logged: changes by admins, and the reads that
+// reveal secrets, which are backups and lists of codes. Each page of a list is logged, because a
+// caller can begin at any cursor.
 func (r Route) isAudited() bool {
-	return r.Role == pb.Role_ADMIN && (r.Method != http.MethodGet || r.Path == "/v1/cluster/snapshot")
+	revealsSecrets := r.Path == "/v1/cluster/snapshot" || r.Path == "/v1/keyspaces/:name/codes"
+	return r.Role == pb.Role_ADMIN && (r.Method != http.MethodGet || revealsSecrets)
 }
 
 // checkQuery refuses parameters that a route under /v1 would otherwise ignore, because that

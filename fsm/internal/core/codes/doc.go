@@ -13,7 +13,8 @@
 // A code is issued if its position lies in a run of a take, and it has no blocked word. Only
 // Take writes runs, so nothing that happens to used_keys, such as a floor or a restore, can
 // issue a code or make one invalid. A code has no row of its own until it is redeemed, undone
-// or revoked. An exclusion revokes an issued code only if it says so.
+// or revoked. An exclusion revokes an issued code only if it says so. [Reader.List] spells the
+// issued codes again from the runs.
 //
 // To undo a redemption is to give its use back to the code. The ledger reads and writes the rows,
 // and keeps those with counts in memory until it is flushed. A draft is the state that a restore

@@ -41,13 +41,16 @@ func ParseLevel(r *http.Request) (cluster.Level, error) {
 }
 
 // PageLimit parses the limit parameter of a list.
-func PageLimit(query url.Values) (int, error) {
+func PageLimit(query url.Values) (int, error) { return PageLimitUpTo(query, MaxPage) }
+
+// PageLimitUpTo is PageLimit for a list with another maximum than MaxPage.
+func PageLimitUpTo(query url.Values, most int) (int, error) {
 	if !query.Has("limit") {
 		return defaultPage, nil
 	}
 	limit, err := strconv.Atoi(query.Get("limit"))
-	if err != nil || limit < 1 || limit > MaxPage {
-		return 0, problem.Field("limit").Value("%.100q", query.Get("limit")).Invalidf("want 1 to %d", MaxPage)
+	if err != nil || limit < 1 || limit > most {
+		return 0, problem.Field("limit").Value("%.100q", query.Get("limit")).Invalidf("want 1 to %d", most)
 	}
 	return limit, nil
 }

@@ -1,0 +1,100 @@
+package codes
+
+import (
+	"context"
+	"net/url"
+	"strconv"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/optional"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+)
+
+// maxCodesPerPage is larger than the limit of other lists, because codes are small and come in
+// millions, and each page costs a round trip and a line in the audit log.
+const maxCodesPerPage = 10_000
+
+// codeLister is the optional part of a node that lists the issued codes.
+type codeLister interface {
+	ListCodes(ctx context.Context, l cluster.Level, space string, q fsm.CodeListQuery) (fsm.CodePage, error)
+}
+
+var _ codeLister = (*cluster.Node)(nil)
+
+// List is GET /v1/keyspaces/{name}/codes. It sends one page of the issued codes with their states.
+func (h *Handler) List(ctx context.Context, c echo.Context) error {
+	query, err := parseCodeQuery(c.QueryParams())
+	if err != nil {
+		return err
+	}
+
+	node, err := optional.Part[codeLister](h.node, "list codes")
+	if err != nil {
+		return err
+	}
+	page, err := node.ListCodes(ctx, request.Level(c), request.PathParam(c, "name"), query)
+	if err != nil {
+		return err
+	}
+	return respondPage(c, "codes", respond.List(page.Codes, newListedJSON), page.Next)
+}
+
+func newListedJSON(code fsm.ListedCode) client.ListedCode {
+	return client.ListedCode{
+		Code:     code.Code,
+		Take:     strconv.FormatUint(code.Take.Id, 10),
+		Label:    code.Take.Label,
+		State:    stateNames[code.Refusal],
+		UsesLeft: code.UsesLeft,
+	}
+}
+
+// parseCodeQuery refuses an empty take or state. It may come from an unset variable, and would
+// reveal all codes to a script that wants a few.
+func parseCodeQuery(params url.Values) (q fsm.CodeListQuery, err error) {
+	q.Label = params.Get("label")
+	q.Limit, err = request.PageLimitUpTo(params, maxCodesPerPage)
+	if err != nil {
+		return q, err
+	}
+	q.From, err = request.DecodeCursor(params.Get("cursor"), isCode)
+	if err != nil {
+		return q, err
+	}
+
+	if params.Has("state") {
+		q.Refusal, err = parseState(params.Get("state"))
+		if err != nil {
+			return q, err
+		}
+	}
+
+	if params.Has("take") {
+		q.Take, err = parseTakeID(params.Get("take"))
+		if err == nil && q.Take == 0 { // in a query, 0 would select all batches
+			err = problem.TakeNotFound.Errorf("no take has the id 0")
+		}
+	}
+	return q, err
+}
+
+// parseState returns the refusal that stands for a state of an issued code.
+func parseState(name string) (*pb.Code, error) {
+	for refusal, known := range stateNames {
+		if name == known && name != client.StateMistyped && name != client.StateNotIssued {
+			return &refusal, nil
+		}
+	}
+	return nil, problem.Field("state").Value("%.40q", name).Invalidf("want valid, redeemed, expired, not_yet or revoked")
+}
+
+// isCode reports whether a cursor has the form of a code's place: the id of its tier, which is too
+// small to need its first byte, and its position.
+func isCode(position string) bool { return len(position) == 4+8 && position[0] == 0 }
