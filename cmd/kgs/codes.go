@@ -19,7 +19,7 @@ func newCodes() *cobra.Command {
 	f := &remote.Flags{}
 	group := f.Register(cli.NewGroup("codes", "Issue, verify, redeem and revoke vouchers and invite codes",
 		newCodesIssue(f), newCodesVerify(f), newCodesRedeem(f), newCodesUndo(f), newCodesRevoke(f), newCodesUpdate(f),
-		newCodesTakes(f), newCodesLabels(f), newCodesRedemptions(f)))
+		newCodesList(f), newCodesTakes(f), newCodesLabels(f), newCodesRedemptions(f)))
 	group.Long = `Issue, verify, redeem and revoke the codes of a redeemable key space, such as vouchers.
 'kgs keyspace create --redeemable --restricted' creates such a key space.`
 	return group
@@ -52,9 +52,9 @@ func newCodesIssue(f *remote.Flags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "issue",
 		Short: "Issue codes, printed one per line",
-		Long: `Issue codes, and print one per line. Keep them, because kgs shows them only once. This is
-'kgs keys take', except that it refuses a key space that is not redeemable. The terms of the
-batch go to stderr. Check them before you print: the label and the uses cannot be changed.
+		Long: `Issue codes, and print one per line. An admin can print them again with 'kgs codes list'.
+This is 'kgs keys take', except that it refuses a key space that is not redeemable. The terms of
+the batch go to stderr. Check them before you print: the label and the uses cannot be changed.
 
 --group 4 prints 7K2M-9QX4-T1B8-ZD3F, also in JSON. A prefix stays whole. If the alphabet has
 a dash, spaces separate the groups. kgs accepts each code with and without the groups.`,
@@ -65,23 +65,37 @@ a dash, spaces separate the groups. kgs accepts each code with and without the g
 
 	take := &takeCommand{echoesTerms: true}
 	take.register(cmd)
-	group := cmd.Flags().Int("group", 0, "print each code in groups of `N` characters")
+	var group int
+	registerGroup(cmd, &group)
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
-		if cmd.Flags().Changed("group") && *group < 1 {
-			return cli.UsageError(cmd, "--group %d: want 1 or more, such as 4", *group)
+		if err := checkGroup(cmd, group); err != nil {
+			return err
 		}
 		return take.check(cmd, args)
 	}
 
 	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, _ []string) error {
 		take.terms.Uses = max(take.terms.Uses, 1) // only a redeemable key space accepts terms
-		if *group > 0 {
-			return issueInGroups(ctx, s, take, keyspace, *group)
+		if group > 0 {
+			return issueInGroups(ctx, s, take, keyspace, group)
 		}
 		return take.run(ctx, s, keyspace)
 	})
 	return cmd
 }
+
+func registerGroup(cmd *cobra.Command, size *int) {
+	cmd.Flags().IntVar(size, "group", 0, "print each code in groups of `N` characters")
+}
+
+func checkGroup(cmd *cobra.Command, size int) error {
+	if cmd.Flags().Changed("group") && size < 1 {
+		return cli.UsageError(cmd, "--group %d: want 1 or more, such as 4", size)
+	}
+	return nil
+}
+
+const spreadsheetWarning = "warning: a spreadsheet may turn some of these codes into dates or numbers; import them as text"
 
 // noteTerms says what the codes of a new batch are worth, because that cannot be changed.
 // noteTimes adds their dates.
@@ -110,7 +124,7 @@ func issueInGroups(ctx context.Context, s *remote.Session, take *takeCommand, ke
 		codes.Keys[i] = display.Grouped(code, form.Prefix, form.Alphabet, size)
 	}
 	if slices.ContainsFunc(codes.Keys, display.MisleadsSpreadsheets) {
-		fmt.Fprintln(s.Stderr, "warning: a spreadsheet may turn some of these codes into dates or numbers; import them as text")
+		fmt.Fprintln(s.Stderr, spreadsheetWarning)
 	}
 	return printKeys(ctx, s, codes)
 }

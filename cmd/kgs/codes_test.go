@@ -77,7 +77,7 @@ func TestCodes(t *testing.T) {
 
 	var stderr bytes.Buffer
 	kgs.RunIO(t.Context(), strings.Fields("keys take"+in), nil, roomFor(0), &stderr)
-	clitest.CheckOneLine(t, stderr.String(), "no space left", "kgs codes revoke --take ")
+	clitest.CheckOneLine(t, stderr.String(), "no space left", "kgs codes list --take ")
 
 	wantRun(t, ok, "token create --role keys"+in, "keyspace gifts")
 	wantRun(t, ok, "token list", "EXPIRES KEYSPACE", "never gifts")

@@ -99,7 +99,7 @@ var printing = map[string]struct{ args, route string }{
 // data directory, three nodes, codes or a saved link.
 var elsewhere = []string{
 	"kgs dev", "kgs links watch", "kgs links restore", "kgs cluster recover", "kgs token recover", "kgs cluster check", "kgs cluster drill",
-	"kgs codes verify", "kgs codes takes", "kgs codes labels", "kgs codes redemptions",
+	"kgs codes verify", "kgs codes list", "kgs codes takes", "kgs codes labels", "kgs codes redemptions",
 }
 
 // TestFormats: every command that prints data has --format and can print JSON. If the API returns the same

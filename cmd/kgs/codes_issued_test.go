@@ -1,0 +1,109 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+// inGifts runs a command for the key space gifts, and returns its output as it is.
+func inGifts(t *testing.T, line string) string {
+	t.Helper()
+	got := kgs.Run(t, "", strings.Fields(line+" --keyspace gifts")...)
+	if got.Code != cli.ExitOK {
+		t.Fatalf("%s: %+v", line, got)
+	}
+	return got.Stdout
+}
+
+func TestCodesList(t *testing.T) {
+	t.Setenv("KGS_ADDR", oneNode(t))
+	wantRun(t, cli.ExitOK, "keyspace create gifts --alphabet crockford32 --length 7 --prefix G- --check --redeemable")
+	check.Equal(t, inGifts(t, "codes list --json"), `{"codes":[]}`+"\n")
+
+	file := inGifts(t, "codes issue -n 300 --group 4")
+	var batch client.Keys
+	check.NoError(t, json.Unmarshal([]byte(inGifts(t, `codes issue -n 2 --uses 3 --label =A1,"b" --json`)), &batch))
+	used, revoked := batch.Keys[0], batch.Keys[1]
+	inGifts(t, "codes redeem --reference 1 "+used)
+	inGifts(t, "codes revoke "+revoked)
+
+	first := strings.Fields(inGifts(t, "codes takes"))[10]
+	check.Equal(t, inGifts(t, "codes list --group 4 --to text --take "+first), file)
+
+	const (
+		table = "CODE        STATE     USES LEFT  TAKE              LABEL\n" +
+			`%[1]s  valid     2          %[3]s  =A1,"b"` + "\n" +
+			`%[2]s  revoked   3          %[3]s  =A1,"b"` + "\n"
+		csv = "code,take,label,state,uses_left\n" +
+			`%[1]s,%[3]s,"'=A1,""b""",valid,2` + "\n" +
+			`%[2]s,%[3]s,"'=A1,""b""",revoked,3` + "\n"
+		usedJSON    = `{"code":"%[1]s","take":"%[3]s","label":"=A1,\"b\"","state":"valid","uses_left":2}`
+		revokedJSON = `{"code":"%[2]s","take":"%[3]s","label":"=A1,\"b\"","state":"revoked","uses_left":3}`
+	)
+	for flags, want := range map[string]string{
+		"":                          table,
+		"--csv":                     csv,
+		"--json":                    `{"codes":[` + usedJSON + "," + revokedJSON + "]}\n",
+		"--to jsonl":                usedJSON + "\n" + revokedJSON + "\n",
+		"--to text --state revoked": "%[2]s\n",
+	} {
+		check.Equal(t, inGifts(t, `codes list --label =A1,"b" `+flags), fmt.Sprintf(want, used, revoked, batch.Take))
+	}
+
+	wantRun(t, cli.ExitServer, "codes list --keyspace gifts --take 7", "take_not_found", "kgs codes takes")
+	wantRun(t, cli.ExitServer, "codes list --keyspace default", "not_redeemable")
+
+	var stderr bytes.Buffer
+	check.Equal(t, kgs.RunIO(t.Context(), strings.Fields("codes list --keyspace gifts"), nil, roomFor(100), &stderr), cli.ExitLocal)
+	clitest.CheckOneLine(t, stderr.String(), "no space left")
+}
+
+func TestCodesListRefusesWrongFlags(t *testing.T) {
+	for flags, advice := range map[string]string{
+		"--state unused":   "want valid, redeemed",
+		"--take=":          "--take is empty",
+		"--label=":         "--label is empty",
+		"--to xml":         "want text, csv or jsonl",
+		"--csv --json":     "only one of",
+		"--csv --to text":  "only one of",
+		"--json --to text": "only one of",
+		"--group 0":        "want 1 or more",
+	} {
+		wantRun(t, cli.ExitLocal, "codes list --keyspace gifts "+flags, advice)
+	}
+}
+
+func TestCodesListAtANodeOfAnOlderRelease(t *testing.T) {
+	const page = `{"codes":[{"code":"203107","take":"1","state":"valid","uses_left":1}],"next_cursor":"more"}`
+	unknownRoute := clitest.Answer(http.StatusNotFound, `{"status":404,"code":"not_found","title":"Not found"}`)
+
+	// Only a list of the batch 1 gets a page, as if a load balancer then chose another node.
+	t.Setenv("KGS_ADDR", clitest.API(t, map[string]http.HandlerFunc{
+		"GET /v1/keyspaces/gifts": clitest.Answer(http.StatusOK, `{"name":"gifts","alphabet":"0123456789","length":6}`),
+		"GET /v1/keyspaces/gifts/codes": func(w http.ResponseWriter, r *http.Request) {
+			if r.FormValue("take") == "1" && r.FormValue("cursor") == "" {
+				clitest.Answer(http.StatusOK, page)(w, r)
+				return
+			}
+			unknownRoute(w, r)
+		},
+	}))
+
+	refused := kgs.Run(t, "", strings.Fields("codes list --keyspace gifts --json")...)
+	check.Equal(t, refused.Code, cli.ExitServer)
+	check.True(t, strings.HasPrefix(refused.Stdout, `{"status":409,"code":"upgrade_pending"`), refused.Stdout)
+
+	cut := kgs.Run(t, "", strings.Fields("codes list --keyspace gifts --take 1 --to text")...)
+	check.Equal(t, cut.Code, cli.ExitServer)
+	check.Equal(t, cut.Stdout, "203107\n")
+	check.Contains(t, cut.Stderr, "incomplete after 1 code", "upgrade_pending")
+}
