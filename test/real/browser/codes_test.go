@@ -185,6 +185,45 @@ func TestABatchWithAStartInGroups(t *testing.T) {
 	}
 }
 
+func TestDownloadOfABatch(t *testing.T) {
+	t.Parallel()
+	node, admin := guarded(t)
+	kgs := func(line string) string { return command(t, node, admin, strings.Fields(line)...) }
+	kgs("keyspace create gifts --alphabet crockford32 --length 12 --prefix SALE --redeemable")
+	kgs("codes issue --keyspace gifts --label other")
+
+	// The batch has two pages.
+	issued := kgs(`codes issue --keyspace gifts -n 10001 --group 4 --label =A1,"ü"`)
+	issued = issued[strings.Index(issued, "SALE-"):] // after the notes
+	first, _, _ := strings.Cut(issued, "\n")
+	kgs("codes redeem --keyspace gifts --reference 1 " + first)
+
+	p := open(t, 360, node.URL+"/ui/#vouchers")
+	p.signIn(admin, "admin")
+	save := func(format, group string) string {
+		p.click("#code-list .col-menu button")
+		p.choose("#menu", "Download the codes")
+		p.shows("dialog", "Download the 10,001 codes")
+		p.fill("dialog [name=format]", format)
+		p.fill("dialog [name=group]", group)
+		p.accessible("download-batch")
+		return p.download(p.confirm)
+	}
+
+	check.True(t, save("txt", "4") == issued, "the text is the issued file")
+	csv := strings.TrimPrefix(save("csv", ""), "\ufeff")
+	check.Contains(t, csv[:200], `,"'=A1,""ü""",redeemed,0`)
+	check.True(t, csv == kgs(`codes list --keyspace gifts --csv --label =A1,"ü"`), "the CSV is that of the command")
+
+	// Only admins are offered the download.
+	editor := regexp.MustCompile(`kgs_\S+`).FindString(kgs("token create --role editor"))
+	p.signOut()
+	p.signIn(editor, "editor")
+	p.click("#code-list .col-menu button")
+	p.lists("#menu button", "Batches with this label|Redemptions of this label|Revoke")
+	p.quiet("status of 401")
+}
+
 func TestUndoingARedemptionThatIsNotListed(t *testing.T) {
 	t.Parallel()
 	node := single(t)

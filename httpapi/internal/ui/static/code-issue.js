@@ -1,7 +1,7 @@
-// Issuing codes. They are shown only once, so the browser asks before it discards any that were not saved.
+// Issuing codes. Only an admin can download them again, so the browser asks before it discards any that were not saved.
 import { call } from "./api.js";
 import { expiryField, revokeBatch, startField, timeOf } from "./code-batch.js";
-import { grouped, inGroups } from "./code-groups.js";
+import { groupField, groupSize, grouped, inGroups } from "./code-groups.js";
 import { ask } from "./dialog.js";
 import { $, h } from "./dom.js";
 import { plural } from "./format.js";
@@ -21,7 +21,7 @@ export function issueCodes(space) {
   const amount = countField();
   const uses = field("Uses per code", { name: "uses", type: "number", min: 1, max: 1e9, value: 1, inputMode: "numeric" });
   const label = field("Label", { name: "label", autocomplete: "off", placeholder: "none" });
-  const group = field("Print in groups of", { name: "group", type: "number", min: 1, max: 64, placeholder: "no groups", inputMode: "numeric" });
+  const group = groupField();
   const start = startField();
   const expiry = expiryField();
   label.append(h("small", {}, "Tells your shop what the codes are worth, such as 10-percent."));
@@ -34,10 +34,7 @@ export function issueCodes(space) {
       !space.restricted && h("p", { className: "dim" }, `Not restricted: ${who} can issue these codes.`)],
     action: "Issue codes",
     async work() {
-      // A text that is no number has no value, but is a mistake.
-      const hasGroups = group.control.value || group.control.validity.badInput;
-      const size = hasGroups && wholeNumber(group.control);
-
+      const size = groupSize(group);
       const taken = await issue({
         keyspace: space.name,
         count: wholeNumber(amount.control),
@@ -65,7 +62,7 @@ async function issue(wanted) {
 
 function show(taken) {
   const { keyspace, take, keys, label } = taken;
-  const reminder = h("p", { className: "warn unsaved" }, "Copy or download the codes before you leave the page. They are not shown again.");
+  const reminder = h("p", { className: "warn unsaved" }, "Copy or download the codes before you leave the page. Later, only an admin can download them.");
   const el = batch(taken, action("trash", "Revoke", () => revokeBatch(keyspace, { id: take, label, codes: { issued: keys.length } })), () => reminder.remove());
   el.dataset.key = `${keyspace} ${take}`;
   el.append(reminder);

@@ -1,6 +1,7 @@
 // The batches and labels of a redeemable key space, updated while they are shown, and its redemptions as CSV.
 import { get, pause } from "./api.js";
 import { extendBatch, isScheduled, revokeBatch, scheduleBatch } from "./code-batch.js";
+import { downloadBatch } from "./code-download.js";
 import { $, button, h, icon, render } from "./dom.js";
 import { withParams } from "./domain-names.js";
 import { age, count, day, plural, tint } from "./format.js";
@@ -106,6 +107,7 @@ function batchRow(take) {
   const terms = [plural(codes.issued, "code"), uses > 1 && `${count(uses)} uses each`, !take.revoked_at && revoked(codes)];
 
   const actions = [
+    may("admin") && { text: "Download the codes", symbol: "download", run: () => downloadBatch(keyspace, take) },
     ...labelActions(label),
     may("admin") && !take.revoked_at && { text: take.expires_at ? "Extend" : "Set an expiry", symbol: "clock", run: () => extendBatch(keyspace, take) },
     may("admin") && !take.revoked_at && !isExpired(take)

@@ -4,7 +4,7 @@ import { toast } from "./notify.js";
 
 export const notCopied = "Not copied: the browser does not allow it";
 
-// hasUnsaved reports whether a reload would discard codes that cannot be shown again.
+// hasUnsaved reports whether a reload would discard codes that only an admin can get again.
 export const hasUnsaved = () => Boolean(document.querySelector(".unsaved"));
 
 // copy writes to the clipboard, and shows and returns the outcome. Browsers allow the clipboard API only for https

@@ -101,7 +101,7 @@ function forget() {
 
 // leaving returns an item of the menu. It asks first, because the page hides the codes once the token is gone.
 function leaving(text, work) {
-  const question = { title: "Discard the codes?", body: h("p", {}, "Some codes under Vouchers were not copied or downloaded. They stay valid, but are not shown again."), action: text, danger: true };
+  const question = { title: "Discard the codes?", body: h("p", {}, "Some codes under Vouchers were not copied or downloaded. They stay valid, but only an admin can download them later."), action: text, danger: true };
   return { text, symbol: "leave", run: () => (hasUnsaved() ? ask({ ...question, async work() { await work(); } }) : work()) };
 }
 
