@@ -39,6 +39,7 @@ type Call struct {
 	Origin   *clusterpb.Origin // lets a remote leader log and trace the request; may be nil
 
 	bytes   int         // how much of a log entry the commands count for
+	term    uint64      // see InTerm; 0 for any
 	spans   spans       // set only on the leader
 	claim   await.Claim // goes to the sender, or to the caller if it gives up first
 	answers []Answer    // set before done is closed

@@ -9,6 +9,16 @@
 // A caller learns one of three things about each command: its result, that it certainly was not
 // proposed, or that its outcome is unknown. In the last case the caller may retry it:
 // [RequestIDs] gives each command an id, by which the state machine executes it only once.
+//
+// # Order
+//
+// Entries keep the order in which the proposer claims their calls, because one goroutine claims
+// them and passes them to raft, and nothing else in a node appends commands. So once Submit has
+// returned, even with an unknown outcome, a later call cannot overtake its commands. The leader's
+// buffers depend on that. An alias or an exclusion that times out drops its lock while its entry is
+// in flight, and the next lease must follow that entry, or it could grant the same key. A release
+// in the term of its lease does not look for links, so it must follow every link that was proposed
+// with a key of the buffer. TestACallCannotOvertakeOneThatTimedOut checks the order.
 package propose
 
 import (
@@ -162,6 +172,15 @@ func (p *Proposer) SubmitOwn(ctx context.Context, cmd *pb.Command, others ...*pb
 	return p.Submit(ctx, commands, Size(commands))[0].Get()
 }
 
+type termKey struct{}
+
+// InTerm returns a context whose calls fail with failure.ErrNotLeader if the proposer claims them
+// after this term. Such a call may still enter the log in a later term of this node, but only ahead
+// of all that the node proposes in that term.
+func InTerm(ctx context.Context, term uint64) context.Context {
+	return context.WithValue(ctx, termKey{}, term)
+}
+
 // Submit queues the commands for the next log entry, and returns an answer for each. bytes is
 // how much of an entry they count for, which is usually their [Size]. If they do not fit into
 // one entry, Submit uses several, in order.
@@ -198,6 +217,7 @@ func (p *Proposer) submitSplit(ctx context.Context, commands []*pb.Command, byte
 // when enqueue returns it.
 func (p *Proposer) enqueue(ctx context.Context, commands []*pb.Command, bytes int) *Call {
 	c := NewCall(ctx, commands, bytes)
+	c.term, _ = ctx.Value(termKey{}).(uint64)
 	if p.cfg.Tracer != nil {
 		c.spans = newSpans(ctx)
 	}
@@ -254,6 +274,9 @@ func (p *Proposer) appendEntry(calls []*Call, done func()) {
 func (p *Proposer) admit(calls []*Call, clockRefusal error) []*Call {
 	return slices.DeleteFunc(calls, func(c *Call) bool {
 		err := p.cfg.Admit(c)
+		if c.term != 0 && c.term != p.cfg.Raft.CurrentTerm() {
+			err = failure.ErrNotLeader
+		}
 		if err == nil && !c.ReturnsKeys() {
 			err = clockRefusal
 		}

@@ -74,7 +74,9 @@ func (l *Leader) ProposePaused(ctx context.Context, cmd *pb.Command) propose.Ans
 
 // submitInTerm proposes the command of ProposePaused, once the buffers of the term are empty. It
 // writes the term into a restore or a report, because the leader of another term may have keys in
-// its buffers. In another term, the state machine refuses the command with NOT_STOPPED.
+// its buffers. In another term, the state machine refuses the command with NOT_STOPPED. A floor and
+// a retirement name no term, so the proposer checks it. Otherwise this goroutine could stall until
+// the node is elected again, and its new buffer would keep keys below the floor.
 func (l *Leader) submitInTerm(ctx context.Context, cmd *pb.Command, term uint64) propose.Answer {
 	// Change a copy, because an earlier attempt may still be sending the original to another node.
 	// The token has been checked, and the log does not need it.
@@ -90,7 +92,7 @@ func (l *Leader) submitInTerm(ctx context.Context, cmd *pb.Command, term uint64)
 		op.Grow = l.Machine.Version() >= cmdset.Growth
 	}
 
-	answer := l.Proposer.Submit(ctx, []*pb.Command{cmd}, proto.Size(cmd))[0]
+	answer := l.Proposer.Submit(propose.InTerm(ctx, term), []*pb.Command{cmd}, proto.Size(cmd))[0]
 	if answer.Err == nil && answer.Result.Code == pb.Code_NOT_STOPPED {
 		// Another term has begun.
 		return propose.Answer{Err: failure.ErrNotLeader}

@@ -27,8 +27,12 @@
 // that the command had no effect. So before a front end passes one on, it looks for the stored
 // answer to an earlier attempt (recall.go).
 //
-// Commands that burn or exclude keys must not race with the buffers (burn.go, exclude.go). For
-// what they do to the keys, see [github.com/kgs-cluster/kgs/fsm/internal/core/keytable].
+// # Invariants
+//
+// No buffer outlives a burn or an exclusion, or the leader would still issue those keys from
+// memory. So the leader first takes the keys out of its buffers, and binds the command to its term
+// (burn.go, exclude.go). TestAFloorIsNotProposedInALaterTerm checks the latter for floors. For what
+// these commands do to the keys, see [github.com/kgs-cluster/kgs/fsm/internal/core/keytable].
 package writes
 
 import (
