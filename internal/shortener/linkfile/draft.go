@@ -144,6 +144,8 @@ func (d *draft) fill() error {
 }
 
 func (d *draft) checkURL() (err error) {
+	d.link.URL = d.withoutHostPadding(d.link.URL)
+
 	switch {
 	case d.link.URL == "":
 		return errNoURL

@@ -86,3 +86,68 @@ func TestTheBasisHasTheURLOfAnyColumn(t *testing.T) {
 		})
 	}
 }
+
+func TestAnEndingOfTheHeaderIsPadding(t *testing.T) {
+	for name, file := range map[string]string{
+		"the URL is last":      "alias,url;;\r\nm,https://a.test/x;;\r\n",
+		"the alias is last":    "url,alias;;\nhttps://a.test/x,m;;",
+		"a key":                "key,url;\nm,https://a.test/x;\n",
+		"another product":      "longUrl,shortCode;;\nhttps://a.test/x,m;;\n",
+		"commas":               "alias;url,,\nm;https://a.test/x,,\n",
+		"tabs":                 "alias\turl;\nm\thttps://a.test/x;\n",
+		"a quoted cell":        "alias,url;;\nm,\"https://a.test/x\";;\n",
+		"a quoted row":         "alias,url;;\n\"m,\"\"https://a.test/x\"\"\";;\n",
+		"a title, empty lines": "Our links;;\n;;\nalias,url;;\n;;\nm,https://a.test/x;;\n;;\n",
+	} {
+		t.Run(name, func(t *testing.T) {
+			f, rows, err := readRows(strings.NewReader(file), Options{KeepCodes: true})
+			check.NoError(t, err)
+			check.Equal(t, len(rows), 1)
+			check.NoError(t, rows[0].Fault)
+			check.Equal(t, rows[0].Link.URL, "https://a.test/x")
+			check.Equal(t, rows[0].Link.Alias, "m")
+			check.Contains(t, strings.Join(f.Notes(), "\n"), "the header ends with")
+		})
+	}
+}
+
+func TestPaddingIsNoLongerThanThatOfTheHeader(t *testing.T) {
+	for cell, want := range map[string]string{
+		`https://a.test/x;s=1;`: "https://a.test/x;s=1",
+		`https://a.test/x;a;b`:  "https://a.test/x;a;b",
+		`https://a.test/x;;;`:   "https://a.test/x;",
+		`"https://a.test/x;";;`: "https://a.test/x;",
+		`"https://a.test/x,";;`: "https://a.test/x,",
+		`https://a.test/x);;`:   "https://a.test/x)",
+	} {
+		t.Run(cell, func(t *testing.T) {
+			f, rows, err := readRows(strings.NewReader("alias,url;;\nm,"+cell+"\n"), Options{})
+			check.NoError(t, err)
+			check.Equal(t, rows[0].Link.URL, want)
+
+			// The file of rejected rows has no padding, so its import removes nothing more.
+			var rejects strings.Builder
+			check.NoError(t, f.Rejects(&rejects).Add(rows[0], "busy"))
+			check.Contains(t, describe(rejects.String(), Options{}), fmt.Sprintf(`"url":%q`, want))
+		})
+	}
+}
+
+func TestASeparatorAfterAHostIsPadding(t *testing.T) {
+	for cell, want := range map[string]string{
+		"https://a.test,":     "https://a.test",
+		"https://a.test;;":    "https://a.test",
+		"HTTP://a.test:8080,": "HTTP://a.test:8080",
+		"https://a.test/,":    "https://a.test/,",
+		"https://a.test?q=;":  "https://a.test?q=;",
+		"https://a.test#,":    "https://a.test#,",
+	} {
+		for _, table := range []string{"%q\n", "alias,url\nm,%q\n", "key,url\nm,%q\n", "url,ios_url\nhttps://b.test/,%q\n"} {
+			got := describe(fmt.Sprintf(table, cell), Options{})
+			check.Contains(t, got, fmt.Sprintf(`"url":%q`, want))
+			check.Equal(t, strings.Contains(got, notePaddingHost), cell != want)
+		}
+	}
+
+	check.Contains(t, describe(`{"url":"https://a.test,"}`, Options{}), `"url":"https://a.test,"`)
+}

@@ -65,6 +65,12 @@ func (m *mapping) openText(l *lineReader, start []byte) (source, error) {
 	}
 
 	header, above := m.findHeader(p, try)
+	padding := header.padding(p)
+	if padding != "" {
+		p = p.withoutPadding(padding)
+		header, above = m.findHeader(p, try)
+	}
+
 	first := 0
 	if header != nil {
 		first = header.first
@@ -85,6 +91,11 @@ func (m *mapping) openText(l *lineReader, start []byte) (source, error) {
 	for range skip {
 		l.nextLine()
 	}
+	if padding != "" {
+		t.padding = padding
+		m.note(fmt.Sprintf(notePadding, padding))
+	}
+
 	t.findDialect(p)
 	t.rejected = t.reasons
 	t.r = nil // it reads from t, not from the copy below

@@ -77,9 +77,13 @@ func (u urlList) next() (Row, error) {
 }
 
 // cellURL returns the target in a cell that a person may have filled, and perhaps a note. The cell is
-// the target, whatever it ends with. Only if something precedes the URL, so that the cell cannot be a
+// the target, whatever its path ends with. Only if something precedes the URL, so that the cell cannot be a
 // target, is it trimmed like a line of a list.
 func cellURL(cell string) (target, note string, err error) {
+	if bare, found := cutHostPadding(cell); found {
+		return bare, notePaddingHost, checkScheme(bare)
+	}
+
 	trimmed, err := pastedURL(cell)
 	switch {
 	case trimmed == "" || !strings.HasPrefix(cell, trimmed):

@@ -72,7 +72,7 @@ func (d *draft) setTarget(at int, field, cell string) (err error) {
 	case field == fieldCountry && rulesStart.MatchString(cell):
 		rules, err = countryRules(cell)
 	case field != fieldRules && field != fieldCountry && hasURL([]byte(cell)):
-		rules = []client.Rule{{URL: cell, Device: strings.TrimSuffix(field, "_url")}}
+		rules = []client.Rule{{URL: d.withoutHostPadding(cell), Device: strings.TrimSuffix(field, "_url")}}
 	default:
 		d.foreign = append(d.foreign, at)
 	}

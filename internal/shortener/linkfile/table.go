@@ -30,6 +30,7 @@ type layout struct {
 	headerRow []byte // nil if there is none
 	reasons   bool   // the file contains rejected rows; columns does not include the reason
 	wrapped   bool   // each row is quoted as a single cell
+	padding   string // at the end of the header and of the rows, such as ";;"
 }
 
 // tableRows reads the records of a table. It finds the end of each record itself, so that a
@@ -104,7 +105,8 @@ func (t *tableRows) nextRecord() (Row, error) {
 func (t *tableRows) line(i int) fileLine {
 	for len(t.ahead) <= i {
 		text, err := t.lines.nextLine()
-		t.ahead = append(t.ahead, fileLine{bytes.Clone(t.unwrapRow(text)), t.lines.line, err})
+		text = t.unwrapRow(withoutPadding(text, t.padding))
+		t.ahead = append(t.ahead, fileLine{bytes.Clone(text), t.lines.line, err})
 	}
 	return t.ahead[i]
 }
