@@ -90,6 +90,7 @@ func TestWatchLinks(t *testing.T) {
 		for after, id := range []string{start, created + "-0", quiet, deleted, changed} {
 			rest := position(id) + strings.Join(all[after:], "")
 			watch("?after="+id, "").want(rest)
+			watch("?after="+id+"%0A", "").want(rest) // from a file
 			watch("?after="+start, id).want(rest)
 		}
 

@@ -12,7 +12,7 @@ import (
 // A loop that sends its empty variable as the first cursor must not get a part of the list.
 func TestEveryListRefusesAForeignCursor(t *testing.T) {
 	t.Parallel()
-	words := strings.Fields("null NULL None nil undefined NaN true True false 0 10 100 1000 end string YR YWJj%0A")
+	words := strings.Fields("null NULL None nil undefined NaN true True false 0 10 100 1000 end string YR null%0A")
 
 	withShop(t, 1, func(t *testing.T, s *shop) {
 		for _, list := range []string{
@@ -26,6 +26,9 @@ func TestEveryListRefusesAForeignCursor(t *testing.T) {
 			}
 		}
 		s.send("POST /v1/links/bulk/delete", `{"all":true,"cursor":"null"}`).wantStatus(400).wantText("next_cursor")
+
+		// A cursor from a file ends with a line break.
+		s.send("GET /v1/links?cursor=YWJj%0D%0A", "").wantStatus(200)
 
 		// The cursors of other lists.
 		const ofLinks, ofTakes = "YWJj", "AAAAAAAAAAE"
@@ -61,6 +64,7 @@ func TestACompressedBodyIsRefusedByName(t *testing.T) {
 
 		// Some clients put their character set into the header.
 		send(t, n.s, "POST", "/v1/links", `{"title":"Übersicht","url":"https://a.example/"}`, "Content-Encoding: UTF-8").wantStatus(201)
+		send(t, n.s, "POST", "/v1/tags/rename", `{"to":"Ärzte","tag":"first"}`, "Content-Encoding: UTF-8").wantStatus(200)
 		send(t, n.s, "POST", "/v1/links", link, "Content-Encoding: UTF-8").wantStatus(201)
 	})
 }

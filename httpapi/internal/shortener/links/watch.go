@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"net/http"
+	"strings"
 
 	"github.com/labstack/echo/v4"
 
@@ -107,7 +108,7 @@ func watchAfter(r *http.Request) (after fsm.ChangeID, err error) {
 		if !query.Has("after") {
 			return after, nil
 		}
-		name, text = "after", query.Get("after")
+		name, text = "after", strings.TrimSpace(query.Get("after")) // as for a cursor
 	}
 
 	after, ok := fsm.ParseChangeID(text)

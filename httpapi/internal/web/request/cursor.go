@@ -30,6 +30,7 @@ func NewCursor(next string) *string {
 // DecodeCursor is the inverse of NewCursor. It returns ErrCursor unless isPosition accepts the
 // result. An empty cursor stands for the first page.
 func DecodeCursor(cursor string, isPosition func(next string) bool) (string, error) {
+	cursor = strings.TrimSpace(cursor) // a script may have kept it in a file, with a line break
 	if cursor == "" {
 		return "", nil
 	}

@@ -3,24 +3,29 @@ package request
 import (
 	"io"
 	"net/http"
+	"regexp"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
-	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
+
+// noCompression matches the values of Content-Encoding that name no compression. Some clients put their
+// character set there.
+var noCompression = regexp.MustCompile(`(?i)^(identity$|(charset=)?(utf|iso|windows|cp|latin|(us-)?ascii))`)
 
 // EncodingFault returns why the node cannot read a body with this header's Content-Encoding, or ""
 // if there is none.
 func EncodingFault(header http.Header) string {
 	encoding := strings.Join(header["Content-Encoding"], ", ")
-	if encoding == "" || strings.EqualFold(encoding, "identity") {
+	if encoding == "" || noCompression.MatchString(encoding) {
 		return ""
 	}
 	return "Content-Encoding " + problem.Truncate(encoding) + " is not supported: send the body without compression"
 }
 
 // encodedBody is a body with a Content-Encoding. It fails unless it begins like text. The header
-// alone proves nothing, because some clients put their character set there.
+// alone proves nothing, because a proxy may have decompressed the body, and passed the header on.
 type encodedBody struct {
 	body    io.Reader
 	fault   string
@@ -34,21 +39,26 @@ func (b *encodedBody) Read(p []byte) (int, error) {
 	}
 	b.isKnown = true
 
-	if !beginsLikeText(strictjson.WithoutMark(p[:n])) {
+	if !beginsLikeText(p[:n]) {
 		return 0, problem.UnsupportedMediaType.Errorf("%s", b.fault)
 	}
 	return n, err
 }
 
-// beginsLikeText tells text from compressed data. JSON objects and forms begin with a name in ASCII.
-// So does bzip2, but control characters follow.
+// beginsLikeText tells text from compressed data, which soon has a control character or invalid UTF-8.
+// bzip2 is the slowest to show that, because it begins with ten letters.
 func beginsLikeText(body []byte) bool {
-	const nameBytes, sniffedBytes = 8, 32
-	for i, c := range body[:min(len(body), sniffedBytes)] {
+	const sniffedBytes = 32
+
+	// The last character may be incomplete.
+	for rest := body[:min(len(body), sniffedBytes)]; utf8.FullRune(rest); {
+		c, size := utf8.DecodeRune(rest)
+		isInvalid := c == utf8.RuneError && size == 1
 		isControl := c < ' ' && c != '\t' && c != '\r' && c != '\n'
-		if isControl || c > '~' && i < nameBytes {
+		if isInvalid || isControl {
 			return false
 		}
+		rest = rest[size:]
 	}
 	return true
 }
