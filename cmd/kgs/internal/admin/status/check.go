@@ -216,7 +216,7 @@ func (r rollout) judge(answers []readiness) (ready []string, err error) {
 		}
 	}
 
-	portErr := checkPorts(answers)
+	portErr := checkPorts(answers, voters)
 	majority := len(voters)/2 + 1
 	switch {
 	case len(dropped) > 0:
@@ -269,8 +269,9 @@ func checkTLS(answers []readiness) error {
 	return nil
 }
 
-// remarks names the addresses at which no node answers. A deployment that passes --keep also lists
-// the names of nodes that it may never have had, so those are left out.
+// remarks names the addresses at which no node answers, and the closed ports that only affect read
+// replicas. A deployment that passes --keep also lists the names of nodes that it may never have had,
+// so those are left out.
 func (r rollout) remarks(answers []readiness) (remarks []string) {
 	for _, a := range answers {
 		id, isFaulty := hasFaultyCertificate(a.err)
@@ -282,6 +283,10 @@ func (r rollout) remarks(answers []readiness) (remarks []string) {
 		case a.node == "" && (a.exists() || len(r.keep) == 0):
 			remarks = append(remarks, noAnswer(a.addr, a.err))
 		}
+	}
+
+	if remark := remarkOnPorts(answers, r.votersIn(answers)); remark != "" {
+		remarks = append(remarks, remark)
 	}
 	return remarks
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/ports"
 )
 
@@ -73,6 +74,8 @@ func TestCheck(t *testing.T) {
 		{"a ready node does not vote", "srrr-", three, "", "not ready: n1"},
 		{"a closed port", "rcc", three, "", "cluster port fail (9080 of n1)"},
 		{"one of five finds a closed port", "rrrrc", five, "--first n1", "(9080 of n1)"},
+		{"a replica has a closed port", "rccc", "n2,n3,n4", "", ""},
+		{"only a replica finds a closed port", "rrrc", three, "", ""},
 		{"one voter", "r", "n1", "", "n1 is the only voter"},
 		{"two voters", "rr", "n1,n2", "", "only voters are n1 and n2"},
 		{"growing", "rrr--", three, "--keep " + five, ""},
@@ -99,7 +102,10 @@ func TestCheck(t *testing.T) {
 		}
 	}
 
-	got := program.Run(t, "", "check", "--json", "--addr", fakeNodes(t, "rrrrs", five))
+	got := program.Run(t, "", "check", "--addr", fakeNodes(t, "rccc", "n2,n3,n4"))
+	check.Contains(t, got.Stderr, "a read replica may not return", "(9080 of n1)")
+
+	got = program.Run(t, "", "check", "--json", "--addr", fakeNodes(t, "rrrrs", five))
 	if want := `{"ready":["n1","n2","n3","n4"]}` + "\n"; got.Stdout != want {
 		t.Errorf("got %+v, want %s", got, want)
 	}

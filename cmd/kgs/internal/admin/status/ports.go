@@ -18,23 +18,48 @@ func HasClosedPort(status client.ClusterStatus, id string) bool {
 	})
 }
 
-// checkPorts returns an error if a node cannot open new connections to a member. Spare voters do not
-// help, because a rolling update restarts that member too.
-func checkPorts(answers []readiness) error {
-	var closed []string
+// checkPorts returns an error if a voter cannot open new connections to another one. Spare voters do
+// not help, because a rolling update restarts that voter too.
+func checkPorts(answers []readiness, voters []string) error {
+	ofVoters, _ := closedPorts(answers, voters)
+	if len(ofVoters) == 0 {
+		return nil
+	}
+	return fmt.Errorf("a restarted node may not return, because new connections to the cluster port fail (%s): %s",
+		strings.Join(ofVoters, ", "), adviceClosedPort)
+}
+
+// remarkOnPorts returns what checkPorts leaves out, or "". At worst such a port keeps a read replica
+// away, and the check passes without replicas too.
+func remarkOnPorts(answers []readiness, voters []string) string {
+	_, ofReplicas := closedPorts(answers, voters)
+	if len(ofReplicas) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("a read replica may not return, because new connections to the cluster port fail (%s): %s",
+		strings.Join(ofReplicas, ", "), adviceClosedPort)
+}
+
+const adviceClosedPort = "open it in the firewalls; 'kgs status' has the details"
+
+// closedPorts returns the ports that the nodes find closed, as in "9080 of n2": those between two
+// voters, and those with a read replica at either end.
+func closedPorts(answers []readiness, voters []string) (ofVoters, ofReplicas []string) {
 	for _, a := range answers {
 		for _, entry := range a.closedPorts {
 			id, port, _ := strings.Cut(entry, "=")
-			closed = append(closed, display.Printable(port+" of "+id))
+			name := display.Printable(port + " of " + id)
+			if slices.Contains(voters, a.node) && slices.Contains(voters, id) {
+				ofVoters = append(ofVoters, name)
+			} else {
+				ofReplicas = append(ofReplicas, name)
+			}
 		}
 	}
-	if len(closed) == 0 {
-		return nil
-	}
 
-	slices.Sort(closed)
-	return fmt.Errorf("a restarted node may not return, because new connections to the cluster port fail (%s): open it in the firewalls; 'kgs status' has the details",
-		strings.Join(slices.Compact(closed), ", "))
+	slices.Sort(ofVoters)
+	slices.Sort(ofReplicas)
+	return slices.Compact(ofVoters), slices.Compact(ofReplicas)
 }
 
 // nameWithPort returns the name of a warning. If that is about a closed port, it adds the address.
