@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/hashicorp/raft"
 
@@ -69,6 +70,7 @@ func (l lifecycleNode) Facts() lifecycle.Facts {
 			voters = append(voters, server.ID)
 		}
 	}
+	facts.NonVoter = !slices.Contains(voters, raft.ServerID(n.cfg.NodeID))
 	facts.Alone = len(voters) == 1 && string(voters[0]) == n.cfg.NodeID
 	return facts
 }

@@ -59,7 +59,9 @@ type Hello struct {
 	AppliedChangeIndex *uint64 `protobuf:"varint,22,opt,name=applied_change_index,json=appliedChangeIndex,proto3,oneof" json:"applied_change_index,omitempty"`
 	AppliedChangeTerm  uint64  `protobuf:"varint,23,opt,name=applied_change_term,json=appliedChangeTerm,proto3" json:"applied_change_term,omitempty"`
 	// The node has lost a split brain, and connects only to send its floors. Since command set 14.
-	Yielded       bool `protobuf:"varint,24,opt,name=yielded,proto3" json:"yielded,omitempty"`
+	Yielded bool `protobuf:"varint,24,opt,name=yielded,proto3" json:"yielded,omitempty"`
+	// The node has no vote in its latest member list. Releases up to 0.12.0 never set it.
+	NonVoter      bool `protobuf:"varint,25,opt,name=non_voter,json=nonVoter,proto3" json:"non_voter,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -258,6 +260,13 @@ func (x *Hello) GetAppliedChangeTerm() uint64 {
 func (x *Hello) GetYielded() bool {
 	if x != nil {
 		return x.Yielded
+	}
+	return false
+}
+
+func (x *Hello) GetNonVoter() bool {
+	if x != nil {
+		return x.NonVoter
 	}
 	return false
 }
@@ -563,7 +572,7 @@ var File_cluster_pb_handshake_proto protoreflect.FileDescriptor
 
 const file_cluster_pb_handshake_proto_rawDesc = "" +
 	"\n" +
-	"\x1acluster/pb/handshake.proto\x12\x0ekgs.cluster.v1\"\xec\a\n" +
+	"\x1acluster/pb/handshake.proto\x12\x0ekgs.cluster.v1\"\x89\b\n" +
 	"\x05Hello\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -593,7 +602,8 @@ const file_cluster_pb_handshake_proto_rawDesc = "" +
 	"\x04lost\x18\x15 \x03(\v2\x1f.kgs.cluster.v1.Hello.LostEntryR\x04lost\x125\n" +
 	"\x14applied_change_index\x18\x16 \x01(\x04H\x01R\x12appliedChangeIndex\x88\x01\x01\x12.\n" +
 	"\x13applied_change_term\x18\x17 \x01(\x04R\x11appliedChangeTerm\x12\x18\n" +
-	"\ayielded\x18\x18 \x01(\bR\ayielded\x1a8\n" +
+	"\ayielded\x18\x18 \x01(\bR\ayielded\x12\x1b\n" +
+	"\tnon_voter\x18\x19 \x01(\bR\bnonVoter\x1a8\n" +
 	"\n" +
 	"MovedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +

@@ -69,6 +69,7 @@ type Facts struct {
 	// As in [identity.Hello].
 	Stored    uint64
 	Committed uint64
+	NonVoter  bool
 
 	// As in [identity.View].
 	Current  bool

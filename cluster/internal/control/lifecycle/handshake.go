@@ -35,6 +35,7 @@ func (l *Loop) hello(f Facts) identity.Hello {
 	hello.Changed, hello.Applied = l.Roster.Changed()
 	hello.Serves = f.HasLeader && f.Current
 	hello.Address = l.Address
+	hello.NonVoter = f.NonVoter
 	hello.Moved = l.addresses.moved(f.Members)
 	hello.SparesOldBuilds = mustSpareOldBuilds(hello)
 	return hello

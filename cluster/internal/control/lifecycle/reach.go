@@ -44,11 +44,17 @@ func (r result) rank() int {
 	return 5
 }
 
-// checkAdvertised returns an error unless a member that has answered at dialed also answers at the
+// checkAdvertised returns an error unless a voter that has answered at dialed also answers at the
 // address that it advertises. After its join, this node would use only that one, and never serve.
 // Only a probe can tell: a loopback address works on one machine, or through a tunnel.
 func (l *Loop) checkAdvertised(member identity.Hello, dialed string) error {
 	id, advertised := member.NodeID, member.Address
+
+	// A replica never leads, so this node does not need it. Two replicas behind one NAT often cannot
+	// reach each other at their public addresses.
+	if member.NonVoter {
+		return nil
+	}
 
 	// See probeElsewhere for the addresses at which a member is found too. Early releases tell none.
 	if advertised == "" || dialed == advertised || dialed == l.Initial[id] {
@@ -68,6 +74,7 @@ func (l *Loop) checkAdvertised(member identity.Hello, dialed string) error {
 		cause = peers.Cause(r.err)
 	}
 	return fmt.Errorf("%w: %s answers at %s, but not at the address that it advertises, %s (%s); "+
-		"make that address work from this machine, or restart %[2]s with another --cluster-advertise",
+		"make that address work from this machine, or restart %[2]s with another --cluster-advertise; "+
+		"if %[2]s is a read replica, --join a voter instead",
 		failure.ErrRefused, id, dialed, advertised, cause)
 }

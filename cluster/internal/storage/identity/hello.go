@@ -53,6 +53,8 @@ type Hello struct {
 
 	// Address is the one that the node advertises.
 	Address string
+	// NonVoter is set if the node has no vote in its latest member list. Releases up to 0.12.0 do not tell.
+	NonVoter bool
 	// Moved says, by id, where the node has found members that are not at their configured address.
 	Moved map[string]string
 	// Lost is the node's [File.Lost]. It passes them on so that later members probe these nodes too.
