@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -162,5 +163,34 @@ func TestRestoreAcceptsWhatALinkCouldHaveBefore(t *testing.T) {
 		}
 
 		n.send("POST", "/v1/links", `{"alias":"mail","url":"mailto:ann@a.example","history":{"restore":true}}`).wantStatus(400)
+	})
+}
+
+func TestARestoreNeverPointsALinkAtItself(t *testing.T) {
+	t.Parallel()
+	withDomains(t, func(t *testing.T, n *listedNode) {
+		const refusal = "would redirect to itself"
+
+		for domain, host := range map[string]string{"": "kgs.example", "go.example": "go.example"} {
+			path := "/v1/links/abc"
+			if domain != "" {
+				path += "?domain=" + domain
+			}
+
+			for _, form := range []string{"https://%s/%s", "http://%s/%s/", "https://%s/x/../%s?a=1#b"} {
+				own := fmt.Sprintf(form, host, "abc")
+				n.send("PATCH", path, `{"restore":true,"url":"`+own+`"}`).wantStatus(400).wantText(refusal)
+				n.send("PATCH", path, `{"restore":true,"rules":[{"device":"ios","url":"`+own+`"}]}`).wantStatus(400).wantText(refusal)
+
+				deleted := fmt.Sprintf(`{"domain":%q,"alias":"old","url":%q,"history":{"restore":true}}`, domain, fmt.Sprintf(form, host, "old"))
+				n.send("POST", "/v1/links", deleted).wantStatus(400).wantText(refusal)
+				n.send("POST", "/v1/links/batch", deleted).wantText(refusal)
+			}
+		}
+
+		// These are other links, or no links.
+		for _, other := range []string{"https://go.example/abc", "https://kgs.example/abcd", "https://kgs.example/ui/abc", "https://a.example/abc"} {
+			n.send("PATCH", "/v1/links/abc", `{"restore":true,"url":"`+other+`"}`).wantStatus(200)
+		}
 	})
 }

@@ -182,3 +182,21 @@ func TestCommandsPrintTheMomentOfADate(t *testing.T) {
 		links("", command+" --expires-at 2099-01-31", cli.ExitOK, "2099-01-31 00:00:00 UTC")
 	}
 }
+
+// The key of a row ignores the end of its URL, so the corrected row counts as the same one.
+func TestTheAdviceForACorrectedURLWorks(t *testing.T) {
+	links := linksAt(t, oneNode(t))
+	const (
+		header    = "title,url\n"
+		corrected = "Sale,https://a.example/sale\n"
+		other     = "Jobs,https://a.example/jobs\n"
+	)
+
+	first := links(header+`Sale,"https://a.example/sale,"`+"\n"+other, "import -", cli.ExitOK, "ends with punctuation")
+	key, _, _ := strings.Cut(first, "\t")
+	links(header+corrected+other, "import -", cli.ExitServer, "line 2: an earlier import created this link with other values: the punctuation at the end of its URL")
+
+	check.Contains(t, links("", "list --query https://a.example/sale", cli.ExitOK, ""), key)
+	links("", "update "+key+" --url https://a.example/sale", cli.ExitOK, "")
+	links(header+corrected, "import - --anew", cli.ExitOK, "imported 1, refused 0")
+}

@@ -50,6 +50,22 @@ func TestARestoreOverwritesWithATargetAtANode(t *testing.T) {
 	links(saved, "restore - --all --overwrite", cli.ExitOK, "changes by field: url 1\n")
 }
 
+func TestARestoreRefusesShortURLsAsTargets(t *testing.T) {
+	node := oneNode(t)
+	links := linksAt(t, node)
+	links("key,url\nmenu,https://a.example/menu\n", "import -", cli.ExitOK, "")
+
+	for _, table := range []string{
+		"key,url\nmenu," + node + "/menu\n",
+		"key,url,created_at\nmenu," + node + "/menu,2020-01-01\n",
+		"key,url\nlost," + node + "/lost\n",
+	} {
+		for _, flags := range []string{"", " --overwrite", " --overwrite --dry-run"} {
+			links(table, "restore - --all"+flags, cli.ExitServer, "would redirect to itself")
+		}
+	}
+}
+
 func TestARestoreOverwritesAtANodeThatKnowsNoRestoreInAnUpdate(t *testing.T) {
 	node := httputil.NewSingleHostReverseProxy(check.Must(url.Parse(oneNode(t))))
 	older := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -169,7 +169,7 @@ func (h *Handler) readBatch(c echo.Context) (*batch, error) {
 		}
 
 		if l.err == nil {
-			req.Create.Domain, l.err = h.Access.DomainOfNew(c, req.Create.Domain)
+			l.err = h.placeNew(c, req.Create)
 		}
 		if l.err == nil && own != "" {
 			l.err = request.CheckIdempotencyKey(own)

@@ -48,7 +48,7 @@ func (h *Handler) CreateWith(ctx context.Context, c echo.Context, decode func([]
 	if err != nil {
 		return cluster.Outcome{}, err
 	}
-	if create.Domain, err = h.Access.DomainOfNew(c, create.Domain); err != nil {
+	if err := h.placeNew(c, create); err != nil {
 		return cluster.Outcome{}, err
 	}
 	if err := h.hashPassword(ctx, c, body, &create.Link.PasswordHash, idem); err != nil {
@@ -63,6 +63,18 @@ func (h *Handler) CreateWith(ctx context.Context, c echo.Context, decode func([]
 		return cluster.Outcome{}, errOutcomes
 	}
 	return outcomes[0], respond.MarkOutcome(c, outcomes[0])
+}
+
+// placeNew gives a new link its domain. Only then is its short URL known, which a restored link must
+// not have as a target.
+func (h *Handler) placeNew(c echo.Context, create *pb.CreateLink) (err error) {
+	create.Domain, err = h.Access.DomainOfNew(c, create.Domain)
+	if err != nil || !create.History.GetRestore() {
+		return err
+	}
+
+	id := fsm.LinkID(create.Domain, create.Alias)
+	return linkjson.CheckRestoredTargets(h.Site, id, create.Link.Url, create.Link.Rules, c.Request())
 }
 
 // readChange reads and decodes the body of a request that creates or changes a link.
@@ -173,11 +185,16 @@ func (h *Handler) update(ctx context.Context, c echo.Context, decode updateDecod
 	if err := access.CheckNewOwner(c, "owner", update.Owner); err != nil {
 		return "", nil, err
 	}
-	if !wanted.Restore {
-		if err := h.checkNewValues(ctx, key, update); err != nil {
-			return "", nil, err
-		}
+
+	if wanted.Restore {
+		err = linkjson.CheckRestoredTargets(h.Site, key, update.GetUrl(), update.Rules, c.Request())
+	} else {
+		err = h.checkNewValues(ctx, key, update)
 	}
+	if err != nil {
+		return "", nil, err
+	}
+
 	if err := h.hashPassword(ctx, c, body, update.PasswordHash, idem); err != nil {
 		return "", nil, err
 	}

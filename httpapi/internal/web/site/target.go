@@ -8,7 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/paths"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/weburl"
 )
@@ -65,6 +67,22 @@ func (s *Site) CheckNewTarget(raw string, r *http.Request) error {
 	return s.CheckTarget(raw, r)
 }
 
+// IsShortURLOf reports whether a target is the short URL of the link with this ID, at any address of
+// this service. A query, a fragment and the characters that a visit ignores after a key do not count.
+func (s *Site) IsShortURLOf(id, raw string, r *http.Request) bool {
+	target, err := weburl.ParseTarget(raw)
+	domain, key := fsm.SplitID(id)
+	if err != nil || !s.isOwn(raw, target, r) || domainAt(s.node.DomainSet(), target.Host) != domain {
+		return false
+	}
+
+	prefixes := append([]string{"", s.prefix}, s.members.pathsAt(target)...)
+	return slices.ContainsFunc(prefixes, func(prefix string) bool {
+		visited, hasPrefix := strings.CutPrefix(cleanPath(raw), prefix+"/")
+		return hasPrefix && (visited == key || paths.BareKey(visited) == key)
+	})
+}
+
 // isReachedAt reports whether an origin is that of the request, or of an added domain.
 func (s *Site) isReachedAt(target weburl.Origin, r *http.Request) bool {
 	isDomain := domainAt(s.node.DomainSet(), target.Host) != ""
@@ -78,9 +96,11 @@ func (s *Site) isReachedAt(target weburl.Origin, r *http.Request) bool {
 		isDomain && (target.Port == "" || isAt(target.Host+s.domainPort(r)))
 }
 
-// isBelow reports whether the path of a valid URL is prefix or below it, as browsers and
-// proxies interpret it.
-func isBelow(raw, prefix string) bool {
+// isBelow reports whether the path of a valid URL is prefix or below it.
+func isBelow(raw, prefix string) bool { return strings.HasPrefix(cleanPath(raw)+"/", prefix+"/") }
+
+// cleanPath returns the path of a valid URL, as browsers and proxies interpret it.
+func cleanPath(raw string) string {
 	_, rest, _ := strings.Cut(raw, "://")
 	if end := strings.IndexAny(rest, "?#"); end >= 0 {
 		rest = rest[:end]
@@ -89,8 +109,7 @@ func isBelow(raw, prefix string) bool {
 	if unescaped, err := url.PathUnescape(to); err == nil {
 		to = unescaped
 	}
-	to = path.Clean("/" + strings.ReplaceAll(to, `\`, "/"))
-	return strings.HasPrefix(to+"/", prefix+"/")
+	return path.Clean("/" + strings.ReplaceAll(to, `\`, "/"))
 }
 
 type (

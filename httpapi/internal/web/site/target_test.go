@@ -191,3 +191,29 @@ func TestAMemberOwnsOnlyThePagesBelowItsPath(t *testing.T) {
 		}
 	}
 }
+
+func TestAShortURLBelowAPath(t *testing.T) {
+	own, err := New(noDomains{}, Config{
+		BaseURL: "https://kgs.example/go",
+		Members: addresses{"http://proxy.test/n1", "http://n2.test:8080"},
+	})
+	check.NoError(t, err)
+
+	r := httptest.NewRequest("PATCH", "http://n3.test/v1/links/abc", nil)
+	for target, want := range map[string]bool{
+		"https://kgs.example/go/abc":   true,
+		"https://KGS.example/go/%61bc": true,
+		"https://kgs.example/go/abc).": true,
+		"http://proxy.test/n1/abc":     true,
+		"http://n2.test:8080/abc":      true,
+		"http://n3.test/abc":           true,
+		"https://kgs.example/abc":      false,
+		"https://kgs.example/go/ABC":   false,
+		"http://proxy.test/abc":        false,
+		"http://n2.test/abc":           false,
+	} {
+		if got := own.IsShortURLOf("abc", target, r); got != want {
+			t.Errorf("IsShortURLOf(%s) = %t, want %t", target, got, want)
+		}
+	}
+}

@@ -15,11 +15,18 @@ import (
 // errDeleted means that an earlier import created the row's link, which was deleted since.
 var errDeleted = errors.New("its link was deleted")
 
-// The cluster reports a mismatch if an earlier import has made another link of the same row.
+// The cluster reports a mismatch if an earlier import has made another link of the same row. It does
+// not say what differs. A row's key ignores the punctuation at the end of its URL, see linkfile.Row.Basis.
 var (
-	errOtherPassword = errors.New("an earlier import created this link with another password; --anew creates another link")
-	errOtherValues   = errors.New("an earlier import created this link with other values, such as its limits, owner or visits; --anew creates another link")
+	errOtherPassword = errors.New("an earlier import created this link with another password, " +
+		"or with other punctuation at the end of its URL; " + adviceMismatch)
+	errOtherValues = errors.New("an earlier import created this link with other values: " +
+		"the punctuation at the end of its URL, or its limits, owner or visits; " + adviceMismatch)
 )
+
+// adviceMismatch does not advise --anew for the whole file, which would double all other rows.
+const adviceMismatch = "find that link with 'kgs links list --query URL' and change it with 'kgs links update KEY', " +
+	"or import only this row with --anew for a second link"
 
 const adviceRetention = "the cluster would delete a link that expired so long ago: keep such links longer with 'kgs cluster retention'"
 
@@ -73,7 +80,7 @@ func (im *importer) keyToFetch(want client.NewLink, a client.BatchResult) string
 	switch {
 	case a.Own != nil && !im.hasOtherOwner(*a.Own, want):
 		return ""
-	case a.Err != nil && mayExist(want, a.Err):
+	case a.Err != nil && im.mayExist(want, a.Err):
 		return client.Link{Domain: want.Domain, Key: want.Alias}.Name()
 	case a.Err != nil, a.Replay == client.ReplayUnchanged, a.Replay == client.ReplayDeleted, im.isNew(want, a):
 		return ""
@@ -83,9 +90,15 @@ func (im *importer) keyToFetch(want client.NewLink, a client.BatchResult) string
 
 // mayExist reports whether a row may have been refused although, or because, its link exists. Without a
 // creation date, a node refuses a past expiry or two schemes before it looks at the key.
-func mayExist(want client.NewLink, refusal *client.Error) bool {
-	if refusal.Code == client.CodeInvalidTimes || refusal.Code == client.CodeInvalidURL {
-		return want.History.Restore && want.History.CreatedAt.IsZero()
+func (im *importer) mayExist(want client.NewLink, refusal *client.Error) bool {
+	isUndatedRestore := want.History.Restore && want.History.CreatedAt.IsZero()
+
+	switch refusal.Code {
+	case client.CodeInvalidTimes:
+		return isUndatedRestore
+	case client.CodeInvalidURL:
+		// If only a node sees the fault, it is the link's own short URL, which no update accepts either.
+		return isUndatedRestore && im.predict.checkChangedTargets(client.Link{}, want) != nil
 	}
 	return refusal.Code == client.CodeAliasTaken
 }
