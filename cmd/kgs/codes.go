@@ -126,7 +126,7 @@ func issueInGroups(ctx context.Context, s *remote.Session, take *takeCommand, ke
 	if slices.ContainsFunc(codes.Keys, display.MisleadsSpreadsheets) {
 		fmt.Fprintln(s.Stderr, spreadsheetWarning)
 	}
-	return printKeys(ctx, s, codes)
+	return take.print(ctx, s, codes)
 }
 
 func newCodesVerify(f *remote.Flags) *cobra.Command {
