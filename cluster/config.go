@@ -120,6 +120,11 @@ type Config struct {
 	// creates.
 	AdminToken func(text, file string)
 
+	// FirstAdminToken is the text of a token, as from fsm.NewToken. If this node leads and the
+	// cluster has no valid admin token, the node registers it instead of creating one, unless it
+	// was revoked. It needs AdminToken.
+	FirstAdminToken string
+
 	// Fatal is called once when the node cannot go on: its state may no longer
 	// be trusted, its disk hangs, or it was removed. The process should exit. Until then, one
 	// check of Ready is Failed, so that load balancers drop the node. Default: an error to Logger.
@@ -202,6 +207,7 @@ func (c Config) Validate() error {
 	c.checkKeys(&faults)
 	c.checkTimeouts(&faults)
 	c.checkCatchUpRate(&faults)
+	c.checkFirstAdminToken(&faults)
 	return errors.Join(faults...)
 }
 
@@ -219,6 +225,18 @@ func (c Config) checkIdentity(faults *faultList) {
 	}
 	if c.DataDir == "" {
 		faults.addf("no data directory: name one that belongs to this node alone")
+	}
+}
+
+func (c Config) checkFirstAdminToken(faults *faultList) {
+	if c.FirstAdminToken == "" {
+		return
+	}
+	if c.AdminToken == nil {
+		faults.addf("a first admin token, but this node requires no tokens: set AdminToken")
+	}
+	if err := fsm.CheckSuppliedToken(c.FirstAdminToken); err != nil {
+		faults.addf("first admin token: %v", err)
 	}
 }
 

@@ -87,7 +87,12 @@ func (n *Node) prepareTerm(ctx context.Context, term uint64) bool {
 		Transfers:  n.transfers,
 		Upgrader:   n.upgrades,
 	}
-	return founder.Form(ctx, term)
+	if !founder.Form(ctx, term) {
+		return false
+	}
+
+	n.adminTokens().Prepare(ctx)
+	return true
 }
 
 // AwaitLeading waits until this node leads and has applied all entries of earlier terms. It

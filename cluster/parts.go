@@ -269,6 +269,7 @@ func (n *Node) startTasks() {
 	n.spawn(n.dir.NoteCommitted)
 	n.spawn(n.registrar().Register)
 	n.spawn(n.adminTokens().Run)
+	n.spawn(n.adminTokens().CheckSupplied)
 	n.seeds.Start(n.ctx)
 
 	// Record the visits that were saved at the last stop, and carry out restores.
@@ -303,6 +304,7 @@ func (n *Node) adminTokens() tokens.Admin {
 		Now:        n.cfg.Now,
 		Checker:    n.tokens,
 		Show:       n.cfg.AdminToken,
+		Supplied:   n.cfg.FirstAdminToken,
 		Leadership: n.leadership,
 		Proposer:   n.proposer,
 		Writes:     n.writes,

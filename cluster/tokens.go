@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/admin/tokens"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/writes"
@@ -38,7 +39,20 @@ func WithToken(ctx context.Context, token string) context.Context {
 // CreateToken creates a token. If the outcome is unknown, the secret is lost: the caller should
 // create another token, and revoke this one if Tokens lists it.
 func (n *Node) CreateToken(ctx context.Context, r TokenRequest) (CreatedToken, error) {
-	text := fsm.NewToken()
+	return n.createToken(ctx, fsm.NewToken(), r, false)
+}
+
+// RegisterToken creates a token whose text the caller has chosen; see fsm.CheckSuppliedToken. If the
+// token exists with the same terms, it succeeds and changes nothing, so the caller can retry it.
+// Otherwise the error is fsm.ErrTokenExists, fsm.ErrTokenRevoked or fsm.ErrTokenExpired.
+func (n *Node) RegisterToken(ctx context.Context, text string, r TokenRequest) (CreatedToken, error) {
+	if err := fsm.CheckSuppliedToken(text); err != nil {
+		return CreatedToken{}, fmt.Errorf("%w: %w", ErrRefused, err)
+	}
+	return n.createToken(ctx, text, r, true)
+}
+
+func (n *Node) createToken(ctx context.Context, text string, r TokenRequest, supplied bool) (CreatedToken, error) {
 	op := &pb.CreateToken{
 		Role:     r.Role,
 		Name:     r.Name,
@@ -48,6 +62,7 @@ func (n *Node) CreateToken(ctx context.Context, r TokenRequest) (CreatedToken, e
 		Keyspace: r.Keyspace,
 		Person:   r.Person,
 		Checkout: r.Checkout,
+		Supplied: supplied,
 	}
 
 	// tokens.Create sets op.Id and op.Hash from the text. The text itself never enters the log.
@@ -55,7 +70,7 @@ func (n *Node) CreateToken(ctx context.Context, r TokenRequest) (CreatedToken, e
 	if err != nil {
 		return CreatedToken{}, err
 	}
-	return CreatedToken{Text: text, ID: op.Id, Row: created.Token, Index: created.Index}, nil
+	return CreatedToken{Text: text, ID: op.Id, Row: created.Token, Index: created.Index, Found: created.Found}, nil
 }
 
 // RevokeToken makes a token invalid for good, unless it is the last valid one of

@@ -118,6 +118,7 @@ type CreatedToken struct {
 	ID    string
 	Row   *pb.Token
 	Index uint64 // as in Outcome
+	Found bool   // RegisterToken found the token, and changed nothing
 }
 
 // KeyspaceRequest describes a key space to create.

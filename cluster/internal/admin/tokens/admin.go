@@ -27,7 +27,8 @@ import (
 )
 
 // If tokens are required and there is no valid admin token, at first or because all have
-// expired, the leader creates one. So does any node whose data directory contains a file
+// expired, the leader creates one, unless the operator has supplied one: see supplied.go. Any
+// node also creates one if its data directory contains a file
 // admin.token.request: an operator who can write there may have an admin token. Only the data
 // directory of that node contains the token's text. The node writes it before it proposes the
 // token, to a file whose name says that the token may not exist yet, and renames the file once
@@ -59,6 +60,7 @@ type Admin struct {
 	Log, Audit hclog.Logger
 	Now        func() time.Time
 	Checker    *Checker
+	Supplied   string                  // the operator's first admin token, or ""
 	Show       func(text, file string) // gets each new token; if nil, the log names the file
 	Leadership leadership.State
 	Proposer   propose.Submitter
@@ -139,6 +141,9 @@ func (a Admin) ensure(ctx context.Context, requested bool) error {
 			return err
 		}
 	case text == "":
+		if registered, err := a.registerSupplied(ctx); registered || err != nil {
+			return err
+		}
 		text = fsm.NewToken()
 		if err := writeToken(path, text); err != nil {
 			return err
@@ -161,9 +166,7 @@ func (a Admin) ensure(ctx context.Context, requested bool) error {
 // was withdrawn. It waits for a leader first, because the outcome of the request is unknown from
 // then on: a write without a leader would wait for the next one.
 func (a Admin) acceptRequest(ctx context.Context, pending string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, await.MaxRequestTime)
-	defer cancel()
-	if err := a.Reads.CatchUp(ctx); err != nil {
+	if err := a.catchUp(ctx); err != nil {
 		return "", err
 	}
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -238,6 +239,9 @@ type leader struct {
 	stop  func()
 	log   *parttest.Log
 
+	supplied string
+	logged   strings.Builder // read it only after stop
+
 	majority chan struct{} // if not nil, reads wait until it is closed
 }
 
@@ -294,25 +298,27 @@ func withLeader(t *testing.T, test func(*testing.T, *leader)) {
 func (g *leader) open() {
 	ctx, cancel := context.WithCancel(g.t.Context())
 	var running sync.WaitGroup
-	running.Go(func() {
-		Admin{
-			Dir:        g.dir,
-			Log:        hclog.NewNullLogger(),
-			Audit:      hclog.NewNullLogger(),
-			Now:        time.Now,
-			Proposer:   g.log,
-			Writes:     g.log,
-			Reads:      g,
-			Leadership: parttest.LeaderIn(1),
-			Checker:    &Checker{Setting: true},
-			Show: func(text, file string) {
-				if file != g.path(adminTokenFile) {
-					g.t.Errorf("the file is %s", file)
-				}
-				g.shown <- text
-			},
-		}.Run(ctx)
-	})
+	logger := hclog.New(&hclog.LoggerOptions{Output: &g.logged})
+	admin := Admin{
+		Dir:        g.dir,
+		Log:        logger,
+		Audit:      logger,
+		Supplied:   g.supplied,
+		Now:        time.Now,
+		Proposer:   g.log,
+		Writes:     g.log,
+		Reads:      g,
+		Leadership: parttest.LeaderIn(1),
+		Checker:    &Checker{Setting: true},
+		Show: func(text, file string) {
+			if file != g.path(adminTokenFile) {
+				g.t.Errorf("the file is %s", file)
+			}
+			g.shown <- text
+		},
+	}
+	running.Go(func() { admin.Run(ctx) })
+	running.Go(func() { admin.CheckSupplied(ctx) })
 	g.stop = func() {
 		cancel()
 		running.Wait()

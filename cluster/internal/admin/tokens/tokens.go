@@ -8,7 +8,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Create completes op with the id and hash of a token from fsm.NewToken, and returns it as a
+// Create completes op with the id and hash of a well-formed token, and returns it as a
 // command.
 func Create(text string, op *pb.CreateToken) *pb.Command {
 	id, hash, _ := fsm.ParseToken(text)
