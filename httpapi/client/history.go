@@ -52,6 +52,8 @@ var laterFields = map[string]string{
 	"dry_run":         "This node cannot do a dry run",
 	"try_lower_case":  "This node cannot try aliases in lower case",
 	"keyspace":        "This node cannot give a domain a key space",
+	"token":           "This node cannot register a supplied token",
+	"if_not_exists":   "This node cannot check whether a webhook exists",
 	"revoke_issued":   "This node can neither preview an exclusion nor leave issued codes alone",
 }
 

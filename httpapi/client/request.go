@@ -48,6 +48,8 @@ type call struct {
 	defaults bool
 	// dryRun marks a POST that changes nothing.
 	dryRun bool
+	// converges marks a change that has no second effect, although it has no idempotency key.
+	converges bool
 	// alone sends the call to one node at a time.
 	alone bool
 	// bulky marks a body that may take minutes to send, so it is not offered to full disks again.
@@ -82,7 +84,9 @@ func (c *call) reads() bool {
 }
 
 // repeatable reports whether sending the call twice has no second effect.
-func (c *call) repeatable() bool { return c.reads() || c.idempotencyKey != "" || c.buffered }
+func (c *call) repeatable() bool {
+	return c.reads() || c.idempotencyKey != "" || c.buffered || c.converges
+}
 
 // hedged reports whether the call may be sent to the next node while one is silent.
 func (c *call) hedged() bool { return c.repeatable() && !c.alone && c.size <= maxHedged }

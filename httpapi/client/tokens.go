@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 	"strings"
@@ -37,8 +38,25 @@ type NewToken struct {
 // CreateToken creates a token. It is not retried once a node may have received the request. A
 // token whose response was lost cannot be used, but appears in Tokens.
 func (c *Client) CreateToken(ctx context.Context, t NewToken) (Token, error) {
+	return c.postToken(ctx, nil, t)
+}
+
+// RegisterToken creates a token whose text the caller has chosen, for example with fsm.NewToken. The
+// result has no Text. If the token exists with the same terms, the call succeeds and changes nothing,
+// not even the expiry. Otherwise the error has CodeTokenExists, CodeTokenRevoked or CodeTokenExpired.
+func (c *Client) RegisterToken(ctx context.Context, text string, t NewToken) (Token, error) {
+	made, err := c.postToken(ctx, &text, t)
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		refusal.explainOldNode()
+	}
+	return made, err
+}
+
+// postToken lets the cluster generate the token if text is nil.
+func (c *Client) postToken(ctx context.Context, text *string, t NewToken) (Token, error) {
 	var made Token
-	_, err := c.exchange(ctx, &call{method: http.MethodPost, path: "/v1/tokens"}, struct {
+	_, err := c.exchange(ctx, &call{method: http.MethodPost, path: "/v1/tokens", converges: text != nil}, struct {
+		Text     *string      `json:"token,omitempty"`
 		Role     string       `json:"role"`
 		Name     string       `json:"name,omitempty"`
 		TTL      textDuration `json:"ttl,omitempty"`
@@ -46,7 +64,7 @@ func (c *Client) CreateToken(ctx context.Context, t NewToken) (Token, error) {
 		Domain   string       `json:"domain,omitempty"`
 		Keyspace string       `json:"keyspace,omitempty"`
 		Checkout bool         `json:"checkout,omitempty"`
-	}{t.Role, t.Name, textDuration(t.TTL), t.MaxLinks, t.Domain, t.Keyspace, t.Checkout}, &made)
+	}{text, t.Role, t.Name, textDuration(t.TTL), t.MaxLinks, t.Domain, t.Keyspace, t.Checkout}, &made)
 	return made, err
 }
 

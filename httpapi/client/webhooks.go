@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 	"time"
@@ -51,6 +52,10 @@ type NewWebhook struct {
 	// Headers are sent with every request, for a receiver that needs Authorization or an API
 	// key. At most four.
 	Headers map[string]string `json:"headers,omitempty"`
+	// IfNotExists creates no webhook if one has the URL or the name. If that webhook has all given
+	// settings except Paused, the result is that webhook, without its secret. Otherwise the error
+	// has CodeWebhookExists.
+	IfNotExists bool `json:"if_not_exists,omitempty"`
 }
 
 // WebhookChanges are changes to the fields of NewWebhook; fields with the zero value remain
@@ -73,10 +78,14 @@ func webhookPath(id string) string { return "/v1/webhooks/" + url.PathEscape(id)
 // CreateWebhook creates a webhook, which gets the events from now on. The result contains its
 // secret.
 func (c *Client) CreateWebhook(ctx context.Context, w NewWebhook, opts ...Option) (Webhook, error) {
-	return write[Webhook](ctx, c, http.MethodPost, "/v1/webhooks", struct {
+	hook, err := write[Webhook](ctx, c, http.MethodPost, "/v1/webhooks", struct {
 		NewWebhook
 		Interval textDuration `json:"visits_interval,omitempty"`
 	}{w, textDuration(w.VisitsInterval)}, opts)
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		refusal.explainOldNode()
+	}
+	return hook, err
 }
 
 // Webhooks returns all webhooks, oldest first.

@@ -1191,7 +1191,7 @@ paths:
       summary: Create a webhook
       description: It gets the events from now on. A cluster can have 16 webhooks.
       parameters: [Idempotency-Key]
-      x-codes: [invalid_url, domain_not_found, too_many_webhooks, idempotency_mismatch, too_many_records]
+      x-codes: [invalid_url, domain_not_found, webhook_exists, too_many_webhooks, idempotency_mismatch, too_many_records]
       requestBody:
         required: true
         content:
@@ -1203,6 +1203,12 @@ paths:
             application/json: {schema: Webhook, example: &newWebhook {id: wh_k3tq7mzp2a, url: "https://crm.example/kgs", events: [link.created],
               visits_interval: 1m, batch_size: 1, created_at: "2026-03-04T05:06:07.089Z", dropped: 0, failures: 0,
               state: paused, paused_by: admin, backlog: 0, delivered: 0, secret: whsec_dGhpcyBpcyBvbmx5IGFuIGV4YW1wbGUu}}
+        '200':
+          description: With `if_not_exists`, the webhook that already exists, without its secret.
+          content:
+            application/json: {schema: Webhook, example: {id: wh_k3tq7mzp2a, url: "https://crm.example/kgs", events: [link.created],
+              visits_interval: 1m, batch_size: 1, created_at: "2026-03-04T05:06:07.089Z", dropped: 0, failures: 0,
+              state: active, backlog: 0, delivered: 0}}
     get:
       tags: [webhooks]
       operationId: listWebhooks
@@ -1309,7 +1315,9 @@ paths:
       description: |
         Only this response contains the token itself; the cluster stores a hash. `Idempotency-Key` is therefore not accepted: a retry
         could not return the token again. If the response is lost, revoke the token.
-      x-codes: [idempotency_unsupported, domain_not_found, keyspace_not_found, too_many_tokens]
+
+        A request that supplies `token` can be repeated instead, and no response contains that token.
+      x-codes: [idempotency_unsupported, domain_not_found, keyspace_not_found, too_many_tokens, token_exists, token_revoked, token_expired]
       requestBody:
         required: true
         content:
@@ -1321,6 +1329,11 @@ paths:
           content:
             application/json: {schema: Token, example: {id: Id345678, token: kgs_Id345678_secret, role: write, name: shop,
               created_at: "2026-03-04T05:06:07.089Z", expires_at: "2026-04-03T05:06:07.089Z"}}
+        '200':
+          description: The supplied token already exists with the same terms. Its expiry has not changed.
+          headers: [Cache-Control]
+          content:
+            application/json: {schema: Token, example: {id: Id345678, role: write, name: shop, created_at: "2026-03-04T05:06:07.089Z"}}
     get:
       tags: [tokens]
       operationId: listTokens
@@ -3217,6 +3230,7 @@ components:
           description: 'Sent with every request, such as `Authorization`. The values are never shown. A change replaces all headers, and must have this field if the webhook has headers and `url` gets another scheme, host or port.'}
         paused: &webhookPaused {type: boolean, description: The events of a paused webhook wait in its backlog.}
         secret: &webhookSecret {type: string, description: '`whsec_` and 24 to 64 bytes in base64. By default, a random secret.'}
+        if_not_exists: {type: boolean, description: 'Create none if a webhook has the URL or the name. The request succeeds if that webhook has all given settings; `paused` does not count.'}
     WebhookChanges:
       type: object
       additionalProperties: false
@@ -3300,6 +3314,7 @@ components:
       additionalProperties: false
       required: [role]
       properties:
+        token: {type: string, pattern: '^kgs_[0-9A-Za-z]{8}_[0-9A-Za-z_-]{43}$', description: 'The token to register. Its last 43 characters must be random. By default, the cluster generates a token.'}
         role: {$ref: '#/components/schemas/Role'}
         name: {type: string, maxLength: 64}
         ttl: {$ref: '#/components/schemas/Duration', description: 'How long the token is valid, at least one second. By default, it does not expire.'}
@@ -3312,7 +3327,7 @@ components:
       required: [id, role, created_at]
       properties:
         id: {type: string}
-        token: {type: string, description: The token itself. Only in the response that creates it.}
+        token: {type: string, description: The token itself. Only in the response that generates it.}
         role: {$ref: '#/components/schemas/Role'}
         name: {type: string}
         person: &person {type: string, description: 'Only for a session: the display name of the person who has signed in.'}

@@ -14,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/optional"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
@@ -40,7 +41,7 @@ const minTokenTTL = time.Second
 // tokenJSON is a token in a response.
 type tokenJSON struct {
 	ID        string `json:"id"`
-	Token     string `json:"token,omitempty"` // the secret; only in the response to its creation
+	Token     string `json:"token,omitempty"` // the secret; only in the response that generates it
 	Role      string `json:"role"`
 	Name      string `json:"name,omitempty"`
 	Person    string `json:"person,omitempty"` // only of a session
@@ -67,13 +68,14 @@ func newTokenJSON(id string, row *pb.Token) tokenJSON {
 	}
 }
 
-// Create is POST /v1/tokens. Only its response contains the token's secret.
+// Create is POST /v1/tokens. Only its response contains the secret of a generated token. No response
+// contains that of a supplied one.
 func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 	if len(c.Request().Header["Idempotency-Key"]) > 0 {
 		return problem.IdempotencyUnsupported.Errorf("the token's secret is not stored, so a repeated request could not return it; send no Idempotency-Key, and revoke a token whose response was lost")
 	}
 
-	req, err := decodeToken(c)
+	req, supplied, err := decodeToken(c)
 	if err != nil {
 		return err
 	}
@@ -82,6 +84,10 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 		if req.Domain, err = h.Access.AllowedDomain(c, req.Domain); err != nil {
 			return err
 		}
+	}
+
+	if supplied != "" {
+		return h.register(ctx, c, supplied, req)
 	}
 
 	made, err := h.Node.CreateToken(ctx, req)
@@ -98,10 +104,36 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 	return respond.JSON(c, http.StatusCreated, answer)
 }
 
-func decodeToken(c echo.Context) (r cluster.TokenRequest, err error) {
+type registrar interface {
+	RegisterToken(ctx context.Context, text string, r cluster.TokenRequest) (cluster.CreatedToken, error)
+}
+
+// register creates a token that the admin has supplied, unless it exists.
+func (h *Handler) register(ctx context.Context, c echo.Context, text string, req cluster.TokenRequest) error {
+	node, err := optional.Part[registrar](h.Node, "register a supplied token")
+	if err != nil {
+		return err
+	}
+
+	made, err := node.RegisterToken(ctx, text, req)
+	if err != nil {
+		return err
+	}
+
+	status := http.StatusCreated
+	if made.Found {
+		status = http.StatusOK
+	}
+	respond.MarkMutation(c.Response().Header(), made.Index, false)
+	return respond.JSON(c, status, newTokenJSON(made.ID, made.Row))
+}
+
+// decodeToken returns the terms of a new token, and its text if the request supplies one.
+func decodeToken(c echo.Context) (r cluster.TokenRequest, supplied string, err error) {
 	var role, ttl string
-	var domain, keyspace *string
+	var text, domain, keyspace *string
 	_, err = request.Decode(c, strictjson.NullIsAbsent,
+		strictjson.String("token", &text),
 		strictjson.String("role", &role),
 		strictjson.String("name", &r.Name),
 		strictjson.String("domain", &domain),
@@ -110,29 +142,34 @@ func decodeToken(c echo.Context) (r cluster.TokenRequest, err error) {
 		strictjson.String("ttl", &ttl),
 		strictjson.Custom("max_links", &r.MaxLinks, "a whole number, or 0 for no limit"))
 	if err != nil {
-		return r, err
+		return r, "", err
 	}
 	r.Domain = strictjson.Value(domain)
 	r.Keyspace = strictjson.Value(keyspace)
 
+	if text != nil {
+		if err := fsm.CheckSuppliedToken(*text); err != nil {
+			return r, "", problem.Field("token").Invalidf("%v", err)
+		}
+	}
 	if r.Role, err = access.ParseRole(role); err != nil {
-		return r, err
+		return r, "", err
 	}
 	if err := checkDomain(domain, r.Role); err != nil {
-		return r, err
+		return r, "", err
 	}
 	if err := checkKeyspace(keyspace, r.Role); err != nil {
-		return r, err
+		return r, "", err
 	}
 	if r.Checkout && (keyspace == nil || r.Role != pb.Role_KEYS) {
-		return r, problem.Invalidf("a token for a checkout needs a key space and the role keys").About("checkout")
+		return r, "", problem.Invalidf("a token for a checkout needs a key space and the role keys").About("checkout")
 	}
 	if err := access.CheckOwner("name", r.Name); err != nil {
-		return r, err
+		return r, "", err
 	}
 
 	r.TTL, err = parseTTL(ttl)
-	return r, err
+	return r, strictjson.Value(text), err
 }
 
 // checkDomain checks the domain to which a token is limited, or nil for none.

@@ -3,6 +3,7 @@ package webhooks
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"net"
 	"net/http"
 	"net/netip"
@@ -12,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/labstack/echo/v4"
 	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -116,7 +118,10 @@ func (h *Handler) Get(ctx context.Context, c echo.Context) error {
 // Create is POST /v1/webhooks.
 func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 	var secret *string
-	op, body, err := h.decodeWebhook(ctx, c, strictjson.NullIsAbsent, strictjson.String("secret", &secret))
+	var ifNotExists bool
+	op, body, err := h.decodeWebhook(ctx, c, strictjson.NullIsAbsent,
+		strictjson.String("secret", &secret),
+		strictjson.Bool("if_not_exists", &ifNotExists))
 	if err != nil {
 		return err
 	}
@@ -126,6 +131,12 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 	if op.Secret, err = webhookSecret(secret); err != nil {
 		return err
 	}
+
+	given := proto.CloneOf(op)
+	if secret == nil {
+		given.Secret = nil
+	}
+
 	if len(op.Headers.GetList()) == 0 { // so that it works during an upgrade
 		op.Headers = nil
 	}
@@ -134,7 +145,12 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 	}
 
 	op.Id, op.Create, op.Origin = "wh_"+strings.ToLower(rand.Text()[:10]), true, new(h.site.Origin(c.Request()))
-	return h.putWebhook(ctx, c, body, op)
+	op.Unique = ifNotExists
+	err = h.putWebhook(ctx, c, body, op)
+	if errors.Is(err, fsm.ErrWebhookExists) {
+		return h.serveExisting(ctx, c, given, err)
+	}
+	return err
 }
 
 // Update is PATCH /v1/webhooks/{id}.

@@ -103,6 +103,9 @@ var (
 	LastAdmin        = kindOf(fsm.ErrLastAdmin, http.StatusConflict, "last_admin").titled("The last admin token cannot be revoked")
 	TooManyLinks     = kindOf(fsm.ErrTooManyLinks, http.StatusConflict, "too_many_links")
 	TooManyTokens    = kindOf(fsm.ErrTooManyTokens, http.StatusConflict, "too_many_tokens").titled("Too many tokens")
+	TokenExists      = kindOf(fsm.ErrTokenExists, http.StatusConflict, "token_exists")
+	TokenRevoked     = kindOf(fsm.ErrTokenRevoked, http.StatusConflict, "token_revoked")
+	TokenExpired     = kindOf(fsm.ErrTokenExpired, http.StatusConflict, "token_expired")
 	DomainExists     = kindOf(fsm.ErrDomainExists, http.StatusConflict, "domain_exists")
 	DomainInUse      = kindOf(fsm.ErrDomainInUse, http.StatusConflict, "domain_in_use")
 	TooManyDomains   = kindOf(fsm.ErrTooManyDomains, http.StatusConflict, "too_many_domains")
@@ -113,6 +116,7 @@ var (
 	TooManyKeyspaces = kindOf(fsm.ErrTooManyKeyspaces, http.StatusConflict, "too_many_keyspaces")
 	WrongCluster     = newKind(http.StatusConflict, "wrong_cluster", "The node belongs to another cluster")
 
+	WebhookExists   = kindOf(fsm.ErrWebhookExists, http.StatusConflict, "webhook_exists")
 	TooManyWebhooks = kindOf(fsm.ErrTooManyWebhooks, http.StatusConflict, "too_many_webhooks")
 
 	CodeMistyped       = kindOf(fsm.ErrCodeMistyped, http.StatusBadRequest, "code_mistyped")
