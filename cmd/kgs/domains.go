@@ -22,7 +22,8 @@ func newDomains() *cobra.Command {
 
 func newDomainsAdd(f *remote.Flags) *cobra.Command {
 	var targets client.DomainTargets
-	return addSettingFlags(f, &targets, &cobra.Command{
+	var ifNotExists bool
+	cmd := addSettingFlags(f, &targets, &cobra.Command{
 		Use:   "add DOMAIN",
 		Short: "Add a domain",
 		Long: `Add a domain. Its host then serves only its own links, and no longer those of the default
@@ -32,9 +33,16 @@ certificate for it; otherwise add it to your own.`,
   kgs links create https://example.com/jobs --domain go.example.com --alias jobs`,
 		Args: cli.Args("DOMAIN"),
 		RunE: f.Run(remote.Show(domainRow, func(ctx context.Context, s *remote.Session, args []string) (client.Domain, error) {
-			return s.AddDomain(ctx, args[0], targets)
+			domain, err := s.AddDomain(ctx, args[0], targets)
+			if refusal, ok := errors.AsType[*client.Error](err); ok && ifNotExists && refusal.Code == client.CodeDomainExists {
+				return findSameDomain(ctx, s, args[0], targets, refusal)
+			}
+			return domain, err
 		})),
 	})
+
+	cmd.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed if the domain exists with the given settings")
+	return cmd
 }
 
 func newDomainsUpdate(f *remote.Flags) *cobra.Command {

@@ -77,6 +77,7 @@ var printing = map[string]struct{ args, route string }{
 	"kgs cluster clock":           {"", "GET /v1/cluster"},
 	"kgs cluster transfer-leader": {"n2", "POST /v1/cluster/transfer"},
 	"kgs token create":            {"--role read", "POST /v1/tokens"},
+	"kgs token generate":          {"", ""},
 	"kgs token list":              {"", "GET /v1/tokens"},
 	"kgs snapshot save":           {"new.backup", ""},
 	"kgs snapshot restore":        {"a.backup", "PUT /v1/cluster/snapshot"},

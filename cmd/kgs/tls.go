@@ -25,6 +25,8 @@ type tlsInit struct {
 	nodes []string
 	hosts []string
 	days  int
+
+	ifNotExists bool
 }
 
 // maxCertDays is longer than any CA is valid.
@@ -67,6 +69,7 @@ Keep ca.key away from the nodes: anyone who has it can add nodes to the cluster.
 	flags.StringSliceVar(&c.nodes, "nodes", nil, "`ID,...` of the nodes, as in 'kgs serve --node-id'")
 	flags.StringSliceVar(&c.hosts, "hosts", nil, "`HOST,...` names and addresses at which clients reach the nodes, in addition to localhost")
 	flags.IntVar(&c.days, "days", 825, "how long the certificates are valid; at most as long as their CA, which is valid for 10 years")
+	flags.BoolVar(&c.ifNotExists, "if-not-exists", false, "keep a node's files if they are valid, and have the same --hosts and --days")
 	as.Register(flags)
 	return cmd
 }
@@ -100,35 +103,57 @@ func (c tlsInit) validate() error {
 // hostName also allows wildcards such as *.example.org.
 var hostName = regexp.MustCompile(`^(\*\.)?[A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-9_])?$`)
 
-// run creates the files and describes their use. It creates nothing if any of the nodes already
-// has files.
+// run creates the files and describes their use. It creates nothing if any of the nodes has files
+// that it cannot keep.
 func (c tlsInit) run(out cli.Output) error {
-	for _, node := range c.nodes {
-		for _, path := range []string{certs.CertFile(c.dir, node), certs.KeyFile(c.dir, node)} {
-			if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
-				return fmt.Errorf("%s already exists, so nothing was created: leave %s out of --nodes, or move its .crt and .key away to renew them", path, node)
+	view := tlsView{CA: filepath.Join(c.dir, certs.CAFile)}
+	for _, id := range c.nodes {
+		node := tlsNode{ID: id, Cert: certs.CertFile(c.dir, id), Key: certs.KeyFile(c.dir, id)}
+		if path := node.existingFile(); path != "" {
+			if !c.ifNotExists {
+				return fmt.Errorf("%s already exists, so nothing was created: leave %s out of --nodes, or move its .crt and .key away to renew them", path, id)
 			}
+
+			var err error
+			node.Expires, view.Expires, err = c.checkExisting(id)
+			if err != nil {
+				return fmt.Errorf("%w; nothing was created: to get new files for %s, move its .crt and .key away", err, id)
+			}
+			node.Kept = true
 		}
+		view.Nodes = append(view.Nodes, node)
 	}
 
+	if !view.isUnchanged() {
+		if err := c.createMissing(&view); err != nil {
+			return err
+		}
+	}
+	return out.Print(view, view.table)
+}
+
+// createMissing creates the CA if there is none, and the files of the nodes that have none.
+func (c tlsInit) createMissing(view *tlsView) error {
 	authority, made, err := certs.OpenAuthority(c.dir)
 	if err != nil {
 		return err
 	}
 
-	view := tlsView{CA: filepath.Join(c.dir, certs.CAFile), Expires: authority.Expires()}
+	view.Expires = authority.Expires()
 	if made {
 		view.CAKey = filepath.Join(c.dir, "ca.key")
 	}
 
-	for _, node := range c.nodes {
-		expires, err := authority.Issue(node, c.hosts, time.Duration(c.days)*24*time.Hour)
+	for i, node := range view.Nodes {
+		if node.Kept {
+			continue
+		}
+		view.Nodes[i].Expires, err = authority.Issue(node.ID, c.hosts, time.Duration(c.days)*day)
 		if err != nil {
 			return err
 		}
-		view.Nodes = append(view.Nodes, tlsNode{node, certs.CertFile(c.dir, node), certs.KeyFile(c.dir, node), expires})
 	}
-	return out.Print(view, view.table)
+	return nil
 }
 
 // tlsView is the output of the command.
@@ -144,9 +169,29 @@ type tlsNode struct {
 	Cert    string    `json:"cert"`
 	Key     string    `json:"key"`
 	Expires time.Time `json:"expires_at"`
+	Kept    bool      `json:"kept,omitempty"` // the files existed
+}
+
+// existingFile returns one of the node's files that exists, or "".
+func (n tlsNode) existingFile() string {
+	for _, path := range []string{n.Cert, n.Key} {
+		if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
+			return path
+		}
+	}
+	return ""
+}
+
+func (v tlsView) isUnchanged() bool {
+	return !slices.ContainsFunc(v.Nodes, func(n tlsNode) bool { return !n.Kept })
 }
 
 func (v tlsView) table(t *display.Table) {
+	if v.isUnchanged() {
+		t.Line("all nodes have their certificates in %s; nothing was created", filepath.Dir(v.CA))
+		return
+	}
+
 	t.Head("FILE", "FOR", "EXPIRES")
 	if v.CAKey != "" {
 		t.Row(v.CA, "all nodes and clients", display.Time(v.Expires))
@@ -154,8 +199,10 @@ func (v tlsView) table(t *display.Table) {
 	}
 
 	for _, n := range v.Nodes {
-		t.Row(n.Cert, n.ID, display.Time(n.Expires))
-		t.Row(n.Key, n.ID+" only")
+		if !n.Kept {
+			t.Row(n.Cert, n.ID, display.Time(n.Expires))
+			t.Row(n.Key, n.ID+" only")
+		}
 	}
 
 	t.Line(`

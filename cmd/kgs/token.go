@@ -22,11 +22,12 @@ import (
 func newToken() *cobra.Command {
 	f := &remote.Flags{}
 	return f.Register(cli.NewGroup("token", "Manage the tokens of clients",
-		newTokenCreate(f), newTokenList(f), newTokenRevoke(f), newTokenRecover(f)))
+		newTokenCreate(f), newTokenGenerate(f), newTokenList(f), newTokenRevoke(f), newTokenRecover(f)))
 }
 
 func newTokenCreate(f *remote.Flags) *cobra.Command {
 	var token client.NewToken
+	var file string
 	cmd := &cobra.Command{
 		Use:   "create --role ROLE",
 		Short: "Create a token, which is shown only once",
@@ -36,10 +37,16 @@ func newTokenCreate(f *remote.Flags) *cobra.Command {
   keys    take and return keys; verify, redeem and revoke codes
   write   create links, and change and delete its own
   editor  change and delete everybody's links, and change their owners
-  admin   everything else, such as members, key spaces, backups and tokens`,
+  admin   everything else, such as members, key spaces, backups and tokens
+
+With --from-file, the cluster registers your token instead, as from 'kgs token generate'.
+Repeating that with the same flags changes nothing. Other flags are refused, and so is a
+token that was revoked or has expired.`,
 		Example: `  kgs token create --role write --name shop
   kgs token create --role keys --name worker --ttl 720h --format json
-  kgs token create --role keys --name till --keyspace gifts --checkout`,
+  kgs token create --role keys --name till --keyspace gifts --checkout
+  kgs token generate >shop.token
+  kgs token create --role write --name shop --from-file shop.token`,
 		Args: cli.Args(),
 	}
 
@@ -50,9 +57,18 @@ func newTokenCreate(f *remote.Flags) *cobra.Command {
 	addDomainFlag(f, cmd, &token.Domain, "the only `DOMAIN` whose links the token can read and change (default: all)")
 	cmd.Flags().StringVar(&token.Keyspace, "keyspace", "", "`NAME` of the only key space that the token can use, with the role read or keys (default: all)")
 	cmd.Flags().BoolVar(&token.Checkout, "checkout", false, "let the token only verify, redeem and undo; it needs --role keys and --keyspace")
+	cmd.Flags().StringVar(&file, "from-file", "", "`FILE` with the token to register, or - for stdin (default: a new random token)")
 	cli.CompleteFlag(cmd, "keyspace", f.Complete(completeKeyspaces))
 	cmd.RunE = f.Run(remote.Show(createdTokenRows, func(ctx context.Context, s *remote.Session, _ []string) (client.Token, error) {
-		return s.CreateToken(ctx, token)
+		if file == "" {
+			return s.CreateToken(ctx, token)
+		}
+
+		text, err := readSuppliedToken(cmd, file)
+		if err != nil {
+			return client.Token{}, cli.Local(fmt.Errorf("--from-file: %w", err))
+		}
+		return s.RegisterToken(ctx, text, token)
 	}))
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if token.Role == "" {
@@ -61,14 +77,45 @@ func newTokenCreate(f *remote.Flags) *cobra.Command {
 		if cmd.Flags().Changed("ttl") && token.TTL <= 0 {
 			return cli.UsageError(cmd, "--ttl %s: want more than 0", token.TTL)
 		}
-		return nil
+		if file == "-" && cmd.Flag("token-file").Value.String() == "-" {
+			return cli.UsageError(cmd, "--from-file and --token-file cannot both read stdin")
+		}
+		return cli.RefuseEmpty(cmd, "from-file")
 	}
 
 	return cmd
 }
 
+func readSuppliedToken(cmd *cobra.Command, file string) (string, error) {
+	text, err := cli.ReadSecret(cmd, file)
+	if err != nil {
+		return "", err
+	}
+	if err := fsm.CheckSuppliedToken(text); err != nil {
+		return "", fmt.Errorf("%s: %w; 'kgs token generate' prints one", file, err)
+	}
+	return text, nil
+}
+
+func newTokenGenerate(f *remote.Flags) *cobra.Command {
+	return &cobra.Command{
+		Use:   "generate",
+		Short: "Print a random token, without a cluster",
+		Long: `Print a random token. It is not valid until you give it to a cluster, with
+'kgs token create --from-file' or 'kgs serve --admin-token-file'.`,
+		Example: `  kgs token generate >admin.token`,
+		Args:    cli.Args(),
+		// f.Run would fail if KGS_TOKEN_FILE names the file that this command fills.
+		RunE: func(cmd *cobra.Command, _ []string) error { return printToken(f, cmd, fsm.NewToken()) },
+	}
+}
+
+func printToken(f *remote.Flags, cmd *cobra.Command, token string) error {
+	return f.Format.Output(cmd).Print(map[string]any{"token": token}, func(t *display.Table) { t.Line("%s", token) })
+}
+
 func createdTokenRows(t *display.Table, made client.Token) {
-	t.Row("token", made.Text)
+	t.RowIf(made.Text != "", "token", made.Text)
 	t.Row("id", made.ID)
 	t.Row("role", made.Role)
 	t.Row("name", made.Name)
@@ -103,7 +150,7 @@ token in DIR/admin.token. Earlier tokens stay valid.`,
 			if err != nil {
 				return err
 			}
-			return f.Format.Output(cmd).Print(map[string]any{"token": token}, func(t *display.Table) { t.Line("%s", token) })
+			return printToken(f, cmd, token)
 		},
 	}
 

@@ -124,6 +124,7 @@ If the receiver needs a header such as Authorization, put it into a file for --h
 
 	addWebhookFlags(cmd, &w)
 	cmd.Flags().BoolVar(&w.Paused, "paused", false, "keep the events until 'kgs webhooks resume'")
+	cmd.Flags().BoolVar(&w.IfNotExists, "if-not-exists", false, "create none if a webhook has the URL or the name; succeed if that one has the given settings")
 	return addSecretFlag(cmd, &w.Secret)
 }
 

@@ -27,7 +27,9 @@ func (f *nodeFlags) check() (cluster.Config, nodeTLS, error) {
 	certificates, err := f.tls.open(f.nodeID, f.acme.email != "")
 	_, badRoots := f.acme.roots()
 	_, badSignIn := f.signInConfig()
-	return config, certificates, errors.Join(err, badRoots, f.traces.CheckFiles(), f.checkOpen(), wrongSetting(f.checkDataDir()), f.geo.open(), badSignIn)
+	adminToken, badAdminToken := f.readAdminToken()
+	config.FirstAdminToken = adminToken
+	return config, certificates, errors.Join(err, badRoots, f.traces.CheckFiles(), f.checkOpen(), wrongSetting(f.checkDataDir()), f.geo.open(), badSignIn, badAdminToken)
 }
 
 // checkDataDir refuses a data directory that is a file or belongs to another node.

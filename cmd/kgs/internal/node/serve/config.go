@@ -97,7 +97,7 @@ func effectiveSettings(f *nodeFlags, flags *pflag.FlagSet, from settings.Sources
 		if used, ok := adjusted[flag.Name]; ok && used.Value != row.Value {
 			row = used
 		}
-		row.Value = settings.WithoutPassword(row.Value)
+		row.Value = settings.WithoutTokens(settings.WithoutPassword(row.Value))
 		rows = append(rows, row)
 	})
 

@@ -31,7 +31,7 @@ type nodeFlags struct {
 	removeDeadAfter               time.Duration
 	catchUpMiB                    int
 	baseURL                       string
-	auth                          string
+	auth, adminTokenFile          string
 	corsOrigins                   []string
 	logLevel, logFormat           string
 	config                        string
@@ -44,6 +44,8 @@ type nodeFlags struct {
 	tls                           tlsFlags
 	acme                          acmeFlags
 	limits                        limitFlags
+
+	adminTokenFault error // set by check
 }
 
 // newNodeFlags returns the default settings, and the flags that change them.
@@ -74,6 +76,7 @@ func (f *nodeFlags) register(flags *pflag.FlagSet) {
 	flags.IntVar(&f.catchUpMiB, "catch-up-mib", 96, "MiB per second at which this node, while it leads, sends the whole state to nodes that are new or were away for long, all together; more shortens that, but takes disk, CPU and network from clients")
 	flags.StringVar(&f.baseURL, "base-url", "", "`URL` with which short links start, such as https://s.example/go (default: scheme and host of each request)")
 	settings.AuthFlag(flags, &f.auth)
+	flags.StringVar(&f.adminTokenFile, "admin-token-file", "", "`FILE` with the first admin token, from 'kgs token generate'; only used while the cluster has no admin token (default: the leader creates one)")
 	f.signIn.register(flags)
 	flags.StringSliceVar(&f.corsOrigins, "cors-origins", nil, "`ORIGIN,...` of web pages that may use the API, such as https://app.example.org, or *; needs --auth on (default none)")
 	f.tls.register(flags)

@@ -27,6 +27,7 @@ func (p *process) report() cluster.ProcessReport {
 // currentFaults returns the faults of the settings, or "".
 func (p *process) currentFaults() string {
 	p.checkBaseURL() // it depends on the domains
+	p.faults.set("--admin-token-file", p.flags.adminTokenFault)
 	return p.faults.String()
 }
 

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -26,6 +27,32 @@ func showAdminToken(stdout io.Writer) func(text, file string) {
 	}
 }
 
+// readAdminToken returns the token in --admin-token-file, or why the node cannot start. A node with
+// data can do without the file, so that a lost file does not keep a running cluster down. It keeps the
+// error in adminTokenFault.
+func (f *nodeFlags) readAdminToken() (string, error) {
+	if f.adminTokenFile == "" {
+		return "", nil
+	}
+	if f.auth != "on" {
+		return "", wrongSetting(errors.New("--admin-token-file needs --auth on: without tokens, everybody is an admin"))
+	}
+
+	text, err := readSecret(f.adminTokenFile)
+	if err == nil {
+		err = fsm.CheckSuppliedToken(text)
+	}
+
+	switch {
+	case err == nil:
+		return text, nil
+	case nodedir.HasNode(f.dataDir):
+		f.adminTokenFault = err
+		return "", nil
+	}
+	return "", fmt.Errorf("--admin-token-file: %w; 'kgs token generate >FILE' creates such a file", err)
+}
+
 // isOpen reports whether anybody who can reach the HTTP address from another machine is an admin.
 func (f *nodeFlags) isOpen() bool { return f.auth != "on" && f.facesStrangers() }
 
@@ -45,6 +72,9 @@ func (f *nodeFlags) checkOpen() error {
 
 // explainTokens logs what may surprise an operator about tokens when the node starts.
 func (f *nodeFlags) explainTokens(required bool, tokens []fsm.IdentifiedToken, log hclog.Logger) {
+	if f.adminTokenFault != nil {
+		log.Warn("cannot use --admin-token-file; if the cluster has no admin token, the leader creates one", "reason", f.adminTokenFault)
+	}
 	if f.auth == "on" && !f.tls.forCluster() {
 		log.Warn("tokens do not protect the cluster port: without TLS, anybody who can reach it can join a node and become an admin", "address", f.clusterAddr)
 	}

@@ -57,7 +57,7 @@ func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reade
 		text = string(lines)
 	}
 
-	fmt.Fprintf(cmd.ErrOrStderr(), "%s %s\n", display.TerminalOf(stderr).Paint(display.Bad, cmd.CommandPath()+":"), text)
+	fmt.Fprintf(cmd.ErrOrStderr(), "%s %s\n", display.TerminalOf(stderr).Paint(display.Bad, cmd.CommandPath()+":"), settings.WithoutTokens(text))
 	return err
 }
 

@@ -149,6 +149,12 @@ func WithoutPassword(value string) string {
 	return password.ReplaceAllString(value, "${1}xxxxx@")
 }
 
+var token = regexp.MustCompile(`(kgs_[0-9A-Za-z]{8}_)[\w-]{43}`)
+
+// WithoutTokens replaces the secret of each token in a text. A user may have given a token in place
+// of its file's name.
+func WithoutTokens(text string) string { return token.ReplaceAllString(text, "${1}xxxxx") }
+
 // AuthFlag adds the flag --auth, for serve and dev.
 func AuthFlag(flags *pflag.FlagSet, into *string) {
 	flags.StringVar(into, "auth", "off", "on or off: whether clients need tokens, see 'kgs help token'; the same on every node")
