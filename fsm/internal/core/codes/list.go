@@ -166,7 +166,12 @@ func (l *lister) addRun(next codeID, end uint64, take *pb.Take) {
 func (l *lister) addStep(tier spacerow.Length, first codeID, end uint64, take *pb.Take) uint64 {
 	step := keyspace.Run{From: first.pos, To: end}
 	keys := tier.Perm.AppendKeys(nil, step.From, step.Len())
-	uses := l.readUses(first, end)
+
+	// The counts save a scan for each unused batch. That matters if batches have one code each.
+	var uses map[uint64]*pb.CodeUse
+	if take.Counts.GetRedemptions() > 0 || take.Counts.GetRevoked() > 0 {
+		uses = l.readUses(first, end)
+	}
 
 	pos := step.From
 	for key := range slices.Chunk(keys, tier.Perm.Space().KeyLength()) {
