@@ -13,7 +13,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// TakeKeys issues keys. Nobody else gets them, unless the caller returns them.
+// TakeKeys issues keys. Nobody else gets them, unless the caller returns them afterwards. So a retry
+// with the same idempotency key fails with fsm.ErrKeysReturned once one of its keys was returned, and
+// with fsm.ErrCodeRevoked once all its codes are revoked.
 func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 	if r.Count < 1 {
 		return Keys{}, fmt.Errorf("cluster: %d keys asked for", r.Count)

@@ -44,6 +44,10 @@ var (
 		"existing aliases are still being checked for a new key space: try again in a few seconds")
 )
 
+// ErrKeysReturned refuses the retry of a request for keys, because some of its keys were returned
+// and may go to another caller. It has no code of its own in a result: see [Machine.CheckReplay].
+var ErrKeysReturned = errors.New("keys of the first answer were returned")
+
 // The refusals that concern codes.
 var (
 	ErrNotRedeemable    = newRefusal(pb.Code_NOT_REDEEMABLE, "the key space was not created as redeemable")

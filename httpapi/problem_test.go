@@ -42,6 +42,7 @@ var nodeErrors = []struct {
 	{"fsm.ErrNotRedeemable", fsm.ErrNotRedeemable, 409, "not_redeemable"},
 	{"fsm.ErrRedeemable", fsm.ErrRedeemable, 409, "keyspace_redeemable"},
 	{"fsm.ErrStandalone", fsm.ErrStandalone, 409, "keyspace_standalone"},
+	{"fsm.ErrKeysReturned", fsm.ErrKeysReturned, 409, "keys_returned"},
 	{"fsm.ErrKeyspaceRetired", fsm.ErrKeyspaceRetired, 409, "keyspace_retired"},
 	{"fsm.ErrKeyspaceInUse", fsm.ErrKeyspaceInUse, 409, "keyspace_in_use"},
 	{"cluster.ErrNoLeader", cluster.ErrNoLeader, 503, "no_leader"},

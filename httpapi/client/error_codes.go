@@ -64,6 +64,7 @@ const (
 	CodeLinkChanged        = "link_changed"
 	CodeKeyNotTaken        = "key_not_taken"
 	CodeKeyBound           = "key_bound"
+	CodeKeysReturned       = "keys_returned"
 	CodeNotReturnable      = "not_returnable"
 	CodeRefused            = "refused"
 	CodeUpgradePending     = "upgrade_pending"

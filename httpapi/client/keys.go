@@ -28,6 +28,9 @@ type Keys struct {
 // Take takes count keys, from 1 to 100,000, of a key space; "" is the default key space. If a
 // response is lost, so are its keys, except with WithIdempotencyKey. The codes of a redeemable
 // key space are issued only once. See the package comment.
+//
+// A call that repeats an idempotency key fails with CodeKeysReturned once any of its keys was
+// returned, and with CodeCodeRevoked once all its codes are revoked. Use a new idempotency key then.
 func (c *Client) Take(ctx context.Context, keyspace string, count int, opts ...Option) (Keys, error) {
 	o := optionsOf(opts)
 	call := &call{method: http.MethodPost, path: "/v1/keys", takes: count, result: (*Keys)(nil)}

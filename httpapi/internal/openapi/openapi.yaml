@@ -72,8 +72,10 @@ paths:
         the keys cannot be returned. If the key space has blocked words, a text request for more than 10,000 keys is `not_acceptable`. Take many keys as JSON.
 
         The keys of a redeemable key space are codes. Send an `Idempotency-Key` for them: if the response is lost, they are issued anyway.
+
+        A retry with the same `Idempotency-Key` is refused once any of its keys was returned (`keys_returned`), or all of its codes are revoked (`code_revoked`).
       parameters: [Idempotency-Key, PreferBuffered]
-      x-codes: [wrong_domain, not_acceptable, not_redeemable, invalid_times, keyspace_not_found, keyspace_exhausted, keyspace_retired, idempotency_mismatch, too_many_records]
+      x-codes: [wrong_domain, not_acceptable, not_redeemable, invalid_times, keyspace_not_found, keyspace_exhausted, keyspace_retired, keys_returned, code_revoked, idempotency_mismatch, too_many_records]
       requestBody:
         content:
           application/json: {schema: TakeKeys, example: {count: 2}}

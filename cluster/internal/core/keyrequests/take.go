@@ -16,6 +16,7 @@ package keyrequests
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
@@ -112,6 +113,9 @@ func (h *Handler) TakeCodes(ctx context.Context, op *pb.TakeCodes, idem *pb.Idem
 // lease writes a command whose result grants positions, and returns their keys.
 func (h *Handler) lease(ctx context.Context, space string, cmd *pb.Command) ([]keybuf.Grant, *pb.Result, error) {
 	result, err := h.write(ctx, cmd).Get()
+	if errors.Is(err, fsm.ErrNotReturnable) { // see fsm.Machine.CheckReplay
+		return nil, nil, fmt.Errorf("%w: other callers can get them; use a new idempotency key", fsm.ErrKeysReturned)
+	}
 	if err != nil {
 		return nil, nil, err
 	}

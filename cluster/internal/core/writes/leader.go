@@ -60,6 +60,7 @@ func (l *Leader) proposeAll(ctx context.Context, commands []*pb.Command, wait is
 	// needs one after all, the retry adds it.
 	answers := l.submit(ctx, commands, keyUnlessURLExists, wait)
 	l.retryTransient(ctx, commands, answers, wait)
+	checkReplays(l.Machine, commands, answers)
 	return answers
 }
 

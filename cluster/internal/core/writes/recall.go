@@ -48,7 +48,7 @@ func (w *Writer) recallAnswers(ctx context.Context, commands []*pb.Command, answ
 
 	for i, index := range indexes {
 		if stored[i] != nil {
-			answers[index] = propose.Answer{Result: stored[i]}
+			answers[index] = checkedAnswer(w.cfg.Machine, candidates[i], stored[i])
 		}
 	}
 }
@@ -97,18 +97,19 @@ const recallTimeout = 200 * time.Millisecond
 
 // recallOrRefuse answers commands on a node that cannot apply them, as on a completely full disk.
 // A retry gets its stored answer, and any other command gets the refusal. An old state is good
-// enough to find an answer, but not to accept a token, which may have been revoked since.
+// enough to find an answer, but not to accept a token, which may have been revoked since, or to
+// replay keys, which may have been returned.
 func (w *Writer) recallOrRefuse(ctx context.Context, commands []*pb.Command, refusal error) []propose.Answer {
 	answers := propose.FailAll(len(commands), refusal)
 	if !slices.ContainsFunc(commands, hasIdempotencyKey) {
 		return answers
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, recallTimeout)
+	catchUpCtx, cancel := context.WithTimeout(ctx, recallTimeout)
 	defer cancel()
 
 	// The first attempt may have gone through another node, so this one may lack its answer.
-	caughtUp := w.cfg.Reads.CatchUp(ctx) == nil
+	caughtUp := w.cfg.Reads.CatchUp(catchUpCtx) == nil
 	now := w.cfg.Now().UnixMilli()
 
 	token := Token(ctx)
@@ -120,8 +121,11 @@ func (w *Writer) recallOrRefuse(ctx context.Context, commands []*pb.Command, ref
 	// After an error nothing is found, and the refusal remains.
 	stored, _ := w.cfg.Machine.Answered(commands, now)
 	for i, result := range stored {
-		if result != nil {
-			answers[i] = propose.Answer{Result: result}
+		switch {
+		case fsm.ReplaysKeys(result) && !caughtUp:
+			answers[i] = w.replayAtLeader(ctx, commands[i], refusal)
+		case result != nil:
+			answers[i] = checkedAnswer(w.cfg.Machine, commands[i], result)
 		}
 	}
 	return answers

@@ -29,6 +29,13 @@
 //
 // # Invariants
 //
+// A key in a successful answer, also in a replayed one, goes to nobody else unless its caller returns
+// it afterwards. The stored answer outlives a return: a job takes keys, fails, returns them, and runs
+// again with the same idempotency key. So a replay is refused once one of its keys was returned, or
+// all of its codes are revoked (replays.go). The leader decides that, because a follower may lack the
+// return, and a retry must not wait for a follower that lags. A front end decides only after it has
+// caught up. See TestP1_ReturnedKeysAreNotReplayed, and the tests beside it.
+//
 // No buffer outlives a burn or an exclusion, or the leader would still issue those keys from
 // memory. So the leader first takes the keys out of its buffers, and binds the command to its term
 // (burn.go, exclude.go). TestAFloorIsNotProposedInALaterTerm checks the latter for floors. For what

@@ -67,6 +67,13 @@ func (r Reader) Space() (*pb.CodeSpace, error) {
 	return row, schema.GetRow(r.db, store.Codes, rowPrefix(spaceRows, r.lengths[0].ID), row)
 }
 
+// IsAllRevoked reports whether all codes of a batch are revoked, together or one by one.
+func (r Reader) IsAllRevoked(take uint64) (bool, error) {
+	row := &pb.Take{}
+	err := schema.GetRow(r.db, store.Codes, takeID(r.lengths[0].ID, take).key(), row)
+	return row.Id != 0 && row.Counts.GetRevoked() >= row.Counts.GetIssued(), err
+}
+
 // State is the state of a code.
 type State struct {
 	Code    string   // the canonical spelling; "" if the code is mistyped

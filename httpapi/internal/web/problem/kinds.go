@@ -95,6 +95,7 @@ var (
 	LinkChanged      = kindOf(fsm.ErrLinkChanged, http.StatusConflict, "link_changed")
 	KeyNotTaken      = kindOf(fsm.ErrKeyNotTaken, http.StatusConflict, "key_not_taken")
 	KeyBound         = kindOf(fsm.ErrKeyBound, http.StatusConflict, "key_bound")
+	KeysReturned     = kindOf(fsm.ErrKeysReturned, http.StatusConflict, "keys_returned")
 	NotReturnable    = kindOf(fsm.ErrNotReturnable, http.StatusConflict, "not_returnable")
 	Refused          = newKind(http.StatusConflict, "refused", "The cluster refused the change")
 	UpgradePending   = newKind(http.StatusConflict, "upgrade_pending", "All nodes must be upgraded first")

@@ -1,0 +1,58 @@
+package fsm
+
+import (
+	"cmp"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/core/codes"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/keytable"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// ReplaysKeys reports whether a result repeats the keys or codes that an earlier request has got.
+func ReplaysKeys(result *pb.Result) bool {
+	return result.GetReplayed() && len(result.Grants) > 0
+}
+
+// CheckReplay returns what the caller of cmd may get for a result. That is the result itself, unless
+// it replays keys of which some were returned since, or codes that are all revoked. Then it is a
+// refusal with the log index of the result. The state must be at least as new as the caller's
+// request.
+//
+// The refusal of returned keys has the code NOT_RETURNABLE, which no lease gets otherwise, and which
+// means [ErrKeysReturned] here. A front end of an older release would report a new code as an
+// internal error, and its clients would retry.
+func (m *Machine) CheckReplay(cmd *pb.Command, result *pb.Result) (*pb.Result, error) {
+	if !ReplaysKeys(result) {
+		return result, nil
+	}
+
+	lengths, err := m.publishedLengths(cmp.Or(cmd.GetLease().GetKeyspace(), cmd.GetTakeCodes().GetKeyspace()))
+	if err != nil {
+		return nil, err
+	}
+
+	if cmd.GetTakeCodes() != nil {
+		revoked, err := codes.NewReader(m.db, lengths).IsAllRevoked(result.Take)
+		if !revoked {
+			return result, err
+		}
+		return refuseReplay(result, pb.Code_CODE_REVOKED, "all codes of the first answer are revoked"), err
+	}
+
+	returned, err := keytable.WasReturned(m.db, lengths[0].ID, result)
+	if !returned {
+		return result, err
+	}
+	return refuseReplay(result, pb.Code_NOT_RETURNABLE, ErrKeysReturned.Error()), nil
+}
+
+// refuseReplay returns the refusal that replaces a stored result. It needs the log index: a front
+// end takes a refusal without one for a node's own, and replaces it by the stored result.
+func refuseReplay(stored *pb.Result, code pb.Code, why string) *pb.Result {
+	return &pb.Result{
+		Code:   code,
+		Detail: why + "; use a new idempotency key",
+		Index:  stored.Index,
+		Term:   stored.Term,
+	}
+}
