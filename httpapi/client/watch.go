@@ -11,6 +11,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	observer "github.com/kgs-cluster/kgs/internal/attempt"
 )
 
 // Kinds of an Event.
@@ -110,6 +112,7 @@ func (c *Client) Watch(ctx context.Context, after string, handle func(Event) err
 		}
 
 		errs[at] = &addressError{c.nodes[at].name, c.nodes[at].withProxy(err)}
+		observer.Waiting(ctx, errs[at])
 		fails++
 		late := fails >= maxRounds*len(c.nodes)
 		switch {
@@ -192,6 +195,7 @@ func (c *Client) watchAt(ctx context.Context, at int, w *watching, awaitsLeader 
 		event = Event{}
 		data = ""
 		got = true
+		observer.Done(ctx)
 	}
 
 	if err := lines.Err(); err != nil {

@@ -1,4 +1,5 @@
-// Package attempt lets the drill ask the Go client which attempt of a call was answered.
+// Package attempt lets the command line see the attempts of the Go client: why a call still waits,
+// and for the drill, which attempt was answered.
 //
 // Package httptrace cannot tell that. It may report several connections for one request, and it
 // does not say which of two overlapping attempts got the response.
@@ -20,5 +21,34 @@ func Watch(ctx context.Context) (watched context.Context, answered *int) {
 func Answered(ctx context.Context, number int) {
 	if answered, ok := ctx.Value(key{}).(*int); ok {
 		*answered = number
+	}
+}
+
+// An Observer learns when calls wait for an answer. Its methods must be safe for concurrent use.
+type Observer interface {
+	// Waiting is called when a call begins to wait, and with the cause after each failed attempt.
+	Waiting(cause error)
+	// Done is called when a call has got an answer, or has given up.
+	Done()
+}
+
+type observerKey struct{}
+
+// Observe returns a context whose calls report to o.
+func Observe(ctx context.Context, o Observer) context.Context {
+	return context.WithValue(ctx, observerKey{}, o)
+}
+
+// Waiting tells the Observer of ctx, if it has one, that a call waits. cause may be nil.
+func Waiting(ctx context.Context, cause error) {
+	if o, ok := ctx.Value(observerKey{}).(Observer); ok {
+		o.Waiting(cause)
+	}
+}
+
+// Done tells the Observer of ctx, if it has one, that a call waits no longer.
+func Done(ctx context.Context) {
+	if o, ok := ctx.Value(observerKey{}).(Observer); ok {
+		o.Done()
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/settings"
+	"github.com/kgs-cluster/kgs/internal/attempt"
 )
 
 const (
@@ -109,6 +110,8 @@ type readiness struct {
 // await returns the answers once the update may begin, or once waiting is of no more use.
 func (r rollout) await(ctx context.Context, f *remote.Flags) []readiness {
 	deadline := time.Now().Add(f.Timeout)
+	defer attempt.Done(ctx)
+
 	for {
 		answers := askAll(ctx, f.HTTPClient(), f.Addrs)
 		if !slices.ContainsFunc(answers, readiness.isReady) {
@@ -117,6 +120,7 @@ func (r rollout) await(ctx context.Context, f *remote.Flags) []readiness {
 		}
 
 		_, err := r.judge(answers)
+		attempt.Waiting(ctx, err)
 		if err == nil ||
 			errors.Is(err, errDeletesVoters) ||
 			errors.Is(err, errNotOneCluster) ||

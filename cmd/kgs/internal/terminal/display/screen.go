@@ -15,6 +15,13 @@ const (
 	clearBelow  = "\x1b[J"
 )
 
+// ClearLine empties the current line if w is a terminal.
+func ClearLine(w io.Writer) {
+	if IsTerminal(w) {
+		fmt.Fprint(w, "\r"+clearLine)
+	}
+}
+
 // Screen redraws a whole terminal. It uses the alternate screen, so the terminal keeps its
 // previous content.
 type Screen struct {

@@ -1,0 +1,71 @@
+package main
+
+import (
+	"context"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+func TestCommandsSayWhyTheyWait(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the commands wait in silence for some seconds")
+	}
+
+	backup := filepath.Join(t.TempDir(), "old.backup")
+	check.Equal(t, kgs.Run(t, "", "snapshot", "save", backup, "--addr", oneNode(t)).Code, cli.ExitOK)
+
+	noLeader := clitest.Answer(http.StatusServiceUnavailable, `{"status":503,"code":"no_leader","title":"The cluster has no leader"}`)
+	url := clitest.API(t, map[string]http.HandlerFunc{
+		"/v1/": func(w http.ResponseWriter, r *http.Request) {
+			interrupt.Sleep(r.Context(), 2*time.Second) // a node holds a request while it waits for a leader
+			noLeader(w, r)
+		},
+		"GET /readyz": func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("X-Kgs-Node", "n1")
+			http.Error(w, "[+]cluster ok\n[-]leader no leader is known", http.StatusServiceUnavailable)
+		},
+	})
+
+	var commands sync.WaitGroup
+	defer commands.Wait()
+
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+
+	// All commands wait at the same time.
+	const aboutBackups = "most links still redirect, but no node can save or restore a backup"
+	wants := map[string]string{
+		"snapshot save " + backup + ".new":                 aboutBackups,
+		"snapshot restore " + backup:                       aboutBackups,
+		"snapshot status":                                  aboutBackups,
+		"snapshot cancel 5f0c2a9be1d47308":                 aboutBackups,
+		"links restore " + backup + " --all":               "most links still redirect",
+		"keys exclude " + clitest.WriteFile(t, "abcdef\n"): "most links still redirect",
+		"keys take --timeout 1h":                           "most links still redirect",
+		"cluster remove n3":                                "most links still redirect",
+		"links watch --timeout 1h":                         "most links still redirect",
+		"cluster check --timeout 1h":                       "no leader is known",
+	}
+	stderrs := map[string]*clitest.Buffer{}
+	for command := range wants {
+		stderr := &clitest.Buffer{}
+		stderrs[command] = stderr
+		commands.Go(func() {
+			kgs.RunIO(ctx, append(strings.Fields(command), "--addr", url), strings.NewReader(""), &clitest.Buffer{}, stderr)
+		})
+	}
+
+	for command, stderr := range stderrs {
+		check.AwaitTrue(t, command+" says why it waits", func() bool { return strings.Contains(stderr.String(), ": still waiting: ") })
+		clitest.CheckContains(t, stderr.String(), "no leader is known", wants[command])
+	}
+}
