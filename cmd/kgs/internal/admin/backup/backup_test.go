@@ -391,3 +391,17 @@ func TestABackupOfANewerReleaseIsNotCalledDamaged(t *testing.T) {
 	})
 	check.Error(t, err, "upgrade kgs on this machine", "from a newer release")
 }
+
+func TestSaveToAFileWarnsOfAnUnusedEndpoint(t *testing.T) {
+	file := golden(t)
+	url := clitest.API(t, map[string]http.HandlerFunc{
+		"GET /v1/cluster/snapshot": func(w http.ResponseWriter, _ *http.Request) { w.Write(file) },
+	})
+
+	got := kgs.Run(t, "", "snapshot", "save", filepath.Join(t.TempDir(), "a.backup"), "--addr", url, "--s3-endpoint", url)
+
+	if got.Code != cli.ExitOK {
+		t.Errorf("got %+v, want Code = %v", got, cli.ExitOK)
+	}
+	clitest.CheckOneLine(t, got.Stderr, "is a file on this machine", "s3://BUCKET/NAME")
+}

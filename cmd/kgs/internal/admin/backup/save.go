@@ -53,6 +53,10 @@ func (f *commandFlags) save(ctx context.Context, s *remote.Session, path string)
 		return cli.Local(err)
 	}
 
+	if f.s3 != (s3Flags{}) && !isS3(path) && path != stdio {
+		fmt.Fprintf(s.Stderr, "warning: %s is a file on this machine, so --s3-endpoint and --s3-region have no effect: for a bucket, write s3://BUCKET/NAME\n", path)
+	}
+
 	stream, err := openStream(ctx, s, path)
 	if err != nil {
 		return cli.Local(err)

@@ -56,6 +56,9 @@ func (f *Schedule) Check() (err error) {
 	return nil
 }
 
+// Dir returns the value of --backup-dir, and whether that is in a bucket.
+func (f *Schedule) Dir() (dir string, isBucket bool) { return f.dir, isS3(f.dir) }
+
 // Start writes backups until ctx ends, if there is a directory for them. end waits until that has
 // stopped.
 func (f *Schedule) Start(ctx context.Context, node *cluster.Node, log hclog.Logger, registry prometheus.Registerer) (end func()) {

@@ -93,6 +93,10 @@ process immediately. The pid is in DIR/kgs.pid.`,
 				}
 			}
 
+			for _, warning := range f.ineffectiveSettings(cmd.Flags(), from) {
+				log.Warn(warning)
+			}
+
 			p := &process{
 				flags:   f,
 				version: version,

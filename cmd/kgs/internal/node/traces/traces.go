@@ -40,6 +40,12 @@ func (f *Flags) Check() error {
 	return err
 }
 
+// Warnings describes the settings that are ignored. Start logs the same.
+func (f *Flags) Warnings() []string {
+	to, _ := f.open() // Check and CheckFiles report the error
+	return to.warnings
+}
+
 // CheckFiles checks the rest of what Start needs if there is a collector: its certificates.
 func (f *Flags) CheckFiles() error {
 	_, err := f.open()
