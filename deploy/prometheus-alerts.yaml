@@ -16,6 +16,7 @@ groups:
           description: >-
             A majority of the voters must run and reach one another on the cluster port. Look at GET /readyz?verbose
             of each node, and start what is down, unless one names another side of the cluster. Nodes that Prometheus cannot reach may still work.
+            If all nodes have new addresses, restart one node with the new cluster addresses in --join.
             Only if a majority's disks are permanently lost, continue with the newest survivor: 'kgs help cluster recover'.
 
       - alert: KgsDown
@@ -324,7 +325,10 @@ groups:
           description: Its log says why, under the name backup. A full disk and missing rights in a bucket are the usual reasons.
 
       - alert: KgsCertificateEnds
-        expr: kgs_tls_certificate_expiry_seconds{job="kgs"} - time() < 14 * 86400
+        # A certificate with a short lifetime is due later. Nodes up to 0.12.0 do not say when.
+        expr: >-
+          kgs_tls_certificate_expiry_seconds{job="kgs"} - time() < 14 * 86400
+          unless kgs_tls_certificate_renewal_timestamp_seconds{job="kgs"} > time()
         labels: {severity: warning}
         annotations:
           runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgscertificateends

@@ -54,6 +54,8 @@ func OpenAuthority(dir string) (a *Authority, made bool, err error) {
 	case errors.Is(err, fs.ErrNotExist) && !exists(certPath) && !exists(keyPath):
 		a, err = newAuthority(dir)
 		return a, true, err
+	case errors.As(err, new(textfile.KeyPairError)):
+		return nil, false, fmt.Errorf("the CA in %s: %w", dir, err)
 	case err != nil:
 		return nil, false, fmt.Errorf("the CA in %s: %w; put %s and its %s there, or name another directory for a new CA", dir, err, CAFile, caKeyFile)
 	}

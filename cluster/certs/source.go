@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -35,6 +36,7 @@ type content struct {
 	pair          *tls.Certificate
 	roots         *x509.CertPool
 	expires       time.Time
+	due           time.Time
 }
 
 // Open reads the files. With a CA the certificate must be good for both ends of
@@ -48,10 +50,10 @@ func Open(files Files, node string) (*Source, error) {
 
 // OpenSpare is Open without a CA, for a certificate that the caller can do without: it may have
 // expired. Reload still refuses to replace it by an expired one. The Source is usable even
-// after an error: until a Reload succeeds, Current returns nil and Expires the Unix epoch.
+// after an error: until a Reload succeeds, Current returns nil and both times are the Unix epoch.
 func OpenSpare(cert, key string) (*Source, error) {
 	s := &Source{files: Files{Cert: cert, Key: key}, spare: true}
-	s.current.Store(&content{expires: time.Unix(0, 0)})
+	s.current.Store(&content{expires: time.Unix(0, 0), due: time.Unix(0, 0)})
 	_, err := s.Reload()
 	return s, err
 }
@@ -66,6 +68,11 @@ func (s *Source) Current() (own *tls.Certificate, roots *x509.CertPool) {
 // Expires returns when the current certificate or its CA expires, whichever comes
 // first.
 func (s *Source) Expires() time.Time { return s.current.Load().expires }
+
+// RenewalDue returns when the current certificate or its CA should be renewed, whichever comes
+// first: 14 days before it expires, or with a third of its lifetime left if that is less. So a
+// certificate for six days is due after four.
+func (s *Source) RenewalDue() time.Time { return s.current.Load().due }
 
 // CertFile names the certificate, for messages.
 func (s *Source) CertFile() string { return s.files.Cert }
@@ -122,7 +129,10 @@ func (s *Source) read() (*content, error) {
 
 // parse completes c, or says what is wrong with the files.
 func (s *Source) parse(c *content) error {
-	pair, err := tls.X509KeyPair(c.cert, c.key)
+	pair, err := textfile.ParseKeyPair(c.cert, c.key)
+	if errors.As(err, new(textfile.KeyPairError)) {
+		return fmt.Errorf("TLS certificate %s with key %s: %w", s.files.Cert, s.files.Key, err)
+	}
 	if err != nil {
 		return fmt.Errorf("TLS certificate %s with key %s: %w; name a certificate in PEM and the key made with it", s.files.Cert, s.files.Key, err)
 	}
@@ -130,6 +140,7 @@ func (s *Source) parse(c *content) error {
 	c.pair = &pair
 	if s.files.CA == "" {
 		c.expires = pair.Leaf.NotAfter
+		c.due = renewalDue(pair.Leaf)
 		if time.Now().After(c.expires) && (!s.spare || s.current.Load().pair != nil) {
 			return datesError("TLS certificate "+s.files.Cert, pair.Leaf)
 		}
@@ -146,13 +157,16 @@ func (s *Source) parse(c *content) error {
 	}
 
 	for _, use := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
-		c.expires, err = Verify(chain, c.roots, use)
+		verified, err := longestChain(chain, c.roots, use)
 		if explained := explainDates(s.files.Cert, err); explained != nil {
 			return explained
 		}
 		if err != nil {
-			return fmt.Errorf("TLS certificate %s: %w; want one of the CA in %s, for clients and servers, as kgs tls init makes them", s.files.Cert, err, s.files.CA)
+			return fmt.Errorf("TLS certificate %s: %w; want one of the CA in %s, for clients and servers, as kgs tls init makes them; "+
+				"any intermediates must follow it in its file", s.files.Cert, err, s.files.CA)
 		}
+		c.expires = firstEnd(verified)
+		c.due = renewalDue(verified...)
 	}
 
 	if id := NodeID(chain[0]); id != s.node {

@@ -9,7 +9,6 @@ package textfile
 import (
 	"bufio"
 	"bytes"
-	"crypto/tls"
 	"fmt"
 	"io"
 	"os"
@@ -107,19 +106,6 @@ func ReadAtMost(r io.Reader, path string, most int64) ([]byte, error) {
 		return nil, fmt.Errorf("%s has more than %d bytes, so it is not the right file", path, most)
 	}
 	return data, err
-}
-
-// KeyPair is tls.LoadX509KeyPair with decoded files.
-func KeyPair(certPath, keyPath string) (tls.Certificate, error) {
-	cert, err := Read(certPath)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	key, err := Read(keyPath)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	return tls.X509KeyPair(cert, key)
 }
 
 // Check refuses a decoded text that is binary or in a legacy code page, because the bytes do

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cluster/certs"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi"
 	"github.com/kgs-cluster/kgs/httpapi/client"
@@ -200,7 +201,11 @@ func (w warnedCluster) certificateEnds() {
 	n3.Signal(syscall.SIGHUP)
 	check.Contains(w.t, w.sees("KgsSettingWrong", n3.ID).Message, files+".crt")
 
-	kgs(w.t, "tls", "init", "--dir", w.CertDir(), "--nodes", n3.ID, "--days", "13")
+	// A certificate is backdated by five minutes, so this one is in the last third of its lifetime.
+	authority, _, err := certs.OpenAuthority(w.CertDir())
+	check.NoError(w.t, err)
+	_, err = authority.Issue(n3.ID, nil, 2*time.Minute)
+	check.NoError(w.t, err)
 	n3.Signal(syscall.SIGHUP)
 	w.pastes(w.sees("KgsCertificateEnds", n3.ID))
 

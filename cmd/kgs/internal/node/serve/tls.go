@@ -107,7 +107,7 @@ func current(source *certs.Source) (own *tls.Certificate) {
 	return own
 }
 
-// registerMetrics registers the expiry times of the certificates.
+// registerMetrics registers when the certificates expire, and when they are due for renewal.
 func (t nodeTLS) registerMetrics(registry prometheus.Registerer) {
 	for port, source := range map[string]*certs.Source{"cluster": t.cluster, "http": t.http} {
 		if source == nil {
@@ -120,13 +120,16 @@ func (t nodeTLS) registerMetrics(registry prometheus.Registerer) {
 				ConstLabels: prometheus.Labels{"port": port},
 			}, func() float64 { return float64(source.Expires().Unix()) }))
 		}
+		registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name:        "kgs_tls_certificate_renewal_timestamp_seconds",
+			Help:        "When the certificate of a port, or its CA, is due for renewal (Unix time): 14 days before it expires, or in the last third of a shorter lifetime.",
+			ConstLabels: prometheus.Labels{"port": port},
+		}, func() float64 { return float64(source.RenewalDue().Unix()) }))
 	}
 }
 
-const (
-	expiryWarning = 14 * 24 * time.Hour // how long before the expiry warnings start
-	expiryEvery   = 24 * time.Hour      // interval between warnings
-)
+// expiryEvery is the interval between warnings about a certificate that is due for renewal.
+const expiryEvery = 24 * time.Hour
 
 // watch reloads the certificates in a goroutine until ctx ends: when the files change, and on
 // SIGHUP.
@@ -192,13 +195,12 @@ func (w *certWatch) reload(asked bool) {
 
 // warnIfExpiring warns once a day if the certificate expires soon.
 func (w *certWatch) warnIfExpiring() {
-	left := time.Until(w.source.Expires())
-	if current(w.source) == nil || left > expiryWarning || time.Since(w.warned) < expiryEvery {
+	if current(w.source) == nil || time.Now().Before(w.source.RenewalDue()) || time.Since(w.warned) < expiryEvery {
 		return
 	}
 	w.warned = time.Now()
 	text := "the TLS certificate expires soon: renew it, or connections that need it will fail"
-	if left < 0 {
+	if time.Now().After(w.source.Expires()) {
 		text = "the TLS certificate has expired: renew it, or remove its settings if others have replaced it"
 	}
 	w.log.Warn(text, "file", w.source.CertFile(), "expires", w.source.Expires().Format(time.RFC3339))

@@ -158,7 +158,7 @@ func TestExposure(t *testing.T) {
 // once, the expiry once a day.
 func TestCertWatch(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
-		dir := issue(t, expiryWarning+2*time.Hour, "n1")
+		dir := issue(t, 6*24*time.Hour, "n1")
 		source, err := certs.Open(certs.Files{
 			Cert: certs.CertFile(dir, "n1"),
 			Key:  certs.KeyFile(dir, "n1"),
@@ -170,7 +170,7 @@ func TestCertWatch(t *testing.T) {
 		var said clitest.Buffer
 		logger := hclog.New(&hclog.LoggerOptions{Output: &said})
 		hangup := make(chan os.Signal)
-		const interval = 10 * time.Minute // the test covers two days
+		const interval = 10 * time.Minute // the test covers six days
 		go watchCerts(t.Context(), interval, []*certWatch{{source: source, log: logger, faults: &settingFaults{}}}, hangup)
 		expect := func(what string, want map[string]int) {
 			t.Helper()
@@ -182,8 +182,8 @@ func TestCertWatch(t *testing.T) {
 			}
 		}
 		const soon, fault, fresh, same = "expires soon", "keeping the old certificate", "new TLS certificate", "have not changed"
-		time.Sleep(time.Hour) // virtual time
-		expect("more than 14 days are left", map[string]int{soon: 0, fault: 0, fresh: 0, same: 0})
+		time.Sleep(4*24*time.Hour - time.Hour) // virtual time
+		expect("more than a third of the lifetime is left", map[string]int{soon: 0, fault: 0, fresh: 0, same: 0})
 		time.Sleep(26 * time.Hour)
 		expect("a day later", map[string]int{soon: 2})
 		hangup <- os.Interrupt // any signal

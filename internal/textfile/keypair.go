@@ -1,0 +1,64 @@
+package textfile
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// KeyPair is tls.LoadX509KeyPair with decoded files.
+func KeyPair(certPath, keyPath string) (tls.Certificate, error) {
+	cert, err := Read(certPath)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := Read(keyPath)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return ParseKeyPair(cert, key)
+}
+
+// A KeyPairError says what is wrong with the files of a certificate and its key, and how to repair
+// them.
+type KeyPairError string
+
+func (e KeyPairError) Error() string { return string(e) }
+
+// ParseKeyPair is tls.X509KeyPair. If that would blame the key for a common mistake in the files,
+// the error is a KeyPairError.
+func ParseKeyPair(cert, key []byte) (tls.Certificate, error) {
+	pair, err := tls.X509KeyPair(cert, key)
+	if err == nil {
+		return pair, nil
+	}
+
+	for _, block := range pemBlocks(key) {
+		if block.Type == "ENCRYPTED PRIVATE KEY" || strings.Contains(block.Headers["Proc-Type"], "ENCRYPTED") {
+			return pair, KeyPairError("the key is encrypted with a passphrase: write a copy without one, with openssl pkey -in FILE -out NEW-FILE")
+		}
+	}
+
+	isOther := func(block *pem.Block) bool { return block.Type != "CERTIFICATE" }
+	for i, block := range slices.DeleteFunc(pemBlocks(cert), isOther) {
+		if _, mismatch := tls.X509KeyPair(pem.EncodeToMemory(block), key); mismatch == nil {
+			return pair, KeyPairError(fmt.Sprintf("the chain is in the wrong order: the certificate of this key is number %d in the file; "+
+				"put it first, and the intermediates after it", i+1))
+		}
+	}
+
+	if _, notDER := x509.ParseCertificate(cert); notDER == nil {
+		return pair, KeyPairError("the certificate is in the binary format DER: convert it to PEM, with openssl x509 -inform der -in FILE -out NEW-FILE")
+	}
+	return pair, err
+}
+
+func pemBlocks(data []byte) (blocks []*pem.Block) {
+	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
+		blocks = append(blocks, block)
+	}
+	return blocks
+}
