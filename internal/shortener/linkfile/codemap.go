@@ -121,8 +121,7 @@ func (s *mapSearch) choose() (*codeMap, error) {
 		return inner[0], nil
 	}
 	if len(inner) > 1 && len(inner) >= own.links {
-		return nil, fmt.Errorf("line %d: the file has several objects of short codes and URLs (%s): "+
-			"join them, or save each in a file of its own", s.line, joinNames(s.innerNames))
+		return nil, s.severalMapsError()
 	}
 
 	hasSeveral := own.links > 2 || own.links == 2 && !s.wrapsLink
@@ -131,6 +130,39 @@ func (s *mapSearch) choose() (*codeMap, error) {
 		return own, nil
 	}
 	return nil, nil
+}
+
+// severalMapsError refuses an object whose members each have several URLs. Those may be groups of
+// links. But if they share a name, as in {"menu": {"main": ..., "spare": ...}, "jobs": {"main": ...,
+// "spare": ...}}, each is more likely one link.
+func (s *mapSearch) severalMapsError() error {
+	const split = "join them, or save each in a file of its own"
+
+	shared := s.sharedURLNames()
+	if len(shared) == 0 {
+		return fmt.Errorf("line %d: the file has several objects of short codes and URLs (%s): %s", s.line, joinNames(s.innerNames), split)
+	}
+	return fmt.Errorf("line %d: the objects (%s) each have several URLs: if each is one link, name its target with %s; if they are groups of links, %s",
+		s.line, joinNames(s.innerNames), urlFlags(shared[:min(len(shared), maxListed)]), split)
+}
+
+// sharedURLNames returns the names under which every inner codeMap has a URL.
+func (s *mapSearch) sharedURLNames() (names []string) {
+	mapsWith := map[string]int{} // by name
+	for i, inner := range s.inner {
+		for _, m := range inner.members {
+			isURL := m.value[0] == '"' && hasTarget(m.value)
+			if !isURL || mapsWith[m.name] != i {
+				continue
+			}
+
+			mapsWith[m.name]++
+			if i == len(s.inner)-1 {
+				names = append(names, m.name)
+			}
+		}
+	}
+	return names
 }
 
 // hasText reports whether the member that is named like a URL is a string.

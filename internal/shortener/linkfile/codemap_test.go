@@ -36,12 +36,14 @@ func TestObjectOfCodes(t *testing.T) {
 	}
 
 	for file, want := range map[string]string{
-		`{"x":{"a":@a,"b":@b},"y":{"a":@a,"b":@b}}`:     "several objects of short codes and URLs (x, y)",
-		`[{"a":@a,"b":@a,"c":@a,"d":@a,"e":@a,"f":@a}]`: "remove all that is around it",
-		`{"old":@a,"new":@b} {"old":@a,"new":@b}`:       "--map old=url or --map new=url",
-		`{"a":{"to":@a},"b":{"to":@b}}`:                 "--map to=url",
-		"// Our links\n{\n\"a\": @a\n}":                 "line 2: the JSON starts here",
-		`{"deleted":{"a":@a,"b":@b}}`:                   "may be disabled",
+		`{"x":{"a":@a,"b":@b},"y":{"c":@a,"d":@b}}`:        "several objects of short codes and URLs (x, y)",
+		`{"x":{"a":@a,"b":@b},"y":{"a":@a,"b":@b}}`:        "with --map a=url or --map b=url; if they are groups",
+		`{"go":{"x":{"a":@a,"b":@b},"y":{"c":@a,"a":@b}}}`: "with --map a=url; if they are groups",
+		`[{"a":@a,"b":@a,"c":@a,"d":@a,"e":@a,"f":@a}]`:    "remove all that is around it",
+		`{"old":@a,"new":@b} {"old":@a,"new":@b}`:          "--map old=url or --map new=url",
+		`{"a":{"to":@a},"b":{"to":@b}}`:                    "--map to=url",
+		"// Our links\n{\n\"a\": @a\n}":                    "line 2: the JSON starts here",
+		`{"deleted":{"a":@a,"b":@b}}`:                      "may be disabled",
 	} {
 		if got := readAll(t, urls.Replace(file), Options{}); !strings.Contains(got, want) {
 			t.Errorf("%s: got %q, want %q", file, got, want)
