@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/memnet"
 )
 
@@ -28,8 +29,6 @@ func TestPeersFileIsRefused(t *testing.T) {
 		if err == nil {
 			n.Close()
 		}
-		if want := "kgs cluster recover"; err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: got %v, want an error with %q", file, err, want)
-		}
+		check.Error(t, err, "the new ones in --join", "kgs cluster recover")
 	}
 }

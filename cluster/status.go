@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -41,10 +42,20 @@ func (n *Node) Status(ctx context.Context) (Status, error) {
 			problem = errors.New(closed)
 		}
 
+		if problem != nil && leader.ID == "" && n.hasMoved(members[i]) {
+			problem = fmt.Errorf("%w; it has moved to %s: if the other nodes have moved too, restart one node with their new cluster addresses in --join",
+				problem, n.cfg.ClusterAdvertise)
+		}
+
 		status.Nodes[i] = n.nodeStatus(members[i], problem, leader.ID)
 		status.Nodes[i].ClosedPort = closed
 	}
 	return status, nil
+}
+
+// hasMoved reports whether a member is this node, at an address that it no longer has.
+func (n *Node) hasMoved(member peers.Member) bool {
+	return string(member.ID) == n.cfg.NodeID && string(member.Address) != n.cfg.ClusterAdvertise
 }
 
 // nodeStatus describes a member, given its answer to a poll. problem is why it is not healthy, or

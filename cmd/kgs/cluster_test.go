@@ -99,3 +99,17 @@ func TestReplace(t *testing.T) {
 		}
 	}
 }
+
+func TestJoinSaysThatAReplicaGetsNoVote(t *testing.T) {
+	url := clitest.API(t, map[string]http.HandlerFunc{
+		"GET /v1/cluster":        clitest.Answer(200, `{"nodes":[{"id":"n1","role":"leader"},{"id":"n2","role":"nonvoter"}]}`),
+		"POST /v1/cluster/nodes": clitest.Answer(200, `{}`),
+	})
+
+	for args, want := range map[string]bool{"n2 h:2": true, "n2 h:2 --non-voter": false, "n1 h:1": false, "n3 h:3": false} {
+		run := kgs.Run(t, "", append([]string{"cluster", "join", "--addr", url}, strings.Fields(args)...)...)
+		if got := strings.Contains(run.Stderr, "'kgs cluster replace n2'"); got != want || run.Code != cli.ExitOK {
+			t.Errorf("%s: got %+v, want exit code 0, and advice to replace: %v", args, run, want)
+		}
+	}
+}

@@ -123,6 +123,7 @@ var guesses = map[string][]string{
 	"codes undo":       {"codes unredeem"},
 	"cluster status":   {"node", "nodes", "members", "cluster list", "cluster ls", "cluster nodes", "cluster members"},
 	"cluster join":     {"cluster add"},
+	"cluster replace":  {"cluster demote", "cluster promote", "demote", "promote"},
 	"token":            {"login", "auth", "user", "users"},
 	"webhooks resume":  {"webhooks unpause"},
 	"snapshot":         {"backup", "backups"},

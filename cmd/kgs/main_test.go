@@ -76,6 +76,8 @@ func TestGuessesLeadToCommands(t *testing.T) {
 		{"Voucher", "did you mean 'kgs codes'?"},
 		{"codes create -n 5", "did you mean 'kgs codes issue'?"},
 		{"cluster backup", "did you mean 'kgs snapshot save'?"},
+		{"cluster demote n2", "did you mean 'kgs cluster replace'?"},
+		{"cluster promote n2", "did you mean 'kgs cluster replace'?"},
 		{"restore", "did you mean 'kgs snapshot restore' or 'kgs links restore'?"},
 		{"take", "did you mean 'kgs keys take'?"},
 		{"pause", "did you mean 'kgs webhooks pause' or 'kgs links pause'?; see 'kgs help'"},

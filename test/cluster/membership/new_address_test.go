@@ -3,6 +3,7 @@ package membership
 import (
 	"errors"
 	"net"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -120,5 +121,41 @@ func TestANameThatLeadsElsewhere(t *testing.T) {
 			c.RunWith(cfg)
 			c.CheckWrites(t)
 		}
+	})
+}
+
+// All members move at once, and their settings still name the old addresses.
+func TestStatusNamesTheCureAfterAllHaveMoved(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		c.WaitRegistered(t)
+		ids := []string{"n1", "n2", "n3"}
+		for _, id := range ids {
+			c.Stop(id)
+		}
+
+		start := func(id string, join ...string) {
+			cfg := c.Config(id)
+			cfg.ClusterAddr = id + ":9081"
+			cfg.InitialCluster = nil
+			cfg.Join = join
+			c.RunWith(cfg)
+		}
+		for _, id := range ids {
+			start(id, "n1:9080", "n2:9080", "n3:9080")
+		}
+
+		time.Sleep(time.Minute) // virtual time
+		status, err := c.Node("n1").Status(harness.Patient(t))
+		check.NoError(t, err)
+		check.Equal(t, status.Leader, "")
+		own := slices.IndexFunc(status.Nodes, func(n cluster.NodeStatus) bool { return n.ID == "n1" })
+		check.Contains(t, status.Nodes[own].Problem, "it has moved to n1:9081", "restart one node with their new cluster addresses in --join")
+
+		// The cure works.
+		c.Stop("n1")
+		start("n1", "n2:9081", "n3:9081")
+		c.CheckWrites(t)
 	})
 }

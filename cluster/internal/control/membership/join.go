@@ -88,7 +88,8 @@ func (m *Manager) planJoin(r *clusterpb.JoinRequest) (change func(term uint64) e
 		return nil, identity.Bar(r.Id)
 	}
 	if r.NonVoter && m.isVoter(r.Id) {
-		return nil, fmt.Errorf("%w: %s is a voter; to make it a non-voter, remove it, then start it with an empty data directory and --non-voter",
+		return nil, fmt.Errorf("%w: %s is a voter; to make it a read replica, run kgs cluster replace %[2]s, "+
+			"and once it has exited, start it with an empty data directory, --join and --non-voter",
 			failure.ErrRefused, r.Id)
 	}
 

@@ -110,3 +110,12 @@ func TestWithTokensARemovedNodeStaysOutUntilItIsReadmitted(t *testing.T) {
 		l.want("n1 n2 (n3)")
 	})
 }
+
+// A removal would lock the id out of a cluster that requires tokens.
+func TestJoinOfAVoterAsAReplicaNamesReplace(t *testing.T) {
+	withLeader(t, "n1 n2", func(t *testing.T, l *leader) {
+		r := joining("n2")
+		r.NonVoter = true
+		check.ErrorIs(t, l.m.Join(t.Context(), r), failure.ErrRefused, "run kgs cluster replace n2,")
+	})
+}

@@ -37,6 +37,9 @@ func (l *List) checkVoters(f Facts) {
 		a, b := voters[0].ID, voters[1].ID
 		problem = fmt.Sprintf("%s and %s are the only voters, so one failure stops all writes", min(a, b), max(a, b))
 		advice = "let a third node join"
+		if len(f.Status.Nodes) > len(voters) {
+			advice += "; a read replica gets a vote only with 'kgs cluster replace'"
+		}
 	case len(voters) == 1 && voters[0].ExpectsVoters:
 		problem = voters[0].ID + " is the only voter, but its settings name other nodes"
 		advice = "let them join, or take them out of initial-cluster or join"

@@ -34,3 +34,17 @@ func TestASurvivorBesideAnotherSideIsNotToldToAddItsOldNodes(t *testing.T) {
 	l.checkVoters(Facts{Status: cluster.Status{Leader: "n3", Nodes: []cluster.NodeStatus{survivor}}})
 	check.Contains(t, l.For(admin)[0].Message, "start no node until you have chosen a side")
 }
+
+func TestTwoVotersAreToldHowAReplicaGetsAVote(t *testing.T) {
+	w := newWorld()
+	w.n3.Role = cluster.RoleNonvoter
+	check.Contains(t, Find(w.Facts).For(admin)[0].Message, "'kgs cluster replace'")
+}
+
+func TestNoLeaderNamesTheCureForAMove(t *testing.T) {
+	w := newWorld()
+	w.Status.Leader = ""
+	silence(w.n2)
+	silence(w.n3)
+	check.Contains(t, Find(w.Facts).For(admin)[0].Message, "new cluster addresses in --join")
+}

@@ -44,6 +44,7 @@ func (l *List) checkLeader(self string, status cluster.Status) {
 	case len(missing) > 0:
 		w.Message = verdict + "this is only the view of " + self + ", which may be cut off, " +
 			"so check the missing nodes (" + strings.Join(missing, ", ") + "), and start or reconnect them; " +
+			"if all nodes have moved, restart one with the new cluster addresses in --join; " +
 			"only if their machines are lost for good, see 'kgs help cluster recover'"
 		w.Command = statusCommand(status, missing)
 	default:
