@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -95,6 +96,9 @@ func (w *world) codeCommand() *pb.Command {
 					Checkout: true,
 				}),
 			}, "restriction")
+		}
+		if w.model.State.Version >= cmdset.ReportedCodes && w.draw(6, "redemptions lost") == 5 {
+			return cmd(&pb.UpdateKeyspace{Keyspace: space, RedemptionsLost: true})
 		}
 		return acceptLoss(space)
 	case 8, 9:

@@ -10,7 +10,9 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/admin/restore"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/burn"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/codes"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/keytable"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -60,7 +62,7 @@ func (m *Machine) KeyspacesAfter(entries iter.Seq[LogEntry]) (rows []*pb.Keyspac
 	batch := m.db.NewBatch() // it is never committed
 	defer batch.Close()
 
-	return m.tryEntries(batch, entries)
+	return m.tryEntries(batch, entries, nil)
 }
 
 // UsedKeysAfter is like KeyspacesAfter, but also calls visit for each row of used_keys, with the
@@ -70,7 +72,7 @@ func (m *Machine) UsedKeysAfter(entries iter.Seq[LogEntry], visit func(length *p
 	batch := m.db.NewBatch() // it is never committed
 	defer batch.Close()
 
-	lengths, err := m.tryEntries(batch, entries)
+	lengths, err := m.tryEntries(batch, entries, nil)
 	if err != nil && !errors.Is(err, ErrDiverged) {
 		return nil, err
 	}
@@ -89,9 +91,41 @@ func (m *Machine) UsedKeysAfter(entries iter.Seq[LogEntry], visit func(length *p
 	return lengths, batch.Err()
 }
 
+// CodeReportsAfter is like UsedKeysAfter, but returns the redemptions and revocations of each key
+// space that has any. Another history checks them with [Machine.LacksCodeChanges].
+func (m *Machine) CodeReportsAfter(entries iter.Seq[LogEntry]) (reports []*pb.CodeReport, err error) {
+	batch := m.db.NewBatch() // it is never committed
+	defer batch.Close()
+
+	tiers, err := m.tryEntries(batch, entries, nil)
+	if err != nil && !errors.Is(err, ErrDiverged) {
+		return nil, err
+	}
+
+	redeemable := spacerow.Redeemable(tiers)
+	for _, tier := range tiers {
+		if !slices.Contains(redeemable, tier.Id) {
+			continue
+		}
+		if report := codes.Report(batch, tier); len(report.Rows) > 0 {
+			reports = append(reports, report)
+		}
+	}
+	return reports, batch.Err()
+}
+
+// ResultsAfter is like KeyspacesAfter, but calls visit with the results that each entry would have.
+func (m *Machine) ResultsAfter(entries iter.Seq[LogEntry], visit func(index uint64, entry *pb.Entry, results []*pb.Result)) error {
+	batch := m.db.NewBatch() // it is never committed
+	defer batch.Close()
+
+	_, err := m.tryEntries(batch, entries, visit)
+	return err
+}
+
 // tryEntries applies entries to a batch, on a machine of its own. It stops before a restore. It
-// returns the key spaces that it has reached, also with a DivergedError.
-func (m *Machine) tryEntries(batch *store.Batch, entries iter.Seq[LogEntry]) ([]*pb.Keyspace, error) {
+// returns the key spaces that it has reached, also with a DivergedError. visit may be nil.
+func (m *Machine) tryEntries(batch *store.Batch, entries iter.Seq[LogEntry], visit func(uint64, *pb.Entry, []*pb.Result)) ([]*pb.Keyspace, error) {
 	trial, err := New(m.db)
 	if err != nil {
 		return nil, err
@@ -110,8 +144,12 @@ func (m *Machine) tryEntries(batch *store.Batch, entries iter.Seq[LogEntry]) ([]
 			break
 		}
 
-		if _, err := trial.applyEntry(e); err != nil {
+		results, err := trial.applyEntry(e)
+		if err != nil {
 			return nil, fmt.Errorf("log entry %d: %w", e.Index, err)
+		}
+		if visit != nil {
+			visit(e.Index, &entry, results)
 		}
 	}
 	return trial.keys.Rows(), batch.Err()

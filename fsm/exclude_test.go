@@ -239,6 +239,6 @@ func TestP1_ARecoveryCoversPassedExclusions(t *testing.T) {
 		Grow:   true,
 		Floors: []*pb.Floor{{Keyspace: digits, Position: 150_000}},
 	}))
-	check.Equal(t, d.keyspace(digits).HighWaterMark, uint64(200_000)) // a quarter of all keys is excluded
-	check.Equal(t, d.counts(digits), KeyCounts{Left: 650_000, Burned: 200_000, Excluded: 150_000})
+	check.Equal(t, d.keyspace(digits).HighWaterMark, uint64(299_999)) // the 150,000th even position is 299,998
+	check.Equal(t, d.counts(digits), KeyCounts{Left: 600_000, Burned: 299_999, Excluded: 100_001})
 }

@@ -51,6 +51,9 @@ func (m *Machine) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 	if result.Code == pb.Code_OK && op.AcceptLostRedemptions {
 		m.codes.Resume(op.Keyspace)
 	}
+	if result.Code == pb.Code_OK && op.RedemptionsLost {
+		m.codes.Suspend(op.Keyspace)
+	}
 	return result
 }
 
@@ -68,4 +71,18 @@ func (m *Machine) ForeignKeys() (rows []*pb.ForeignKeys, err error) {
 		return nil
 	})
 	return rows, err
+}
+
+// LacksCodeChanges reports whether a code may be valid here, although the node that has made the report
+// has redeemed or revoked it. It returns false for a key space that does not exist here.
+func (m *Machine) LacksCodeChanges(report *pb.CodeReport) (bool, error) {
+	if !m.IsRedeemable(report.Keyspace) {
+		return false, nil
+	}
+
+	reader, err := m.codeReader(report.Keyspace)
+	if err != nil {
+		return false, err
+	}
+	return reader.Lacks(report)
 }

@@ -22,3 +22,10 @@ func IsChange(cmd *pb.Command) bool {
 	}
 	return true
 }
+
+// burnsKeys reports whether a command is a recovery, sets a floor, or has the report of another history.
+// A restore burns keys too, but its new state is durable at once.
+func burnsKeys(cmd *pb.Command) bool {
+	hasFloor := cmd.GetUpdateKeyspace().GetFloor() > 0 || cmd.GetCreateKeyspace().GetFloor() > 0
+	return hasFloor || cmd.GetRecoverCluster() != nil || cmd.GetBurnKeys() != nil
+}

@@ -40,6 +40,8 @@ type Machine struct {
 	chains chainRing
 	failed error // sticky: after an error, the machine applies nothing
 
+	hasBurned bool // see flushBurn
+
 	// The parts. Each says which of its methods readers may call.
 	dedup    *dedup.Filter
 	keys     *keytable.Tables

@@ -18,7 +18,8 @@ var undrawn = map[string]string{
 	"Command.record_delivery": noWebhooks,
 	"Command.sweep_webhook":   noWebhooks,
 
-	"Keyspace.tally": "only rows have it",
+	"Keyspace.tally":   "only rows have it",
+	"Entry.behind_gap": "gap_test.go compares such entries with the whole log instead",
 
 	"BackupHeader.barred":          onlyInFiles,
 	"BackupHeader.clock":           onlyInFiles,

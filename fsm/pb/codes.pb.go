@@ -967,6 +967,121 @@ func (x *Redemption) GetIndex() uint64 {
 	return 0
 }
 
+// CodeReport has rows of the table codes that make codes of one key space invalid. A node that may have served apart
+// from its cluster sends it there. It is never part of the log.
+type CodeReport struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Keyspace string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
+	Rows     []*CodeRow             `protobuf:"bytes,2,rep,name=rows,proto3" json:"rows,omitempty"`
+	// There were too many revocations to send.
+	Incomplete    bool `protobuf:"varint,3,opt,name=incomplete,proto3" json:"incomplete,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CodeReport) Reset() {
+	*x = CodeReport{}
+	mi := &file_fsm_pb_codes_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CodeReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CodeReport) ProtoMessage() {}
+
+func (x *CodeReport) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_codes_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CodeReport.ProtoReflect.Descriptor instead.
+func (*CodeReport) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_codes_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *CodeReport) GetKeyspace() string {
+	if x != nil {
+		return x.Keyspace
+	}
+	return ""
+}
+
+func (x *CodeReport) GetRows() []*CodeRow {
+	if x != nil {
+		return x.Rows
+	}
+	return nil
+}
+
+func (x *CodeReport) GetIncomplete() bool {
+	if x != nil {
+		return x.Incomplete
+	}
+	return false
+}
+
+type CodeRow struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CodeRow) Reset() {
+	*x = CodeRow{}
+	mi := &file_fsm_pb_codes_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CodeRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CodeRow) ProtoMessage() {}
+
+func (x *CodeRow) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_codes_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CodeRow.ProtoReflect.Descriptor instead.
+func (*CodeRow) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_codes_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *CodeRow) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *CodeRow) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
 var File_fsm_pb_codes_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_codes_proto_rawDesc = "" +
@@ -1064,7 +1179,17 @@ const file_fsm_pb_codes_proto_rawDesc = "" +
 	"\x04time\x18\x01 \x01(\x03R\x04time\x12\x1b\n" +
 	"\tuses_left\x18\x02 \x01(\x04R\busesLeft\x12\x1b\n" +
 	"\tundone_at\x18\x03 \x01(\x03R\bundoneAt\x12\x14\n" +
-	"\x05index\x18\x04 \x01(\x04R\x05indexB#Z!github.com/kgs-cluster/kgs/fsm/pbb\x06proto3"
+	"\x05index\x18\x04 \x01(\x04R\x05index\"q\n" +
+	"\n" +
+	"CodeReport\x12\x1a\n" +
+	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12'\n" +
+	"\x04rows\x18\x02 \x03(\v2\x13.kgs.fsm.v1.CodeRowR\x04rows\x12\x1e\n" +
+	"\n" +
+	"incomplete\x18\x03 \x01(\bR\n" +
+	"incomplete\"1\n" +
+	"\aCodeRow\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05valueB#Z!github.com/kgs-cluster/kgs/fsm/pbb\x06proto3"
 
 var (
 	file_fsm_pb_codes_proto_rawDescOnce sync.Once
@@ -1079,7 +1204,7 @@ func file_fsm_pb_codes_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_codes_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fsm_pb_codes_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_fsm_pb_codes_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
 var file_fsm_pb_codes_proto_goTypes = []any{
 	(ChangeCode_Action)(0), // 0: kgs.fsm.v1.ChangeCode.Action
 	(*TakeCodes)(nil),      // 1: kgs.fsm.v1.TakeCodes
@@ -1093,16 +1218,19 @@ var file_fsm_pb_codes_proto_goTypes = []any{
 	(*CodeRun)(nil),        // 9: kgs.fsm.v1.CodeRun
 	(*CodeUse)(nil),        // 10: kgs.fsm.v1.CodeUse
 	(*Redemption)(nil),     // 11: kgs.fsm.v1.Redemption
+	(*CodeReport)(nil),     // 12: kgs.fsm.v1.CodeReport
+	(*CodeRow)(nil),        // 13: kgs.fsm.v1.CodeRow
 }
 var file_fsm_pb_codes_proto_depIdxs = []int32{
-	0, // 0: kgs.fsm.v1.ChangeCode.action:type_name -> kgs.fsm.v1.ChangeCode.Action
-	6, // 1: kgs.fsm.v1.CodeSpace.counts:type_name -> kgs.fsm.v1.CodeCounts
-	6, // 2: kgs.fsm.v1.Take.counts:type_name -> kgs.fsm.v1.CodeCounts
-	3, // [3:3] is the sub-list for method output_type
-	3, // [3:3] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	0,  // 0: kgs.fsm.v1.ChangeCode.action:type_name -> kgs.fsm.v1.ChangeCode.Action
+	6,  // 1: kgs.fsm.v1.CodeSpace.counts:type_name -> kgs.fsm.v1.CodeCounts
+	6,  // 2: kgs.fsm.v1.Take.counts:type_name -> kgs.fsm.v1.CodeCounts
+	13, // 3: kgs.fsm.v1.CodeReport.rows:type_name -> kgs.fsm.v1.CodeRow
+	4,  // [4:4] is the sub-list for method output_type
+	4,  // [4:4] is the sub-list for method input_type
+	4,  // [4:4] is the sub-list for extension type_name
+	4,  // [4:4] is the sub-list for extension extendee
+	0,  // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_codes_proto_init() }
@@ -1117,7 +1245,7 @@ func file_fsm_pb_codes_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_codes_proto_rawDesc), len(file_fsm_pb_codes_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   11,
+			NumMessages:   13,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -375,8 +375,11 @@ type Entry struct {
 	Commands []*Command `protobuf:"bytes,4,rep,name=commands,proto3" json:"commands,omitempty"`
 	// Log index and hash chain of the proposer's state. Replicas compare their own chain at this
 	// index, and stop if it differs.
-	CheckIndex    uint64 `protobuf:"fixed64,5,opt,name=check_index,json=checkIndex,proto3" json:"check_index,omitempty"`
-	CheckChain    uint64 `protobuf:"fixed64,6,opt,name=check_chain,json=checkChain,proto3" json:"check_chain,omitempty"`
+	CheckIndex uint64 `protobuf:"fixed64,5,opt,name=check_index,json=checkIndex,proto3" json:"check_index,omitempty"`
+	CheckChain uint64 `protobuf:"fixed64,6,opt,name=check_chain,json=checkChain,proto3" json:"check_chain,omitempty"`
+	// A repair has kept this entry although it cannot read an earlier one, and ends the log with a RecoverCluster. The
+	// entry issues no codes, and its links need no lease. Its version is 19 or later, whichever the cluster uses.
+	BehindGap     bool `protobuf:"varint,7,opt,name=behind_gap,json=behindGap,proto3" json:"behind_gap,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -451,6 +454,13 @@ func (x *Entry) GetCheckChain() uint64 {
 		return x.CheckChain
 	}
 	return 0
+}
+
+func (x *Entry) GetBehindGap() bool {
+	if x != nil {
+		return x.BehindGap
+	}
+	return false
 }
 
 type Command struct {
@@ -4299,9 +4309,11 @@ type UpdateKeyspace struct {
 	// No position below this one is issued from now on; 0 if unset.
 	Floor uint64 `protobuf:"varint,4,opt,name=floor,proto3" json:"floor,omitempty"`
 	// Clears CodeSpace.redemptions_lost.
-	AcceptLostRedemptions bool  `protobuf:"varint,120,opt,name=accept_lost_redemptions,json=acceptLostRedemptions,proto3" json:"accept_lost_redemptions,omitempty"`
-	Restricted            *bool `protobuf:"varint,121,opt,name=restricted,proto3,oneof" json:"restricted,omitempty"`
-	Retired               *bool `protobuf:"varint,5,opt,name=retired,proto3,oneof" json:"retired,omitempty"`
+	AcceptLostRedemptions bool `protobuf:"varint,120,opt,name=accept_lost_redemptions,json=acceptLostRedemptions,proto3" json:"accept_lost_redemptions,omitempty"`
+	// Sets CodeSpace.redemptions_lost.
+	RedemptionsLost bool  `protobuf:"varint,122,opt,name=redemptions_lost,json=redemptionsLost,proto3" json:"redemptions_lost,omitempty"`
+	Restricted      *bool `protobuf:"varint,121,opt,name=restricted,proto3,oneof" json:"restricted,omitempty"`
+	Retired         *bool `protobuf:"varint,5,opt,name=retired,proto3,oneof" json:"retired,omitempty"`
 	// The floor is the end of known leases, and not an admin's estimate. Nothing is added to it, and it may use up
 	// the key space. Result.count is the number of keys that it has burned.
 	ExactFloor    bool `protobuf:"varint,6,opt,name=exact_floor,json=exactFloor,proto3" json:"exact_floor,omitempty"`
@@ -4370,6 +4382,13 @@ func (x *UpdateKeyspace) GetFloor() uint64 {
 func (x *UpdateKeyspace) GetAcceptLostRedemptions() bool {
 	if x != nil {
 		return x.AcceptLostRedemptions
+	}
+	return false
+}
+
+func (x *UpdateKeyspace) GetRedemptionsLost() bool {
+	if x != nil {
+		return x.RedemptionsLost
 	}
 	return false
 }
@@ -4933,7 +4952,7 @@ var File_fsm_pb_command_proto protoreflect.FileDescriptor
 const file_fsm_pb_command_proto_rawDesc = "" +
 	"\n" +
 	"\x14fsm/pb/command.proto\x12\n" +
-	"kgs.fsm.v1\x1a\x16fsm/pb/retention.proto\x1a\x19fsm/pb/certificates.proto\x1a\x12fsm/pb/codes.proto\x1a\x11fsm/pb/rows.proto\x1a\x13fsm/pb/visits.proto\x1a\x15fsm/pb/webhooks.proto\"\xbc\x01\n" +
+	"kgs.fsm.v1\x1a\x16fsm/pb/retention.proto\x1a\x19fsm/pb/certificates.proto\x1a\x12fsm/pb/codes.proto\x1a\x11fsm/pb/rows.proto\x1a\x13fsm/pb/visits.proto\x1a\x15fsm/pb/webhooks.proto\"\xdb\x01\n" +
 	"\x05Entry\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x03R\x04time\x12\x12\n" +
@@ -4942,7 +4961,9 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\vcheck_index\x18\x05 \x01(\x06R\n" +
 	"checkIndex\x12\x1f\n" +
 	"\vcheck_chain\x18\x06 \x01(\x06R\n" +
-	"checkChain\"\xe7\x16\n" +
+	"checkChain\x12\x1d\n" +
+	"\n" +
+	"behind_gap\x18\a \x01(\bR\tbehindGap\"\xe7\x16\n" +
 	"\aCommand\x12/\n" +
 	"\arequest\x18\x01 \x01(\v2\x15.kgs.fsm.v1.RequestIDR\arequest\x12<\n" +
 	"\vidempotency\x18\x02 \x01(\v2\x1a.kgs.fsm.v1.IdempotencyKeyR\vidempotency\x12\x14\n" +
@@ -5290,13 +5311,14 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\fGrowKeyspace\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x1f\n" +
 	"\vfrom_length\x18\x02 \x01(\rR\n" +
-	"fromLength\"\xde\x02\n" +
+	"fromLength\"\x89\x03\n" +
 	"\x0eUpdateKeyspace\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x17\n" +
 	"\x04grow\x18\x02 \x01(\bH\x00R\x04grow\x88\x01\x01\x12,\n" +
 	"\x0frequire_receipt\x18\x03 \x01(\bH\x01R\x0erequireReceipt\x88\x01\x01\x12\x14\n" +
 	"\x05floor\x18\x04 \x01(\x04R\x05floor\x126\n" +
-	"\x17accept_lost_redemptions\x18x \x01(\bR\x15acceptLostRedemptions\x12#\n" +
+	"\x17accept_lost_redemptions\x18x \x01(\bR\x15acceptLostRedemptions\x12)\n" +
+	"\x10redemptions_lost\x18z \x01(\bR\x0fredemptionsLost\x12#\n" +
 	"\n" +
 	"restricted\x18y \x01(\bH\x02R\n" +
 	"restricted\x88\x01\x01\x12\x1d\n" +

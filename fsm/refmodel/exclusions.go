@@ -4,7 +4,9 @@ import (
 	"encoding/binary"
 	"fmt"
 	"maps"
+	"math"
 	"math/big"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -246,6 +248,34 @@ func aboveExclusions(mark, known, size, excluded uint64) uint64 {
 		return size + mark - known - left
 	}
 	return known + scale(mark-known, size, size-excluded)
+}
+
+// pastExcluded returns the end of the shortest run that starts at from, and has as many keys that are
+// not excluded as there are positions up to mark.
+func (m *Model) pastExcluded(x exclusions, s *Space, from, mark uint64) uint64 {
+	var ahead []uint64
+	for key := range x {
+		if key.space == s.Row.Name && key.length == s.Row.Length && key.pos >= from && m.since(19) {
+			ahead = append(ahead, key.pos)
+		}
+	}
+
+	slices.Sort(ahead)
+	for _, pos := range ahead {
+		if pos < mark && mark < math.MaxUint64 {
+			mark++
+		}
+	}
+	return mark
+}
+
+// withBlocked returns a margin with the positions that may have a blocked word.
+func (m *Model) withBlocked(g margin, row *pb.Keyspace) uint64 {
+	size := described(row).Size()
+	if len(row.Blocklist) == 0 || g.keys == restoreMargin || !m.since(19) {
+		return g.of(size)
+	}
+	return g.of(size) + min(g.keys, size/g.share)/9
 }
 
 // mergeExclusions returns the exclusions of the cluster, and those that only the backup has.

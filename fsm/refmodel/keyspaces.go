@@ -186,7 +186,7 @@ func (m *Model) beginAbove(s *Space, floor uint64) bool {
 		return floor >= size && (!mayGrow(s.Row) || beyondAll(floor, []*Space{s}, m.Spaces))
 	}
 
-	lost := m.lost(described(s.Row))
+	lost := m.lost(s.Row)
 	if leavesNone(floor) || lost >= size {
 		return false
 	}
@@ -225,7 +225,7 @@ func (m *Model) growKeyspace(op *pb.GrowKeyspace) *pb.Result {
 	}
 
 	next.Row.Id, next.Row.CreatedAt = m.State.NextKeyspace, m.State.Clock
-	m.begin(next, s.Row.NextBurned)
+	m.begin(next, m.pastExcluded(m.excluded, next, 0, s.Row.NextBurned))
 	m.State.NextKeyspace++
 	m.Spaces = append(m.Spaces, next)
 	m.tallyOf(next).Burned += next.Row.Used
@@ -292,6 +292,11 @@ func (m *Model) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 	if op.AcceptLostRedemptions && s.Row.Redeemable {
 		c := m.codesOf(s.Row.Name)
 		c.Suspended, c.unconfirmed = false, between{}
+	}
+	if op.RedemptionsLost && s.Row.Redeemable {
+		c := m.codesOf(s.Row.Name)
+		c.Suspended = true
+		c.LastTake += lostTakes
 	}
 
 	return &pb.Result{Keyspace: m.told(s.Row), Count: burned}

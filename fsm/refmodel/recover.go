@@ -61,11 +61,11 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 			}
 
 			s.Row.FloorAliases = max(s.Row.FloorAliases, m.aliasesAhead(s.Row))
-			mark = max(known+m.aliasesAhead(s.Row)+g.of(size), s.mark(m.Lengths(s.Row.Name), floorOf(s, op.Floor, op.Floors), op.Jumps))
-			mark = aboveExclusions(mark, known, size, m.excluded.count(s))
+			mark = max(known+m.aliasesAhead(s.Row)+m.withBlocked(g, s.Row), s.mark(m.Lengths(s.Row.Name), floorOf(s, op.Floor, op.Floors), op.Jumps))
+			mark = max(aboveExclusions(mark, known, size, m.excluded.count(s)), m.pastExcluded(m.excluded, s, known, mark))
 			if next, _ := nextOf(s, m.Spaces); mark >= size && op.Grow && next != nil {
 				next.Row.Id, next.Row.CreatedAt = m.State.NextKeyspace, m.State.Clock
-				m.begin(next, s.Row.NextBurned)
+				m.begin(next, m.pastExcluded(m.excluded, next, 0, s.Row.NextBurned))
 				m.State.NextKeyspace++
 				m.Spaces = append(m.Spaces, next)
 				m.tallyOf(next).Burned += next.Row.Used

@@ -9,7 +9,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -133,16 +132,16 @@ func beyondAll(floor uint64, lengths, all []*Space) bool {
 
 // lost returns the number of positions that a new key space must not issue, because a lost one
 // may have had the same keys.
-func (m *Model) lost(s keyspace.Space) uint64 {
+func (m *Model) lost(row *pb.Keyspace) uint64 {
 	all := losses(m.State.Recoveries)
 	each := margin{adoptMargin, widened(true), all.Jumps}
 	if all.AutoFloor {
 		each.keys = autoMargin
 	}
 	if m.State.Version < 5 {
-		return min(all.Count, 1) * each.of(s.Size())
+		return min(all.Count, 1) * m.withBlocked(each, row)
 	}
-	return all.Count * each.of(s.Size())
+	return all.Count * m.withBlocked(each, row)
 }
 
 func permutationKey(first *Space, s *pb.Keyspace) []byte {

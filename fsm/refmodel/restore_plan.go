@@ -179,7 +179,7 @@ func (p *restorePlan) raiseMark(l *restoredLength) bool {
 	case grows:
 		grown.Row.Id = p.nextID
 		grown.Row.CreatedAt = p.m.State.Clock
-		p.m.begin(grown, s.Row.NextBurned)
+		p.m.begin(grown, p.m.pastExcluded(p.m.mergeExclusions(p.b), grown, 0, s.Row.NextBurned))
 		p.nextID++
 		p.spaces = append(p.spaces, grown)
 	case p.merges:
@@ -210,8 +210,9 @@ func (p *restorePlan) reach(l *restoredLength, lengths []*Space, above margin) u
 	}
 
 	size := s.Perm.Size()
-	reached := max(withAliases+above.of(size), s.mark(lengths, p.floor(s), p.op.Jumps))
-	return aboveExclusions(reached, from, size, max(m.excluded.count(s), p.b.excluded.count(s)))
+	reached := max(withAliases+m.withBlocked(above, s.Row), s.mark(lengths, p.floor(s), p.op.Jumps))
+	byShare := aboveExclusions(reached, from, size, max(m.excluded.count(s), p.b.excluded.count(s)))
+	return max(byShare, m.pastExcluded(m.mergeExclusions(p.b), s, from, reached))
 }
 
 func (p *restorePlan) floor(s *Space) uint64 { return floorOf(s, p.op.Floor, p.op.Floors) }

@@ -28,6 +28,7 @@ type Entry struct {
 	Version     uint32        // of the command set in which it is written
 	Node        string        // its author
 	Alone       bool          // it has only one command
+	BehindGap   bool          // an earlier entry is lost; see pb.Entry
 }
 
 // Txn is the log entry that is being applied, with the batch that takes its writes.

@@ -99,7 +99,7 @@ var fixes = []bug{
 	{
 		name:    "growth-begins-anew",
 		words:   "after a recovery, longer keys that were issued before are issued again",
-		edits:   []edit{{"fsm/internal/core/burn/margin.go", "	BeginAt(next, row.NextBurned)\n", ""}},
+		edits:   []edit{{"fsm/internal/core/burn/margin.go", "	BeginAt(next, excluded.pass(keyspace.Run{To: row.NextBurned}, next, all))\n", ""}},
 		pkg:     "./fsm",
 		run:     "TestGrowthThatWasLost$",
 		profile: "recoveries",

@@ -73,7 +73,7 @@ func (p *plan) setMarks(rows []*pb.Keyspace, above burn.Margin) {
 		if before, last := spacerow.Offset(row, rows); last {
 			var m burn.Margin
 			base := p.marginBase(row, rows)
-			reached, m = p.floors.Mark(base, rows, above, p.jumps, cmdset.Of(p.now.state))
+			reached, m = p.floors.Mark(base, rows, p.exclusions, above, p.jumps, cmdset.Of(p.now.state))
 			mark = max(reached, known)
 			_, named := p.floors.Of(row.Name)
 			if named && p.now.uses(cmdset.FloorsBeyondGrowth) {
@@ -102,7 +102,7 @@ func (p *plan) growTo(row *pb.Keyspace, rows *[]*pb.Keyspace) bool {
 	if !p.grow {
 		return false
 	}
-	next, refused := burn.NextLength(row, *rows)
+	next, refused := burn.NextLength(row, *rows, p.exclusions)
 	if refused != nil {
 		return false
 	}
@@ -126,7 +126,7 @@ func (p *plan) addSpace(row *pb.Keyspace, mark, known, size uint64) *plannedSpac
 		report.Length = row.Length
 	}
 
-	s := &plannedSpace{row: row, report: report}
+	s := &plannedSpace{row: row, report: report, backed: find(p.backed, row.Id).GetUsed()}
 	p.spaces = append(p.spaces, s)
 	p.result.Keyspaces = append(p.result.Keyspaces, report)
 	return s

@@ -68,6 +68,8 @@ func newDraft(db *store.DB, p *plan) (_ *draft, err error) {
 	if err != nil {
 		return nil, err
 	}
+
+	d.passExclusions(p)
 	if err := d.change(p, (*edit).addCurrent); err != nil {
 		return nil, errors.Join(err, d.rows.Close())
 	}
@@ -110,6 +112,13 @@ func (e *edit) addCurrent() {
 
 // update brings the draft from the state before to that of p. After an error the draft is unusable.
 func (d *draft) update(p *plan, before schema.Reader, changes store.Changes) error {
+	// The burn limits depend on the excluded keys, so those come first.
+	first := &edit{draft: d, plan: p}
+	for _, key := range changes.Keys(store.ExcludedKeys) {
+		first.followExcluded(store.ExcludedKeys, []byte(key))
+	}
+	d.passExclusions(p)
+
 	if !d.fits(p) {
 		return errReplanned
 	}

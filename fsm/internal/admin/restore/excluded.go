@@ -70,6 +70,26 @@ func (e *edit) followExcluded(t store.Table, key []byte) {
 	}
 }
 
+// passExclusions raises the burn limits of a plan above the excluded keys that lost leases may have
+// passed over. The plan was made from the start of the backup, which has only the number of those
+// keys. The draft has their positions.
+func (d *draft) passExclusions(p *plan) {
+	if p.exclusions != nil || len(d.excluded) == 0 || !p.now.uses(cmdset.PassedKeys) {
+		return
+	}
+	p.exclusions = d.rows.Scan
+
+	exact := *p
+	exact.spaces = nil
+	exact.result = &pb.Restored{}
+	exact.decide(p.backed)
+
+	// It is too late to refuse. A refusal needs two key spaces that would grow into the same form.
+	if exact.refused == nil {
+		*p = exact
+	}
+}
+
 // hasExclusions reports whether this cluster has excluded any key.
 func (c current) hasExclusions() bool {
 	return slices.ContainsFunc(c.spaces, func(row *pb.Keyspace) bool { return len(row.Tally.GetExclusions()) > 0 })

@@ -26,6 +26,9 @@ type plan struct {
 	grow   bool
 	jumps  bool
 
+	backed     []*pb.Keyspace // the key spaces of the backup
+	exclusions burn.Excluded  // nil until a draft has the excluded keys; see passExclusions
+
 	refused      *pb.Result      // if it is set, the fields below are incomplete
 	ahead        bool            // the backup contains entries that this cluster's log does not have
 	related      bool            // it is ahead, and of another cluster or with more key spaces; see mergeRelated
@@ -62,17 +65,13 @@ func newPlan(now current, op *pb.RestoreBackup) (p *plan, err error) {
 		return nil, err
 	}
 
-	var backed []*pb.Keyspace
 	if err := p.eachBackupRow(store.Keyspaces, func(_, value []byte) error {
-		return appendKeyspace(&backed, value)
+		return appendKeyspace(&p.backed, value)
 	}); err != nil {
 		return nil, err
 	}
 
-	p.decide(backed)
-	for _, s := range p.spaces {
-		s.backed = find(backed, s.row.Id).GetUsed()
-	}
+	p.decide(p.backed)
 	return p, now.rows.Err()
 }
 

@@ -60,7 +60,7 @@ func TestMarkIsTheHigherOfMarginAndFloor(t *testing.T) {
 		"a name beats automatic": {Floors{Auto: true, Named: named(20_000).Named}, OwnMargin(), false, 20_007},
 		"the highest floor":      {named(math.MaxUint64), OwnMargin(), true, math.MaxUint64},
 	} {
-		if got, _ := c.floors.Mark(rows[0], rows, c.margin, c.jumps, cmdset.Newest); got != c.want {
+		if got, _ := c.floors.Mark(rows[0], rows, nil, c.margin, c.jumps, cmdset.Newest); got != c.want {
 			t.Errorf("%s: %d, want %d", name, got, c.want)
 		}
 	}
@@ -70,7 +70,7 @@ func TestAMarkBeyondALengthBurnsTheNextOne(t *testing.T) {
 	for mark, want := range map[uint64]uint64{999_999: 0, 1_000_000: 1_000_000, 3_500_000: 2_500_000} {
 		row := digits()
 		SpillOver(row, mark, AdoptedMargin(true))
-		next, _ := NextLength(row, nil)
+		next, _ := NextLength(row, nil, nil)
 		txntest.Equal(t, [2]uint64{next.HighWaterMark, next.LeasedTo}, [2]uint64{want, want})
 	}
 }
@@ -92,7 +92,7 @@ func TestTheLongestLength(t *testing.T) {
 		}, pb.Code_INVALID_KEYSPACE},
 		{&pb.Keyspace{Name: "not told to grow", Alphabet: "0123456789", Length: 7}, pb.Code_KEYSPACE_EXHAUSTED},
 	} {
-		if _, refused := NextLength(c.row, nil); refused.GetCode() != c.want {
+		if _, refused := NextLength(c.row, nil, nil); refused.GetCode() != c.want {
 			t.Errorf("%v: %v, want %v", c.row, refused, c.want)
 		}
 	}

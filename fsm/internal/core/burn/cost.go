@@ -40,11 +40,11 @@ func (f Floors) Costs(rows []*pb.Keyspace) []Cost {
 		// mark is the position below which all keys are burned.
 		const leasesJump = true
 		margin := GrowingMargin().WithJumps(leasesJump)
-		mark, _ := f.Mark(row, after, margin, leasesJump, cmdset.Newest)
+		mark, _ := f.Mark(row, after, nil, margin, leasesJump, cmdset.Newest)
 
 		// If the mark uses up this length, the key space grows if it can.
 		size := spacerow.Space(row).Size()
-		next, refused := NextLength(row, after)
+		next, refused := NextLength(row, after, nil)
 		if mark >= size && refused == nil {
 			lastID++
 			next.Id = lastID

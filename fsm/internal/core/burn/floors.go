@@ -7,6 +7,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
@@ -91,7 +92,7 @@ func (f Floors) RefuseUnreachable(last *pb.Keyspace, all []*pb.Keyspace) *pb.Res
 		growing := proto.CloneOf(longest)
 		growing.Grow = proto.Bool(true)
 
-		next, refused := NextLength(growing, all)
+		next, refused := NextLength(growing, all, nil)
 		if refused != nil {
 			return refusal.New(pb.Code_RESTORE_REFUSED,
 				"the floor %d is above all %d positions that key space %q can have, at any length",
@@ -241,7 +242,7 @@ func RefuseUnknown(name string) *pb.Result {
 //
 // rows are those of all key spaces. From command set CoveredAliases on, they must have their
 // [FloorAliases] set.
-func (f Floors) Mark(row *pb.Keyspace, rows []*pb.Keyspace, margin Margin, leasesJump bool, version uint32) (uint64, Margin) {
+func (f Floors) Mark(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, margin Margin, leasesJump bool, version uint32) (uint64, Margin) {
 	isAuto := f.IsAuto(row.Name)
 	if isAuto {
 		margin = margin.Widened(isAuto).WithJumps(leasesJump)
@@ -250,7 +251,7 @@ func (f Floors) Mark(row *pb.Keyspace, rows []*pb.Keyspace, margin Margin, lease
 	// The margin counts from the high-water mark. Aliases can occupy positions above it, and leases
 	// that this log lacks may have passed over those, so the mark rises by their number. OwnMargin
 	// means that there are no such leases, neither in lost entries nor in another cluster.
-	mark := row.HighWaterMark + margin.Of(spacerow.Space(row).Size())
+	mark := row.HighWaterMark + margin.For(row, version)
 	if version >= cmdset.CoveredAliases && margin != OwnMargin() {
 		mark += spacerow.ClaimedAhead(row)
 	}
@@ -268,5 +269,8 @@ func (f Floors) Mark(row *pb.Keyspace, rows []*pb.Keyspace, margin Margin, lease
 		mark = max(mark, floorInRow)
 	}
 
-	return aboveExclusions(mark, row, rows), margin
+	// An admin has accepted the estimate, so the exact count of excluded keys only raises it.
+	estimate := aboveExclusions(mark, row, rows)
+	exact := excluded.pass(keyspace.Run{From: row.HighWaterMark, To: mark}, row, rows)
+	return max(estimate, exact), margin
 }

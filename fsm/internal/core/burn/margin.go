@@ -6,11 +6,17 @@
 // ([Floors]) if that is higher. Floors and margins count positions through all lengths of a key
 // space, so a mark can lie in a length that does not exist yet.
 //
-// Leases and jumps step over aliases, so each alias lets them reach one position further.
-// Floors, and the margin for a lost log, therefore add the number of aliases above the
-// high-water mark. All of these count, because they may be clustered: imported links lie where
-// their old keys were issued. The addition never exhausts a length that has more free keys than
-// the margin. Leases also pass over excluded keys, so the mark rises by their share.
+// Invariant: a floor or a margin covers everything that leases pass over. An admin counts only
+// issued keys, but the lost leases got further than that number:
+//
+//   - They stepped over aliases. Floors, and the margin for a lost log, add all aliases above the
+//     high-water mark, because aliases may be clustered: imported links lie where their old keys
+//     were issued. The addition never exhausts a length that has more free keys than the margin.
+//   - They passed over excluded keys, which may be clustered too. [Excluded] finds each one.
+//   - They passed over keys with a blocked word. [Margin.For] adds the most that there can be.
+//   - A new leader jumped. Package jump bounds the distance.
+//
+// Tests: TestP1_BurnsCoverAdjacentExclusions and TestP1_MarginsCoverBlockedWords in package fsm.
 //
 // A floor is named if it is for one key space, and automatic if the admin asks for a wide margin
 // instead of giving a number. A key space is adopted if another cluster, or entries that this log
@@ -28,7 +34,9 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/jump"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // The sizes of margins, in positions.
@@ -63,6 +71,16 @@ func (m Margin) Of(size uint64) uint64 {
 		return keys + jump.Range(size)
 	}
 	return keys
+}
+
+// For is [Margin.Of] for a tier, with the keys that leases pass over because of a blocked word. Up
+// to a tenth of all keys have one, so 90,000 issued keys can need 100,000 positions.
+func (m Margin) For(row *pb.Keyspace, version uint32) uint64 {
+	size := spacerow.Space(row).Size()
+	if len(row.Blocklist) == 0 || m == OwnMargin() || version < cmdset.PassedKeys {
+		return m.Of(size)
+	}
+	return m.Of(size) + m.WithJumps(false).Of(size)/9
 }
 
 // OwnMargin returns the margin for a cluster that restores its own backup and has lost no log
@@ -139,8 +157,8 @@ func WithFloorAliases(rows ...*pb.Keyspace) []*pb.Keyspace {
 
 // NextLength returns the row of the length after row, or a refusal if the key space cannot
 // grow. The new row has no id and no creation time, and its first row.NextBurned positions are
-// burned. all holds the rows of all key spaces.
-func NextLength(row *pb.Keyspace, all []*pb.Keyspace) (*pb.Keyspace, *pb.Result) {
+// burned, not counting excluded ones. all holds the rows of all key spaces.
+func NextLength(row *pb.Keyspace, all []*pb.Keyspace, excluded Excluded) (*pb.Keyspace, *pb.Result) {
 	if refused := spacerow.RefuseGrowth(row, all); refused != nil {
 		return nil, refused
 	}
@@ -153,7 +171,7 @@ func NextLength(row *pb.Keyspace, all []*pb.Keyspace) (*pb.Keyspace, *pb.Result)
 
 	// NextBurned is the part of earlier floors and margins that lies in the new length. Existing
 	// aliases may be keys of that length. ClaimFrom starts the search that claims them.
-	BeginAt(next, row.NextBurned)
+	BeginAt(next, excluded.pass(keyspace.Run{To: row.NextBurned}, next, all))
 	next.ClaimFrom = spacerow.ClaimStart(next)
 	return next, nil
 }

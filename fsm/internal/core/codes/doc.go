@@ -30,9 +30,19 @@
 // too. Each change of either has a later time than the one before, and the latest one counts.
 //
 // Two states can therefore be merged without conflicts. A restore keeps the cluster's rows, and
-// adds what only the backup knows ([Merger]). If log entries were lost, they may have redeemed
-// codes. The key space is then suspended: it refuses new redemptions until an admin accepts the
-// loss.
+// adds what only the backup knows ([Merger]).
+//
+// Invariant: whenever kgs learns of lost log entries that may have redeemed or revoked codes, it
+// suspends their key space. The key space then refuses new redemptions until an admin accepts the
+// loss. Otherwise a second order could redeem a spent code. kgs learns of such entries in three ways:
+//
+//   - A recovery or a repair cannot know what is lost, so it suspends all key spaces ([Table.SuspendAll]).
+//   - So does the restore of a backup from another log ([Merger.Finish]).
+//   - A node that has served apart from the cluster reports what it has done ([Report]). The cluster
+//     suspends a key space that lacks any of that.
+//
+// Tests: TestRecoveryConfirmsOnlyCommittedRedemptions and TestP11_AClusterSeesWhichChangesOfCodesItLacks
+// in package fsm, and TestP11_RedemptionsApartSuspendTheKeySpace in test/cluster/membership.
 //
 // # Versions
 //

@@ -95,6 +95,12 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 		return result
 	}
 
+	// Behind a gap in the log, the lease may have got the codes of another batch. Recording this
+	// batch could then give a spent single-use code 500 uses. So its codes stay invalid.
+	if t.tx.BehindGap {
+		return result
+	}
+
 	// The id of its first length identifies the whole key space.
 	space := lengths[0].ID
 	terms := &pb.Take{
@@ -341,6 +347,14 @@ func (t *Table) SuspendAll() {
 			row.UnconfirmedAfter = t.tx.Committed
 			row.UnconfirmedBefore = t.tx.Index
 		}
+	}
+}
+
+// Suspend makes one key space refuse new redemptions until [Table.Resume], because another history
+// has redeemed or revoked its codes.
+func (t *Table) Suspend(name string) {
+	if lengths, refused := t.keys.CodeLengths(name); refused == nil {
+		t.ledger.suspend(lengths[0].ID)
 	}
 }
 

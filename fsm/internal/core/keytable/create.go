@@ -109,7 +109,7 @@ func (t *Tables) guardAgainstLostTwin(row *pb.Keyspace, floor uint64) *pb.Result
 		return refused
 	}
 	size := spacerow.Space(row).Size()
-	margin, refused := t.marginForLostTwin(size)
+	margin, refused := t.marginForLostTwin(row)
 	if refused != nil {
 		return refused
 	}
@@ -122,10 +122,10 @@ func (t *Tables) guardAgainstLostTwin(row *pb.Keyspace, floor uint64) *pb.Result
 	return nil
 }
 
-// marginForLostTwin returns how many positions a new key space of this size must burn at its start,
+// marginForLostTwin returns how many positions a new key space must burn at its start,
 // because lost log entries may have issued them. This margin is 0 if no entries were ever lost. It
 // refuses if the margin covers the whole key space.
-func (t *Tables) marginForLostTwin(size uint64) (uint64, *pb.Result) {
+func (t *Tables) marginForLostTwin(row *pb.Keyspace) (uint64, *pb.Result) {
 	// A key space that was created after one recovery may have been lost in the next, so each
 	// recovery adds a margin. Command sets before MarginPerRecovery add at most one.
 	losses := lostlog.Losses(t.tx.State.Recoveries)
@@ -136,7 +136,8 @@ func (t *Tables) marginForLostTwin(size uint64) (uint64, *pb.Result) {
 
 	// The margin is wider if lost leaders may have jumped, or if the admin chose `--floor auto`.
 	perRecovery := burn.GrowingMargin().WithJumps(losses.Jumps).Widened(losses.AutoFloor)
-	margin := recoveries * perRecovery.Of(size)
+	margin := recoveries * perRecovery.For(row, cmdset.Of(t.tx.State))
+	size := spacerow.Space(row).Size()
 	if margin < size {
 		return margin, nil
 	}

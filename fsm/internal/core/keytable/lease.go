@@ -41,6 +41,10 @@ func (t *Tables) Lease(op *pb.Lease) *pb.Result {
 func (t *Tables) lease(lengths []*lengthState, op *pb.Lease) (*pb.Result, leasedRuns) {
 	// The lease tries to move count keys. The uncapped op.Count only appears in refusals.
 	count := min(op.Count, MaxLease)
+	if t.tx.BehindGap {
+		lengths = t.generateBehindGap(lengths[0].row.Name, op, count)
+	}
+
 	length, refused := t.prepareLease(lengths, op, count)
 	if refused != nil {
 		return refused, leasedRuns{}

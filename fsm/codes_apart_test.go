@@ -1,0 +1,84 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+// Two histories share ten gifts, of which the first is redeemed. Then each side goes on alone.
+func TestP11_AClusterSeesWhichChangesOfCodesItLacks(t *testing.T) {
+	type side func(d *driver, codes []string)
+	batchOf := func(d *driver, code string) uint64 {
+		return check.Must(check.Must(d.m.Codes(gifts.Name)).Verify(code)).Take.Id
+	}
+
+	nothing := func(*driver, []string) {}
+	redeems := func(d *driver, codes []string) { d.ok(redeem(codes[1], "order-2")) }
+	revokesCode := func(d *driver, codes []string) { d.ok(revoke(codes[1])) }
+	revokesBatch := func(d *driver, codes []string) {
+		d.ok(cmd(&pb.RevokeTake{Keyspace: gifts.Name, Take: batchOf(d, codes[0])}))
+	}
+	pauses := func(d *driver, codes []string) {
+		d.ok(cmd(&pb.UpdateTake{Keyspace: gifts.Name, Take: batchOf(d, codes[0]), NotBefore: new(d.now + minute), KeepExpiry: true}))
+	}
+	refunds := func(d *driver, codes []string) { d.ok(undo(codes[0], "order-1")) }
+	redeemsAndRefunds := func(d *driver, codes []string) {
+		redeems(d, codes)
+		d.ok(undo(codes[1], "order-2"))
+	}
+	usesOwnBatch := func(d *driver, _ []string) { d.ok(redeem(d.gifts(1)[0], "order-3")) }
+
+	for name, c := range map[string]struct {
+		apart   side
+		cluster side
+		lacks   bool
+	}{
+		"an old copy":                    {nothing, redeems, false},
+		"a redemption":                   {redeems, nothing, true},
+		"a redemption that was repeated": {redeems, redeems, false},
+		"a redemption of a revoked code": {redeems, revokesCode, false},
+		"a refund in the cluster":        {nothing, refunds, false},
+		"a refunded redemption":          {redeemsAndRefunds, nothing, false},
+		"a revoked code":                 {revokesCode, nothing, true},
+		"a code of a revoked batch":      {revokesCode, revokesBatch, false},
+		"a revoked batch":                {revokesBatch, nothing, true},
+		"a paused batch":                 {pauses, nothing, true},
+		"a batch that the cluster lacks": {usesOwnBatch, nothing, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			after := func(goOn side) *Machine {
+				d, codes := shop(t)
+				d.ok(redeem(codes[0], "order-1"))
+				goOn(d, codes)
+				return d.m
+			}
+
+			reports := check.Must(after(c.apart).CodeReportsAfter(slices.Values([]LogEntry{})))
+			check.Equal(t, check.Must(after(c.cluster).LacksCodeChanges(reports[0])), c.lacks)
+		})
+	}
+}
+
+func TestAReportHasTheNewestRedemptions(t *testing.T) {
+	cluster, _ := shop(t)
+	apart, _ := shop(t)
+	var code string
+	for _, d := range []*driver{cluster, apart} {
+		code = d.keysOf(gifts.Name, d.ok(takeCodes(gifts.Name, 1, 5000)))[0]
+		for order := range 1500 {
+			d.ok(redeem(code, fmt.Sprint("z", order)))
+		}
+	}
+
+	// The last redemption is only in the log.
+	apart.now++
+	unapplied := slices.Values([]LogEntry{apart.entry(redeem(code, "a"))})
+	report := check.Must(apart.m.CodeReportsAfter(unapplied))[0]
+
+	check.Equal(t, len(report.Rows), 1000)
+	check.Equal(t, check.Must(cluster.m.LacksCodeChanges(report)), true)
+}

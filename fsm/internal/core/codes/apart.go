@@ -1,0 +1,89 @@
+package codes
+
+import (
+	"bytes"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// A data directory that has served apart from its cluster may have redeemed or revoked codes that
+// are still valid in the cluster. Before the directory is set aside, its node reports some rows, and
+// the cluster suspends the key space if it lacks one of them. A directory that has only issued keys
+// apart therefore stops no shop.
+
+const (
+	// maxReportedRedemptions limits the redemptions in a report. The newest ones are enough,
+	// because the two histories share only their beginning.
+	maxReportedRedemptions = 1000
+	// maxReportedRevocations limits the other rows in a report. They have no order in time.
+	maxReportedRevocations = 10_000
+)
+
+// Report returns the rows of a key space that make codes invalid: the newest redemptions, the
+// revoked codes, and the batches that were revoked or changed. first is the row of its first tier.
+func Report(rows schema.Reader, first *pb.Keyspace) *pb.CodeReport {
+	report := &pb.CodeReport{Keyspace: first.Name}
+	scan := func(kind byte, visit func(key, value []byte) bool) {
+		rows.Scan(store.Codes, rowPrefix(kind, first.Id), rowPrefix(kind, first.Id+1), visit)
+	}
+
+	for _, kind := range []byte{takeRows, useRows} {
+		scan(kind, func(key, value []byte) bool {
+			isChanged := isRevokedOrUndone(key, value) || kind == takeRows && hasLaterChange(value, nil)
+			if isChanged {
+				report.Rows = append(report.Rows, &pb.CodeRow{Key: bytes.Clone(key), Value: bytes.Clone(value)})
+			}
+			report.Incomplete = len(report.Rows) >= maxReportedRevocations
+			return !report.Incomplete
+		})
+	}
+
+	var newest [][]byte
+	scan(timeRows, func(key, _ []byte) bool {
+		id, reference := decodeID(key, prefixSize+8)
+		newest = append(newest[max(len(newest)-maxReportedRedemptions+1, 0):], id.redemptionKey(reference))
+		return true
+	})
+	for _, key := range newest {
+		if value, ok := rows.Get(store.Codes, key); ok && !isRevokedOrUndone(key, value) {
+			report.Rows = append(report.Rows, &pb.CodeRow{Key: key, Value: bytes.Clone(value)})
+		}
+	}
+	return report
+}
+
+// Lacks reports whether a code of this key space may be valid although the reporting node has
+// redeemed or revoked it. It ignores batches that the key space lacks, whose codes are not valid.
+func (r Reader) Lacks(report *pb.CodeReport) (lacks bool, err error) {
+	err = r.view(func(_ *viewRows, l *ledger) {
+		lacks = report.Incomplete || slices.ContainsFunc(report.Rows, func(row *pb.CodeRow) bool {
+			isOfSpace := Check(row.Key, row.Value) == nil && spaceOf(row.Key) == r.lengths[0].ID
+			return isOfSpace && l.lacks(row)
+		})
+	})
+	return lacks, err
+}
+
+// lacks is [Reader.Lacks] for one well-formed row.
+func (l *ledger) lacks(row *pb.CodeRow) bool {
+	switch kind := row.Key[0]; kind {
+	case takeRows:
+		own := &pb.Take{}
+		value, ok := l.rows.Get(store.Codes, row.Key)
+		return ok && proto.Unmarshal(value, own) == nil && own.RevokedAt == 0 && isNewer(row.Key, row.Value, value)
+
+	case useRows, redemptionRows:
+		id, reference := decodeID(row.Key, prefixSize)
+		code := l.code(id)
+		if code == nil || code.isRevoked() {
+			return false
+		}
+		return kind == useRows || l.redemption(code, reference) == nil
+	}
+	return false
+}

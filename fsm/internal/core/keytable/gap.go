@@ -1,0 +1,97 @@
+package keytable
+
+import (
+	"github.com/kgs-cluster/kgs/fsm/internal/core/burn"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Invariant: an entry means the same keys only if all earlier entries were applied.
+//
+// A lease stores a count, not positions, and all leases take their ids from one counter. Suppose
+// that lease 7 got the positions 0 to 99, and lease 8 got 100 to 199. Without the entry of lease 7,
+// the next entry gets the id 7 and the positions 0 to 99.
+//
+// A repair that cannot read an entry therefore marks all later entries as behind a gap
+// (pb.Entry.BehindGap), and ends the log with a recovery. Behind a gap:
+//
+//   - A lease only counts keys, so that the recovery burns far enough. Nobody gets its grants,
+//     because the recovery deletes the stored answer. Package codes records no batch for them.
+//   - A new link names its key itself, so the link is created whichever lease has the key now.
+//
+// Test: TestP1_EntriesBehindAGap in package fsm.
+
+// generateBehindGap generates the keys that a lease lacks, and returns the tiers of its key space.
+// The lost entries may have generated those keys, or added their tier. If the lease were refused,
+// the recovery would not count its keys.
+func (t *Tables) generateBehindGap(space string, op *pb.Lease, count uint64) []*lengthState {
+	for t.tx.Err() == nil {
+		last := lastOf(t.byName[space])
+		hasEnough := lengthToLease(t.byName[space], op, count).row.Unused >= count
+
+		if last.isClaimingAliases() || !hasEnough && !last.isAllGenerated() {
+			t.Generate(&pb.Generate{Keyspace: space, Count: count - min(count, last.row.Unused)})
+			continue
+		}
+		if hasEnough {
+			break
+		}
+		if _, refused := t.addNextLength(last); refused != nil {
+			break
+		}
+	}
+	return t.byName[space]
+}
+
+// bindBehindGap binds a taken or generated key without comparing lease ids. If no lease has the
+// key now, the lost entries have leased it, so it is burned.
+func (t *Tables) bindBehindGap(op *pb.CreateLink, key string) *pb.Result {
+	length, refused := t.lengthFor(op.Keyspace, key)
+	if refused != nil {
+		return refused
+	}
+	pos, ok := length.perm.Position(key)
+	if !ok || length.exclusionAt(pos) == schema.NeverIssued {
+		return refusal.New(pb.Code_KEY_NOT_TAKEN, "%s", key)
+	}
+
+	if op.TakenKey != "" {
+		if refused := t.checkReceipt(op, length, pos, func(uint64) bool { return true }); refused != nil {
+			return refused
+		}
+	}
+	if t.bound.isBound(length, pos, key) {
+		return refusal.New(pb.Code_KEY_BOUND, "%s", key)
+	}
+
+	isProven := op.TakenKey == "" || len(op.Receipt) > 0
+	if !length.claimIssued(pos, isProven) {
+		return refusal.New(pb.Code_KEY_NOT_TAKEN, "%s", key)
+	}
+
+	t.recordLink(length, pos, key)
+	return nil
+}
+
+// claimIssued reports whether a caller may have received a position, in this log or in the lost
+// entries. It burns such a position if it is free. isProven says that the leader or a receipt
+// vouches for the key. Any other key may be a typo, which was refused at the time.
+func (l *lengthState) claimIssued(pos uint64, isProven bool) bool {
+	if l.usedAt(pos) != nil {
+		_, ok := l.issuingLease(pos, l.tx.Index)
+		return ok
+	}
+
+	margin := burn.GrowingMargin().WithJumps(true).Of(l.perm.Size())
+	switch {
+	case isProven:
+		l.generateUpTo(pos + 1) // the recovery must count from here
+	case pos >= l.row.HighWaterMark+margin:
+		return false
+	}
+
+	l.moveOneToUsed(pos, pb.Purpose_BLOCKED)
+	l.countBurned(runAt(pos))
+	return true
+}
