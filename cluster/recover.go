@@ -80,7 +80,8 @@ func RequestRejoin(cfg Config) (node string, err error) {
 }
 
 // ForceRejoin is RequestRejoin for a node that must rejoin even if the other members were rolled
-// back. The changes that only this node has are then lost, and the cluster burns their keys.
+// back. The changes that only this node has are then lost. The cluster burns their keys, and suspends
+// the key spaces in which they have redeemed or revoked codes.
 func ForceRejoin(cfg Config) (node string, err error) {
 	return recovery.RequestRejoin(cfg.withDefaults().dataDir(), true)
 }
@@ -148,6 +149,8 @@ type SurvivorMember = recovery.SurvivorMember
 //	                      Recover keeps this node's state, and burns keys
 //	Unreadable    string  the tables with rows that nothing can repair, or ""; the node stops
 //	                      whenever it reads them, so it only serves to export the others
+//	Lost          string  the unreadable log entries, and the later batches of codes and other
+//	                      changes that Recover gives up; one loss on each line
 type Damage = recovery.Damage
 
 // OpenStopped opens and locks the data directory in cfg. It only uses the fields DataDir, Disk,

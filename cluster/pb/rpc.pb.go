@@ -1367,6 +1367,7 @@ type JoinRequest struct {
 	Floors        []*pb.Floor       `protobuf:"bytes,9,rep,name=floors,proto3" json:"floors,omitempty"`
 	LoserFloors   []*LoserFloor     `protobuf:"bytes,10,rep,name=loser_floors,json=loserFloors,proto3" json:"loser_floors,omitempty"`
 	Keys          []*pb.ForeignKeys `protobuf:"bytes,11,rep,name=keys,proto3" json:"keys,omitempty"`
+	Codes         []*pb.CodeReport  `protobuf:"bytes,12,rep,name=codes,proto3" json:"codes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1478,11 +1479,20 @@ func (x *JoinRequest) GetKeys() []*pb.ForeignKeys {
 	return nil
 }
 
+func (x *JoinRequest) GetCodes() []*pb.CodeReport {
+	if x != nil {
+		return x.Codes
+	}
+	return nil
+}
+
 type JoinResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	// The answer to the keys. Builds before command set 15 send none.
-	Burn          *BurnResponse `protobuf:"bytes,2,opt,name=burn,proto3" json:"burn,omitempty"`
+	Burn *BurnResponse `protobuf:"bytes,2,opt,name=burn,proto3" json:"burn,omitempty"`
+	// Set if the request replaces a data directory: the disk ids of the voters that answer. Releases up to 0.12.0 send none.
+	RunningVoters []string `protobuf:"bytes,3,rep,name=running_voters,json=runningVoters,proto3" json:"running_voters,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1531,6 +1541,13 @@ func (x *JoinResponse) GetBurn() *BurnResponse {
 	return nil
 }
 
+func (x *JoinResponse) GetRunningVoters() []string {
+	if x != nil {
+		return x.RunningVoters
+	}
+	return nil
+}
+
 // BurnRequest is sent by a node that has lost a split brain to the side that has won.
 type BurnRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1538,7 +1555,9 @@ type BurnRequest struct {
 	Floors      []*pb.Floor   `protobuf:"bytes,1,rep,name=floors,proto3" json:"floors,omitempty"`
 	LoserFloors []*LoserFloor `protobuf:"bytes,2,rep,name=loser_floors,json=loserFloors,proto3" json:"loser_floors,omitempty"`
 	// The positions that the loser may have issued. Builds before command set 16 send none.
-	Keys          []*pb.ForeignKeys `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`
+	Keys []*pb.ForeignKeys `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`
+	// The codes that the loser may have redeemed or revoked. Releases up to 0.12.0 neither send nor read them.
+	Codes         []*pb.CodeReport `protobuf:"bytes,4,rep,name=codes,proto3" json:"codes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1590,6 +1609,13 @@ func (x *BurnRequest) GetLoserFloors() []*LoserFloor {
 func (x *BurnRequest) GetKeys() []*pb.ForeignKeys {
 	if x != nil {
 		return x.Keys
+	}
+	return nil
+}
+
+func (x *BurnRequest) GetCodes() []*pb.CodeReport {
+	if x != nil {
+		return x.Codes
 	}
 	return nil
 }
@@ -1664,7 +1690,9 @@ type BurnResponse struct {
 	// Set if burned is complete. Builds before command set 15 set neither.
 	Counted bool `protobuf:"varint,3,opt,name=counted,proto3" json:"counted,omitempty"`
 	// The number of keys that wait for their length, by the loser's name for the key space.
-	Waiting       map[string]uint64 `protobuf:"bytes,4,rep,name=waiting,proto3" json:"waiting,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	Waiting map[string]uint64 `protobuf:"bytes,4,rep,name=waiting,proto3" json:"waiting,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// The key spaces that have stopped redeeming, because they lack changes of the loser.
+	Suspended     []string `protobuf:"bytes,5,rep,name=suspended,proto3" json:"suspended,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1723,6 +1751,13 @@ func (x *BurnResponse) GetCounted() bool {
 func (x *BurnResponse) GetWaiting() map[string]uint64 {
 	if x != nil {
 		return x.Waiting
+	}
+	return nil
+}
+
+func (x *BurnResponse) GetSuspended() []string {
+	if x != nil {
+		return x.Suspended
 	}
 	return nil
 }
@@ -1982,7 +2017,7 @@ var File_cluster_pb_rpc_proto protoreflect.FileDescriptor
 
 const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\n" +
-	"\x14cluster/pb/rpc.proto\x12\x0ekgs.cluster.v1\x1a\x14fsm/pb/command.proto\x1a\x11fsm/pb/rows.proto\"\x8c\x01\n" +
+	"\x14cluster/pb/rpc.proto\x12\x0ekgs.cluster.v1\x1a\x12fsm/pb/codes.proto\x1a\x14fsm/pb/command.proto\x1a\x11fsm/pb/rows.proto\"\x8c\x01\n" +
 	"\x0eProposeRequest\x12/\n" +
 	"\bcommands\x18\x01 \x03(\v2\x13.kgs.fsm.v1.CommandR\bcommands\x120\n" +
 	"\aorigins\x18\x02 \x03(\v2\x16.kgs.cluster.v1.OriginR\aorigins\x12\x17\n" +
@@ -2099,7 +2134,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\x04rate\x18\x03 \x01(\x01R\x04rate\x12\x1d\n" +
 	"\n" +
 	"handed_out\x18\x04 \x01(\x04R\thandedOut\x12\x12\n" +
-	"\x04term\x18\x05 \x01(\x04R\x04term\"\xe5\x02\n" +
+	"\x04term\x18\x05 \x01(\x04R\x04term\"\x93\x03\n" +
 	"\vJoinRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04disk\x18\x02 \x01(\tR\x04disk\x12\x12\n" +
@@ -2112,25 +2147,29 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\x06floors\x18\t \x03(\v2\x11.kgs.fsm.v1.FloorR\x06floors\x12=\n" +
 	"\floser_floors\x18\n" +
 	" \x03(\v2\x1a.kgs.cluster.v1.LoserFloorR\vloserFloors\x12+\n" +
-	"\x04keys\x18\v \x03(\v2\x17.kgs.fsm.v1.ForeignKeysR\x04keys\"_\n" +
+	"\x04keys\x18\v \x03(\v2\x17.kgs.fsm.v1.ForeignKeysR\x04keys\x12,\n" +
+	"\x05codes\x18\f \x03(\v2\x16.kgs.fsm.v1.CodeReportR\x05codes\"\x86\x01\n" +
 	"\fJoinResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x120\n" +
-	"\x04burn\x18\x02 \x01(\v2\x1c.kgs.cluster.v1.BurnResponseR\x04burn\"\xa4\x01\n" +
+	"\x04burn\x18\x02 \x01(\v2\x1c.kgs.cluster.v1.BurnResponseR\x04burn\x12%\n" +
+	"\x0erunning_voters\x18\x03 \x03(\tR\rrunningVoters\"\xd2\x01\n" +
 	"\vBurnRequest\x12)\n" +
 	"\x06floors\x18\x01 \x03(\v2\x11.kgs.fsm.v1.FloorR\x06floors\x12=\n" +
 	"\floser_floors\x18\x02 \x03(\v2\x1a.kgs.cluster.v1.LoserFloorR\vloserFloors\x12+\n" +
-	"\x04keys\x18\x03 \x03(\v2\x17.kgs.fsm.v1.ForeignKeysR\x04keys\"\x8f\x01\n" +
+	"\x04keys\x18\x03 \x03(\v2\x17.kgs.fsm.v1.ForeignKeysR\x04keys\x12,\n" +
+	"\x05codes\x18\x04 \x03(\v2\x16.kgs.fsm.v1.CodeReportR\x05codes\"\x8f\x01\n" +
 	"\n" +
 	"LoserFloor\x120\n" +
 	"\bkeyspace\x18\x01 \x01(\v2\x14.kgs.fsm.v1.KeyspaceR\bkeyspace\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\x04R\bposition\x123\n" +
-	"\funless_known\x18\x03 \x01(\v2\x10.kgs.fsm.v1.UsedR\vunlessKnown\"\xc0\x02\n" +
+	"\funless_known\x18\x03 \x01(\v2\x10.kgs.fsm.v1.UsedR\vunlessKnown\"\xde\x02\n" +
 	"\fBurnResponse\x12\x18\n" +
 	"\arefused\x18\x01 \x03(\tR\arefused\x12@\n" +
 	"\x06burned\x18\x02 \x03(\v2(.kgs.cluster.v1.BurnResponse.BurnedEntryR\x06burned\x12\x18\n" +
 	"\acounted\x18\x03 \x01(\bR\acounted\x12C\n" +
-	"\awaiting\x18\x04 \x03(\v2).kgs.cluster.v1.BurnResponse.WaitingEntryR\awaiting\x1a9\n" +
+	"\awaiting\x18\x04 \x03(\v2).kgs.cluster.v1.BurnResponse.WaitingEntryR\awaiting\x12\x1c\n" +
+	"\tsuspended\x18\x05 \x03(\tR\tsuspended\x1a9\n" +
 	"\vBurnedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a:\n" +
@@ -2202,8 +2241,9 @@ var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*pb.Grant)(nil),          // 32: kgs.fsm.v1.Grant
 	(*pb.Floor)(nil),          // 33: kgs.fsm.v1.Floor
 	(*pb.ForeignKeys)(nil),    // 34: kgs.fsm.v1.ForeignKeys
-	(*pb.Keyspace)(nil),       // 35: kgs.fsm.v1.Keyspace
-	(*pb.Used)(nil),           // 36: kgs.fsm.v1.Used
+	(*pb.CodeReport)(nil),     // 35: kgs.fsm.v1.CodeReport
+	(*pb.Keyspace)(nil),       // 36: kgs.fsm.v1.Keyspace
+	(*pb.Used)(nil),           // 37: kgs.fsm.v1.Used
 }
 var file_cluster_pb_rpc_proto_depIdxs = []int32{
 	30, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
@@ -2222,19 +2262,21 @@ var file_cluster_pb_rpc_proto_depIdxs = []int32{
 	33, // 13: kgs.cluster.v1.JoinRequest.floors:type_name -> kgs.fsm.v1.Floor
 	20, // 14: kgs.cluster.v1.JoinRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
 	34, // 15: kgs.cluster.v1.JoinRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
-	21, // 16: kgs.cluster.v1.JoinResponse.burn:type_name -> kgs.cluster.v1.BurnResponse
-	33, // 17: kgs.cluster.v1.BurnRequest.floors:type_name -> kgs.fsm.v1.Floor
-	20, // 18: kgs.cluster.v1.BurnRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
-	34, // 19: kgs.cluster.v1.BurnRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
-	35, // 20: kgs.cluster.v1.LoserFloor.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	36, // 21: kgs.cluster.v1.LoserFloor.unless_known:type_name -> kgs.fsm.v1.Used
-	28, // 22: kgs.cluster.v1.BurnResponse.burned:type_name -> kgs.cluster.v1.BurnResponse.BurnedEntry
-	29, // 23: kgs.cluster.v1.BurnResponse.waiting:type_name -> kgs.cluster.v1.BurnResponse.WaitingEntry
-	24, // [24:24] is the sub-list for method output_type
-	24, // [24:24] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	35, // 16: kgs.cluster.v1.JoinRequest.codes:type_name -> kgs.fsm.v1.CodeReport
+	21, // 17: kgs.cluster.v1.JoinResponse.burn:type_name -> kgs.cluster.v1.BurnResponse
+	33, // 18: kgs.cluster.v1.BurnRequest.floors:type_name -> kgs.fsm.v1.Floor
+	20, // 19: kgs.cluster.v1.BurnRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
+	34, // 20: kgs.cluster.v1.BurnRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
+	35, // 21: kgs.cluster.v1.BurnRequest.codes:type_name -> kgs.fsm.v1.CodeReport
+	36, // 22: kgs.cluster.v1.LoserFloor.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	37, // 23: kgs.cluster.v1.LoserFloor.unless_known:type_name -> kgs.fsm.v1.Used
+	28, // 24: kgs.cluster.v1.BurnResponse.burned:type_name -> kgs.cluster.v1.BurnResponse.BurnedEntry
+	29, // 25: kgs.cluster.v1.BurnResponse.waiting:type_name -> kgs.cluster.v1.BurnResponse.WaitingEntry
+	26, // [26:26] is the sub-list for method output_type
+	26, // [26:26] is the sub-list for method input_type
+	26, // [26:26] is the sub-list for extension type_name
+	26, // [26:26] is the sub-list for extension extendee
+	0,  // [0:26] is the sub-list for field type_name
 }
 
 func init() { file_cluster_pb_rpc_proto_init() }

@@ -72,7 +72,8 @@ them, and not on the leader. The recovered node keeps its own state and all its 
 This also repairs the only member of a cluster whose raft log, snapshots or node.json are
 damaged or missing, if its state is intact. It rebuilds a damaged state from its intact rows,
 or from a log that begins at index 1. If acknowledged changes may be lost, it
-says so, and burns keys as above. A damaged survivor is repaired too.
+says so, and burns keys as above. Batches of codes that were issued after an unreadable log
+entry are lost too, and the command lists them. A damaged survivor is repaired in the same way.
 
 If rows are damaged and the log is too short, the command names their tables. With --force it
 leaves them as they are, so that you can start the node and export its links to a new cluster.`,
@@ -128,6 +129,7 @@ type damageView struct {
 	Aside        string `json:"set_aside,omitempty"`
 	DivergedFrom string `json:"diverged_from,omitempty"`
 	Unreadable   string `json:"unreadable_tables,omitempty"`
+	Lost         string `json:"lost,omitempty"`
 }
 
 type memberView struct {
@@ -389,6 +391,9 @@ func (v survivorView) table(t *display.Table) {
 	}
 	if v.Damage != nil {
 		t.Row("damage", v.Damage.Problem)
+		for loss := range strings.Lines(v.Damage.Lost) {
+			t.Row("lost", strings.TrimSpace(loss))
+		}
 	}
 
 	t.Line("")

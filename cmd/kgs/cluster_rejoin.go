@@ -28,10 +28,14 @@ The old data moves to DIR/damaged-TIME, but only once a majority has accepted th
 Until then, deleting DIR/rejoin.json takes this command back.
 
 If the node finds that another member was rolled back, it keeps its data and exits, because
-it may have the only good copy. With --force it rejoins anyway, and its keys are burned.
+it may have the only good copy. With --force it rejoins anyway.
+
+If the node has served apart from the cluster, for example from an old copy, the cluster burns
+the keys that it has issued. If it has also redeemed or revoked vouchers, their key space stops
+redeeming; see --accept-lost-redemptions in 'kgs help keyspace update'.
 
 If a recovery has split the cluster, run this on each node of the side that you give up.
-The other side then burns the keys that this one has issued. To save this side's links:
+To save this side's links:
 
   1. Let its nodes rejoin.
   2. Move damaged-TIME elsewhere, and run 'kgs cluster recover --copy --yes' on it.

@@ -16,23 +16,31 @@ import (
 func rollBackMajority(t *testing.T, issued *harness.Keyring) (c *harness.Cluster, link string) {
 	c = harness.Start(t, 3, nil)
 	c.CheckWrites(t)
+	rollBackMajorityAfter(t, c, func(node *cluster.Node) {
+		link = harness.MustCreate(t, node, harness.LinkTo("http://example.com/"))
+		issued.Add("before the rollback", harness.List(harness.MustTake(t, node, 1000))...)
+	})
+	return c, link
+}
+
+// rollBackMajorityAfter lets a cluster serve. Then it stops n3, and runs n1 and n2 on earlier copies,
+// whose paths it returns.
+func rollBackMajorityAfter(t *testing.T, c *harness.Cluster, serve func(*cluster.Node)) (copies map[string]string) {
 	time.Sleep(2 * time.Second)
 	stopAll(c)
-	copies := map[string]string{}
+	copies = map[string]string{}
 	for _, id := range majority {
 		copies[id] = copyOfDir(t, c.Dir(id))
 	}
 
-	node := runSide(c, []string{"n1", "n2", "n3"})
-	link = harness.MustCreate(t, node, harness.LinkTo("http://example.com/"))
-	issued.Add("before the rollback", harness.List(harness.MustTake(t, node, 1000))...)
+	serve(runSide(c, []string{"n1", "n2", "n3"}))
 	time.Sleep(3 * time.Second)
 	stopAll(c)
 
 	for _, id := range majority {
 		c.RunWith(onDir(c, id, copies[id]))
 	}
-	return c, link
+	return copies
 }
 
 func TestRejoinKeepsTheOnlyGoodCopy(t *testing.T) {

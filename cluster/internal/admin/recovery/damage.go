@@ -34,6 +34,9 @@ type Damage struct {
 	// Unreadable names the tables with rows that nothing can repair, as in "links, link_tags", or
 	// is "". Recover then needs a call of KeepDamagedRows.
 	Unreadable string
+	// Lost lists the unreadable log entries that have readable ones behind them, and what the repair
+	// gives up among those, such as batches of codes. It has one loss on each line.
+	Lost string
 }
 
 // damaged is the repair that a Stopped has prepared. It has changed no file yet.
@@ -120,6 +123,7 @@ func (s *Stopped) openOrExamine(nameErr error) error {
 	d.Stable = plan.Log
 	s.last = plan.Base
 	err = s.readEntries()
+	s.damage.Lost = s.describeLosses(plan.Gaps)
 	s.members = plan.Members.Clone()
 	if s.damage.Lossy && d.ID != nil {
 		s.addPeers()

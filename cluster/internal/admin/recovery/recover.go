@@ -32,7 +32,7 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 	if err := s.prepareState(); err != nil {
 		return fmt.Errorf("state: %w", err)
 	}
-	if err := s.prepareIdentity(); err != nil {
+	if err := s.prepareIdentity(floors); err != nil {
 		return err
 	}
 
@@ -61,14 +61,22 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 	if err := s.appendRecovery(self, recovery.Term, entry); err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
+
+	// The recovery of a damaged directory is only in memory so far.
+	if s.damage != nil {
+		err = s.finishRepair()
+	} else {
+		err = s.readLog()
+	}
+	if err != nil {
+		return err
+	}
+
+	// This lifts the fence, so it comes last.
 	if err := s.dir.ID.Recover(recovery); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-
-	if s.damage != nil {
-		return s.finishRepair()
-	}
-	return s.readLog()
+	return nil
 }
 
 // splitMembers returns this node, and the addresses of the other members by id. self has no
@@ -119,11 +127,15 @@ func (s *Stopped) prepareState() error {
 }
 
 // prepareIdentity restores a damaged name, withdraws a request to rejoin, and declares a clone to
-// be a copy.
-func (s *Stopped) prepareIdentity() error {
+// be a copy. The lost name may be the only reason to burn keys, so a fence takes its place.
+func (s *Stopped) prepareIdentity(floors fsm.Floors) error {
 	d := s.dir
 	if s.damage != nil && s.damage.name != nil {
-		if err := d.RestoreName(s.damage.name); err != nil {
+		var fence *identity.Refusal
+		if s.burns(floors) {
+			fence = identity.InterruptedRepair(s.node)
+		}
+		if err := d.RestoreName(s.damage.name, fence); err != nil {
 			return err
 		}
 	}
@@ -148,7 +160,7 @@ func (s *Stopped) recoveryEntry(self raft.Server, floors fsm.Floors) ([]byte, er
 		Id:      s.node,
 		DiskId:  d.ID.Name().Disk,
 		Cluster: string(self.Address),
-		Http:    s.http[s.node],
+		Http:    s.rows[s.node].GetHttp(),
 	}
 	recovery := &pb.Command{Op: &pb.Command_RecoverCluster{RecoverCluster: &pb.RecoverCluster{
 		Node:      row,
@@ -224,7 +236,7 @@ func (s *Stopped) burns(floors fsm.Floors) bool {
 		return true
 	}
 
-	// A repair that was interrupted may have lifted a fence, and not installed the recovery.
+	// An interrupted repair of an older release may have lifted a fence, and not installed the recovery.
 	return id != nil && id.Hello().Lineage.NeverLed
 }
 

@@ -136,17 +136,25 @@ func rejoin(ctx context.Context, m Member, id *identity.File, requested bool) er
 	}
 	m.Dir.Log.Log(level, "asking the cluster to replace this node", "reason", damage)
 
-	var report *clusterpb.BurnRequest
-	if id.IsRejoinForced() || why.Has(identity.OtherLineage) {
-		report, _, err = readReport(ctx, m, id, why)
-	}
-	if isObstacle(err) {
+	response, err := askToReplace(ctx, m, id, next, nil)
+	if err != nil {
 		return err
-	} else if err != nil {
-		m.Dir.Log.Warn("cannot tell which keys this node has issued apart from the cluster; raise the floors with kgs keyspace update", "reason", err)
 	}
-	if err := askToReplace(ctx, m, id, next, report); err != nil {
-		return err
+
+	// A repeated request replaces nothing, and only delivers the report.
+	report, err := reportIfApart(ctx, m, id, why, response.RunningVoters)
+	if isObstacle(err) || ctx.Err() != nil {
+		return cmp.Or(err, ctx.Err())
+	}
+	if err != nil {
+		m.Dir.Log.Warn("cannot tell which keys this node has issued apart from the cluster, or which vouchers it has redeemed; "+
+			"raise the floors with kgs keyspace update, and redeem your orders again", "reason", err)
+	}
+	if !isEmpty(report) {
+		if response, err = askToReplace(ctx, m, id, next, report); err != nil {
+			return err
+		}
+		m.logAnswer(report, response.Burn)
 	}
 
 	aside, err := id.Replace(next, m.Now())
@@ -239,7 +247,7 @@ func readAll(d *datadir.Dir, fresh bool) (err error) {
 		return errors.New("the state is gone")
 	}
 
-	if err := (&Stopped{dir: d, http: map[string]string{}}).readLog(); err != nil {
+	if err := (&Stopped{dir: d}).readLog(); err != nil {
 		return err
 	}
 	if err := repair.ReadState(d.DB); err != nil {
@@ -302,8 +310,9 @@ func awaitCluster(ctx context.Context, m Member, own identity.Hello) (reason, er
 	return nil, errNotTakenBack(fmt.Errorf("none with a leader answers at %s", strings.Join(m.Join, ", ")))
 }
 
-// askToReplace asks the cluster to replace the member with the old disk by one with the next.
-func askToReplace(ctx context.Context, m Member, id *identity.File, next identity.Name, report *clusterpb.BurnRequest) (err error) {
+// askToReplace asks the cluster to replace the member with the old disk by one with the next. report
+// may be nil.
+func askToReplace(ctx context.Context, m Member, id *identity.File, next identity.Name, report *clusterpb.BurnRequest) (_ *clusterpb.JoinResponse, err error) {
 	old := id.Name()
 	idInUse := identity.Superseded(old.Node, old.Cluster, true) // why another disk is the member
 	if fenced := id.FenceReason(); fenced != nil && fenced.Cluster != "" {
@@ -323,27 +332,29 @@ func askToReplace(ctx context.Context, m Member, id *identity.File, next identit
 		Commands: fsm.Version,
 		Floors:   report.GetFloors(),
 		Keys:     report.GetKeys(),
+		Codes:    report.GetCodes(),
 	}
+	response := &clusterpb.JoinResponse{}
 	barred := false
 	for began := time.Now(); ctx.Err() == nil; await.Sleep(ctx, rejoinRetry) {
 		for _, addr := range m.Join {
 			self := identity.Hello{ClusterID: old.Cluster, NodeID: old.Node, DiskID: old.Disk, Damaged: true}
-			first, answer := askOnce(ctx, m, addr, self, request)
+			first, answer := askOnce(ctx, m, addr, self, request, response)
 			if errors.As(answer, new(*mux.RefusedError)) { // the old member was already replaced or removed
 				self.DiskID = next.Disk
 				var second identity.Reason
-				second, answer = askOnce(ctx, m, addr, self, request)
+				second, answer = askOnce(ctx, m, addr, self, request, response)
 				barred = second == identity.Barred
 				if first == identity.IDInUse && second == first && time.Since(began) > removalSpreads {
-					return fmt.Errorf("%w: %w", failure.ErrRefused, idInUse)
+					return nil, fmt.Errorf("%w: %w", failure.ErrRefused, idInUse)
 				}
 			}
 
-			if answer == nil {
+			if answer == nil && report == nil {
 				m.Dir.Log.Info("the cluster has replaced this node", "through", addr)
 			}
 			if answer == nil || errors.Is(answer, failure.ErrRefused) {
-				return answer
+				return response, answer
 			}
 			if err == nil || errors.As(answer, new(*mux.RefusedError)) || errors.As(answer, new(*failure.RemoteError)) { // it says more than silence
 				err = answer
@@ -351,18 +362,14 @@ func askToReplace(ctx context.Context, m Member, id *identity.File, next identit
 		}
 	}
 	if barred {
-		return fmt.Errorf("no member of the cluster takes this node back: %w", identity.Bar(old.Node))
+		return nil, fmt.Errorf("no member of the cluster takes this node back: %w", identity.Bar(old.Node))
 	}
-	return errNotTakenBack(cmp.Or(err, ctx.Err()))
+	return nil, errNotTakenBack(cmp.Or(err, ctx.Err()))
 }
 
 // askOnce asks one member, and shows it the hello. If the member refuses the hello, askOnce says why.
-func askOnce(ctx context.Context, m Member, addr string, self identity.Hello, request *clusterpb.JoinRequest) (why identity.Reason, err error) {
-	response := &clusterpb.JoinResponse{}
+func askOnce(ctx context.Context, m Member, addr string, self identity.Hello, request *clusterpb.JoinRequest, response *clusterpb.JoinResponse) (why identity.Reason, err error) {
 	h, err := m.call(ctx, addr, self, peers.MethodJoin, request, response)
-	if err == nil {
-		m.logAnswer(&clusterpb.BurnRequest{Floors: request.Floors, Keys: request.Keys}, response.Burn)
-	}
 	if h.OwnRefusal.Has(identity.OldCopy) {
 		return "", m.errRolledBack(h.Peer.NodeID)
 	}

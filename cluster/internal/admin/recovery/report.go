@@ -111,7 +111,7 @@ func (m Member) notWithWinner(own identity.Hello, side []raft.Server, fenced *id
 
 // askToBurn sends the report to the nodes in m.Join, until one has answered.
 func askToBurn(ctx context.Context, m Member, own identity.Hello, request *clusterpb.BurnRequest) (*clusterpb.BurnResponse, error) {
-	if len(request.Keys) == 0 {
+	if isEmpty(request) {
 		return &clusterpb.BurnResponse{Counted: true}, nil
 	}
 
@@ -141,6 +141,10 @@ func askToBurn(ctx context.Context, m Member, own identity.Hello, request *clust
 	return nil, cmp.Or(firstErr, ctx.Err())
 }
 
+func isEmpty(report *clusterpb.BurnRequest) bool {
+	return len(report.GetKeys()) == 0 && len(report.GetCodes()) == 0
+}
+
 // describeAnswer puts the winner's response into words. An older winner's response may be nil.
 func describeAnswer(request *clusterpb.BurnRequest, response *clusterpb.BurnResponse) (answer identity.Answer) {
 	if refused := response.GetRefused(); len(refused) > 0 {
@@ -164,17 +168,20 @@ func describeAnswer(request *clusterpb.BurnRequest, response *clusterpb.BurnResp
 	addCounts("%s of %q", response.GetBurned())
 	addCounts("%s of %q as soon as it has such keys", response.GetWaiting())
 	answer.Burned = cmp.Or(strings.Join(parts, ", "), "none")
+	if suspended := response.GetSuspended(); len(suspended) > 0 {
+		answer.Burned += ". The cluster lacks redemptions or revocations of this node, so it has stopped redeeming in " + strings.Join(suspended, ", ")
+	}
 	return answer
 }
 
 // logAnswer logs the answer to the report of a node that rejoins.
 func (m Member) logAnswer(request *clusterpb.BurnRequest, response *clusterpb.BurnResponse) {
-	if len(request.Keys) == 0 {
-		return
-	}
-
 	answer := describeAnswer(request, response)
 	m.Dir.Log.Info("this node has reported its keys to the cluster", "burned", answer.Burned)
+	for _, name := range response.GetSuspended() {
+		m.Dir.Log.Warn("the cluster lacks redemptions or revocations of this node, and has stopped redeeming vouchers; "+
+			"see --accept-lost-redemptions in 'kgs help keyspace update'", "keyspace", name)
+	}
 	if answer.Unburned != "" {
 		m.Dir.Log.Warn("the cluster can issue keys of this node again", "reason", answer.Unburned)
 	}

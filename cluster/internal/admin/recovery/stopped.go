@@ -1,6 +1,17 @@
 // Package recovery holds the tools for a node that is not running. Stopped.Recover continues
 // with one node after a majority was lost for good, and repairs the only member of a cluster.
 // Rejoin has a cluster replace a member whose data directory is damaged.
+//
+// Invariant: a repair removes the evidence of a loss only together with the burn. Otherwise a repair
+// that is interrupted and repeated would find an intact directory, and burn nothing. For example, a
+// missing node.json may be the only sign that the directory is a removed member's. So:
+//
+//   - A damaged log is replaced in one step, by a log that ends with the recovery (package repair).
+//   - A lost name is written together with a fence, which keeps the node from starting.
+//   - The fence is lifted last, once the log has the recovery.
+//
+// Test: TestP1_AnInterruptedRepairStillBurns in test/cluster/recovery. The invariant of Rejoin is in
+// apart.go.
 package recovery
 
 import (
@@ -36,14 +47,15 @@ type Stopped struct {
 	stop     context.CancelFunc
 	closed   sync.Once
 	members  raft.Configuration
-	http     map[string]string // HTTP addresses by node
-	spaces   []*pb.Keyspace    // in the state, or created in later log entries
-	webhooks bool              // the state or a later log entry has a webhook
-	commands uint32            // the newest command set in the state or a later log entry
-	term     uint64            // the latest term in which the node has entries or has voted
+	rows     map[string]*pb.Node // by id, from the state or a later log entry
+	spaces   []*pb.Keyspace      // in the state, or created in later log entries
+	webhooks bool                // the state or a later log entry has a webhook
+	commands uint32              // the newest command set in the state or a later log entry
+	term     uint64              // the latest term in which the node has entries or has voted
 	last     raftlog.Position
-	logEnd   uint64 // last index of the snapshot and the log; the state may be ahead of it
-	wroteAt  int64  // Survivor.LastWrite in Unix milliseconds, or 0
+	logEnd   uint64           // last index of the snapshot and the log; the state may be ahead of it
+	wroteAt  int64            // Survivor.LastWrite in Unix milliseconds, or 0
+	changed  raftlog.Position // of the last entry with a change for a client
 
 	damage *damaged // nil if the directory is intact
 }
@@ -92,7 +104,7 @@ func Open(dir datadir.Config, settings Settings) (*Stopped, error) {
 	dir.Node = id.Node
 	dir.Fatal = func(error) {} // the call that fails reports it
 	ctx, stop := context.WithCancel(context.Background())
-	s := &Stopped{dir: datadir.New(ctx, dir), node: id.Node, settings: settings, stop: stop, http: map[string]string{}}
+	s := &Stopped{dir: datadir.New(ctx, dir), node: id.Node, settings: settings, stop: stop}
 	if err := s.open(nameErr); err != nil {
 		return nil, s.dir.Pinned.Explain(errors.Join(err, s.Close()))
 	}
@@ -151,12 +163,14 @@ func (s *Stopped) readEntries() error {
 		return err
 	}
 
+	s.rows = map[string]*pb.Node{}
 	for _, row := range rows {
-		s.http[row.Id] = row.Http
+		s.rows[row.Id] = row
 	}
 
 	s.addSpaces(spaces...)
 	s.wroteAt = state.Clock
+	s.changed = raftlog.Position{Index: state.ChangeIndex, Term: state.ChangeTerm}
 	s.commands = d.Machine.Version()
 	hooks, _ := d.Machine.Webhooks()
 	s.webhooks = len(hooks) > 0
@@ -175,7 +189,7 @@ func (s *Stopped) readEntries() error {
 				return err
 			}
 		case raft.LogCommand:
-			if err := s.readCommands(entry.Data); err != nil {
+			if err := s.readCommands(&entry); err != nil {
 				return fmt.Errorf("%w: entry %d: %w", raftlog.ErrCorrupt, index, err)
 			}
 		}
@@ -194,19 +208,22 @@ func (s *Stopped) readEntries() error {
 	return err
 }
 
-func (s *Stopped) readCommands(data []byte) error {
+func (s *Stopped) readCommands(stored *raft.Log) error {
 	var entry pb.Entry
-	if err := proto.Unmarshal(data, &entry); err != nil {
+	if err := proto.Unmarshal(stored.Data, &entry); err != nil {
 		return err
 	}
 
-	s.commands = max(s.commands, entry.Version)
+	if !entry.BehindGap { // such an entry has the command set of the repair
+		s.commands = max(s.commands, entry.Version)
+	}
 	for _, c := range entry.Commands {
 		if fsm.IsChange(c) {
 			s.wroteAt = entry.Time
+			s.changed = raftlog.Position{Index: stored.Index, Term: stored.Term}
 		}
 		if node := c.GetPutNode().GetNode(); node != nil {
-			s.http[node.Id] = node.Http
+			s.rows[node.Id] = node
 		}
 		if space := c.GetCreateKeyspace().GetKeyspace(); space != nil { // even if the entry was refused
 			s.addSpaces(space)
@@ -262,7 +279,7 @@ func (s *Stopped) Survivor() Survivor {
 		found.Members = append(found.Members, SurvivorMember{
 			ID:      string(server.ID),
 			Cluster: string(server.Address),
-			HTTP:    s.http[string(server.ID)],
+			HTTP:    s.rows[string(server.ID)].GetHttp(),
 			Voter:   server.Suffrage == raft.Voter,
 		})
 	}

@@ -126,10 +126,11 @@ func (c *Client) Join(ctx context.Context, _ mux.Identity, r *clusterpb.JoinRequ
 	}
 
 	// The leader need not burn the keys too.
-	report := &clusterpb.BurnRequest{Floors: r.Floors, Keys: r.Keys}
+	report := &clusterpb.BurnRequest{Floors: r.Floors, Keys: r.Keys, Codes: r.Codes}
 	r.Floors = nil
 	r.LoserFloors = nil
 	r.Keys = nil
+	r.Codes = nil
 
 	response := &clusterpb.JoinResponse{}
 	err := c.changeAtLeader(ctx, func(ctx context.Context, to forward.Ref, _ bool) error {
@@ -137,6 +138,13 @@ func (c *Client) Join(ctx context.Context, _ mux.Identity, r *clusterpb.JoinRequ
 	})
 	if err != nil {
 		return response, err
+	}
+
+	// The leader has filled this in, unless this node leads, or the leader runs an older release.
+	if r.Replaces != "" && len(response.RunningVoters) == 0 {
+		if response.RunningVoters, err = c.runningVoters(ctx); err != nil {
+			return nil, err
+		}
 	}
 
 	response.Burn, err = c.answerReport(ctx, mux.Identity{NodeID: r.Id, DiskID: r.Replaces}, report)

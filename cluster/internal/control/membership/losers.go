@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -26,19 +27,60 @@ func (c *Client) Burn(ctx context.Context, from mux.Identity, r *clusterpb.BurnR
 	return c.answerReport(ctx, from, r)
 }
 
-// answerReport burns the keys that a node has issued apart from this cluster. After an error, the
-// loser retries.
+// answerReport burns the keys that a node has issued apart from this cluster, and suspends the key
+// spaces in which it has redeemed codes. After an error, the loser retries.
 func (c *Client) answerReport(ctx context.Context, loser mux.Identity, r *clusterpb.BurnRequest) (*clusterpb.BurnResponse, error) {
-	if len(r.Keys) == 0 && len(r.Floors) == 0 {
+	if len(r.Keys) == 0 && len(r.Floors) == 0 && len(r.Codes) == 0 {
 		return &clusterpb.BurnResponse{Counted: true}, nil
 	}
 
 	if err := c.Reads.CatchUp(ctx); err != nil {
 		return nil, err
 	}
-	cfg := c.Local.cfg
 	isCopy := c.isCopyOfMember(ctx, loser)
 
+	response, err := c.burnReported(ctx, loser, r, isCopy)
+	if err != nil || isCopy {
+		return response, err
+	}
+
+	for _, report := range r.Codes {
+		if err := c.suspendIfLacking(ctx, loser, report, response); err != nil {
+			return nil, err
+		}
+	}
+	return response, nil
+}
+
+// suspendIfLacking stops the redemptions of a key space if the loser has made codes invalid that are
+// still valid here. It adds the outcome to the response.
+func (c *Client) suspendIfLacking(ctx context.Context, loser mux.Identity, report *pb.CodeReport, response *clusterpb.BurnResponse) error {
+	cfg := c.Local.cfg
+	lacks, err := cfg.Machine.LacksCodeChanges(report)
+	if err != nil || !lacks {
+		return err
+	}
+
+	op := &pb.UpdateKeyspace{Keyspace: report.Keyspace, RedemptionsLost: true}
+	_, err = c.Writes.WriteOne(ctx, &pb.Command{Op: &pb.Command_UpdateKeyspace{UpdateKeyspace: op}})
+	if errors.Is(err, failure.ErrUpgrade) {
+		cfg.Log.Warn("redemptions are lost, and spent codes work again; stop the shop, and redeem its orders again", "node", loser.NodeID, "keyspace", report.Keyspace)
+		response.Refused = append(response.Refused, fmt.Sprintf("to stop redeeming in key space %q (a node runs an older release; "+
+			"spent codes work again, so stop the shop, and redeem its orders again)", report.Keyspace))
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
+	cfg.Audit.Info("redeeming is suspended, because redemptions or revocations are lost", "node", loser.NodeID, "keyspace", report.Keyspace)
+	response.Suspended = append(response.Suspended, report.Keyspace)
+	return nil
+}
+
+// burnReported is the part of answerReport that burns keys.
+func (c *Client) burnReported(ctx context.Context, loser mux.Identity, r *clusterpb.BurnRequest, isCopy bool) (*clusterpb.BurnResponse, error) {
+	cfg := c.Local.cfg
 	if len(r.Keys) == 0 || isCopy || cfg.Machine.Version() < cmdset.ForeignKeys {
 		return c.answerFloors(ctx, loser, r.Floors, isCopy)
 	}
@@ -50,6 +92,18 @@ func (c *Client) answerReport(ctx context.Context, loser mux.Identity, r *cluste
 
 	cfg.Audit.Info(keysAreBurned, "node", loser.NodeID, "burned", result.Burned, "waiting", result.Waiting)
 	return &clusterpb.BurnResponse{Burned: result.Burned, Waiting: result.Waiting, Counted: true}, nil
+}
+
+// runningVoters returns the disk ids of the voters that answer. A node that rejoins concludes from
+// them whether it may have served apart from this cluster.
+func (c *Client) runningVoters(ctx context.Context) (disks []string, err error) {
+	voters, err := c.Local.cfg.Peers.Poll(ctx, peers.IsVoter)
+	for _, voter := range voters {
+		if disk := voter.Status.GetDisk(); voter.Err == nil && disk != "" {
+			disks = append(disks, disk)
+		}
+	}
+	return disks, err
 }
 
 // isCopyOfMember reports whether a healthy member runs with the loser's disk. The loser then comes

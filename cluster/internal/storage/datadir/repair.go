@@ -222,7 +222,14 @@ func (d *Dir) Repair(plan *repair.Plan) (aside string, err error) {
 }
 
 // RestoreName writes a lost identity again. If the directory has a wrong one, it sets that aside.
-func (d *Dir) RestoreName(name *identity.Name) (err error) {
+// Unless fence is nil, the directory never has the name without that fence, even after a crash.
+func (d *Dir) RestoreName(name *identity.Name, fence *identity.Refusal) (err error) {
+	if fence != nil {
+		if err := identity.WriteFence(d.cfg.Files, d.cfg.Path, *name, fence); err != nil {
+			return err
+		}
+	}
+
 	if _, err := repair.SetAside(d.cfg.Files, d.cfg.Path, identity.NameFile, identity.NameFile+".damaged"); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

@@ -143,6 +143,14 @@ func (f *File) write(file string, content any) error {
 	return disk.ReplaceFile(f.fs, filepath.Join(f.dir, file), disk.WithChecksum(data))
 }
 
+// WriteFence gives a directory a name that it has lost, and a fence in the same step. It leaves
+// NameFile to [WriteName].
+func WriteFence(files vfs.FS, dir string, name Name, why *Refusal) error {
+	old, _ := readJSON[history](files, dir, historyFile) // it may be lost too
+	f := &File{fs: files, dir: dir}
+	return f.write(historyFile, history{Name: name, Peers: old.peersWithoutProgress(), Fenced: why})
+}
+
 // WriteName gives a directory a name that it has lost.
 func WriteName(files vfs.FS, dir string, name Name) error {
 	f := &File{fs: files, dir: dir}

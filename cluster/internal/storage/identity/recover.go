@@ -24,6 +24,9 @@ type Recovery struct {
 
 // PlanRecovery records a recovery before its entries are written. A node with those entries and its old
 // lineage would lead alone, and tell a serving majority that it was removed.
+//
+// Releases up to 0.11.0 ignore the plan, so they must not start a node whose recovery was interrupted.
+// Test: TestOpenCompletesARecoveryThatHasWrittenOnlyItsEntries in package recovery.
 func (f *File) PlanRecovery(r Recovery) error {
 	return f.update(func(h *history) error {
 		h.Planned = &r

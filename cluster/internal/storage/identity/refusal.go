@@ -46,6 +46,9 @@ const (
 	// OldCopy means that the peer's disk was rolled back.
 	OldCopy Reason = "old-copy"
 
+	// Unrepaired means that a repair of this node has not ended. It is never sent to a peer.
+	Unrepaired Reason = "unrepaired"
+
 	// Unspecified is the reason of refusals that prove nothing about the peer, such as those of a
 	// node that is stopping.
 	Unspecified Reason = "unjudged"
@@ -208,6 +211,12 @@ func SecondBootstrap(self, peer Hello) *Refusal {
 		peer.NodeID, peer.Address, self.NodeID, peer.ClusterID, self.ClusterID, adviseRejoin).final()
 	refusal.Cluster = peer.ClusterID
 	return refusal
+}
+
+// InterruptedRepair returns the fence of a node whose repair must still burn keys.
+func InterruptedRepair(id string) *Refusal {
+	return refuse(Unrepaired, "the repair of %s was interrupted, and the node could issue keys twice; "+
+		"repeat kgs cluster recover --data-dir DIR --yes, with the same flags", id)
 }
 
 // Parse returns the refusal that a legacy build has sent as a mere text. It never has a reason

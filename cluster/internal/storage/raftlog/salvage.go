@@ -19,6 +19,8 @@ type Remains struct {
 	Last    uint64     // index of the last entry, chosen or not
 	Term    uint64     // the stored term, or 0 if it is lost
 	Ends    bool       // nothing suggests that there were entries after Last
+
+	AfterDamage []uint64 // the indexes of the entries that directly follow something unreadable
 }
 
 // DropReplaced drops the entries that a received snapshot has replaced, like Truncate. The entry at the
@@ -74,7 +76,7 @@ func Salvage(dir string, keep func(*raft.Log) bool) (Remains, error) {
 		return Remains{}, err
 	}
 
-	remains := Remains{Entries: read.Entries, Last: read.Last}
+	remains := Remains{Entries: read.Entries, Last: read.Last, AfterDamage: read.AfterDamage}
 	// Beside a bbolt file, the write-ahead log may be a partial copy.
 	remains.Ends = !read.Open && !found.bolt && (seen == progress{} || seen.Log == read.ID && seen.Batch <= read.Batch)
 	for _, values := range []map[string][]byte{read.Values, last.Values} {

@@ -5,7 +5,8 @@
 // at that index, and the readable entries after it. [Examine] collects them in memory and
 // changes nothing. If entries may be missing, the caller appends a recovery, which burns the
 // keys that they may have issued. [Plan.Install] then switches to the new files in one step, so
-// the node never starts from a shorter log without that recovery.
+// the node never starts from a shorter log without that recovery. The entries behind a missing one
+// do not keep all their effects (gap.go).
 //
 // An empty state replaces a damaged one in the same step, if the log still begins with the
 // cluster's first entry. Otherwise a state with damaged rows can only be kept as it is, for an
@@ -56,6 +57,7 @@ type Plan struct {
 	Base    raftlog.Position    // of the state
 	Log     *raft.InmemStore    // the term, and the entries after Base
 	Lossy   bool                // acknowledged entries may be missing
+	Gaps    []Gap               // the missing entries that have readable ones behind them
 	Shared  bool                // the cluster has or had more than one member
 
 	ReplacesState bool // the state on disk is damaged, and the caller has examined an empty one instead
@@ -112,7 +114,10 @@ func Examine(d Dir) (*Plan, error) {
 	}
 
 	p.Shared = max(rows, len(p.Rows)) > 1
-	p.Lossy = !remains.Ends || complete != remains.Last
+	p.Lossy = !remains.Ends || complete != remains.Last || len(p.Gaps) > 0
+	if err := p.markBehindGap(); err != nil {
+		return nil, err
+	}
 	if p.Lossy || len(p.Members.Servers) > 1 { // with other members, a lost batch may have replaced entries
 		return p, p.DropChecks()
 	}
@@ -122,23 +127,10 @@ func Examine(d Dir) (*Plan, error) {
 // DropChecks removes from the entries the hash of the state before them. It cannot match behind
 // a gap, or if the leader's state was wrong.
 func (p *Plan) DropChecks() error {
-	last, err := p.Log.LastIndex()
-	for index := p.Base.Index + 1; index <= last && err == nil; index++ {
-		var e raft.Log
-		var commands pb.Entry
-		err = p.Log.GetLog(index, &e)
-		if err != nil || e.Type != raft.LogCommand {
-			continue
-		}
-		if err = proto.Unmarshal(e.Data, &commands); err != nil {
-			return err
-		}
-		commands.CheckIndex, commands.CheckChain = 0, 0
-		e.Data, err = proto.Marshal(&commands)
-		err = errors.Join(err, p.Log.StoreLog(&e))
-	}
-
-	return err
+	return p.editCommands(p.Base.Index+1, func(_ uint64, entry *pb.Entry) {
+		entry.CheckIndex = 0
+		entry.CheckChain = 0
+	})
 }
 
 // DropEntriesThatReadDamage ends the log before the first entry that the machine cannot apply
@@ -189,7 +181,7 @@ func ReadRows(db *store.DB) (err error) {
 // the first gap.
 //
 // Entries behind a gap are used too: they hold links, and leases without which too few keys
-// would be burned.
+// would be burned. fill lists the gaps in p.Gaps.
 func (p *Plan) fill(remains raftlog.Remains, members *members) (complete uint64, err error) {
 	last := p.Base
 	complete = last.Index
@@ -210,6 +202,16 @@ func (p *Plan) fill(remains raftlog.Remains, members *members) (complete uint64,
 
 		if e.Index == complete+1 {
 			complete++
+		}
+
+		// A new leader replaces a follower's uncommitted entries. If the write that did so is lost,
+		// the old entries fill the gap, and only the change of the term hints at that.
+		mayFollowReplaced := e.Term != last.Term && last != p.Base && len(members.config.Servers) > 1 &&
+			slices.Contains(remains.AfterDamage, e.Index)
+		if e.Index > last.Index+1 {
+			p.Gaps = append(p.Gaps, Gap{First: last.Index + 1, Last: e.Index - 1})
+		} else if mayFollowReplaced {
+			p.Gaps = append(p.Gaps, Gap{First: last.Index, Last: last.Index})
 		}
 
 		var entries []*raft.Log

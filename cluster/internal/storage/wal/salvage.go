@@ -24,6 +24,8 @@ type Remains struct {
 	// Open means that something unreadable follows the last entry, which may have been more
 	// entries.
 	Open bool
+	// AfterDamage has the indexes of the entries that directly follow something unreadable.
+	AfterDamage []uint64
 
 	keep func(*raft.Log) bool
 }
@@ -146,6 +148,10 @@ func (r *Remains) readDamaged(data []byte, atEnd bool) {
 func (r *Remains) add(entry raft.Log) {
 	r.truncate(entry.Index)
 	r.Last = entry.Index
+	if r.Open {
+		r.AfterDamage = append(r.AfterDamage, entry.Index)
+	}
+
 	if r.keep(&entry) {
 		entry.Data, entry.Extensions = bytes.Clone(entry.Data), bytes.Clone(entry.Extensions) // or they retain the segment
 		r.Entries = append(r.Entries, entry)

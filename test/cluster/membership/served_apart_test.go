@@ -1,0 +1,196 @@
+package membership
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/harness"
+)
+
+// openShop creates the key spaces "orders" and "gifts". It returns two codes, of which the first is spent.
+func openShop(t *testing.T, c *harness.Cluster) (codes []string) {
+	c.WaitNewestCommands(t)
+	n := c.Node("n1")
+	gifts := millionKeys("gifts", "g-")
+	gifts.Redeemable = true
+	harness.MustCreateKeyspace(t, n, gifts)
+	harness.MustCreateKeyspace(t, n, millionKeys("orders", "o-"))
+
+	harness.MustTakeOf(t, n, "orders", 10)
+	codes, _ = harness.MustTakeOf(t, n, "gifts", 2)
+	check.NoError(t, redeem(t, n, codes[0], "order-0"))
+	return codes
+}
+
+func redeem(t *testing.T, n *cluster.Node, code, order string) error {
+	_, outcome := n.ChangeCode(harness.Patient(t), &pb.ChangeCode{Keyspace: "gifts", Code: code, Reference: order}, nil)
+	return outcome.Err
+}
+
+// serveFromAnOldCopy grows a cluster from n1 to three nodes. Then n1 runs alone on a copy from the
+// time before, until the others refuse it. The function returns the settings of that copy.
+func serveFromAnOldCopy(t *testing.T, c *harness.Cluster, serve func(apart *cluster.Node)) cluster.Config {
+	c.Stop("n1")
+	old := onDir(c, "n1", copyOfDir(t, c.Dir("n1")))
+	c.Restart("n1")
+	for _, id := range []string{"n2", "n3"} {
+		c.RunJoining(id, nil)
+		c.WaitRole(t, id, harness.Voter)
+	}
+	time.Sleep(3 * time.Second)
+	stopAll(c)
+
+	c.Net.Up("n1")
+	serve(c.RunWith(old))
+	c.Stop("n1")
+
+	for _, id := range []string{"n2", "n3"} {
+		c.Net.Up(id)
+		c.RunJoining(id, func(cfg *cluster.Config) { cfg.Join = []string{harness.Addr("n1")} })
+	}
+	c.WaitLeader()
+
+	c.Net.Up("n1")
+	c.RunWith(old)
+	c.WaitFatal(t, "n1", "old copy")
+	c.Stop("n1")
+	return old
+}
+
+func TestP1_AnOldCopyReportsItsKeys(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 1, nil)
+		codes := openShop(t, c)
+		var keys []string
+		old := serveFromAnOldCopy(t, c, func(apart *cluster.Node) {
+			keys, _ = harness.MustTakeOf(t, apart, "orders", 500)
+		})
+
+		rejoinAsUsual(t, c, old)
+
+		checkBurned(t, c.Node("n1"), "orders", keys)
+		check.NoError(t, redeem(t, c.Node("n1"), codes[1], "order-1")) // the copy has redeemed nothing
+	})
+}
+
+// The old copies issue more keys than the recovery of the intact node burns.
+func TestP1_OldCopiesReportTheirKeysAfterARecovery(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		openShop(t, c)
+		copies := rollBackMajorityAfter(t, c, func(n *cluster.Node) { harness.MustTakeOf(t, n, "orders", 1) })
+		var keys []string
+		for range 3 {
+			keys, _ = harness.MustTakeOf(t, c.Node("n1"), "orders", 100_000)
+		}
+
+		c.Net.Up("n3")
+		c.Run("n3")
+		c.WaitFatal(t, "n1", "old copy")
+		stopAll(c)
+		harness.Recover(t, c.Config("n3"))
+		c.Restart("n3")
+		rejoinAsUsual(t, c, onDir(c, "n1", copies["n1"]))
+
+		checkBurned(t, c.Node("n3"), "orders", keys[len(keys)-10:])
+	})
+}
+
+func TestP11_RedemptionsApartSuspendTheKeySpace(t *testing.T) {
+	t.Parallel()
+	type serving = func(apart *cluster.Node)
+	for name, history := range map[string]struct {
+		nodes int
+		run   func(*testing.T, *harness.Cluster, serving)
+	}{
+		"an old copy": {1, func(t *testing.T, c *harness.Cluster, serve serving) {
+			rejoinAsUsual(t, c, serveFromAnOldCopy(t, c, serve))
+		}},
+		"a forced rejoin": {3, func(t *testing.T, c *harness.Cluster, serve serving) {
+			rollBackMajorityAfter(t, c, serve)
+			check.Must(cluster.ForceRejoin(c.Config("n3")))
+			check.Must(cluster.Rejoin(harness.Patient(t), c.Config("n3")))
+		}},
+		"the loser of a split brain": {3, func(t *testing.T, c *harness.Cluster, serve serving) {
+			recoverInHaste(t, c, func(loser *cluster.Node) {
+				resume(t, loser)
+				serve(loser)
+			})
+			check.Contains(t, check.Must(yieldN3(t, c)), "has stopped redeeming in gifts")
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			check.Bubble(t, func(t *testing.T) {
+				c := harness.Start(t, history.nodes, nil)
+				code := openShop(t, c)[1]
+				c.WaitEqual(t)
+				history.run(t, c, func(apart *cluster.Node) { check.NoError(t, redeem(t, apart, code, "order-1")) })
+
+				n := c.Node("n2")
+				check.ErrorIs(t, redeem(t, n, code, "order-2"), fsm.ErrRedemptionsLost)
+
+				// The steps of the manual.
+				resume(t, n)
+				check.NoError(t, redeem(t, n, code, "order-1"))
+				check.ErrorIs(t, redeem(t, n, code, "order-2"), fsm.ErrCodeRedeemed)
+			})
+		})
+	}
+}
+
+func resume(t *testing.T, n *cluster.Node) {
+	t.Helper()
+	_, err := n.ChangeKeyspace(harness.Patient(t), cluster.KeyspaceChange{Name: "gifts", AcceptLostRedemptions: true}, nil)
+	check.NoError(t, err)
+}
+
+// The follower's state shows a buffer as leased, whose keys the leader has released since.
+func TestP14_AnOrdinaryRejoinCostsNothing(t *testing.T) {
+	t.Parallel()
+	for _, how := range []string{"damaged", "intact", "removed", "an old copy"} {
+		t.Run(how, func(t *testing.T) {
+			t.Parallel()
+			check.Bubble(t, func(t *testing.T) {
+				c := harness.Start(t, 3, nil)
+				c.WaitLeader()
+				n := c.TransferTo(t, "n1")
+				code := openShop(t, c)[1]
+				c.WaitEqual(t)
+				c.Stop("n3")
+				cfg := c.Config("n3")
+
+				switch how {
+				case "damaged":
+					check.NoError(t, os.Remove(filepath.Join(cfg.DataDir, "raft", "vote.db")))
+				case "removed":
+					c.Remove(t, "n3")
+				case "an old copy":
+					cfg = onDir(c, "n3", copyOfDir(t, cfg.DataDir))
+					c.Restart("n3")
+					time.Sleep(5 * time.Second)
+					c.Stop("n3")
+					c.Net.Up("n3")
+					c.RunWith(cfg)
+					c.WaitFatal(t, "n3", "old copy")
+					c.Stop("n3")
+				}
+
+				c.TransferTo(t, "n2")
+				rejoinAsUsual(t, c, cfg)
+
+				check.Equal(t, statsOf(t, n, "orders").Burned, 0)
+				check.Equal(t, len(check.Must(n.Machine().ForeignKeys())), 0)
+				check.NoError(t, redeem(t, n, code, "order-1"))
+			})
+		})
+	}
+}

@@ -1,0 +1,136 @@
+package recovery
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/harness"
+)
+
+const logFiles = "raft/log/*.wal"
+
+func sixDigits(name string) cluster.KeyspaceRequest {
+	return cluster.KeyspaceRequest{Name: name, Space: keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: name + "-"}}
+}
+
+func kill(c *harness.Cluster, id string) {
+	c.Kill(id)
+	time.Sleep(time.Second) // a killed node's files stay open for a moment
+}
+
+func TestP11_ARepairGivesNoCodeToAnotherBatch(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 1, nil)
+		c.WaitNewestCommands(t)
+		n := c.Node("n1")
+		gifts := sixDigits("gifts")
+		gifts.Redeemable = true
+		harness.MustCreateKeyspace(t, n, gifts)
+
+		// The second batch is damaged. The third is asked for twice, and a link follows it.
+		issue := func(label string, uses uint64) string {
+			request := cluster.TakeRequest{Keyspace: "gifts", Count: 1, Terms: cluster.CodeTerms{Label: label, Uses: uses}, Idempotency: harness.Idem(label[:2])}
+			return harness.List(check.Must(n.TakeKeys(harness.Patient(t), request)))[0]
+		}
+		kept, damaged, later := issue("first", 3), issue("single-use", 1), issue("newsletter", 500)
+		issue("newsletter", 500)
+		harness.MustCreateKeyspace(t, n, sixDigits("flyers"))
+		link := harness.MustCreate(t, n, &pb.CreateLink{Keyspace: "flyers", Link: &pb.Link{Url: "http://example.com/"}})
+		kill(c, "n1")
+		check.NoError(t, garble(logFiles, "single-")(c.Dir("n1")))
+
+		lost := strings.Split(repairNode(t, c.Config("n1")).Lost, "\n")
+		check.Equal(t, len(lost), 2)
+		check.Contains(t, lost[0], "log entry ")
+		check.Contains(t, lost[1], `"gifts" with the label "newsletter"`)
+
+		n = c.Restart("n1")
+		for code, uses := range map[string]uint64{kept: 3, damaged: 0, later: 0} {
+			check.Equal(t, check.Must(n.VerifyCode(harness.Patient(t), "gifts", code)).UsesLeft, uses)
+		}
+		c.CheckLinks(t, map[string]string{link: "http://example.com/"})
+		check.NotEqual(t, issue("newsletter", 500), damaged) // a retry gets a new batch
+	})
+}
+
+func TestARepairNamesTheFloorOfALostKeySpace(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 1, nil)
+		c.WaitNewestCommands(t)
+		n := c.Node("n1")
+		harness.MustCreateKeyspace(t, n, sixDigits("orders"))
+		for _, job := range []string{"a", "b", "c"} {
+			request := cluster.TakeRequest{Keyspace: "orders", Count: 70_000, Idempotency: harness.Idem(job)}
+			check.Must(n.TakeKeys(harness.Patient(t), request))
+		}
+		harness.MustCreate(t, n, &pb.CreateLink{Keyspace: "orders", Link: &pb.Link{Url: "http://example.com/"}})
+		kill(c, "n1")
+		check.NoError(t, garble(logFiles, "orders")(c.Dir("n1")))
+
+		lost := repairNode(t, c.Config("n1")).Lost
+		check.Contains(t, lost, `the key space "orders": create it again with the same settings, and with --floor 2`)
+		check.Contains(t, lost, "links in a key space or domain that is lost: 1")
+	})
+}
+
+// Only the floor's own entry says that the next keys lie above it.
+func TestP1_AFloorSurvivesTheLossOfTheLog(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 1, nil)
+		c.WaitNewestCommands(t)
+		n := c.Node("n1")
+		harness.MustCreateKeyspace(t, n, sixDigits("orders"))
+		check.NoError(t, n.Snapshot())
+		_, err := n.ChangeKeyspace(harness.Patient(t), cluster.KeyspaceChange{Name: "orders", Floor: 500_000}, nil)
+		check.NoError(t, err)
+		keys, _ := harness.MustTakeOf(t, n, "orders", 1)
+		kill(c, "n1")
+
+		stopped := openDamaged(t, c.Config("n1"), lose("raft"))
+		check.NoError(t, stopped.Recover(cluster.Floors{}), stopped.Close())
+
+		state := check.Must(c.Restart("n1").Key(harness.Patient(t), cluster.Linearizable, "orders", keys[0]))
+		check.Equal(t, state.Row.GetPurpose(), pb.Purpose_BLOCKED)
+	})
+}
+
+// A directory without a name may be that of a former member. Each obstacle fails one write of the repair.
+func TestP1_AnInterruptedRepairStillBurns(t *testing.T) {
+	t.Parallel()
+	for _, obstacle := range []string{"history.json.tmp", "node.json.tmp", "repair.ready"} {
+		t.Run(obstacle, func(t *testing.T) {
+			t.Parallel()
+			check.Bubble(t, func(t *testing.T) {
+				c := harness.Start(t, 2, nil)
+				c.WaitRegistered(t)
+				c.Remove(t, "n2")
+				c.Stop("n1")
+
+				stopped := openDamaged(t, c.Config("n1"), lose("*.json"))
+				path := filepath.Join(c.Dir("n1"), obstacle)
+				check.NoError(t, os.MkdirAll(filepath.Join(path, "file"), 0o700))
+				check.NotEqual(t, stopped.Recover(cluster.Floors{}), nil)
+				check.NoError(t, stopped.Close(), os.RemoveAll(path))
+
+				// A supervisor starts the node meanwhile.
+				if _, err := c.TryRun(c.Config("n1")); err == nil {
+					c.WaitFatal(t, "n1", "kgs cluster recover")
+					c.Stop("n1")
+				}
+
+				harness.Recover(t, c.Config("n1"))
+				check.NotEqual(t, harness.Stats(t, c.Restart("n1")).Burned, 0)
+			})
+		})
+	}
+}
