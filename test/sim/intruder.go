@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
 	"github.com/kgs-cluster/kgs/test/support/oracle"
@@ -31,6 +32,7 @@ type intruder struct {
 type token struct {
 	id, text string
 	index    uint64 // of its revocation in the log
+	supplied bool
 }
 
 // forbidden is the name of tokens that nobody may make.
@@ -51,6 +53,7 @@ func (t *intruder) run(stop <-chan struct{}) {
 		switch t.draw(7) {
 		case 0:
 			t.create(p)
+			t.supply(p)
 		case 1:
 			t.revoke(p)
 		case 2:
@@ -91,6 +94,43 @@ func (t *intruder) create(p *process) {
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		t.valid = append(t.valid, token{id: made.ID, text: made.Token})
+	}
+}
+
+// supply runs an admin's script. It registers a new token, and again the last one that was revoked,
+// which must stay revoked.
+func (t *intruder) supply(p *process) {
+	register := func(text string) (ok bool) {
+		a := t.w.send(p, wire.Request{
+			Method:  http.MethodPost,
+			Path:    "/v1/tokens",
+			Body:    wire.Object("role", "admin", "name", "given", "token", text),
+			Timeout: patience,
+		})
+		return a.Heard && a.Status/100 == 2
+	}
+
+	text := fsm.NewToken()
+	if !register(text) {
+		return
+	}
+
+	id, _, _ := fsm.ParseToken(text)
+	t.mu.Lock()
+	t.valid = append(t.valid, token{id: id, text: text, supplied: true})
+	revoked := slices.Clone(t.revoked)
+	t.mu.Unlock()
+
+	for _, old := range slices.Backward(revoked) {
+		if !old.supplied {
+			continue
+		}
+
+		t.w.counts.checked("tokens", 1)
+		if register(old.text) {
+			t.w.violate("tokens", "%s has registered a token that was revoked at %d", p.name, old.index)
+		}
+		return
 	}
 }
 
