@@ -1,10 +1,12 @@
 # A cluster of three containers on one machine, with TLS and tokens, from the
 # repository's root (the nodes run as user 65532, and read their keys):
 #   kgs tls init --dir deploy/tls --nodes n1,n2,n3 && sudo chown 65532 deploy/tls/n?.key
+#   kgs token generate >deploy/tls/admin.token && chmod 644 deploy/tls/admin.token
+#   echo ADMIN_TOKEN_FILE=tls/admin.token >>deploy/.env
 #   docker compose -f deploy/compose.yaml up --build
-# Nodes answer on https ports 8080, 8081 and 8082 of this machine only. One node,
-# here n1, logs "admin token stored in". Copy the token from there:
-#   docker compose -f deploy/compose.yaml cp n1:/var/lib/kgs/admin.token deploy/tls/
+# Only you can open deploy/tls, so other users cannot read the token. Without ADMIN_TOKEN_FILE,
+# the first leader creates one, and logs where it is.
+# Nodes answer on https ports 8080, 8081 and 8082 of this machine only. To be their admin:
 #   export KGS_TOKEN_FILE=deploy/tls/admin.token KGS_CA=deploy/tls/ca.crt
 # prometheus.yaml shows how to scrape the nodes.
 #
@@ -38,6 +40,7 @@ x-node: &node
     KGS_CLUSTER_ADDR: 0.0.0.0:9080
     KGS_INITIAL_CLUSTER: n1=n1:9080,n2=n2:9080,n3=n3:9080
     KGS_AUTH: "on"
+    KGS_ADMIN_TOKEN_FILE: ${ADMIN_TOKEN_FILE:+/run/secrets/admin.token}
     KGS_TLS_CERT: /run/secrets/node.crt
     KGS_TLS_KEY: /run/secrets/node.key
     KGS_TLS_CA: /run/secrets/ca.crt
@@ -54,6 +57,7 @@ services:
     ports: ["127.0.0.1:8080:8080"]
     volumes: ["n1:/var/lib/kgs"]
     secrets:
+      - admin.token
       - ca.crt
       - {source: n1.crt, target: node.crt}
       - {source: n1.key, target: node.key}
@@ -63,6 +67,7 @@ services:
     ports: ["127.0.0.1:8081:8080"]
     volumes: ["n2:/var/lib/kgs"]
     secrets:
+      - admin.token
       - ca.crt
       - {source: n2.crt, target: node.crt}
       - {source: n2.key, target: node.key}
@@ -72,6 +77,7 @@ services:
     ports: ["127.0.0.1:8082:8080"]
     volumes: ["n3:/var/lib/kgs"]
     secrets:
+      - admin.token
       - ca.crt
       - {source: n3.crt, target: node.crt}
       - {source: n3.key, target: node.key}
@@ -82,6 +88,7 @@ volumes:
   n3:
 
 secrets:
+  admin.token: {file: "${ADMIN_TOKEN_FILE:-/dev/null}"}
   ca.crt: {file: tls/ca.crt}
   n1.crt: {file: tls/n1.crt}
   n1.key: {file: tls/n1.key}

@@ -17,14 +17,15 @@ initial-cluster: n1=127.0.0.1:9080
 
 # For three machines, write these lines instead, before the first start. Adapt node-id,
 # the two addresses, tls-cert and tls-key to each machine.
-# /etc/kgs/tls has the files of
-# 'kgs tls init'; the node sees them in /run/credentials/kgs.service. Before systemd 251,
+# /etc/kgs/tls has the files of 'kgs tls init', and admin.token from
+# 'kgs token generate'; the node sees them in /run/credentials/kgs.service. Before systemd 251,
 # run 'systemctl daemon-reload' once they are there.
 #node-id: n1
 #http-addr: 10.0.0.1:8080
 #cluster-addr: 10.0.0.1:9080
 #initial-cluster: n1=10.0.0.1:9080,n2=10.0.0.2:9080,n3=10.0.0.3:9080
 #auth: on
+#admin-token-file: /run/credentials/kgs.service/tls_admin.token
 #tls-cert: /run/credentials/kgs.service/tls_n1.crt
 #tls-key: /run/credentials/kgs.service/tls_n1.key
 #tls-ca: /run/credentials/kgs.service/tls_ca.crt

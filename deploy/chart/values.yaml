@@ -21,6 +21,10 @@ tls:
   # A Secret of the type kubernetes.io/tls, whose certificate clients get for its names.
   httpSecret: ""
 
+# A Secret whose entry admin.token, from 'kgs token generate', becomes the first admin token.
+# Without it, 'kgs token recover' in a pod prints one.
+adminTokenSecret: ""
+
 # Each node has its own volume. Kubernetes does not let an upgrade change these values.
 volume:
   size: 20Gi

@@ -69,6 +69,9 @@ spec:
             - --redirect-addr=0.0.0.0:8081
             {{- end }}
             - --auth=on
+            {{- if .Values.adminTokenSecret }}
+            - --admin-token-file=/etc/kgs/admin/admin.token
+            {{- end }}
             {{- with include "kgs.settings" . | trim }}{{ nindent 12 . }}{{ end }}
           env:
             - name: POD_NAME
@@ -120,6 +123,9 @@ spec:
             {{- if .Values.tls.httpSecret }}
             - {name: http-tls, mountPath: /etc/kgs/http-tls, readOnly: true}
             {{- end }}
+            {{- if .Values.adminTokenSecret }}
+            - {name: admin-token, mountPath: /etc/kgs/admin, readOnly: true}
+            {{- end }}
             {{- with .Values.volumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - name: tls
@@ -145,6 +151,10 @@ spec:
         {{- with .Values.tls.httpSecret }}
         - name: http-tls
           secret: {secretName: {{ quote . }}, defaultMode: 0440}
+        {{- end }}
+        {{- with .Values.adminTokenSecret }}
+        - name: admin-token # optional, because a node with data can start without it
+          secret: {secretName: {{ quote . }}, defaultMode: 0440, optional: true}
         {{- end }}
         {{- with .Values.volumes }}{{ toYaml . | nindent 8 }}{{ end }}
   volumeClaimTemplates:

@@ -90,6 +90,7 @@ const allValues = `
 replicas: 5
 image: {repository: registry.example/kgs, tag: "1.2", digest: "sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef", pullSecrets: [registry]}
 tls: {secret: nodes}
+adminTokenSecret: admin
 volume: {size: 1Gi, storageClass: fast, accessMode: ReadWriteOnce}
 settings: {log-format: null}
 volumes: [{name: geoip, persistentVolumeClaim: {claimName: geoip}}]
@@ -119,6 +120,17 @@ func TestChartCanLeaveTheUserOpen(t *testing.T) {
 	objects := render(t, chart, "--values", write(t, t.TempDir()+"/all.yaml", allValues))
 	if strings.Contains(objects, "65532") || !strings.Contains(objects, "RuntimeDefault") {
 		t.Errorf("want no user, but the other defaults:\n%s", objects)
+	}
+}
+
+// An installation from before adminTokenSecret has no such Secret.
+func TestChartNeedsNoAdminToken(t *testing.T) {
+	t.Parallel()
+	need(t, "helm")
+	for _, values := range []string{"checks=true", "adminTokenSecret=null"} {
+		if objects := render(t, chart, "--set", values); strings.Contains(objects, "admin-token") {
+			t.Errorf("%s: the pods need an admin token:\n%s", values, objects)
+		}
 	}
 }
 
@@ -177,6 +189,7 @@ func TestOnlyARollbackThatChangesNoPodIsUnchecked(t *testing.T) {
 }
 
 const clusterValues = `
+adminTokenSecret: first-admin
 settings:
   buffer-min: 100
   buffer-max: 2000000
@@ -211,9 +224,11 @@ func TestChart(t *testing.T) {
 		run(t, nil, "sh", append([]string{"-c", `cd "$0" && "$@"`, dir, proc.Binary(t), "tls", "init"}, args...)...)
 		return readFiles(t, dir+"/tls")
 	}
+	token := strings.TrimSpace(run(t, nil, proc.Binary(t), "token", "generate"))
 	k.secrets = map[string]map[string]string{
 		noted(t, notes, "kubectl create secret generic -n shop ")[0]: certify(noted(t, notes, "kgs tls init ")...),
-		"extra": {"KGS_BASE_URL": "https://s.example"},
+		"extra":       {"KGS_BASE_URL": "https://s.example"},
+		"first-admin": {"admin.token": token},
 	}
 	web := trusting(t, dir+"/tls/ca.crt")
 	pods := []*pod{k.startPod(0), k.startPod(1), k.startPod(2)}
@@ -231,8 +246,6 @@ func TestChart(t *testing.T) {
 		t.Error(err)
 	}
 
-	token, err := k.exec(pods[0], noted(t, notes, "kubectl exec -n shop links-kgs-0 -- /kgs ")...)
-	must(t, err)
 	kgs := func(p *pod, args ...string) (string, error) {
 		return k.exec(p, append(args, "--ca", "/etc/kgs/tls/ca.crt", "--token", token)...)
 	}

@@ -63,9 +63,7 @@ func (g guide) run(t *testing.T) {
 		}
 	}
 	free := ports.Free(t, 10)
-	text := usualPort.ReplaceAllStringFunc(strings.NewReplacer(g.replace...).Replace(g.read(t)), func(port string) string {
-		return strconv.Itoa(free[5*(port[0]-'8')+port[3]-'0'])
-	})
+	text := movePorts(strings.NewReplacer(g.replace...).Replace(g.read(t)), free)
 	dir := fakeClone(t, fmt.Sprintf(kgsWrapper, proc.Binary(t), free[0], free[5]))
 
 	script := fmt.Sprintf("export KGS_ADDR=127.0.0.1:%d TMPDIR='%s'\n%s\n", free[0], t.TempDir(), g.prelude)
@@ -108,6 +106,13 @@ func (g guide) run(t *testing.T) {
 		}
 	}
 	g.checkLeftovers(t, dir)
+}
+
+// movePorts replaces the ports 8080 to 8084 and 9080 to 9084 by ten free ones.
+func movePorts(text string, free []int) string {
+	return usualPort.ReplaceAllStringFunc(text, func(port string) string {
+		return strconv.Itoa(free[5*(port[0]-'8')+port[3]-'0'])
+	})
 }
 
 // read returns the page without the sections that are left out. A section ends at the next heading.

@@ -57,14 +57,9 @@ func testCompose(g *guest) {
 	// The build would need a registry.
 	g.run(strings.Replace(procedure(g.t, "compose.yaml", "with TLS and tokens"), "--build", "--no-build -d", 1))
 
-	const holder = compose + "logs | grep 'admin token stored in'"
-	g.await(holder)
-	id := regexp.MustCompile(`n\d`).FindString(g.run(holder))
-	fetch, export, _ := strings.Cut(procedure(g.t, "compose.yaml", "admin token stored in"), "\n")
-	g.run(strings.Replace(fetch, "n1:", id+":", 1))
-	g.env = export
-	g.connect("127.0.0.1:8080", "127.0.0.1:8081", "127.0.0.1:8082")
+	g.env = procedure(g.t, "compose.yaml", "To be their admin")
 	g.await(healthy + "3")
+	g.connect("127.0.0.1:8080", "127.0.0.1:8081", "127.0.0.1:8082")
 	g.awaitCheck()
 
 	// kgs trusts the CAs at the path where the image has them, and no others.
@@ -85,7 +80,8 @@ func testCompose(g *guest) {
 
 	testComposeLostMajority(g)
 
-	g.run(compose + "down && " + compose + "up -d") // new containers, old volumes
+	// New containers get the old volumes. Like an installation of 0.12.0, they have no ADMIN_TOKEN_FILE.
+	g.run(compose + "down && rm deploy/.env && " + compose + "up -d")
 	g.checkCluster()
 	g.awaitCheck()
 }

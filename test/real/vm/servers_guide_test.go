@@ -16,7 +16,7 @@ import (
 
 const (
 	privateGuide    = "docs/guides/private-cluster.md"
-	programsHeading = "8. Connect your program"
+	programsHeading = "7. Connect your program"
 )
 
 // adminShell keeps ssh away from the user's own settings and keys, which it finds without $HOME. Commands get time
@@ -47,7 +47,7 @@ kgs() {
 // A new block of commands needs a place in testServers.
 func TestVMKnowsThePrivateGuide(t *testing.T) {
 	total := 0
-	for i, want := range []int{1, 1, 1, 1, 1, 1, 1, 3, 3, 1, 1, 1} {
+	for i, want := range []int{1, 1, 2, 1, 1, 1, 3, 3, 1, 1, 1} {
 		check.Equal(t, strings.Count(sectionOfStep(t, i+1), "```sh"), want)
 		total += want
 	}
@@ -86,7 +86,7 @@ func buildAsPrinted(t *testing.T, home string) {
 	onHost(t, home+"/kgs", guideStep(t, 2))
 }
 
-// installClients saves the programs of step 8, and runs the first line of their commands, which needs a registry.
+// installClients saves the programs of step 7, and runs the first line of their commands, which needs a registry.
 // It leaves out pip, so that the test works without PyPI. Python finds the client through PYTHONPATH.
 func installClients(t *testing.T, home string) {
 	dir := home + "/kgs-admin"
@@ -102,17 +102,17 @@ func installClients(t *testing.T, home string) {
 	}
 }
 
-// installAsPrinted follows the guide up to step 6.
+// installAsPrinted follows the guide up to step 5.
 func (s *site) installAsPrinted() {
 	_, err := s.tryAsAdmin("image=" + quote(serverImage(s.t)) + adminShell + proc.PatientDrill)
 	check.NoError(s.t, err)
 	s.t.Log(s.console(s.servers[0]).run("uname -r; dpkg-query -W systemd ufw openssh-server"))
 
 	s.enableFirewalls(s.servers...)
-	for _, number := range []int{1, 3, 4, 5} {
+	for _, number := range []int{1, 3, 4} {
 		s.admin(guideStep(s.t, number))
 	}
-	s.awaitSuccess(guideStep(s.t, 6)) // a script is faster than a reader
+	s.awaitSuccess(guideStep(s.t, 5)) // a script is faster than a reader
 }
 
 // enableFirewalls closes all ports of new servers but that of ssh.
@@ -134,22 +134,22 @@ func (s *site) openPorts(v *server) {
 
 func testRestOfGuide(s *site) {
 	const orderNumber = `(?m)^[0-9A-Z]{10}$`
-	s.expectOutput(guideStep(s.t, 7), orderNumber)
+	s.expectOutput(guideStep(s.t, 6), orderNumber)
 	for _, block := range blocksOf(s.t, privateGuide, "sh")[programsHeading] {
 		_, run, _ := strings.Cut(block, "\n")
 		s.expectOutput(run, orderNumber)
 	}
 
-	s.expectOutput(guideStep(s.t, 9), `(?s)restored +at log index.*orders, length 10`)
-	s.expectOutput(guideStep(s.t, 10), `(?s)(the nodes can restart one at a time.*){3}`)
+	s.expectOutput(guideStep(s.t, 8), `(?s)restored +at log index.*orders, length 10`)
+	s.expectOutput(guideStep(s.t, 9), `(?s)(the nodes can restart one at a time.*){3}`)
 
-	createToken, monitor, _ := strings.Cut(guideStep(s.t, 11), "\n")
-	s.admin(createToken)
+	generateToken, monitor, _ := strings.Cut(guideStep(s.t, 10), "\n")
+	s.admin(generateToken)
 	s.awaitSuccess(monitor)
 
 	// The drill keeps its rate while requests hang, so even 4 a second can overload emulated nodes for good.
 	patient := strings.NewReplacer("kgs cluster drill", "startDrill --rate 2", "sleep 5", "awaitLoad", "wait $!", "endDrill")
-	s.expectOutput(patient.Replace(guideStep(s.t, 12)), "passed: the leader changed")
+	s.expectOutput(patient.Replace(guideStep(s.t, 11)), "passed: the leader changed")
 }
 
 func testNewMachineAtSameAddress(s *site) {
@@ -174,7 +174,7 @@ func testNewMachineAtNewAddress(s *site) {
 	setup, _, _ := strings.Cut(guideStep(s.t, 4), "setup n1")
 	s.admin(moved(setup) + quoted(s.t, "setup n2 10.0.0.4"))
 	s.replaceSecondNode()
-	s.awaitSuccess(moved(guideStep(s.t, 6)))
+	s.awaitSuccess(moved(guideStep(s.t, 5)))
 }
 
 // swapSecondServer destroys the server of n2, and boots a new one at 10.0.0.n.

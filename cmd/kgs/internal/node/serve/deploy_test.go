@@ -18,6 +18,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/settings"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // The files in deploy/ use flags, settings and metrics of this program. These tests check that they exist.
@@ -131,6 +132,11 @@ func TestCompose(t *testing.T) {
 			service.PullPolicy != "never" {
 			t.Errorf("service %s: only n1 builds the image, and nobody looks for it in a registry: %+v", name, service)
 		}
+
+		// An installation from before ADMIN_TOKEN_FILE has no such file, and must still start.
+		check.Equal(t, service.Environment["KGS_ADMIN_TOKEN_FILE"], "${ADMIN_TOKEN_FILE:+/run/secrets/admin.token}")
+		service.Environment["KGS_ADMIN_TOKEN_FILE"] = "/run/secrets/admin.token"
+
 		node := asServe(t, service.Command, service.Environment)
 		nodes = append(nodes, node)
 		if node["node-id"] != name || service.Restart == "" {
@@ -156,6 +162,7 @@ func TestCompose(t *testing.T) {
 				t.Errorf("service %s: --%s is %s, want %s", name, flag, got, file)
 			}
 		}
+		check.Equal(t, mounted[node["admin-token-file"]], "${ADMIN_TOKEN_FILE:-/dev/null}")
 	}
 	checkCluster(t, nodes)
 }

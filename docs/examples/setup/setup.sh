@@ -1,0 +1,18 @@
+#!/bin/sh
+# Sets up a cluster with TLS, a key space and two tokens. A second run changes nothing.
+# It keeps the secrets in the current directory.
+set -eu
+umask 077
+
+kgs tls init --if-not-exists --dir tls --nodes n1,n2,n3
+for name in admin shop monitor; do
+	[ -s $name.token ] || kgs token generate >$name.token
+done
+
+"$(dirname "$0")/start.sh"
+
+unset KGS_TOKEN
+export KGS_ADDR=127.0.0.1:8080,127.0.0.1:8081,127.0.0.1:8082 KGS_CA=tls/ca.crt KGS_TOKEN_FILE=admin.token
+kgs keyspace create orders --alphabet crockford32 --length 10 --standalone --timeout 1m
+kgs token create --from-file shop.token --role keys --name shop --keyspace orders --timeout 1m
+kgs token create --from-file monitor.token --role read --name monitor --timeout 1m
