@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
+	"slices"
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -39,13 +40,13 @@ func (db *DB) RecheckDamage(ctx context.Context) {
 	defer s.unref()
 
 	damage := s.damage.earlier.Err()
-	if damage == nil {
+	if damage == nil || errors.Is(s.damage.Err(), ErrDamagedRows) {
 		return
 	}
 
 	log := db.opts.Logger
 	log.Infof("store: checking all files, because one could not be read %v", damage)
-	err = s.checkFiles(ctx)
+	err = s.checkTables(ctx)
 	if err == nil {
 		err = s.damage.forgetEarlier()
 	}
@@ -53,7 +54,7 @@ func (db *DB) RecheckDamage(ctx context.Context) {
 	switch {
 	case ctx.Err() != nil:
 	case err != nil:
-		log.Errorf("store: the check of all files has failed: %v", err)
+		log.Errorf("store: the check of all files has failed, and `kgs status` names the repair: %v", withoutCarrier{err})
 	case s.damage.Err() == nil:
 		log.Infof("store: all files are intact")
 	}
@@ -113,35 +114,34 @@ func (db *DB) CheckFiles() error {
 	}
 	defer s.unref()
 
-	return s.checkFiles(context.Background())
-}
-
-func (s *state) checkFiles(ctx context.Context) error {
 	// If the rows can be read after all, a Rewrite removes the mark.
 	if cause := s.damage.Err(); errors.Is(cause, ErrDamagedRows) {
 		return corrupt(s.dir, cause)
 	}
 
+	err = s.checkTables(context.Background())
+	if errors.Is(err, syscall.EIO) {
+		return corrupt(s.dir, err)
+	}
+	return readError(s.dir, err)
+}
+
+// checkTables returns the first error of checkTable for the state's tables.
+func (s *state) checkTables(ctx context.Context) error {
 	levels, err := asDB(s.pdb).SSTables()
 	if err != nil {
-		return readError(s.dir, err)
+		return err
 	}
 
-	for _, level := range levels {
-		for _, table := range level {
-			if err := ctx.Err(); err != nil {
-				return err
-			}
+	for _, table := range slices.Concat(levels...) {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
 
-			err := checkTable(s.files.FS, s.dir, table.BackingSSTNum.String()+".sst")
-			switch {
-			case err == nil:
-			case errors.Is(err, fs.ErrNotExist): // Open has found it, so a compaction has replaced it
-			case errors.Is(err, syscall.EIO):
-				return corrupt(s.dir, err)
-			default:
-				return readError(s.dir, err)
-			}
+		// Open has found all tables, so a compaction has replaced a missing one.
+		err := checkTable(s.files.FS, s.dir, table.BackingSSTNum.String()+".sst")
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
 		}
 	}
 	return nil
