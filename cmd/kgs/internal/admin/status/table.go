@@ -34,7 +34,7 @@ func statusTable(t *display.Table, status client.ClusterStatus) {
 	}
 	t.Line("")
 
-	t.Row(toleranceCell(nodes, status.Leader))
+	t.Row(toleranceCell(status, nodes))
 	for _, remark := range clusterRemarks(status, nodes) {
 		t.Row(display.Cell{Text: remark, Style: display.Warning})
 	}
@@ -73,8 +73,12 @@ func lagOf(status client.ClusterStatus, n client.Node) (behind uint64, silence t
 }
 
 // toleranceCell says how many nodes can fail, in a style that shows how serious that is.
-func toleranceCell(nodes []client.Node, leader string) display.Cell {
-	cell := display.Cell{Text: tolerance(nodes, leader), Style: display.Good}
+func toleranceCell(status client.ClusterStatus, nodes []client.Node) display.Cell {
+	if text := toleranceWithDamage(nodes, status.Warnings); text != "" {
+		return display.Cell{Text: text, Style: display.Warning}
+	}
+
+	cell := display.Cell{Text: tolerance(nodes, status.Leader), Style: display.Good}
 	switch _, _, spare := splitVoters(nodes); {
 	case spare < 0:
 		cell.Style = display.Bad
