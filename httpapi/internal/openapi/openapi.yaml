@@ -2536,7 +2536,7 @@ components:
         owner: &new_owner {type: string, maxLength: 64, description: 'The new owner: the name of a token, or the e-mail address of a person. An empty one means nobody. It needs the role `editor`.'},
         if_version: {type: integer, format: int64, minimum: 0, description: *ifVersion},
         allow_expired: {type: boolean, description: '`expires_at` can be in the past, as far as the cluster keeps expired links.'},
-        restore: {type: boolean, description: 'Only for an admin. The link has had these values before, so they can be such as a new link cannot have, like a target at the address of a node.'}}
+        restore: {type: boolean, description: 'Only for an admin. The link has had these values before, so they can be such as a new link cannot have, like a target at the address of a node. A target can never be the short URL of the link itself.'}}
     Link:
       type: object
       required: [key, short_url, url, created_at, redirect, alias]

@@ -41,7 +41,7 @@ func NewCheckCommand(f *remote.Flags) *cobra.Command {
 		Short: "Check that the nodes can restart one at a time; if not, print why and exit with code 2",
 		Long: `Check that a majority of the voters stays ready if any one of them stops. Run this before
 a rolling update, as the Helm chart does. It needs no token, but the addresses of all voters.
-It waits until --timeout for nodes that are not ready. It fails while a member's cluster
+It waits until --timeout for nodes that are not ready. It fails while a voter's cluster
 port accepts no new connections, as behind a new firewall.
 
 It also succeeds if none of the host names exists, as before the first deployment, and if
