@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/admin/tokens"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/health"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/membership"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/leadership"
 )
@@ -51,6 +52,7 @@ func (n *Node) leaderTasks() []func(context.Context) {
 		n.members.RemoveStrays,
 		n.members.CompareLists,
 		n.members.RecordUnlisted,
+		func(ctx context.Context) { health.RetestLogs(ctx, n.peers, n.raft, n.futures) },
 	}
 	if n.cfg.RemoveDeadAfter > 0 {
 		removeDead := func(ctx context.Context) { n.members.RemoveDead(ctx, n.cfg.RemoveDeadAfter) }

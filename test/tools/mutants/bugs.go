@@ -30,6 +30,14 @@ var assorted = []bug{
 		profile: "disks",
 	},
 	{
+		name:  "failed-write-lingers",
+		words: "a node of an idle cluster stays unhealthy after a failed write that nobody retries",
+		edits: []edit{{"cluster/internal/control/health/retest.go", "status.LastLog >= last", "status.LastLog > last"}},
+		pkg:   "./test/cluster/storage",
+		run:   "TestP13_ANodeThatHasCaughtUpBySnapshotShowsWhetherItsLogWorks",
+		swarm: true,
+	},
+	{
 		name:  "ack-before-commit",
 		words: "a link is acknowledged although its entry was not committed",
 		edits: []edit{{"cluster/internal/core/propose/proposer.go", "		if err != nil {\n			c.Fail(err)\n			continue\n", `		if err != nil {
