@@ -13,6 +13,10 @@ const (
 
 // assign has an admin begin a task.
 func (w *world) assign(kind string, m *machine) {
+	// In a cluster with a past, the oldest machine is the first to be replaced.
+	if oldest := w.machines[0]; kind == "replace" && w.plan.hasPast && !oldest.mayBeRemoved {
+		m = oldest
+	}
 	w.note("%s %s", strings.ToUpper(kind), m.name)
 
 	switch kind {

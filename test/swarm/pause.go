@@ -28,6 +28,7 @@ type pauser struct {
 	random  *rand.Rand
 	pauses  int           // they may overlap
 	resumed chan struct{} // nil while the process runs
+	wokeAt  time.Time
 }
 
 // pause pauses the process of a machine, if it has one.
@@ -45,6 +46,7 @@ func (w *world) pause(m *machine) (undo func()) {
 	return func() {
 		// These requests arrive together with the old answers.
 		w.read(p)
+		w.write(p)
 		w.write(w.contact())
 		p.pauser.end()
 	}
@@ -70,17 +72,14 @@ func (p *pauser) end() {
 	if p.pauses == 0 {
 		close(p.resumed)
 		p.resumed = nil
+		p.wokeAt = time.Now()
 	}
 }
 
 // wait returns when the process runs. Its goroutines wake up in any order, within a round trip.
-func (p *pauser) wait() { p.waitAndLag(2 * p.plan.latency) }
-
-// waitAndLag returns at once if the process runs, and otherwise up to most after the pause.
-func (p *pauser) waitAndLag(most time.Duration) {
+func (p *pauser) wait() {
 	p.mu.Lock()
 	resumed := p.resumed
-	lag := time.Duration(p.random.Int64N(int64(most)))
 	p.mu.Unlock()
 
 	if resumed == nil {
@@ -88,9 +87,22 @@ func (p *pauser) waitAndLag(most time.Duration) {
 	}
 	select {
 	case <-resumed:
-		time.Sleep(lag)
+		time.Sleep(p.lagUpTo(2 * p.plan.latency))
 	case <-p.killed:
 	}
+}
+
+func (p *pauser) lagUpTo(most time.Duration) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return time.Duration(p.random.Int64N(int64(most)))
+}
+
+// missesCache reports whether a read of the log is slow. Just after a pause, some pages have been evicted.
+func (p *pauser) missesCache() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return time.Since(p.wokeAt) < p.plan.heartbeat && p.random.IntN(3) == 0
 }
 
 // attach lets the pauser hold the node that is opened with cfg.
@@ -104,9 +116,11 @@ type pausedLog struct {
 	pauser *pauser
 }
 
-// GetLog may lag far behind the other goroutines, as if its page had been evicted during the pause.
 func (l pausedLog) GetLog(index uint64, entry *raft.Log) error {
-	l.pauser.waitAndLag(l.pauser.plan.heartbeat)
+	l.pauser.wait()
+	if l.pauser.missesCache() {
+		time.Sleep(l.pauser.lagUpTo(l.pauser.plan.heartbeat))
+	}
 	return l.LogStore.GetLog(index, entry)
 }
 

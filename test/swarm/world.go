@@ -106,13 +106,17 @@ func (w *world) awaitFormation() bool {
 	return true
 }
 
-// pastWrites are more entries than one append of raft holds.
-const pastWrites = 70
+// pastEntries are more than one append of raft holds.
+const pastEntries = 70
 
 // age gives the cluster a long log, and then a third member. A node that joins later gets that log in several
 // appends, so a fault can leave it with only the first member list. age reports whether all members are healthy.
 func (w *world) age() bool {
-	for range pastWrites {
+	// A write may need no entry, or share one.
+	for range 10 * pastEntries {
+		if w.judge.Committed() >= pastEntries {
+			break
+		}
 		w.write(w.contact())
 		w.run(2*w.plan.latency + time.Millisecond)
 	}
@@ -120,7 +124,14 @@ func (w *world) age() bool {
 	for range 3 - w.plan.founders {
 		w.join()
 	}
-	return w.awaitHealth()
+	if !w.awaitHealth() {
+		return false
+	}
+
+	// A follower is replaced far more quickly than a leader.
+	w.transferTo(w.machines[2])
+	w.run(w.plan.heartbeat)
+	return true
 }
 
 // isFormed reports whether each node knows all the others.

@@ -190,7 +190,7 @@ func TestSnapshots(t *testing.T) {
 
 func TestAppends(t *testing.T) {
 	play(t, "a deposed leader sends an entry of its successor", func(s *stage) {
-		check.NoError(s.t, s.n3.log.StoreLog(command(4, 3)))
+		s.n3.receiving(&raft.AppendEntriesRequest{Term: 2, Entries: []*raft.Log{command(4, 2), command(5, 3)}})
 	}, OwnTerm)
 
 	play(t, "a member list overtakes the leader's write", func(s *stage) {

@@ -16,22 +16,25 @@ func (p *Process) storing(entries []*raft.Log) {
 	p.checkList()
 
 	for _, entry := range entries {
-		p.checkReceived(entry)
+		p.checkAuthorHas(entry)
 		p.recordList(entry)
 	}
 }
 
-// checkReceived checks that a leader may have sent an entry. The founders write the first one themselves.
-func (p *Process) checkReceived(entry *raft.Log) {
-	if p.node == nil || p.node.leads() || entry.Index == 1 {
-		return
+// receiving is called for each append, even if raft is about to refuse it.
+func (p *Process) receiving(request *raft.AppendEntriesRequest) {
+	for _, entry := range request.Entries {
+		if entry.Term > request.Term {
+			p.violate(OwnTerm, "gets %s from the leader of term %d", positionOf(entry), request.Term)
+			return
+		}
 	}
+}
 
+// checkAuthorHas checks an entry if it is a member list of another process. Founders write the first one themselves.
+func (p *Process) checkAuthorHas(entry *raft.Log) {
 	at := positionOf(entry)
-	if term := p.node.term(); at.term > term {
-		p.violate(OwnTerm, "stores %s in term %d", at, term)
-	}
-	if l := p.history.lists[at]; l != nil && len(p.history.holders[at]) == 0 {
+	if l := p.history.lists[at]; l != nil && !l.isFirst() && len(p.history.holders[at]) == 0 {
 		p.violate(ListAfterAuthor, "stores the list %s, which its author has not stored", l)
 	}
 }

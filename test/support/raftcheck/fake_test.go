@@ -149,13 +149,8 @@ func (f *fake) lead(term uint64) {
 	f.store(noop(f.lastIndex()+1, term))
 }
 
-// store stores entries, and adopts their term and their member lists.
+// store stores entries, and adopts their member lists.
 func (f *fake) store(entries ...*raft.Log) {
-	if term := entries[len(entries)-1].Term; term > f.currentTerm {
-		f.currentTerm = term
-		f.isLeader = false
-	}
-
 	check.NoError(f.stage.t, f.log.StoreLogs(entries))
 	for _, entry := range entries {
 		if entry.Type == raft.LogConfiguration {

@@ -31,8 +31,8 @@ const (
 	NeededSnapshot Check = "needed snapshot"
 	// StateInLog means that a node starts with all entries between its snapshot and its state.
 	StateInLog Check = "state in log"
-	// OwnTerm means that no node stores an entry of a later term than its own. A deposed leader would have
-	// sent that from its successor's log.
+	// OwnTerm means that no append has an entry of a later term than its sender's. A deposed leader would have
+	// read that from its successor's log.
 	OwnTerm Check = "own term"
 	// ListAfterAuthor means that no follower stores a member list before the leader that has created it.
 	ListAfterAuthor Check = "list after author"

@@ -3,6 +3,7 @@ package raftcheck
 import (
 	"math"
 	"reflect"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 
@@ -47,6 +48,17 @@ func field[T any](pointer any, names ...string) *T {
 		value = value.Elem().FieldByName(name)
 	}
 	return reflect.NewAt(value.Type(), value.Addr().UnsafePointer()).Interface().(*T)
+}
+
+// watchAppends calls f with each append that the node receives, except heartbeats.
+func watchAppends(node *cluster.Node, f func(*raft.AppendEntriesRequest)) {
+	hook := field[atomic.Pointer[func(*raft.AppendEntriesRequest)]](node, "transport", "appended")
+	earlier := *hook.Load()
+
+	hook.Store(new(func(request *raft.AppendEntriesRequest) {
+		f(request)
+		earlier(request)
+	}))
 }
 
 // HoldMainLoop stops raft's main loop between two steps, until wait returns. It gives up if over is closed

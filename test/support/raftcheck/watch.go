@@ -47,6 +47,9 @@ func (j *Judge) Watch(cfg *cluster.Config, drive *disk.Disk, notify func(Event))
 // Opened gives the judge the node that cluster.Open has returned.
 func (p *Process) Opened(node *cluster.Node) {
 	p.observe(func() { p.opened(lookInside(node)) })
+	watchAppends(node, func(request *raft.AppendEntriesRequest) {
+		p.observe(func() { p.receiving(request) })
+	})
 }
 
 // watchedLog shows the judge the entries that raft writes.
