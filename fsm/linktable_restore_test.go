@@ -106,6 +106,28 @@ func TestKeyThatCanBeIssuedAgainIsNotPutBack(t *testing.T) {
 	check.Equal(t, d.state(wide, unused), "ALIAS")
 }
 
+func TestKeyThatIsHeldAcrossARestoreIsNotPutBack(t *testing.T) {
+	d := newDriver(t)
+	d.ok(generate(wide, 100))
+	beforeRecovery := d.keysOf(wide, d.ok(direct(wide, 1)))[0]
+	d.term++
+	d.ok(recoverWith())
+
+	d.ok(generate(wide, 100))
+	leased := d.ok(direct(wide, 2))
+	keys := d.keysOf(wide, leased)
+	held, returned := keys[0], keys[1]
+	d.ok(returnKeys(d.receiptOf(wide, leased), returned))
+	for range 2 {
+		d.restored(d.backup(), 0)
+		d.refusedBecause("taken", putBackGenerated(held))
+	}
+
+	d.ok(taken(wide, held))
+	d.ok(putBackGenerated(returned))
+	d.ok(putBackGenerated(beforeRecovery))
+}
+
 func TestSpentKeyIsPutBackOnce(t *testing.T) {
 	d := newDriver(t)
 	d.ok(addDomain("a.example"))

@@ -9,7 +9,7 @@ import (
 )
 
 // heldRun is a run of positions that were leased when a restore blocked them.
-type heldRun struct{ from, to, lease uint64 }
+type heldRun struct{ from, to, lease, index uint64 }
 
 // hold adds a run above all others.
 func (s *Space) hold(run heldRun) {
@@ -25,7 +25,7 @@ func (s *Space) holdLeases(before *Space) {
 	runs := slices.Clone(before.held)
 	before.rowOf.visit(0, before.Perm.Size(), func(from, to uint64, row uint32) {
 		if u := before.rows[row]; u.Purpose == pb.Purpose_LEASE {
-			runs = append(runs, heldRun{from, to, u.Lease})
+			runs = append(runs, heldRun{from, to, u.Lease, u.Index})
 		}
 	})
 	slices.SortFunc(runs, func(a, b heldRun) int { return cmp.Compare(a.from, b.from) })
@@ -39,7 +39,7 @@ func (s *Space) holdLeases(before *Space) {
 func (s *Space) taken(pos uint64) *pb.Used {
 	for _, run := range s.held {
 		if run.from <= pos && pos < run.to {
-			return &pb.Used{Purpose: pb.Purpose_LEASE, Lease: run.lease, Direct: true}
+			return &pb.Used{Purpose: pb.Purpose_LEASE, Lease: run.lease, Index: run.index, Direct: true}
 		}
 	}
 	return s.Used(pos)
@@ -50,7 +50,7 @@ func (l *loader) held() error {
 	return each(l.rows, store.HeldKeys, row, func(key, _ []byte) error {
 		s, from, err := l.run(key)
 		if err == nil {
-			s.hold(heldRun{from, row.To, row.Lease})
+			s.hold(heldRun{from, row.To, row.Lease, row.Index})
 		}
 		return err
 	})

@@ -88,7 +88,11 @@ func (m *Model) keyOfRestoredLink(op *pb.CreateLink) (key string, isSpent bool, 
 	}
 
 	for _, s := range m.Spaces {
-		if pos, ok := s.Perm.Position(key); ok && s.hasLinks() && !m.staysUsed(s.Used(pos)) {
+		rowAt := s.Used
+		if m.since(19) {
+			rowAt = s.taken
+		}
+		if pos, ok := s.Perm.Position(key); ok && s.hasLinks() && !m.staysUsed(rowAt(pos)) {
 			return key, false, pb.Code_ALIAS_TAKEN
 		}
 	}

@@ -63,7 +63,7 @@
 //     reused for a new link nor returned.
 //   - An admin can restore a link under any key that an alias could have, and under any key that
 //     can never be issued again: it has a tombstone, is burned, or was leased before the last
-//     recovery.
+//     recovery. A lease that a restore has kept in held_keys counts as that lease, not as burned.
 //   - If an alias is also a key of some key space, the entry that creates the link marks the
 //     alias as used there, even if the key has not been generated yet.
 //   - A redeemable key space holds vouchers (package codes). They are never buffered, and

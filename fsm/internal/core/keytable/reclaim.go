@@ -6,6 +6,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
 )
 
@@ -45,7 +46,7 @@ func (t *Tables) bindSpent(op *pb.CreateLink, key string) *pb.Result {
 			continue
 		}
 
-		if row := candidate.usedAt(at); !t.isSpent(row) {
+		if row := candidate.holderAt(at); !t.isSpent(row) {
 			return refuseRestore(op.Domain, key, whyNotSpent(row))
 		}
 		length = candidate
@@ -62,8 +63,23 @@ func (t *Tables) bindSpent(op *pb.CreateLink, key string) *pb.Result {
 	return nil
 }
 
+// holderAt is usedAt, but a position that a restore has burned still has its lease, because its
+// holder may have printed the key. Command sets before GuardedHeldKeys see only the burn.
+func (l *lengthState) holderAt(pos uint64) *pb.Used {
+	row := l.usedAt(pos)
+	if row.GetPurpose() != pb.Purpose_BLOCKED || !l.tx.Uses(cmdset.GuardedHeldKeys) {
+		return row
+	}
+
+	if held, ok := l.leaseBeforeRestore(pos); ok {
+		return held
+	}
+	return row
+}
+
 // isSpent reports whether the positions of a row of used_keys can never become unused: they are
-// burned, or were leased before the last recovery. row may be nil.
+// burned, or were leased before the last recovery. row may be nil. A caller may still hold a key of
+// such a lease, but so may a link that the recovery has lost, and only the admin can know which.
 //
 // The age of a later lease proves nothing. Its holder can return the keys at any time, and a deposed
 // leader can release them.
