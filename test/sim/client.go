@@ -151,8 +151,12 @@ func (c *client) url() string {
 	return fmt.Sprintf("https://Long.Example.net:443/%d/%d/../%%7Ea?b=%%2f&&c", c.id, c.number)
 }
 
-// alias is one of few, half of them of the form of a key.
+// alias is one of few, half of them of the form of a key. Now and then it is a key that the client
+// has taken.
 func (c *client) alias() string {
+	if key, _ := c.takenKey(); key != "" && c.random.IntN(5) == 0 {
+		return key
+	}
 	if c.random.IntN(2) == 0 {
 		return fmt.Sprintf("%06d", c.random.IntN(2000))
 	}
@@ -185,7 +189,8 @@ func (c *client) idempotency(n int) string {
 }
 
 // giveBack returns keys of the client's own: all of a take or some, the right
-// ones or, now and then, one of another.
+// ones or, now and then, one of another. Like a job that has failed, it may then
+// run again.
 func (c *client) giveBack() {
 	if len(c.taken) == 0 {
 		return
@@ -202,6 +207,13 @@ func (c *client) giveBack() {
 		op.Keyspace, op.Standalone = take.Keyspace, true
 	}
 	c.do(op)
+
+	if take.Idempotency != "" && c.random.IntN(2) == 0 {
+		c.move()
+		if c.home != nil {
+			c.w.ask(c.home, asked(take), "", c.timeout())
+		}
+	}
 }
 
 // retry sends the pending request again; another body under its key must be

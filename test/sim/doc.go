@@ -17,7 +17,8 @@
 // judges and package oracle get everything that a client saw, everything that was committed, and what the nodes hold
 // in the end.
 //
-// Packages mistakes and rollbacks have worlds of their own, for admins' mistakes and for disks that are set back.
+// Packages mistakes, rollbacks and callers have worlds of their own: for admins' mistakes, for disks that are set back,
+// and for long sequences of legal requests.
 //
 // A seed fixes the faults, their times and the clients' choices; the order in
 // which goroutines run inside one instant is Go's. So a failing seed usually
@@ -29,7 +30,8 @@
 //
 // # Oracles
 //
-//   - Keys. All are distinct, and each leased key is held, buffered, returned or counted as lost.
+//   - Keys. All are distinct, and each leased key is held, buffered, returned or counted as lost. A retry is
+//     refused exactly if its keys were returned or its codes revoked.
 //   - Exclusions. An admin excludes keys that are buffered, next to be leased, or issued. No later request
 //     receives one, unless it is a replay or a deposed leader serves it. Each one that a client has received
 //     and kept is in maybe_issued. A code is revoked only if the request says so. Only a recovery may lose an
@@ -42,7 +44,7 @@
 //   - Vouchers. Orders race for codes, and exactly as many succeed as a code has uses. After a recovery, none
 //     succeeds until the loss is accepted.
 //   - Restored links. An admin can put back each link that was deleted or lost. Its key is not issued again,
-//     and gets no second link.
+//     and gets no second link. A key that a caller holds is refused, except after a recovery.
 //   - Answers. One order of requests explains them all (Porcupine). Retries get equal answers, and each
 //     request ends by its deadline.
 //   - Replay. An independent model replays the committed log, and must reach the same answers and state.

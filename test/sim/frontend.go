@@ -4,8 +4,6 @@ import (
 	"context"
 	"net"
 	"net/http/httptest"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -22,14 +20,7 @@ const slack = time.Second
 func (w *world) send(p *process, r wire.Request) wire.Answer {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	req := httptest.NewRequestWithContext(ctx, r.Method, r.Path, strings.NewReader(r.Body))
-	req.Header.Set("X-Kgs-Timeout", strconv.FormatInt(r.Timeout.Milliseconds(), 10)+"ms")
-	if r.Body != "" {
-		req.Header.Set("Content-Type", "application/json")
-	}
-	for name, value := range r.Header {
-		req.Header.Set(name, value)
-	}
+	req := r.HTTP(ctx)
 	done := make(chan *httptest.ResponseRecorder, 1)
 	p.running.Add(1)
 	if p.draining.Load() {
@@ -41,7 +32,6 @@ func (w *world) send(p *process, r wire.Request) wire.Answer {
 		recorder := httptest.NewRecorder()
 		front := p.http
 		if r.Token != "" {
-			req.Header.Set("Authorization", "Bearer "+r.Token)
 			front = p.guarded
 		}
 		front.ServeHTTP(recorder, req)
@@ -54,7 +44,7 @@ func (w *world) send(p *process, r wire.Request) wire.Answer {
 		if p.isDead() {
 			return wire.Answer{}
 		}
-		a := wire.Answer{Heard: true, Status: recorder.Code, Header: recorder.Header(), Body: recorder.Body.Bytes()}
+		a := wire.Recorded(recorder)
 		if fault := a.Fault(); fault != "" {
 			w.violate("answers", "%s answered %s %s with %s", p.member.id, r.Method, r.Path, fault)
 		}

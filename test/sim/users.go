@@ -57,6 +57,7 @@ func (w *world) inviteToDomains(working *sync.WaitGroup, stop <-chan struct{}) {
 // inviteShop starts a shop that redeems vouchers.
 func (w *world) inviteShop(working *sync.WaitGroup, stop <-chan struct{}) {
 	s := shop.New(forShop{forDomains{w}}, w.plan.seed, time.Second)
+	s.RunsMailings = true
 	w.judges = append(w.judges, func(*world) { s.Judge() })
 	working.Go(func() { s.Run(stop) })
 }

@@ -18,11 +18,16 @@ type Archivist struct {
 	number  int
 
 	links []archivedLink
-	taken []string        // keys that it holds, and has not tried to use
+	taken []takenKey      // keys that it holds, and has not tried to use
 	given map[string]bool // keys that it has received, or has restored a link under
 }
 
 type archivedLink struct{ domain, key, url string }
+
+type takenKey struct {
+	key        string
+	recoveries int // their number before the key was taken
+}
 
 // archived is its key space.
 const archived = "archived"
@@ -141,10 +146,13 @@ func (a *Archivist) create() {
 }
 
 func (a *Archivist) take() {
+	recoveries := a.cluster.Recoveries()
 	op := oracle.Op{Kind: oracle.Take}
 	wire.Decode(&op, a.send(http.MethodPost, "/v1/keys", wire.Object("keyspace", archived, "count", 2)))
 	a.receive(op.GotKeys...)
-	a.taken = append(a.taken, op.GotKeys...)
+	for _, key := range op.GotKeys {
+		a.taken = append(a.taken, takenKey{key: key, recoveries: recoveries})
+	}
 }
 
 func (a *Archivist) restore(link archivedLink) wire.Answer {
@@ -181,16 +189,21 @@ func (a *Archivist) trySecondLink(link archivedLink, recoveries int) {
 	}
 }
 
-// tryTakenKey restores a link under the oldest key that it holds. That may succeed after a restore or
-// a recovery, and the key is then bound.
+// tryTakenKey restores a link under the oldest key that it holds. That may succeed only after a
+// recovery (P1), and the key is then bound.
 func (a *Archivist) tryTakenKey() {
-	link := a.newLink(a.taken[0])
+	taken := a.taken[0]
 	a.taken = a.taken[1:]
+	link := a.newLink(taken.key)
 
 	recoveries := a.cluster.Recoveries()
-	if a.restore(link).Status == http.StatusCreated {
-		a.trySecondLink(link, recoveries)
+	if a.restore(link).Status != http.StatusCreated {
+		return
 	}
+	if a.cluster.Recoveries() == taken.recoveries {
+		a.cluster.Violate("restored links", "%+v was restored under a key that a caller holds", link)
+	}
+	a.trySecondLink(link, recoveries)
 }
 
 // tryNextKey restores a link under a key that the leader is about to issue. If that succeeds, the key

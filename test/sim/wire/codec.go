@@ -95,7 +95,7 @@ func Decode(op *oracle.Op, a Answer) {
 		op.Outcome = oracle.Unknown
 		return
 	}
-	op.Index, op.Replayed = a.Index(), a.Header.Get("Idempotent-Replay") == "true"
+	op.Index, op.Replayed = a.Index(), a.IsReplay()
 	switch {
 	case a.Status/100 == 2, a.Status/100 == 3:
 		op.Outcome = oracle.OK

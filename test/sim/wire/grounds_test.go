@@ -28,6 +28,8 @@ func TestUnfoundedAnswers(t *testing.T) {
 		{standalone, 409, `{"code":"keyspace_standalone"}`, false, true},
 		{standalone, 201, `{"key":"k","url":"u"}`, false, false},
 		{create, 409, `{"code":"keyspace_standalone"}`, false, false},
+		{oracle.Op{Kind: oracle.Take, Idempotency: "job"}, 409, `{"code":"keys_returned"}`, false, true},
+		{oracle.Op{Kind: oracle.Take}, 409, `{"code":"keys_returned"}`, false, false},
 		{create, 503, `{"code":"no_leader"}`, false, true},
 	} {
 		Decode(&c.op, Answer{Heard: true, Status: c.status, Body: []byte(c.body)})

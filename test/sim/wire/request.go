@@ -1,10 +1,13 @@
 package wire
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -15,6 +18,27 @@ type Request struct {
 	Header       map[string]string
 	Token        string // "": to the front end that wants none
 	Timeout      time.Duration
+}
+
+// HTTP returns the request as a handler gets it.
+func (r Request) HTTP(ctx context.Context) *http.Request {
+	request := httptest.NewRequestWithContext(ctx, r.Method, r.Path, strings.NewReader(r.Body))
+	request.Header.Set("X-Kgs-Timeout", strconv.FormatInt(r.Timeout.Milliseconds(), 10)+"ms")
+	if r.Body != "" {
+		request.Header.Set("Content-Type", "application/json")
+	}
+	for name, value := range r.Header {
+		request.Header.Set(name, value)
+	}
+	if r.Token != "" {
+		request.Header.Set("Authorization", "Bearer "+r.Token)
+	}
+	return request
+}
+
+// Recorded returns the answer that a handler has written.
+func Recorded(w *httptest.ResponseRecorder) Answer {
+	return Answer{Heard: true, Status: w.Code, Header: w.Header(), Body: w.Body.Bytes()}
 }
 
 // Answer is what came back. Without one, Heard is false: the process died, or
@@ -52,6 +76,9 @@ func (a Answer) Code() string {
 
 // Decode reads the body as JSON.
 func (a Answer) Decode(v any) error { return json.Unmarshal(a.Body, v) }
+
+// IsReplay reports whether an earlier request has made the change.
+func (a Answer) IsReplay() bool { return a.Header.Get("Idempotent-Replay") == "true" }
 
 // Index returns the log index of a change, or 0.
 func (a Answer) Index() uint64 {

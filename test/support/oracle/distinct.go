@@ -8,9 +8,10 @@ import (
 
 // DistinctKeys sees that no name was given twice (P1, P4), neither as a key of a
 // Take nor as the generated key or the alias of a link, over the whole run. The
-// tries under one Idempotency-Key are one giving. A key may come again only when
-// it was returned since, or perhaps was, and has rested. The keys of a standalone
-// key space only have to differ from each other.
+// tries under one Idempotency-Key are one giving, which dates from the start of the
+// last one that succeeded. A key may come again only when it was returned since, or
+// perhaps was, and has rested. The keys of a standalone key space only have to differ
+// from each other.
 func DistinctKeys(h *History, r Rules) []Violation {
 	var found []Violation
 	report := func(format string, args ...any) {
@@ -52,6 +53,8 @@ func DistinctKeys(h *History, r Rules) []Violation {
 			first := givings[i]
 			if !rested(returned[key.key], first.Op, second.Op, r.Quarantine) {
 				report("%s was given twice: %v, and %v", key.key, first, second)
+			} else if last := first.lastSuccess(); returnBefore(last, first.GotReceipt, returned[key.key]) != nil {
+				report("%s was given twice, because it was replayed after its return: %v, and %v", key.key, last, second)
 			}
 		}
 	}
@@ -110,6 +113,17 @@ func returns(ops []Op) map[string][]*Op {
 		}
 	}
 	return all
+}
+
+// returnBefore finds the return with this receipt that was acknowledged before op began, or nil.
+func returnBefore(op *Op, receipt string, returned []*Op) *Op {
+	began, _ := op.span()
+	for _, back := range returned {
+		if _, ended := back.span(); back.Outcome == OK && back.Receipt == receipt && ended < began {
+			return back
+		}
+	}
+	return nil
 }
 
 // rested: the first giving was returned, and its quarantine over before the second.

@@ -4,7 +4,14 @@ import "testing"
 
 const hour = 3_600_000 // in milliseconds
 
+// job takes two keys with an Idempotency-Key.
+var job = index(7, under("k", take(0, 1, "r", "a", "b")))
+
+// retry is a replay of job.
+func retry(from, to int) Op { return replayed(req(from, to, job)) }
+
 func TestDistinctKeys(t *testing.T) {
+	other := take(26*hour, 26*hour+1, "s", "a")
 	judge(t, DistinctKeys, []judgement{
 		{"takes", "", []Op{take(0, 1, "r", "a", "b"), take(1, 2, "s", "c"), generated(2, 3, "d", "u"), alias(2, 3, "e", "u")}},
 		{"unknown and refused takes", "", []Op{unknown(take(0, 1, "r", "a")), refused("busy", take(0, 1, "r", "a")), take(1, 2, "s", "a")}},
@@ -30,6 +37,12 @@ func TestDistinctKeys(t *testing.T) {
 		{"returned once, given three times", "a was given twice", []Op{take(0, 1, "r", "a"), giveBack(2, 3, "r", "a"), take(26*hour, 26*hour+1, "s", "a"), take(52*hour, 52*hour+1, "t", "a")}},
 		{"returned by another receipt", "a was given twice", []Op{take(0, 1, "r", "a"), giveBack(2, 3, "q", "a"), take(26*hour, 26*hour+1, "s", "a")}},
 		{"returned twice", "", []Op{take(0, 1, "r", "a"), giveBack(2, 3, "r", "a"), take(26*hour, 26*hour+1, "s", "a"), giveBack(26*hour+2, 26*hour+3, "s", "a"), take(52*hour, 52*hour+1, "t", "a")}},
+		{"replayed after its return", "replayed after its return", []Op{job, giveBack(2, 3, "r", "a"), retry(4, 5), other}},
+		{"replayed before its return", "", []Op{job, retry(2, 3), giveBack(4, 5, "r", "a"), other}},
+		{"replayed during its return", "", []Op{job, retry(2, 9), giveBack(4, 5, "r", "a"), other}},
+		{"replayed, and perhaps returned later", "", []Op{job, unknown(giveBack(2, 3, "r", "a")), retry(4, 5), other}},
+		{"replayed, and returned in vain again", "replayed after its return", []Op{job, giveBack(2, 3, "r", "a"), retry(4, 5), unknown(giveBack(6, 7, "r", "a")), other}},
+		{"refused after its return", "", []Op{job, giveBack(2, 3, "r", "a"), refused("keys_returned", retry(4, 5)), other}},
 		{"an alias after the rest", "", []Op{take(0, 1, "r", "a"), giveBack(2, 3, "r", "a"), alias(26*hour, 26*hour+1, "a", "u")}},
 
 		{"fewer keys than asked for", "1 keys for", []Op{func() Op {

@@ -5,7 +5,7 @@
 // A history alone is enough for
 //
 //	DistinctKeys   no key or alias is given twice (P1, P4); see also DistinctSequences
-//	Idempotent     one Idempotency-Key, one effect, one answer (P5)
+//	Idempotent     one Idempotency-Key, one effect, one answer until its keys are returned (P5)
 //	Linearizable   one order explains all answers about a name (P6, P10)
 //	LocalReads     what local reads and redirects promise (P6)
 //

@@ -199,6 +199,18 @@ func newEffect(tries []*Op) *effect {
 	return e
 }
 
+// lastSuccess returns the successful try that began last. The effect must have one.
+func (e *effect) lastSuccess() *Op {
+	last := e.Op
+	for _, try := range e.tries {
+		began, _ := try.span()
+		if lastBegan, _ := last.span(); try.Outcome == OK && began > lastBegan {
+			last = try
+		}
+	}
+	return last
+}
+
 // later: this one took effect after the other, for sure.
 func (e *effect) later(other *effect) bool {
 	if e.Index != 0 && other.Index != 0 {

@@ -7,7 +7,8 @@ import (
 
 // Idempotent sees that all requests under one Idempotency-Key had one effect and
 // one answer, for as long as it is remembered, and that the key with another
-// request is refused (P5).
+// request is refused (P5). The exception is a Take whose keys were returned or revoked,
+// which must be refused from then on; see replays.go.
 func Idempotent(h *History, r Rules) []Violation {
 	var found []Violation
 	report := func(format string, args ...any) {
@@ -23,9 +24,14 @@ func Idempotent(h *History, r Rules) []Violation {
 			report("a replay without an Idempotency-Key: %v", op)
 		}
 	}
+	replays := newReplays(ops)
 	for _, all := range groups {
 		var answered []*Op // that the cluster remembers
 		for _, op := range all {
+			if fault := replays.fault(op, all); fault != "" {
+				report("%s: %v", fault, op)
+			}
+
 			if op.Outcome != OK && !op.verdict() {
 				if op.Code == "idempotency_mismatch" && !others(all, op) {
 					report("no other request has this key: %v", op)

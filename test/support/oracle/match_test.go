@@ -6,6 +6,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -191,6 +193,19 @@ func TestCheckTakes(t *testing.T) {
 	expect(t, r.Check(history(whole), rules), "nobody asked")
 	whole.Index = 7
 	expect(t, r.Check(history(whole, lost), rules), "acknowledged, but not")
+}
+
+// A history has all requests for codes only if their key space is standalone.
+func TestCheckTakesOfCodes(t *testing.T) {
+	for standalone, want := range map[bool]string{true: "nobody asked", false: ""} {
+		l := newLog()
+		gifts := &pb.Keyspace{Name: "gifts", Alphabet: keyspace.Base62, Length: 9, Redeemable: true, Standalone: standalone}
+		l.add(&pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: fsm.Version}}})
+		l.add(&pb.Command{Op: &pb.Command_CreateKeyspace{CreateKeyspace: &pb.CreateKeyspace{Keyspace: gifts}}})
+		l.add(&pb.Command{Op: &pb.Command_Generate{Generate: &pb.Generate{Keyspace: "gifts", Count: 100}}})
+		l.add(idempotentOf("k", &pb.Command{Op: &pb.Command_TakeCodes{TakeCodes: &pb.TakeCodes{Keyspace: "gifts", Count: 1}}}))
+		expect(t, mustReplay(t, l).Check(history(), rules), want)
+	}
 }
 
 func TestResolve(t *testing.T) {

@@ -192,7 +192,10 @@ func (r *Replayed) note(index uint64, c *pb.Command, result *pb.Result) {
 	}
 	r.noteMove(index, c, result)
 	r.noteEarlyAlias(c)
-	if signature(c) != "" {
+
+	// A shop judges its own requests for codes.
+	isOfShop := c.GetTakeCodes() != nil && !r.isFollowed(c.GetTakeCodes().Keyspace)
+	if signature(c) != "" && !isOfShop {
 		r.executed = append(r.executed, executed{index, c, result})
 	}
 }

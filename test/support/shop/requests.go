@@ -27,8 +27,13 @@ func decided(a wire.Answer) bool {
 // settle retries a request through one node after the other until it is decided. It gives up soon after the run
 // has ended. Any goroutine may call it.
 func (s *Shop) settle(node int, method, path, body string) answer {
-	a := answer{request: method + " " + path + " " + body}
-	r := wire.Request{Method: method, Path: path, Body: body, Timeout: 5 * time.Second}
+	return s.settleRequest(node, wire.Request{Method: method, Path: path, Body: body})
+}
+
+// settleRequest is settle for a request with headers.
+func (s *Shop) settleRequest(node int, r wire.Request) answer {
+	a := answer{request: r.Method + " " + r.Path + " " + r.Body}
+	r.Timeout = 5 * time.Second
 	if node %= 1 << 20; node%4 == 0 { // too short for an election, so the outcome is often unknown
 		r.Timeout = 100 * time.Millisecond
 	}

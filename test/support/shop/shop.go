@@ -31,6 +31,9 @@ type Cluster interface {
 
 // Shop is one shop with a key space of its own.
 type Shop struct {
+	// RunsMailings makes the shop repeat requests for codes that it has revoked. Releases up to 0.12.0 replay them.
+	RunsMailings bool
+
 	cluster Cluster
 	random  *rand.Rand
 	pause   time.Duration
@@ -78,6 +81,8 @@ func (s *Shop) Run(stop <-chan struct{}) {
 			s.open()
 		case s.cluster.Recoveries() > s.recoveries:
 			s.explain(fmt.Errorf("the key space %s redeems after a recovery", s.space))
+		case s.RunsMailings && s.random.IntN(10) == 0:
+			s.explain(s.mail())
 		case len(s.books) == 0 || s.random.IntN(5) == 0:
 			s.explain(s.issue())
 		default:
