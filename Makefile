@@ -35,7 +35,7 @@ endif
 REAL := github.com/kgs-cluster/kgs/test/real/
 
 .DEFAULT_GOAL := help
-.PHONY: help run build package release test test-quick test-cores test-real test-address test-arm64 test-vm test-kube lint lint-clients vulncheck api-check race microbench bench bench-growth bench-aged bench-large bench-mailing bench-records bench-overload bench-address bench-check bench-against sim swarm soak chaos shops mutants fuzz report reference screenshots proto mutants-sim mutants-swarm clean
+.PHONY: help run build package release test test-quick test-cores test-real test-address test-arm64 test-vm test-kube lint lint-clients vulncheck api-check race microbench bench bench-growth bench-aged bench-large bench-mailing bench-records bench-overload bench-address bench-check bench-against sim swarm callers soak chaos shops mutants fuzz report reference screenshots proto mutants-sim mutants-swarm mutants-callers clean
 
 help:
 	@awk -F ':.*## ' '/^##@ / { print gap substr($$0, 5); gap = "\n" } /^[a-z0-9-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -53,7 +53,7 @@ AT_MOST_FOUR = $(if $(filter 1 2 3,$(or $(GOMAXPROCS),$(shell getconf _NPROCESSO
 TEST = go run $(GOTESTSUM) --format pkgname --format-hide-empty-pkg $(SUMMARY) -- -vet=off $(AT_MOST_FOUR)
 
 # The compiler and clusters in virtual time allocate much and keep little.
-test test-quick test-cores sim swarm soak race lint mutants mutants-sim mutants-swarm build: export GOGC ?= 300
+test test-quick test-cores sim swarm callers soak race lint mutants mutants-sim mutants-swarm mutants-callers build: export GOGC ?= 300
 
 # They also create thousands of small files, which is faster in memory. go test runs its
 # programs there, too. make test-real uses the disk, except for the browser.
@@ -198,8 +198,12 @@ swarm: SEEDS = 300
 swarm: ## short histories with lasting faults, checked inside raft: SEEDS (300) from FROM (0) on
 	KGS_SWARM_SEEDS=$(SEEDS) KGS_SWARM_FROM=$(FROM) go test -vet=off ./test/swarm -run TestSwarm -cpu 1 -count=1 -v -timeout 0
 
+callers: SEEDS = 100
+callers: ## random legal requests to a healthy cluster, judged by their answers: SEEDS (100) from FROM (0) on
+	KGS_CALLERS_SEEDS=$(SEEDS) KGS_CALLERS_FROM=$(FROM) go test -vet=off ./test/sim/callers -cpu 1 -count=1 -v -timeout 0
+
 # The suites of clusters in one process, and the files with property tests.
-SUITES     = $(filter-out ./test/sim/ ./test/swarm/,$(sort $(dir $(shell grep -rlF check.Bubble --include='*_test.go' ./test))))
+SUITES     = $(filter-out ./test/sim/ ./test/sim/callers/ ./test/swarm/,$(sort $(dir $(shell grep -rlF check.Bubble --include='*_test.go' ./test))))
 PROPERTIES = $(shell grep -rlF rapid.Check --include='*_test.go' .)
 
 soak: ## new seeds and repeated tests for DURATION (60s), at low priority; failures go to bin/soak; some: ARGS="sim mistakes"
@@ -213,6 +217,9 @@ mutants-sim: ## the same bugs, and former ones, each to be caught by the simulat
 
 mutants-swarm: ## bugs in the use of raft, and how many seeds the swarm needs for each; ARGS="-seeds 500 NAME..."
 	KGS_REPORT_DIR="$(REPORT)" go run ./test/tools/mutants -swarm $(ARGS)
+
+mutants-callers: ## bugs that give away a caller's keys, and how many seeds of make callers each needs; ARGS="-seeds 500 NAME..."
+	KGS_REPORT_DIR="$(REPORT)" go run ./test/tools/mutants -callers $(ARGS)
 
 chaos: ## faults at random on real processes, for DURATION (60s)
 	KGS_REPORT_DIR="$(REPORT)" KGS_CHAOS_DURATION=$(DURATION) go test -vet=off ./test/real/chaos -run TestChaos -count=1 -v -timeout 0

@@ -4,6 +4,7 @@
 //	go run ./test/tools/mutants [NAME...]          against the test that is named with the bug
 //	go run ./test/tools/mutants -sim [NAME...]     against the simulation, with all its profiles
 //	go run ./test/tools/mutants -swarm [NAME...]   against the swarm; by default, the bugs that are marked for it
+//	go run ./test/tools/mutants -callers [NAME...] against the callers' suite; by default, the bugs in heldKeys
 //
 // A bug counts as caught only if the same run passes without it. The working tree is not
 // changed: the go command gets the changed files as an overlay.
@@ -32,9 +33,10 @@ import (
 func main() {
 	sim := flag.Bool("sim", false, "try each bug with the simulation, not with the test that is named with it")
 	swarm := flag.Bool("swarm", false, "try bugs with the swarm; the column runs says how many seeds it needs")
-	seeds := flag.Int("seeds", 0, "with -sim or -swarm: use the seeds below this one (default 250, and 5000 with -swarm)")
+	callers := flag.Bool("callers", false, "like -swarm, but with the callers' suite")
+	seeds := flag.Int("seeds", 0, "with -sim, -swarm or -callers: use the seeds below this one (default 250, and 5000 with -swarm)")
 	tries := flag.Int("tries", 250, "with -sim: the most seeds to try for a bug")
-	skip := flag.Int("skip", 0, "with -sim or -swarm: leave out this many seeds, to continue an earlier run")
+	skip := flag.Int("skip", 0, "with -sim, -swarm or -callers: leave out this many seeds, to continue an earlier run")
 	limit := flag.Duration("for", 10*time.Minute, "with -sim: the longest time for a bug")
 	flag.Parse()
 	if *swarm {
@@ -51,6 +53,10 @@ func main() {
 	case *swarm:
 		err = run("mutants-swarm", forSwarm(flag.Args()), flag.Args(), 1, testLimit, func(bug) []trial {
 			return []trial{{pkg: swarmPackage, run: swarmTest, from: *skip, seeds: *seeds - *skip, limit: swarmLimit}}
+		})
+	case *callers:
+		err = run("mutants-callers", forCallers(flag.Args()), flag.Args(), 1, testLimit, func(bug) []trial {
+			return []trial{{pkg: callersPackage, run: callersTest, from: *skip, seeds: *seeds - *skip, limit: swarmLimit}}
 		})
 	case *sim:
 		err = run("mutants-sim", slices.Concat(bugs, fixes), flag.Args(), enough, *limit, func(b bug) []trial {

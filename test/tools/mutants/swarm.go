@@ -33,11 +33,12 @@ func (t trial) swarmSettings() []string {
 }
 
 var (
-	swarmBegun     = regexp.MustCompile(`(?m)^=== RUN +TestSwarm/(\d+)`)
+	swarmBegun     = regexp.MustCompile(`(?m)^=== RUN +Test(?:Swarm|Callers)/(\d+)`)
 	swarmViolation = regexp.MustCompile(`(?m): seed \d+ violates ([^:]+): (.*)$`)
 )
 
-// readSwarm finds out how many seeds have run, and which check has failed in the last one.
+// readSwarm finds out how many seeds have run, and which check has failed in the last one. The callers' suite
+// reports like the swarm.
 func (o *outcome) readSwarm(out []byte) {
 	begun := swarmBegun.FindAllSubmatch(out, -1)
 	o.seeds = len(begun)

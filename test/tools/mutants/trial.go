@@ -23,7 +23,7 @@ const simulation = "./test/sim"
 type trial struct {
 	pkg, run string
 	profile  string        // of the simulation; "": all
-	from     int           // the first seed of the swarm
+	from     int           // the first seed of the swarm or the callers' suite
 	seeds    int           // the most seeds
 	seed     string        // this one alone
 	limit    time.Duration // 0: long enough to tell that it does not end
@@ -99,6 +99,7 @@ func (t trial) start(p program) (outcome, error) {
 	cmd.Env = append(os.Environ(), "KGS_REPORT_DIR="+dir, "KGS_SIM_STOP=1", "KGS_SIM_FROM=", "KGS_SIM_PROFILE="+t.profile,
 		"KGS_SIM_SEEDS="+strconv.Itoa(t.seeds), "KGS_SIM_SEED="+t.seed, switchVariable+"="+p.bug)
 	cmd.Env = append(cmd.Env, t.swarmSettings()...)
+	cmd.Env = append(cmd.Env, t.callersSettings()...)
 	// A property test must not save its failure, or later trials would replay it. Nobody reads a shrunk one.
 	cmd.Env = append(cmd.Env, "RAPID_NOFAILFILE=true", "RAPID_SHRINKTIME=1ms")
 	if p.overlay != "" {
@@ -113,7 +114,7 @@ func (t trial) start(p program) (outcome, error) {
 	if o.failed {
 		o.read(dir, out)
 	}
-	if t.pkg == swarmPackage {
+	if t.pkg == swarmPackage || t.pkg == callersPackage {
 		o.readSwarm(out)
 	}
 	return o, nil

@@ -52,16 +52,17 @@ func chooseParts(names, concurrentDirs, propertyFiles []string) ([]*part, error)
 		{name: "sim", share: 3, next: seeds(0)},
 		{name: "swarm", share: 2, next: swarmSeeds()},
 		{name: "mistakes", share: 1, next: seeds(firstMistakes)},
+		{name: "callers", share: 1, next: callersSeeds()},
 	}
 	if len(concurrent) > 0 {
-		all = append(all, &part{name: "concurrent", share: 3, next: inTurns(concurrent)})
+		all = append(all, &part{name: "concurrent", share: 2, next: inTurns(concurrent)})
 	}
 	if len(properties) > 0 {
 		all = append(all, &part{name: "properties", share: 1, next: inTurns(properties)})
 	}
 	for _, name := range names {
 		if !slices.ContainsFunc(all, func(p *part) bool { return p.name == name }) {
-			return nil, fmt.Errorf("no tests for the part %q; make soak has sim, swarm, mistakes, concurrent and properties", name)
+			return nil, fmt.Errorf("no tests for the part %q; make soak has sim, swarm, mistakes, callers, concurrent and properties", name)
 		}
 	}
 	return slices.DeleteFunc(all, func(p *part) bool { return len(names) > 0 && !slices.Contains(names, p.name) }), nil
@@ -99,6 +100,23 @@ func swarmSeeds() func() job {
 			tests: "^TestSwarm$",
 			cpus:  fmt.Sprint(1 + rand.N(2)),
 			seed:  fmt.Sprintf("KGS_SWARM_FROM=%d KGS_SWARM_SEEDS=%d KGS_SWARM_STOP=1", from, swarmBatch),
+		}
+	}
+}
+
+// callersBatch is swarmBatch for the callers' suite.
+const callersBatch = 20
+
+// callersSeeds returns batches of random seeds of the callers' suite.
+func callersSeeds() func() job {
+	return func() job {
+		from := rand.Uint32()
+		return job{
+			name:  fmt.Sprint("callers-", from),
+			dir:   "test/sim/callers",
+			tests: "^TestCallers$",
+			cpus:  fmt.Sprint(1 + rand.N(2)),
+			seed:  fmt.Sprintf("KGS_CALLERS_FROM=%d KGS_CALLERS_SEEDS=%d KGS_CALLERS_STOP=1", from, callersBatch),
 		}
 	}
 }
