@@ -250,7 +250,7 @@ func (w *world) judgeHistory() {
 	const slack = 10 * time.Minute
 	rules := oracle.Rules{Quarantine: fsm.Quarantine - slack, Kept: fsm.IdempotencyKept - slack}
 	for _, v := range slices.Concat(oracle.DistinctKeys(&w.history, rules), oracle.Idempotent(&w.history, rules)) {
-		w.violate(v.Oracle, "history", "%s", v.Text)
+		w.violate(v.Oracle, "all takes and returns", "%s", v.Text)
 	}
 }
 

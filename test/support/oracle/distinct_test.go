@@ -66,6 +66,8 @@ func TestIdempotent(t *testing.T) {
 		{"the same refusal", "", []Op{refused("alias_taken", first), replayed(refused("alias_taken", again))}},
 		{"another request is refused", "", []Op{first, refused("idempotency_mismatch", under("k", alias(6, 7, "y", "u")))}},
 		{"after it is forgotten", "", []Op{first, index(9, under("k", alias(25*hour, 25*hour+1, "y", "v")))}},
+		{"forgotten soon after a replay", "", []Op{job, retry(20*hour, 20*hour+1), index(9, under("k", take(25*hour, 25*hour+1, "s", "c", "d")))}},
+		{"forgotten too soon after a replay", "two answers", []Op{job, retry(20*hour, 20*hour+1), index(9, under("k", take(23*hour, 23*hour+1, "s", "c", "d")))}},
 		{"forgotten meanwhile", "", []Op{first, index(9, under("k", alias(10, 25*hour, "x", "u")))}},
 
 		{"done twice", "no replay", []Op{first, index(7, under("k", alias(10, 15, "x", "u")))}},

@@ -43,7 +43,7 @@ func Idempotent(h *History, r Rules) []Violation {
 			}
 			for _, other := range answered {
 				if difference := differ(other, op); difference != "" &&
-					r.remembered(other, op) &&
+					r.remembered(originOf(other, answered), op) &&
 					!undoneBetween(ops, other, op) {
 					report("%s: %v, and %v", difference, other, op)
 				}
@@ -52,6 +52,17 @@ func Idempotent(h *History, r Rules) []Violation {
 		}
 	}
 	return found
+}
+
+// originOf returns the answer that op replays, or else op. A replay does not make the cluster remember
+// an answer for longer.
+func originOf(op *Op, answered []*Op) *Op {
+	for _, first := range answered {
+		if op.Replayed && !first.Replayed && op.Index != 0 && first.Index == op.Index {
+			return first
+		}
+	}
+	return op
 }
 
 // undoneBetween: a restore may have undone the first, and its answer, before the second. Keys
