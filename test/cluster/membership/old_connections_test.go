@@ -121,3 +121,16 @@ func TestANodeJoinsAtTheAddressOfARemovedOne(t *testing.T) {
 		})
 	}
 }
+
+// The dial and the question together take longer than the leader waits, so its next try needs the same connection.
+func TestADistantNodeJoins(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 1, harness.RareHeartbeats)
+		c.Net.Delay("n1", "far", 200*time.Millisecond)
+		c.Net.Delay("far", "n1", 200*time.Millisecond)
+
+		c.RunJoining("far", func(cfg *cluster.Config) { cfg.NonVoter = true })
+		c.WaitRole(t, "far", harness.Nonvoter)
+	})
+}

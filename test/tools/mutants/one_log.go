@@ -118,7 +118,7 @@ var oneLog = []bug{
 	{
 		name:  "joiner-probed-on-old-connection",
 		words: "the leader takes the last process at an address for the node that joins there",
-		edits: []edit{{"cluster/internal/control/membership/address.go", "\t\tm.cfg.Client.HangUp(r.Cluster)\n", ""}},
+		edits: []edit{{"cluster/internal/control/membership/address.go", "\t\t\tm.cfg.Client.HangUp(r.Cluster)\n", ""}},
 		pkg:   "./test/cluster/membership",
 		run:   "TestANodeJoinsAtTheAddressOfARemovedOne",
 		swarm: true,

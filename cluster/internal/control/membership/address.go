@@ -25,8 +25,11 @@ func (m *Manager) probeJoiner(ctx context.Context, r *clusterpb.JoinRequest) err
 		m.cfg.Client.ResetBackoff(r.Cluster) // the node may just have started, or been readmitted
 		status, err = m.cfg.Peers.StatusAt(ctx, r.Cluster)
 
-		// The next node with this address may be another one, while this process still runs.
-		m.cfg.Client.HangUp(r.Cluster)
+		// Another node may get this address while the process that has answered still runs. After a timeout,
+		// the connection stays: a distant node may only answer in time without a dial.
+		if err == nil {
+			m.cfg.Client.HangUp(r.Cluster)
+		}
 	}
 	if own := new(identity.Refusal); errors.As(err, &own) && own.Reason == identity.SelfDial {
 		status, err = m.cfg.OwnStatus(), nil
