@@ -17,7 +17,7 @@ import (
 
 // neverWait are the commands that have --addr, but do not need a running node, or only probe it.
 var neverWait = []string{
-	"health", "cluster recover", "cluster rejoin", "token recover", "snapshot list", "snapshot inspect", "snapshot verify",
+	"health", "cluster recover", "cluster rejoin", "token generate", "token recover", "snapshot list", "snapshot inspect", "snapshot verify",
 }
 
 // With --timeout, each command waits for a node that is not running yet.
