@@ -149,17 +149,17 @@ func (s *mapSearch) severalMapsError() error {
 // sharedURLNames returns the names under which every inner codeMap has a URL.
 func (s *mapSearch) sharedURLNames() (names []string) {
 	mapsWith := map[string]int{} // by name
-	for i, inner := range s.inner {
+	for _, inner := range s.inner {
 		for _, m := range inner.members {
-			isURL := m.value[0] == '"' && hasTarget(m.value)
-			if !isURL || mapsWith[m.name] != i {
-				continue
+			if m.value[0] == '"' && hasTarget(m.value) {
+				mapsWith[m.name]++
 			}
+		}
+	}
 
-			mapsWith[m.name]++
-			if i == len(s.inner)-1 {
-				names = append(names, m.name)
-			}
+	for _, m := range s.inner[0].members {
+		if mapsWith[m.name] >= len(s.inner) {
+			names = append(names, m.name)
 		}
 	}
 	return names
