@@ -44,6 +44,10 @@ type ProcessReport struct {
 	// file of its own, and the Unix epoch if the file cannot be loaded.
 	ClusterCertificateEnds time.Time
 	HTTPCertificateEnds    time.Time
+	// When those files should be renewed; see certs.Source.RenewalDue. Zero means 14 days before
+	// their end.
+	ClusterCertificateDue time.Time
+	HTTPCertificateDue    time.Time
 
 	// Exposed is set if its HTTP port faces a network that the admin has not declared as trusted.
 	Exposed bool
@@ -68,6 +72,8 @@ func (n *Node) ownReport() *clusterpb.Report {
 		LastBackup:             optionalMillis(process.LastBackup),
 		ClusterCertificateEnds: optionalMillis(process.ClusterCertificateEnds),
 		HttpCertificateEnds:    optionalMillis(process.HTTPCertificateEnds),
+		ClusterCertificateDue:  optionalMillis(process.ClusterCertificateDue),
+		HttpCertificateDue:     optionalMillis(process.HTTPCertificateDue),
 		Exposed:                process.Exposed,
 		LastLogDrop:            optionalMillis(process.LastLogDrop),
 
@@ -107,6 +113,8 @@ func reportOf(status *clusterpb.StatusResponse) *Report {
 			BackupFailure:          r.BackupFailure,
 			ClusterCertificateEnds: optionalTime(r.ClusterCertificateEnds),
 			HTTPCertificateEnds:    optionalTime(r.HttpCertificateEnds),
+			ClusterCertificateDue:  optionalTime(r.ClusterCertificateDue),
+			HTTPCertificateDue:     optionalTime(r.HttpCertificateDue),
 			Exposed:                r.Exposed,
 			SettingFaults:          r.SettingFaults,
 			LastLogDrop:            optionalTime(r.LastLogDrop),

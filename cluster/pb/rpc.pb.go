@@ -1067,8 +1067,11 @@ type Report struct {
 	LastLogDrop            *int64                 `protobuf:"varint,22,opt,name=last_log_drop,json=lastLogDrop,proto3,oneof" json:"last_log_drop,omitempty"`
 	Damage                 string                 `protobuf:"bytes,23,opt,name=damage,proto3" json:"damage,omitempty"`
 	RewriteFailed          bool                   `protobuf:"varint,24,opt,name=rewrite_failed,json=rewriteFailed,proto3" json:"rewrite_failed,omitempty"`
-	unknownFields          protoimpl.UnknownFields
-	sizeCache              protoimpl.SizeCache
+	// When the certificates should be renewed. Releases up to 0.12.0 send neither.
+	ClusterCertificateDue *int64 `protobuf:"varint,25,opt,name=cluster_certificate_due,json=clusterCertificateDue,proto3,oneof" json:"cluster_certificate_due,omitempty"`
+	HttpCertificateDue    *int64 `protobuf:"varint,26,opt,name=http_certificate_due,json=httpCertificateDue,proto3,oneof" json:"http_certificate_due,omitempty"`
+	unknownFields         protoimpl.UnknownFields
+	sizeCache             protoimpl.SizeCache
 }
 
 func (x *Report) Reset() {
@@ -1190,6 +1193,20 @@ func (x *Report) GetRewriteFailed() bool {
 		return x.RewriteFailed
 	}
 	return false
+}
+
+func (x *Report) GetClusterCertificateDue() int64 {
+	if x != nil && x.ClusterCertificateDue != nil {
+		return *x.ClusterCertificateDue
+	}
+	return 0
+}
+
+func (x *Report) GetHttpCertificateDue() int64 {
+	if x != nil && x.HttpCertificateDue != nil {
+		return *x.HttpCertificateDue
+	}
+	return 0
 }
 
 // RestoreStatus is what a node does for a restore job.
@@ -2101,7 +2118,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\x10ClosedPortsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\v\n" +
-	"\t_write_ms\"\xdc\x04\n" +
+	"\t_write_ms\"\x85\x06\n" +
 	"\x06Report\x12\x1b\n" +
 	"\tdisk_free\x18\x01 \x01(\x03R\bdiskFree\x12\x1d\n" +
 	"\n" +
@@ -2117,11 +2134,15 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\x0esetting_faults\x18\x15 \x01(\tR\rsettingFaults\x12'\n" +
 	"\rlast_log_drop\x18\x16 \x01(\x03H\x03R\vlastLogDrop\x88\x01\x01\x12\x16\n" +
 	"\x06damage\x18\x17 \x01(\tR\x06damage\x12%\n" +
-	"\x0erewrite_failed\x18\x18 \x01(\bR\rrewriteFailedB\x0e\n" +
+	"\x0erewrite_failed\x18\x18 \x01(\bR\rrewriteFailed\x12;\n" +
+	"\x17cluster_certificate_due\x18\x19 \x01(\x03H\x04R\x15clusterCertificateDue\x88\x01\x01\x125\n" +
+	"\x14http_certificate_due\x18\x1a \x01(\x03H\x05R\x12httpCertificateDue\x88\x01\x01B\x0e\n" +
 	"\f_last_backupB\x1b\n" +
 	"\x19_cluster_certificate_endsB\x18\n" +
 	"\x16_http_certificate_endsB\x10\n" +
-	"\x0e_last_log_drop\"\x87\x01\n" +
+	"\x0e_last_log_dropB\x1a\n" +
+	"\x18_cluster_certificate_dueB\x17\n" +
+	"\x15_http_certificate_due\"\x87\x01\n" +
 	"\rRestoreStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
 	"\tattending\x18\x02 \x01(\bR\tattending\x12\x14\n" +

@@ -9,7 +9,8 @@ import (
 	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
-// renewBefore is how long before its end a certificate file should be replaced.
+// renewBefore is how long before its end a certificate file should be replaced. A node names a
+// later time for a certificate with a short lifetime.
 const renewBefore = 14 * day
 
 func (l *List) checkCertificates(f Facts) {
@@ -18,17 +19,18 @@ func (l *List) checkCertificates(f Facts) {
 			continue
 		}
 
-		if state := describeEnd(n.Report.Process.ClusterCertificateEnds, f.now()); state != "" {
+		process := n.Report.Process
+		if state := describeEnd(process.ClusterCertificateEnds, process.ClusterCertificateDue, f.now()); state != "" {
 			l.add(inMetrics, client.Warning{
 				Name:    certificateEnds,
 				Message: fmt.Sprintf("the --tls-cert of %s, or its CA, %s: renew it", n.ID, state),
 				Command: "kgs help tls init",
 				Node:    n.ID,
 
-				RequestsFail: n.Report.Process.ClusterCertificateEnds.Before(f.now()),
+				RequestsFail: process.ClusterCertificateEnds.Before(f.now()),
 			})
 		}
-		if state := describeEnd(n.Report.Process.HTTPCertificateEnds, f.now()); state != "" {
+		if state := describeEnd(process.HTTPCertificateEnds, process.HTTPCertificateDue, f.now()); state != "" {
 			l.add(inMetrics, client.Warning{
 				Name:    certificateEnds,
 				Message: fmt.Sprintf("the --http-tls-cert of %s %s: copy a new certificate and key over its files", n.ID, state),
@@ -36,7 +38,7 @@ func (l *List) checkCertificates(f Facts) {
 				Node:    n.ID,
 
 				// Certificates from the CA may have replaced the file.
-				RequestsFail: n.Report.Process.HTTPCertificateEnds.Before(f.now()) && len(f.Certificates) == 0,
+				RequestsFail: process.HTTPCertificateEnds.Before(f.now()) && len(f.Certificates) == 0,
 			})
 		}
 	}
@@ -47,9 +49,9 @@ func (l *List) checkCertificates(f Facts) {
 }
 
 // describeEnd says when a certificate file ends. It returns "" if there is none, or still time.
-func describeEnd(end, now time.Time) string {
+func describeEnd(end, due, now time.Time) string {
 	switch {
-	case end.IsZero(), end.Sub(now) >= renewBefore:
+	case end.IsZero(), end.Sub(now) >= renewBefore, now.Before(due):
 		return ""
 	case end.Unix() == 0:
 		return "cannot be loaded"

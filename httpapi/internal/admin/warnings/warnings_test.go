@@ -402,6 +402,14 @@ func TestCertificates(t *testing.T) {
 	checkCases(t, []findCase{
 		{"14 days", func(w *world) { w.n2.Report.Process.ClusterCertificateEnds = now.Add(14 * day) }, ""},
 		{"less", func(w *world) { w.n2.Report.Process.ClusterCertificateEnds = now.Add(13 * day) }, "KgsCertificateEnds n2"},
+		{"a short lifetime", func(w *world) {
+			w.n2.Report.Process.ClusterCertificateEnds = now.Add(3 * day)
+			w.n2.Report.Process.ClusterCertificateDue = now.Add(day)
+		}, ""},
+		{"its last third", func(w *world) {
+			w.n2.Report.Process.HTTPCertificateEnds = now.Add(2 * day)
+			w.n2.Report.Process.HTTPCertificateDue = now
+		}, "KgsCertificateEnds n2"},
 		{"expired", func(w *world) { w.n3.Report.Process.HTTPCertificateEnds = now.Add(-day) }, "KgsCertificateEnds n3"},
 		{"unreadable", func(w *world) { w.n3.Report.Process.HTTPCertificateEnds = time.Unix(0, 0) }, "KgsCertificateEnds n3"},
 		{"the first order runs", func(w *world) { w.site.State = client.CertificatePending }, ""},

@@ -17,9 +17,11 @@ func (p *process) report() cluster.ProcessReport {
 	t := p.certificates
 	if t.cluster != nil {
 		r.ClusterCertificateEnds = t.cluster.Expires()
+		r.ClusterCertificateDue = t.cluster.RenewalDue()
 	}
 	if t.http != t.cluster {
 		r.HTTPCertificateEnds = t.http.Expires()
+		r.HTTPCertificateDue = t.http.RenewalDue()
 	}
 	return r
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/certs"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -216,4 +218,27 @@ func TestCertWatch(t *testing.T) {
 		time.Sleep(25 * time.Hour)
 		expect("a day later", map[string]int{fresh: 1, soon: 2, fault: 2})
 	})
+}
+
+func TestNewShortLivedCertificatesNeedNoAttention(t *testing.T) {
+	dir := issue(t, 6*24*time.Hour, "n1", "site")
+	ca := filepath.Join(dir, certs.CAFile)
+	node := kgs.Start(t, clitest.ServeArgs(t, filepath.Join(t.TempDir(), "n1"),
+		"--tls-cert", certs.CertFile(dir, "n1"), "--tls-key", certs.KeyFile(dir, "n1"), "--tls-ca", ca,
+		"--http-tls-cert", certs.CertFile(dir, "site"), "--http-tls-key", certs.KeyFile(dir, "site")))
+
+	trust, err := remote.TrustCA(ca)
+	check.NoError(t, err)
+	c, err := client.New(client.Config{Addrs: []string{strings.TrimPrefix(node.URL, "http://")}, TLS: trust})
+	check.NoError(t, err)
+	defer c.Close()
+
+	var status client.ClusterStatus
+	check.AwaitTrue(t, "the list of warnings is complete", func() bool {
+		status, err = c.ClusterStatus(t.Context())
+		return err == nil && !status.WarningsIncomplete
+	})
+	for _, w := range status.Warnings {
+		check.NotEqual(t, w.Name, "KgsCertificateEnds")
+	}
 }
