@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"context"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -89,4 +91,24 @@ func TestRefusedRequestsAreNobodysActions(t *testing.T) {
 			t.Errorf("got the status %d and the log %q, want 400 and no admin action", answer.Code, &log)
 		}
 	})
+}
+
+func TestAuditLineNamesANewToken(t *testing.T) {
+	t.Parallel()
+	supplied := fsm.NewToken()
+	for _, body := range []string{`{"role":"keys","name":"shop"}`, `{"role":"keys","name":"shop","token":"` + supplied + `"}`} {
+		check.Bubble(t, func(t *testing.T) {
+			node := newNode(t)
+			admin, adminID := node.addToken(cluster.TokenRequest{Role: pb.Role_ADMIN})
+			var log bytes.Buffer
+			s := serverWith(t, Config{Service: node, Auth: true, Logger: hclog.New(&hclog.LoggerOptions{Output: &log})})
+
+			send(t, s, "POST", "/v1/tokens", body, "Authorization: Bearer "+admin).wantStatus(201)
+
+			tokens := node.Machine().Tokens()
+			made := tokens[slices.IndexFunc(tokens, func(t fsm.IdentifiedToken) bool { return t.Token.Name == "shop" })]
+			check.Contains(t, log.String(), "token="+adminID, "created="+made.ID+" role=keys name=shop")
+			check.Equal(t, strings.Count(log.String(), "admin action"), 1)
+		})
+	}
 }

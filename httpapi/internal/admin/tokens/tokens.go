@@ -94,6 +94,7 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+	auditCreation(c, made)
 	if made.Row.Keyspace != req.Keyspace || made.Row.Checkout != req.Checkout { // another Service has ignored it; nobody learns the secret
 		return problem.NotSupported.Errorf("this node cannot limit a token to a key space or a checkout")
 	}
@@ -102,6 +103,12 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 	answer := newTokenJSON(made.ID, made.Row)
 	answer.Token = made.Text
 	return respond.JSON(c, http.StatusCreated, answer)
+}
+
+// auditCreation names a new token in the audit line of the request, whose own token is the admin's.
+func auditCreation(c echo.Context, made cluster.CreatedToken) {
+	token := newTokenJSON(made.ID, made.Row)
+	access.Audit(c, "created", token.ID, "role", token.Role, "name", token.Name)
 }
 
 type registrar interface {
@@ -120,9 +127,10 @@ func (h *Handler) register(ctx context.Context, c echo.Context, text string, req
 		return err
 	}
 
-	status := http.StatusCreated
-	if made.Found {
-		status = http.StatusOK
+	status := http.StatusOK
+	if !made.Found {
+		status = http.StatusCreated
+		auditCreation(c, made)
 	}
 	respond.MarkMutation(c.Response().Header(), made.Index, false)
 	return respond.JSON(c, status, newTokenJSON(made.ID, made.Row))
