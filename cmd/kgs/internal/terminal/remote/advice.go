@@ -24,9 +24,10 @@ import (
 const (
 	AdviceNotJoined    = "the node is not in a cluster yet: start all nodes of its initial cluster, or check the addresses that it should join; its log says what it is waiting for"
 	AdviceNoMajority   = "the node may only be cut off, so " + AdviceMissingNodes
-	AdviceMissingNodes = "check the other machines, and start the missing nodes; only if most are lost for good, see 'kgs help cluster recover'"
-	AdviceCutOff       = "a node is ready, so the cluster has a leader: if this persists, check the network between the nodes"
-	AdviceOtherSide    = "a recovery has split the cluster: start no node until you have chosen a side; see 'kgs help cluster rejoin'"
+	AdviceMissingNodes = "check the other machines, and start the missing nodes; if all nodes have moved, restart one with the new cluster addresses in --join; " +
+		"only if most are lost for good, see 'kgs help cluster recover'"
+	AdviceCutOff    = "a node is ready, so the cluster has a leader: if this persists, check the network between the nodes"
+	AdviceOtherSide = "a recovery has split the cluster: start no node until you have chosen a side; see 'kgs help cluster rejoin'"
 )
 
 // Advice for an operator whose node receives a snapshot.
