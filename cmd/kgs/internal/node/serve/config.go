@@ -27,7 +27,8 @@ func newConfigPrint() *cobra.Command {
 		Use:   "print [flags of 'kgs serve']",
 		Short: "Show each setting that 'kgs serve' would use, and its source",
 		Long: `Show the value and the source of each setting that 'kgs serve' would use with the same
-flags, environment and file. The exit code is 1 if 'kgs serve' would refuse them.`,
+flags, environment and file. The exit code is 1 if 'kgs serve' would refuse them.
+A warning names any setting that has no effect.`,
 		Example: `  kgs config print --config kgs.yaml`,
 		Args:    cli.Args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -37,6 +38,9 @@ flags, environment and file. The exit code is 1 if 'kgs serve' would refuse them
 			}
 
 			for _, warning := range settings.MisspelledVariables(flags) {
+				fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s\n", warning)
+			}
+			for _, warning := range append(f.ineffectiveSettings(flags, from), f.traces.Warnings()...) {
 				fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s\n", warning)
 			}
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/settings"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -54,4 +55,17 @@ func TestNodeWithIneffectiveSettingsWarnsAndStaysHealthy(t *testing.T) {
 		check.NotEqual(t, w.Name, "KgsSettingWrong")
 	}
 	check.Contains(t, node.Log.String(), warning)
+}
+
+func TestConfigPrintWarnsOfIneffectiveSettings(t *testing.T) {
+	t.Setenv("OTEL_SDK_DISABLED", "true")
+	file := clitest.WriteFile(t, "backup-dir: bucket/kgs\ns3-endpoint: https://s3.example\notlp-endpoint: http://127.0.0.1:4318\n")
+	args := clitest.ServeArgs(t, t.TempDir(), "--config", file)
+
+	got := kgs.Run(t, "", append([]string{"config", "print"}, args[1:]...)...)
+
+	check.Equal(t, got.Code, cli.ExitOK)
+	check.Contains(t, got.Stderr,
+		"warning: s3-endpoint ("+file+":2) has no effect: backup-dir ("+file+":1) does not start with s3://",
+		"warning: --otlp-endpoint has no effect")
 }

@@ -2,6 +2,9 @@ package serve
 
 import (
 	"context"
+	"encoding/json"
+	"fmt"
+	"net"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -11,6 +14,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -59,4 +63,42 @@ func TestLogOfSlowStop(t *testing.T) {
 		time.Sleep(time.Hour)
 		clitest.CheckOneLine(t, log.String(), "still stopping", "the disk")
 	})
+}
+
+func TestCauseOfAnExitIsInTheFormatOfTheLog(t *testing.T) {
+	busy, err := net.Listen("tcp", "127.0.0.1:0")
+	check.NoError(t, err)
+	defer busy.Close()
+
+	sources := map[string]func(*testing.T) []string{
+		"flag": func(*testing.T) []string { return []string{"--log-format", "json"} },
+		"file": func(t *testing.T) []string { return []string{"--config", clitest.WriteFile(t, "log-format: json")} },
+		"variable": func(t *testing.T) []string {
+			t.Setenv("KGS_LOG_FORMAT", "json")
+			return nil
+		},
+	}
+
+	for mistake, cause := range map[string]string{
+		"--http-addr " + busy.Addr().String(): "in use",
+		"--auth maybe":                        "want on or off",
+		"--heartbeat soon":                    "want a duration",
+		"--colour blue":                       "unknown flag",
+		"stray":                               "unexpected",
+	} {
+		for source, askForJSON := range sources {
+			t.Run(cause+"/"+source, func(t *testing.T) {
+				args := clitest.ServeArgs(t, t.TempDir(), strings.Fields(mistake)...)
+				got := kgs.Run(t, "", append(args, askForJSON(t)...)...)
+
+				var last map[string]any
+				for line := range strings.Lines(got.Stderr) {
+					check.NoError(t, json.Unmarshal([]byte(line), &last))
+				}
+				check.Equal(t, got.Code, cli.ExitLocal)
+				check.Equal(t, fmt.Sprint(last["@level"]), "error")
+				check.Contains(t, fmt.Sprint(last["error"]), cause)
+			})
+		}
+	}
 }

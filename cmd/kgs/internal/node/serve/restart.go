@@ -40,6 +40,8 @@ func RestartIfNeeded(ctx context.Context, err error) {
 	if !errors.As(err, new(restartError)) || !interrupt.Sleep(ctx, diskFullRetry) {
 		return
 	}
+	logged, isJSON := errors.AsType[jsonError](err)
+
 	signal.Ignore(syscall.SIGHUP) // stays in effect until the new process listens for the signal
 	program, err := os.Executable()
 	if err == nil {
@@ -47,8 +49,13 @@ func RestartIfNeeded(ctx context.Context, err error) {
 	}
 
 	stderr := logqueue.New(os.Stderr, new(nodeFlags).droppedNotice)
+	defer stderr.Flush()
+
+	if isJSON {
+		logged.Log(stderr, "restart: "+err.Error())
+		return
+	}
 	fmt.Fprintf(stderr, "kgs: restart: %v\n", err)
-	stderr.Flush()
 }
 
 // restartArgs returns the arguments for the restart. --wipe-and-rejoin must happen only once; a

@@ -59,8 +59,12 @@ SIGTERM or Ctrl-C stops the node: it reports that it is not ready, transfers lea
 accepts no more connections, and answers the requests in flight. A second signal stops the
 process immediately. The pid is in DIR/kgs.pid.`,
 		Example: `  kgs serve --node-id n1 --data-dir /var/lib/kgs --initial-cluster n1=127.0.0.1:9080`,
-		Args:    cli.Args(),
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		Args: func(cmd *cobra.Command, args []string) error {
+			return inWantedLogFormat(cmd, cli.Args()(cmd, args))
+		},
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			defer func() { err = f.inLogFormat(err) }()
+
 			if err := nodedir.CheckSystem(); err != nil {
 				return err
 			}
@@ -113,7 +117,7 @@ process immediately. The pid is in DIR/kgs.pid.`,
 
 	f.register(cmd.Flags())
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return wrongSetting(cmd.Parent().FlagErrorFunc()(cmd, err))
+		return inWantedLogFormat(cmd, wrongSetting(cmd.Parent().FlagErrorFunc()(cmd, err)))
 	})
 	return cmd
 }

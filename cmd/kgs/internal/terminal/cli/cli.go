@@ -44,7 +44,7 @@ func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reade
 	root.SetErr(stderr)
 	root.SetUsageFunc(func(cmd *cobra.Command) error { return printUsage(cmd, display.TerminalOf(stdout)) })
 
-	cmd, err := execute(ctx, root, args)
+	cmd, err := execute(context.WithValue(ctx, argsKey{}, args), root, args)
 	if queue, ok := cmd.ErrOrStderr().(interface{ Flush() }); ok {
 		defer queue.Flush()
 	}
@@ -56,9 +56,29 @@ func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reade
 	if lines, ok := errors.AsType[MultilineError](err); ok {
 		text = string(lines)
 	}
+	text = settings.WithoutTokens(text)
 
-	fmt.Fprintf(cmd.ErrOrStderr(), "%s %s\n", display.TerminalOf(stderr).Paint(display.Bad, cmd.CommandPath()+":"), settings.WithoutTokens(text))
+	if logged, ok := errors.AsType[LoggedError](err); ok {
+		logged.Log(cmd.ErrOrStderr(), text)
+		return err
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "%s %s\n", display.TerminalOf(stderr).Paint(display.Bad, cmd.CommandPath()+":"), text)
 	return err
+}
+
+type argsKey struct{}
+
+// RawArgs returns the arguments of Run. After a wrong flag, cobra does not parse the later ones.
+func RawArgs(cmd *cobra.Command) []string {
+	args, _ := cmd.Context().Value(argsKey{}).([]string)
+	return args
+}
+
+// A LoggedError belongs to a command whose stderr has a format of its own. Run passes the text of
+// the error to Log, and does not print it.
+type LoggedError interface {
+	error
+	Log(stderr io.Writer, text string)
 }
 
 // execute reports an unknown command before cobra reads the flags. Otherwise 'kgs backup --addr
