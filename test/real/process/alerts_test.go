@@ -323,3 +323,22 @@ func TestAlertsAboutKeysLeft(t *testing.T) {
 		t.Errorf("%v\n%s", err, out)
 	}
 }
+
+func TestAlertsAboutCertificates(t *testing.T) {
+	needPromtool(t)
+	const (
+		day     = 86400 // promtool's clock starts at 0
+		up      = `up{job="kgs",instance="n1"}`
+		expiry  = `kgs_tls_certificate_expiry_seconds{job="kgs",instance="n1",port="http"}`
+		renewal = `kgs_tls_certificate_renewal_timestamp_seconds{job="kgs",instance="n1",port="http"}`
+	)
+
+	fresh := samples{up: 1, expiry: 6 * day, renewal: 4 * day}
+	wantAlerts(t, "a new certificate for six days", fresh, fresh)
+
+	due := samples{up: 1, expiry: 2 * day, renewal: 0}
+	wantAlerts(t, "its last third", due, due, "KgsCertificateEnds")
+
+	older := samples{up: 1, expiry: 13 * day}
+	wantAlerts(t, "a node of an older release", older, older, "KgsCertificateEnds")
+}
