@@ -53,7 +53,8 @@ for every domain. The node then also listens on ports 443 and 80.
 
 With --auth on, clients need tokens. Once all nodes have this setting, the cluster keeps it
 until all nodes have --auth off. If there is no admin token, the leader creates one, stores it
-in its DIR/admin.token, and shows it if stdout is a terminal.
+in its DIR/admin.token, and shows it if stdout is a terminal. With --admin-token-file, the
+leader registers that token instead.
 
 SIGTERM or Ctrl-C stops the node: it reports that it is not ready, transfers leadership,
 accepts no more connections, and answers the requests in flight. A second signal stops the
