@@ -184,6 +184,13 @@ var oneLog = []bug{
 		run:   "TestACandidateWhoseListChangesDoesNotWin",
 	},
 	{
+		name:  "non-voter-campaigns",
+		words: "a TimeoutNow makes a non-voter ask for votes",
+		edits: []edit{{"cluster/internal/network/raftnet/elect.go", "if !t.isVoter() {", "if false {"}},
+		pkg:   "./cluster/internal/network/raftnet",
+		run:   "TestANonVoterAsksForNoVotes",
+	},
+	{
 		name:  "replaced-list-unnoticed",
 		words: "a candidate goes on after its latest member list was truncated",
 		edits: []edit{{"cluster/internal/network/raftnet/lists.go", "entries[0].Index <= latest ||", "latest < 0 ||"}},

@@ -65,9 +65,13 @@ func (t *Transport) HandOver(to raft.Server) error {
 // HandedOver reports whether a leader has asked this node to succeed it since the last call.
 func (t *Transport) HandedOver() bool { return t.handedOver.Swap(false) }
 
-// MayCampaign reports whether this node may ask for votes. It may not while raft believes in entries
-// that a snapshot has replaced (truncate.go), or if it would not vote for itself.
+// MayCampaign reports whether this node may ask for votes. It may not if it is no voter (forfeit.go),
+// while raft believes in entries that a snapshot has replaced (truncate.go), or if it would not vote for itself.
 func (t *Transport) MayCampaign() bool {
+	if !t.isVoter() {
+		return false
+	}
+
 	logEnd := t.logEnd.Load()
 	if logEnd == nil {
 		return true

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/memnet"
 )
@@ -70,6 +71,23 @@ func TestACandidateForfeitsOnlyOneElection(t *testing.T) {
 	})
 }
 
+// a needs only the vote of b. After its promotion, its own vote would be enough.
+func TestANonVoterAsksForNoVotes(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		list := votersNamed("a", "b")
+		list.Servers[0].Suffrage = raft.Nonvoter
+		c := startCandidate(t, list)
+
+		check.NoError(t, c.b.HandOver(raft.Server{ID: "a", Address: "a"}))
+		select {
+		case rpc := <-c.b.Consumer():
+			t.Errorf("b has got a %T, want nothing", rpc.Command)
+		case <-time.After(5 * candidateTimeout): // an election, and then pre-votes
+			check.Equal(t, c.State(), raft.Candidate)
+		}
+	})
+}
+
 // Raft's goroutine for a request may run only after the leader of that term has sent another list.
 func TestALaterForfeitKeepsTheEarlierOne(t *testing.T) {
 	var transport Transport
@@ -111,6 +129,8 @@ func startCandidate(t *testing.T, lists ...raft.Configuration) *lateCandidate {
 	r := check.Must(raft.NewRaft(cfg, machine, a.Log(store, func() {}), store, snaps, a))
 	t.Cleanup(func() { check.NoError(t, r.Shutdown().Error()) })
 	a.raft.Store(r)
+	a.servers.Store(new(node{raft: r}.servers))
+	a.Restrict(Electorate{Self: "a", Supports: func(raftlog.Position) bool { return true }})
 	return &lateCandidate{Raft: r, t: t, b: transportOn(t, net, "b")}
 }
 
