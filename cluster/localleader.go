@@ -31,8 +31,12 @@ func (l localLeader) ReadIndex(ctx context.Context) (uint64, error) {
 func (l localLeader) Change(ctx context.Context, _ rpc.Method, request, response proto.Message) error {
 	switch r := request.(type) {
 	case *clusterpb.JoinRequest:
-		response.(*clusterpb.JoinResponse).ClusterId = l.machine.ClusterID()
-		return l.members.Join(ctx, r)
+		joined := response.(*clusterpb.JoinResponse)
+		joined.ClusterId = l.machine.ClusterID()
+		if err := l.members.Join(ctx, r); err != nil {
+			return err
+		}
+		return l.members.DescribeHistory(ctx, r, joined)
 	case *clusterpb.RemoveRequest:
 		return l.members.Remove(ctx, r.Id, r.Force)
 	case *clusterpb.TransferRequest:

@@ -159,6 +159,7 @@ func (n *Node) assembleControl() {
 		Raft:       n.raft,
 		Futures:    n.futures,
 		Machine:    n.machine,
+		Logs:       n.dir.Logs,
 		Peers:      n.peers,
 		Client:     n.client,
 		Log:        n.log,

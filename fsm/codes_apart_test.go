@@ -32,22 +32,36 @@ func TestP11_AClusterSeesWhichChangesOfCodesItLacks(t *testing.T) {
 	}
 	usesOwnBatch := func(d *driver, _ []string) { d.ok(redeem(d.gifts(1)[0], "order-3")) }
 
+	usesOwnBatchOften := func(d *driver, _ []string) {
+		code := d.keysOf(gifts.Name, d.ok(takeCodes(gifts.Name, 1, 1000)))[0]
+		d.now++
+		for order := range 1000 {
+			d.ok(redeem(code, fmt.Sprint(order)))
+		}
+	}
+	hidesARedemption := func(d *driver, codes []string) {
+		redeems(d, codes)
+		usesOwnBatchOften(d, codes)
+	}
+
 	for name, c := range map[string]struct {
 		apart   side
 		cluster side
 		lacks   bool
 	}{
-		"an old copy":                    {nothing, redeems, false},
-		"a redemption":                   {redeems, nothing, true},
-		"a redemption that was repeated": {redeems, redeems, false},
-		"a redemption of a revoked code": {redeems, revokesCode, false},
-		"a refund in the cluster":        {nothing, refunds, false},
-		"a refunded redemption":          {redeemsAndRefunds, nothing, false},
-		"a revoked code":                 {revokesCode, nothing, true},
-		"a code of a revoked batch":      {revokesCode, revokesBatch, false},
-		"a revoked batch":                {revokesBatch, nothing, true},
-		"a paused batch":                 {pauses, nothing, true},
-		"a batch that the cluster lacks": {usesOwnBatch, nothing, false},
+		"an old copy":                     {nothing, redeems, false},
+		"a redemption":                    {redeems, nothing, true},
+		"a redemption that was repeated":  {redeems, redeems, false},
+		"a redemption of a revoked code":  {redeems, revokesCode, false},
+		"a refund in the cluster":         {nothing, refunds, false},
+		"a refunded redemption":           {redeemsAndRefunds, nothing, false},
+		"a redemption before many others": {hidesARedemption, nothing, true},
+		"many common redemptions":         {hidesARedemption, hidesARedemption, false},
+		"a revoked code":                  {revokesCode, nothing, true},
+		"a code of a revoked batch":       {revokesCode, revokesBatch, false},
+		"a revoked batch":                 {revokesBatch, nothing, true},
+		"a paused batch":                  {pauses, nothing, true},
+		"a batch that the cluster lacks":  {usesOwnBatch, nothing, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			after := func(goOn side) *Machine {

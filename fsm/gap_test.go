@@ -77,6 +77,15 @@ func (s *servedLog) serveOneCaller() {
 	}
 }
 
+// leaseLost returns a copy of a command, in which a new link needs no lease behind a gap.
+func leaseLost(c *pb.Command) *pb.Command {
+	c = proto.CloneOf(c)
+	if link := c.GetCreateLink(); link != nil {
+		link.LeaseLost = true
+	}
+	return c
+}
+
 // repairedWithout returns a machine that has applied the log without one entry, and then a recovery.
 func (s *servedLog) repairedWithout(t *testing.T, lost int) *driver {
 	d := withGifts(t)
@@ -84,7 +93,7 @@ func (s *servedLog) repairedWithout(t *testing.T, lost int) *driver {
 		d.index++
 		d.now++
 		if i != lost {
-			entry := &pb.Entry{Version: Version, Time: d.now, Commands: []*pb.Command{proto.CloneOf(c)}, BehindGap: i > lost}
+			entry := &pb.Entry{Version: Version, Time: d.now, Commands: []*pb.Command{leaseLost(c)}, BehindGap: i > lost}
 			check.Must(d.m.Apply([]LogEntry{encodeEntry(d.index, d.term, entry)}))
 		}
 	}
@@ -160,7 +169,7 @@ func TestALinkBehindAGapNeedsAKeyThatMayHaveBeenIssued(t *testing.T) {
 	d.ok(alias(d.key(digits, 7)))
 	d.exclude(digits, 8, 9, func(uint64) bool { return true })
 	d.ok(requireReceipt(hex, true))
-	check.Equal(t, d.behindGap(taken(digits, d.key(digits, 9))).Code, pb.Code_OK)
+	check.Equal(t, d.behindGap(leaseLost(taken(digits, d.key(digits, 9)))).Code, pb.Code_OK)
 
 	for name, c := range map[string]struct {
 		link *pb.Command
@@ -169,7 +178,9 @@ func TestALinkBehindAGapNeedsAKeyThatMayHaveBeenIssued(t *testing.T) {
 		"an alias":          {taken(digits, d.key(digits, 7)), pb.Code_KEY_BOUND},
 		"an excluded key":   {taken(digits, d.key(digits, 8)), pb.Code_KEY_NOT_TAKEN},
 		"a second link":     {d.generated(digits, 1, 9), pb.Code_KEY_BOUND},
-		"beyond the margin": {taken(digits, d.key(digits, 150_000)), pb.Code_KEY_NOT_TAKEN},
+		"beyond the margin": {leaseLost(taken(digits, d.key(digits, 150_000))), pb.Code_KEY_NOT_TAKEN},
+		"a guessed key":     {taken(digits, d.key(digits, 10)), pb.Code_KEY_NOT_TAKEN},
+		"no key yet":        {cmd(&pb.CreateLink{Link: &pb.Link{Url: "https://go.dev/"}}), pb.Code_GENERATED_KEY_BOUND},
 		"no receipt":        {taken(hex, d.key(hex, 1)), pb.Code_RECEIPT_REQUIRED},
 	} {
 		t.Run(name, func(t *testing.T) { check.Equal(t, d.behindGap(c.link).Code, c.want) })
@@ -188,4 +199,28 @@ func TestALeaseBehindAGapAddsALostTier(t *testing.T) {
 
 	check.Equal(t, d.behindGap(direct(digits, 5000)).Count, 5000)
 	check.Equal(t, d.keyspace(digits).Length, 7)
+}
+
+// The lost entry may have ended the retirement.
+func TestP1_ALeaseBehindAGapCountsInARetiredKeySpace(t *testing.T) {
+	d := withGifts(t)
+	d.ok(cmd(&pb.UpdateKeyspace{Keyspace: gifts.Name, Retired: new(true)}))
+
+	check.Equal(t, d.behindGap(takeCodes(gifts.Name, 100, 1)).Count, 100)
+}
+
+// The lost entries have added a key space and a lease, so the commands name other ids than the state has.
+func TestIDsDoNotCountBehindAGap(t *testing.T) {
+	d := newDriver(t)
+	d.ok(generate(digits, 100))
+	grant := d.behindGap(lease(digits, 100)).Grants[0]
+
+	release := &pb.Release{Keyspace: digits, Grants: []*pb.Grant{{Lease: grant.Lease + 1, From: 5, Count: 1}}}
+	check.Equal(t, d.behindGap(cmd(release)).Count, 1)
+	check.Equal(t, d.behindGap(alias(d.key(digits, 5))).Code, pb.Code_OK)
+
+	link := taken(digits, d.key(digits, 6))
+	receipt := Receipt{Space: 77, Grants: []Grant{{Lease: grant.Lease + 1, From: 6, Count: 1}}}
+	link.GetCreateLink().Receipt = receipt.Seal(nil, d.m.ReceiptSecret())
+	check.Equal(t, d.behindGap(link).Code, pb.Code_OK)
 }

@@ -18,8 +18,11 @@ var undrawn = map[string]string{
 	"Command.record_delivery": noWebhooks,
 	"Command.sweep_webhook":   noWebhooks,
 
-	"Keyspace.tally":   "only rows have it",
-	"Entry.behind_gap": "gap_test.go compares such entries with the whole log instead",
+	"Keyspace.tally": "only rows have it",
+
+	"Entry.behind_gap":      behindGap,
+	"Lease.retried":         behindGap,
+	"CreateLink.lease_lost": behindGap,
 
 	"BackupHeader.barred":          onlyInFiles,
 	"BackupHeader.clock":           onlyInFiles,
@@ -36,6 +39,7 @@ var undrawn = map[string]string{
 
 const (
 	noWebhooks  = "the model keeps no webhooks, so webhooks_test.go checks these commands"
+	behindGap   = "gap_test.go compares the entries behind a gap with the whole log instead"
 	onlyInFiles = "BeginRestore has only a summary of the header"
 )
 

@@ -1381,10 +1381,12 @@ type JoinRequest struct {
 	// The node itself asks, and answers at its cluster address.
 	Listens bool `protobuf:"varint,8,opt,name=listens,proto3" json:"listens,omitempty"`
 	// As in BurnRequest, for the replaced directory.
-	Floors        []*pb.Floor       `protobuf:"bytes,9,rep,name=floors,proto3" json:"floors,omitempty"`
-	LoserFloors   []*LoserFloor     `protobuf:"bytes,10,rep,name=loser_floors,json=loserFloors,proto3" json:"loser_floors,omitempty"`
-	Keys          []*pb.ForeignKeys `protobuf:"bytes,11,rep,name=keys,proto3" json:"keys,omitempty"`
-	Codes         []*pb.CodeReport  `protobuf:"bytes,12,rep,name=codes,proto3" json:"codes,omitempty"`
+	Floors      []*pb.Floor       `protobuf:"bytes,9,rep,name=floors,proto3" json:"floors,omitempty"`
+	LoserFloors []*LoserFloor     `protobuf:"bytes,10,rep,name=loser_floors,json=loserFloors,proto3" json:"loser_floors,omitempty"`
+	Keys        []*pb.ForeignKeys `protobuf:"bytes,11,rep,name=keys,proto3" json:"keys,omitempty"`
+	Codes       []*pb.CodeReport  `protobuf:"bytes,12,rep,name=codes,proto3" json:"codes,omitempty"`
+	// Log entries of the replaced directory, which the leader should look up.
+	EntryIndexes  []uint64 `protobuf:"varint,20,rep,packed,name=entry_indexes,json=entryIndexes,proto3" json:"entry_indexes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1503,13 +1505,22 @@ func (x *JoinRequest) GetCodes() []*pb.CodeReport {
 	return nil
 }
 
+func (x *JoinRequest) GetEntryIndexes() []uint64 {
+	if x != nil {
+		return x.EntryIndexes
+	}
+	return nil
+}
+
 type JoinResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	// The answer to the keys. Builds before command set 15 send none.
 	Burn *BurnResponse `protobuf:"bytes,2,opt,name=burn,proto3" json:"burn,omitempty"`
-	// Set if the request replaces a data directory: the disk ids of the voters that answer. Releases up to 0.12.0 send none.
-	RunningVoters []string `protobuf:"bytes,3,rep,name=running_voters,json=runningVoters,proto3" json:"running_voters,omitempty"`
+	// Both answer entry_indexes. Releases up to 0.12.0 send neither. running_voters has the disk ids of the voters that
+	// answer. entry_hashes lacks a truncated entry, and has an empty hash for one beyond the end of the log.
+	RunningVoters []string          `protobuf:"bytes,3,rep,name=running_voters,json=runningVoters,proto3" json:"running_voters,omitempty"`
+	EntryHashes   map[uint64][]byte `protobuf:"bytes,4,rep,name=entry_hashes,json=entryHashes,proto3" json:"entry_hashes,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1561,6 +1572,13 @@ func (x *JoinResponse) GetBurn() *BurnResponse {
 func (x *JoinResponse) GetRunningVoters() []string {
 	if x != nil {
 		return x.RunningVoters
+	}
+	return nil
+}
+
+func (x *JoinResponse) GetEntryHashes() map[uint64][]byte {
+	if x != nil {
+		return x.EntryHashes
 	}
 	return nil
 }
@@ -1709,7 +1727,9 @@ type BurnResponse struct {
 	// The number of keys that wait for their length, by the loser's name for the key space.
 	Waiting map[string]uint64 `protobuf:"bytes,4,rep,name=waiting,proto3" json:"waiting,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// The key spaces that have stopped redeeming, because they lack changes of the loser.
-	Suspended     []string `protobuf:"bytes,5,rep,name=suspended,proto3" json:"suspended,omitempty"`
+	Suspended []string `protobuf:"bytes,5,rep,name=suspended,proto3" json:"suspended,omitempty"`
+	// The cluster has read BurnRequest.codes.
+	ReadsCodes    bool `protobuf:"varint,6,opt,name=reads_codes,json=readsCodes,proto3" json:"reads_codes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1777,6 +1797,13 @@ func (x *BurnResponse) GetSuspended() []string {
 		return x.Suspended
 	}
 	return nil
+}
+
+func (x *BurnResponse) GetReadsCodes() bool {
+	if x != nil {
+		return x.ReadsCodes
+	}
+	return false
 }
 
 type RemoveRequest struct {
@@ -2155,7 +2182,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\x04rate\x18\x03 \x01(\x01R\x04rate\x12\x1d\n" +
 	"\n" +
 	"handed_out\x18\x04 \x01(\x04R\thandedOut\x12\x12\n" +
-	"\x04term\x18\x05 \x01(\x04R\x04term\"\x93\x03\n" +
+	"\x04term\x18\x05 \x01(\x04R\x04term\"\xb8\x03\n" +
 	"\vJoinRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04disk\x18\x02 \x01(\tR\x04disk\x12\x12\n" +
@@ -2169,12 +2196,17 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\floser_floors\x18\n" +
 	" \x03(\v2\x1a.kgs.cluster.v1.LoserFloorR\vloserFloors\x12+\n" +
 	"\x04keys\x18\v \x03(\v2\x17.kgs.fsm.v1.ForeignKeysR\x04keys\x12,\n" +
-	"\x05codes\x18\f \x03(\v2\x16.kgs.fsm.v1.CodeReportR\x05codes\"\x86\x01\n" +
+	"\x05codes\x18\f \x03(\v2\x16.kgs.fsm.v1.CodeReportR\x05codes\x12#\n" +
+	"\rentry_indexes\x18\x14 \x03(\x04R\fentryIndexes\"\x98\x02\n" +
 	"\fJoinResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x120\n" +
 	"\x04burn\x18\x02 \x01(\v2\x1c.kgs.cluster.v1.BurnResponseR\x04burn\x12%\n" +
-	"\x0erunning_voters\x18\x03 \x03(\tR\rrunningVoters\"\xd2\x01\n" +
+	"\x0erunning_voters\x18\x03 \x03(\tR\rrunningVoters\x12P\n" +
+	"\fentry_hashes\x18\x04 \x03(\v2-.kgs.cluster.v1.JoinResponse.EntryHashesEntryR\ventryHashes\x1a>\n" +
+	"\x10EntryHashesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\x04R\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\xd2\x01\n" +
 	"\vBurnRequest\x12)\n" +
 	"\x06floors\x18\x01 \x03(\v2\x11.kgs.fsm.v1.FloorR\x06floors\x12=\n" +
 	"\floser_floors\x18\x02 \x03(\v2\x1a.kgs.cluster.v1.LoserFloorR\vloserFloors\x12+\n" +
@@ -2184,13 +2216,15 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"LoserFloor\x120\n" +
 	"\bkeyspace\x18\x01 \x01(\v2\x14.kgs.fsm.v1.KeyspaceR\bkeyspace\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\x04R\bposition\x123\n" +
-	"\funless_known\x18\x03 \x01(\v2\x10.kgs.fsm.v1.UsedR\vunlessKnown\"\xde\x02\n" +
+	"\funless_known\x18\x03 \x01(\v2\x10.kgs.fsm.v1.UsedR\vunlessKnown\"\xff\x02\n" +
 	"\fBurnResponse\x12\x18\n" +
 	"\arefused\x18\x01 \x03(\tR\arefused\x12@\n" +
 	"\x06burned\x18\x02 \x03(\v2(.kgs.cluster.v1.BurnResponse.BurnedEntryR\x06burned\x12\x18\n" +
 	"\acounted\x18\x03 \x01(\bR\acounted\x12C\n" +
 	"\awaiting\x18\x04 \x03(\v2).kgs.cluster.v1.BurnResponse.WaitingEntryR\awaiting\x12\x1c\n" +
-	"\tsuspended\x18\x05 \x03(\tR\tsuspended\x1a9\n" +
+	"\tsuspended\x18\x05 \x03(\tR\tsuspended\x12\x1f\n" +
+	"\vreads_codes\x18\x06 \x01(\bR\n" +
+	"readsCodes\x1a9\n" +
 	"\vBurnedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a:\n" +
@@ -2225,7 +2259,7 @@ func file_cluster_pb_rpc_proto_rawDescGZIP() []byte {
 	return file_cluster_pb_rpc_proto_rawDescData
 }
 
-var file_cluster_pb_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
+var file_cluster_pb_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*ProposeRequest)(nil),    // 0: kgs.cluster.v1.ProposeRequest
 	(*Origin)(nil),            // 1: kgs.cluster.v1.Origin
@@ -2255,49 +2289,51 @@ var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*TransferResponse)(nil),  // 25: kgs.cluster.v1.TransferResponse
 	(*MemberList)(nil),        // 26: kgs.cluster.v1.MemberList
 	nil,                       // 27: kgs.cluster.v1.StatusResponse.ClosedPortsEntry
-	nil,                       // 28: kgs.cluster.v1.BurnResponse.BurnedEntry
-	nil,                       // 29: kgs.cluster.v1.BurnResponse.WaitingEntry
-	(*pb.Command)(nil),        // 30: kgs.fsm.v1.Command
-	(*pb.Result)(nil),         // 31: kgs.fsm.v1.Result
-	(*pb.Grant)(nil),          // 32: kgs.fsm.v1.Grant
-	(*pb.Floor)(nil),          // 33: kgs.fsm.v1.Floor
-	(*pb.ForeignKeys)(nil),    // 34: kgs.fsm.v1.ForeignKeys
-	(*pb.CodeReport)(nil),     // 35: kgs.fsm.v1.CodeReport
-	(*pb.Keyspace)(nil),       // 36: kgs.fsm.v1.Keyspace
-	(*pb.Used)(nil),           // 37: kgs.fsm.v1.Used
+	nil,                       // 28: kgs.cluster.v1.JoinResponse.EntryHashesEntry
+	nil,                       // 29: kgs.cluster.v1.BurnResponse.BurnedEntry
+	nil,                       // 30: kgs.cluster.v1.BurnResponse.WaitingEntry
+	(*pb.Command)(nil),        // 31: kgs.fsm.v1.Command
+	(*pb.Result)(nil),         // 32: kgs.fsm.v1.Result
+	(*pb.Grant)(nil),          // 33: kgs.fsm.v1.Grant
+	(*pb.Floor)(nil),          // 34: kgs.fsm.v1.Floor
+	(*pb.ForeignKeys)(nil),    // 35: kgs.fsm.v1.ForeignKeys
+	(*pb.CodeReport)(nil),     // 36: kgs.fsm.v1.CodeReport
+	(*pb.Keyspace)(nil),       // 37: kgs.fsm.v1.Keyspace
+	(*pb.Used)(nil),           // 38: kgs.fsm.v1.Used
 }
 var file_cluster_pb_rpc_proto_depIdxs = []int32{
-	30, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
+	31, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
 	1,  // 1: kgs.cluster.v1.ProposeRequest.origins:type_name -> kgs.cluster.v1.Origin
 	3,  // 2: kgs.cluster.v1.ProposeResponse.answers:type_name -> kgs.cluster.v1.ProposeAnswer
-	31, // 3: kgs.cluster.v1.ProposeAnswer.result:type_name -> kgs.fsm.v1.Result
+	32, // 3: kgs.cluster.v1.ProposeAnswer.result:type_name -> kgs.fsm.v1.Result
 	5,  // 4: kgs.cluster.v1.TakeRequest.takes:type_name -> kgs.cluster.v1.TakeOne
 	1,  // 5: kgs.cluster.v1.TakeRequest.origins:type_name -> kgs.cluster.v1.Origin
 	7,  // 6: kgs.cluster.v1.TakeResponse.answers:type_name -> kgs.cluster.v1.TakeAnswer
-	32, // 7: kgs.cluster.v1.TakeAnswer.grants:type_name -> kgs.fsm.v1.Grant
+	33, // 7: kgs.cluster.v1.TakeAnswer.grants:type_name -> kgs.fsm.v1.Grant
 	16, // 8: kgs.cluster.v1.StatusResponse.buffers:type_name -> kgs.cluster.v1.BufferStatus
 	26, // 9: kgs.cluster.v1.StatusResponse.members:type_name -> kgs.cluster.v1.MemberList
 	27, // 10: kgs.cluster.v1.StatusResponse.closed_ports:type_name -> kgs.cluster.v1.StatusResponse.ClosedPortsEntry
 	14, // 11: kgs.cluster.v1.StatusResponse.report:type_name -> kgs.cluster.v1.Report
 	15, // 12: kgs.cluster.v1.StatusResponse.restore:type_name -> kgs.cluster.v1.RestoreStatus
-	33, // 13: kgs.cluster.v1.JoinRequest.floors:type_name -> kgs.fsm.v1.Floor
+	34, // 13: kgs.cluster.v1.JoinRequest.floors:type_name -> kgs.fsm.v1.Floor
 	20, // 14: kgs.cluster.v1.JoinRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
-	34, // 15: kgs.cluster.v1.JoinRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
-	35, // 16: kgs.cluster.v1.JoinRequest.codes:type_name -> kgs.fsm.v1.CodeReport
+	35, // 15: kgs.cluster.v1.JoinRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
+	36, // 16: kgs.cluster.v1.JoinRequest.codes:type_name -> kgs.fsm.v1.CodeReport
 	21, // 17: kgs.cluster.v1.JoinResponse.burn:type_name -> kgs.cluster.v1.BurnResponse
-	33, // 18: kgs.cluster.v1.BurnRequest.floors:type_name -> kgs.fsm.v1.Floor
-	20, // 19: kgs.cluster.v1.BurnRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
-	34, // 20: kgs.cluster.v1.BurnRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
-	35, // 21: kgs.cluster.v1.BurnRequest.codes:type_name -> kgs.fsm.v1.CodeReport
-	36, // 22: kgs.cluster.v1.LoserFloor.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	37, // 23: kgs.cluster.v1.LoserFloor.unless_known:type_name -> kgs.fsm.v1.Used
-	28, // 24: kgs.cluster.v1.BurnResponse.burned:type_name -> kgs.cluster.v1.BurnResponse.BurnedEntry
-	29, // 25: kgs.cluster.v1.BurnResponse.waiting:type_name -> kgs.cluster.v1.BurnResponse.WaitingEntry
-	26, // [26:26] is the sub-list for method output_type
-	26, // [26:26] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	28, // 18: kgs.cluster.v1.JoinResponse.entry_hashes:type_name -> kgs.cluster.v1.JoinResponse.EntryHashesEntry
+	34, // 19: kgs.cluster.v1.BurnRequest.floors:type_name -> kgs.fsm.v1.Floor
+	20, // 20: kgs.cluster.v1.BurnRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
+	35, // 21: kgs.cluster.v1.BurnRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
+	36, // 22: kgs.cluster.v1.BurnRequest.codes:type_name -> kgs.fsm.v1.CodeReport
+	37, // 23: kgs.cluster.v1.LoserFloor.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	38, // 24: kgs.cluster.v1.LoserFloor.unless_known:type_name -> kgs.fsm.v1.Used
+	29, // 25: kgs.cluster.v1.BurnResponse.burned:type_name -> kgs.cluster.v1.BurnResponse.BurnedEntry
+	30, // 26: kgs.cluster.v1.BurnResponse.waiting:type_name -> kgs.cluster.v1.BurnResponse.WaitingEntry
+	27, // [27:27] is the sub-list for method output_type
+	27, // [27:27] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_cluster_pb_rpc_proto_init() }
@@ -2313,7 +2349,7 @@ func file_cluster_pb_rpc_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_cluster_pb_rpc_proto_rawDesc), len(file_cluster_pb_rpc_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   30,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1709,7 +1709,10 @@ type Lease struct {
 	// moves its cursor ahead first. 0 moves nothing.
 	Jump uint64 `protobuf:"fixed64,7,opt,name=jump,proto3" json:"jump,omitempty"`
 	// The leader hands out none of the keys before Release.unseal.
-	Sealed        bool `protobuf:"varint,8,opt,name=sealed,proto3" json:"sealed,omitempty"`
+	Sealed bool `protobuf:"varint,8,opt,name=sealed,proto3" json:"sealed,omitempty"`
+	// Only behind a gap (Entry.behind_gap): the lease may have been refused, because the leader has generated keys and
+	// leased again. So it generates none itself.
+	Retried       bool `protobuf:"varint,9,opt,name=retried,proto3" json:"retried,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1796,6 +1799,13 @@ func (x *Lease) GetJump() uint64 {
 func (x *Lease) GetSealed() bool {
 	if x != nil {
 		return x.Sealed
+	}
+	return false
+}
+
+func (x *Lease) GetRetried() bool {
+	if x != nil {
+		return x.Retried
 	}
 	return false
 }
@@ -2158,7 +2168,9 @@ type CreateLink struct {
 	// Domain of the link; "" is the default domain.
 	Domain string `protobuf:"bytes,80,opt,name=domain,proto3" json:"domain,omitempty"`
 	// Unset unless the link has existed elsewhere.
-	History       *LinkHistory `protobuf:"bytes,100,opt,name=history,proto3" json:"history,omitempty"`
+	History *LinkHistory `protobuf:"bytes,100,opt,name=history,proto3" json:"history,omitempty"`
+	// Only behind a gap (Entry.behind_gap): taken_key needs neither a lease nor a receipt, because no other link has it.
+	LeaseLost     bool `protobuf:"varint,11,opt,name=lease_lost,json=leaseLost,proto3" json:"lease_lost,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2275,6 +2287,13 @@ func (x *CreateLink) GetHistory() *LinkHistory {
 		return x.History
 	}
 	return nil
+}
+
+func (x *CreateLink) GetLeaseLost() bool {
+	if x != nil {
+		return x.LeaseLost
+	}
+	return false
 }
 
 // LinkHistory is the past of an imported link. Its owner is in CreateLink.link.
@@ -5054,7 +5073,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"<\n" +
 	"\bGenerate\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\x04R\x05count\"\xd3\x01\n" +
+	"\x05count\x18\x02 \x01(\x04R\x05count\"\xed\x01\n" +
 	"\x05Lease\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\x12\x16\n" +
@@ -5065,7 +5084,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\vlast_length\x18\x06 \x01(\bR\n" +
 	"lastLength\x12\x12\n" +
 	"\x04jump\x18\a \x01(\x06R\x04jump\x12\x16\n" +
-	"\x06sealed\x18\b \x01(\bR\x06sealed\"\x9b\x01\n" +
+	"\x06sealed\x18\b \x01(\bR\x06sealed\x12\x18\n" +
+	"\aretried\x18\t \x01(\bR\aretried\"\x9b\x01\n" +
 	"\aRelease\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12)\n" +
 	"\x06grants\x18\x02 \x03(\v2\x11.kgs.fsm.v1.GrantR\x06grants\x12\x1d\n" +
@@ -5093,7 +5113,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\fmaybe_issued\x18\x05 \x03(\rR\vmaybeIssued\x12\x1d\n" +
 	"\n" +
 	"left_alone\x18\x06 \x03(\rR\tleftAlone\x12\x18\n" +
-	"\arevoked\x18\a \x03(\rR\arevoked\"\x94\x03\n" +
+	"\arevoked\x18\a \x03(\rR\arevoked\"\xb3\x03\n" +
 	"\n" +
 	"CreateLink\x12\x14\n" +
 	"\x05alias\x18\x01 \x01(\tR\x05alias\x12\x1b\n" +
@@ -5109,7 +5129,9 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\areceipt\x18\n" +
 	" \x01(\fR\areceipt\x12\x16\n" +
 	"\x06domain\x18P \x01(\tR\x06domain\x121\n" +
-	"\ahistory\x18d \x01(\v2\x17.kgs.fsm.v1.LinkHistoryR\ahistory\"\xbe\x01\n" +
+	"\ahistory\x18d \x01(\v2\x17.kgs.fsm.v1.LinkHistoryR\ahistory\x12\x1d\n" +
+	"\n" +
+	"lease_lost\x18\v \x01(\bR\tleaseLost\"\xbe\x01\n" +
 	"\vLinkHistory\x12\x1d\n" +
 	"\n" +
 	"created_at\x18\x01 \x01(\x03R\tcreatedAt\x12\x1d\n" +

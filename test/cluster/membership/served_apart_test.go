@@ -104,6 +104,35 @@ func TestP1_OldCopiesReportTheirKeysAfterARecovery(t *testing.T) {
 	})
 }
 
+// n1 and n2 serve from old copies. Then n2 gets its real data directory back, so the cluster has all
+// voters that the copy of n1 knows.
+func TestP1_AnOldCopyReportsBesideItsFormerVoters(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		openShop(t, c)
+		intact := c.Config("n2")
+		copies := rollBackMajorityAfter(t, c, func(n *cluster.Node) { harness.MustTakeOf(t, n, "orders", 1) })
+		keys, _ := harness.MustTakeOf(t, c.Node("n1"), "orders", 50_000)
+		time.Sleep(3 * time.Second)
+		stopAll(c)
+
+		// n3 refuses n1, before n1 can take the real n2 for an old copy.
+		old := onDir(c, "n1", copies["n1"])
+		c.Restart("n3")
+		c.Net.Up("n1")
+		c.RunWith(old)
+		c.WaitFatal(t, "n1", "old copy")
+		c.Stop("n1")
+
+		c.Net.Up("n2")
+		c.RunWith(intact)
+		rejoinAsUsual(t, c, old)
+
+		checkBurned(t, c.Node("n3"), "orders", keys[len(keys)-10:])
+	})
+}
+
 func TestP11_RedemptionsApartSuspendTheKeySpace(t *testing.T) {
 	t.Parallel()
 	type serving = func(apart *cluster.Node)
@@ -156,7 +185,7 @@ func resume(t *testing.T, n *cluster.Node) {
 // The follower's state shows a buffer as leased, whose keys the leader has released since.
 func TestP14_AnOrdinaryRejoinCostsNothing(t *testing.T) {
 	t.Parallel()
-	for _, how := range []string{"damaged", "intact", "removed", "an old copy"} {
+	for _, how := range []string{"damaged", "intact", "removed", "an old copy", "forced"} {
 		t.Run(how, func(t *testing.T) {
 			t.Parallel()
 			check.Bubble(t, func(t *testing.T) {
@@ -185,7 +214,13 @@ func TestP14_AnOrdinaryRejoinCostsNothing(t *testing.T) {
 				}
 
 				c.TransferTo(t, "n2")
-				rejoinAsUsual(t, c, cfg)
+				if how == "forced" {
+					check.Must(cluster.ForceRejoin(cfg))
+					c.Net.Up("n3")
+					check.Must(cluster.Rejoin(harness.Patient(t), cfg))
+				} else {
+					rejoinAsUsual(t, c, cfg)
+				}
 
 				check.Equal(t, statsOf(t, n, "orders").Burned, 0)
 				check.Equal(t, len(check.Must(n.Machine().ForeignKeys())), 0)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -61,6 +62,59 @@ func TestP11_ARepairGivesNoCodeToAnotherBatch(t *testing.T) {
 	})
 }
 
+// The damaged entry has nothing to do with the key space, in which the leader and Bob are refused.
+func TestP3_ARefusedRequestStaysRefusedBehindAGap(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 1, nil)
+		c.WaitNewestCommands(t)
+		n := c.Node("n1")
+		harness.MustCreateKeyspace(t, n, sixDigits("flyers"))
+		harness.MustCreate(t, n, harness.AliasTo("damaged-alias", "http://example.com/"))
+		linkTo := func(key, url string) *pb.CreateLink {
+			return &pb.CreateLink{Keyspace: "flyers", TakenKey: key, Link: &pb.Link{Url: url}}
+		}
+
+		// Bob guesses a key that Ann gets later.
+		perm, _, err := n.Machine().Space("flyers")
+		check.NoError(t, err)
+		key := string(perm.AppendKey(nil, 75_000))
+		check.ErrorIs(t, harness.Create(harness.Patient(t), n, linkTo(key, "http://bob.example/"), nil).Err, fsm.ErrKeyNotTaken)
+		for range 3 {
+			harness.MustTakeOf(t, n, "flyers", 100_000)
+		}
+		harness.MustCreate(t, n, linkTo(key, "http://ann.example/"))
+		reached := check.Must(n.Machine().Lengths("flyers"))[0].HighWaterMark
+
+		kill(c, "n1")
+		check.NoError(t, garble(logFiles, "damaged-")(c.Dir("n1")))
+		repairNode(t, c.Config("n1"))
+
+		n = c.Restart("n1")
+		c.CheckLinks(t, map[string]string{key: "http://ann.example/"})
+		check.Less(t, check.Must(n.Machine().Lengths("flyers"))[0].HighWaterMark, reached+170_000)
+	})
+}
+
+func TestP3_ALinkKeepsAKeyFromTheDamagedLease(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 1, nil)
+		c.WaitNewestCommands(t)
+		n := c.Node("n1")
+		request := cluster.TakeRequest{Count: 1, Idempotency: harness.Idem("damaged-take")}
+		key := harness.List(check.Must(n.TakeKeys(harness.Patient(t), request)))[0]
+		harness.MustCreate(t, n, &pb.CreateLink{TakenKey: key, Link: &pb.Link{Url: "http://example.com/"}})
+
+		kill(c, "n1")
+		check.NoError(t, garble(logFiles, "damaged-")(c.Dir("n1")))
+		repairNode(t, c.Config("n1"))
+
+		c.Restart("n1")
+		c.CheckLinks(t, map[string]string{key: "http://example.com/"})
+	})
+}
+
 func TestARepairNamesTheFloorOfALostKeySpace(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
@@ -68,17 +122,16 @@ func TestARepairNamesTheFloorOfALostKeySpace(t *testing.T) {
 		c.WaitNewestCommands(t)
 		n := c.Node("n1")
 		harness.MustCreateKeyspace(t, n, sixDigits("orders"))
-		for _, job := range []string{"a", "b", "c"} {
-			request := cluster.TakeRequest{Keyspace: "orders", Count: 70_000, Idempotency: harness.Idem(job)}
-			check.Must(n.TakeKeys(harness.Patient(t), request))
+		for range 3 {
+			harness.MustTakeOf(t, n, "orders", 70_000)
 		}
 		harness.MustCreate(t, n, &pb.CreateLink{Keyspace: "orders", Link: &pb.Link{Url: "http://example.com/"}})
 		kill(c, "n1")
 		check.NoError(t, garble(logFiles, "orders")(c.Dir("n1")))
 
 		lost := repairNode(t, c.Config("n1")).Lost
-		check.Contains(t, lost, `the key space "orders": create it again with the same settings, and with --floor 2`)
-		check.Contains(t, lost, "links in a key space or domain that is lost: 1")
+		check.Contains(t, lost, `the key space "orders", which has issued about 2`)
+		check.Contains(t, lost, `to "http://example.com/", unless it was refused at the time too: no such key space`)
 	})
 }
 

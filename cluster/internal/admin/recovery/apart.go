@@ -1,79 +1,135 @@
 package recovery
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"slices"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/datadir"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
 // Invariant: a readable data directory that has served apart from its cluster reports its keys and
-// codes before it is set aside.
+// codes before it is set aside. Otherwise the cluster would issue those keys again.
 //
-// A directory serves only what a majority of its voters has stored. So if each such majority includes
-// a voter that still runs in the cluster, with the same disk id, then the cluster has all entries that
-// the directory has served. That holds for a damaged follower among n1, n2 and n3, which therefore
-// reports nothing. It does not hold for a copy of n1 from the time when n1 was the only voter.
+// A needless report burns the keys that the cluster has released since, so the directory first compares
+// its log with the leader's:
 //
-// The argument fails if the cluster's own members were rolled back, which an admin accepts with
-// --force. And the loser of a split brain knows that it was apart. Both always report.
+//   - If the leader has the directory's last entry, it has all earlier ones too. Nothing is reported.
+//   - If the leader has another entry in place of a committed one, the directory was apart.
+//
+// The leader may have truncated that part of its log, or the directory's last entries may just never
+// have been committed. The directory then reports if there is a reason for doubt:
+//
+//   - It has lost a split brain, was refused as an old copy, or an admin has used --force.
+//   - Its voters that no longer run in the cluster are a majority, and so could serve on their own. That
+//     holds for a copy of n1 from the time when n1 was the only voter, but not for one follower of three.
 //
 // Tests: TestP1_AnOldCopyReportsItsKeys and TestP14_AnOrdinaryRejoinCostsNothing in test/cluster/membership.
 
-// reportIfApart returns what a directory must report to the cluster that has replaced it, or nil. why
-// is the directory's refusal, if it has one. running has the disk ids of the cluster's voters.
-func reportIfApart(ctx context.Context, m Member, id *identity.File, why *identity.Refusal, running []string) (*clusterpb.BurnRequest, error) {
-	mustReport := id.IsRejoinForced() || why.Has(identity.OtherLineage)
-	if !mustReport && why.Has(identity.OtherCluster) { // its key spaces have other secrets
-		return nil, nil
+// logEnd is what a directory's log says about its latest history.
+type logEnd struct {
+	last      logMark  // of the last entry with commands
+	committed logMark  // of the last such entry that is known to be committed
+	voters    []string // their disk ids; "" for an unknown one
+}
+
+// logMark identifies an entry. It is zero if the log has no such entry.
+type logMark struct {
+	index uint64
+	hash  []byte
+}
+
+// indexes returns the entries that the leader should look up. e may be nil.
+func (e *logEnd) indexes() []uint64 {
+	if e == nil {
+		return nil
+	}
+	return []uint64{e.last.index, e.committed.index}
+}
+
+// mustReport decides whether a directory reports to the cluster that has replaced it. end is nil if the
+// directory is unreadable. why is the directory's refusal, if it has one.
+func mustReport(id *identity.File, end *logEnd, why *identity.Refusal, cluster *clusterpb.JoinResponse) bool {
+	isInDoubt := id.IsRejoinForced() || why.Has(identity.OldCopy)
+	switch {
+	case why.Has(identity.OtherLineage): // it may also have the reports of a third side
+		return true
+	case end == nil:
+		return isInDoubt
+	case why.Has(identity.OtherCluster): // its key spaces have other secrets
+		return false
 	}
 
-	if !mustReport {
-		voters, err := readVoters(ctx, m, id)
-		if err != nil && !why.Has(identity.OldCopy) {
-			return nil, nil // it is unreadable, and nothing suggests that it was apart
-		}
-		if err != nil || !hasMajorityApart(voters, running) {
-			return nil, err
-		}
+	if hash, isKnown := cluster.EntryHashes[end.last.index]; isKnown && bytes.Equal(hash, end.last.hash) {
+		return false
 	}
-
-	report, _, err := readReport(ctx, m, id, why)
-	return report, err
+	if hash, isKnown := cluster.EntryHashes[end.committed.index]; isKnown && !bytes.Equal(hash, end.committed.hash) {
+		return true
+	}
+	return isInDoubt || hasMajorityApart(end.voters, cluster.RunningVoters, id.Name().Disk)
 }
 
 // hasMajorityApart reports whether those voters of a directory that do not run in the cluster are a
-// majority. Both lists have disk ids. Older releases do not say who runs; then only a single voter is
-// known to need no other.
-func hasMajorityApart(voters, running []string) bool {
+// majority. All arguments are disk ids. A leader of an older release does not say who runs. Then only
+// the directory itself is known to be apart.
+func hasMajorityApart(voters, running []string, own string) bool {
 	if len(running) == 0 {
-		return len(voters) == 1
+		return slices.Equal(voters, []string{own})
 	}
 
 	apart := slices.DeleteFunc(slices.Clone(voters), func(disk string) bool { return slices.Contains(running, disk) })
 	return len(apart) > len(voters)/2
 }
 
-// readVoters returns the disk ids of the voters in a directory's log. An unknown one is "".
-func readVoters(ctx context.Context, m Member, id *identity.File) (disks []string, err error) {
+// readLogEnd returns the end of a directory's log, or nil if the directory is unreadable.
+func readLogEnd(ctx context.Context, m Member, id *identity.File) *logEnd {
 	d, closeDir := m.dir(ctx, id)
-	defer func() { err = errors.Join(err, closeDir()) }()
+	defer closeDir()
 
 	stopped := &Stopped{dir: d}
 	for _, step := range []func() error{d.GuardDisk, d.Open, stopped.readLog} {
-		if err := step(); err != nil {
-			return nil, err
+		if step() != nil {
+			return nil
 		}
 	}
 
+	end := &logEnd{}
 	for _, member := range stopped.members.Servers {
 		if member.Suffrage == raft.Voter {
-			disks = append(disks, stopped.rows[string(member.ID)].GetDiskId())
+			end.voters = append(end.voters, stopped.rows[string(member.ID)].GetDiskId())
 		}
 	}
-	return disks, nil
+
+	committed, committedErr := d.LastCommitted()
+	var lastErr, markErr error
+	end.last, lastErr = markAtOrBefore(d, stopped.last.Index)
+	end.committed, markErr = markAtOrBefore(d, committed)
+	if errors.Join(committedErr, lastErr, markErr) != nil {
+		return nil
+	}
+	return end
+}
+
+// markAtOrBefore returns the mark of the last entry with commands, up to an index. Such an entry has its
+// leader's time, whereas raft's own entries can be the same in two histories.
+func markAtOrBefore(d *datadir.Dir, index uint64) (logMark, error) {
+	for ; index > 0; index-- {
+		var entry raft.Log
+		if err := d.Logs.GetLog(index, &entry); errors.Is(err, raft.ErrLogNotFound) {
+			break
+		} else if err != nil {
+			return logMark{}, err
+		}
+
+		if entry.Type == raft.LogCommand {
+			return logMark{index: index, hash: raftlog.Hash(&entry)}, nil
+		}
+	}
+	return logMark{}, nil
 }

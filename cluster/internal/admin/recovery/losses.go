@@ -9,11 +9,12 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/repair"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/numtext"
 )
 
-// maxListed limits the gaps and the batches that Damage.Lost names one by one.
+// maxListed limits the gaps, the batches and the links that Damage.Lost names one by one.
 const maxListed = 20
 
 // describeLosses returns Damage.Lost for a log with these gaps. It finds the losses behind them in a
@@ -40,8 +41,8 @@ func (s *Stopped) describeLosses(gaps []repair.Gap) string {
 // losses collects the readable commands behind a gap that no longer have their effect.
 type losses struct {
 	batches []string
+	links   []string
 	keys    map[string]uint64 // the leased keys of each key space whose creation is lost
-	links   uint64            // new links whose key space or domain is lost
 	err     error             // why the trial run ended early
 }
 
@@ -61,21 +62,27 @@ func (l *losses) add(c *pb.Command, result *pb.Result, at time.Time) {
 		l.batches = append(l.batches, fmt.Sprintf("the batch of %s codes in %q with the label %q, issued at %s UTC",
 			numtext.Grouped(batch.Count), batch.Keyspace, batch.Label, at.UTC().Format(time.DateTime)))
 	}
-	if (batch != nil || lease != nil) && lacksKeyspace {
+	if (batch != nil || lease != nil) && lacksKeyspace && !lease.GetRetried() {
 		l.keys[cmp.Or(batch.GetKeyspace(), lease.GetKeyspace())] += batch.GetCount() + lease.GetCount()
 	}
-	if c.GetCreateLink() != nil && (lacksKeyspace || result.Code == pb.Code_DOMAIN_NOT_FOUND) {
-		l.links++
+
+	// A link without a key is only a first attempt, which the leader has repeated.
+	link := c.GetCreateLink()
+	key := cmp.Or(link.GetAlias(), link.GetTakenKey(), link.GetGenerated().GetKey())
+	if key != "" && result.Code != pb.Code_OK && !slices.Contains(repeatedByLeader, result.Code) {
+		l.links = append(l.links, fmt.Sprintf("the link %q to %q, unless it was refused at the time too: %v",
+			fsm.LinkName(fsm.LinkID(link.Domain, key)), link.GetLink().GetUrl(), fsm.ResultError(result)))
 	}
 }
 
+// repeatedByLeader are the refusals of a new link after which the leader tries again.
+var repeatedByLeader = []pb.Code{pb.Code_GENERATED_KEY_BOUND, pb.Code_URLS_NOT_INDEXED, pb.Code_ALIASES_NOT_CLAIMED}
+
 func (l *losses) lines() []string {
-	lines := shortened(l.batches, "batches")
+	lines := slices.Concat(shortened(l.batches, "batches"), shortened(l.links, "links"))
 	for _, name := range slices.Sorted(maps.Keys(l.keys)) {
-		lines = append(lines, fmt.Sprintf("the key space %q: create it again with the same settings, and with --floor %d or more", name, l.keys[name]))
-	}
-	if l.links > 0 {
-		lines = append(lines, fmt.Sprintf("links in a key space or domain that is lost: %s", numtext.Grouped(l.links)))
+		lines = append(lines, fmt.Sprintf("the key space %q, which has issued about %s keys in the readable entries: create it again with the same settings, "+
+			"and with a --floor of that number plus a tenth of all its keys, for the lost entries", name, numtext.Grouped(l.keys[name])))
 	}
 	if l.err != nil {
 		lines = append(lines, fmt.Sprintf("perhaps more, because the later entries cannot be tried: %v", l.err))

@@ -136,25 +136,19 @@ func rejoin(ctx context.Context, m Member, id *identity.File, requested bool) er
 	}
 	m.Dir.Log.Log(level, "asking the cluster to replace this node", "reason", damage)
 
-	response, err := askToReplace(ctx, m, id, next, nil)
+	end := readLogEnd(ctx, m, id)
+	request := m.joinRequest(next)
+	request.EntryIndexes = end.indexes()
+	response, err := askToReplace(ctx, m, id, request)
 	if err != nil {
 		return err
 	}
+	m.Dir.Log.Info("the cluster has replaced this node")
 
-	// A repeated request replaces nothing, and only delivers the report.
-	report, err := reportIfApart(ctx, m, id, why, response.RunningVoters)
-	if isObstacle(err) || ctx.Err() != nil {
-		return cmp.Or(err, ctx.Err())
-	}
-	if err != nil {
-		m.Dir.Log.Warn("cannot tell which keys this node has issued apart from the cluster, or which vouchers it has redeemed; "+
-			"raise the floors with kgs keyspace update, and redeem your orders again", "reason", err)
-	}
-	if !isEmpty(report) {
-		if response, err = askToReplace(ctx, m, id, next, report); err != nil {
+	if mustReport(id, end, why, response) {
+		if err := reportAtRejoin(ctx, m, id, why, m.joinRequest(next)); err != nil {
 			return err
 		}
-		m.logAnswer(report, response.Burn)
 	}
 
 	aside, err := id.Replace(next, m.Now())
@@ -310,9 +304,21 @@ func awaitCluster(ctx context.Context, m Member, own identity.Hello) (reason, er
 	return nil, errNotTakenBack(fmt.Errorf("none with a leader answers at %s", strings.Join(m.Join, ", ")))
 }
 
-// askToReplace asks the cluster to replace the member with the old disk by one with the next. report
-// may be nil.
-func askToReplace(ctx context.Context, m Member, id *identity.File, next identity.Name, report *clusterpb.BurnRequest) (_ *clusterpb.JoinResponse, err error) {
+// joinRequest returns the request to replace a member by the data directory with the next name.
+func (m Member) joinRequest(next identity.Name) *clusterpb.JoinRequest {
+	return &clusterpb.JoinRequest{
+		Id:       next.Node,
+		Disk:     next.Disk,
+		Http:     m.HTTP,
+		Cluster:  m.Address,
+		NonVoter: m.NonVoter,
+		Replaces: next.Replaces,
+		Commands: fsm.Version,
+	}
+}
+
+// askToReplace sends a request from joinRequest to the members, until one has answered.
+func askToReplace(ctx context.Context, m Member, id *identity.File, request *clusterpb.JoinRequest) (_ *clusterpb.JoinResponse, err error) {
 	old := id.Name()
 	idInUse := identity.Superseded(old.Node, old.Cluster, true) // why another disk is the member
 	if fenced := id.FenceReason(); fenced != nil && fenced.Cluster != "" {
@@ -322,18 +328,7 @@ func askToReplace(ctx context.Context, m Member, id *identity.File, next identit
 
 	ctx, cancel := context.WithTimeout(ctx, rejoinTimeout)
 	defer cancel()
-	request := &clusterpb.JoinRequest{
-		Id:       next.Node,
-		Disk:     next.Disk,
-		Http:     m.HTTP,
-		Cluster:  m.Address,
-		NonVoter: m.NonVoter,
-		Replaces: old.Disk,
-		Commands: fsm.Version,
-		Floors:   report.GetFloors(),
-		Keys:     report.GetKeys(),
-		Codes:    report.GetCodes(),
-	}
+
 	response := &clusterpb.JoinResponse{}
 	barred := false
 	for began := time.Now(); ctx.Err() == nil; await.Sleep(ctx, rejoinRetry) {
@@ -341,7 +336,7 @@ func askToReplace(ctx context.Context, m Member, id *identity.File, next identit
 			self := identity.Hello{ClusterID: old.Cluster, NodeID: old.Node, DiskID: old.Disk, Damaged: true}
 			first, answer := askOnce(ctx, m, addr, self, request, response)
 			if errors.As(answer, new(*mux.RefusedError)) { // the old member was already replaced or removed
-				self.DiskID = next.Disk
+				self.DiskID = request.Disk
 				var second identity.Reason
 				second, answer = askOnce(ctx, m, addr, self, request, response)
 				barred = second == identity.Barred
@@ -350,9 +345,6 @@ func askToReplace(ctx context.Context, m Member, id *identity.File, next identit
 				}
 			}
 
-			if answer == nil && report == nil {
-				m.Dir.Log.Info("the cluster has replaced this node", "through", addr)
-			}
 			if answer == nil || errors.Is(answer, failure.ErrRefused) {
 				return response, answer
 			}

@@ -76,6 +76,9 @@ func settle(ctx context.Context, m Member) (answer identity.Answer, err error) {
 	}
 
 	answer = describeAnswer(request, response)
+	if len(request.Codes) > 0 && !response.ReadsCodes {
+		answer.Burned += ". That side " + uncheckedCodes
+	}
 	if missing := m.notWithWinner(id.Hello(), side, fenced); len(missing) > 0 {
 		answer.Burned += fmt.Sprintf(". Its side may have issued more, so these members must report too: %s. "+
 			"Let each rejoin, unless it has already stopped with such a line", strings.Join(missing, ", "))
@@ -169,17 +172,51 @@ func describeAnswer(request *clusterpb.BurnRequest, response *clusterpb.BurnResp
 	addCounts("%s of %q as soon as it has such keys", response.GetWaiting())
 	answer.Burned = cmp.Or(strings.Join(parts, ", "), "none")
 	if suspended := response.GetSuspended(); len(suspended) > 0 {
-		answer.Burned += ". The cluster lacks redemptions or revocations of this node, so it has stopped redeeming in " + strings.Join(suspended, ", ")
+		answer.Burned += ". The cluster may lack redemptions or revocations of this node, so it has stopped redeeming in " + strings.Join(suspended, ", ")
 	}
 	return answer
 }
+
+// reportAtRejoin reports the keys and codes of a node that the cluster has just replaced. It repeats the
+// request to join, which has no further effect.
+func reportAtRejoin(ctx context.Context, m Member, id *identity.File, why *identity.Refusal, request *clusterpb.JoinRequest) error {
+	report, _, err := readReport(ctx, m, id, why)
+	if isObstacle(err) || ctx.Err() != nil {
+		return cmp.Or(err, ctx.Err())
+	}
+	if err != nil {
+		m.Dir.Log.Warn("cannot tell which keys this node has issued apart from the cluster, or which vouchers it has redeemed; "+
+			"raise the floors with kgs keyspace update, and redeem your orders again", "reason", err)
+	}
+	if isEmpty(report) {
+		return nil
+	}
+
+	request.Floors = report.Floors
+	request.Keys = report.Keys
+	request.Codes = report.Codes
+	response, err := askToReplace(ctx, m, id, request)
+	if err != nil {
+		return err
+	}
+
+	m.logAnswer(report, response.Burn)
+	return nil
+}
+
+// uncheckedCodes is what an admin must know if a cluster has not read the report's codes.
+const uncheckedCodes = "runs an older release, and cannot tell whether it lacks redemptions of this node; " +
+	"if it does, spent codes work again, so stop the shop, and redeem its orders again"
 
 // logAnswer logs the answer to the report of a node that rejoins.
 func (m Member) logAnswer(request *clusterpb.BurnRequest, response *clusterpb.BurnResponse) {
 	answer := describeAnswer(request, response)
 	m.Dir.Log.Info("this node has reported its keys to the cluster", "burned", answer.Burned)
+	if len(request.Codes) > 0 && !response.GetReadsCodes() {
+		m.Dir.Log.Warn("the cluster " + uncheckedCodes)
+	}
 	for _, name := range response.GetSuspended() {
-		m.Dir.Log.Warn("the cluster lacks redemptions or revocations of this node, and has stopped redeeming vouchers; "+
+		m.Dir.Log.Warn("the cluster may lack redemptions or revocations of this node, and has stopped redeeming vouchers; "+
 			"see --accept-lost-redemptions in 'kgs help keyspace update'", "keyspace", name)
 	}
 	if answer.Unburned != "" {

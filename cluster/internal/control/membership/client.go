@@ -140,13 +140,6 @@ func (c *Client) Join(ctx context.Context, _ mux.Identity, r *clusterpb.JoinRequ
 		return response, err
 	}
 
-	// The leader has filled this in, unless this node leads, or the leader runs an older release.
-	if r.Replaces != "" && len(response.RunningVoters) == 0 {
-		if response.RunningVoters, err = c.runningVoters(ctx); err != nil {
-			return nil, err
-		}
-	}
-
 	response.Burn, err = c.answerReport(ctx, mux.Identity{NodeID: r.Id, DiskID: r.Replaces}, report)
 	return response, err
 }

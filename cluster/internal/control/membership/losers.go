@@ -9,7 +9,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
-	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -40,8 +39,13 @@ func (c *Client) answerReport(ctx context.Context, loser mux.Identity, r *cluste
 	isCopy := c.isCopyOfMember(ctx, loser)
 
 	response, err := c.burnReported(ctx, loser, r, isCopy)
-	if err != nil || isCopy {
-		return response, err
+	if err != nil {
+		return nil, err
+	}
+
+	response.ReadsCodes = true
+	if isCopy {
+		return response, nil
 	}
 
 	for _, report := range r.Codes {
@@ -73,7 +77,7 @@ func (c *Client) suspendIfLacking(ctx context.Context, loser mux.Identity, repor
 		return err
 	}
 
-	cfg.Audit.Info("redeeming is suspended, because redemptions or revocations are lost", "node", loser.NodeID, "keyspace", report.Keyspace)
+	cfg.Audit.Info("redeeming is suspended, because redemptions or revocations may be lost", "node", loser.NodeID, "keyspace", report.Keyspace)
 	response.Suspended = append(response.Suspended, report.Keyspace)
 	return nil
 }
@@ -92,18 +96,6 @@ func (c *Client) burnReported(ctx context.Context, loser mux.Identity, r *cluste
 
 	cfg.Audit.Info(keysAreBurned, "node", loser.NodeID, "burned", result.Burned, "waiting", result.Waiting)
 	return &clusterpb.BurnResponse{Burned: result.Burned, Waiting: result.Waiting, Counted: true}, nil
-}
-
-// runningVoters returns the disk ids of the voters that answer. A node that rejoins concludes from
-// them whether it may have served apart from this cluster.
-func (c *Client) runningVoters(ctx context.Context) (disks []string, err error) {
-	voters, err := c.Local.cfg.Peers.Poll(ctx, peers.IsVoter)
-	for _, voter := range voters {
-		if disk := voter.Status.GetDisk(); voter.Err == nil && disk != "" {
-			disks = append(disks, disk)
-		}
-	}
-	return disks, err
 }
 
 // isCopyOfMember reports whether a healthy member runs with the loser's disk. The loser then comes

@@ -65,6 +65,7 @@ type Config struct {
 	Raft          Raft
 	Futures       *await.Futures
 	Machine       *fsm.Machine
+	Logs          raft.LogStore
 	Peers         *peers.Poller
 	Client        *rpc.Client
 	Log, Audit    hclog.Logger

@@ -19,17 +19,9 @@ import (
 // store had only in memory, which can be hundreds of thousands of links. So it logs its progress.
 func (d *Dir) Replay() error {
 	first, err1 := d.Logs.FirstIndex()
-	last, err2 := d.Logs.LastIndex()
-	if err := errors.Join(err1, err2); err != nil || last == 0 {
+	committed, err2 := d.LastCommitted()
+	if err := errors.Join(err1, err2); err != nil {
 		return err
-	}
-
-	committed, err := d.committedBefore(last, max(first, d.Machine.Applied()+1))
-	if err != nil {
-		return err
-	}
-	if noted, err := d.Stable.GetUint64(raftlog.CommittedKey); err == nil { // an error means that there is no note
-		committed = max(committed, min(noted, last))
 	}
 
 	from := max(first, d.Machine.Applied()+1)
@@ -92,6 +84,25 @@ const (
 	replayEntries = 64
 	replayBytes   = 1 << 20
 )
+
+// LastCommitted returns the last index that is known to be committed. Later entries may be too.
+func (d *Dir) LastCommitted() (uint64, error) {
+	applied := d.Machine.Applied()
+	first, err1 := d.Logs.FirstIndex()
+	last, err2 := d.Logs.LastIndex()
+	if err := errors.Join(err1, err2); err != nil || last == 0 {
+		return applied, err
+	}
+
+	committed, err := d.committedBefore(last, max(first, applied+1))
+	if err != nil {
+		return 0, err
+	}
+	if noted, err := d.Stable.GetUint64(raftlog.CommittedKey); err == nil { // an error means that there is no note
+		committed = max(committed, min(noted, last))
+	}
+	return max(committed, applied), nil
+}
 
 // committedBefore searches the entries from last back to first for the newest one that contains
 // a commit index, and returns that index; 0 if there is none. It is the index up to which the

@@ -2,6 +2,8 @@ package repair
 
 import (
 	"cmp"
+	"fmt"
+	"iter"
 	"slices"
 
 	"github.com/hashicorp/raft"
@@ -13,7 +15,11 @@ import (
 
 // An entry means the same keys only if all earlier entries were applied. So the repair marks the
 // entries behind an unreadable one, and the state machine trusts only the keys that they name. Package
-// keytable explains the rule.
+// keytable explains that rule.
+//
+// The log has commands, but not their results. A command that was refused at the time should not
+// succeed now, and later commands often show that it was refused. The state machine cannot look
+// ahead, so the repair does.
 
 // Gap is a range of log entries that cannot be read.
 type Gap struct {
@@ -21,66 +27,153 @@ type Gap struct {
 	Last  uint64
 }
 
-// markBehindGap marks the commands from the first gap on.
-func (p *Plan) markBehindGap() error {
+// tail is the entries with commands from the first gap on, in the order of the log.
+type tail []tailEntry
+
+type tailEntry struct {
+	*pb.Entry
+	index uint64
+}
+
+// markBehindGap marks the entries from the first gap on. machine has the state before p.Log.
+func (p *Plan) markBehindGap(machine *fsm.Machine) error {
 	if len(p.Gaps) == 0 {
 		return nil
 	}
-	from := p.Gaps[0].First
 
-	// The leader gives a key to a new link only while the key has none. So if an earlier command
-	// names the same key, that command was refused, perhaps because of a lost entry. It must not
-	// succeed now, and take the key from the acknowledged link.
-	type namedKey struct{ index, nth uint64 }
-	lastGenerated := map[string]namedKey{}
-	err := p.editCommands(from, func(index uint64, entry *pb.Entry) {
-		for nth, c := range entry.Commands {
-			if key := c.GetCreateLink().GetGenerated().GetKey(); key != "" {
-				lastGenerated[key] = namedKey{index, uint64(nth)}
-			}
-		}
-	})
+	behind, err := p.readTail(p.Gaps[0].First)
 	if err != nil {
 		return err
 	}
-
-	return p.editCommands(from, func(index uint64, entry *pb.Entry) {
-		for nth, c := range slices.Backward(entry.Commands) {
-			link := c.GetCreateLink()
-			last := lastGenerated[cmp.Or(link.GetAlias(), link.GetTakenKey(), link.GetGenerated().GetKey())]
-			if cmp.Or(cmp.Compare(index, last.index), cmp.Compare(uint64(nth), last.nth)) < 0 {
-				entry.Commands = slices.Delete(entry.Commands, nth, nth+1)
-			}
-		}
-
+	for _, entry := range behind {
 		entry.BehindGap = true
 		entry.Version = fsm.Version // an older build would ignore the mark, so it must stop here
-	})
-}
+	}
 
-// editCommands lets edit change each entry of p.Log that has commands, from an index on.
-func (p *Plan) editCommands(from uint64, edit func(index uint64, entry *pb.Entry)) error {
-	last, err := p.Log.LastIndex()
-	if err != nil {
+	behind.markRetriedLeases()
+	behind.dropOutbidLinks()
+	if err := p.writeTail(behind); err != nil {
 		return err
 	}
 
-	for index := from; index <= last; index++ {
-		var stored raft.Log
-		if err := p.Log.GetLog(index, &stored); err != nil {
-			return err
+	behind.markLostLeases(machine, p.entries())
+	return p.writeTail(behind)
+}
+
+// commands returns all commands of the entries.
+func (t tail) commands() (all []*pb.Command) {
+	for _, entry := range t {
+		all = append(all, entry.Commands...)
+	}
+	return all
+}
+
+// markRetriedLeases marks the leases after which the leader has added keys, and leased again. That is
+// what a leader does if a lease is refused. Counting both leases would burn their keys twice.
+func (t tail) markRetriedLeases() {
+	latest := map[string]*pb.Lease{} // by key space
+	hasAdded := map[string]bool{}    // since that lease
+	for _, c := range t.commands() {
+		if space := cmp.Or(c.GetGenerate().GetKeyspace(), c.GetGrowKeyspace().GetKeyspace()); space != "" {
+			hasAdded[space] = true
 		}
-		if stored.Type != raft.LogCommand {
+
+		if lease := c.GetLease(); lease != nil {
+			space := cmp.Or(lease.Keyspace, fsm.DefaultKeyspace)
+			if before := latest[space]; before != nil && hasAdded[space] {
+				before.Retried = true
+			}
+			latest[space] = lease
+			hasAdded[space] = false
+		}
+	}
+}
+
+// dropOutbidLinks drops each new link whose key the leader has later given to another one. The leader
+// only gives away keys without a link, so the earlier command was refused, perhaps because of a lost
+// entry. It must not take the key from the acknowledged link.
+func (t tail) dropOutbidLinks() {
+	generatedLater := map[string]bool{}
+	for _, entry := range slices.Backward(t) {
+		for i, c := range slices.Backward(entry.Commands) {
+			link := c.GetCreateLink()
+			generated := link.GetGenerated().GetKey()
+
+			if generatedLater[cmp.Or(link.GetAlias(), link.GetTakenKey(), generated)] {
+				entry.Commands = slices.Delete(entry.Commands, i, i+1)
+			} else if generated != "" {
+				generatedLater[generated] = true
+			}
+		}
+	}
+}
+
+// markLostLeases finds the links whose caller names a key that no readable entry has leased, and shows
+// no receipt. Either the key's lease is lost, or the caller has guessed the key and was refused. A trial
+// run of the whole log decides: the link may have the key unless another link gets it.
+func (t tail) markLostLeases(machine *fsm.Machine, log iter.Seq[fsm.LogEntry]) {
+	isUnproven := func(c *pb.Command) bool {
+		return c.GetCreateLink().GetTakenKey() != "" && len(c.GetCreateLink().Receipt) == 0
+	}
+	if !slices.ContainsFunc(t.commands(), isUnproven) {
+		return
+	}
+
+	// An entry that cannot be tried ends the trial. It stops the repair later, with a better message.
+	linked := map[string]bool{}
+	_ = machine.ResultsAfter(log, func(_ uint64, entry *pb.Entry, results []*pb.Result) {
+		for i, c := range entry.Commands {
+			if link := c.GetCreateLink(); link != nil && results[i].Code == pb.Code_OK {
+				linked[cmp.Or(link.Alias, link.TakenKey)] = true
+			}
+		}
+	})
+
+	for _, c := range t.commands() {
+		if link := c.GetCreateLink(); isUnproven(c) && !linked[link.TakenKey] {
+			link.LeaseLost = true
+		}
+	}
+}
+
+// entries returns the entries of p.Log that have commands.
+func (p *Plan) entries() iter.Seq[fsm.LogEntry] {
+	return func(yield func(fsm.LogEntry) bool) {
+		var stored raft.Log
+		for index := p.Base.Index + 1; p.Log.GetLog(index, &stored) == nil; index++ {
+			if stored.Type == raft.LogCommand && !yield(fsm.LogEntry{Index: index, Term: stored.Term, Data: stored.Data}) {
+				return
+			}
+		}
+	}
+}
+
+// readTail decodes the entries of p.Log that have commands, from an index on.
+func (p *Plan) readTail(from uint64) (t tail, err error) {
+	for stored := range p.entries() {
+		if stored.Index < from {
 			continue
 		}
 
-		var entry pb.Entry
-		if err := proto.Unmarshal(stored.Data, &entry); err != nil {
+		entry := tailEntry{Entry: &pb.Entry{}, index: stored.Index}
+		if err := proto.Unmarshal(stored.Data, entry.Entry); err != nil {
+			return nil, fmt.Errorf("log entry %d: %w", stored.Index, err)
+		}
+		t = append(t, entry)
+	}
+	return t, nil
+}
+
+// writeTail replaces entries of p.Log.
+func (p *Plan) writeTail(t tail) error {
+	for _, entry := range t {
+		var stored raft.Log
+		err := p.Log.GetLog(entry.index, &stored)
+		if err != nil {
 			return err
 		}
-		edit(index, &entry)
 
-		if stored.Data, err = proto.Marshal(&entry); err != nil {
+		if stored.Data, err = proto.Marshal(entry.Entry); err != nil {
 			return err
 		}
 		if err := p.Log.StoreLog(&stored); err != nil {

@@ -34,9 +34,9 @@ func TestP3_ALinkBehindAGapKeepsTheKeyThatTheLeaderChose(t *testing.T) {
 	check.Must(p.fill(raftlog.Remains{Entries: []raft.Log{
 		creating(1, &pb.CreateLink{Alias: "k"}),
 		creating(3, &pb.CreateLink{Alias: "k"}, &pb.CreateLink{Alias: "other"}, &pb.CreateLink{TakenKey: "k"}),
-		creating(4, &pb.CreateLink{Generated: &pb.GeneratedKey{Key: "k"}}, &pb.CreateLink{TakenKey: "k"}),
+		creating(4, &pb.CreateLink{Generated: &pb.GeneratedKey{Key: "k"}}, &pb.CreateLink{Alias: "k"}),
 	}}, &members{}))
-	check.NoError(t, p.markBehindGap())
+	check.NoError(t, p.markBehindGap(nil))
 
 	check.DeepEqual(t, p.Gaps, []Gap{{First: 2, Last: 2}})
 	check.Equal(t, entryAt(p, 1).BehindGap, false)

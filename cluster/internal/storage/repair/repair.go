@@ -115,22 +115,27 @@ func Examine(d Dir) (*Plan, error) {
 
 	p.Shared = max(rows, len(p.Rows)) > 1
 	p.Lossy = !remains.Ends || complete != remains.Last || len(p.Gaps) > 0
-	if err := p.markBehindGap(); err != nil {
-		return nil, err
-	}
 	if p.Lossy || len(p.Members.Servers) > 1 { // with other members, a lost batch may have replaced entries
-		return p, p.DropChecks()
+		if err := p.DropChecks(); err != nil {
+			return nil, err
+		}
 	}
-	return p, nil
+	return p, p.markBehindGap(d.Machine)
 }
 
 // DropChecks removes from the entries the hash of the state before them. It cannot match behind
 // a gap, or if the leader's state was wrong.
 func (p *Plan) DropChecks() error {
-	return p.editCommands(p.Base.Index+1, func(_ uint64, entry *pb.Entry) {
+	all, err := p.readTail(0)
+	if err != nil {
+		return err
+	}
+
+	for _, entry := range all {
 		entry.CheckIndex = 0
 		entry.CheckChain = 0
-	})
+	}
+	return p.writeTail(all)
 }
 
 // DropEntriesThatReadDamage ends the log before the first entry that the machine cannot apply

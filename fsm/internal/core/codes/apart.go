@@ -17,11 +17,12 @@ import (
 // apart therefore stops no shop.
 
 const (
-	// maxReportedRedemptions limits the redemptions in a report. The newest ones are enough,
-	// because the two histories share only their beginning.
+	// maxReportedRedemptions limits the redemptions in a report. If the cluster has one of the newest,
+	// it has all earlier ones too, because the two histories share their beginning.
 	maxReportedRedemptions = 1000
-	// maxReportedRevocations limits the other rows in a report. They have no order in time.
-	maxReportedRevocations = 10_000
+	// maxReportedRevocations limits the other rows in a report, to a few megabytes. They have no order
+	// in time.
+	maxReportedRevocations = 100_000
 )
 
 // Report returns the rows of a key space that make codes invalid: the newest redemptions, the
@@ -38,19 +39,23 @@ func Report(rows schema.Reader, first *pb.Keyspace) *pb.CodeReport {
 			if isChanged {
 				report.Rows = append(report.Rows, &pb.CodeRow{Key: bytes.Clone(key), Value: bytes.Clone(value)})
 			}
-			report.Incomplete = len(report.Rows) >= maxReportedRevocations
-			return !report.Incomplete
+			report.MoreRevocations = len(report.Rows) >= maxReportedRevocations
+			return !report.MoreRevocations
 		})
 	}
 
 	var newest [][]byte
 	scan(timeRows, func(key, _ []byte) bool {
 		id, reference := decodeID(key, prefixSize+8)
-		newest = append(newest[max(len(newest)-maxReportedRedemptions+1, 0):], id.redemptionKey(reference))
+		newest = append(newest, id.redemptionKey(reference))
+		if len(newest) > maxReportedRedemptions {
+			newest = newest[1:]
+			report.MoreRedemptions = true
+		}
 		return true
 	})
 	for _, key := range newest {
-		if value, ok := rows.Get(store.Codes, key); ok && !isRevokedOrUndone(key, value) {
+		if value, ok := rows.Get(store.Codes, key); ok {
 			report.Rows = append(report.Rows, &pb.CodeRow{Key: key, Value: bytes.Clone(value)})
 		}
 	}
@@ -60,13 +65,21 @@ func Report(rows schema.Reader, first *pb.Keyspace) *pb.CodeReport {
 // Lacks reports whether a code of this key space may be valid although the reporting node has
 // redeemed or revoked it. It ignores batches that the key space lacks, whose codes are not valid.
 func (r Reader) Lacks(report *pb.CodeReport) (lacks bool, err error) {
+	rows := slices.DeleteFunc(slices.Clone(report.Rows), func(row *pb.CodeRow) bool {
+		return Check(row.Key, row.Value) != nil || spaceOf(row.Key) != r.lengths[0].ID
+	})
+
 	err = r.view(func(_ *viewRows, l *ledger) {
-		lacks = report.Incomplete || slices.ContainsFunc(report.Rows, func(row *pb.CodeRow) bool {
-			isOfSpace := Check(row.Key, row.Value) == nil && spaceOf(row.Key) == r.lengths[0].ID
-			return isOfSpace && l.lacks(row)
-		})
+		mayLackOlder := report.MoreRedemptions && !slices.ContainsFunc(rows, l.hasRedemption)
+		lacks = report.MoreRevocations || mayLackOlder || slices.ContainsFunc(rows, l.lacks)
 	})
 	return lacks, err
+}
+
+// hasRedemption reports whether a reported row is a redemption that this table has too.
+func (l *ledger) hasRedemption(row *pb.CodeRow) bool {
+	_, ok := l.rows.Get(store.Codes, row.Key)
+	return ok && row.Key[0] == redemptionRows
 }
 
 // lacks is [Reader.Lacks] for one well-formed row.
@@ -83,7 +96,7 @@ func (l *ledger) lacks(row *pb.CodeRow) bool {
 		if code == nil || code.isRevoked() {
 			return false
 		}
-		return kind == useRows || l.redemption(code, reference) == nil
+		return kind == useRows || !isRevokedOrUndone(row.Key, row.Value) && l.redemption(code, reference) == nil
 	}
 	return false
 }

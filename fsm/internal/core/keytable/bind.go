@@ -45,7 +45,7 @@ func (t *Tables) assignLeased(op *pb.CreateLink) (key string, refused *pb.Result
 	}
 
 	switch {
-	case t.tx.BehindGap:
+	case t.tx.BehindGap && (op.TakenKey != "" || op.Generated != nil):
 		key = t.folding.Canonical(cmp.Or(op.TakenKey, op.Generated.GetKey()))
 		refused = t.bindBehindGap(op, key)
 	case op.TakenKey != "":
@@ -130,7 +130,7 @@ func (t *Tables) bindTaken(op *pb.CreateLink, key string) *pb.Result {
 	if !ok || length.exclusionAt(pos) == schema.NeverIssued {
 		return refusal.New(pb.Code_KEY_NOT_TAKEN, "%s", key)
 	}
-	if refused := t.checkReceipt(op, length, pos, func(id uint64) bool { return id == lease }); refused != nil {
+	if refused := t.checkReceipt(op, length, pos, lease); refused != nil {
 		return refused
 	}
 	if t.bound.isBound(length, pos, key) {
@@ -184,8 +184,8 @@ func (l *lengthState) leaseBeforeRestore(pos uint64) (*pb.Used, bool) {
 //
 // The receipt shows that the caller was given the key, and has not guessed it. It must name the
 // key's current lease, because a returned key may have been issued again to somebody else.
-// isCurrent tells that lease by its id.
-func (t *Tables) checkReceipt(op *pb.CreateLink, length *lengthState, pos uint64, isCurrent func(lease uint64) bool) *pb.Result {
+// Behind a gap in the log, the ids of leases and tiers may have changed, so they do not count.
+func (t *Tables) checkReceipt(op *pb.CreateLink, length *lengthState, pos, lease uint64) *pb.Result {
 	if len(op.Receipt) == 0 {
 		settings := lastOf(t.byName[length.row.Name]).row
 		if settings.RequireReceipt {
@@ -196,7 +196,8 @@ func (t *Tables) checkReceipt(op *pb.CreateLink, length *lengthState, pos uint64
 
 	receipt, err := receipts.OpenAny(op.Link.Owner, t.tx.State.ReceiptSecret, op.Receipt)
 	leaseInReceipt, listed := receipts.LeaseOf(receipt, pos)
-	provesKey := err == nil && receipt.Space == length.row.Id && listed && isCurrent(leaseInReceipt)
+	hasRightIDs := receipt.Space == length.row.Id && leaseInReceipt == lease
+	provesKey := err == nil && listed && (hasRightIDs || t.tx.BehindGap)
 	if !provesKey {
 		return refusal.New(pb.Code_INVALID_RECEIPT, "it did not come with %s", op.TakenKey)
 	}

@@ -18,7 +18,8 @@ import (
 //
 //   - A lease only counts keys, so that the recovery burns far enough. Nobody gets its grants,
 //     because the recovery deletes the stored answer. Package codes records no batch for them.
-//   - A new link names its key itself, so the link is created whichever lease has the key now.
+//     A lease counts even if its key space lacks the keys, or is retired.
+//   - A new link or a release names its keys itself, so it applies whichever lease has them now.
 //
 // Test: TestP1_EntriesBehindAGap in package fsm.
 
@@ -44,8 +45,7 @@ func (t *Tables) generateBehindGap(space string, op *pb.Lease, count uint64) []*
 	return t.byName[space]
 }
 
-// bindBehindGap binds a taken or generated key without comparing lease ids. If no lease has the
-// key now, the lost entries have leased it, so it is burned.
+// bindBehindGap binds a taken or generated key without comparing lease ids.
 func (t *Tables) bindBehindGap(op *pb.CreateLink, key string) *pb.Result {
 	length, refused := t.lengthFor(op.Keyspace, key)
 	if refused != nil {
@@ -56,17 +56,19 @@ func (t *Tables) bindBehindGap(op *pb.CreateLink, key string) *pb.Result {
 		return refusal.New(pb.Code_KEY_NOT_TAKEN, "%s", key)
 	}
 
+	if op.TakenKey == "" && length.exclusionAt(pos) != schema.NotExcluded {
+		return refusal.New(pb.Code_GENERATED_KEY_BOUND, "%s", key) // the leader has retried with another key
+	}
 	if op.TakenKey != "" {
-		if refused := t.checkReceipt(op, length, pos, func(uint64) bool { return true }); refused != nil {
+		if refused := t.checkReceipt(op, length, pos, 0); refused != nil {
 			return refused
 		}
 	}
+
 	if t.bound.isBound(length, pos, key) {
 		return refusal.New(pb.Code_KEY_BOUND, "%s", key)
 	}
-
-	isProven := op.TakenKey == "" || len(op.Receipt) > 0
-	if !length.claimIssued(pos, isProven) {
+	if !length.claimIssued(op, pos) {
 		return refusal.New(pb.Code_KEY_NOT_TAKEN, "%s", key)
 	}
 
@@ -75,19 +77,19 @@ func (t *Tables) bindBehindGap(op *pb.CreateLink, key string) *pb.Result {
 }
 
 // claimIssued reports whether a caller may have received a position, in this log or in the lost
-// entries. It burns such a position if it is free. isProven says that the leader or a receipt
-// vouches for the key. Any other key may be a typo, which was refused at the time.
-func (l *lengthState) claimIssued(pos uint64, isProven bool) bool {
+// entries. It burns such a position if no lease has it now.
+func (l *lengthState) claimIssued(op *pb.CreateLink, pos uint64) bool {
 	if l.usedAt(pos) != nil {
 		_, ok := l.issuingLease(pos, l.tx.Index)
 		return ok
 	}
 
+	// Unless the leader or a receipt vouches for the key, it may be a typo that was refused at the time.
 	margin := burn.GrowingMargin().WithJumps(true).Of(l.perm.Size())
 	switch {
-	case isProven:
+	case op.TakenKey == "" || len(op.Receipt) > 0:
 		l.generateUpTo(pos + 1) // the recovery must count from here
-	case pos >= l.row.HighWaterMark+margin:
+	case !op.LeaseLost || pos >= l.row.HighWaterMark+margin:
 		return false
 	}
 

@@ -41,7 +41,7 @@ func (t *Tables) Lease(op *pb.Lease) *pb.Result {
 func (t *Tables) lease(lengths []*lengthState, op *pb.Lease) (*pb.Result, leasedRuns) {
 	// The lease tries to move count keys. The uncapped op.Count only appears in refusals.
 	count := min(op.Count, MaxLease)
-	if t.tx.BehindGap {
+	if t.tx.BehindGap && !op.Retried {
 		lengths = t.generateBehindGap(lengths[0].row.Name, op, count)
 	}
 

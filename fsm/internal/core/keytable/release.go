@@ -107,7 +107,8 @@ func (l *lengthState) freeGrant(grant *pb.Grant, mayFree func(*pb.Used) bool) bo
 	// A direct lease serves one request. Its keys went to the caller, and were never in a buffer.
 	run := keyspace.Run{From: grant.From, To: grant.From + grant.Count}
 	removed := l.used().Cut(run, func(row *pb.Used) bool {
-		return isLeasedAs(row, grant.Lease) && !row.Direct && mayFree(row)
+		isOfGrant := isLeasedAs(row, grant.Lease) || l.tx.BehindGap && row.Purpose == pb.Purpose_LEASE
+		return isOfGrant && !row.Direct && mayFree(row)
 	})
 	if !removed {
 		return false

@@ -134,7 +134,7 @@ func (t *Tables) RefuseUnknown(name string) *pb.Result {
 // it first. It returns nil for an unknown name.
 func (t *Tables) refuseRetired(name string) *pb.Result {
 	lengths := t.byName[name]
-	if lengths != nil && lastOf(lengths).row.Retired {
+	if lengths != nil && lastOf(lengths).row.Retired && !t.tx.BehindGap { // a lost entry may have ended the retirement
 		return refusal.New(pb.Code_KEYSPACE_RETIRED, "%q", name)
 	}
 	return nil
