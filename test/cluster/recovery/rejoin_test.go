@@ -198,6 +198,32 @@ func TestANodeThatWasRemovedWhileOffRejoins(t *testing.T) {
 	})
 }
 
+// The first try fails after the cluster has replaced the node. So no member says "removed" any more.
+func TestTheRejoinOfARemovedNodeCanBeRepeated(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		c.WaitRegistered(t)
+		c.Stop("n3")
+		c.Remove(t, "n3")
+		c.Net.Up("n3")
+
+		// Rejoin reads the clock to name the folder for the old data.
+		obstacle := filepath.Join(c.Dir("n3"), "rejoin.json.tmp")
+		cfg := c.Config("n3")
+		cfg.Now = func() time.Time {
+			check.NoError(t, os.MkdirAll(filepath.Join(obstacle, "file"), 0o700))
+			return time.Now()
+		}
+		_, err := cluster.Rejoin(harness.Patient(t), cfg)
+		check.Error(t, err, "rejoin.json.tmp")
+		check.NoError(t, os.RemoveAll(obstacle))
+
+		time.Sleep(time.Second)
+		rejoins(t, c, "n3", nil)
+	})
+}
+
 // A machine is restored from a copy that predates the replacement of its node. Both messages name the same
 // steps, and these work.
 func TestACopyOfAFormerMemberRejoinsAsItIsTold(t *testing.T) {

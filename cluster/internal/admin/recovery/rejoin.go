@@ -115,7 +115,7 @@ func rejoin(ctx context.Context, m Member, id *identity.File, requested bool) er
 			return err
 		}
 	case damage == nil:
-		_, damage, err = findRemoval(m, id.Hello())
+		_, damage, err = findRemoval(m, id.Hello(), id.HasSuccessor())
 		if err != nil {
 			return err
 		}
@@ -253,7 +253,10 @@ func readAll(d *datadir.Dir, fresh bool) (err error) {
 // findRemoval returns a member's word that the directory was removed, or nil. A node that was
 // off has not heard of it. Without one, it returns the hello of a member that serves, if there
 // is any. It returns err if a member was rolled back.
-func findRemoval(m Member, own identity.Hello) (serving *identity.Hello, removal, err error) {
+//
+// isRepeated says that an earlier try may have had the member replaced. The cluster then no longer
+// says that the directory was removed, but that another one has its id.
+func findRemoval(m Member, own identity.Hello, isRepeated bool) (serving *identity.Hello, removal, err error) {
 	port := m.port(identity.Hello{ClusterID: own.ClusterID, NodeID: own.NodeID, DiskID: own.DiskID, Damaged: true}, nil)
 	defer port.Close()
 
@@ -263,7 +266,9 @@ func findRemoval(m Member, own identity.Hello) (serving *identity.Hello, removal
 			return nil, nil, m.errRolledBack(h.Peer.NodeID)
 		}
 
-		if r := h.PeerRefusal; r != nil && r.Final && r.Reason == identity.Removed {
+		r := h.PeerRefusal
+		isReplaced := isRepeated && r.Has(identity.IDInUse)
+		if (r.Has(identity.Removed) || isReplaced) && r.Final {
 			if !h.Peer.Lineage.Same(own.Lineage) {
 				return nil, r.LostTo(h.Peer).WithCaution(), nil
 			}
@@ -287,7 +292,7 @@ func awaitCluster(ctx context.Context, m Member, own identity.Hello) (reason, er
 
 	m.Dir.Log.Info("looking for the cluster that this node is to rejoin", "addresses", m.Join)
 	for ; ctx.Err() == nil; await.Sleep(ctx, rejoinRetry) {
-		serving, removal, err := findRemoval(m, own)
+		serving, removal, err := findRemoval(m, own, false)
 		switch {
 		case err != nil:
 			return nil, err

@@ -93,6 +93,12 @@ func (f *File) Successor() (Name, error) {
 	return next, f.write(planFile, next)
 }
 
+// HasSuccessor reports whether Successor has drawn a name, which the cluster may therefore know.
+func (f *File) HasSuccessor() bool {
+	planned, err := readJSON[Name](f.fs, f.dir, planFile)
+	return err == nil && planned.Replaces == f.Name().Disk
+}
+
 // Replace moves the data to a subdirectory, whose path it returns, and gives the directory the
 // name that Successor has returned.
 func (f *File) Replace(next Name, now time.Time) (aside string, err error) {
