@@ -12,7 +12,8 @@ import (
 // makeMistakes runs a seed of the profile "mistakes".
 func makeMistakes(t *testing.T, seed uint64, total *total, verbose bool) {
 	var r mistakes.Result
-	check.Bubble(t, func(*testing.T) { r = mistakes.Run(seed-FirstMistakes, logger) })
+	dir := t.TempDir()
+	check.Bubble(t, func(*testing.T) { r = mistakes.Run(seed-FirstMistakes, dir, logger) })
 	total.addMistakes(seed, r)
 	if verbose || len(r.Violations) > 0 {
 		t.Logf("seed %d: profile %s\n%s", seed, Mistakes, strings.Join(r.Trace, "\n"))

@@ -1,7 +1,14 @@
 package disk
 
 import (
+	"bytes"
+	"encoding/binary"
 	"errors"
+	"hash/crc32"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -48,4 +55,48 @@ func (d *Disk) syncDir(name string) {
 	if err != nil {
 		panic(err)
 	}
+}
+
+// DamageEntry flips one bit of a log entry in a data directory of the operating system. It returns
+// false if the log has no intact entry with that index.
+func DamageEntry(dataDir string, index uint64, random *rand.Rand) bool {
+	segments, err := filepath.Glob(filepath.Join(dataDir, "raft", "log", "*.wal"))
+	if err != nil {
+		panic(err)
+	}
+
+	// A later record with the same index replaces an earlier one, so the search runs backward.
+	for _, path := range slices.Backward(segments) {
+		data, err := os.ReadFile(path)
+		if err != nil {
+			panic(err)
+		}
+		content := lastEntry(data, index)
+		if content == nil {
+			continue
+		}
+
+		content[random.IntN(len(content))] ^= 1 << random.IntN(8)
+		if err := os.WriteFile(path, data, 0o600); err != nil {
+			panic(err)
+		}
+		return true
+	}
+	return false
+}
+
+// lastEntry returns the part of a segment that the checksum of an entry covers, or nil. Package wal
+// defines the record: size u32, CRC-32C u32, kind u8, index u64, and more.
+func lastEntry(segment []byte, index uint64) []byte {
+	const head, kindEntry = 8, 1
+	start := binary.LittleEndian.AppendUint64([]byte{kindEntry}, index)
+
+	for at := bytes.LastIndex(segment, start); at >= head; at = bytes.LastIndex(segment[:at], start) {
+		record := segment[at-head:]
+		size, sum := binary.LittleEndian.Uint32(record), binary.LittleEndian.Uint32(record[4:])
+		if size > head && int64(size) <= int64(len(record)) && crc32.Checksum(record[head:size], crc32.MakeTable(crc32.Castagnoli)) == sum {
+			return record[head:size]
+		}
+	}
+	return nil
 }

@@ -26,18 +26,28 @@ type Result struct {
 // Violation is a broken promise.
 type Violation struct{ Oracle, Text string }
 
-// Run simulates one seed. The caller provides the synctest bubble, and a logger for each machine.
-func Run(seed uint64, log func(machine string) hclog.Logger) Result {
+// Run simulates one seed. The caller provides the synctest bubble, an empty folder that it deletes
+// afterwards, and a logger for each machine.
+func Run(seed uint64, tempDir string, log func(machine string) hclog.Logger) Result {
 	w := &world{
 		began:    time.Now(),
 		schedule: log("schedule"),
 		net:      memnet.New(),
-		books:    books{keys: map[string]string{}, links: map[string]link{}},
+		books:    newBooks(),
 	}
 	w.result.Mistakes = map[string]int{}
 	ctx, stop := context.WithCancel(context.Background())
 	w.tasks.Go(func() { w.watch(ctx) })
-	(&admin{world: w, random: rand.New(rand.NewPCG(seed, 0)), log: log, shelf: map[*machine][]*disk{}}).work(seed)
+
+	a := &admin{
+		world:   w,
+		random:  rand.New(rand.NewPCG(seed, 0)),
+		log:     log,
+		tempDir: tempDir,
+		shelf:   map[*machine][]*disk{},
+	}
+	a.work(seed)
+
 	w.result.Machines, w.result.Lasted = len(w.machines), time.Since(w.began)
 	w.kill(w.machines...)
 	stop()
@@ -50,7 +60,9 @@ type admin struct {
 	*world
 	random   *rand.Rand
 	log      func(string) hclog.Logger
+	tempDir  string
 	defaults cluster.Config
+	costs    costs
 	members  []*machine           // as the cluster should list them
 	shelf    map[*machine][]*disk // copies of their disks
 	ids      int                  // used so far
@@ -70,8 +82,10 @@ type mistake struct {
 // The first mistake of a run takes turns over the seeds, so that a few seeds make them all.
 var mistakes = []mistake{
 	{"a stranger at a member's address", 2, (*admin).stranger},
+	{"a damaged log", 1, (*admin).damagedLog},
 	{"an old copy", 2, (*admin).oldCopy},
 	{"lost disks", 2, (*admin).lostDisks},
+	{"a majority is rolled back", 3, (*admin).rolledBackMajority},
 	{"nodes move", 1, (*admin).move},
 	{"recoveries", 2, (*admin).recoveries},
 	{"clones", 1, (*admin).clones},
@@ -86,12 +100,15 @@ var mistakes = []mistake{
 	{"a recovery by the book", 3, (*admin).recoveryByTheBook},
 	{"a hasty recovery", 3, (*admin).hastyRecovery},
 	{"two busy sides", 3, (*admin).twoSides},
+	{"an old copy serves apart", 1, (*admin).copyServesApart},
+	{"a directory without its identity", 2, (*admin).namelessDirectory},
+	{"a lost cluster", 1, (*admin).lostCluster},
 }
 
 const (
 	mistakesPerRun = 3
-	bufferKeys     = 20 // so few that most requests for keys need a lease
-	cacheBytes     = 1 << 20
+	bufferKeys     = 20       // so few that most requests for keys need a lease
+	cacheBytes     = 32 << 20 // a smaller cache cannot hold the filters of a large exclusion
 )
 
 func (a *admin) work(seed uint64) {
@@ -103,19 +120,25 @@ func (a *admin) work(seed uint64) {
 	next := mistakes[seed%uint64(len(mistakes))]
 	a.form(next.members)
 	a.createIdleSpace()
+	a.openShop()
 	for range mistakesPerRun {
 		for len(a.members) < next.members {
 			a.grow(false)
 		}
+		a.trade(a.members...)
+		a.catchUp()
 		if a.oneIn(3) {
 			a.backUp(a.pick(a.members))
 		}
+
 		a.begin(next.name)
 		next.make(a)
 		a.lull.Store(false)
 		a.awaitWhole()
+		a.audit()
 		next = mistakes[a.random.IntN(len(mistakes))]
 	}
+	a.takeAllKeys()
 }
 
 func (a *admin) begin(name string) {
@@ -135,12 +158,10 @@ func (a *admin) count(name string) { a.locked(func() { a.result.Mistakes[name]++
 func (a *admin) form(least int) {
 	heartbeat := []time.Duration{300 * time.Millisecond, cluster.DefaultHeartbeat}[a.random.IntN(2)]
 	a.defaults = cluster.Config{
-		DataDir:    dataDir,
-		Heartbeat:  heartbeat,
-		Election:   heartbeat,
-		BufferMin:  bufferKeys,
-		BufferMax:  bufferKeys,
-		CacheBytes: cacheBytes,
+		Heartbeat: heartbeat,
+		Election:  heartbeat,
+		BufferMin: bufferKeys,
+		BufferMax: bufferKeys,
 	}
 	a.defaults.NoJumps = true // they would hide keys that are issued twice
 	if a.oneIn(2) {
@@ -256,6 +277,9 @@ func (a *admin) upset(victims ...*machine) {
 			a.stop(lagging)
 		}
 		time.Sleep(time.Second + a.upTo(3*time.Second))
+		if !a.lull.Load() && a.oneIn(2) {
+			a.trade(without(a.members, lagging)...)
+		}
 	}
 	a.stop(victims...)
 	var up []*machine

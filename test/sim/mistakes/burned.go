@@ -26,11 +26,6 @@ func (a *admin) createIdleSpace() {
 		_, err := node.TakeKeys(ctx, take)
 		return err
 	})
-
-	// Any member may be the survivor of a recovery, so each must have caught up.
-	for _, m := range a.members {
-		a.stockOf(m)
-	}
 }
 
 // stock is the counters of a side that meeting another one may change.
@@ -93,10 +88,16 @@ func (a *admin) judgeBurned(before stock, winners []*machine, losers ...*machine
 
 // ask retries a request on the nodes of a side until it succeeds.
 func (a *admin) ask(side []*machine, request func(context.Context, *cluster.Node) error) {
+	a.askEach(side, func(ctx context.Context, _ *machine, node *cluster.Node) error { return request(ctx, node) })
+}
+
+// askEach is ask for a request that needs to know who answers.
+func (a *admin) askEach(side []*machine, request func(context.Context, *machine, *cluster.Node) error) {
 	var err error
 	attempts := 0
 	succeeds := func() bool {
-		node := a.nodeOf(side[attempts%len(side)])
+		m := side[attempts%len(side)]
+		node := a.nodeOf(m)
 		attempts++
 		if node == nil {
 			return false
@@ -104,7 +105,7 @@ func (a *admin) ask(side []*machine, request func(context.Context, *cluster.Node
 
 		ctx, cancel := context.WithTimeout(context.Background(), 2*requestTimeout)
 		defer cancel()
-		err = request(ctx, node)
+		err = request(ctx, m, node)
 		return err == nil
 	}
 

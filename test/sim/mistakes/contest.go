@@ -45,12 +45,12 @@ func (w *world) endContest(winner, loser *machine) {
 	}
 
 	for key := range c.keys[winner] {
-		w.books.keys[key] = winner.name + " after its recovery"
+		w.books.keys.add(winner.name+" after its recovery", key)
 	}
 	for key := range c.keys[loser] {
 		if w.books.links[key].by == loser {
 			delete(w.books.links, key)
 		}
-		w.books.keys[key] = loser.name + " before it yielded"
+		w.books.keys.add(loser.name+" before it yielded", key)
 	}
 }

@@ -27,7 +27,7 @@ func TestOnlyTheWinnerOfAContestMayRepeatAKey(t *testing.T) {
 		"the winner's key at a new node": {during: []*machine{winner}, after: []*machine{third}, violations: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := &world{schedule: hclog.NewNullLogger(), books: books{keys: map[string]string{}}}
+			w := &world{schedule: hclog.NewNullLogger(), books: newBooks()}
 			issue := func(machines []*machine) {
 				for _, m := range machines {
 					w.book(m, "key")

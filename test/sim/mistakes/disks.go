@@ -2,7 +2,6 @@ package mistakes
 
 import (
 	"maps"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -187,11 +186,7 @@ func (a *admin) lostFiles() {
 	a.upset(m)
 	right := m.disk.copy()
 	a.note("%s loses %s", m, strings.Join(lost, ", "))
-	a.change(m, damaged, func() {
-		for _, name := range lost {
-			m.disk.remove(path.Join(dataDir, name))
-		}
-	})
+	a.change(m, damaged, func() { m.disk.remove(lost...) })
 	a.start(m)
 	a.linger()
 	await(endsWithin, func() bool { return isReady(a.nodeOf(m)) || len(a.those([]*machine{m}, hasEnded)) > 0 })

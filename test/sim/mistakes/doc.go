@@ -1,19 +1,25 @@
 // Package mistakes simulates the mistakes of admins: nodes at each other's addresses, old copies,
-// clones, lost files and disks, and repeated recoveries. It is the profile "mistakes" of package sim.
+// clones, lost files and disks, damaged logs, and repeated recoveries. It is the profile "mistakes" of package sim.
 //
-// Its world is small, so that a seed takes about a second. Nodes run on machines with a disk in memory
+// Its world is small, so that a seed takes a second or two. Nodes run on machines with a volume (volume.go)
 // and a port on test/support/memnet, through the exported API of package cluster. Each process has one client, and
 // a supervisor restarts whatever ends. Disks and links have no faults of their own.
 //
 // An admin forms a cluster and makes a few mistakes, one after the other (admin.go). Around each,
 // other nodes lag, go down, restart and return at random. Then the admin repairs the cluster as
 // documented (repair.go). The manual's procedures run too, with crashes, cuts and changes of mind (procedures.go).
+// A recovery or a rejoin may be interrupted, and is then repeated (interruptions.go).
 //
-// The judge (judge.go) knows what the cluster owes each machine, and demands:
+// In between, a shop sends random requests for keys, links and vouchers to two key spaces of six digits
+// (shop.go). At the end, it takes all keys that they have left.
 //
-//	distinct keys   no key is issued twice, except by the winner of two recoveries before they meet (contest.go)
+// The judge (judge.go) knows what the cluster owes each machine, and what the clients were told (books.go). It demands:
+//
+//	distinct keys   no key is issued twice, except by two histories before kgs is told about both (books.go, contest.go)
 //	burned keys     when two sides meet, the winner burns at most the loser's leases and lost buffers (burned.go)
-//	links           no acknowledged link is lost, except what the survivor of a recovery lacked, and a losing side's
+//	vouchers        a code keeps the terms of its batch, and has no more uses than the shop has left it (vouchers.go)
+//	needless harm   a mistake that loses nothing burns no key, and suspends no key space (costs.go)
+//	links           no acknowledged link is lost, except those in lost log entries, and a losing side's
 //	one cluster     nothing is acknowledged by another cluster, or without a majority of sound voters
 //	sound members   no process of a sound member ends
 //	stale nodes     an old copy, a clone or a node that was given up ends, and again at each start

@@ -3,8 +3,6 @@ package mistakes
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -17,21 +15,6 @@ const (
 	endsAgain      = 2 * time.Second  // and at later starts
 	requestTimeout = time.Second
 )
-
-// books is what the clients were told.
-type books struct {
-	cluster  string            // its id
-	keys     map[string]string // key -> who issued it, and when
-	links    map[string]link   // by key
-	requests int
-	contest  *contest // nil unless two recoveries run
-}
-
-type link struct {
-	url   string
-	index uint64
-	by    *machine
-}
 
 func (w *world) violateLocked(oracle, format string, args ...any) {
 	if w.excused {
@@ -65,11 +48,7 @@ func (w *world) use(p *process, node *cluster.Node) {
 func (w *world) createLink(p *process, node *cluster.Node) error {
 	ctx, cancel := context.WithTimeout(p.alive, requestTimeout)
 	defer cancel()
-	var url string
-	w.locked(func() {
-		w.books.requests++
-		url = fmt.Sprint("https://example.org/", w.books.requests)
-	})
+	url := w.newURL()
 	w.mayLease(p.machine, 1)
 	o := node.CreateLinks(ctx, []cluster.CreateRequest{{Create: &pb.CreateLink{Link: &pb.Link{Url: url}}}})[0]
 	if o.Err != nil {
@@ -78,8 +57,8 @@ func (w *world) createLink(p *process, node *cluster.Node) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if p.alive.Err() == nil {
-		w.issued(p, node, o.Key)
-		w.books.links[o.Key] = link{url, o.Index, p.machine}
+		w.issued(p.machine, node, o.Key)
+		w.booksOf(p.machine).links[o.Key] = link{url, o.Index, p.machine}
 		w.result.Links++
 	}
 	return p.alive.Err()
@@ -93,39 +72,8 @@ func (w *world) takeKeys(p *process, node *cluster.Node) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if err == nil && p.alive.Err() == nil {
-		for key := range slices.Chunk(keys.Bytes, keys.Length) {
-			w.issued(p, node, string(key))
-		}
+		w.issued(p.machine, node, listOf(keys)...)
 	}
-}
-
-// issued judges a key that a client has received. The caller holds mu.
-func (w *world) issued(p *process, node *cluster.Node, key string) {
-	if id := node.Machine().ClusterID(); w.books.cluster == "" {
-		w.books.cluster = id
-	} else if id != "" && id != w.books.cluster {
-		w.violateLocked("one cluster", "%s issues keys as cluster %s, beside cluster %s", p.machine, id, w.books.cluster)
-	}
-	w.book(p.machine, key)
-	w.result.Keys++
-}
-
-// book records a key, which must be new. The caller holds mu.
-func (w *world) book(m *machine, key string) {
-	if before, twice := w.books.keys[key]; twice {
-		w.violateLocked("distinct keys", "%s issues %s, as did %s", m, key, before)
-	}
-
-	if !w.books.contest.includes(m) {
-		w.books.keys[key] = m.name + " at " + time.Since(w.began).String()
-	} else if w.books.contest.record(m, key) {
-		w.violateLocked("distinct keys", "%s issues %s twice after its recovery", m, key)
-	}
-}
-
-// forgive gives up the links that a recovery from this disk may lose.
-func (w *world) forgive(d *disk) {
-	w.locked(func() { maps.DeleteFunc(w.books.links, func(_ string, l link) bool { return l.index > d.applied }) })
 }
 
 // judgeStale checks that a stale node does not run for long. The caller holds mu.

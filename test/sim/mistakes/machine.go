@@ -1,15 +1,8 @@
 package mistakes
 
 import (
-	"encoding/json"
-	"errors"
-	"maps"
-	"math/rand/v2"
 	"net"
-	"path"
 	"time"
-
-	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -28,6 +21,8 @@ type machine struct {
 	ends     int       // of processes by themselves, since the admin started one
 	cut      bool      // from all other machines
 
+	// ownBooks is set while it serves a history of its own.
+	ownBooks *books
 	// reported is set if the last process that was refused has left no keys for the cluster to burn.
 	reported bool
 	// leased bounds the keys that its clients and its buffers have leased since the mistake began.
@@ -52,60 +47,6 @@ const (
 	stale   standing = "stale"   // it must end, and again at each start
 	apart   standing = "apart"   // another cluster, which clients do not use: it must not end
 )
-
-const dataDir = "/data"
-
-// disk implements cluster.Disk. It also records what its node must know.
-type disk struct {
-	files   *vfs.MemFS
-	applied uint64          // by the last process that has ended
-	starts  int             // of processes
-	knows   map[string]news // by node id
-}
-
-func newDisk() *disk { return (&disk{files: vfs.NewCrashableMem(), knows: map[string]news{}}).roomy() }
-
-func (d *disk) roomy() *disk {
-	d.files.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: 2 << 30, TotalBytes: 4 << 30})
-	return d
-}
-
-// copy is a snapshot of the volume, with all that was written.
-func (d *disk) copy() *disk {
-	c := *d
-	c.files = d.files.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rand.New(rand.NewPCG(0, 0))})
-	c.knows = maps.Clone(d.knows)
-	return c.roomy()
-}
-
-// remove deletes a file or folder. Without the sync, the next copy would have it again.
-func (d *disk) remove(name string) {
-	dir, err := d.files.OpenDir(path.Dir(name))
-	if err == nil {
-		err = errors.Join(d.files.RemoveAll(name), dir.Sync(), dir.Close())
-	}
-	if err != nil {
-		panic(err)
-	}
-}
-
-// id returns the id that its node has drawn for it, or "".
-func (d *disk) id() string {
-	f, err := d.files.Open(path.Join(dataDir, "node.json"))
-	if err != nil {
-		return ""
-	}
-	defer f.Close()
-	var name struct{ Disk string }
-	if err := json.NewDecoder(f).Decode(&name); err != nil {
-		panic(err)
-	}
-	return name.Disk
-}
-
-func (d *disk) Files() vfs.FS { return d.files }
-
-func (d *disk) OpenLog(dir string) (cluster.Log, error) { return cluster.OpenLog(d.files, dir, 32<<10) }
 
 // loopback is the default address of a node.
 const loopback = "127.0.0.1:9080"

@@ -3,6 +3,8 @@ package mistakes
 import (
 	"maps"
 	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
 )
 
 // The manual's procedures are no mistakes. But they reuse ids, and anything can happen between two steps.
@@ -105,7 +107,7 @@ func (a *admin) recoveryByTheBook() {
 	all, survivor := a.members, a.pick(a.voters())
 	a.upset(all...)
 	a.forgive(survivor.disk)
-	a.recover(survivor)
+	a.recoverInterrupted(survivor, cluster.Floors{})
 	a.members = []*machine{survivor}
 	a.start(survivor)
 	a.interrupt()

@@ -3,6 +3,7 @@ package mistakes
 import (
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -13,31 +14,79 @@ func (a *admin) recover(m *machine) { a.recoverWith(m, cluster.Floors{}, false) 
 
 // recoverWith is recover with --floor and --copy.
 func (a *admin) recoverWith(m *machine, floors cluster.Floors, isCopy bool) {
-	a.note("%s is recovered", m)
-	port := a.portOf(m)
-	defer port.Kill()
-
-	stopped, err := cluster.OpenStopped(cluster.Config{
-		NodeID:     m.id(),
-		DataDir:    dataDir,
-		Disk:       m.disk,
-		Network:    port,
-		CacheBytes: cacheBytes,
-		Logger:     m.cfg.Logger,
-	})
-	if err == nil {
-		if isCopy || stopped.IsCopy() {
-			stopped.DeclareCopy()
-		}
-		err = stopped.Recover(floors)
-		counts := stopped.KeyCounts()
-		a.locked(func() { m.recovered = counts })
-		err = errors.Join(err, stopped.Close())
-	}
-	if err != nil {
+	if _, err := a.runRecovery(a.newTool(m), floors, isCopy); err != nil {
 		a.fail("repair", "%s cannot be recovered: %v", m, err)
 	}
-	time.Sleep(poll + a.upTo(time.Second)) // no two recoveries have the same time
+}
+
+// recoverInterrupted is recoverWith, but the command may be interrupted and repeated.
+func (a *admin) recoverInterrupted(m *machine, floors cluster.Floors) {
+	a.repeatRecovery(m, floors, func() {})
+}
+
+// repair is recoverInterrupted for a damaged directory, whose node a supervisor may start before each
+// try. It returns the damage that the command has shown first.
+func (a *admin) repair(m *machine, floors cluster.Floors) cluster.Damage {
+	return a.repeatRecovery(m, floors, func() {
+		if a.oneIn(3) {
+			a.start(m)
+			time.Sleep(a.upTo(2 * time.Second))
+			a.kill(m)
+		}
+	})
+}
+
+// repeatRecovery runs the command until nothing interrupts it.
+func (a *admin) repeatRecovery(m *machine, floors cluster.Floors, beforeEach func()) (first cluster.Damage) {
+	for try := 0; ; try++ {
+		beforeEach()
+		t := a.newTool(m)
+		if a.oneIn(2) {
+			a.planInterruption(t)
+		}
+
+		damage, err := a.runRecovery(t, floors, false)
+		if damage != nil && first.Problem == "" {
+			first = *damage
+		}
+
+		// If an earlier try has got far enough, the command says so.
+		isDone := try > 0 && errors.Is(err, cluster.ErrRefused) && strings.Contains(err.Error(), "the only member already")
+		if err == nil || isDone {
+			return first
+		}
+		if !errors.Is(err, errInterrupted) {
+			a.fail("repair", "%s cannot be recovered: %v", m, err)
+		}
+	}
+}
+
+// runRecovery runs `kgs cluster recover` once. It returns the damage that the command has shown, or nil.
+func (a *admin) runRecovery(t *tool, floors cluster.Floors, isCopy bool) (*cluster.Damage, error) {
+	m := t.machine
+	a.note("%s is recovered, with the floor %q", m, floors.String())
+	defer time.Sleep(poll + a.upTo(time.Second)) // no two recoveries have the same time
+
+	stopped, err := cluster.OpenStopped(t.cfg)
+	if err != nil {
+		return nil, a.finish(t, err)
+	}
+	if isCopy || stopped.IsCopy() {
+		stopped.DeclareCopy()
+	}
+
+	// Neither a drill nor a repair that announces no cost may harm the cluster.
+	damage := stopped.Survivor().Damage
+	if stopped.FloorCosts(floors) != nil && slices.Contains(a.members, m) {
+		a.costs.allowAll()
+	}
+
+	t.block()
+	if err = stopped.Recover(floors); err == nil {
+		counts := stopped.KeyCounts()
+		a.locked(func() { m.recovered = counts })
+	}
+	return damage, a.finish(t, errors.Join(err, stopped.Close()))
 }
 
 // recoveries: the admin gives up all members but one, perhaps twice, or too early. The others return.

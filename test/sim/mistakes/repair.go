@@ -26,6 +26,7 @@ func (a *admin) awaitWhole() {
 		a.fail("repair", "the cluster of %v is not whole within %s: %v", a.members, repairedWithin, err)
 	}
 	a.stands(sound, a.members...)
+	a.noteVoters()
 	a.judgeMajority()
 	a.judgeLinks()
 }
@@ -124,8 +125,22 @@ func (a *admin) wipe(m *machine) {
 	if a.oneIn(2) {
 		a.requestRejoin(m)
 	}
-	var err error
-	if !awaitEach(time.Second, repairedWithin, func() bool {
+	if !a.isOrdinaryRejoin(m) {
+		a.costs.mayBurn = true
+	}
+	a.awaitRejoin(m)
+}
+
+// awaitRejoin repeats the rejoin of a stopped machine until it succeeds. The first try may be killed.
+func (a *admin) awaitRejoin(m *machine) {
+	err := errInterrupted
+	if m.disk.memory != nil && a.oneIn(3) {
+		t := a.newTool(m)
+		a.planInterruption(t)
+		err = a.runRejoin(t)
+	}
+
+	if err != nil && !awaitEach(time.Second, repairedWithin, func() bool {
 		err = a.tryRejoin(m)
 		return err == nil
 	}) {
@@ -136,18 +151,17 @@ func (a *admin) wipe(m *machine) {
 
 // requestRejoin does what `kgs cluster rejoin` does on a stopped machine.
 func (a *admin) requestRejoin(m *machine) {
-	_, err := cluster.RequestRejoin(cluster.Config{DataDir: dataDir, Disk: m.disk, CacheBytes: cacheBytes})
+	_, err := cluster.RequestRejoin(m.disk.mount(m.cfg))
 	if err != nil {
 		a.fail("repair", "%s cannot be prepared to rejoin: %v", m, err)
 	}
 }
 
-func (a *admin) tryRejoin(m *machine) error {
-	cfg, port := m.cfg, a.portOf(m)
-	defer port.Kill()
-	cfg.Disk, cfg.Network = m.disk, port
-	_, err := cluster.Rejoin(context.Background(), cfg)
-	return err
+func (a *admin) tryRejoin(m *machine) error { return a.runRejoin(a.newTool(m)) }
+
+func (a *admin) runRejoin(t *tool) error {
+	_, err := cluster.Rejoin(context.Background(), t.cfg)
+	return a.finish(t, err)
 }
 
 // removeSuccessor follows the advice for a disk from before its node was replaced. That disk must not displace the

@@ -66,11 +66,7 @@ func (w *world) acquaint(connected []*process) {
 // witnesses returns the sound members that know more about the node of a stopped machine than its disk holds.
 func (a *admin) witnesses(m *machine) []*machine {
 	var last uint64 // stays 0 if the disk has no log that can be read
-	if stopped, err := cluster.OpenStopped(cluster.Config{
-		DataDir:    dataDir,
-		Disk:       m.disk.copy(),
-		CacheBytes: cacheBytes,
-	}); err == nil {
+	if stopped, err := cluster.OpenStopped(m.disk.copy().mount(cluster.Config{})); err == nil {
 		last = stopped.Survivor().LastIndex
 		stopped.Close()
 	}

@@ -27,7 +27,8 @@ type world struct {
 	mu       sync.Mutex
 	machines []*machine
 	together map[[2]*process]time.Time // since when, see watch
-	books    books
+	books    *books
+	names    int  // see newName
 	excused  bool // see excuse
 	result   Result
 }
@@ -89,8 +90,8 @@ func (w *world) newProcess(m *machine) (*process, cluster.Config) {
 	p.alive, p.kill = context.WithCancel(context.Background())
 	m.process = p
 
-	cfg := m.cfg
-	cfg.Network, cfg.Disk = p.port, m.disk
+	cfg := m.disk.mount(m.cfg)
+	cfg.Network = p.port
 	return p, cfg
 }
 
