@@ -17,7 +17,7 @@ type bug struct {
 
 type edit struct{ file, old, new string }
 
-var bugs = slices.Concat(assorted, conditions, heldKeys, heldKeysInFaults, keys, oneLog, redemptions, restoredLinks, syncs, unguarded)
+var bugs = slices.Concat(assorted, conditions, heldKeys, heldKeysInFaults, keys, lostEntries, oneLog, redemptions, restoredLinks, syncs, unguarded)
 
 var assorted = []bug{
 	{
