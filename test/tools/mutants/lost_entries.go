@@ -16,7 +16,7 @@ var lostEntries = []bug{
 	{
 		name:    "gap-drops-links",
 		words:   "a link behind a lost log entry is refused, because its lease has another id now",
-		edits:   []edit{{"fsm/internal/core/keytable/bind.go", "	case t.tx.BehindGap:\n", "	case false:\n"}},
+		edits:   []edit{{"fsm/internal/core/keytable/bind.go", "	case t.tx.BehindGap && ", "	case false && "}},
 		pkg:     "./fsm",
 		run:     "TestP1_EntriesBehindAGap",
 		profile: sim.Mistakes,
@@ -24,7 +24,7 @@ var lostEntries = []bug{
 	{
 		name:    "gap-refuses-leases",
 		words:   "a lease does not count if a lost log entry has generated its keys",
-		edits:   []edit{{"fsm/internal/core/keytable/lease.go", "	if t.tx.BehindGap {\n", "	if false {\n"}},
+		edits:   []edit{{"fsm/internal/core/keytable/lease.go", "	if t.tx.BehindGap && ", "	if false && "}},
 		pkg:     "./fsm",
 		run:     "TestP1_EntriesBehindAGap|TestALeaseBehindAGapAddsALostTier",
 		profile: sim.Mistakes,
@@ -49,7 +49,7 @@ var lostEntries = []bug{
 	{
 		name:    "old-copy-keeps-silent",
 		words:   "a directory that has served apart reports nothing, unless it is forced or has lost a split brain",
-		edits:   []edit{{"cluster/internal/admin/recovery/apart.go", "!mustReport && why.Has(identity.OtherCluster) {", "!mustReport {"}},
+		edits:   []edit{{"cluster/internal/admin/recovery/apart.go", "	case end == nil:\n", "	case !id.IsRejoinForced():\n		return false\n	case end == nil:\n"}},
 		pkg:     "./test/cluster/membership",
 		run:     "TestP1_AnOldCopyReportsItsKeys",
 		profile: sim.Mistakes,
@@ -57,7 +57,7 @@ var lostEntries = []bug{
 	{
 		name:    "every-rejoin-reports",
 		words:   "an ordinary rejoin burns the keys that the leader has released since",
-		edits:   []edit{{"cluster/internal/admin/recovery/apart.go", "	if !mustReport {\n", "	if false {\n"}},
+		edits:   []edit{{"cluster/internal/admin/recovery/apart.go", "	if hash, isKnown := cluster.EntryHashes[end.last.index]; isKnown && bytes.Equal(hash, end.last.hash) {\n		return false\n", "	if true {\n		return true\n"}},
 		pkg:     "./test/cluster/membership",
 		run:     "TestP14_AnOrdinaryRejoinCostsNothing",
 		profile: sim.Mistakes,
