@@ -1,7 +1,8 @@
 # A cluster of three containers on one machine, with TLS and tokens, from the
 # repository's root (the nodes run as user 65532, and read their keys):
 #   kgs tls init --dir deploy/tls --nodes n1,n2,n3 && sudo chown 65532 deploy/tls/n?.key
-#   kgs token generate >deploy/tls/admin.token && chmod 644 deploy/tls/admin.token
+#   [ -s deploy/tls/admin.token ] || kgs token generate >deploy/tls/admin.token
+#   chmod 644 deploy/tls/admin.token
 #   echo ADMIN_TOKEN_FILE=tls/admin.token >>deploy/.env
 #   docker compose -f deploy/compose.yaml up --build
 # Only you can open deploy/tls, so other users cannot read the token. Without ADMIN_TOKEN_FILE,

@@ -9,6 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // An operator can supply the first admin token in the settings of the nodes. Only a leader uses its
@@ -31,7 +32,10 @@ func (a Admin) registerSupplied(ctx context.Context) (registered bool, err error
 		return false, nil
 	}
 
-	op := &pb.CreateToken{Role: pb.Role_ADMIN, Name: adminTokenName, Supplied: true}
+	// A new cluster keeps the first command set until all its nodes have answered, and one may have
+	// died. Such a cluster has revoked no token, so it needs none of the checks for supplied ones.
+	isNew := a.Dir.Machine.Version() == cmdset.First
+	op := &pb.CreateToken{Role: pb.Role_ADMIN, Name: adminTokenName, Supplied: !isNew}
 	cmd := Create(a.Supplied, op)
 	if err := propose.CheckSupported(a.Dir.Machine, cmd); err != nil {
 		return false, err
@@ -85,7 +89,7 @@ func (a Admin) warnIfUnused() {
 	case revoked:
 		a.Log.Warn("the token of --admin-token-file was revoked, and stays revoked: replace it, because a new cluster would accept it", "id", id)
 	default:
-		a.Log.Warn("the token of --admin-token-file is not in use, because the cluster already has an admin token: "+
-			"an admin can add it with 'kgs token create --role admin --from-file FILE'", "id", id)
+		a.Log.Warn("the token of --admin-token-file is not in use: it has expired, or the cluster had another admin token first; "+
+			"supply that one, or remove the setting", "id", id)
 	}
 }

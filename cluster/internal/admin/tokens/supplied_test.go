@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -26,8 +27,20 @@ func (g *leader) wantLogged(text string) {
 	g.logged.Reset()
 }
 
+// A founder has died, so the others stay at the first command set.
+func TestANewClusterTakesTheSuppliedTokenAtOnce(t *testing.T) {
+	withLeader(t, func(t *testing.T, g *leader) {
+		g.supplied = fsm.NewToken()
+		g.open()
+		g.wantNone()
+		g.wantRole(g.supplied, pb.Role_ADMIN)
+	})
+}
+
 func TestASuppliedTokenWaitsForTheUpgrade(t *testing.T) {
 	withLeader(t, func(t *testing.T, g *leader) {
+		older := &pb.RaiseVersion{Version: cmdset.SuppliedTokens - 1}
+		g.log.Must(&pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: older}})
 		g.supplied = fsm.NewToken()
 		g.open()
 		g.wantNone()
@@ -54,7 +67,7 @@ func TestASuppliedTokenAddsNoAdminToARunningCluster(t *testing.T) {
 		g.open()
 		g.wantNone()
 		g.wantRole(g.supplied, pb.Role_NO_ROLE)
-		g.wantLogged("already has an admin token")
+		g.wantLogged("had another admin token first")
 	})
 }
 

@@ -56,10 +56,14 @@ func newListedJSON(code fsm.ListedCode) client.ListedCode {
 	}
 }
 
-// parseCodeQuery refuses an empty take or state. It may come from an unset variable, and would
+// parseCodeQuery refuses an empty take, label or state. It may come from an unset variable, and would
 // reveal all codes to a script that wants a few.
 func parseCodeQuery(params url.Values) (q fsm.CodeListQuery, err error) {
 	q.Label = params.Get("label")
+	if params.Has("label") && q.Label == "" {
+		return q, problem.Field("label").Invalidf("want a label; leave it out to list all codes")
+	}
+
 	q.Limit, err = request.PageLimitUpTo(params, maxCodesPerPage)
 	if err != nil {
 		return q, err

@@ -61,7 +61,7 @@ var advice = map[string]string{
 	"token_not_found":    "'kgs token list' shows the ids",
 	"token_revoked":      "put a new one from 'kgs token generate' into its file",
 	"token_expired":      "put a new one from 'kgs token generate' into its file",
-	"token_exists":       "a token never changes, so use a new one from 'kgs token generate'",
+	"token_exists":       "a token never changes, so use a new one from 'kgs token generate', and revoke the old one with 'kgs token revoke ID'",
 	"webhook_exists":     "'kgs webhooks update' changes its settings, and 'kgs webhooks rotate' its secret",
 	"restore_not_found":  "'kgs snapshot status' shows the ids",
 	"node_not_found":     "'kgs cluster status' shows the members",
