@@ -44,6 +44,12 @@ func TestP11_AClusterSeesWhichChangesOfCodesItLacks(t *testing.T) {
 		usesOwnBatchOften(d, codes)
 	}
 
+	redeemsLast := func(d *driver, codes []string) { d.ok(redeem(codes[2], "order-4")) }
+	hidesAndRedeemsLast := func(d *driver, codes []string) {
+		hidesARedemption(d, codes)
+		redeemsLast(d, codes)
+	}
+
 	for name, c := range map[string]struct {
 		apart   side
 		cluster side
@@ -56,6 +62,7 @@ func TestP11_AClusterSeesWhichChangesOfCodesItLacks(t *testing.T) {
 		"a refund in the cluster":         {nothing, refunds, false},
 		"a refunded redemption":           {redeemsAndRefunds, nothing, false},
 		"a redemption before many others": {hidesARedemption, nothing, true},
+		"a repeated one after them":       {hidesAndRedeemsLast, redeemsLast, true},
 		"many common redemptions":         {hidesARedemption, hidesARedemption, false},
 		"a revoked code":                  {revokesCode, nothing, true},
 		"a code of a revoked batch":       {revokesCode, revokesBatch, false},

@@ -23,9 +23,16 @@ func IsChange(cmd *pb.Command) bool {
 	return true
 }
 
-// burnsKeys reports whether a command is a recovery, sets a floor, or has the report of another history.
-// A restore burns keys too, but its new state is durable at once.
-func burnsKeys(cmd *pb.Command) bool {
-	hasFloor := cmd.GetUpdateKeyspace().GetFloor() > 0 || cmd.GetCreateKeyspace().GetFloor() > 0
-	return hasFloor || cmd.GetRecoverCluster() != nil || cmd.GetBurnKeys() != nil
+// reshapesKeys reports whether a command has changed which keys later leases can get, in another way than
+// by generating, leasing or excluding them. A restore does that too, but its new state is durable at once.
+func reshapesKeys(cmd *pb.Command, result *pb.Result) bool {
+	switch op := cmd.Op.(type) {
+	case *pb.Command_CreateKeyspace:
+		return result.Count > 0 || op.CreateKeyspace.GetFloor() > 0
+	case *pb.Command_GrowKeyspace:
+		return result.Count > 0
+	case *pb.Command_UpdateKeyspace, *pb.Command_BurnKeys, *pb.Command_RecoverCluster:
+		return result.Code == pb.Code_OK
+	}
+	return false
 }

@@ -40,7 +40,7 @@ type Machine struct {
 	chains chainRing
 	failed error // sticky: after an error, the machine applies nothing
 
-	hasBurned bool // see flushBurn
+	isReshaped bool // see flushIfReshaped
 
 	// The parts. Each says which of its methods readers may call.
 	dedup    *dedup.Filter

@@ -190,6 +190,18 @@ func (db *DB) Flush() error {
 	return s.flush()
 }
 
+// StartFlush is Flush, but does not wait for the disk. If the flush fails later, Err says so.
+func (db *DB) StartFlush() error {
+	s, err := db.acquire()
+	if err != nil {
+		return err
+	}
+	defer s.unref()
+
+	_, err = s.startFlush()
+	return err
+}
+
 // Err returns why the store accepts no writes (ErrFailed or ErrClosed), or nil if it does.
 func (db *DB) Err() error {
 	if s := db.current.Load(); s != nil {

@@ -182,11 +182,7 @@ func (s *state) apply(b pebbleBatch) error {
 // flush makes everything committed so far durable. Concurrent commits only wait while Pebble
 // switches to a new memtable.
 func (s *state) flush() error {
-	var flushed <-chan struct{}
-	err := s.guard(func() (err error) {
-		flushed, err = asDB(s.pdb).AsyncFlush()
-		return err
-	})
+	flushed, err := s.startFlush()
 	if err != nil {
 		return err
 	}
@@ -197,6 +193,18 @@ func (s *state) flush() error {
 	case <-s.failure.done:
 		return s.failure.Err()
 	}
+}
+
+// startFlush begins a flush, and returns a channel that is closed at its end.
+func (s *state) startFlush() (flushed <-chan struct{}, err error) {
+	var started <-chan struct{}
+	if err := s.guard(func() (err error) {
+		started, err = asDB(s.pdb).AsyncFlush()
+		return err
+	}); err != nil {
+		return nil, err
+	}
+	return started, nil
 }
 
 // close closes the Pebble instance; all references must have been released. A failed instance

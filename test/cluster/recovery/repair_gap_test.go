@@ -35,6 +35,7 @@ func TestP11_ARepairGivesNoCodeToAnotherBatch(t *testing.T) {
 		gifts := sixDigits("gifts")
 		gifts.Redeemable = true
 		harness.MustCreateKeyspace(t, n, gifts)
+		harness.MustCreateKeyspace(t, n, sixDigits("flyers"))
 
 		// The second batch is damaged. The third is asked for twice, and a link follows it.
 		issue := func(label string, uses uint64) string {
@@ -43,7 +44,6 @@ func TestP11_ARepairGivesNoCodeToAnotherBatch(t *testing.T) {
 		}
 		kept, damaged, later := issue("first", 3), issue("single-use", 1), issue("newsletter", 500)
 		issue("newsletter", 500)
-		harness.MustCreateKeyspace(t, n, sixDigits("flyers"))
 		link := harness.MustCreate(t, n, &pb.CreateLink{Keyspace: "flyers", Link: &pb.Link{Url: "http://example.com/"}})
 		kill(c, "n1")
 		check.NoError(t, garble(logFiles, "single-")(c.Dir("n1")))
@@ -115,46 +115,36 @@ func TestP3_ALinkKeepsAKeyFromTheDamagedLease(t *testing.T) {
 	})
 }
 
-func TestARepairNamesTheFloorOfALostKeySpace(t *testing.T) {
+// Without each of these commands, a repair would not know where the later keys lie.
+func TestP1_TheShapeOfAKeySpaceSurvivesTheLossOfTheLog(t *testing.T) {
 	t.Parallel()
-	check.Bubble(t, func(t *testing.T) {
-		c := harness.Start(t, 1, nil)
-		c.WaitNewestCommands(t)
-		n := c.Node("n1")
-		harness.MustCreateKeyspace(t, n, sixDigits("orders"))
-		for range 3 {
-			harness.MustTakeOf(t, n, "orders", 70_000)
-		}
-		harness.MustCreate(t, n, &pb.CreateLink{Keyspace: "orders", Link: &pb.Link{Url: "http://example.com/"}})
-		kill(c, "n1")
-		check.NoError(t, garble(logFiles, "orders")(c.Dir("n1")))
+	for name, change := range map[string]cluster.KeyspaceChange{
+		"its creation": {},
+		"a floor":      {Name: "orders", Floor: 500_000},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			check.Bubble(t, func(t *testing.T) {
+				c := harness.Start(t, 1, nil)
+				c.WaitNewestCommands(t)
+				n := c.Node("n1")
+				check.NoError(t, n.Snapshot())
+				harness.MustCreateKeyspace(t, n, sixDigits("orders"))
+				if change.Name != "" {
+					check.Must(n.ChangeKeyspace(harness.Patient(t), change, nil))
+				}
+				time.Sleep(time.Second)
+				keys, _ := harness.MustTakeOf(t, n, "orders", 1)
+				kill(c, "n1")
 
-		lost := repairNode(t, c.Config("n1")).Lost
-		check.Contains(t, lost, `the key space "orders", which has issued about 2`)
-		check.Contains(t, lost, `to "http://example.com/", unless it was refused at the time too: no such key space`)
-	})
-}
+				stopped := openDamaged(t, c.Config("n1"), lose("raft"))
+				check.NoError(t, stopped.Recover(cluster.Floors{}), stopped.Close())
 
-// Only the floor's own entry says that the next keys lie above it.
-func TestP1_AFloorSurvivesTheLossOfTheLog(t *testing.T) {
-	t.Parallel()
-	check.Bubble(t, func(t *testing.T) {
-		c := harness.Start(t, 1, nil)
-		c.WaitNewestCommands(t)
-		n := c.Node("n1")
-		harness.MustCreateKeyspace(t, n, sixDigits("orders"))
-		check.NoError(t, n.Snapshot())
-		_, err := n.ChangeKeyspace(harness.Patient(t), cluster.KeyspaceChange{Name: "orders", Floor: 500_000}, nil)
-		check.NoError(t, err)
-		keys, _ := harness.MustTakeOf(t, n, "orders", 1)
-		kill(c, "n1")
-
-		stopped := openDamaged(t, c.Config("n1"), lose("raft"))
-		check.NoError(t, stopped.Recover(cluster.Floors{}), stopped.Close())
-
-		state := check.Must(c.Restart("n1").Key(harness.Patient(t), cluster.Linearizable, "orders", keys[0]))
-		check.Equal(t, state.Row.GetPurpose(), pb.Purpose_BLOCKED)
-	})
+				state := check.Must(c.Restart("n1").Key(harness.Patient(t), cluster.Linearizable, "orders", keys[0]))
+				check.Equal(t, state.Row.GetPurpose(), pb.Purpose_BLOCKED)
+			})
+		})
+	}
 }
 
 // A directory without a name may be that of a former member. Each obstacle fails one write of the repair.

@@ -32,9 +32,9 @@ var lostEntries = []bug{
 	{
 		name:    "floor-not-flushed",
 		words:   "only the log knows of a floor, so a repair that loses the entry burns too little",
-		edits:   []edit{{"fsm/apply.go", "	if !m.hasBurned {\n", "	if true {\n"}},
+		edits:   []edit{{"fsm/apply.go", "	if !m.isReshaped {\n", "	if true {\n"}},
 		pkg:     "./test/cluster/recovery",
-		run:     "TestP1_AFloorSurvivesTheLossOfTheLog",
+		run:     "TestP1_TheShapeOfAKeySpaceSurvivesTheLossOfTheLog",
 		profile: sim.Mistakes,
 	},
 	{

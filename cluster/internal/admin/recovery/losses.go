@@ -24,54 +24,98 @@ func (s *Stopped) describeLosses(gaps []repair.Gap) string {
 		return ""
 	}
 
-	found := losses{keys: map[string]uint64{}}
-	found.err = s.dir.Machine.ResultsAfter(s.unapplied(), found.addEntry)
-
 	var entries []string
 	for _, gap := range gaps {
-		if gap.First == gap.Last {
-			entries = append(entries, fmt.Sprintf("log entry %d", gap.First))
-		} else {
-			entries = append(entries, fmt.Sprintf("log entries %d to %d", gap.First, gap.Last))
-		}
+		entries = append(entries, s.describeGap(gap))
 	}
+
+	found := losses{positions: map[string]uint64{}}
+	found.err = s.dir.Machine.ResultsAfter(s.unapplied(), found.addEntry)
 	return strings.Join(slices.Concat(shortened(entries, "ranges of log entries"), found.lines()), "\n")
 }
+
+// describeGap names the entries of a gap, and their time. On a quiet node, that can be days before the
+// last write.
+func (s *Stopped) describeGap(gap repair.Gap) string {
+	entries := fmt.Sprintf("log entries %d to %d", gap.First, gap.Last)
+	if gap.First == gap.Last {
+		entries = fmt.Sprintf("log entry %d", gap.First)
+	}
+
+	after := cmp.Or(gap.After, s.dir.Machine.Clock().UnixMilli())
+	before := cmp.Or(gap.Before, time.Now().UnixMilli())
+	return fmt.Sprintf("%s, from between %s and %s UTC: repeat the writes of that time, above all revocations and exclusions",
+		entries, formatTime(after), formatTime(before))
+}
+
+func formatTime(millis int64) string { return time.UnixMilli(millis).UTC().Format(time.DateTime) }
 
 // losses collects the readable commands behind a gap that no longer have their effect.
 type losses struct {
 	batches []string
 	links   []string
-	keys    map[string]uint64 // the leased keys of each key space whose creation is lost
-	err     error             // why the trial run ended early
+	err     error // why the trial run ended early
+
+	// positions counts the leased and excluded keys of each key space whose creation is lost. That is
+	// rare, because a node flushes its state after a creation. Releases up to 0.12.0 do not.
+	positions map[string]uint64
 }
 
 func (l *losses) addEntry(index uint64, entry *pb.Entry, results []*pb.Result) {
-	for i, result := range results {
-		isRetry := result.Index != index // it has the result of its first attempt
-		if entry.BehindGap && !isRetry {
-			l.add(entry.Commands[i], result, time.UnixMilli(entry.Time))
+	if !entry.BehindGap {
+		return
+	}
+
+	for i, c := range entry.Commands {
+		// A retry has the result of its first attempt. Of a lease, the last attempt counts instead.
+		if isRetry := results[i].Index != index; !isRetry || c.GetLease() != nil {
+			l.countPositions(c, results[i])
+			l.addBatch(c.GetTakeCodes(), results[i], entry.Time)
+			l.addLink(c.GetCreateLink(), results[i])
 		}
 	}
 }
 
-func (l *losses) add(c *pb.Command, result *pb.Result, at time.Time) {
-	batch, lease := c.GetTakeCodes(), c.GetLease()
-	lacksKeyspace := result.Code == pb.Code_KEYSPACE_NOT_FOUND
-	if batch != nil && (result.Code == pb.Code_OK || lacksKeyspace) {
-		l.batches = append(l.batches, fmt.Sprintf("the batch of %s codes in %q with the label %q, issued at %s UTC",
-			numtext.Grouped(batch.Count), batch.Keyspace, batch.Label, at.UTC().Format(time.DateTime)))
+func (l *losses) countPositions(c *pb.Command, result *pb.Result) {
+	lease, batch, exclusion := c.GetLease(), c.GetTakeCodes(), c.GetExcludeKeys()
+	name := cmp.Or(lease.GetKeyspace(), batch.GetKeyspace(), exclusion.GetKeyspace())
+	_, wasMissing := l.positions[name]
+	isMissing := name != "" && result.Code == pb.Code_KEYSPACE_NOT_FOUND
+
+	if (wasMissing || isMissing) && !lease.GetRetried() {
+		l.positions[name] += lease.GetCount() + batch.GetCount() + uint64(len(exclusion.GetKeys()))
 	}
-	if (batch != nil || lease != nil) && lacksKeyspace && !lease.GetRetried() {
-		l.keys[cmp.Or(batch.GetKeyspace(), lease.GetKeyspace())] += batch.GetCount() + lease.GetCount()
+}
+
+// addBatch lists a batch of codes, unless its own terms have caused a refusal. batch may be nil.
+func (l *losses) addBatch(batch *pb.TakeCodes, result *pb.Result, millis int64) {
+	if batch == nil {
+		return
 	}
 
+	line := fmt.Sprintf("the batch of %s codes in %q with the label %q, issued at %s UTC",
+		numtext.Grouped(batch.Count), batch.Keyspace, batch.Label, formatTime(millis))
+	switch result.Code {
+	case pb.Code_OK, pb.Code_KEYSPACE_NOT_FOUND:
+		l.batches = append(l.batches, line)
+	case pb.Code_NOT_ENOUGH_UNUSED:
+		l.batches = append(l.batches, line+", unless too few codes were left")
+	}
+}
+
+// addLink lists a new link that the repair does not create. link may be nil.
+func (l *losses) addLink(link *pb.CreateLink, result *pb.Result) {
 	// A link without a key is only a first attempt, which the leader has repeated.
-	link := c.GetCreateLink()
 	key := cmp.Or(link.GetAlias(), link.GetTakenKey(), link.GetGenerated().GetKey())
-	if key != "" && result.Code != pb.Code_OK && !slices.Contains(repeatedByLeader, result.Code) {
-		l.links = append(l.links, fmt.Sprintf("the link %q to %q, unless it was refused at the time too: %v",
-			fsm.LinkName(fsm.LinkID(link.Domain, key)), link.GetLink().GetUrl(), fsm.ResultError(result)))
+	if key == "" || slices.Contains(repeatedByLeader, result.Code) {
+		return
+	}
+
+	line := fmt.Sprintf("the link %q to %q", fsm.LinkName(fsm.LinkID(link.Domain, key)), link.GetLink().GetUrl())
+	if result.Code != pb.Code_OK {
+		l.links = append(l.links, fmt.Sprintf("%s, unless it was refused at the time too: %v", line, fsm.ResultError(result)))
+	} else if result.Found && link.Generated != nil {
+		l.links = append(l.links, fmt.Sprintf("%s, unless its caller got the equal link %q", line, fsm.LinkName(result.Key)))
 	}
 }
 
@@ -80,9 +124,9 @@ var repeatedByLeader = []pb.Code{pb.Code_GENERATED_KEY_BOUND, pb.Code_URLS_NOT_I
 
 func (l *losses) lines() []string {
 	lines := slices.Concat(shortened(l.batches, "batches"), shortened(l.links, "links"))
-	for _, name := range slices.Sorted(maps.Keys(l.keys)) {
-		lines = append(lines, fmt.Sprintf("the key space %q, which has issued about %s keys in the readable entries: create it again with the same settings, "+
-			"and with a --floor of that number plus a tenth of all its keys, for the lost entries", name, numtext.Grouped(l.keys[name])))
+	for _, name := range slices.Sorted(maps.Keys(l.positions)) {
+		lines = append(lines, fmt.Sprintf("the key space %q, which has used about %s keys in the readable entries: create it again with the same settings, "+
+			"and with a --floor of that number plus a tenth of all its keys; then repeat its exclusions", name, numtext.Grouped(l.positions[name])))
 	}
 	if l.err != nil {
 		lines = append(lines, fmt.Sprintf("perhaps more, because the later entries cannot be tried: %v", l.err))

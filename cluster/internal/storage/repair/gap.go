@@ -25,9 +25,14 @@ import (
 type Gap struct {
 	First uint64
 	Last  uint64
+
+	// The times of the readable entries around the gap, in Unix milliseconds. One is 0 if the log
+	// has no such entry beyond the state.
+	After  int64
+	Before int64
 }
 
-// tail is the entries with commands from the first gap on, in the order of the log.
+// tail is entries with commands from the end of the log, in their order there.
 type tail []tailEntry
 
 type tailEntry struct {
@@ -41,10 +46,15 @@ func (p *Plan) markBehindGap(machine *fsm.Machine) error {
 		return nil
 	}
 
-	behind, err := p.readTail(p.Gaps[0].First)
+	all, err := p.readTail()
 	if err != nil {
 		return err
 	}
+	for i := range p.Gaps {
+		all.date(&p.Gaps[i])
+	}
+
+	behind := slices.DeleteFunc(all, func(entry tailEntry) bool { return entry.index < p.Gaps[0].First })
 	for _, entry := range behind {
 		entry.BehindGap = true
 		entry.Version = fsm.Version // an older build would ignore the mark, so it must stop here
@@ -60,6 +70,18 @@ func (p *Plan) markBehindGap(machine *fsm.Machine) error {
 	return p.writeTail(behind)
 }
 
+// date sets the times of a gap.
+func (t tail) date(gap *Gap) {
+	for _, entry := range t {
+		if entry.index < gap.First {
+			gap.After = entry.Time
+		} else if entry.index > gap.Last {
+			gap.Before = entry.Time
+			return
+		}
+	}
+}
+
 // commands returns all commands of the entries.
 func (t tail) commands() (all []*pb.Command) {
 	for _, entry := range t {
@@ -68,23 +90,35 @@ func (t tail) commands() (all []*pb.Command) {
 	return all
 }
 
-// markRetriedLeases marks the leases after which the leader has added keys, and leased again. That is
-// what a leader does if a lease is refused. Counting both leases would burn their keys twice.
+// markRetriedLeases marks the leases that the leader has repeated, as it does after a refusal. Counting
+// both attempts would burn their keys twice.
 func (t tail) markRetriedLeases() {
-	latest := map[string]*pb.Lease{} // by key space
-	hasAdded := map[string]bool{}    // since that lease
+	// The attempts for a caller have the same request id. The leader's own leases have none, but follow
+	// one another, with a command that adds keys between two attempts.
+	type attemptID struct {
+		space        string
+		session, seq uint64
+	}
+	latest := map[attemptID]*pb.Lease{}
+	hasAdded := map[string]bool{} // by key space, since the leader's last own lease
+
 	for _, c := range t.commands() {
 		if space := cmp.Or(c.GetGenerate().GetKeyspace(), c.GetGrowKeyspace().GetKeyspace()); space != "" {
 			hasAdded[space] = true
 		}
 
-		if lease := c.GetLease(); lease != nil {
-			space := cmp.Or(lease.Keyspace, fsm.DefaultKeyspace)
-			if before := latest[space]; before != nil && hasAdded[space] {
-				before.Retried = true
-			}
-			latest[space] = lease
-			hasAdded[space] = false
+		lease := c.GetLease()
+		if lease == nil {
+			continue
+		}
+
+		id := attemptID{cmp.Or(lease.Keyspace, fsm.DefaultKeyspace), c.Request.GetSession(), c.Request.GetSeq()}
+		if before := latest[id]; before != nil && (c.Request != nil || hasAdded[id.space]) {
+			before.Retried = true
+		}
+		latest[id] = lease
+		if c.Request == nil {
+			hasAdded[id.space] = false
 		}
 	}
 }
@@ -148,13 +182,9 @@ func (p *Plan) entries() iter.Seq[fsm.LogEntry] {
 	}
 }
 
-// readTail decodes the entries of p.Log that have commands, from an index on.
-func (p *Plan) readTail(from uint64) (t tail, err error) {
+// readTail decodes the entries of p.Log that have commands.
+func (p *Plan) readTail() (t tail, err error) {
 	for stored := range p.entries() {
-		if stored.Index < from {
-			continue
-		}
-
 		entry := tailEntry{Entry: &pb.Entry{}, index: stored.Index}
 		if err := proto.Unmarshal(stored.Data, entry.Entry); err != nil {
 			return nil, fmt.Errorf("log entry %d: %w", stored.Index, err)

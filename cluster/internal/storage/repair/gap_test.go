@@ -12,7 +12,7 @@ import (
 )
 
 func creating(index uint64, links ...*pb.CreateLink) raft.Log {
-	entry := &pb.Entry{Version: 1}
+	entry := &pb.Entry{Version: 1, Time: int64(1000 * index)}
 	for _, link := range links {
 		entry.Commands = append(entry.Commands, &pb.Command{Op: &pb.Command_CreateLink{CreateLink: link}})
 	}
@@ -38,7 +38,7 @@ func TestP3_ALinkBehindAGapKeepsTheKeyThatTheLeaderChose(t *testing.T) {
 	}}, &members{}))
 	check.NoError(t, p.markBehindGap(nil))
 
-	check.DeepEqual(t, p.Gaps, []Gap{{First: 2, Last: 2}})
+	check.DeepEqual(t, p.Gaps, []Gap{{First: 2, Last: 2, After: 1000, Before: 3000}})
 	check.Equal(t, entryAt(p, 1).BehindGap, false)
 	check.Equal(t, len(entryAt(p, 1).Commands), 1)
 
@@ -69,5 +69,21 @@ func TestANewTermBehindDamageMayHideAGap(t *testing.T) {
 			}}, known))
 			check.DeepEqual(t, p.Gaps, c.want)
 		})
+	}
+}
+
+// Two callers are refused, and so is the leader's own lease. All three are repeated once there are keys.
+func TestOnlyTheLastAttemptOfALeaseCounts(t *testing.T) {
+	lease := func(request *pb.RequestID) *pb.Command {
+		return &pb.Command{Request: request, Op: &pb.Command_Lease{Lease: &pb.Lease{Keyspace: "orders"}}}
+	}
+	ann, bob := &pb.RequestID{Session: 1, Seq: 1}, &pb.RequestID{Session: 1, Seq: 2}
+	generate := &pb.Command{Op: &pb.Command_Generate{Generate: &pb.Generate{Keyspace: "orders"}}}
+	commands := []*pb.Command{lease(ann), lease(bob), lease(nil), generate, lease(bob), lease(ann), lease(nil), lease(nil)}
+
+	tail{{Entry: &pb.Entry{Commands: commands}}}.markRetriedLeases()
+
+	for i, c := range commands {
+		check.Equal(t, c.GetLease().GetRetried(), i < 3)
 	}
 }

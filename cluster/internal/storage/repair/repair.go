@@ -126,7 +126,7 @@ func Examine(d Dir) (*Plan, error) {
 // DropChecks removes from the entries the hash of the state before them. It cannot match behind
 // a gap, or if the leader's state was wrong.
 func (p *Plan) DropChecks() error {
-	all, err := p.readTail(0)
+	all, err := p.readTail()
 	if err != nil {
 		return err
 	}

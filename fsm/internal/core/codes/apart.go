@@ -76,10 +76,11 @@ func (r Reader) Lacks(report *pb.CodeReport) (lacks bool, err error) {
 	return lacks, err
 }
 
-// hasRedemption reports whether a reported row is a redemption that this table has too.
+// hasRedemption reports whether a reported row is a redemption from the common past of both histories.
+// A shop may have repeated a later one in this history, but then the times differ.
 func (l *ledger) hasRedemption(row *pb.CodeRow) bool {
-	_, ok := l.rows.Get(store.Codes, row.Key)
-	return ok && row.Key[0] == redemptionRows
+	own, theirs := &pb.Redemption{}, &pb.Redemption{}
+	return row.Key[0] == redemptionRows && l.read(row.Key, own) && proto.Unmarshal(row.Value, theirs) == nil && own.Time == theirs.Time
 }
 
 // lacks is [Reader.Lacks] for one well-formed row.

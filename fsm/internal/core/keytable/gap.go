@@ -21,6 +21,9 @@ import (
 //     A lease counts even if its key space lacks the keys, or is retired.
 //   - A new link or a release names its keys itself, so it applies whichever lease has them now.
 //
+// The creation of a key space or a floor cannot be guessed like this, so the state machine flushes its
+// state after those.
+//
 // Test: TestP1_EntriesBehindAGap in package fsm.
 
 // generateBehindGap generates the keys that a lease lacks, and returns the tiers of its key space.
