@@ -55,7 +55,12 @@ func TestP1_ReturnedKeysAreNotReplayed(t *testing.T) {
 		for _, id := range c.Up() {
 			c.Stop(id)
 		}
-		harness.Recover(t, c.Config("n1"))
+
+		// A cluster of one node is only recovered with a floor.
+		var floors cluster.Floors
+		check.NoError(t, floors.Set("orders=1"))
+		stopped := check.Must(cluster.OpenStopped(c.Config("n1")))
+		check.NoError(t, errors.Join(stopped.Recover(floors), stopped.Close()))
 		c.Restart("n1")
 		c.WaitLeader()
 	}
@@ -73,6 +78,7 @@ func TestP1_ReturnedKeysAreNotReplayed(t *testing.T) {
 		"a restore":                {restore},
 		"two restores":             {restore, restore},
 		"a recovery":               {recoverAlone},
+		"two recoveries":           {recoverAlone, recoverAlone},
 		"a recovery, then a floor": {recoverAlone, raiseFloor},
 	} {
 		t.Run("after "+name, func(t *testing.T) {

@@ -50,7 +50,7 @@ var heldKeys = []bug{
 	{
 		name:    "burn-hides-return",
 		words:   "a retry gets returned keys once they are burned",
-		edits:   []edit{{"fsm/internal/core/keytable/holders.go", "return leasedAt < lastBreak && row.Index != lastBreak", "return leasedAt < lastBreak || true"}},
+		edits:   []edit{{"fsm/internal/core/keytable/holders.go", "lostlog.LastRecovery(state) && !byRecovery", "lostlog.LastRecovery(state) || byRecovery || true"}},
 		pkg:     "./test/cluster/keys",
 		run:     "TestP1_ReturnedKeysAreNotReplayed$",
 		profile: "restores",

@@ -2,6 +2,7 @@ package keytable
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
@@ -105,8 +106,8 @@ func mayHideLease(row *pb.Used, leasedAt uint64, state *pb.ClusterState) bool {
 		return true
 	}
 
-	lastBreak := lostlog.LastRecovery(state)
-	return leasedAt < lastBreak && row.Index != lastBreak
+	byRecovery := slices.ContainsFunc(state.Recoveries, func(r *pb.Recovery) bool { return r.Index == row.Index })
+	return leasedAt < lostlog.LastRecovery(state) && !byRecovery
 }
 
 // readHolderRow is readUsedRow, but for a burned position it prefers the lease that a restore has
