@@ -12,6 +12,13 @@ var oneLog = []bug{
 		swarm: true,
 	},
 	{
+		name:  "unwanted-snapshot-alarms",
+		words: "a deposed leader warns that its log lacks the entries of a snapshot that nobody wants",
+		edits: []edit{{"cluster/internal/network/raftnet/send.go", "\t\t\t\treturn errUnwanted\n", "\t\t\t\treturn err\n"}},
+		pkg:   "./cluster/internal/network/raftnet",
+		run:   "TestOnlyAWantedSnapshotMissesItsEntries",
+	},
+	{
 		name:  "state-term-ignored",
 		words: "a long log of an old term counts as one that reaches the state",
 		edits: []edit{{"cluster/internal/storage/raftlog/truncate.go", "e.Index >= other.Index && e.Term >= other.Term", "e.Index >= other.Index"}},

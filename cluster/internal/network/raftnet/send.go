@@ -153,6 +153,10 @@ func (t *Transport) sendSnapshot(tr *transfer, id raft.ServerID, target raft.Ser
 			return err
 		}
 		if err := t.label(args, state); err != nil {
+			// The log is not retained for a snapshot that nobody wants any more, so missing entries are no fault.
+			if !t.unreachable.isWanted(id, args.Term) {
+				return errUnwanted
+			}
 			return err
 		}
 	}
