@@ -103,6 +103,7 @@ var mistakes = []mistake{
 	{"an old copy serves apart", 1, (*admin).copyServesApart},
 	{"a directory without its identity", 2, (*admin).namelessDirectory},
 	{"a lost cluster", 1, (*admin).lostCluster},
+	{"a needless rejoin", 3, (*admin).needlessRejoin},
 }
 
 const (

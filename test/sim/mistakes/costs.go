@@ -14,6 +14,10 @@ type costs struct {
 	burned     map[string]uint64 // by key space, at the last audit
 	mayBurn    bool
 	maySuspend bool
+
+	// doubts counts the rejoins of directories that have served nothing apart, but that kgs may be unable
+	// to tell from one that has. Each may burn the buffer that its state shows as leased.
+	doubts uint64
 }
 
 func (c *costs) allowAll() {
@@ -44,8 +48,9 @@ func (a *admin) judgeCosts() (isSuspended bool) {
 	})
 
 	for _, name := range slices.Sorted(maps.Keys(burned)) {
-		if before := a.costs.burned[name]; burned[name] != before && !a.costs.mayBurn {
-			a.fail("needless harm", "no key was in doubt, but %s has %d burned keys instead of %d", name, burned[name], before)
+		before := a.costs.burned[name]
+		if burned[name] > before+a.costs.doubts*lostBuffer && !a.costs.mayBurn {
+			a.fail("needless harm", "no key was lost, but %s has %d burned keys instead of %d", name, burned[name], before)
 		}
 	}
 	if isSuspended && !a.costs.maySuspend {

@@ -55,6 +55,7 @@ func (a *admin) oldCopy() {
 	a.awaitEnd(m)
 	a.kill(a.some(0, without(a.members, m))...) // the witnesses too
 	a.linger()
+	a.costs.doubts++ // the leader may have truncated the copy's last entry
 	a.replace(m, right, true)
 }
 

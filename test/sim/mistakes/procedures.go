@@ -58,6 +58,27 @@ func (a *admin) replacement() {
 	a.joinInterrupted(m)
 }
 
+// needlessRejoin: an intact member rejoins. While it is down, the others restart one by one, and so
+// may release keys that its state shows as leased.
+func (a *admin) needlessRejoin() {
+	m := a.pick(a.members)
+	for !a.canSpare(m) {
+		a.grow(false)
+	}
+	others := without(a.members, m)
+
+	a.stop(m)
+	for _, other := range a.some(1, others) {
+		a.awaitReady(others...)
+		a.shutDown(other)
+		a.start(other)
+	}
+	a.awaitReady(others...)
+
+	a.requestRejoin(m)
+	a.rejoin(m)
+}
+
 // prepareJoin empties a machine that was removed while it was off, in one of the two documented ways.
 func (a *admin) prepareJoin(m *machine) {
 	if a.oneIn(4) {

@@ -126,7 +126,7 @@ func (a *admin) wipe(m *machine) {
 		a.requestRejoin(m)
 	}
 	if !a.isOrdinaryRejoin(m) {
-		a.costs.mayBurn = true
+		a.costs.doubts++
 	}
 	a.awaitRejoin(m)
 }
