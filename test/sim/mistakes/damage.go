@@ -14,7 +14,7 @@ import (
 )
 
 // damagedLog: the log of a member is damaged. The member rejoins if the cluster can do without it.
-// Or it is all that is left, and is repaired, perhaps several times.
+// Or it is all that is left, and is repaired several times.
 func (a *admin) damagedLog() {
 	m := a.pick(a.voters())
 	a.moveToFiles(m)
@@ -30,7 +30,7 @@ func (a *admin) damagedLog() {
 		return
 	}
 
-	for range 1 + a.random.IntN(3) {
+	for range 2 + a.random.IntN(3) {
 		a.crashAndRepair(m, flushed)
 		a.awaitWhole()
 		a.audit()
@@ -66,14 +66,14 @@ func (a *admin) crashAndRepair(m *machine, flushed uint64) {
 	})
 }
 
-// damageLog flips a bit in one or two entries after the index from, or deletes the whole log. It
+// damageLog flips a bit in up to three entries after the index from, or deletes the whole log. It
 // returns a test for the entries that may be lost.
 func (a *admin) damageLog(m *machine, from, flushed uint64) (isLost func(index uint64) bool) {
 	a.stands(damaged, m)
 
 	var hit []uint64
-	if !a.oneIn(6) {
-		for range 1 + a.random.IntN(2) {
+	if !a.oneIn(8) {
+		for range 1 + a.random.IntN(3) {
 			index := from + 1 + a.random.Uint64N(max(m.disk.applied-from, 1))
 			if simdisk.DamageEntry(m.disk.dir, index, a.random) {
 				hit = append(hit, index)

@@ -10,11 +10,11 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 )
 
-// lostCluster: all members are lost, perhaps several times. The admin continues from a backup, or from
+// lostCluster: all members are lost, two or three times. The admin continues from a backup, or from
 // a snapshot of one disk. If the shop has taken more keys since than the automatic floor covers, the
 // admin names a floor, or excludes the order numbers in the shop's database.
 func (a *admin) lostCluster() {
-	for range 1 + a.random.IntN(3) {
+	for range 2 + a.random.IntN(2) {
 		saved := a.checkpoint()
 		save := a.saveBackup
 		if a.oneIn(2) {

@@ -22,12 +22,11 @@ var lostEntries = []bug{
 		profile: sim.Mistakes,
 	},
 	{
-		name:    "gap-refuses-leases",
-		words:   "a lease does not count if a lost log entry has generated its keys",
-		edits:   []edit{{"fsm/internal/core/keytable/lease.go", "	if t.tx.BehindGap && ", "	if false && "}},
-		pkg:     "./fsm",
-		run:     "TestP1_EntriesBehindAGap|TestALeaseBehindAGapAddsALostTier",
-		profile: sim.Mistakes,
+		name:  "gap-refuses-leases",
+		words: "a lease does not count if a lost log entry has generated its keys",
+		edits: []edit{{"fsm/internal/core/keytable/lease.go", "	if t.tx.BehindGap && ", "	if false && "}},
+		pkg:   "./fsm",
+		run:   "TestP1_EntriesBehindAGap|TestALeaseBehindAGapAddsALostTier",
 	},
 	{
 		name:    "floor-not-flushed",

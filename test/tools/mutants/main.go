@@ -15,6 +15,8 @@
 //   - stream-never-let-go: a snapshot larger than raft's send buffer
 //   - leaderless-too-soon: a visit to an expired link just after its extension and a cut
 //   - restriction-refuses-returns: a user who returns keys of a restricted key space
+//   - gap-refuses-leases: one request for more keys than a recovery's margin
+//   - margin-ignores-words: blocked words, and a lost history that uses nearly the whole margin
 //   - changes-overtake-checks, snapshot-dropped-early, commit-beyond-sent, members-by-flushed-state: more
 //     seeds
 package main
