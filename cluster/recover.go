@@ -34,8 +34,8 @@ func Rejoin(ctx context.Context, cfg Config) (Config, error) {
 // side, so that it does not issue them again. Call it after Close if Config.Fatal has reported a
 // RefusedError. It tries for up to 10 seconds, and its error says what the operator must do.
 //
-// It does nothing if the node has stopped for another reason, or has issued no key that the winner
-// does not know of. Any answer of the winner is final: later calls only repeat its error.
+// It does nothing if the node has stopped for another reason, or its cluster has never leased a key.
+// Any answer of the winner is final: later calls only repeat its error.
 //
 // It sends the positions of the keys. Only a winner before command set 16 burns all below a floor.
 func SendFloors(ctx context.Context, cfg Config) error {
@@ -81,7 +81,8 @@ func RequestRejoin(cfg Config) (node string, err error) {
 
 // ForceRejoin is RequestRejoin for a node that must rejoin even if the other members were rolled
 // back. The changes that only this node has are then lost. The cluster burns their keys, and suspends
-// the key spaces in which they have redeemed or revoked codes.
+// the key spaces in which they have redeemed or revoked codes. ForceRejoin also accepts a directory that
+// takes itself for the only member.
 func ForceRejoin(cfg Config) (node string, err error) {
 	return recovery.RequestRejoin(cfg.withDefaults().dataDir(), true)
 }

@@ -133,6 +133,74 @@ func TestP1_AnOldCopyReportsBesideItsFormerVoters(t *testing.T) {
 	})
 }
 
+// The lost nodes return from copies that are older than the recovery. Whichever side loses has issued keys
+// before the recovery's index that the other side does not know of.
+func TestP1_ALoserReportsKeysFromBeforeTheRecovery(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		code := openShop(t, c)[1]
+		var keys []string
+		rollBackMajorityAfter(t, c, func(n *cluster.Node) {
+			keys, _ = harness.MustTakeOf(t, n, "orders", 50_000)
+			check.NoError(t, redeem(t, n, code, "order-1"))
+		})
+
+		winner := c.Node("n1")
+		for range 3 {
+			writeMore(t, winner)
+		}
+		harness.Recover(t, c.Config("n3"))
+		c.Net.Up("n3")
+		check.Must(yieldN3(t, c))
+
+		checkBurned(t, winner, "orders", keys[len(keys)-10:])
+		check.ErrorIs(t, redeem(t, winner, code, "order-2"), fsm.ErrRedemptionsLost)
+	})
+}
+
+// All nodes seem lost, so a new n1 serves from the backup. Then n2 and n3 return.
+func TestP1_ARestoredClusterReportsToItsOriginal(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		openShop(t, c)
+		file := harness.MustBackup(t, c.Node("n1"))
+		c.WaitEqual(t)
+		stopAll(c)
+
+		alone := onDir(c, "n1", t.TempDir())
+		alone.InitialCluster = map[string]string{"n1": harness.Addr("n1")}
+		c.Net.Up("n1")
+		n := c.RunWith(alone)
+		c.WaitNewestCommands(t)
+		check.Must(harness.Restore(harness.Patient(t), n, file, cluster.RestoreRequest{Floors: cluster.Floors{Auto: true}}))
+		keys, _ := harness.MustTakeOf(t, n, "orders", 10)
+
+		c.Restart("n2")
+		c.Restart("n3")
+		c.WaitFatal(t, "n1", "has founded cluster")
+		c.Stop("n1")
+		c.Remove(t, "n1")
+		rejoinAsUsual(t, c, alone)
+
+		checkBurned(t, c.Node("n2"), "orders", keys)
+	})
+}
+
+func TestOnlyForceLetsTheOnlyMemberRejoin(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 1, nil)
+		c.WaitRegistered(t)
+		c.Stop("n1")
+
+		_, err := cluster.RequestRejoin(c.Config("n1"))
+		check.Error(t, err, "--force")
+		check.Equal(t, check.Must(cluster.ForceRejoin(c.Config("n1"))), "n1")
+	})
+}
+
 func TestP11_RedemptionsApartSuspendTheKeySpace(t *testing.T) {
 	t.Parallel()
 	type serving = func(apart *cluster.Node)

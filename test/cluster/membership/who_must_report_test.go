@@ -53,8 +53,8 @@ func TestACopyOfAHealthyMemberBurnsNothing(t *testing.T) {
 	})
 }
 
-// Its batches of codes are from before the fork, so the winner has them.
-func TestAnIdleOldNodeNeedsNoAnswerOfTheWinner(t *testing.T) {
+// The winner knows all keys and codes that the node reports.
+func TestTheReportOfAnIdleOldNodeBurnsNothing(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c := startShop(t)
 		stopAll(c)
@@ -64,7 +64,6 @@ func TestAnIdleOldNodeNeedsNoAnswerOfTheWinner(t *testing.T) {
 		c.Run("n3")
 		c.WaitFatal(t, "n3", "a recovery has split")
 		c.Stop("n3")
-		c.Stop("n1")
 
 		burned, err := cluster.SettleFloors(t.Context(), c.Config("n3"))
 		check.NoError(t, err)

@@ -37,6 +37,8 @@ type logEnd struct {
 	last      logMark  // of the last entry with commands
 	committed logMark  // of the last such entry that is known to be committed
 	voters    []string // their disk ids; "" for an unknown one
+
+	hasRestored bool // its cluster may have begun with another cluster's backup
 }
 
 // logMark identifies an entry. It is zero if the log has no such entry.
@@ -62,8 +64,8 @@ func mustReport(id *identity.File, end *logEnd, why *identity.Refusal, cluster *
 		return true
 	case end == nil:
 		return isInDoubt
-	case why.Has(identity.OtherCluster): // its key spaces have other secrets
-		return false
+	case why.Has(identity.OtherCluster): // only a backup can have given it the same keys
+		return end.hasRestored
 	}
 
 	if hash, isKnown := cluster.EntryHashes[end.last.index]; isKnown && bytes.Equal(hash, end.last.hash) {
@@ -99,7 +101,12 @@ func readLogEnd(ctx context.Context, m Member, id *identity.File) *logEnd {
 		}
 	}
 
-	end := &logEnd{}
+	state, err := d.Machine.State()
+	if err != nil {
+		return nil
+	}
+
+	end := &logEnd{hasRestored: len(state.Recoveries) > 0}
 	for _, member := range stopped.members.Servers {
 		if member.Suffrage == raft.Voter {
 			end.voters = append(end.voters, stopped.rows[string(member.ID)].GetDiskId())

@@ -71,6 +71,7 @@ func (l *losses) addEntry(index uint64, entry *pb.Entry, results []*pb.Result) {
 		if isRetry := results[i].Index != index; !isRetry || c.GetLease() != nil {
 			l.countPositions(c, results[i])
 			l.addBatch(c.GetTakeCodes(), results[i], entry.Time)
+			l.addBatchUpdate(c.GetUpdateTake(), results[i], entry.Time)
 			l.addLink(c.GetCreateLink(), results[i])
 		}
 	}
@@ -100,6 +101,15 @@ func (l *losses) addBatch(batch *pb.TakeCodes, result *pb.Result, millis int64) 
 		l.batches = append(l.batches, line)
 	case pb.Code_NOT_ENOUGH_UNUSED:
 		l.batches = append(l.batches, line+", unless too few codes were left")
+	}
+}
+
+// addBatchUpdate lists a pause or a new expiry that no longer fits the other times of its batch, because
+// a lost entry may have changed those. update may be nil.
+func (l *losses) addBatchUpdate(update *pb.UpdateTake, result *pb.Result, millis int64) {
+	if update != nil && result.Code == pb.Code_LINK_TIMES {
+		l.batches = append(l.batches, fmt.Sprintf("the new start or expiry of batch %d in %q, from %s UTC, unless it was refused at the time too",
+			update.Take, update.Keyspace, formatTime(millis)))
 	}
 }
 

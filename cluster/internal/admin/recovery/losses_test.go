@@ -45,3 +45,11 @@ func TestTheLossesNameTheLinksThatAreNotCreated(t *testing.T) {
 		})
 	}
 }
+
+func TestTheLossesNameAPauseThatIsRefused(t *testing.T) {
+	pause := &pb.Command{Op: &pb.Command_UpdateTake{UpdateTake: &pb.UpdateTake{Keyspace: "gifts", Take: 17}}}
+	var found losses
+	found.addEntry(5, &pb.Entry{BehindGap: true, Commands: []*pb.Command{pause}}, []*pb.Result{{Index: 5, Code: pb.Code_LINK_TIMES}})
+
+	check.Contains(t, found.lines()[0], `start or expiry of batch 17 in "gifts"`)
+}

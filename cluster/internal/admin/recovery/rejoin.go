@@ -161,7 +161,8 @@ func rejoin(ctx context.Context, m Member, id *identity.File, requested bool) er
 }
 
 func errOnlyMember(node string) error {
-	return fmt.Errorf("%w: there is no other node that could take %s back; the only member of a cluster is repaired by kgs cluster recover --data-dir DIR --yes", failure.ErrRefused, node)
+	return fmt.Errorf("%w: there is no other node that could take %s back; the only member of a cluster is repaired by kgs cluster recover --data-dir DIR --yes; "+
+		"if this is an old copy, and its cluster has grown since, run kgs cluster rejoin --data-dir DIR --force, and start it with --join", failure.ErrRefused, node)
 }
 
 func errNotTakenBack(why error) error {

@@ -22,7 +22,7 @@ import (
 
 // Both sides of a split brain draw their keys from the same permutation, so the winner would reach
 // the loser's keys sooner or later. The loser therefore reports the positions that it may have
-// issued and that the winner does not know of (issued.go). It does so when it stops, because an
+// issued (issued.go). It does so when it stops, because an
 // admin may then delete its data, and when it rejoins.
 
 // sendTimeout limits the wait for an answer. The winner may still have to elect a leader.

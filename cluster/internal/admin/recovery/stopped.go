@@ -53,9 +53,8 @@ type Stopped struct {
 	commands uint32              // the newest command set in the state or a later log entry
 	term     uint64              // the latest term in which the node has entries or has voted
 	last     raftlog.Position
-	logEnd   uint64           // last index of the snapshot and the log; the state may be ahead of it
-	wroteAt  int64            // Survivor.LastWrite in Unix milliseconds, or 0
-	changed  raftlog.Position // of the last entry with a change for a client
+	logEnd   uint64 // last index of the snapshot and the log; the state may be ahead of it
+	wroteAt  int64  // Survivor.LastWrite in Unix milliseconds, or 0
 
 	damage *damaged // nil if the directory is intact
 }
@@ -170,7 +169,6 @@ func (s *Stopped) readEntries() error {
 
 	s.addSpaces(spaces...)
 	s.wroteAt = state.Clock
-	s.changed = raftlog.Position{Index: state.ChangeIndex, Term: state.ChangeTerm}
 	s.commands = d.Machine.Version()
 	hooks, _ := d.Machine.Webhooks()
 	s.webhooks = len(hooks) > 0
@@ -189,7 +187,7 @@ func (s *Stopped) readEntries() error {
 				return err
 			}
 		case raft.LogCommand:
-			if err := s.readCommands(&entry); err != nil {
+			if err := s.readCommands(entry.Data); err != nil {
 				return fmt.Errorf("%w: entry %d: %w", raftlog.ErrCorrupt, index, err)
 			}
 		}
@@ -208,9 +206,9 @@ func (s *Stopped) readEntries() error {
 	return err
 }
 
-func (s *Stopped) readCommands(stored *raft.Log) error {
+func (s *Stopped) readCommands(data []byte) error {
 	var entry pb.Entry
-	if err := proto.Unmarshal(stored.Data, &entry); err != nil {
+	if err := proto.Unmarshal(data, &entry); err != nil {
 		return err
 	}
 
@@ -220,7 +218,6 @@ func (s *Stopped) readCommands(stored *raft.Log) error {
 	for _, c := range entry.Commands {
 		if fsm.IsChange(c) {
 			s.wroteAt = entry.Time
-			s.changed = raftlog.Position{Index: stored.Index, Term: stored.Term}
 		}
 		if node := c.GetPutNode().GetNode(); node != nil {
 			s.rows[node.Id] = node

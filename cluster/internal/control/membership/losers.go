@@ -44,12 +44,8 @@ func (c *Client) answerReport(ctx context.Context, loser mux.Identity, r *cluste
 	}
 
 	response.ReadsCodes = true
-	if isCopy {
-		return response, nil
-	}
-
 	for _, report := range r.Codes {
-		if err := c.suspendIfLacking(ctx, loser, report, response); err != nil {
+		if err := c.suspendIfLacking(ctx, loser, report, isCopy, response); err != nil {
 			return nil, err
 		}
 	}
@@ -58,19 +54,26 @@ func (c *Client) answerReport(ctx context.Context, loser mux.Identity, r *cluste
 
 // suspendIfLacking stops the redemptions of a key space if the loser has made codes invalid that are
 // still valid here. It adds the outcome to the response.
-func (c *Client) suspendIfLacking(ctx context.Context, loser mux.Identity, report *pb.CodeReport, response *clusterpb.BurnResponse) error {
+func (c *Client) suspendIfLacking(ctx context.Context, loser mux.Identity, report *pb.CodeReport, isCopy bool, response *clusterpb.BurnResponse) error {
 	cfg := c.Local.cfg
 	lacks, err := cfg.Machine.LacksCodeChanges(report)
 	if err != nil || !lacks {
 		return err
 	}
 
+	refuse := func(reason string) {
+		cfg.Log.Warn("another history has spent codes that are still valid here", "node", loser.NodeID, "keyspace", report.Keyspace, "reason", reason)
+		response.Refused = append(response.Refused, fmt.Sprintf("to stop redeeming in key space %q (%s, stop the shop, and redeem its orders again)", report.Keyspace, reason))
+	}
+	if isCopy {
+		refuse("the sender is a copy of a healthy member; if a real shop has used it")
+		return nil
+	}
+
 	op := &pb.UpdateKeyspace{Keyspace: report.Keyspace, RedemptionsLost: true}
 	_, err = c.Writes.WriteOne(ctx, &pb.Command{Op: &pb.Command_UpdateKeyspace{UpdateKeyspace: op}})
 	if errors.Is(err, failure.ErrUpgrade) {
-		cfg.Log.Warn("redemptions are lost, and spent codes work again; stop the shop, and redeem its orders again", "node", loser.NodeID, "keyspace", report.Keyspace)
-		response.Refused = append(response.Refused, fmt.Sprintf("to stop redeeming in key space %q (a node runs an older release; "+
-			"spent codes work again, so stop the shop, and redeem its orders again)", report.Keyspace))
+		refuse("a node runs an older release; because spent codes work again")
 		return nil
 	}
 	if err != nil {

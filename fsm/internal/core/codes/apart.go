@@ -18,7 +18,8 @@ import (
 
 const (
 	// maxReportedRedemptions limits the redemptions in a report. If the cluster has one of the newest,
-	// it has all earlier ones too, because the two histories share their beginning.
+	// it has all earlier ones too, because the two histories share their beginning. The order is that of
+	// the leaders' clocks, so this many redemptions under a clock that was ahead can hide a later one.
 	maxReportedRedemptions = 1000
 	// maxReportedRevocations limits the other rows in a report, to a few megabytes. They have no order
 	// in time.
