@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/crashfs"
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
@@ -19,12 +20,12 @@ import (
 
 // volatileDisk loses all unsynced data when the power fails. Raft's log syncs every write.
 type volatileDisk struct {
-	files *vfs.MemFS
+	files *crashfs.FS
 	log   *raft.InmemStore
 }
 
 func newVolatileDisk() *volatileDisk {
-	return &volatileDisk{vfs.NewCrashableMem(), raft.NewInmemStore()}
+	return &volatileDisk{crashfs.New(), raft.NewInmemStore()}
 }
 
 func (d *volatileDisk) Files() vfs.FS                       { return d.files }

@@ -7,13 +7,15 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/kgs-cluster/kgs/test/support/crashfs"
 )
 
 // Disk implements cluster.Disk for one process of a node. When the process
 // dies, the next one gets a copy as it was at that moment; what the dead one
 // still writes while it is taken down goes nowhere.
 type Disk struct {
-	files  *vfs.MemFS
+	files  *crashfs.FS
 	Log    *Mirror
 	Faults *Faults
 	syncs  *syncJudge
@@ -22,7 +24,7 @@ type Disk struct {
 // New returns an empty, sound disk whose log reports to a.
 func New(random *rand.Rand, a *Archive) *Disk {
 	d := &Disk{
-		files:  vfs.NewCrashableMem(),
+		files:  crashfs.New(),
 		Log:    &Mirror{archive: a},
 		Faults: newDiskFaults(random),
 		syncs:  newSyncJudge(),

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/support/crashfs"
 )
 
 // disk is the volume with a node's data directory. It also records what its node must know.
@@ -21,8 +22,8 @@ import (
 // A volume starts in memory. But kgs repairs damaged files only on the operating system's file
 // system, so a mistake that needs a repair first moves the volume there.
 type disk struct {
-	memory *vfs.MemFS // nil once it has moved
-	dir    string     // the data directory
+	memory *crashfs.FS // nil once it has moved
+	dir    string      // the data directory
 
 	applied uint64          // by the last process that has ended
 	starts  int             // of processes
@@ -31,10 +32,10 @@ type disk struct {
 }
 
 func newDisk() *disk {
-	return &disk{memory: roomy(vfs.NewCrashableMem()), dir: "/data", knows: map[string]news{}}
+	return &disk{memory: roomy(crashfs.New()), dir: "/data", knows: map[string]news{}}
 }
 
-func roomy(files *vfs.MemFS) *vfs.MemFS {
+func roomy(files *crashfs.FS) *crashfs.FS {
 	files.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: 2 << 30, TotalBytes: 4 << 30})
 	return files
 }

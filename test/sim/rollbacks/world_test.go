@@ -13,10 +13,11 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/crashfs"
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
-type disk struct{ files *vfs.MemFS }
+type disk struct{ files *crashfs.FS }
 
 func (d disk) Files() vfs.FS { return d.files }
 
@@ -28,12 +29,12 @@ type disks map[string]disk
 func emptyDisks(nodes int) disks {
 	all := disks{}
 	for i := range nodes {
-		all[fmt.Sprint("n", i+1)] = withRoom(vfs.NewCrashableMem())
+		all[fmt.Sprint("n", i+1)] = withRoom(crashfs.New())
 	}
 	return all
 }
 
-func withRoom(files *vfs.MemFS) disk {
+func withRoom(files *crashfs.FS) disk {
 	files.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: 8 << 30, TotalBytes: 10 << 30})
 	return disk{files}
 }
