@@ -103,27 +103,32 @@ func viewBolt(path string, view func(*bbolt.Tx) error) error {
 		return openError(path, err)
 	}
 
-	switch err = checkBoltTree(path); {
-	case errors.Is(err, errBadPage):
-		err = fmt.Errorf("%s: %w: %w", path, ErrCorrupt, err)
-	case err != nil:
-		err = fmt.Errorf("check %s: %w", path, err)
-	default:
+	err = checkError(path, checkBoltTree(path))
+	if err == nil {
 		err = db.View(view)
 	}
 	return errors.Join(err, db.Close())
 }
 
+// checkError turns a bad page into ErrCorrupt. A failed open, stat or mmap says nothing about the
+// content of the file. nil stays nil.
+func checkError(path string, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, errBadPage):
+		return fmt.Errorf("%s: %w: %w", path, ErrCorrupt, err)
+	}
+	return fmt.Errorf("check %s: %w", path, err)
+}
+
 // checkBoltSize refuses a file that is too short for bbolt to read its meta pages.
 func checkBoltSize(path string, size int64) error {
 	metaPages, err := readMetaPages(path)
-	switch {
-	case errors.Is(err, errBadPage):
-		return fmt.Errorf("%s: %w: %w", path, ErrCorrupt, err)
-	case size < 2*int64(len(metaPages)): // a new file has four pages
+	if size < 2*int64(len(metaPages)) { // a new file has four pages
 		return fmt.Errorf("%s: %w: it has only %d bytes", path, ErrCorrupt, size)
 	}
-	return err
+	return checkError(path, err)
 }
 
 // checkEnds decodes the first and the last entry.

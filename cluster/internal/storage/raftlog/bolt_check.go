@@ -2,6 +2,7 @@ package raftlog
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -106,7 +107,7 @@ func (t *boltTree) readMeta() error {
 	var newest uint64
 	le := binary.LittleEndian
 	for _, at := range []int64{0, size} {
-		if m := metaAt(file, at); m != nil && le.Uint64(m[48:]) >= newest {
+		if m, _ := metaAt(file, at); m != nil && le.Uint64(m[48:]) >= newest {
 			t.root, t.pages, newest = le.Uint64(m[16:]), le.Uint64(m[40:]), le.Uint64(m[48:])
 		}
 	}
@@ -119,10 +120,17 @@ func (t *boltTree) readMeta() error {
 }
 
 // boltPageSize returns the page size of a file, which is that of the machine that created it.
-// If the first meta page is damaged, it searches for the second one, like bbolt.
+// If the first meta page is damaged, it searches for the second one, like bbolt. If it finds none
+// after a failed read, the error has that cause, because the next start may read the page.
 func boltPageSize(file io.ReaderAt) (int64, error) {
+	var failedRead error
 	for at := int64(0); at <= boltMaxPage; at = max(2*at, boltMinPage) {
-		if m := metaAt(file, at); m != nil {
+		m, err := metaAt(file, at)
+		if err != io.EOF {
+			failedRead = cmp.Or(failedRead, err)
+		}
+
+		if m != nil {
 			if size := int64(binary.LittleEndian.Uint32(m[8:])); size >= boltMinPage &&
 				size <= boltMaxPage &&
 				(at == 0 || at == size) {
@@ -130,18 +138,26 @@ func boltPageSize(file io.ReaderAt) (int64, error) {
 			}
 		}
 	}
+
+	switch {
+	case errors.Is(failedRead, syscall.EIO): // see checkBoltPages
+		return 0, fmt.Errorf("%w: %w", errBadPage, failedRead)
+	case failedRead != nil:
+		return 0, failedRead
+	}
 	return 0, fmt.Errorf("%w: the metadata is damaged", errBadPage)
 }
 
 // metaAt returns the content of the meta page at an offset, or nil if there is no valid one.
-func metaAt(file io.ReaderAt, at int64) []byte {
+// The error is that of the read.
+func metaAt(file io.ReaderAt, at int64) ([]byte, error) {
 	m, sum, le := make([]byte, boltMeta), fnv.New64a(), binary.LittleEndian
 	_, err := file.ReadAt(m, at+boltPageHead)
 	sum.Write(m[:boltMeta-8])
 	if err != nil || le.Uint32(m) != boltMagic || le.Uint32(m[4:]) != boltVersion || le.Uint64(m[56:]) != sum.Sum64() {
-		return nil
+		return nil, err
 	}
-	return m
+	return m, nil
 }
 
 // page checks a page and everything that it refers to. Its keys must be at least low and below

@@ -226,6 +226,36 @@ func TestAnUnreadablePageIsAnErrorOfTheDisk(t *testing.T) {
 	check.ErrorIs(t, checkBoltPages(data), errBadPage)
 }
 
+// unreadableFile fails each read.
+type unreadableFile struct{ err error }
+
+func (f unreadableFile) ReadAt([]byte, int64) (int, error) { return 0, f.err }
+
+// Only EIO can be a bad sector, which a repair must get past.
+func TestAFailedReadOfTheMetaPagesKeepsItsCause(t *testing.T) {
+	for cause, isBadPage := range map[error]bool{syscall.EIO: true, syscall.ESTALE: false} {
+		_, err := boltPageSize(unreadableFile{cause})
+		check.ErrorIs(t, err, cause)
+		check.Equal(t, errors.Is(err, errBadPage), isBadPage)
+	}
+}
+
+// A directory can be opened, but neither read nor mapped.
+func TestAFileThatCannotBeCheckedIsNotDamaged(t *testing.T) {
+	dir := t.TempDir()
+	missing := filepath.Join(dir, ballotName)
+
+	for call, err := range map[string]error{
+		"open": checkError(missing, checkBoltTree(missing)),
+		"mmap": checkError(dir, checkBoltTree(dir)),
+		"read": checkBoltSize(dir, 1<<20),
+	} {
+		if !errors.As(err, new(syscall.Errno)) || errors.Is(err, ErrCorrupt) {
+			t.Errorf("after a failed %s: got %v, want only the error of the system", call, err)
+		}
+	}
+}
+
 func BenchmarkLogOpen(b *testing.B) {
 	dir := b.TempDir()
 	log, _, closeLog := mustOpenLog(b, dir)
