@@ -97,6 +97,8 @@ func TestAnEndingOfTheHeaderIsPadding(t *testing.T) {
 		"tabs":                 "alias\turl;\nm\thttps://a.test/x;\n",
 		"a quoted cell":        "alias,url;;\nm,\"https://a.test/x\";;\n",
 		"a quoted row":         "alias,url;;\n\"m,\"\"https://a.test/x\"\"\";;\n",
+		"a quoted header":      "\"alias,url\";;\n\"m,https://a.test/x\";;\n",
+		"all text is quoted":   "\"Our links\",,\n,,\n\"alias;url\",,\n\"m;https://a.test/x\",,\n",
 		"a title, empty lines": "Our links;;\n;;\nalias,url;;\n;;\nm,https://a.test/x;;\n;;\n",
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -109,6 +111,19 @@ func TestAnEndingOfTheHeaderIsPadding(t *testing.T) {
 			check.Contains(t, strings.Join(f.Notes(), "\n"), "the header ends with")
 		})
 	}
+}
+
+func TestAQuotedHeaderWithOneKnownNameHasPadding(t *testing.T) {
+	got := describe("\"url,note\";;\n\"https://a.test/x,new\";;\n", Options{})
+	check.Contains(t, got, `"url":"https://a.test/x"`)
+}
+
+func TestSeparatorsThatAreNoPadding(t *testing.T) {
+	check.Contains(t, describe("sep=,\n ;;\n", Options{}), errPlainText.Error())
+
+	// A title in quotes is no header, so the commas in the URLs separate nothing.
+	got := describe("\"Links, May\";;\n\"https://a.test/x?a=1,2\";;\n", Options{})
+	check.Contains(t, got, `"url":"https://a.test/x?a=1,2"`)
 }
 
 func TestPaddingIsNoLongerThanThatOfTheHeader(t *testing.T) {

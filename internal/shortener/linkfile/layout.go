@@ -66,6 +66,9 @@ func (m *mapping) openText(l *lineReader, start []byte) (source, error) {
 
 	header, above := m.findHeader(p, try)
 	padding := header.padding(p)
+	if padding == "" && (header == nil || !header.isSure()) {
+		padding = m.quotedPadding(p, try)
+	}
 	if padding != "" {
 		p = p.withoutPadding(padding)
 		header, above = m.findHeader(p, try)

@@ -23,10 +23,28 @@ func (c *candidate) padding(p preview) string {
 	line := p.lines[c.last]
 	others := strings.ReplaceAll(commas, string(c.comma), "")
 	names := bytes.TrimRight(line, others)
-	if len(names) == 0 {
+	if len(bytes.Trim(names, blanks)) == 0 {
 		return ""
 	}
 	return string(line[len(names):])
+}
+
+// quotedPadding returns the separators after a header row that is quoted as a single cell, as in
+// "alias,url";; from a spreadsheet that quotes all text. A title such as "Links, May" is no header: it has
+// only one known name, and a space after its comma.
+func (m *mapping) quotedPadding(p preview, try string) string {
+	for _, line := range p.lines[:min(len(p.lines), titleLines)] {
+		cell := bytes.TrimRight(line, commas)
+		c := m.candidateAt(preview{lines: [][]byte{cell}}, 0, try, nil)
+		if c.known == 0 || !c.wrapped || c.hasURL {
+			continue
+		}
+
+		if isTitle := c.known == 1 && bytes.Contains(cell, []byte{c.comma, ' '}); !isTitle {
+			return string(line[len(cell):])
+		}
+	}
+	return ""
 }
 
 // withoutPadding returns a line without the ending that it shares with padding, but with its line
