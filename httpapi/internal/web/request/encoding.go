@@ -11,8 +11,8 @@ import (
 )
 
 // noCompression matches the values of Content-Encoding that name no compression. Some clients put their
-// character set there.
-var noCompression = regexp.MustCompile(`(?i)^(identity$|(charset=)?(utf|iso|windows|cp|latin|(us-)?ascii))`)
+// character set there. A list such as "utf-8, gzip" does not match.
+var noCompression = regexp.MustCompile(`(?i)^(identity|(charset=)?(utf|iso|windows|cp|latin|(us-)?ascii)[^,]*)$`)
 
 // EncodingFault returns why the node cannot read a body with this header's Content-Encoding, or ""
 // if there is none.

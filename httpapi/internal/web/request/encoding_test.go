@@ -14,7 +14,7 @@ func TestACharacterSetIsNoCompression(t *testing.T) {
 	for _, name := range []string{"identity", "UTF-8", "utf8", "charset=utf-8", "ISO-8859-1", "windows-1252", "US-ASCII"} {
 		check.Equal(t, EncodingFault(http.Header{"Content-Encoding": {name}}), "")
 	}
-	for _, name := range []string{"gzip", "br", "compress", "identity, gzip"} {
+	for _, name := range []string{"gzip", "br", "compress", "identity, gzip", "UTF-8, gzip"} {
 		check.Contains(t, EncodingFault(http.Header{"Content-Encoding": {name}}), name)
 	}
 }
