@@ -271,8 +271,8 @@ groups:
           runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsredemptionslost
           summary: No code of {{ $labels.keyspace }} can be redeemed
           description: >-
-            A recovery or a restore may have lost redemptions. Stop your shop, and follow the steps to resume redeeming, in
-            their order: 'kgs help keyspace update'.
+            A recovery, a restore or the rejoin of a node that has served apart may have lost redemptions. Stop your shop,
+            and follow the steps to resume redeeming, in their order: 'kgs help keyspace update'.
 
       - alert: KgsBufferEmpty
         # An idle key space has a target of 0. A busy one may be empty at a scrape, but issues keys.

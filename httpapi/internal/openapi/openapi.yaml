@@ -2220,7 +2220,7 @@ components:
         uses: {type: integer, format: int64}
         uses_left: {type: integer, format: int64}
         redemptions: {type: array, items: CodeUse, maxItems: 100, description: Up to 100 of those that were not undone.}
-        redemptions_lost: &redemptionsLost {type: boolean, description: 'The key space refuses to redeem, because a recovery or a restore may have lost redemptions.'}
+        redemptions_lost: &redemptionsLost {type: boolean, description: 'The key space refuses to redeem, because a recovery, a restore or the rejoin of a node that has served apart may have lost redemptions.'}
     CodeUse:
       type: object
       required: [reference, time]

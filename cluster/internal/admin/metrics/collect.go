@@ -73,7 +73,7 @@ var (
 	codesRedeemed   = describe("codes_redeemed", prometheus.GaugeValue, "Codes without a use left.", "keyspace")
 	codesRevoked    = describe("codes_revoked", prometheus.GaugeValue, "Codes that were revoked.", "keyspace")
 	redemptions     = describe("redemptions", prometheus.GaugeValue, "Redemptions that were not undone.", "keyspace")
-	redemptionsLost = describe("redemptions_lost", prometheus.GaugeValue, "1 while the key space refuses to redeem, because a recovery or a restore may have lost redemptions.", "keyspace")
+	redemptionsLost = describe("redemptions_lost", prometheus.GaugeValue, "1 while the key space refuses to redeem, because a recovery, a restore or the rejoin of a node that has served apart may have lost redemptions.", "keyspace")
 )
 
 // Describe implements prometheus.Collector.

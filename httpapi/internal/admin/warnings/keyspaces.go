@@ -31,7 +31,8 @@ func (l *List) checkKeyspaces(f Facts) {
 		if space.Codes.GetRedemptionsLost() {
 			l.add(inKeyspaces, client.Warning{
 				Name: redemptionsLost,
-				Message: fmt.Sprintf("no code of %s can be redeemed, because a recovery or a restore may have lost redemptions: "+
+				Message: fmt.Sprintf("no code of %s can be redeemed, "+
+					"because a recovery, a restore or the rejoin of a node that has served apart may have lost redemptions: "+
 					"stop your shop, and follow the steps to resume redeeming, in their order", space.Name),
 				Command:      "kgs help keyspace update",
 				Keyspace:     space.Name,

@@ -76,7 +76,7 @@ function explainNone(all, usable) {
 }
 
 const warning = ({ name }) => h("p", { className: "banner bar-line", "data-key": name },
-  h("span", {}, h("strong", {}, `No code of ${name} can be redeemed.`), " A recovery or a restore may have lost redemptions, and an admin must accept that."),
+  h("span", {}, h("strong", {}, `No code of ${name} can be redeemed.`), " A recovery, a restore or a rejoin may have lost redemptions, and an admin must accept that."),
   may("admin") && button({ className: "small danger", onclick: () => acceptLoss(name) }, "Accept lost redemptions"));
 
 function acceptLoss(name) {
