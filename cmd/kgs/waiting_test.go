@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"net/http"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -13,6 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
 	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/ports"
 )
 
 func TestCommandsSayWhyTheyWait(t *testing.T) {
@@ -68,4 +71,41 @@ func TestCommandsSayWhyTheyWait(t *testing.T) {
 		check.AwaitTrue(t, command+" says why it waits", func() bool { return strings.Contains(stderr.String(), ": still waiting: ") })
 		clitest.CheckContains(t, stderr.String(), "no leader is known", wants[command])
 	}
+}
+
+// slowIssuer returns the URL of a ready node that takes a long time to issue a key. It also serves as a proxy.
+func slowIssuer(t *testing.T) string {
+	if testing.Short() {
+		t.Skip("the node is silent for some seconds")
+	}
+
+	return clitest.API(t, map[string]http.HandlerFunc{
+		"GET /readyz": clitest.Answer(http.StatusOK, "ready"),
+		"POST /v1/keys": func(w http.ResponseWriter, r *http.Request) {
+			time.Sleep(8 * time.Second)
+			clitest.Answer(http.StatusCreated, `{"keys":["abcdef"]}`)(w, r)
+		},
+	})
+}
+
+// TestSlowCallBlamesNoOtherAddress: cron mails whatever a successful command writes to stderr.
+func TestSlowCallBlamesNoOtherAddress(t *testing.T) {
+	t.Parallel()
+
+	got := kgs.Run(t, "", "keys", "take", "--timeout", "20s", "--addr", slowIssuer(t)+","+ports.Reserve(t))
+
+	check.Equal(t, got, clitest.Result{Stdout: "abcdef\n"})
+}
+
+// TestSlowCallIsProbedThroughTheProxy needs a process, because net/http reads HTTP_PROXY only once.
+func TestSlowCallIsProbedThroughTheProxy(t *testing.T) {
+	t.Parallel()
+	closed := strings.Replace(ports.Reserve(t), "127.0.0.1", "0.0.0.0", 1) // loopback addresses bypass the proxy
+	cmd := exec.CommandContext(t.Context(), check.Must(os.Executable()), "keys", "take", "--timeout", "1m", "--addr", closed)
+	cmd.Env = []string{clitest.AsKgs + "=1", "HTTP_PROXY=" + slowIssuer(t)}
+
+	output, err := cmd.CombinedOutput()
+
+	check.NoError(t, err)
+	check.Equal(t, string(output), "abcdef\n")
 }

@@ -26,7 +26,8 @@ func Answered(ctx context.Context, number int) {
 
 // An Observer learns when calls wait for an answer. Its methods must be safe for concurrent use.
 type Observer interface {
-	// Waiting is called when a call begins to wait, and with the cause after each failed attempt.
+	// Waiting is called when a call begins to wait, and with the cause whenever all of its attempts
+	// have failed.
 	Waiting(cause error)
 	// Done is called when a call has got an answer, or has given up.
 	Done()

@@ -153,7 +153,7 @@ func proxyVariable(scheme string) string {
 func (f *Flags) explainNoLeader(cmd *cobra.Command, err error) error {
 	otherwise := AdviceNoMajority
 	for _, addr := range f.Addrs {
-		report := CheckReady(cmd.Context(), f.HTTPClient(), addr, ProbeTimeout)
+		report := CheckReady(cmd.Context(), f.probeClient(), addr, ProbeTimeout)
 		if report == nil {
 			otherwise = AdviceCutOff
 			continue

@@ -113,7 +113,9 @@ func (f *Flags) causeOf(ctx context.Context, w wait) string {
 	if time.Since(w.causedAt) <= freshCause {
 		err = Explain(w.cause)
 	}
-	if err == nil || client.HasCode(err, client.CodeNoLeader) { // /readyz says why there is no leader
+
+	// /readyz says why there is no leader. A node without one also gets busy with the requests that it holds.
+	if err == nil || client.HasCode(err, client.CodeNoLeader) || client.HasCode(err, client.CodeBusy) {
 		err = cmp.Or(f.probeAll(ctx), err)
 	}
 	if err == nil {
@@ -136,7 +138,7 @@ func (f *Flags) probeAll(ctx context.Context) error {
 	for i, addr := range f.Addrs {
 		addrs[i] = settings.WithoutPassword(addr)
 		probes.Go(func() {
-			header, err := ProbeHeader(ctx, f.HTTPClient(), addr, "/readyz?verbose", ProbeTimeout)
+			header, err := ProbeHeader(ctx, f.probeClient(), addr, "/readyz?verbose", ProbeTimeout)
 			isUnexplained := err != nil && header != nil && !strings.Contains(err.Error(), "[-]")
 			if !isUnexplained { // a proxy need not pass /readyz on
 				faults[i] = err

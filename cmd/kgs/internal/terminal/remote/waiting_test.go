@@ -76,3 +76,16 @@ func TestCauseOfASilentWait(t *testing.T) {
 		})
 	}
 }
+
+// Without a majority, the backups that wait use up the node's slots, so the next one is refused as busy.
+func TestCauseOfABusyNodeWithoutALeader(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, "[-]leader no leader is known", http.StatusServiceUnavailable)
+	}))
+	defer node.Close()
+
+	f := &Flags{Addrs: []string{node.URL}}
+	got := f.causeOf(t.Context(), wait{cause: &client.Error{Code: client.CodeBusy}, causedAt: time.Now()})
+
+	check.Contains(t, got, AdviceNoMajority)
+}
