@@ -7,6 +7,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
 // warn tells the admin of consequences that the flags do not name.
@@ -52,8 +53,8 @@ func (v survivorView) remainingSteps(found cluster.Survivor) []string {
 	}
 
 	for _, name := range found.Redeemable {
-		const accept = "No code of %s is redeemed for now. Stop your shop, and follow 'kgs help keyspace update', which says when to run 'kgs keyspace update %[1]s --accept-lost-redemptions'."
-		steps = append(steps, fmt.Sprintf(accept, name))
+		const accept = "No code of %s is redeemed for now. Stop your shop, and follow 'kgs help keyspace update', which says when to run '%s'."
+		steps = append(steps, fmt.Sprintf(accept, name, shelltext.KeyspaceCommand("update", name, "--accept-lost-redemptions")))
 	}
 	if v.copy != "" {
 		return steps

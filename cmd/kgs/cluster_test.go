@@ -108,7 +108,7 @@ func TestJoinSaysThatAReplicaGetsNoVote(t *testing.T) {
 
 	for args, want := range map[string]bool{"n2 h:2": true, "n2 h:2 --non-voter": false, "n1 h:1": false, "n3 h:3": false} {
 		run := kgs.Run(t, "", append([]string{"cluster", "join", "--addr", url}, strings.Fields(args)...)...)
-		if got := strings.Contains(run.Stderr, "'kgs cluster replace n2'"); got != want || run.Code != cli.ExitOK {
+		if got := strings.Contains(run.Stderr, "'kgs cluster replace n2 --addr "+url+"'"); got != want || run.Code != cli.ExitOK {
 			t.Errorf("%s: got %+v, want exit code 0, and advice to replace: %v", args, run, want)
 		}
 	}

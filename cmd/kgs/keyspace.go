@@ -18,6 +18,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/shelltext"
 	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
 	"github.com/kgs-cluster/kgs/internal/textfile"
 )
@@ -254,8 +255,9 @@ that look like a name or a range, write chars: before them.`,
 			return made, nil
 		}
 		if made.Redeemable && !made.Restricted {
+			restrict := s.Connection.Command(shelltext.KeyspaceCommand("update", made.Name, "--restricted"))
 			fmt.Fprintf(s.Stderr, "note: every token and person with the role keys, write or editor can issue codes and undo redemptions; "+
-				"to prevent that, run 'kgs keyspace update %s --restricted'\n", made.Name)
+				"to prevent that, run '%s'\n", restrict)
 		}
 		if err == nil && k.Restricted {
 			warnIfNoTokens(ctx, s)

@@ -16,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
 const (
@@ -52,7 +53,7 @@ The rows generated, unused and used count the positions in the key tables.`,
 			}
 
 			err = s.Out.Print(k, func(t *display.Table) { keyspaceStatsRows(t, k) })
-			warnIfLow(s.Stderr, k)
+			warnIfLow(s, k)
 			return err
 		}),
 	}
@@ -158,7 +159,7 @@ func noteBounds(w io.Writer, k client.Keyspace) {
 }
 
 // warnIfLow prints a warning if a key space in use has at most a quarter of its keys left.
-func warnIfLow(w io.Writer, k client.Keyspace) {
+func warnIfLow(s *remote.Session, k client.Keyspace) {
 	if k.Retired || k.Size == 0 || k.Left > k.Size/4 {
 		return
 	}
@@ -172,13 +173,14 @@ func warnIfLow(w io.Writer, k client.Keyspace) {
 		state += "; " + back
 	}
 
-	advice := fmt.Sprintf("create another key space, or allow longer keys with 'kgs keyspace update %s --grow'", k.Name)
+	grow := s.Connection.Command(shelltext.KeyspaceCommand("update", k.Name, "--grow"))
+	advice := fmt.Sprintf("create another key space, or allow longer keys with '%s'", grow)
 	if k.Grows {
 		advice = "the next ones will be one character longer"
 	} else if k.GrowthBlocked != "" {
 		advice = "create another key space, because this one cannot grow"
 	}
-	fmt.Fprintf(w, "warning: %s: %s; %s\n", k.Name, state, advice)
+	fmt.Fprintf(s.Stderr, "warning: %s: %s; %s\n", k.Name, state, advice)
 }
 
 // comeback says how many returned keys come back, and when. It returns "" if none wait, or if the

@@ -58,7 +58,7 @@ A pipe or a file gets plain numbers, and the columns of --wide without FORM.
 			if !s.Out.JSON {
 				noteBounds(s.Stderr, k)
 			}
-			warnIfLow(s.Stderr, k)
+			warnIfLow(s, k)
 		}
 		return err
 	})

@@ -171,7 +171,7 @@ func TestP15_TheUndoOfAnImportSparesOtherLinks(t *testing.T) {
 	links("", "delete "+keys, cli.ExitOK, "")
 	check.Equal(t, links("", "export", cli.ExitOK, ""), published)
 
-	path := strings.Trim(strings.TrimPrefix(undo(50), "xargs kgs links delete -- < "), "'")
+	path := strings.Trim(strings.TrimPrefix(undo(50), "xargs kgs links delete --addr "+addr+" -- < "), "'")
 	links("", "delete "+string(check.Must(os.ReadFile(path))), cli.ExitOK, "")
 	check.Equal(t, links("", "export", cli.ExitOK, ""), published)
 }

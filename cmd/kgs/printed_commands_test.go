@@ -245,3 +245,49 @@ func TestRepairCommandsRunAsPrinted(t *testing.T) {
 		})
 	}
 }
+
+// TestClientCommandsRunAsPrinted: KGS_ADDR names another cluster, so a printed command needs the
+// flags of the command that has printed it.
+func TestClientCommandsRunAsPrinted(t *testing.T) {
+	shell := newExampleShell(t)
+	t.Setenv("KGS_TOKEN", "")
+
+	created := kgs.Run(t, "", "tls", "init", "--dir", "my tls", "--nodes", "n1", "--hosts", "127.0.0.1")
+	check.Contains(t, created.Stdout, `kgs cluster status --ca "my tls/ca.crt" --addr`)
+	shell.script("kgs token generate >'my token'")
+
+	args := clitest.ServeArgs(t, "n1", "--auth", "on", "--admin-token-file", "my token",
+		"--tls-cert", "my tls/n1.crt", "--tls-key", "my tls/n1.key", "--tls-ca", "my tls/ca.crt")
+	kgs.Start(t, args)
+	flags := []string{"--addr", args[slices.Index(args, "--http-addr")+1], "--ca", "my tls/ca.crt", "--token-file", "my token"}
+	run := func(stdin, command string) clitest.Result {
+		return kgs.Run(t, stdin, slices.Insert(strings.Fields(command), 2, flags...)...)
+	}
+	check.AwaitTrue(t, "the node accepts the token", func() bool { return run("", "cluster status --check").Code == cli.ExitOK })
+
+	// paste runs the command between two texts of a message.
+	paste := func(message, before, after string) {
+		t.Helper()
+		check.Contains(t, message, before+"kgs ")
+		_, command, _ := strings.Cut(message, before+"kgs ")
+		command, _, _ = strings.Cut(command, after)
+		shell.script("kgs " + command)
+	}
+
+	// A note, about a name that looks like a flag.
+	paste(run("", "keyspace create --alphabet crockford32 --length 12 --redeemable -- -gift").Stderr, "run '", "'")
+	check.Contains(t, run("", "keyspace stats --json -- -gift").Stdout, `"restricted":true`)
+
+	// The way back after an import.
+	paste(run("slug,url\nsale,https://a.example/\n", "links import -").Stderr, "\n  ", "\n")
+	check.Equal(t, run("", "links export").Stdout, "")
+
+	// A warning in the status.
+	check.Equal(t, run("", "keyspace create --alphabet 0123456789 --length 6 --standalone --floor 990000 tiny").Code, cli.ExitOK)
+	paste(run("", "cluster status").Stdout, "\n    ", "\n")
+	check.Contains(t, run("", "keyspace stats tiny --json").Stdout, `"grows":true`)
+
+	// A refusal of the node.
+	refused := run("", "cluster join --non-voter n1 "+args[slices.Index(args, "--cluster-addr")+1])
+	check.Contains(t, refused.Stderr, `run kgs cluster replace n1 --addr https://`+flags[1]+` --ca "my tls/ca.crt" --token-file "my token", and`)
+}

@@ -17,6 +17,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/certs"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
 // tlsInit contains the flags of 'kgs tls init'.
@@ -210,6 +211,6 @@ Copy %[1]s and the node's own two files to each node, and start it with
   kgs serve --node-id %[2]s ... --tls-cert %[2]s.crt --tls-key %[2]s.key --tls-ca ca.crt
 
 Clients need %[1]s:
-  kgs cluster status --ca %[1]s --addr https://HOST:8080
-  curl --cacert %[1]s https://HOST:8080/v1/cluster`, v.CA, v.Nodes[0].ID)
+  kgs cluster status --ca %[3]s --addr https://HOST:8080
+  curl --cacert %[3]s https://HOST:8080/v1/cluster`, v.CA, v.Nodes[0].ID, shelltext.Word(v.CA))
 }

@@ -3,13 +3,15 @@ package shelltext
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
+// safe are the characters that need no quotes.
+const safe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:="
+
 // Join returns a line that a shell splits into these words.
 func Join(words ...string) string {
-	const safe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:="
-
 	quoted := make([]string, len(words))
 	for i, word := range words {
 		quoted[i] = word
@@ -18,6 +20,28 @@ func Join(words ...string) string {
 		}
 	}
 	return strings.Join(quoted, " ")
+}
+
+// Word is Join for one word of a command that may itself stand in single quotes, so it prefers
+// double quotes.
+func Word(word string) string {
+	switch {
+	case word != "" && strings.Trim(word, safe+",") == "":
+		return word
+	case strings.ContainsAny(word, "\"$`\\!"): // these keep their meaning in double quotes
+		return Join(word)
+	}
+	return `"` + word + `"`
+}
+
+// KeyspaceCommand returns a command about a key space. A name may start with a dash, and must then
+// follow "--", or it would be read as a flag.
+func KeyspaceCommand(verb, name string, flags ...string) string {
+	start := []string{"kgs", "keyspace", verb}
+	if strings.HasPrefix(name, "-") {
+		return Join(slices.Concat(start, flags, []string{"--", name})...)
+	}
+	return Join(slices.Concat(start, []string{name}, flags)...)
 }
 
 // DataDirFlag returns the flag --data-dir for dir. The path is absolute, because the user's shell

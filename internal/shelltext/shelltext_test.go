@@ -29,3 +29,16 @@ func TestFillDataDir(t *testing.T) {
 
 	check.Equal(t, got, "run kgs cluster rejoin --data-dir '"+filepath.Join(dir, "my data")+"', and start it")
 }
+
+func TestWordAvoidsSingleQuotes(t *testing.T) {
+	for word, want := range map[string]string{
+		"a:1,b:1": `a:1,b:1`,
+		"":        `""`,
+		"my file": `"my file"`,
+		"it's":    `"it's"`,
+		"$HOME":   `'$HOME'`,
+		"now!":    `'now!'`,
+	} {
+		check.Equal(t, Word(word), want)
+	}
+}

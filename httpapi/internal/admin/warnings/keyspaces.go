@@ -2,8 +2,6 @@ package warnings
 
 import (
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -74,25 +72,15 @@ func (l *List) checkKeysLeft(space cluster.KeyspaceStats, now time.Time) {
 
 	if space.GrowthBlocked == "" {
 		w.Message += ": allow longer keys, or " + move
-		w.Command = keyspaceCommand("update", space.Name, "--grow=true")
+		w.Command = shelltext.KeyspaceCommand("update", space.Name, "--grow=true")
 	} else {
 		w.Message += ", and cannot grow: " + move
-		w.Command = keyspaceCommand("stats", space.Name)
+		w.Command = shelltext.KeyspaceCommand("stats", space.Name)
 	}
 	if back := space.Comeback.Describe(now); back != "" {
 		w.Message += "; " + back
 	}
 	l.add(inKeyspaces, w)
-}
-
-// keyspaceCommand returns a command about a key space. A name may start with a dash, and must then
-// follow "--", or it would be read as a flag.
-func keyspaceCommand(verb, name string, flags ...string) string {
-	start := []string{"kgs", "keyspace", verb}
-	if strings.HasPrefix(name, "-") {
-		return shelltext.Join(slices.Concat(start, flags, []string{"--", name})...)
-	}
-	return shelltext.Join(slices.Concat(start, []string{name}, flags)...)
 }
 
 // runsOutSoon reports whether a forecast that deserves trust is too short.

@@ -15,6 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
 // maxWords limits the blocklist of a request. It exceeds keyspace.MaxBlocklist, which applies
@@ -58,7 +59,7 @@ func (h *Handler) CreateSpace(ctx context.Context, c echo.Context) error {
 func (h *Handler) creationNote(ctx context.Context, created cluster.CreatedKeyspace, blocklistNote string) string {
 	var notes []string
 	if created.Stats.Retired {
-		notes = append(notes, fmt.Sprintf(retiredNote, created.Stats.Name))
+		notes = append(notes, retiredNote(created.Stats.Name))
 	}
 	if blocklistNote != "" {
 		notes = append(notes, blocklistNote)
@@ -67,8 +68,9 @@ func (h *Handler) creationNote(ctx context.Context, created cluster.CreatedKeysp
 	return strings.Join(notes, "; ")
 }
 
-// retiredNote takes the name of a key space.
-const retiredNote = "%s is retired, and issues no keys until an admin runs 'kgs keyspace update %[1]s --retired=false'"
+func retiredNote(name string) string {
+	return fmt.Sprintf("%s is retired, and issues no keys until an admin runs '%s'", name, shelltext.KeyspaceCommand("update", name, "--retired=false"))
+}
 
 // checkFlagsApplied returns an error if the key space lacks a setting that the request has asked
 // for. A custom httpapi.Service may ignore the settings that are newer than it.

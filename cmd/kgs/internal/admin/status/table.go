@@ -13,7 +13,7 @@ import (
 )
 
 // statusTable writes the state of the cluster, on one screen.
-func statusTable(t *display.Table, status client.ClusterStatus) {
+func statusTable(t *display.Table, status client.ClusterStatus, connection remote.Connection) {
 	nodes := byID(status.Nodes)
 	t.Line("cluster %s   leader %s   term %d", status.ClusterID, cmp.Or(status.Leader, "none"), status.Term)
 	t.Line("")
@@ -36,9 +36,9 @@ func statusTable(t *display.Table, status client.ClusterStatus) {
 
 	t.Row(toleranceCell(status, nodes))
 	for _, remark := range clusterRemarks(status, nodes) {
-		t.Row(display.Cell{Text: remark, Style: display.Warning})
+		t.Row(display.Cell{Text: connection.Text(remark), Style: display.Warning})
 	}
-	warningLines(t, status)
+	warningLines(t, status, connection)
 }
 
 // nodeRow returns the cells of a node, without its version.

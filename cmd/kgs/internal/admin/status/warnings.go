@@ -8,11 +8,12 @@ import (
 	"strings"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
 // warningLines writes each warning with its command. It writes nothing if there is nothing to do.
-func warningLines(t *display.Table, status client.ClusterStatus) {
+func warningLines(t *display.Table, status client.ClusterStatus, connection remote.Connection) {
 	if len(status.Warnings) == 0 && !status.WarningsIncomplete && !status.WarningsLimited {
 		return
 	}
@@ -21,7 +22,7 @@ func warningLines(t *display.Table, status client.ClusterStatus) {
 	t.Line("")
 	for _, w := range status.Warnings {
 		t.StyledLine(display.Warning, "%s", display.Printable(w.Name+": "+w.Message))
-		t.Line("    %s", display.Printable(w.Command))
+		t.Line("    %s", display.Printable(connection.Command(w.Command)))
 	}
 	if status.WarningsIncomplete {
 		t.StyledLine(display.Warning, "%s", whyIncomplete(status))

@@ -28,6 +28,8 @@ type view struct {
 	at     time.Time
 	status client.ClusterStatus
 	err    error
+
+	connection remote.Connection
 }
 
 // watch shows the cluster until ctx ends, which is not an error. A terminal is redrawn regularly.
@@ -53,7 +55,7 @@ func watch(ctx context.Context, s *remote.Session, f *remote.Flags, every time.D
 	for ticks := time.Tick(every); ; {
 		status, err := w.poll(ctx)
 		status, err = preferMajority(ctx, others, f.Token, status, err)
-		now := view{at: time.Now(), status: status, err: err}
+		now := view{at: time.Now(), status: status, err: err, connection: s.Connection}
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -205,7 +207,7 @@ func (v view) show(t *display.Table) {
 		t.StyledLine(display.Bad, "%s", v.reason())
 		return
 	}
-	statusTable(t, v.status)
+	statusTable(t, v.status, v.connection)
 }
 
 // liveView shows views on a terminal, each in place of the previous one.
@@ -229,7 +231,7 @@ func (l *liveView) draw(v view) error {
 		if v.err != nil && l.known.Nodes != nil {
 			t.Line("")
 			t.StyledLine(display.Faint, "Last known state:")
-			statusTable(t, l.known)
+			statusTable(t, l.known, v.connection)
 		}
 	})
 }

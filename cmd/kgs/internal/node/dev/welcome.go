@@ -17,6 +17,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
 const (
@@ -195,7 +196,7 @@ func (v summary) table(t *display.Table) {
 
 	curl, ca := "curl", ""
 	if v.CA != "" {
-		curl, ca = "curl --cacert "+v.CA, " --ca "+v.CA
+		curl, ca = "curl --cacert "+shelltext.Word(v.CA), " --ca "+shelltext.Word(v.CA)
 	}
 
 	curlAPI := curl
@@ -209,7 +210,7 @@ func (v summary) table(t *display.Table) {
 	t.Line("\nTry it on any node:\n  %s", takeKey)
 	t.Line(`  %s -H 'Content-Type: application/json' -d '{"url":"https://go.dev/","alias":"golang"}' %s/v1/links`, curlAPI, first)
 	t.Line("  %s -i %s/golang", curl, last)
-	t.Line("  %s cluster status --watch%s --addr %s", os.Args[0], ca, strings.Join(urls, ","))
+	t.Line("  %s cluster status --watch%s --addr %s", shelltext.Word(os.Args[0]), ca, strings.Join(urls, ","))
 	if failover {
 		t.Line("\nKill the leader, %s. Another node takes over, and keys keep coming:\n  kill -9 %d\n  %s", v.Leader, leaderPID, takeKey)
 	}

@@ -350,7 +350,7 @@ func createLinks(
 	printNotes(s, source.Notes())
 	mayWantCodes := o.KeepCodes || !o.codesChosen
 	if source.DropsCodes() && mayWantCodes && report.newKeys.count > 0 {
-		fmt.Fprintln(s.Stderr, report.newKeys.undoAdvice())
+		fmt.Fprintln(s.Stderr, report.newKeys.undoAdvice(s.Connection))
 	}
 	return err
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
@@ -27,7 +28,7 @@ func (k *newKeys) add(name string) {
 }
 
 // undoAdvice says how to delete the links again.
-func (k *newKeys) undoAdvice() string {
+func (k *newKeys) undoAdvice(connection remote.Connection) string {
 	const advice = "before you import the file again with its short codes, delete the links that this run has given new keys, " +
 		"or they and their visits exist twice"
 
@@ -36,14 +37,14 @@ func (k *newKeys) undoAdvice() string {
 		if strings.Contains(" "+names, " -") {
 			names = "-- " + names // a key would be read as a flag
 		}
-		return fmt.Sprintf("%s; with your flags for address and token:\n  kgs links delete %s", advice, names)
+		return fmt.Sprintf("%s:\n  %s", advice, connection.Command("kgs links delete "+names))
 	}
 
 	path, err := k.save()
 	if err != nil {
 		return fmt.Sprintf("%s; their keys could not be saved: %v", advice, err)
 	}
-	return fmt.Sprintf("%s; with your flags for address and token:\n  xargs kgs links delete -- < %s", advice, shelltext.Join(path))
+	return fmt.Sprintf("%s:\n  xargs %s -- < %s", advice, connection.Command("kgs links delete"), shelltext.Join(path))
 }
 
 // save writes the names to a new file in the temporary directory.
