@@ -35,7 +35,6 @@ var assorted = []bug{
 		edits: []edit{{"cluster/internal/control/health/retest.go", "status.LastLog >= last", "status.LastLog > last"}},
 		pkg:   "./test/cluster/storage",
 		run:   "TestP13_ANodeThatHasCaughtUpBySnapshotShowsWhetherItsLogWorks",
-		swarm: true,
 	},
 	{
 		name:  "ack-before-commit",

@@ -128,7 +128,6 @@ var oneLog = []bug{
 		edits: []edit{{"cluster/internal/control/membership/address.go", "\t\t\tm.cfg.Client.HangUp(r.Cluster)\n", ""}},
 		pkg:   "./test/cluster/membership",
 		run:   "TestANodeJoinsAtTheAddressOfARemovedOne",
-		swarm: true,
 	},
 	{
 		name:  "any-process-is-the-leader",
@@ -157,7 +156,6 @@ var oneLog = []bug{
 		edits: []edit{{"cluster/internal/storage/identity/roster.go", "if (joins || f.Followed()) &&", "if false &&"}},
 		pkg:   "./test/cluster/membership",
 		run:   "TestJoinersDoNotInheritVotes",
-		swarm: true,
 	},
 	{
 		name:  "sole-vote-shown",
