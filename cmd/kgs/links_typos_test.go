@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"strings"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
@@ -83,4 +84,14 @@ func TestARestoreOverwritesAtANodeThatKnowsNoRestoreInAnUpdate(t *testing.T) {
 	links := linksAt(t, older.URL)
 	links("key,url\nold,https://a.example/wrong\n", "import -", cli.ExitOK, "")
 	links("key,url\nold,https://a.example/right\n", "restore - --all --overwrite", cli.ExitOK, "changes by field: url 1\n")
+}
+
+// A search for the corrected URL would miss the link, because the stored one is shorter.
+func TestTheAdviceForAnAddedBracketFindsTheLink(t *testing.T) {
+	links := linksAt(t, oneNode(t))
+	first := links("title,url\nGo,https://a.example/wiki/Go\n", "import -", cli.ExitOK, "")
+	key, _, _ := strings.Cut(first, "\t")
+
+	links("title,url\nGo,https://a.example/wiki/Go)\n", "import -", cli.ExitServer, "by a part of its URL with 'kgs links list --query TEXT'")
+	check.Contains(t, links("", "list --query example/wiki", cli.ExitOK, ""), key)
 }

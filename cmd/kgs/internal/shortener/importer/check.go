@@ -24,8 +24,9 @@ var (
 		"the punctuation at the end of its URL, or its limits, owner or visits; " + adviceMismatch)
 )
 
-// adviceMismatch does not advise --anew for the whole file, which would double all other rows.
-const adviceMismatch = "find that link with 'kgs links list --query URL' and change it with 'kgs links update KEY', " +
+// adviceMismatch does not advise --anew for the whole file, which would double all other rows. Nor does
+// it advise a search for the whole URL, which may end differently, or be too long for a query.
+const adviceMismatch = "find that link by a part of its URL with 'kgs links list --query TEXT', and change it with 'kgs links update KEY', " +
 	"or import only this row with --anew for a second link"
 
 const adviceRetention = "the cluster would delete a link that expired so long ago: keep such links longer with 'kgs cluster retention'"
