@@ -5,9 +5,17 @@ import (
 	"slices"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
+
+func (d *driver) redeemOften(code string, orders int) {
+	for order := range orders {
+		d.ok(redeem(code, fmt.Sprint("z", order)))
+	}
+}
 
 // Two histories share ten gifts, of which the first is redeemed. Then each side goes on alone.
 func TestP11_AClusterSeesWhichChangesOfCodesItLacks(t *testing.T) {
@@ -33,11 +41,9 @@ func TestP11_AClusterSeesWhichChangesOfCodesItLacks(t *testing.T) {
 	usesOwnBatch := func(d *driver, _ []string) { d.ok(redeem(d.gifts(1)[0], "order-3")) }
 
 	usesOwnBatchOften := func(d *driver, _ []string) {
-		code := d.keysOf(gifts.Name, d.ok(takeCodes(gifts.Name, 1, 1000)))[0]
+		code := d.keysOf(gifts.Name, d.ok(takeCodes(gifts.Name, 1, 10_000)))[0]
 		d.now++
-		for order := range 1000 {
-			d.ok(redeem(code, fmt.Sprint(order)))
-		}
+		d.redeemOften(code, 10_000)
 	}
 	hidesARedemption := func(d *driver, codes []string) {
 		redeems(d, codes)
@@ -89,10 +95,8 @@ func TestAReportHasTheNewestRedemptions(t *testing.T) {
 	apart, _ := shop(t)
 	var code string
 	for _, d := range []*driver{cluster, apart} {
-		code = d.keysOf(gifts.Name, d.ok(takeCodes(gifts.Name, 1, 5000)))[0]
-		for order := range 1500 {
-			d.ok(redeem(code, fmt.Sprint("z", order)))
-		}
+		code = d.keysOf(gifts.Name, d.ok(takeCodes(gifts.Name, 1, 20_000)))[0]
+		d.redeemOften(code, 10_500)
 	}
 
 	// The last redemption is only in the log.
@@ -100,6 +104,18 @@ func TestAReportHasTheNewestRedemptions(t *testing.T) {
 	unapplied := slices.Values([]LogEntry{apart.entry(redeem(code, "a"))})
 	report := check.Must(apart.m.CodeReportsAfter(unapplied))[0]
 
-	check.Equal(t, len(report.Rows), 1000)
+	check.Equal(t, len(report.Rows), 10_000)
 	check.Equal(t, check.Must(cluster.m.LacksCodeChanges(report)), true)
+}
+
+func TestAReportOfOtherCodesSuspendsNothing(t *testing.T) {
+	unrelated := proto.CloneOf(gifts)
+	unrelated.Prefix = "H-"
+	apart := newDriver(t)
+	apart.ok(createKeyspace(unrelated))
+	apart.redeemOften(apart.keysOf(gifts.Name, apart.ok(takeCodes(gifts.Name, 1, 20_000)))[0], 10_500)
+	report := check.Must(apart.m.CodeReportsAfter(slices.Values([]LogEntry{})))[0]
+
+	cluster, _ := shop(t)
+	check.Equal(t, check.Must(cluster.m.LacksCodeChanges(report)), false)
 }

@@ -239,6 +239,18 @@ func (m *Machine) Key(space, key string) (KeyState, error) {
 	return state, err
 }
 
+// UsedAt returns the row of used_keys that has a position of a tier, or nil.
+func (m *Machine) UsedAt(tier uint32, position uint64) (*pb.Used, error) {
+	view, err := m.db.View()
+	if err != nil {
+		return nil, err
+	}
+	defer view.Close()
+
+	row, _, err := keytable.Lookup(view, tier, position)
+	return row, err
+}
+
 // IsHandedOut reports whether a caller may have received a key of a key space with links, and has
 // not returned it. That includes the keys in the leader's buffer. A nil Machine has no keys.
 func (m *Machine) IsHandedOut(key string) (bool, error) {

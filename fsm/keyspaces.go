@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/foreign"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/keytable"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
@@ -74,10 +75,15 @@ func (m *Machine) ForeignKeys() (rows []*pb.ForeignKeys, err error) {
 }
 
 // LacksCodeChanges reports whether a code may be valid here, although the node that has made the report
-// has redeemed or revoked it. It returns false for a key space that does not exist here.
+// has redeemed or revoked it. It returns false for a key space that does not exist here, or has other codes.
 func (m *Machine) LacksCodeChanges(report *pb.CodeReport) (bool, error) {
 	if !m.IsRedeemable(report.Keyspace) {
 		return false, nil
+	}
+
+	tiers, err := m.Lengths(report.Keyspace)
+	if err != nil || !bytes.Equal(foreign.ID(tiers[0]), report.Permutation) {
+		return false, err
 	}
 
 	reader, err := m.codeReader(report.Keyspace)

@@ -1385,6 +1385,7 @@ type JoinRequest struct {
 	LoserFloors []*LoserFloor     `protobuf:"bytes,10,rep,name=loser_floors,json=loserFloors,proto3" json:"loser_floors,omitempty"`
 	Keys        []*pb.ForeignKeys `protobuf:"bytes,11,rep,name=keys,proto3" json:"keys,omitempty"`
 	Codes       []*pb.CodeReport  `protobuf:"bytes,12,rep,name=codes,proto3" json:"codes,omitempty"`
+	Leases      []*LeaseRow       `protobuf:"bytes,13,rep,name=leases,proto3" json:"leases,omitempty"`
 	// Log entries of the replaced directory, which the leader should look up.
 	EntryIndexes  []uint64 `protobuf:"varint,20,rep,packed,name=entry_indexes,json=entryIndexes,proto3" json:"entry_indexes,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1505,6 +1506,13 @@ func (x *JoinRequest) GetCodes() []*pb.CodeReport {
 	return nil
 }
 
+func (x *JoinRequest) GetLeases() []*LeaseRow {
+	if x != nil {
+		return x.Leases
+	}
+	return nil
+}
+
 func (x *JoinRequest) GetEntryIndexes() []uint64 {
 	if x != nil {
 		return x.EntryIndexes
@@ -1592,7 +1600,9 @@ type BurnRequest struct {
 	// The positions that the loser may have issued. Builds before command set 16 send none.
 	Keys []*pb.ForeignKeys `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`
 	// The codes that the loser may have redeemed or revoked. Releases up to 0.12.0 neither send nor read them.
-	Codes         []*pb.CodeReport `protobuf:"bytes,4,rep,name=codes,proto3" json:"codes,omitempty"`
+	Codes []*pb.CodeReport `protobuf:"bytes,4,rep,name=codes,proto3" json:"codes,omitempty"`
+	// Leases that the cluster should look up. They come in a request of their own, before the keys.
+	Leases        []*LeaseRow `protobuf:"bytes,5,rep,name=leases,proto3" json:"leases,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1655,6 +1665,74 @@ func (x *BurnRequest) GetCodes() []*pb.CodeReport {
 	return nil
 }
 
+func (x *BurnRequest) GetLeases() []*LeaseRow {
+	if x != nil {
+		return x.Leases
+	}
+	return nil
+}
+
+// LeaseRow is a row of used_keys.
+type LeaseRow struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Tier          uint32                 `protobuf:"varint,1,opt,name=tier,proto3" json:"tier,omitempty"`
+	Position      uint64                 `protobuf:"varint,2,opt,name=position,proto3" json:"position,omitempty"`
+	Used          *pb.Used               `protobuf:"bytes,3,opt,name=used,proto3" json:"used,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LeaseRow) Reset() {
+	*x = LeaseRow{}
+	mi := &file_cluster_pb_rpc_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LeaseRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LeaseRow) ProtoMessage() {}
+
+func (x *LeaseRow) ProtoReflect() protoreflect.Message {
+	mi := &file_cluster_pb_rpc_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LeaseRow.ProtoReflect.Descriptor instead.
+func (*LeaseRow) Descriptor() ([]byte, []int) {
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *LeaseRow) GetTier() uint32 {
+	if x != nil {
+		return x.Tier
+	}
+	return 0
+}
+
+func (x *LeaseRow) GetPosition() uint64 {
+	if x != nil {
+		return x.Position
+	}
+	return 0
+}
+
+func (x *LeaseRow) GetUsed() *pb.Used {
+	if x != nil {
+		return x.Used
+	}
+	return nil
+}
+
 // LoserFloor is a floor with the form of its key space. Only builds of command set 15 send and read it.
 type LoserFloor struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1667,7 +1745,7 @@ type LoserFloor struct {
 
 func (x *LoserFloor) Reset() {
 	*x = LoserFloor{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[20]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1679,7 +1757,7 @@ func (x *LoserFloor) String() string {
 func (*LoserFloor) ProtoMessage() {}
 
 func (x *LoserFloor) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[20]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1692,7 +1770,7 @@ func (x *LoserFloor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoserFloor.ProtoReflect.Descriptor instead.
 func (*LoserFloor) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{20}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *LoserFloor) GetKeyspace() *pb.Keyspace {
@@ -1729,14 +1807,16 @@ type BurnResponse struct {
 	// The key spaces that have stopped redeeming, because they lack changes of the loser.
 	Suspended []string `protobuf:"bytes,5,rep,name=suspended,proto3" json:"suspended,omitempty"`
 	// The cluster has read BurnRequest.codes.
-	ReadsCodes    bool `protobuf:"varint,6,opt,name=reads_codes,json=readsCodes,proto3" json:"reads_codes,omitempty"`
+	ReadsCodes bool `protobuf:"varint,6,opt,name=reads_codes,json=readsCodes,proto3" json:"reads_codes,omitempty"`
+	// Those of BurnRequest.leases that the cluster has too. Releases up to 0.12.0 send none.
+	SharedLeases  []*LeaseRow `protobuf:"bytes,7,rep,name=shared_leases,json=sharedLeases,proto3" json:"shared_leases,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BurnResponse) Reset() {
 	*x = BurnResponse{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1748,7 +1828,7 @@ func (x *BurnResponse) String() string {
 func (*BurnResponse) ProtoMessage() {}
 
 func (x *BurnResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1761,7 +1841,7 @@ func (x *BurnResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BurnResponse.ProtoReflect.Descriptor instead.
 func (*BurnResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{21}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *BurnResponse) GetRefused() []string {
@@ -1806,6 +1886,13 @@ func (x *BurnResponse) GetReadsCodes() bool {
 	return false
 }
 
+func (x *BurnResponse) GetSharedLeases() []*LeaseRow {
+	if x != nil {
+		return x.SharedLeases
+	}
+	return nil
+}
+
 type RemoveRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -1817,7 +1904,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[22]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1829,7 +1916,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[22]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1842,7 +1929,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{22}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -1867,7 +1954,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[23]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1879,7 +1966,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[23]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1892,7 +1979,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{23}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{24}
 }
 
 type TransferRequest struct {
@@ -1905,7 +1992,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[24]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1917,7 +2004,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[24]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1930,7 +2017,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{24}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *TransferRequest) GetTo() string {
@@ -1948,7 +2035,7 @@ type TransferResponse struct {
 
 func (x *TransferResponse) Reset() {
 	*x = TransferResponse{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[25]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1960,7 +2047,7 @@ func (x *TransferResponse) String() string {
 func (*TransferResponse) ProtoMessage() {}
 
 func (x *TransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[25]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1973,7 +2060,7 @@ func (x *TransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferResponse.ProtoReflect.Descriptor instead.
 func (*TransferResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{25}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{26}
 }
 
 // MemberList describes the member list that a node's raft uses.
@@ -1994,7 +2081,7 @@ type MemberList struct {
 
 func (x *MemberList) Reset() {
 	*x = MemberList{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[26]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2006,7 +2093,7 @@ func (x *MemberList) String() string {
 func (*MemberList) ProtoMessage() {}
 
 func (x *MemberList) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[26]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2019,7 +2106,7 @@ func (x *MemberList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberList.ProtoReflect.Descriptor instead.
 func (*MemberList) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{26}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *MemberList) GetIndex() uint64 {
@@ -2182,7 +2269,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\x04rate\x18\x03 \x01(\x01R\x04rate\x12\x1d\n" +
 	"\n" +
 	"handed_out\x18\x04 \x01(\x04R\thandedOut\x12\x12\n" +
-	"\x04term\x18\x05 \x01(\x04R\x04term\"\xb8\x03\n" +
+	"\x04term\x18\x05 \x01(\x04R\x04term\"\xea\x03\n" +
 	"\vJoinRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04disk\x18\x02 \x01(\tR\x04disk\x12\x12\n" +
@@ -2196,7 +2283,8 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\floser_floors\x18\n" +
 	" \x03(\v2\x1a.kgs.cluster.v1.LoserFloorR\vloserFloors\x12+\n" +
 	"\x04keys\x18\v \x03(\v2\x17.kgs.fsm.v1.ForeignKeysR\x04keys\x12,\n" +
-	"\x05codes\x18\f \x03(\v2\x16.kgs.fsm.v1.CodeReportR\x05codes\x12#\n" +
+	"\x05codes\x18\f \x03(\v2\x16.kgs.fsm.v1.CodeReportR\x05codes\x120\n" +
+	"\x06leases\x18\r \x03(\v2\x18.kgs.cluster.v1.LeaseRowR\x06leases\x12#\n" +
 	"\rentry_indexes\x18\x14 \x03(\x04R\fentryIndexes\"\x98\x02\n" +
 	"\fJoinResponse\x12\x1d\n" +
 	"\n" +
@@ -2206,17 +2294,22 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\fentry_hashes\x18\x04 \x03(\v2-.kgs.cluster.v1.JoinResponse.EntryHashesEntryR\ventryHashes\x1a>\n" +
 	"\x10EntryHashesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x04R\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\xd2\x01\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\x84\x02\n" +
 	"\vBurnRequest\x12)\n" +
 	"\x06floors\x18\x01 \x03(\v2\x11.kgs.fsm.v1.FloorR\x06floors\x12=\n" +
 	"\floser_floors\x18\x02 \x03(\v2\x1a.kgs.cluster.v1.LoserFloorR\vloserFloors\x12+\n" +
 	"\x04keys\x18\x03 \x03(\v2\x17.kgs.fsm.v1.ForeignKeysR\x04keys\x12,\n" +
-	"\x05codes\x18\x04 \x03(\v2\x16.kgs.fsm.v1.CodeReportR\x05codes\"\x8f\x01\n" +
+	"\x05codes\x18\x04 \x03(\v2\x16.kgs.fsm.v1.CodeReportR\x05codes\x120\n" +
+	"\x06leases\x18\x05 \x03(\v2\x18.kgs.cluster.v1.LeaseRowR\x06leases\"`\n" +
+	"\bLeaseRow\x12\x12\n" +
+	"\x04tier\x18\x01 \x01(\rR\x04tier\x12\x1a\n" +
+	"\bposition\x18\x02 \x01(\x04R\bposition\x12$\n" +
+	"\x04used\x18\x03 \x01(\v2\x10.kgs.fsm.v1.UsedR\x04used\"\x8f\x01\n" +
 	"\n" +
 	"LoserFloor\x120\n" +
 	"\bkeyspace\x18\x01 \x01(\v2\x14.kgs.fsm.v1.KeyspaceR\bkeyspace\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\x04R\bposition\x123\n" +
-	"\funless_known\x18\x03 \x01(\v2\x10.kgs.fsm.v1.UsedR\vunlessKnown\"\xff\x02\n" +
+	"\funless_known\x18\x03 \x01(\v2\x10.kgs.fsm.v1.UsedR\vunlessKnown\"\xbe\x03\n" +
 	"\fBurnResponse\x12\x18\n" +
 	"\arefused\x18\x01 \x03(\tR\arefused\x12@\n" +
 	"\x06burned\x18\x02 \x03(\v2(.kgs.cluster.v1.BurnResponse.BurnedEntryR\x06burned\x12\x18\n" +
@@ -2224,7 +2317,8 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\awaiting\x18\x04 \x03(\v2).kgs.cluster.v1.BurnResponse.WaitingEntryR\awaiting\x12\x1c\n" +
 	"\tsuspended\x18\x05 \x03(\tR\tsuspended\x12\x1f\n" +
 	"\vreads_codes\x18\x06 \x01(\bR\n" +
-	"readsCodes\x1a9\n" +
+	"readsCodes\x12=\n" +
+	"\rshared_leases\x18\a \x03(\v2\x18.kgs.cluster.v1.LeaseRowR\fsharedLeases\x1a9\n" +
 	"\vBurnedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a:\n" +
@@ -2259,7 +2353,7 @@ func file_cluster_pb_rpc_proto_rawDescGZIP() []byte {
 	return file_cluster_pb_rpc_proto_rawDescData
 }
 
-var file_cluster_pb_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
+var file_cluster_pb_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
 var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*ProposeRequest)(nil),    // 0: kgs.cluster.v1.ProposeRequest
 	(*Origin)(nil),            // 1: kgs.cluster.v1.Origin
@@ -2281,59 +2375,64 @@ var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*JoinRequest)(nil),       // 17: kgs.cluster.v1.JoinRequest
 	(*JoinResponse)(nil),      // 18: kgs.cluster.v1.JoinResponse
 	(*BurnRequest)(nil),       // 19: kgs.cluster.v1.BurnRequest
-	(*LoserFloor)(nil),        // 20: kgs.cluster.v1.LoserFloor
-	(*BurnResponse)(nil),      // 21: kgs.cluster.v1.BurnResponse
-	(*RemoveRequest)(nil),     // 22: kgs.cluster.v1.RemoveRequest
-	(*RemoveResponse)(nil),    // 23: kgs.cluster.v1.RemoveResponse
-	(*TransferRequest)(nil),   // 24: kgs.cluster.v1.TransferRequest
-	(*TransferResponse)(nil),  // 25: kgs.cluster.v1.TransferResponse
-	(*MemberList)(nil),        // 26: kgs.cluster.v1.MemberList
-	nil,                       // 27: kgs.cluster.v1.StatusResponse.ClosedPortsEntry
-	nil,                       // 28: kgs.cluster.v1.JoinResponse.EntryHashesEntry
-	nil,                       // 29: kgs.cluster.v1.BurnResponse.BurnedEntry
-	nil,                       // 30: kgs.cluster.v1.BurnResponse.WaitingEntry
-	(*pb.Command)(nil),        // 31: kgs.fsm.v1.Command
-	(*pb.Result)(nil),         // 32: kgs.fsm.v1.Result
-	(*pb.Grant)(nil),          // 33: kgs.fsm.v1.Grant
-	(*pb.Floor)(nil),          // 34: kgs.fsm.v1.Floor
-	(*pb.ForeignKeys)(nil),    // 35: kgs.fsm.v1.ForeignKeys
-	(*pb.CodeReport)(nil),     // 36: kgs.fsm.v1.CodeReport
-	(*pb.Keyspace)(nil),       // 37: kgs.fsm.v1.Keyspace
+	(*LeaseRow)(nil),          // 20: kgs.cluster.v1.LeaseRow
+	(*LoserFloor)(nil),        // 21: kgs.cluster.v1.LoserFloor
+	(*BurnResponse)(nil),      // 22: kgs.cluster.v1.BurnResponse
+	(*RemoveRequest)(nil),     // 23: kgs.cluster.v1.RemoveRequest
+	(*RemoveResponse)(nil),    // 24: kgs.cluster.v1.RemoveResponse
+	(*TransferRequest)(nil),   // 25: kgs.cluster.v1.TransferRequest
+	(*TransferResponse)(nil),  // 26: kgs.cluster.v1.TransferResponse
+	(*MemberList)(nil),        // 27: kgs.cluster.v1.MemberList
+	nil,                       // 28: kgs.cluster.v1.StatusResponse.ClosedPortsEntry
+	nil,                       // 29: kgs.cluster.v1.JoinResponse.EntryHashesEntry
+	nil,                       // 30: kgs.cluster.v1.BurnResponse.BurnedEntry
+	nil,                       // 31: kgs.cluster.v1.BurnResponse.WaitingEntry
+	(*pb.Command)(nil),        // 32: kgs.fsm.v1.Command
+	(*pb.Result)(nil),         // 33: kgs.fsm.v1.Result
+	(*pb.Grant)(nil),          // 34: kgs.fsm.v1.Grant
+	(*pb.Floor)(nil),          // 35: kgs.fsm.v1.Floor
+	(*pb.ForeignKeys)(nil),    // 36: kgs.fsm.v1.ForeignKeys
+	(*pb.CodeReport)(nil),     // 37: kgs.fsm.v1.CodeReport
 	(*pb.Used)(nil),           // 38: kgs.fsm.v1.Used
+	(*pb.Keyspace)(nil),       // 39: kgs.fsm.v1.Keyspace
 }
 var file_cluster_pb_rpc_proto_depIdxs = []int32{
-	31, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
+	32, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
 	1,  // 1: kgs.cluster.v1.ProposeRequest.origins:type_name -> kgs.cluster.v1.Origin
 	3,  // 2: kgs.cluster.v1.ProposeResponse.answers:type_name -> kgs.cluster.v1.ProposeAnswer
-	32, // 3: kgs.cluster.v1.ProposeAnswer.result:type_name -> kgs.fsm.v1.Result
+	33, // 3: kgs.cluster.v1.ProposeAnswer.result:type_name -> kgs.fsm.v1.Result
 	5,  // 4: kgs.cluster.v1.TakeRequest.takes:type_name -> kgs.cluster.v1.TakeOne
 	1,  // 5: kgs.cluster.v1.TakeRequest.origins:type_name -> kgs.cluster.v1.Origin
 	7,  // 6: kgs.cluster.v1.TakeResponse.answers:type_name -> kgs.cluster.v1.TakeAnswer
-	33, // 7: kgs.cluster.v1.TakeAnswer.grants:type_name -> kgs.fsm.v1.Grant
+	34, // 7: kgs.cluster.v1.TakeAnswer.grants:type_name -> kgs.fsm.v1.Grant
 	16, // 8: kgs.cluster.v1.StatusResponse.buffers:type_name -> kgs.cluster.v1.BufferStatus
-	26, // 9: kgs.cluster.v1.StatusResponse.members:type_name -> kgs.cluster.v1.MemberList
-	27, // 10: kgs.cluster.v1.StatusResponse.closed_ports:type_name -> kgs.cluster.v1.StatusResponse.ClosedPortsEntry
+	27, // 9: kgs.cluster.v1.StatusResponse.members:type_name -> kgs.cluster.v1.MemberList
+	28, // 10: kgs.cluster.v1.StatusResponse.closed_ports:type_name -> kgs.cluster.v1.StatusResponse.ClosedPortsEntry
 	14, // 11: kgs.cluster.v1.StatusResponse.report:type_name -> kgs.cluster.v1.Report
 	15, // 12: kgs.cluster.v1.StatusResponse.restore:type_name -> kgs.cluster.v1.RestoreStatus
-	34, // 13: kgs.cluster.v1.JoinRequest.floors:type_name -> kgs.fsm.v1.Floor
-	20, // 14: kgs.cluster.v1.JoinRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
-	35, // 15: kgs.cluster.v1.JoinRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
-	36, // 16: kgs.cluster.v1.JoinRequest.codes:type_name -> kgs.fsm.v1.CodeReport
-	21, // 17: kgs.cluster.v1.JoinResponse.burn:type_name -> kgs.cluster.v1.BurnResponse
-	28, // 18: kgs.cluster.v1.JoinResponse.entry_hashes:type_name -> kgs.cluster.v1.JoinResponse.EntryHashesEntry
-	34, // 19: kgs.cluster.v1.BurnRequest.floors:type_name -> kgs.fsm.v1.Floor
-	20, // 20: kgs.cluster.v1.BurnRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
-	35, // 21: kgs.cluster.v1.BurnRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
-	36, // 22: kgs.cluster.v1.BurnRequest.codes:type_name -> kgs.fsm.v1.CodeReport
-	37, // 23: kgs.cluster.v1.LoserFloor.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	38, // 24: kgs.cluster.v1.LoserFloor.unless_known:type_name -> kgs.fsm.v1.Used
-	29, // 25: kgs.cluster.v1.BurnResponse.burned:type_name -> kgs.cluster.v1.BurnResponse.BurnedEntry
-	30, // 26: kgs.cluster.v1.BurnResponse.waiting:type_name -> kgs.cluster.v1.BurnResponse.WaitingEntry
-	27, // [27:27] is the sub-list for method output_type
-	27, // [27:27] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	35, // 13: kgs.cluster.v1.JoinRequest.floors:type_name -> kgs.fsm.v1.Floor
+	21, // 14: kgs.cluster.v1.JoinRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
+	36, // 15: kgs.cluster.v1.JoinRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
+	37, // 16: kgs.cluster.v1.JoinRequest.codes:type_name -> kgs.fsm.v1.CodeReport
+	20, // 17: kgs.cluster.v1.JoinRequest.leases:type_name -> kgs.cluster.v1.LeaseRow
+	22, // 18: kgs.cluster.v1.JoinResponse.burn:type_name -> kgs.cluster.v1.BurnResponse
+	29, // 19: kgs.cluster.v1.JoinResponse.entry_hashes:type_name -> kgs.cluster.v1.JoinResponse.EntryHashesEntry
+	35, // 20: kgs.cluster.v1.BurnRequest.floors:type_name -> kgs.fsm.v1.Floor
+	21, // 21: kgs.cluster.v1.BurnRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
+	36, // 22: kgs.cluster.v1.BurnRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
+	37, // 23: kgs.cluster.v1.BurnRequest.codes:type_name -> kgs.fsm.v1.CodeReport
+	20, // 24: kgs.cluster.v1.BurnRequest.leases:type_name -> kgs.cluster.v1.LeaseRow
+	38, // 25: kgs.cluster.v1.LeaseRow.used:type_name -> kgs.fsm.v1.Used
+	39, // 26: kgs.cluster.v1.LoserFloor.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	38, // 27: kgs.cluster.v1.LoserFloor.unless_known:type_name -> kgs.fsm.v1.Used
+	30, // 28: kgs.cluster.v1.BurnResponse.burned:type_name -> kgs.cluster.v1.BurnResponse.BurnedEntry
+	31, // 29: kgs.cluster.v1.BurnResponse.waiting:type_name -> kgs.cluster.v1.BurnResponse.WaitingEntry
+	20, // 30: kgs.cluster.v1.BurnResponse.shared_leases:type_name -> kgs.cluster.v1.LeaseRow
+	31, // [31:31] is the sub-list for method output_type
+	31, // [31:31] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_cluster_pb_rpc_proto_init() }
@@ -2349,7 +2448,7 @@ func file_cluster_pb_rpc_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_cluster_pb_rpc_proto_rawDesc), len(file_cluster_pb_rpc_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   31,
+			NumMessages:   32,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

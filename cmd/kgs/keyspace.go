@@ -92,7 +92,8 @@ was too low. This cannot be undone, so on a terminal the command counts the keys
 After a recovery, or a restore into another cluster, a redeemable key space refuses to redeem,
 because spent codes may be valid again. To resume redeeming, stop your shop, and keep this order:
 
-  1. Replace the batches that 'kgs codes takes' no longer lists.
+  1. Replace the batches that 'kgs codes takes' no longer lists. Revoke the listed
+     batches that nobody has received.
   2. Repeat the latest refunds, revocations, exclusions and changes of batches.
   3. Undo the redemptions whose success your shop never saw.
   4. Only now, run this command with --accept-lost-redemptions.

@@ -976,8 +976,10 @@ type CodeReport struct {
 	// There were too many rows of these kinds to send.
 	MoreRevocations bool `protobuf:"varint,3,opt,name=more_revocations,json=moreRevocations,proto3" json:"more_revocations,omitempty"`
 	MoreRedemptions bool `protobuf:"varint,4,opt,name=more_redemptions,json=moreRedemptions,proto3" json:"more_redemptions,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// As in ForeignKeys, for the first tier. Another cluster may have other codes under the same name.
+	Permutation   []byte `protobuf:"bytes,5,opt,name=permutation,proto3" json:"permutation,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CodeReport) Reset() {
@@ -1036,6 +1038,13 @@ func (x *CodeReport) GetMoreRedemptions() bool {
 		return x.MoreRedemptions
 	}
 	return false
+}
+
+func (x *CodeReport) GetPermutation() []byte {
+	if x != nil {
+		return x.Permutation
+	}
+	return nil
 }
 
 type CodeRow struct {
@@ -1187,13 +1196,14 @@ const file_fsm_pb_codes_proto_rawDesc = "" +
 	"\x04time\x18\x01 \x01(\x03R\x04time\x12\x1b\n" +
 	"\tuses_left\x18\x02 \x01(\x04R\busesLeft\x12\x1b\n" +
 	"\tundone_at\x18\x03 \x01(\x03R\bundoneAt\x12\x14\n" +
-	"\x05index\x18\x04 \x01(\x04R\x05index\"\xa7\x01\n" +
+	"\x05index\x18\x04 \x01(\x04R\x05index\"\xc9\x01\n" +
 	"\n" +
 	"CodeReport\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12'\n" +
 	"\x04rows\x18\x02 \x03(\v2\x13.kgs.fsm.v1.CodeRowR\x04rows\x12)\n" +
 	"\x10more_revocations\x18\x03 \x01(\bR\x0fmoreRevocations\x12)\n" +
-	"\x10more_redemptions\x18\x04 \x01(\bR\x0fmoreRedemptions\"1\n" +
+	"\x10more_redemptions\x18\x04 \x01(\bR\x0fmoreRedemptions\x12 \n" +
+	"\vpermutation\x18\x05 \x01(\fR\vpermutation\"1\n" +
 	"\aCodeRow\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05valueB#Z!github.com/kgs-cluster/kgs/fsm/pbb\x06proto3"

@@ -159,6 +159,25 @@ func TestP1_ALoserReportsKeysFromBeforeTheRecovery(t *testing.T) {
 	})
 }
 
+// A pool has taken its keys before the split, and returns them afterwards.
+func TestALoserLeavesOutTheLeasesFromBeforeTheFork(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := startShop(t)
+		pool, receipt := harness.MustTakeOf(t, c.Node("n1"), "orders", 20_000)
+		c.WaitEqual(t)
+
+		var apart []string
+		winner := recoverInHaste(t, c, func(loser *cluster.Node) { apart, _ = harness.MustTakeOf(t, loser, "orders", 10) })
+		check.Must(yieldN3(t, c))
+		rejoinN3(t, c)
+		checkBurned(t, winner, "orders", apart)
+
+		check.NoError(t, winner.ReturnKeys(harness.Patient(t), "", receipt, pool, nil).Err)
+		check.Equal(t, statsOf(t, winner, "orders").Returned, 20_000)
+	})
+}
+
 // All nodes seem lost, so a new n1 serves from the backup. Then n2 and n3 return.
 func TestP1_ARestoredClusterReportsToItsOriginal(t *testing.T) {
 	t.Parallel()
@@ -185,6 +204,38 @@ func TestP1_ARestoredClusterReportsToItsOriginal(t *testing.T) {
 		rejoinAsUsual(t, c, alone)
 
 		checkBurned(t, c.Node("n2"), "orders", keys)
+	})
+}
+
+// The only node's disk seems lost, so a new cluster takes over with its backup. Then the disk is found.
+func TestP1_AnOriginalReportsToItsRestoredCluster(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		first := harness.Start(t, 1, nil)
+		openShop(t, first)
+		file := harness.MustBackup(t, first.Node("n1"))
+		var keys []string
+		for range 3 { // more than the automatic floor covers
+			keys, _ = harness.MustTakeOf(t, first.Node("n1"), "orders", 100_000)
+		}
+		first.Stop("n1")
+
+		c := harness.Start(t, 3, nil)
+		c.WaitNewestCommands(t)
+		check.Must(harness.Restore(harness.Patient(t), c.Node("n2"), file, cluster.RestoreRequest{Floors: cluster.Floors{Auto: true}}))
+		c.WaitEqual(t)
+		c.Stop("n1")
+
+		original := onDir(c, "n1", first.Dir("n1"))
+		original.InitialCluster = map[string]string{"n1": harness.Addr("n1")}
+		c.Net.Up("n1")
+		c.RunWith(original)
+		c.WaitFatal(t, "n1", "has founded cluster")
+		c.Stop("n1")
+		c.Remove(t, "n1")
+		rejoinAsUsual(t, c, original)
+
+		checkBurned(t, c.Node("n2"), "orders", keys[len(keys)-10:])
 	})
 }
 

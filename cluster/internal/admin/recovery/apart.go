@@ -17,7 +17,7 @@ import (
 // Invariant: a readable data directory that has served apart from its cluster reports its keys and
 // codes before it is set aside. Otherwise the cluster would issue those keys again.
 //
-// A needless report burns the keys that the cluster has released since, so the directory first compares
+// A needless report can burn keys that the cluster has released since, so the directory first compares
 // its log with the leader's:
 //
 //   - If the leader has the directory's last entry, it has all earlier ones too. Nothing is reported.
@@ -37,8 +37,6 @@ type logEnd struct {
 	last      logMark  // of the last entry with commands
 	committed logMark  // of the last such entry that is known to be committed
 	voters    []string // their disk ids; "" for an unknown one
-
-	hasRestored bool // its cluster may have begun with another cluster's backup
 }
 
 // logMark identifies an entry. It is zero if the log has no such entry.
@@ -64,8 +62,8 @@ func mustReport(id *identity.File, end *logEnd, why *identity.Refusal, cluster *
 		return true
 	case end == nil:
 		return isInDoubt
-	case why.Has(identity.OtherCluster): // only a backup can have given it the same keys
-		return end.hasRestored
+	case why.Has(identity.OtherCluster): // either cluster may have restored a backup of the other
+		return true
 	}
 
 	if hash, isKnown := cluster.EntryHashes[end.last.index]; isKnown && bytes.Equal(hash, end.last.hash) {
@@ -101,12 +99,7 @@ func readLogEnd(ctx context.Context, m Member, id *identity.File) *logEnd {
 		}
 	}
 
-	state, err := d.Machine.State()
-	if err != nil {
-		return nil
-	}
-
-	end := &logEnd{hasRestored: len(state.Recoveries) > 0}
+	end := &logEnd{}
 	for _, member := range stopped.members.Servers {
 		if member.Suffrage == raft.Voter {
 			end.voters = append(end.voters, stopped.rows[string(member.ID)].GetDiskId())

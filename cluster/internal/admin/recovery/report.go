@@ -61,25 +61,37 @@ func settle(ctx context.Context, m Member) (answer identity.Answer, err error) {
 		return fenced.Answer, nil
 	}
 
-	request, side, err := readReport(ctx, m, id, fenced)
+	history, closeDir, err := openHistory(ctx, m, id)
 	if err != nil {
 		return answer, err
 	}
+	defer closeDir()
 
 	// The node that has fenced this one comes first, because it is known to be on the other side.
 	others := slices.DeleteFunc(m.addresses(id), func(addr string) bool { return addr == fenced.By })
 	m.Join = append([]string{fenced.By}, others...)
-	response, err := askToBurn(ctx, m, id.Hello(), request)
+	send := func(request *clusterpb.BurnRequest) (*clusterpb.BurnResponse, error) {
+		return askToBurn(ctx, m, id.Hello(), request)
+	}
+
+	past, err := history.findCommonPast(ctx, send)
 	if err != nil {
-		return answer, fmt.Errorf("%w; that side may have no leader, or run an older release; "+
-			"keep this data directory, and let the node rejoin, which burns them too", err)
+		return answer, err
+	}
+	request, err := history.readReport(ctx, fenced, past)
+	if err != nil {
+		return answer, err
+	}
+	response, err := send(request)
+	if err != nil {
+		return answer, err
 	}
 
 	answer = describeAnswer(request, response)
 	if len(request.Codes) > 0 && !response.ReadsCodes {
 		answer.Burned += ". That side " + uncheckedCodes
 	}
-	if missing := m.notWithWinner(id.Hello(), side, fenced); len(missing) > 0 {
+	if missing := m.notWithWinner(id.Hello(), history.members.Servers, fenced); len(missing) > 0 {
 		answer.Burned += fmt.Sprintf(". Its side may have issued more, so these members must report too: %s. "+
 			"Let each rejoin, unless it has already stopped with such a line", strings.Join(missing, ", "))
 	}
@@ -141,11 +153,12 @@ func askToBurn(ctx context.Context, m Member, own identity.Hello, request *clust
 			firstErr = cmp.Or(firstErr, err)
 		}
 	}
-	return nil, cmp.Or(firstErr, ctx.Err())
+	return nil, fmt.Errorf("%w; that side may have no leader, or run an older release; "+
+		"keep this data directory, and let the node rejoin, which burns them too", cmp.Or(firstErr, ctx.Err()))
 }
 
 func isEmpty(report *clusterpb.BurnRequest) bool {
-	return len(report.GetKeys()) == 0 && len(report.GetCodes()) == 0
+	return len(report.GetKeys()) == 0 && len(report.GetCodes()) == 0 && len(report.GetLeases()) == 0
 }
 
 // describeAnswer puts the winner's response into words. An older winner's response may be nil.
@@ -180,7 +193,41 @@ func describeAnswer(request *clusterpb.BurnRequest, response *clusterpb.BurnResp
 // reportAtRejoin reports the keys and codes of a node that the cluster has just replaced. It repeats the
 // request to join, which has no further effect.
 func reportAtRejoin(ctx context.Context, m Member, id *identity.File, why *identity.Refusal, request *clusterpb.JoinRequest) error {
-	report, _, err := readReport(ctx, m, id, why)
+	send := func(report *clusterpb.BurnRequest) (*clusterpb.BurnResponse, error) {
+		request.Floors = report.Floors
+		request.Keys = report.Keys
+		request.Codes = report.Codes
+		request.Leases = report.Leases
+		response, err := askToReplace(ctx, m, id, request)
+		return response.GetBurn(), err
+	}
+
+	history, closeDir, err := openHistory(ctx, m, id)
+	if err != nil {
+		return m.tolerateDamage(ctx, err)
+	}
+	defer closeDir()
+
+	past, err := history.findCommonPast(ctx, send)
+	if err != nil {
+		return err
+	}
+	report, err := history.readReport(ctx, why, past)
+	if err := m.tolerateDamage(ctx, err); err != nil || isEmpty(report) {
+		return err
+	}
+
+	response, err := send(report)
+	if err != nil {
+		return err
+	}
+	m.logAnswer(report, response)
+	return nil
+}
+
+// tolerateDamage turns the error of reading a damaged directory into a warning, so that its node can still
+// rejoin. It returns other errors.
+func (m Member) tolerateDamage(ctx context.Context, err error) error {
 	if isObstacle(err) || ctx.Err() != nil {
 		return cmp.Or(err, ctx.Err())
 	}
@@ -188,19 +235,6 @@ func reportAtRejoin(ctx context.Context, m Member, id *identity.File, why *ident
 		m.Dir.Log.Warn("cannot tell which keys this node has issued apart from the cluster, or which vouchers it has redeemed; "+
 			"raise the floors with kgs keyspace update, and redeem your orders again", "reason", err)
 	}
-	if isEmpty(report) {
-		return nil
-	}
-
-	request.Floors = report.Floors
-	request.Keys = report.Keys
-	request.Codes = report.Codes
-	response, err := askToReplace(ctx, m, id, request)
-	if err != nil {
-		return err
-	}
-
-	m.logAnswer(report, response.Burn)
 	return nil
 }
 

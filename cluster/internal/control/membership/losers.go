@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/hashicorp/raft"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
@@ -29,15 +30,18 @@ func (c *Client) Burn(ctx context.Context, from mux.Identity, r *clusterpb.BurnR
 // answerReport burns the keys that a node has issued apart from this cluster, and suspends the key
 // spaces in which it has redeemed codes. After an error, the loser retries.
 func (c *Client) answerReport(ctx context.Context, loser mux.Identity, r *clusterpb.BurnRequest) (*clusterpb.BurnResponse, error) {
-	if len(r.Keys) == 0 && len(r.Floors) == 0 && len(r.Codes) == 0 {
+	if len(r.Keys) == 0 && len(r.Floors) == 0 && len(r.Codes) == 0 && len(r.Leases) == 0 {
 		return &clusterpb.BurnResponse{Counted: true}, nil
 	}
 
 	if err := c.Reads.CatchUp(ctx); err != nil {
 		return nil, err
 	}
-	isCopy := c.isCopyOfMember(ctx, loser)
+	if len(r.Leases) > 0 {
+		return c.findSharedLeases(r.Leases)
+	}
 
+	isCopy := c.isCopyOfMember(ctx, loser)
 	response, err := c.burnReported(ctx, loser, r, isCopy)
 	if err != nil {
 		return nil, err
@@ -47,6 +51,26 @@ func (c *Client) answerReport(ctx context.Context, loser mux.Identity, r *cluste
 	for _, report := range r.Codes {
 		if err := c.suspendIfLacking(ctx, loser, report, isCopy, response); err != nil {
 			return nil, err
+		}
+	}
+	return response, nil
+}
+
+// findSharedLeases answers with the leases that the same log entry has granted in this history.
+func (c *Client) findSharedLeases(leases []*clusterpb.LeaseRow) (*clusterpb.BurnResponse, error) {
+	response := &clusterpb.BurnResponse{Counted: true}
+	for _, lease := range leases {
+		own, err := c.Local.cfg.Machine.UsedAt(lease.Tier, lease.Position)
+		if err != nil {
+			return nil, err
+		}
+		if own == nil {
+			continue
+		}
+
+		own.To = lease.Used.GetTo() // one side may have returned the end of the run
+		if proto.Equal(own, lease.Used) {
+			response.SharedLeases = append(response.SharedLeases, lease)
 		}
 	}
 	return response, nil

@@ -16,6 +16,8 @@
 //   - They passed over keys with a blocked word. [Margin.For] adds the most that there can be.
 //   - A new leader jumped. Package jump bounds the distance.
 //
+// The admin must count the buffers that crashed leaders have lost, because nothing bounds the number of crashes.
+//
 // Tests: TestP1_BurnsCoverAdjacentExclusions and TestP1_MarginsCoverBlockedWords in package fsm.
 //
 // A floor is named if it is for one key space, and automatic if the admin asks for a wide margin

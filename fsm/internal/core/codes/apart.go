@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/core/foreign"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -20,7 +21,7 @@ const (
 	// maxReportedRedemptions limits the redemptions in a report. If the cluster has one of the newest,
 	// it has all earlier ones too, because the two histories share their beginning. The order is that of
 	// the leaders' clocks, so this many redemptions under a clock that was ahead can hide a later one.
-	maxReportedRedemptions = 1000
+	maxReportedRedemptions = 10_000
 	// maxReportedRevocations limits the other rows in a report, to a few megabytes. They have no order
 	// in time.
 	maxReportedRevocations = 100_000
@@ -29,7 +30,7 @@ const (
 // Report returns the rows of a key space that make codes invalid: the newest redemptions, the
 // revoked codes, and the batches that were revoked or changed. first is the row of its first tier.
 func Report(rows schema.Reader, first *pb.Keyspace) *pb.CodeReport {
-	report := &pb.CodeReport{Keyspace: first.Name}
+	report := &pb.CodeReport{Keyspace: first.Name, Permutation: foreign.ID(first)}
 	scan := func(kind byte, visit func(key, value []byte) bool) {
 		rows.Scan(store.Codes, rowPrefix(kind, first.Id), rowPrefix(kind, first.Id+1), visit)
 	}

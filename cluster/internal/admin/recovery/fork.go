@@ -1,0 +1,79 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"math/bits"
+	"slices"
+
+	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// A report should leave out the leases from before the fork of the two histories. The cluster knows
+// those, and would burn their keys when a caller returns them.
+//
+// The index of a recovery does not tell where the fork is, because the lost nodes may have come back from
+// older copies. So the node shows the cluster some of its leases. If the cluster has one of them, it has
+// applied the same log entry, and all earlier entries too.
+//
+// Tests: TestALoserLeavesOutTheLeasesFromBeforeTheFork and TestP1_ALoserReportsKeysFromBeforeTheRecovery
+// in test/cluster/membership.
+
+// commonPast has the newest lease that both histories are known to share, by the id of the tier.
+type commonPast map[uint32]*pb.Used
+
+// newCommonPast returns the past that ends with the leases that a cluster has confirmed.
+func newCommonPast(shared []*clusterpb.LeaseRow) commonPast {
+	past := commonPast{}
+	for _, lease := range shared {
+		if newest := past[lease.Tier]; newest == nil || compareAge(lease.Used, newest) > 0 {
+			past[lease.Tier] = lease.Used
+		}
+	}
+	return past
+}
+
+// has reports whether a row is a lease from before the fork. It compares times and indexes, because a
+// restored cluster numbers its entries anew, and an admin can set a clock back.
+func (p commonPast) has(tier *pb.Keyspace, used *pb.Used) bool {
+	newest := p[tier.Id]
+	return newest != nil && used.Purpose == pb.Purpose_LEASE && used.Index <= newest.GetIndex() && used.Time <= newest.GetTime()
+}
+
+// compareAge orders rows from old to new.
+func compareAge(a, b *pb.Used) int {
+	return cmp.Or(cmp.Compare(a.GetTime(), b.GetTime()), cmp.Compare(a.GetIndex(), b.GetIndex()))
+}
+
+// sampleLeases returns the newest lease of each tier and age class.
+func (s *Stopped) sampleLeases(ctx context.Context) ([]*clusterpb.LeaseRow, error) {
+	state, err := s.dir.Machine.State()
+	if err != nil {
+		return nil, err
+	}
+
+	type group struct {
+		tier     uint32
+		ageClass int64
+	}
+	newest := map[group]*clusterpb.LeaseRow{}
+	_, err = s.dir.Machine.UsedKeysAfter(s.unapplied(), func(tier *pb.Keyspace, row fsm.KeyRow) error {
+		g := group{tier.Id, ageClass(state.Clock - row.Used.Time)}
+		if row.Used.Purpose == pb.Purpose_LEASE && compareAge(row.Used, newest[g].GetUsed()) > 0 {
+			newest[g] = &clusterpb.LeaseRow{Tier: tier.Id, Position: row.From, Used: row.Used}
+		}
+		return ctx.Err()
+	})
+	return slices.Collect(maps.Values(newest)), err
+}
+
+// ageClass rounds an age in milliseconds down to three binary digits. A year has about 130 classes. If the
+// fork was an hour ago, the search misses it by less than a quarter of an hour.
+func ageClass(age int64) int64 {
+	age = max(age, 0)
+	dropped := max(bits.Len64(uint64(age))-3, 0)
+	return age >> dropped << dropped
+}
