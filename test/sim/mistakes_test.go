@@ -3,6 +3,7 @@ package sim
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kgs-cluster/kgs/test/sim/mistakes"
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -13,7 +14,10 @@ import (
 func makeMistakes(t *testing.T, seed uint64, total *total, verbose bool) {
 	var r mistakes.Result
 	dir := t.TempDir()
-	check.Bubble(t, func(*testing.T) { r = mistakes.Run(seed-FirstMistakes, dir, logger) })
+	check.Bubble(t, func(t *testing.T) {
+		check.Allow(t, time.Minute) // a large exclusion takes seconds of CPU time
+		r = mistakes.Run(seed-FirstMistakes, dir, logger)
+	})
 	total.addMistakes(seed, r)
 	if verbose || len(r.Violations) > 0 {
 		t.Logf("seed %d: profile %s\n%s", seed, Mistakes, strings.Join(r.Trace, "\n"))
