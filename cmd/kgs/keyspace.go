@@ -101,7 +101,7 @@ because spent codes may be valid again. To resume redeeming, stop your shop, and
      batches for this step.
   6. Start the shop.
 
-"Resume redeeming" in docs/recovery.md has the commands.`,
+docs/resume-redeeming.md has the commands.`,
 		Example: `  kgs keyspace update default --grow=false
   kgs keyspace update default --require-receipt
   kgs keyspace update pins --retired

@@ -36,7 +36,7 @@ func awaitChecks(t *testing.T, c *proc.Cluster) (output string) {
 }
 
 // Each node starts alone, and gets the list of all three afterwards. The repair is that of
-// docs/recovery.md.
+// docs/reference/data-directories.md.
 func TestP13_SeparateClusters(t *testing.T) {
 	t.Parallel()
 	c := proc.Start(t, 3)

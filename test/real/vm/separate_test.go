@@ -14,7 +14,7 @@ import (
 // repairOfSeparateClusters returns the two blocks of commands in that section of the runbook.
 func repairOfSeparateClusters(t *testing.T) (moveLinks, emptyNode string) {
 	t.Helper()
-	_, section, _ := strings.Cut(read(t, "docs/recovery.md"), "\n## The nodes are separate clusters\n")
+	_, section, _ := strings.Cut(read(t, "docs/reference/data-directories.md"), "\n## The nodes are separate clusters\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 
 	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1)
