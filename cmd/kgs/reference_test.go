@@ -48,7 +48,7 @@ of a list. kgs refuses a variable that contains quotes or a comment, as Docker's
 `
 	commandsIntro = `# Commands
 
-´kgs help COMMAND´ shows the same text. [Scripts](../operations.md#scripts) explains exit codes and output.
+´kgs help COMMAND´ shows the same text. [Scripts](scripts.md) explains exit codes and output.
 Each group accepts its singular and its plural. ´ls´ means ´list´, and ´rm´ means ´delete´, ´remove´ or ´revoke´.
 
 %s

@@ -15,9 +15,9 @@ func TestFilesFollowTheTableOfReleases(t *testing.T) {
 	text := func(name string) string { return string(check.Must(os.ReadFile("../../" + name))) }
 
 	firstRows := regexp.MustCompile(`\| (\S+) \| not yet released .*\n\| \S+ \| (\w+) \|`)
-	match := firstRows.FindStringSubmatch(text("docs/compatibility.md"))
+	match := firstRows.FindStringSubmatch(text("docs/reference/older-releases.md"))
 	if match == nil {
-		t.Fatal("the table in docs/compatibility.md must start with the coming release, and then the newest")
+		t.Fatal("the table in docs/reference/older-releases.md must start with the coming release, and then the newest")
 	}
 	coming, newestCommit := match[1], match[2]
 

@@ -220,7 +220,7 @@ var releasedCommit = regexp.MustCompile(`(?m)^\| \S+ \| ([0-9a-f]{7,}) \|`)
 // buildOlder builds the commit named by KGS_CHAOS_FROM, or the newest release.
 func buildOlder(t *testing.T) string {
 	t.Helper()
-	table := check.Must(os.ReadFile("../../../docs/compatibility.md"))
+	table := check.Must(os.ReadFile("../../../docs/reference/older-releases.md"))
 	newest := string(releasedCommit.FindSubmatch(table)[1])
 	return proc.BinaryOf(t, cmp.Or(os.Getenv("KGS_CHAOS_FROM"), newest))
 }

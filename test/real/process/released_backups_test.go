@@ -20,7 +20,7 @@ var releaseRow = regexp.MustCompile(`(?m)^\| \[?(\d+\.\d+\.\d+)\S* \| ([0-9a-f]{
 // A backup of every release can be restored, whole and as single links.
 func TestBackupsOfAllReleases(t *testing.T) {
 	t.Parallel()
-	table := check.Must(os.ReadFile("../../../docs/compatibility.md"))
+	table := check.Must(os.ReadFile("../../../docs/reference/older-releases.md"))
 	releases := releaseRow.FindAllStringSubmatch(string(table), -1)
 	check.Greater(t, len(releases), 8)
 
