@@ -63,7 +63,7 @@ var keys = []bug{
 	{
 		name:    "old-buffer-is-left",
 		words:   "the buffer of a dead leader counts as left just after the election",
-		edits:   []edit{{"cluster/internal/core/keyrequests/usage.go", "	lengths = withoutOldBuffer(lengths, m.AppliedTerm())\n", ""}},
+		edits:   []edit{{"cluster/internal/core/keyrequests/usage.go", "	tiers = withoutOldBuffer(tiers, m.AppliedTerm())\n", ""}},
 		pkg:     "./cluster/internal/core/keyrequests",
 		run:     "TestP14_AnOldBuffer",
 		profile: "kills",

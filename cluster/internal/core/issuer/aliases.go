@@ -76,9 +76,9 @@ func (is *Issuer) locateAliases(aliases []string) map[string][]keybuf.Place {
 	places := map[string][]keybuf.Place{}
 	for _, alias := range aliases {
 		for _, space := range is.cfg.Machine.KeyspacesOfAlias(alias) {
-			_, lengthID, pos, ok, _ := is.cfg.Machine.Locate(space, alias)
+			_, tierID, pos, ok, _ := is.cfg.Machine.Locate(space, alias)
 			if ok {
-				places[space] = append(places[space], keybuf.Place{Space: lengthID, Position: pos})
+				places[space] = append(places[space], keybuf.Place{Space: tierID, Position: pos})
 			}
 		}
 	}
@@ -139,9 +139,9 @@ func (is *Issuer) anyGenerated(space string, places []keybuf.Place) bool {
 	}
 
 	// A place has the id 0 for the first length.
-	marks := map[uint32]uint64{0: rows[0].HighWaterMark}
+	highWater := map[uint32]uint64{0: rows[0].HighWaterMark}
 	for _, row := range rows[1:] {
-		marks[row.Id] = row.HighWaterMark
+		highWater[row.Id] = row.HighWaterMark
 	}
-	return slices.ContainsFunc(places, func(p keybuf.Place) bool { return p.Position < marks[p.Space] })
+	return slices.ContainsFunc(places, func(p keybuf.Place) bool { return p.Position < highWater[p.Space] })
 }

@@ -7,13 +7,13 @@ import (
 )
 
 // encoder returns the encoder that turns the positions of one length of a key space into keys.
-// lengthID is the id of that length, or 0 for the first length. perm encrypts its positions.
+// tierID is the id of that length, or 0 for the first length. perm encrypts its positions.
 //
 // It caches the last encoder, because creating one decrypts every reserved word to find its
 // position. Requests with an idempotency key bypass the buffer, so each of them needs an encoder.
-func (is *Issuer) encoder(space string, lengthID uint32, perm *keyspace.Permutation) keybuf.Encoder {
+func (is *Issuer) encoder(space string, tierID uint32, perm *keyspace.Permutation) keybuf.Encoder {
 	cached := is.cachedEncoder.Load()
-	if cached != nil && cached.Perm == perm && cached.Space == lengthID {
+	if cached != nil && cached.Perm == perm && cached.Space == tierID {
 		return *cached
 	}
 
@@ -23,7 +23,7 @@ func (is *Issuer) encoder(space string, lengthID uint32, perm *keyspace.Permutat
 		reserved = is.cfg.Reserved
 	}
 
-	encoder := keybuf.NewEncoder(lengthID, perm, reserved, is.cfg.Machine.Blocklist(perm))
+	encoder := keybuf.NewEncoder(tierID, perm, reserved, is.cfg.Machine.Blocklist(perm))
 	is.cachedEncoder.Store(&encoder)
 	return encoder
 }
@@ -31,7 +31,7 @@ func (is *Issuer) encoder(space string, lengthID uint32, perm *keyspace.Permutat
 // newestEncoder returns the encoder for a key space's newest length. A buffer gets it when it
 // opens.
 func (is *Issuer) newestEncoder(space string) (keybuf.Encoder, error) {
-	perm, lengthID, err := is.cfg.Machine.Space(space)
+	perm, tierID, err := is.cfg.Machine.Space(space)
 	if err != nil {
 		return keybuf.Encoder{}, err
 	}
@@ -39,25 +39,25 @@ func (is *Issuer) newestEncoder(space string) (keybuf.Encoder, error) {
 	// The encoder must identify the length as grants do. They use 0 for the first length, and the
 	// real id only for later ones.
 	if !is.hasGrown(space) {
-		lengthID = 0
+		tierID = 0
 	}
-	return is.encoder(space, lengthID, perm), nil
+	return is.encoder(space, tierID, perm), nil
 }
 
 // grantEncoder returns the encoder for the grants of one lease. This node must have applied the
 // lease. Otherwise it could miss an earlier entry that adds a length to the key space, or a restore
 // that replaces its permutation.
 func (is *Issuer) grantEncoder(space string, grants []*pb.Grant) (keybuf.Encoder, error) {
-	var lengthID uint32
+	var tierID uint32
 	if len(grants) > 0 {
-		lengthID = grants[0].Space
+		tierID = grants[0].Space
 	}
 
-	perm, _, err := is.cfg.Machine.GrantSpace(space, lengthID)
+	perm, _, err := is.cfg.Machine.GrantSpace(space, tierID)
 	if err != nil {
 		return keybuf.Encoder{}, err
 	}
-	return is.encoder(space, lengthID, perm), nil
+	return is.encoder(space, tierID, perm), nil
 }
 
 // Encode returns the keys of a lease, without reserved words and keys that contain a blocked word.

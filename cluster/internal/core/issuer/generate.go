@@ -89,7 +89,7 @@ func (is *Issuer) generateFor(ctx context.Context, demand Demand, mode leaseMode
 // generateOnce proposes one command that generates keys. It returns the row of the newest length
 // afterwards, and whether that length has no more keys to generate.
 func (is *Issuer) generateOnce(ctx context.Context, demand Demand) (newest *pb.Keyspace, allGenerated bool, err error) {
-	perm, lengthID, err := is.cfg.Machine.Space(demand.Keyspace)
+	perm, tierID, err := is.cfg.Machine.Space(demand.Keyspace)
 	if err != nil {
 		return nil, false, err
 	}
@@ -111,7 +111,7 @@ func (is *Issuer) generateOnce(ctx context.Context, demand Demand) (newest *pb.K
 	}
 
 	// If the id has changed, another caller has added a length in the meantime.
-	return newest, exhausted && newest.Id == lengthID, nil
+	return newest, exhausted && newest.Id == tierID, nil
 }
 
 // GrowCommand returns the command that makes a key space continue with keys that are longer

@@ -70,11 +70,11 @@ func (is *Issuer) lockBuffer(ctx context.Context, space string) (b *keybuf.Buffe
 func (is *Issuer) holdsAny(b *keybuf.Buffer, space string, keys []string) bool {
 	for _, text := range keys {
 		key := is.cfg.Machine.RespellKey(space, text)
-		_, lengthID, pos, ok, _ := is.cfg.Machine.Locate(space, key)
+		_, tierID, pos, ok, _ := is.cfg.Machine.Locate(space, key)
 		if !ok {
 			continue
 		}
-		if held, _, _ := b.Holds(lengthID, pos); held {
+		if held, _, _ := b.Holds(tierID, pos); held {
 			return true
 		}
 	}

@@ -105,7 +105,7 @@ func (is *Issuer) leaseForBuffer(ctx context.Context, space string, b *keybuf.Bu
 
 	op := &pb.Lease{
 		Keyspace:  space,
-		Count:     is.limitToOlderLength(space, count),
+		Count:     is.limitToOlderTier(space, count),
 		HandedOut: handedOut,
 		Sealed:    is.sealsLease(space),
 	}
@@ -195,9 +195,9 @@ func (is *Issuer) supply(space string) keybuf.Supply {
 	return supply
 }
 
-// limitToOlderLength returns count, or fewer if an older length of the key space still has keys.
+// limitToOlderTier returns count, or fewer if an older length of the key space still has keys.
 // The log leases from the first length that has enough, so a larger lease would pass them over.
-func (is *Issuer) limitToOlderLength(space string, count uint64) uint64 {
+func (is *Issuer) limitToOlderTier(space string, count uint64) uint64 {
 	rows, err := is.cfg.Machine.Lengths(space)
 	if err != nil {
 		// The lease will return the error.

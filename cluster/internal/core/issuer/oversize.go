@@ -141,7 +141,7 @@ func (is *Issuer) leaseOversize(ctx context.Context, call *oversizeCall) (oversi
 		}
 		// If the key space has grown meanwhile, this drops the shorter keys, and the loop replaces
 		// them.
-		lease.Keys = keybuf.SameLength(lease.Keys, keys)
+		lease.Keys = keybuf.SameTier(lease.Keys, keys)
 	}
 	return lease, nil
 }
@@ -153,8 +153,8 @@ func (is *Issuer) leaseOversizeOnce(ctx context.Context, call *oversizeCall, cou
 	// All keys of a request must have the same length, so LastLength asks for the newest one. The
 	// flag also makes the log refuse the lease if blocked or excluded keys leave too few. So from
 	// the command set cmdset.Exclusions on, it is set even if the key space has only one length.
-	lastLength := is.hasGrown(call.space) || is.cfg.Machine.Version() >= cmdset.Exclusions
-	op := &pb.Lease{Keyspace: call.space, Count: count, LastLength: lastLength}
+	newestTierOnly := is.hasGrown(call.space) || is.cfg.Machine.Version() >= cmdset.Exclusions
+	op := &pb.Lease{Keyspace: call.space, Count: count, LastLength: newestTierOnly}
 
 	result, err := is.leaseKeys(ctx, call.buffer, op, needAll)
 	switch {

@@ -72,12 +72,12 @@ func (is *Issuer) restateShortage(err error, space string, b *keybuf.Buffer, cou
 // comeback describes the returned keys that wait in a key space. It returns "" if there are none,
 // or if it cannot read them: the shortage is the error that the caller needs.
 func (is *Issuer) comeback(space string) string {
-	lengths, err := is.cfg.Machine.Lengths(space)
+	tiers, err := is.cfg.Machine.Lengths(space)
 	if err != nil {
 		return ""
 	}
 
-	back, _ := is.cfg.Machine.Comeback(lengths)
+	back, _ := is.cfg.Machine.Comeback(tiers)
 	return back.Describe(time.Now())
 }
 

@@ -177,13 +177,13 @@ func (is *Issuer) Holds(space, key string) (held, blocked bool, knownTo uint64, 
 		return false, false, 0, err
 	}
 
-	perm, lengthID, pos, ok, err := is.cfg.Machine.Locate(space, key)
+	perm, tierID, pos, ok, err := is.cfg.Machine.Locate(space, key)
 	if err != nil || !ok {
 		return false, false, 0, nil
 	}
 
-	held, knownTo, err = b.Holds(lengthID, pos)
-	blocked = is.encoder(space, lengthID, perm).Blocks(pos)
+	held, knownTo, err = b.Holds(tierID, pos)
+	blocked = is.encoder(space, tierID, perm).Blocks(pos)
 	return held, blocked, knownTo, err
 }
 

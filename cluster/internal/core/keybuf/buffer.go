@@ -53,7 +53,7 @@ type Buffer struct {
 	// The keys that are on their way into or out of the buffer.
 	known         knownLease
 	incoming      []keyspace.Run     // positions of a lease that are about to be added
-	incomingSpace uint32             // their key length, as in Grant.Space
+	incomingSpace uint32             // their tier, as in Grant.Space
 	loans         map[*Loan]struct{} // loans that may return keys
 	onLoan        int                // the number of their keys, which the log counts as buffered
 	surrendered   chunks             // see Surrender

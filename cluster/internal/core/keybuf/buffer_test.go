@@ -278,7 +278,7 @@ func TestBufferConcurrentTakers(t *testing.T) {
 
 // While a key space grows, the buffer has keys of two lengths. No request gets both, and a large
 // request does not wait until the shorter keys are gone.
-func TestBufferOfTwoLengths(t *testing.T) {
+func TestBufferOfTwoTiers(t *testing.T) {
 	b := testBuffer(100, 1000)
 	longer := b.Encoder
 	longer.Space = 9
@@ -334,7 +334,7 @@ func TestBufferOfTwoLengths(t *testing.T) {
 	}
 }
 
-func TestSameLength(t *testing.T) {
+func TestSameTier(t *testing.T) {
 	of := func(space uint32, froms ...uint64) (grants []Grant) {
 		for _, from := range froms {
 			grants = append(grants, Grant{Space: space, From: from, Count: 2})
@@ -345,9 +345,9 @@ func TestSameLength(t *testing.T) {
 		before, more []Grant
 		want         uint64
 	}{{nil, nil, 0}, {nil, of(9, 1), 2}, {of(0, 1), of(0, 3, 5), 6}, {of(0, 1), nil, 2}, {of(0, 1, 3), of(9, 1), 2}} {
-		got := SameLength(c.before, c.more)
+		got := SameTier(c.before, c.more)
 		if CountKeys(got) != c.want || len(got) > 0 && len(c.more) > 0 && got[0].Space != c.more[0].Space {
-			t.Errorf("SameLength(%v, %v) = %v, want %d keys of the newer length", c.before, c.more, got, c.want)
+			t.Errorf("SameTier(%v, %v) = %v, want %d keys of the newer length", c.before, c.more, got, c.want)
 		}
 	}
 }

@@ -28,12 +28,12 @@ func (cs chunks) indexFor(g Grant) int {
 func (cs *chunks) add(g Grant) { *cs = slices.Insert(*cs, cs.indexFor(g), g) }
 
 // holds reports whether a chunk has the position.
-func (cs chunks) holds(lengthID uint32, pos uint64) bool { return cs.find(lengthID, pos) != nil }
+func (cs chunks) holds(tierID uint32, pos uint64) bool { return cs.find(tierID, pos) != nil }
 
 // find returns the chunk that has the position, or nil. Positions are only in order within a lease,
 // so it searches each lease separately.
-func (cs chunks) find(lengthID uint32, pos uint64) *Grant {
-	rest := cs.ofLength(lengthID)
+func (cs chunks) find(tierID uint32, pos uint64) *Grant {
+	rest := cs.ofTier(tierID)
 	for len(rest) > 0 {
 		lease := rest.ofFirstLease()
 		at := sort.Search(len(lease), func(i int) bool { return lease[i].From+lease[i].Count > pos })
@@ -46,8 +46,8 @@ func (cs chunks) find(lengthID uint32, pos uint64) *Grant {
 }
 
 // remove takes the key at a position out of its chunk. ok is false if no chunk has it.
-func (cs *chunks) remove(lengthID uint32, pos uint64) (key Grant, ok bool) {
-	chunk := cs.find(lengthID, pos)
+func (cs *chunks) remove(tierID uint32, pos uint64) (key Grant, ok bool) {
+	chunk := cs.find(tierID, pos)
 	if chunk == nil {
 		return Grant{}, false
 	}
@@ -69,18 +69,18 @@ func (cs chunks) ofFirstLease() chunks {
 	return cs[:end]
 }
 
-// ofLength returns the chunks of one key length.
-func (cs chunks) ofLength(lengthID uint32) chunks {
-	start := sort.Search(len(cs), func(i int) bool { return cs[i].Space >= lengthID })
-	end := sort.Search(len(cs), func(i int) bool { return cs[i].Space > lengthID })
+// ofTier returns the chunks of one key length.
+func (cs chunks) ofTier(tierID uint32) chunks {
+	start := sort.Search(len(cs), func(i int) bool { return cs[i].Space >= tierID })
+	end := sort.Search(len(cs), func(i int) bool { return cs[i].Space > tierID })
 	return cs[start:end]
 }
 
-// findLength looks for the shortest key length of which the chunks have at least n keys, because
+// findTier looks for the shortest key length of which the chunks have at least n keys, because
 // all keys of a request must have the same length. If there is one, start is the index of its first
 // chunk, and most is n. Otherwise start is -1, and most is the largest number of keys of any one
 // length.
-func (cs chunks) findLength(n int) (start, most int) {
+func (cs chunks) findTier(n int) (start, most int) {
 	count := 0
 	for i := range cs {
 		if cs[i].Space != cs[start].Space {
@@ -128,7 +128,7 @@ func (cs chunks) findConsecutive(start, n int) int {
 }
 
 // cut moves n keys to dst, beginning with the chunk at start. The caller has checked with
-// findLength that there are enough keys of that length.
+// findTier that there are enough keys of that length.
 func (cs *chunks) cut(dst []Grant, start, n int) []Grant {
 	all := *cs
 	emptied := 0

@@ -36,7 +36,7 @@ func TestChunksHoldExactlyTheirKeys(t *testing.T) {
 			}
 		}
 		n := 1 + random.IntN(20)
-		start, _ := cs.findLength(n)
+		start, _ := cs.findTier(n)
 		if start < 0 {
 			break
 		}

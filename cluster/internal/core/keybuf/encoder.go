@@ -22,8 +22,8 @@ type Encoder struct {
 // NewEncoder returns an encoder that leaves out reserved words, and keys with a blocked word in
 // them. Reserved words are paths that the HTTP server uses itself, so a link with such a key would
 // collide with them.
-func NewEncoder(lengthID uint32, perm *keyspace.Permutation, reserved []string, blocklist *keyspace.Blocklist) Encoder {
-	e := Encoder{Space: lengthID, Perm: perm, blocklist: blocklist}
+func NewEncoder(tierID uint32, perm *keyspace.Permutation, reserved []string, blocklist *keyspace.Blocklist) Encoder {
+	e := Encoder{Space: tierID, Perm: perm, blocklist: blocklist}
 	for _, word := range reserved {
 		if pos, ok := perm.Position(word); ok {
 			e.reserved = append(e.reserved, pos)

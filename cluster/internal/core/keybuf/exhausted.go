@@ -22,7 +22,7 @@ type exhausted struct {
 type Supply struct {
 	Version uint32 // the version of the command set
 	Length  uint32 // the newest key length
-	Unused  uint64 // the unused keys of all lengths
+	Unused  uint64 // the unused keys of all tiers
 	Grow    bool   // whether the key space is set to grow
 	OwnGrow bool   // whether the key space has that setting at all
 }

@@ -4,7 +4,7 @@ import "github.com/kgs-cluster/kgs/fsm/pb"
 
 // Grant is a run of consecutive positions of one lease, with the encoded keys.
 type Grant struct {
-	Space uint32 // identifies the key length, as in pb.Grant; 0 is the first one
+	Space uint32 // identifies the tier (key length), as in pb.Grant; 0 is the first one
 	Lease uint64 // the number of the lease
 	From  uint64 // the first position
 	Count uint64 // the number of positions
@@ -54,9 +54,9 @@ func CountKeys(grants []Grant) (n uint64) {
 	return n
 }
 
-// SameLength appends more to the grants of one caller, who must get keys of one length. If the key
+// SameTier appends more to the grants of one caller, who must get keys of one length. If the key
 // space has grown since, it drops the earlier grants, and nobody gets their keys.
-func SameLength(before, more []Grant) []Grant {
+func SameTier(before, more []Grant) []Grant {
 	if len(before) > 0 && len(more) > 0 && before[0].Space != more[0].Space {
 		return more
 	}

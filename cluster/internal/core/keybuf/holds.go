@@ -15,7 +15,7 @@ type knownLease struct{ term, index uint64 }
 //
 // incoming are the positions that the caller passes to Add next. Holds reports them as held while
 // they are being encoded. The buffer keeps and modifies that slice.
-func (b *Buffer) RecordLease(term, index uint64, lengthID uint32, incoming []keyspace.Run) {
+func (b *Buffer) RecordLease(term, index uint64, tierID uint32, incoming []keyspace.Run) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
@@ -25,7 +25,7 @@ func (b *Buffer) RecordLease(term, index uint64, lengthID uint32, incoming []key
 
 	b.known = knownLease{term: term, index: index}
 	b.incoming = incoming
-	b.incomingSpace = lengthID
+	b.incomingSpace = tierID
 	b.leases++
 }
 
@@ -53,7 +53,7 @@ func (b *Buffer) trimIncoming(from, to uint64) {
 //
 // knownTo is the log index of the newest lease of this term that the buffer knows, or 0. held says
 // nothing about the keys of later leases.
-func (b *Buffer) Holds(lengthID uint32, pos uint64) (held bool, knownTo uint64, err error) {
+func (b *Buffer) Holds(tierID uint32, pos uint64) (held bool, knownTo uint64, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
@@ -64,16 +64,16 @@ func (b *Buffer) Holds(lengthID uint32, pos uint64) (held bool, knownTo uint64, 
 		knownTo = b.known.index
 	}
 
-	held = b.chunks.holds(lengthID, pos) ||
-		b.surrendered.holds(lengthID, pos) ||
-		b.isIncoming(lengthID, pos) ||
-		b.isLent(lengthID, pos)
+	held = b.chunks.holds(tierID, pos) ||
+		b.surrendered.holds(tierID, pos) ||
+		b.isIncoming(tierID, pos) ||
+		b.isLent(tierID, pos)
 	return held, knownTo, nil
 }
 
 // isIncoming reports whether a position is leased, but not added yet. The caller holds the lock.
-func (b *Buffer) isIncoming(lengthID uint32, pos uint64) bool {
-	if b.incomingSpace != lengthID {
+func (b *Buffer) isIncoming(tierID uint32, pos uint64) bool {
+	if b.incomingSpace != tierID {
 		return false
 	}
 

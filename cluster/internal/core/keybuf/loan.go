@@ -89,10 +89,10 @@ func (b *Buffer) takeBack(grants []Grant) (restored int) {
 }
 
 // isLent reports whether a position belongs to a loan. The caller holds the lock.
-func (b *Buffer) isLent(lengthID uint32, pos uint64) bool {
+func (b *Buffer) isLent(tierID uint32, pos uint64) bool {
 	for loan := range b.loans {
 		for _, g := range loan.Grants {
-			if g.Space == lengthID && pos >= g.From && pos-g.From < g.Count {
+			if g.Space == tierID && pos >= g.From && pos-g.From < g.Count {
 				return true
 			}
 		}

@@ -106,10 +106,10 @@ func (b *Buffer) missingKeys() (count int, hasEnough bool) {
 	// unmetRequest is the largest request that has found too few keys. It gets them even if the
 	// target has decreased in the meantime. All keys of a request have the same length, so only the
 	// keys of one length count.
-	_, mostOfOneLength := b.chunks.findLength(b.unmetRequest)
-	if mostOfOneLength < b.unmetRequest {
+	_, mostOfOneTier := b.chunks.findTier(b.unmetRequest)
+	if mostOfOneTier < b.unmetRequest {
 		// Lease enough for two requests of that size, so that the next one need not wait.
-		missing := 2*b.unmetRequest - mostOfOneLength
+		missing := 2*b.unmetRequest - mostOfOneTier
 		if b.onLoan > 0 {
 			// A crash must not lose more than maxTarget keys, so the rest is leased after the
 			// loans have ended.

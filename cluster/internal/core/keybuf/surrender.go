@@ -32,7 +32,7 @@ func (b *Buffer) Surrender() []*pb.Grant {
 
 // Place identifies a key of the buffer's key space.
 type Place struct {
-	Space    uint32 // identifies the key length, as in Grant
+	Space    uint32 // identifies the tier (key length), as in Grant
 	Position uint64
 }
 

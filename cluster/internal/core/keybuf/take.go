@@ -69,8 +69,8 @@ func (b *Buffer) LendRemaining(loan *Loan, limit int) []Grant {
 		return nil
 	}
 
-	shortest := b.chunks.ofLength(b.chunks[0].Space)
-	_, n := shortest.findLength(limit)
+	shortest := b.chunks.ofTier(b.chunks[0].Space)
+	_, n := shortest.findTier(limit)
 	grants := b.cut(nil, 0, n)
 	b.lend(loan, grants)
 	return grants
@@ -109,7 +109,7 @@ func (b *Buffer) findKeys(n int) (start int, ok bool) {
 		return 0, false
 	}
 
-	start, _ = b.chunks.findLength(n)
+	start, _ = b.chunks.findTier(n)
 	return start, start >= 0
 }
 

@@ -94,10 +94,10 @@ func (h *Handler) TakeOnce(ctx context.Context, space string, count uint64, owne
 		}
 		last = result
 
-		// SameLength appends the new keys, and drops the earlier ones if the key space has grown.
+		// SameTier appends the new keys, and drops the earlier ones if the key space has grown.
 		// keybuf.First cuts off surplus keys, which only a retry can bring: an earlier part leases
 		// anew if its stored answer has expired, but a later part still repeats its old count.
-		grants = keybuf.SameLength(grants, leased)
+		grants = keybuf.SameTier(grants, leased)
 		grants = keybuf.First(grants, count)
 		missing = count - keybuf.CountKeys(grants)
 	}

@@ -91,9 +91,9 @@ func Usages(m *fsm.Machine, rows []*pb.Keyspace, buffers map[string]keybuf.Stats
 
 	stats := make([]KeyspaceStats, 0, len(byName))
 	for _, row := range rows {
-		lengths := byName[row.Name]
-		if row == lengths[0] {
-			stats = append(stats, Usage(m, lengths, buffers[row.Name], now))
+		tiers := byName[row.Name]
+		if row == tiers[0] {
+			stats = append(stats, Usage(m, tiers, buffers[row.Name], now))
 		}
 	}
 	return stats
@@ -102,8 +102,8 @@ func Usages(m *fsm.Machine, rows []*pb.Keyspace, buffers map[string]keybuf.Stats
 // Usage returns the statistics of a key space, given the rows of its lengths, shortest first.
 // buffer describes the leader's buffer. The caller must fetch buffer first and the rows second, so
 // that the rows include every lease that has reached the buffer.
-func Usage(m *fsm.Machine, lengths []*pb.Keyspace, buffer keybuf.Stats, now time.Time) KeyspaceStats {
-	newest := lengths[len(lengths)-1]
+func Usage(m *fsm.Machine, tiers []*pb.Keyspace, buffer keybuf.Stats, now time.Time) KeyspaceStats {
+	newest := tiers[len(tiers)-1]
 	s := KeyspaceStats{
 		Name:            newest.Name,
 		Alphabet:        newest.Alphabet,
@@ -120,27 +120,27 @@ func Usage(m *fsm.Machine, lengths []*pb.Keyspace, buffer keybuf.Stats, now time
 		Retired:         newest.Retired,
 	}
 
-	for _, row := range lengths {
-		s.addLength(row)
+	for _, row := range tiers {
+		s.addTier(row)
 	}
 	s.Generated = s.Unused + s.Used
 
 	// An error of the store shows up elsewhere soon enough. Only a redeemable key space has codes.
-	s.Comeback, _ = m.Comeback(lengths)
+	s.Comeback, _ = m.Comeback(tiers)
 	if codes, err := m.Codes(newest.Name); err == nil {
 		s.Codes, _ = codes.Space()
 	}
 	s.Grows, s.GrowthBlocked = growth(m, newest)
 
-	lengths = withoutOldBuffer(lengths, m.AppliedTerm())
-	counts := fsm.CountKeys(lengths, unreported(lengths[0], buffer), now.UnixMilli())
+	tiers = withoutOldBuffer(tiers, m.AppliedTerm())
+	counts := fsm.CountKeys(tiers, unreported(tiers[0], buffer), now.UnixMilli())
 	s.setCounts(counts)
-	s.History = fsm.KeyHistory(lengths, counts, now.UnixMilli())
+	s.History = fsm.KeyHistory(tiers, counts, now.UnixMilli())
 	return s
 }
 
-// addLength adds the row of one key length to the statistics.
-func (s *KeyspaceStats) addLength(row *pb.Keyspace) {
+// addTier adds the row of one key length to the statistics.
+func (s *KeyspaceStats) addTier(row *pb.Keyspace) {
 	size := fsm.SpaceOf(row).Size()
 	s.Lengths = append(s.Lengths, LengthStats{
 		Length: int(row.Length),
@@ -173,15 +173,15 @@ func growth(m *fsm.Machine, newest *pb.Keyspace) (grows bool, obstacle string) {
 // lost. For an idle key space, the state machine makes that correction a second or more after the
 // election (Issuer.CountLost). Until then the keys would count as left, even those that callers
 // have received. The first row has the buffer's counts for all lengths.
-func withoutOldBuffer(lengths []*pb.Keyspace, term uint64) []*pb.Keyspace {
-	if lengths[0].Buffered == 0 || lengths[0].BufferTerm >= term {
-		return lengths
+func withoutOldBuffer(tiers []*pb.Keyspace, term uint64) []*pb.Keyspace {
+	if tiers[0].Buffered == 0 || tiers[0].BufferTerm >= term {
+		return tiers
 	}
 
-	first := proto.CloneOf(lengths[0])
+	first := proto.CloneOf(tiers[0])
 	first.Lost += first.Buffered
 	first.Buffered = 0
-	return append([]*pb.Keyspace{first}, lengths[1:]...)
+	return append([]*pb.Keyspace{first}, tiers[1:]...)
 }
 
 // unreported returns how many keys the leader has handed out but not yet reported to the log. A

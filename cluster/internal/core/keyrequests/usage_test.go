@@ -13,7 +13,7 @@ import (
 
 const digits = "0123456789"
 
-func TestLengthsAddUp(t *testing.T) {
+func TestTiersAddUp(t *testing.T) {
 	sinceZero := func() *pb.Tally { return &pb.Tally{Samples: []*pb.Sample{{}}} }
 	rows := []*pb.Keyspace{
 		{Name: "b", Alphabet: digits, Length: 2, Used: 100, Lost: 7, Buffered: 20, BufferTerm: 1, Tally: sinceZero()},
