@@ -39,7 +39,7 @@ func peerSeeds(t testing.TB) map[rpc.Method][]proto.Message {
 		peers.MethodTake: {
 			&clusterpb.TakeRequest{Takes: []*clusterpb.TakeOne{{Count: 3}, {Keyspace: "nope", Count: 1}, {}}},
 			&clusterpb.TakeRequest{Takes: []*clusterpb.TakeOne{{Count: 1 << 63}, {Count: 1<<64 - 1}, {Count: forward.MaxTakenKeys + 1}}},
-			&clusterpb.TakeRequest{Takes: make([]*clusterpb.TakeOne, forward.MaxTakes+1)},
+			&clusterpb.TakeRequest{Takes: make([]*clusterpb.TakeOne, forward.MaxKeyRequests+1)},
 		},
 		peers.MethodPropose: {
 			propose(),

@@ -27,7 +27,7 @@ const (
 
 	maxRPCBytes     = 1 << 20 // bytes of the commands in one RPC
 	maxRPCsInFlight = 4       // shared RPCs of one kind in flight, unless the leader is far away
-	MaxTakes        = 1024    // requests for keys in one RPC
+	MaxKeyRequests  = 1024    // requests for keys in one RPC
 	maxRPCTakenKeys = 100_000 // keys in one RPC, unless one request is for more
 	maxMergedKeys   = 256     // keys of merged requests
 	MaxTakenKeys    = 1 << 18 // keys of one request; even the longest ones fit into a frame
@@ -42,11 +42,11 @@ type remoteLeader struct {
 	target string // id and addr in the form that the RPC client dials; see mux.At
 
 	commands rpcQueue[*propose.Call]
-	takes    rpcQueue[*takeCall]
+	keys     rpcQueue[*keyCall]
 	reads    await.Rounds
 	stop     context.CancelFunc // stops the queues
 
-	largeTakes atomic.Int32 // pending requests for more than maxMergedKeys
+	largeKeyRequests atomic.Int32 // pending requests for more than maxMergedKeys
 }
 
 // newRemoteLeader starts the queues of requests to a node. They run until stop is called, or
@@ -66,19 +66,19 @@ func newRemoteLeader(router *Router, id, addr string) *remoteLeader {
 	never := func() bool { return false }
 	r.commands = newRPCQueue(ctx, commands, (*propose.Call).Size, r.sendCommands, never)
 
-	takes := await.Limits{Count: MaxTakes, Bytes: maxRPCTakenKeys, Gap: r.gap}
-	r.takes = newRPCQueue(ctx, takes, (*takeCall).size, r.sendTakes, r.takesAreQuick)
+	keys := await.Limits{Count: MaxKeyRequests, Bytes: maxRPCTakenKeys, Gap: r.gap}
+	r.keys = newRPCQueue(ctx, keys, (*keyCall).size, r.sendKeyCalls, r.keyRequestsAreQuick)
 	return r
 }
 
 // nearRoundTrip is the longest round trip to a leader that counts as near.
 const nearRoundTrip = 250 * time.Microsecond
 
-// takesAreQuick reports whether the leader is near, and nobody wants many keys of it. Then a take
+// keyRequestsAreQuick reports whether the leader is near, and nobody wants many keys of it. Then a take
 // loses little by waiting for the RPC before it, and shares the next one with many others.
-func (r *remoteLeader) takesAreQuick() bool {
+func (r *remoteLeader) keyRequestsAreQuick() bool {
 	roundTrip := r.router.cfg.RoundTrips.To(raft.ServerID(r.id))
-	return 0 < roundTrip && roundTrip <= nearRoundTrip && r.largeTakes.Load() == 0
+	return 0 < roundTrip && roundTrip <= nearRoundTrip && r.largeKeyRequests.Load() == 0
 }
 
 // gap returns how soon an RPC may follow those in flight. It is twice pace.Gap, because a request
@@ -117,7 +117,7 @@ func newRPCQueue[T any](
 		}
 
 		if isQuick() {
-			call() // the batcher forms no other batch meanwhile, not even for a large take
+			call() // the batcher forms no other batch meanwhile, not even for a large key request
 		} else {
 			go call()
 		}

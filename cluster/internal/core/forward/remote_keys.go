@@ -18,8 +18,8 @@ import (
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
-// takeCall is a request for keys to a leader on another node.
-type takeCall struct {
+// keyCall is a request for keys to a leader on another node.
+type keyCall struct {
 	space    string
 	count    int
 	origin   *clusterpb.Origin // may be nil
@@ -34,12 +34,12 @@ type takeCall struct {
 }
 
 // size returns what the call counts for in an RPC. The limit on bytes counts keys here.
-func (c *takeCall) size() (requests, keys int) { return 1, c.count }
+func (c *keyCall) size() (requests, keys int) { return 1, c.count }
 
 // retry returns a new, unanswered call for the same request, because a call can be sent and
 // answered only once. TakeKeys needs it after failure.ErrWouldWait.
-func (c *takeCall) retry() *takeCall {
-	return &takeCall{
+func (c *keyCall) retry() *keyCall {
+	return &keyCall{
 		space:    c.space,
 		count:    c.count,
 		origin:   c.origin,
@@ -56,18 +56,18 @@ func (r *remoteLeader) TakeKeys(ctx context.Context, space string, count int) ([
 	defer endSpan()
 
 	if count > maxMergedKeys {
-		r.largeTakes.Add(1)
-		defer r.largeTakes.Add(-1)
+		r.largeKeyRequests.Add(1)
+		defer r.largeKeyRequests.Add(-1)
 	}
 
-	call := &takeCall{
+	call := &keyCall{
 		space:    space,
 		count:    count,
 		origin:   r.router.origin(ctx),
 		deadline: await.Deadline(ctx),
 		done:     make(chan struct{}),
 	}
-	if err := r.takes.shared.Add(ctx, call); err != nil {
+	if err := r.keys.shared.Add(ctx, call); err != nil {
 		return nil, err
 	}
 	err := call.wait(ctx, &r.router.timer)
@@ -75,7 +75,7 @@ func (r *remoteLeader) TakeKeys(ctx context.Context, space string, count int) ([
 	// This can repeat: the leader only waits for keys until the earliest deadline in the RPC.
 	for err == failure.ErrWouldWait {
 		call = call.retry()
-		if err := r.takes.bySpace.add(ctx, space, call); err != nil {
+		if err := r.keys.bySpace.add(ctx, space, call); err != nil {
 			return nil, err
 		}
 		err = call.wait(ctx, &r.router.timer)
@@ -94,7 +94,7 @@ func (r *remoteLeader) TakeKeys(ctx context.Context, space string, count int) ([
 // wait returns the error of the call's answer, or nil if the call has its keys. If ctx ends while
 // the call is still queued, it will never be sent. If it was already sent, the error is
 // rpc.ErrNoAnswer, because the leader may have issued the keys.
-func (c *takeCall) wait(ctx context.Context, timer *await.SharedTimer) error {
+func (c *keyCall) wait(ctx context.Context, timer *await.SharedTimer) error {
 	if timer.Await(ctx, c.done) {
 		return c.err
 	}
@@ -106,27 +106,27 @@ func (c *takeCall) wait(ctx context.Context, timer *await.SharedTimer) error {
 	return rpc.ErrNoAnswer
 }
 
-// sendTakes sends the calls in one RPC, and answers each of them. It merges consecutive calls for
+// sendKeyCalls sends the calls in one RPC, and answers each of them. It merges consecutive calls for
 // the same key space into one take, that is, one request for keys. If the leader has too few keys
 // for a merged take, it gives none. Then a second RPC asks for each of those calls separately.
-func (r *remoteLeader) sendTakes(calls []*takeCall, wait issuer.WaitMode) {
+func (r *remoteLeader) sendKeyCalls(calls []*keyCall, wait issuer.WaitMode) {
 	// Drop the calls whose callers have given up. claim.Take succeeds only once, here or in wait,
 	// so the other callers can no longer withdraw their calls.
-	calls = slices.DeleteFunc(calls, func(c *takeCall) bool { return !c.claim.Take() })
+	calls = slices.DeleteFunc(calls, func(c *keyCall) bool { return !c.claim.Take() })
 	if len(calls) == 0 {
 		return
 	}
 
-	unanswered := r.takeRPC(calls, maxMergedKeys, wait)
+	unanswered := r.keysRPC(calls, maxMergedKeys, wait)
 	if len(unanswered) > 0 {
 		const neverMerge = 0
-		r.takeRPC(unanswered, neverMerge, wait)
+		r.keysRPC(unanswered, neverMerge, wait)
 	}
 }
 
-// takeRPC makes one RPC for the calls, in which it merges consecutive calls into takes of at most
+// keysRPC makes one RPC for the calls, in which it merges consecutive calls into takes of at most
 // maxMerged keys. It answers all calls except those of refused merged takes, which it returns.
-func (r *remoteLeader) takeRPC(calls []*takeCall, maxMerged int, wait issuer.WaitMode) (unanswered []*takeCall) {
+func (r *remoteLeader) keysRPC(calls []*keyCall, maxMerged int, wait issuer.WaitMode) (unanswered []*keyCall) {
 	request := &clusterpb.TakeRequest{AtOnce: wait == issuer.NoWait}
 	deadlines := rpcDeadlines{wait: wait}
 	for _, call := range calls {
@@ -137,17 +137,17 @@ func (r *remoteLeader) takeRPC(calls []*takeCall, maxMerged int, wait issuer.Wai
 	}
 
 	// groups[i] holds the calls that are merged into request.Takes[i].
-	var groups [][]*takeCall
+	var groups [][]*keyCall
 	for rest := calls; len(rest) > 0; {
-		take, merged := mergeFirstCalls(rest, maxMerged)
-		request.Takes = append(request.Takes, take)
+		one, merged := mergeFirstCalls(rest, maxMerged)
+		request.Takes = append(request.Takes, one)
 		groups = append(groups, rest[:merged])
 		rest = rest[merged:]
 	}
 
 	answers, err := r.callTake(request, &deadlines)
 	if err != nil {
-		finishTakes(calls, err, &deadlines)
+		finishKeyCalls(calls, err, &deadlines)
 		return nil
 	}
 
@@ -162,7 +162,7 @@ func (r *remoteLeader) takeRPC(calls []*takeCall, maxMerged int, wait issuer.Wai
 // mergeFirstCalls returns one take for the first call and for those that directly follow it in
 // the same key space, up to maxKeys keys in all. merged is the number of those calls, and at
 // least 1. So the leader serves many small requests with one access to its buffer.
-func mergeFirstCalls(calls []*takeCall, maxKeys int) (take *clusterpb.TakeOne, merged int) {
+func mergeFirstCalls(calls []*keyCall, maxKeys int) (one *clusterpb.TakeOne, merged int) {
 	space := calls[0].space
 	keys := calls[0].count
 	for merged = 1; merged < len(calls); merged++ {
@@ -198,7 +198,7 @@ func (r *remoteLeader) callTake(request *clusterpb.TakeRequest, deadlines *rpcDe
 // reports false, and answers none of them, if they might succeed separately. That is so if the
 // take was refused for good: the key space may have enough keys left for some of the calls, but
 // not for all.
-func answerGroup(group []*takeCall, answer *clusterpb.TakeAnswer, deadlines *rpcDeadlines) bool {
+func answerGroup(group []*keyCall, answer *clusterpb.TakeAnswer, deadlines *rpcDeadlines) bool {
 	var err error
 	switch {
 	case answer.Later:
@@ -215,14 +215,14 @@ func answerGroup(group []*takeCall, answer *clusterpb.TakeAnswer, deadlines *rpc
 		err = distribute(answer, group)
 	}
 
-	finishTakes(group, err, deadlines)
+	finishKeyCalls(group, err, deadlines)
 	return true
 }
 
-// finishTakes wakes the callers. err is nil if the calls have their keys. If the leader stopped
+// finishKeyCalls wakes the callers. err is nil if the calls have their keys. If the leader stopped
 // waiting for keys because of another caller's deadline, a call with time left gets
 // failure.ErrWouldWait, and is sent again.
-func finishTakes(calls []*takeCall, err error, deadlines *rpcDeadlines) {
+func finishKeyCalls(calls []*keyCall, err error, deadlines *rpcDeadlines) {
 	for _, call := range calls {
 		call.err = deadlines.errorFor(err, call.deadline)
 		close(call.done)
@@ -231,7 +231,7 @@ func finishTakes(calls []*takeCall, err error, deadlines *rpcDeadlines) {
 
 // distribute divides the keys of an answer among the calls that were merged into its take, in
 // their order. After an error, no call has a key.
-func distribute(answer *clusterpb.TakeAnswer, calls []*takeCall) error {
+func distribute(answer *clusterpb.TakeAnswer, calls []*keyCall) error {
 	var wanted uint64
 	for _, call := range calls {
 		wanted += uint64(call.count)

@@ -21,10 +21,10 @@ func TestShareGivesEachItsPart(t *testing.T) {
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		counts := rapid.SliceOfN(rapid.IntRange(1, 5), 1, 20).Draw(t, "counts")
-		calls := make([]*takeCall, len(counts))
+		calls := make([]*keyCall, len(counts))
 		left := 0
 		for i, n := range counts {
-			calls[i] = &takeCall{count: n}
+			calls[i] = &keyCall{count: n}
 			left += n
 		}
 		a := &clusterpb.TakeAnswer{}
@@ -83,7 +83,7 @@ func TestShareRefusesWhatDoesNotAddUp(t *testing.T) {
 		"nothing":          {},
 		"a key of nothing": {Grants: grants(1, 2), Keys: []byte{}},
 	} {
-		calls := []*takeCall{{count: 1}, {count: 2}}
+		calls := []*keyCall{{count: 1}, {count: 2}}
 		if err := distribute(a, calls); !errors.Is(err, rpc.ErrNoAnswer) ||
 			calls[0].grants != nil ||
 			calls[1].grants != nil {

@@ -25,13 +25,13 @@ import (
 func TestOnlyALeaderThatHasAnsweredQuicklyIsNear(t *testing.T) {
 	var roundTrips pace.RoundTrips
 	leader := &remoteLeader{id: "n1", router: &Router{cfg: Config{RoundTrips: &roundTrips}}}
-	check.Equal(t, leader.takesAreQuick(), false)
+	check.Equal(t, leader.keyRequestsAreQuick(), false)
 
 	roundTrips.Observe("n1", time.Millisecond)
-	check.Equal(t, leader.takesAreQuick(), false)
+	check.Equal(t, leader.keyRequestsAreQuick(), false)
 
 	roundTrips.Observe("n1", 100*time.Microsecond)
-	check.Equal(t, leader.takesAreQuick(), true)
+	check.Equal(t, leader.keyRequestsAreQuick(), true)
 }
 
 // routerTo returns a router whose leader, n1, answers requests for keys and commands with handle.
@@ -60,7 +60,7 @@ func routerTo(t *testing.T, handle rpc.Handler) *Router {
 	return router
 }
 
-func TestATakeThatIsHeldBackIsNotSentToADeposedLeader(t *testing.T) {
+func TestAKeyRequestThatIsHeldBackIsNotSentToADeposedLeader(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		// The leader answers one RPC quickly, and then falls silent.
 		var rpcs atomic.Int32
@@ -96,7 +96,7 @@ func TestATakeThatIsHeldBackIsNotSentToADeposedLeader(t *testing.T) {
 	})
 }
 
-func TestNoTakeWaitsBehindALargeOne(t *testing.T) {
+func TestNoKeyRequestWaitsBehindALargeOne(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		var rpcs atomic.Int32
 		router := routerTo(t, func(ctx context.Context, _ mux.Identity, _ []byte) ([]byte, error) {
@@ -114,7 +114,7 @@ func TestNoTakeWaitsBehindALargeOne(t *testing.T) {
 	})
 }
 
-func TestAnsweredTakesHoldUpNoOthers(t *testing.T) {
+func TestAnsweredKeyRequestsHoldUpNoOthers(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		router := routerTo(t, func(context.Context, mux.Identity, []byte) ([]byte, error) {
 			return nil, failure.ErrRefused
@@ -129,7 +129,7 @@ func TestAnsweredTakesHoldUpNoOthers(t *testing.T) {
 				check.ErrorIs(t, err, failure.ErrRefused)
 			}
 		}
-		check.Equal(t, router.remote.takesAreQuick(), true)
+		check.Equal(t, router.remote.keyRequestsAreQuick(), true)
 	})
 }
 

@@ -234,12 +234,12 @@ func TestQueuesOfAFormerLeaderEnd(t *testing.T) {
 			t.Error("a re-elected leader got new queues, want it to keep them")
 		}
 		time.Sleep(2 * await.MaxRequestTime)
-		withdrawnCall, withdrawnTake := propose.NewCall(t.Context(), nil, 0), &takeCall{} // never sent
+		withdrawnCall, withdrawnKeyCall := propose.NewCall(t.Context(), nil, 0), &keyCall{} // never sent
 		propose.ClaimWaiting([]*propose.Call{withdrawnCall})
-		withdrawnTake.claim.Take()
+		withdrawnKeyCall.claim.Take()
 		for _, l := range []Leader{former, current} {
 			to := l.(*remoteLeader)
-			for _, ended := range []bool{hasEnded(t, to.commands.shared, withdrawnCall), hasEnded(t, to.takes.shared, withdrawnTake)} {
+			for _, ended := range []bool{hasEnded(t, to.commands.shared, withdrawnCall), hasEnded(t, to.keys.shared, withdrawnKeyCall)} {
 				if ended != (l == former) {
 					t.Errorf("a queue to %s has stopped: %t, want %t", to.id, ended, l == former)
 				}

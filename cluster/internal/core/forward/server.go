@@ -82,31 +82,31 @@ func (s *Server) Take(ctx context.Context, from mux.Identity, request *clusterpb
 	ctx, endSpans := s.traceReceived(ctx, "take", from, request.Origins)
 	defer endSpans()
 
-	if len(request.Takes) > MaxTakes {
+	if len(request.Takes) > MaxKeyRequests {
 		return nil, fmt.Errorf("%w: %d requests at once", failure.ErrRefused, len(request.Takes))
 	}
 
 	response := &clusterpb.TakeResponse{Answers: make([]*clusterpb.TakeAnswer, len(request.Takes))}
-	var slowTakes sync.WaitGroup
-	for i, take := range request.Takes {
-		if take.Count < 1 || take.Count > MaxTakenKeys {
-			err := fmt.Errorf("%w: %d keys at once", failure.ErrRefused, take.Count)
+	var slowRequests sync.WaitGroup
+	for i, one := range request.Takes {
+		if one.Count < 1 || one.Count > MaxTakenKeys {
+			err := fmt.Errorf("%w: %d keys at once", failure.ErrRefused, one.Count)
 			response.Answers[i] = encodeTakeAnswer(nil, err)
 			continue
 		}
 
-		if grants, ok := s.Issuer.TakeBufferedForPeer(take.Keyspace, int(take.Count)); ok {
+		if grants, ok := s.Issuer.TakeBufferedForPeer(one.Keyspace, int(one.Count)); ok {
 			response.Answers[i] = encodeTakeAnswer(grants, nil)
 			continue
 		}
 
-		slowTakes.Go(func() {
-			grants, err := s.Issuer.TakeForPeer(ctx, take.Keyspace, int(take.Count), waitMode(request))
+		slowRequests.Go(func() {
+			grants, err := s.Issuer.TakeForPeer(ctx, one.Keyspace, int(one.Count), waitMode(request))
 			response.Answers[i] = encodeTakeAnswer(grants, err)
 		})
 	}
 
-	slowTakes.Wait()
+	slowRequests.Wait()
 	return response, nil
 }
 

@@ -102,7 +102,7 @@ func TestSpaceQueueIsBounded(t *testing.T) {
 	})
 }
 
-func TestATakeOfCodesWaitsWithItsOwnKeySpace(t *testing.T) {
+func TestABatchOfCodesWaitsWithItsOwnKeySpace(t *testing.T) {
 	if got := (Config{}).spaceOf(&pb.Command{Op: &pb.Command_TakeCodes{TakeCodes: &pb.TakeCodes{Keyspace: "gifts"}}}); got != "gifts" {
 		t.Errorf("spaceOf = %q, want gifts", got)
 	}

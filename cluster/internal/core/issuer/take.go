@@ -63,8 +63,8 @@ func (is *Issuer) lendLastKeys(ctx context.Context, loan *keybuf.Loan, count int
 
 	// A request this large has bypassed the buffer, so the last keys may not be leased yet. Ask for
 	// a number that the buffer serves, which makes it lease them.
-	if count > b.MaxTake() {
-		grants, err := is.take(ctx, loan.Keyspace, b.MaxTake(), toLoan(loan), wait)
+	if count > b.MaxRequest() {
+		grants, err := is.take(ctx, loan.Keyspace, b.MaxRequest(), toLoan(loan), wait)
 		if err == nil {
 			return grants
 		}
@@ -109,7 +109,7 @@ func (is *Issuer) take(ctx context.Context, space string, count int, to recipien
 	case wait == NoWait:
 		grants, err = popNoWait(b, count, to)
 		err = is.restateShortage(err, space, b, count)
-	case count <= b.MaxTake():
+	case count <= b.MaxRequest():
 		grants, err = popOrWait(ctx, b, count, to)
 		err = is.restateShortage(err, space, b, count)
 	default:
@@ -133,7 +133,7 @@ func (is *Issuer) bufferToTakeFrom(space string) (*keybuf.Buffer, error) {
 // popNoWait takes keys from the buffer, or returns ErrWouldWait if it has too few.
 func popNoWait(b *keybuf.Buffer, count int, to recipient) ([]keybuf.Grant, error) {
 	// So many keys need a lease of their own, and that means waiting for the log.
-	if count > b.MaxTake() {
+	if count > b.MaxRequest() {
 		return nil, failure.ErrWouldWait
 	}
 

@@ -10,7 +10,7 @@
 //
 // A buffer tries to hold a target number of keys, which follows the demand, and asks for a refill
 // when it runs low (refill.go). If the key space is exhausted, its [Supply] tells when to ask
-// again. A caller that wants more than [Buffer.MaxTake] gets an [OversizeLease], which bypasses
+// again. A caller that wants more than [Buffer.MaxRequest] gets an [OversizeLease], which bypasses
 // the buffer.
 //
 // # How keys leave

@@ -6,9 +6,9 @@ import "context"
 // wait. If the buffer has too few, they take none, and return a channel that is closed when it is
 // worth trying again. Await does the waiting.
 
-// MaxTake returns how many keys a caller may take from the buffer. A larger request needs an
+// MaxRequest returns how many keys a caller may take from the buffer. A larger request needs an
 // oversize lease.
-func (b *Buffer) MaxTake() int { return b.maxTarget / 2 }
+func (b *Buffer) MaxRequest() int { return b.maxTarget / 2 }
 
 // PopForClient hands out n keys to a client of this node, and appends them to dst. If the buffer
 // has too few, it hands out none, and retry is closed when it is worth trying again.

@@ -45,7 +45,7 @@ func take(t *testing.T, h *Handler, count uint64, once string) *pb.ReturnKeys {
 	return op
 }
 
-func TestARepeatedTakeGetsTheSameKeys(t *testing.T) {
+func TestARetriedKeyRequestGetsTheSameKeys(t *testing.T) {
 	h, _ := newHandler(t)
 	first, again, other := take(t, h, 3, "a").Keys, take(t, h, 3, "a").Keys, take(t, h, 3, "b").Keys
 	if len(first) != 3 || !slices.Equal(first, again) || slices.Contains(first, other[0]) {
