@@ -927,7 +927,7 @@ paths:
                 commands: 2
                 nodes: [{id: n1, role: leader, http: "http://127.0.0.1:8080", cluster: "127.0.0.1:9080", healthy: true, applied_index: 11, last_contact_ms: 0, version: dev, commands: 2}]
                 digest: {index: 11, chain: 5d1f0c3a9be27c84}
-                warnings: [{name: KgsKeysLow, message: "the key space pins has 2,000 of 10,000 keys left", command: kgs keyspace update pins --grow=true, keyspace: pins}]
+                warnings: [{name: KgsKeysLow, message: "the key space pins has 200,000 of 1,000,000 keys left", command: kgs keyspace update pins --grow=true, keyspace: pins}]
                 warnings_incomplete: false
   /v1/cluster/watch:
     get:
