@@ -124,7 +124,7 @@ func (m *Machine) codeReader(space string) (codes.Reader, error) {
 
 // IsRedeemable reports whether a key space exists and is redeemable.
 func (m *Machine) IsRedeemable(space string) bool {
-	lengths := m.keys.Published().Lengths[space]
+	lengths := m.keys.Published().Tiers[space]
 	return lengths != nil && lengths[0].Redeemable
 }
 
@@ -138,7 +138,7 @@ func (m *Machine) IsRestricted(space string) (bool, error) {
 // RespellCode returns a typed text in the spelling of a key space, and whether it then has the
 // form of a code.
 func (m *Machine) RespellCode(space, text string) (string, bool) {
-	return codes.Respell(m.keys.Published().Lengths[space], text)
+	return codes.Respell(m.keys.Published().Tiers[space], text)
 }
 
 // HasRedeemed reports whether a reference has redeemed the code that a text means, even if that

@@ -55,9 +55,9 @@ func (m *Machine) Space(name string) (perm *keyspace.Permutation, id uint32, err
 	return last.Perm, last.ID, nil
 }
 
-func (m *Machine) publishedLengths(name string) ([]spacerow.Length, error) {
+func (m *Machine) publishedLengths(name string) ([]spacerow.Tier, error) {
 	name = cmp.Or(name, DefaultKeyspace)
-	if lengths := m.keys.Published().Lengths[name]; lengths != nil {
+	if lengths := m.keys.Published().Tiers[name]; lengths != nil {
 		return lengths, nil
 	}
 	return nil, fmt.Errorf("%w: %q", ErrKeyspaceNotFound, name)
@@ -106,7 +106,7 @@ func (m *Machine) KeyspacesOfAlias(alias string) []string {
 
 // CountKeyspaces returns the number of key spaces.
 func (m *Machine) CountKeyspaces() int {
-	return len(m.keys.Published().Lengths)
+	return len(m.keys.Published().Tiers)
 }
 
 // Blocklist returns the blocklist of the key space that has this permutation.
@@ -132,7 +132,7 @@ func (m *Machine) RespellKey(space, text string) string {
 		return text
 	}
 
-	lengths := m.keys.Published().Lengths[space]
+	lengths := m.keys.Published().Tiers[space]
 	if lengths == nil {
 		return m.Respell(text)
 	}
@@ -169,7 +169,7 @@ func (m *Machine) KeyFault(space, text string) string {
 // HasLinks reports whether the keys of a key space can become links: it is neither redeemable
 // nor standalone. It returns true for an unknown key space.
 func (m *Machine) HasLinks(space string) bool {
-	lengths := m.keys.Published().Lengths[space]
+	lengths := m.keys.Published().Tiers[space]
 	return lengths == nil || !lengths[0].Redeemable && !lengths[0].Standalone
 }
 

@@ -17,7 +17,7 @@ func SpaceOf(row *pb.Keyspace) keyspace.Space { return spacerow.Space(row) }
 // IsRetired reports whether a key space is retired, and so issues no keys. It returns false for an
 // unknown key space.
 func (m *Machine) IsRetired(space string) bool {
-	lengths := m.keys.Published().Lengths[space]
+	lengths := m.keys.Published().Tiers[space]
 	return lengths != nil && lengths[len(lengths)-1].Retired
 }
 

@@ -226,7 +226,7 @@ var assorted = []bug{
 	{
 		name:  "taken-key-bound-twice",
 		words: "a second link overwrites the one under a taken key",
-		edits: []edit{{"fsm/internal/core/keytable/bind.go", "	if t.bound.isBound(length, pos, key) {\n", "	if false {\n"}},
+		edits: []edit{{"fsm/internal/core/keytable/bind.go", "	if t.bound.isBound(tier, pos, key) {\n", "	if false {\n"}},
 	},
 	{
 		name:  "stale-tail-kept",
@@ -251,12 +251,12 @@ var assorted = []bug{
 	{
 		name:  "lost-keys-not-counted",
 		words: "keys that died with a leader are not counted",
-		edits: []edit{{"fsm/internal/core/keytable/counts.go", "	l.row.Lost += l.row.Buffered\n", ""}},
+		edits: []edit{{"fsm/internal/core/keytable/counts.go", "	tr.row.Lost += tr.row.Buffered\n", ""}},
 	},
 	{
 		name:    "guessed-key-comes-back",
 		words:   "a deposed leader gives a key back that somebody has guessed and bound",
-		edits:   []edit{{"fsm/internal/core/keytable/release.go", "!t.bound.hasBoundKey(length, grant) && ", ""}},
+		edits:   []edit{{"fsm/internal/core/keytable/release.go", "!t.bound.hasBoundKey(tier, grant) && ", ""}},
 		pkg:     "./fsm",
 		run:     "TestADeposedLeaderGivesNothingElseBack|TestAgainstModel",
 		profile: "lulls",

@@ -47,7 +47,7 @@ var conditions = []bug{
 	{
 		name:  "restriction-refuses-returns",
 		words: "a restricted key space takes no keys back",
-		edits: []edit{{"fsm/internal/core/keytable/quarantine.go", "	if length.row.Redeemable {\n", "	if length.row.Redeemable || length.row.Restricted {\n"}},
+		edits: []edit{{"fsm/internal/core/keytable/quarantine.go", "	if tier.row.Redeemable {\n", "	if tier.row.Redeemable || tier.row.Restricted {\n"}},
 		pkg:   "./fsm",
 		run:   "TestEveryFieldAgainstModel",
 	},

@@ -108,7 +108,7 @@ var fixes = []bug{
 		name:  "alias-in-two-cases",
 		words: "an alias that is older than a case-insensitive key space is given again in lower case",
 		edits: []edit{
-			{"fsm/internal/core/keytable/aliases.go", "	if !isUsed && length.mayHaveUnclaimedSpellings()", "	if false && length.mayHaveUnclaimedSpellings()"},
+			{"fsm/internal/core/keytable/aliases.go", "	if !isUsed && tier.mayHaveUnclaimedSpellings()", "	if false && tier.mayHaveUnclaimedSpellings()"},
 			{"fsm/internal/core/keytable/aliases.go", "	if written != alias && ", "	if false && written != alias && "}},
 		pkg:     "./fsm",
 		run:     "TestAliasesOfBeforeACaseInsensitiveKeyspace|TestOneLinkAWord",

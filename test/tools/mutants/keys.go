@@ -5,7 +5,7 @@ var keys = []bug{
 	{
 		name:    "lease-ignores-exclusions",
 		words:   "a lease grants excluded keys",
-		edits:   []edit{{"fsm/internal/core/keytable/filter.go", "(l.blocklist != nil || l.exclusions() != nil)", "l.blocklist != nil"}},
+		edits:   []edit{{"fsm/internal/core/keytable/filter.go", "(tr.blocklist != nil || tr.exclusions() != nil)", "tr.blocklist != nil"}},
 		profile: "graceful",
 	},
 	{
@@ -24,8 +24,8 @@ var keys = []bug{
 	{
 		name:  "claim-leaves-front-open",
 		words: "an alias above the high-water mark changes the order of an entry's writes",
-		edits: []edit{{"fsm/internal/core/keytable/aliases.go", "	unused := l.unused() //", "	//"},
-			{"fsm/internal/core/keytable/aliases.go", "&& unused.Remove(run)", "&& l.unused().Remove(run)"}},
+		edits: []edit{{"fsm/internal/core/keytable/aliases.go", "	unused := tr.unused() //", "	//"},
+			{"fsm/internal/core/keytable/aliases.go", "&& unused.Remove(run)", "&& tr.unused().Remove(run)"}},
 		pkg: "./fsm",
 		run: "TestEntriesOfEarlierVersions",
 	},
@@ -51,7 +51,7 @@ var keys = []bug{
 	{
 		name:    "burn-not-counted",
 		words:   "keys that a floor or a recovery burns count as issued",
-		edits:   []edit{{"fsm/internal/core/keytable/counts.go", "	l.tally().Burned += run.Len()\n", ""}},
+		edits:   []edit{{"fsm/internal/core/keytable/counts.go", "	tr.tally().Burned += run.Len()\n", ""}},
 		profile: "recoveries",
 	},
 	{

@@ -30,7 +30,7 @@ func TestCheckLengths(t *testing.T) {
 			HighWaterMark:  1_000_000,
 		}
 		other := &pb.Keyspace{Id: 2, Name: "other", Alphabet: "abcdefghij", Length: 6, PermutationKey: key}
-		next, _ := burn.NextLength(first, nil, nil)
+		next, _ := burn.NextTier(first, nil, nil)
 		next.Id = 3
 		edit(first, next)
 		c := newChecker(&pb.BackupHeader{NextKeyspace: 9})

@@ -102,7 +102,7 @@ func (p *plan) growTo(row *pb.Keyspace, rows *[]*pb.Keyspace) bool {
 	if !p.grow {
 		return false
 	}
-	next, refused := burn.NextLength(row, *rows, p.exclusions)
+	next, refused := burn.NextTier(row, *rows, p.exclusions)
 	if refused != nil {
 		return false
 	}

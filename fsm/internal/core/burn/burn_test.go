@@ -66,17 +66,17 @@ func TestMarkIsTheHigherOfMarginAndFloor(t *testing.T) {
 	}
 }
 
-func TestAMarkBeyondALengthBurnsTheNextOne(t *testing.T) {
+func TestAMarkBeyondATierBurnsTheNextOne(t *testing.T) {
 	for mark, want := range map[uint64]uint64{999_999: 0, 1_000_000: 1_000_000, 3_500_000: 2_500_000} {
 		row := digits()
 		SpillOver(row, mark, AdoptedMargin(true))
-		next, _ := NextLength(row, nil, nil)
+		next, _ := NextTier(row, nil, nil)
 		txntest.Equal(t, [2]uint64{next.HighWaterMark, next.LeasedTo}, [2]uint64{want, want})
 	}
 }
 
 // The limits are those of FF1 and of the number of characters in a key.
-func TestTheLongestLength(t *testing.T) {
+func TestTheLongestTier(t *testing.T) {
 	for _, c := range []struct {
 		row  *pb.Keyspace
 		want pb.Code
@@ -92,7 +92,7 @@ func TestTheLongestLength(t *testing.T) {
 		}, pb.Code_INVALID_KEYSPACE},
 		{&pb.Keyspace{Name: "not told to grow", Alphabet: "0123456789", Length: 7}, pb.Code_KEYSPACE_EXHAUSTED},
 	} {
-		if _, refused := NextLength(c.row, nil, nil); refused.GetCode() != c.want {
+		if _, refused := NextTier(c.row, nil, nil); refused.GetCode() != c.want {
 			t.Errorf("%v: %v, want %v", c.row, refused, c.want)
 		}
 	}

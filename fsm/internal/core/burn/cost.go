@@ -44,7 +44,7 @@ func (f Floors) Costs(rows []*pb.Keyspace) []Cost {
 
 		// If the mark uses up this length, the key space grows if it can.
 		size := spacerow.Space(row).Size()
-		next, refused := NextLength(row, after, nil)
+		next, refused := NextTier(row, after, nil)
 		if mark >= size && refused == nil {
 			lastID++
 			next.Id = lastID
@@ -73,21 +73,21 @@ func Compare(before, after []*pb.Keyspace) (costs []Cost) {
 // before and after have the rows of all key spaces.
 func costOf(last *pb.Keyspace, before, after []*pb.Keyspace) Cost {
 	// lengths[0] is the row of last after the burn. The others are lengths that the burn adds.
-	lengths := slices.DeleteFunc(slices.Clone(after), func(other *pb.Keyspace) bool {
+	tiers := slices.DeleteFunc(slices.Clone(after), func(other *pb.Keyspace) bool {
 		return other.Name != last.Name || other.Length < last.Length
 	})
 
 	// As in the counters of a key space, an excluded or returned key that is burned counts as burned.
 	free := freePositions(last)
-	remaining := min(freePositions(lengths[0]), free)
+	remaining := min(freePositions(tiers[0]), free)
 	had := free - min(free, exclusionsIn(last, before).GetAhead())
 
 	// The permutation spreads the excluded keys evenly over the free positions.
 	left := mulDiv(remaining, had, max(free, 1))
 	cost := Cost{Keyspace: last.Name, Burned: free - remaining + last.Returned, Left: left}
 
-	if len(lengths) > 1 {
-		longest := lengths[len(lengths)-1]
+	if len(tiers) > 1 {
+		longest := tiers[len(tiers)-1]
 		cost.GrowsTo = longest.Length
 		cost.GrownLeft = keysLeft(longest, after)
 	}

@@ -83,16 +83,16 @@ func (f Floors) RefuseExhausting(space string, size uint64) *pb.Result {
 // length.
 func (f Floors) RefuseUnreachable(last *pb.Keyspace, all []*pb.Keyspace) *pb.Result {
 	floor, _ := f.Of(last.Name)
-	inShorterLengths, _ := spacerow.Offset(last, all)
+	inShorterTiers, _ := spacerow.Offset(last, all)
 
 	// Add lengths until their positions reach the floor.
-	positions := inShorterLengths + spacerow.Space(last).Size()
+	positions := inShorterTiers + spacerow.Space(last).Size()
 	for longest := last; positions < floor; {
 		// Ignore the row's setting Grow, because a log entry that is lost may have turned it on.
 		growing := proto.CloneOf(longest)
 		growing.Grow = proto.Bool(true)
 
-		next, refused := NextLength(growing, all, nil)
+		next, refused := NextTier(growing, all, nil)
 		if refused != nil {
 			return refusal.New(pb.Code_RESTORE_REFUSED,
 				"the floor %d is above all %d positions that key space %q can have, at any length",
@@ -143,8 +143,8 @@ func (f Floors) refuseTooHighFor(last *pb.Keyspace, rows []*pb.Keyspace, version
 		return nil
 	}
 
-	inShorterLengths, _ := spacerow.Offset(last, rows)
-	size := inShorterLengths + spacerow.Space(last).Size()
+	inShorterTiers, _ := spacerow.Offset(last, rows)
+	size := inShorterTiers + spacerow.Space(last).Size()
 	if refused := f.RefuseExhausting(last.Name, size); refused != nil {
 		refused.Detail += adviseOwnFloor(last.Name, floor, size, version)
 		return refused
@@ -155,10 +155,10 @@ func (f Floors) refuseTooHighFor(last *pb.Keyspace, rows []*pb.Keyspace, version
 	// grow, and only if the floor lies in its last length. Command sets before Jumps skip this
 	// check.
 	raised := AboveAliases(floor, last.Name, rows)
-	if canGrow || version < cmdset.Jumps || raised <= inShorterLengths {
+	if canGrow || version < cmdset.Jumps || raised <= inShorterTiers {
 		return nil
 	}
-	if inShorterLengths+AboveJumps(raised-inShorterLengths, last) >= size {
+	if inShorterTiers+AboveJumps(raised-inShorterTiers, last) >= size {
 		return refusal.New(pb.Code_RESTORE_REFUSED,
 			"the floor %d, plus the positions that leaders may have skipped, leaves nothing of key space %q; "+
 				"if it has come so far, say so: --floor %s=%d",
@@ -219,8 +219,8 @@ func adviseFloors(rows []*pb.Keyspace, version uint32) string {
 	}
 
 	for _, row := range rows {
-		if inShorterLengths, isLast := spacerow.Offset(row, rows); isLast {
-			generated := inShorterLengths + row.HighWaterMark
+		if inShorterTiers, isLast := spacerow.Offset(row, rows); isLast {
+			generated := inShorterTiers + row.HighWaterMark
 			text += fmt.Sprintf(" %q had generated %d positions then,", row.Name, generated)
 		}
 	}
@@ -260,9 +260,9 @@ func (f Floors) Mark(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, m
 	// keys, so add the positions that leases may have passed over because of aliases and jumps.
 	floor, _ := f.Of(row.Name)
 	floor = AboveAliases(floor, row.Name, rows)
-	inShorterLengths, _ := spacerow.Offset(row, rows)
-	if floor > inShorterLengths {
-		floorInRow := floor - inShorterLengths
+	inShorterTiers, _ := spacerow.Offset(row, rows)
+	if floor > inShorterTiers {
+		floorInRow := floor - inShorterTiers
 		if leasesJump {
 			floorInRow = AboveJumps(floorInRow, row)
 		}

@@ -157,10 +157,10 @@ func WithFloorAliases(rows ...*pb.Keyspace) []*pb.Keyspace {
 	return copies
 }
 
-// NextLength returns the row of the length after row, or a refusal if the key space cannot
+// NextTier returns the row of the length after row, or a refusal if the key space cannot
 // grow. The new row has no id and no creation time, and its first row.NextBurned positions are
 // burned, not counting excluded ones. all holds the rows of all key spaces.
-func NextLength(row *pb.Keyspace, all []*pb.Keyspace, excluded Excluded) (*pb.Keyspace, *pb.Result) {
+func NextTier(row *pb.Keyspace, all []*pb.Keyspace, excluded Excluded) (*pb.Keyspace, *pb.Result) {
 	if refused := spacerow.RefuseGrowth(row, all); refused != nil {
 		return nil, refused
 	}

@@ -68,7 +68,7 @@ func Report(rows schema.Reader, first *pb.Keyspace) *pb.CodeReport {
 // redeemed or revoked it. It ignores batches that the key space lacks, whose codes are not valid.
 func (r Reader) Lacks(report *pb.CodeReport) (lacks bool, err error) {
 	rows := slices.DeleteFunc(slices.Clone(report.Rows), func(row *pb.CodeRow) bool {
-		return Check(row.Key, row.Value) != nil || spaceOf(row.Key) != r.lengths[0].ID
+		return Check(row.Key, row.Value) != nil || spaceOf(row.Key) != r.tiers[0].ID
 	})
 
 	err = r.view(func(_ *viewRows, l *ledger) {

@@ -12,14 +12,14 @@ import (
 
 // space is a redeemable key space that leases its positions in order.
 type space struct {
-	length spacerow.Length
-	next   uint64
+	tier spacerow.Tier
+	next uint64
 }
 
-func (s *space) CodeLengths(string) ([]spacerow.Length, *pb.Result) {
-	return []spacerow.Length{s.length}, nil
+func (s *space) CodeTiers(string) ([]spacerow.Tier, *pb.Result) {
+	return []spacerow.Tier{s.tier}, nil
 }
-func (s *space) Redeemable() []uint32 { return []uint32{s.length.ID} }
+func (s *space) Redeemable() []uint32 { return []uint32{s.tier.ID} }
 
 func (s *space) LeaseCodes(_ *pb.TakeCodes, count uint64) (*pb.Result, []keyspace.Run) {
 	s.next += count
@@ -37,7 +37,7 @@ func newDriver(t *testing.T) *driver {
 	d := &driver{Log: txntest.New(t)}
 	perm, err := keyspace.NewPermutation(keyspace.Space{Alphabet: "0123456789", Length: 6}, make([]byte, 32))
 	d.Check(err)
-	d.length = spacerow.Length{ID: 1, Perm: perm, Redeemable: true}
+	d.tier = spacerow.Tier{ID: 1, Perm: perm, Redeemable: true}
 	d.table = New(&d.Tx, &d.space, func(kind pb.WebhookEvent_Type, _ *pb.ChangeCode, _ *pb.CodeChange) {
 		d.events = append(d.events, kind)
 	})
@@ -56,7 +56,7 @@ func (d *driver) take(want pb.Code, op *pb.TakeCodes) *pb.Result {
 	return d.expect(want, func() *pb.Result { return d.table.Take(op) })
 }
 
-func (d *driver) code(pos uint64) string { return string(d.length.Perm.AppendKey(nil, pos)) }
+func (d *driver) code(pos uint64) string { return string(d.tier.Perm.AppendKey(nil, pos)) }
 
 func (d *driver) change(want pb.Code, action pb.ChangeCode_Action, pos uint64, reference string) *pb.CodeChange {
 	return d.expect(want, func() *pb.Result {
@@ -64,7 +64,7 @@ func (d *driver) change(want pb.Code, action pb.ChangeCode_Action, pos uint64, r
 	}).CodeChange
 }
 
-func (d *driver) reader() Reader { return NewReader(d.DB, []spacerow.Length{d.length}) }
+func (d *driver) reader() Reader { return NewReader(d.DB, []spacerow.Tier{d.tier}) }
 
 // counts returns those of issued, redeemed and revoked codes, and of redemptions.
 func (d *driver) counts() [4]uint64 {

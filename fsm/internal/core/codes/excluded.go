@@ -13,14 +13,14 @@ import (
 // Unrevoked returns the indexes of those keys of op that are issued codes and not revoked. It
 // returns none in command sets before SparedCodes, whose exclusions do not treat codes differently.
 func (t *Table) Unrevoked(op *pb.ExcludeKeys) map[uint32]bool {
-	lengths, refused := t.keys.CodeLengths(op.Keyspace)
+	tiers, refused := t.keys.CodeTiers(op.Keyspace)
 	if refused != nil || !t.tx.Uses(cmdset.SparedCodes) {
 		return nil
 	}
 
 	unrevoked := map[uint32]bool{}
 	for i, text := range op.Keys {
-		code := t.find(lengths, text)
+		code := t.find(tiers, text)
 		if code != nil && !code.isRevoked() {
 			unrevoked[uint32(i)] = true
 		}
@@ -32,7 +32,7 @@ func (t *Table) Unrevoked(op *pb.ExcludeKeys) map[uint32]bool {
 // sets before SparedCodes, it revokes all issued codes among the keys. The other keys never become
 // codes, because later takes pass over them.
 func (t *Table) RevokeExcluded(op *pb.ExcludeKeys, report *pb.Excluded) {
-	lengths, refused := t.keys.CodeLengths(op.Keyspace)
+	tiers, refused := t.keys.CodeTiers(op.Keyspace)
 	if refused != nil || op.DryRun {
 		return
 	}
@@ -42,15 +42,15 @@ func (t *Table) RevokeExcluded(op *pb.ExcludeKeys, report *pb.Excluded) {
 		indexes = report.GetMaybeIssued()
 	}
 	for _, i := range indexes {
-		if code := t.find(lengths, op.Keys[i]); code != nil {
+		if code := t.find(tiers, op.Keys[i]); code != nil {
 			t.ledger.revoke(code)
 		}
 	}
 }
 
 // find returns the issued code that a text spells, or nil.
-func (t *Table) find(lengths []spacerow.Length, text string) *issuedCode {
-	id, _, refused := locate(lengths, text)
+func (t *Table) find(tiers []spacerow.Tier, text string) *issuedCode {
+	id, _, refused := locate(tiers, text)
 	if refused != nil {
 		return nil
 	}
@@ -91,7 +91,7 @@ func (m *Merger) revokeExcludedOf(first, row *pb.Keyspace) {
 	nth := int(row.Length - first.Length)
 	generated := keyspace.Run{To: row.HighWaterMark}
 	schema.ScanExcluded(m.draft.Scan, first.Id, nth, generated, func(pos uint64) bool {
-		code := m.ledger.code(codeID{space: first.Id, length: row.Id, pos: pos})
+		code := m.ledger.code(codeID{space: first.Id, tier: row.Id, pos: pos})
 		// The positions of a take can include keys with a blocked word, which were never issued.
 		if code != nil && !blocklist.Blocks(perm.AppendKey(nil, pos)) {
 			m.ledger.revoke(code)

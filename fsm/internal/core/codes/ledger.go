@@ -164,7 +164,7 @@ func (l *ledger) runBefore(id codeID) run {
 	row := &pb.CodeRun{}
 	l.fail(proto.Unmarshal(value, row))
 	start, _ := decodeID(key, prefixSize)
-	return run{length: id.length, Run: keyspace.Run{From: start.pos, To: row.To}, take: row.Take}
+	return run{tier: id.tier, Run: keyspace.Run{From: start.pos, To: row.To}, take: row.Take}
 }
 
 // changeCounts applies change to the counts of a take, of its label and of its key space.
@@ -212,7 +212,7 @@ func (l *ledger) addRun(first codeID, row *pb.CodeRun) { l.put(first.key(runRows
 // issueRun adds a run of a new take. It also caches the run, with the knowledge that none of its
 // codes has a row yet. That saves the first redemption of each code a lookup in the store.
 func (l *ledger) issueRun(space uint32, issued run) {
-	first := codeID{space: space, length: issued.length, pos: issued.From}
+	first := codeID{space: space, tier: issued.tier, pos: issued.From}
 	l.addRun(first, &pb.CodeRun{To: issued.To, Take: issued.take})
 
 	issued.hasRow = make([]uint64, (issued.Len()+63)/64)

@@ -60,13 +60,13 @@ type ListPage struct {
 // no batch.
 func (r Reader) List(q ListQuery) (_ ListPage, isUnknownTake bool, err error) {
 	// The id of its first tier identifies the whole key space.
-	space := r.lengths[0].ID
+	space := r.tiers[0].ID
 	start := codeID{space: space}
 	if len(q.From) == codeIDSize {
 		start, _ = decodeID(append(rowPrefix(runRows, space), q.From...), prefixSize)
 	}
 
-	list := lister{query: q, tiers: r.lengths}
+	list := lister{query: q, tiers: r.tiers}
 	err = r.view(func(rows *viewRows, l *ledger) {
 		isUnknownTake = q.Take != 0 && l.take(space, q.Take) == nil
 		if isUnknownTake {
@@ -87,7 +87,7 @@ func (r Reader) List(q ListQuery) (_ ListPage, isUnknownTake bool, err error) {
 // lister fills one page of codes from one committed state.
 type lister struct {
 	query  ListQuery
-	tiers  []spacerow.Length
+	tiers  []spacerow.Tier
 	rows   *viewRows
 	ledger *ledger
 	clock  int64 // the replicated clock
@@ -142,7 +142,7 @@ func (l *lister) selectedTake(space uint32, id uint64) *pb.Take {
 func (l *lister) addRun(next codeID, end uint64, take *pb.Take) {
 	// A tier is unknown if it was added after the Reader was created. Its codes are newer than the
 	// request then.
-	at := slices.IndexFunc(l.tiers, func(tier spacerow.Length) bool { return tier.ID == next.length })
+	at := slices.IndexFunc(l.tiers, func(tier spacerow.Tier) bool { return tier.ID == next.tier })
 	if at < 0 {
 		return
 	}
@@ -163,7 +163,7 @@ func (l *lister) addRun(next codeID, end uint64, take *pb.Take) {
 
 // addStep is addRun for up to listStep positions. It returns the first position that it has not
 // looked at.
-func (l *lister) addStep(tier spacerow.Length, first codeID, end uint64, take *pb.Take) uint64 {
+func (l *lister) addStep(tier spacerow.Tier, first codeID, end uint64, take *pb.Take) uint64 {
 	step := keyspace.Run{From: first.pos, To: end}
 	keys := tier.Perm.AppendKeys(nil, step.From, step.Len())
 
@@ -212,7 +212,7 @@ func (l *lister) addCode(code []byte, take *pb.Take, use *pb.CodeUse) {
 // Most codes have no row, so one scan is faster than a lookup for each.
 func (l *lister) readUses(first codeID, end uint64) map[uint64]*pb.CodeUse {
 	uses := map[uint64]*pb.CodeUse{}
-	after := codeID{space: first.space, length: first.length, pos: end}
+	after := codeID{space: first.space, tier: first.tier, pos: end}
 	l.rows.Scan(store.Codes, first.key(useRows), after.key(useRows), func(key, value []byte) bool {
 		use := &pb.CodeUse{}
 		l.ledger.fail(proto.Unmarshal(value, use))

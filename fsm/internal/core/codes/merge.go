@@ -168,7 +168,7 @@ func (m *Merger) mergeRun(first codeID, theirs *pb.CodeRun) (changed bool) {
 	}
 
 	// Runs are disjoint, so if any overlaps theirs, the last that starts before its end does.
-	last := codeID{space: first.space, length: first.length, pos: theirs.To - 1}
+	last := codeID{space: first.space, tier: first.tier, pos: theirs.To - 1}
 	overlaps := m.ledger.runBefore(last).To > first.pos
 	if overlaps {
 		return false

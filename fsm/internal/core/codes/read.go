@@ -22,13 +22,13 @@ const (
 
 // Reader reads the codes of one redeemable key space. Each call sees one committed state.
 type Reader struct {
-	db      *store.DB
-	lengths []spacerow.Length
+	db    *store.DB
+	tiers []spacerow.Tier
 }
 
 // NewReader returns the Reader of the key space with these lengths.
-func NewReader(db *store.DB, lengths []spacerow.Length) Reader {
-	return Reader{db: db, lengths: lengths}
+func NewReader(db *store.DB, tiers []spacerow.Tier) Reader {
+	return Reader{db: db, tiers: tiers}
 }
 
 // viewRows adapts a store.View to source.
@@ -64,13 +64,13 @@ func (r Reader) view(read func(*viewRows, *ledger)) error {
 // Space returns the counts of the key space, and whether it is suspended.
 func (r Reader) Space() (*pb.CodeSpace, error) {
 	row := &pb.CodeSpace{}
-	return row, schema.GetRow(r.db, store.Codes, rowPrefix(spaceRows, r.lengths[0].ID), row)
+	return row, schema.GetRow(r.db, store.Codes, rowPrefix(spaceRows, r.tiers[0].ID), row)
 }
 
 // IsAllRevoked reports whether all codes of a batch are revoked, together or one by one.
 func (r Reader) IsAllRevoked(take uint64) (bool, error) {
 	row := &pb.Take{}
-	err := schema.GetRow(r.db, store.Codes, takeID(r.lengths[0].ID, take).key(), row)
+	err := schema.GetRow(r.db, store.Codes, takeID(r.tiers[0].ID, take).key(), row)
 	return row.Id != 0 && row.Counts.GetRevoked() >= row.Counts.GetIssued(), err
 }
 
@@ -98,8 +98,8 @@ type Redemption struct {
 // code is no error: State.Refusal says what is wrong. Codes expire by the machine's clock.
 func (r Reader) Verify(text string) (State, error) {
 	// If the text is no code, Respell returns its best reading, and locate refuses that.
-	text, _ = Respell(r.lengths, text)
-	id, spelling, refused := locate(r.lengths, text)
+	text, _ = Respell(r.tiers, text)
+	id, spelling, refused := locate(r.tiers, text)
 	if refused != nil {
 		return State{Code: spelling, Refusal: refused.Code}, nil
 	}
@@ -132,7 +132,7 @@ func redemptionsOf(rows *viewRows, l *ledger, code *issuedCode, spelling string)
 		return nil
 	}
 
-	nextCode := codeID{space: code.space, length: code.length, pos: code.pos + 1}
+	nextCode := codeID{space: code.space, tier: code.tier, pos: code.pos + 1}
 	from, to := code.key(redemptionRows), nextCode.key(redemptionRows)
 	scanned := 0
 	rows.Scan(store.Codes, from, to, func(key, value []byte) bool {
@@ -160,8 +160,8 @@ func redemptionsOf(rows *viewRows, l *ledger, code *issuedCode, spelling string)
 // undone. The HTTP API throttles clients that guess codes. It asks this, so that such a client can
 // still retry or undo a redemption.
 func (r Reader) HasRedeemed(text, reference string) (bool, error) {
-	text, _ = Respell(r.lengths, text)
-	id, _, refused := locate(r.lengths, text)
+	text, _ = Respell(r.tiers, text)
+	id, _, refused := locate(r.tiers, text)
 	if refused != nil {
 		return false, nil
 	}
@@ -180,7 +180,7 @@ func (r Reader) ValidShare() (float64, error) {
 
 	// A code can be both redeemed and revoked, so only the larger count is surely invalid.
 	valid := counts.GetIssued() - max(counts.GetRedeemed(), counts.GetRevoked())
-	return min(1, float64(valid)/r.lengths[0].Perm.Space().Combinations()), err
+	return min(1, float64(valid)/r.tiers[0].Perm.Space().Combinations()), err
 }
 
 // Query selects a page of a list.
@@ -197,7 +197,7 @@ type Query struct {
 // after maxScanned rows, so a page can be short if few rows match.
 func (r Reader) page(kind byte, q Query, add func(l *ledger, key, value []byte) bool) (next string, err error) {
 	// The id of its first length identifies the whole key space.
-	space := r.lengths[0].ID
+	space := r.tiers[0].ID
 	from := append(rowPrefix(kind, space), q.From...)
 	to := rowPrefix(kind, space+1)
 
@@ -286,9 +286,9 @@ func (r Reader) Redemptions(q Query) (list []Redemption, next string, err error)
 
 // codeAt returns the text of a code, or "" if its length was added after the Reader was created.
 func (r Reader) codeAt(id codeID) string {
-	for _, length := range r.lengths {
-		if length.ID == id.length && id.pos < length.Perm.Size() {
-			return string(length.Perm.AppendKey(nil, id.pos))
+	for _, tier := range r.tiers {
+		if tier.ID == id.tier && id.pos < tier.Perm.Size() {
+			return string(tier.Perm.AppendKey(nil, id.pos))
 		}
 	}
 	return ""

@@ -34,8 +34,8 @@ const (
 
 // codeID identifies a code by the ids of its key space and its length, and by its position.
 type codeID struct {
-	space, length uint32
-	pos           uint64
+	space, tier uint32
+	pos         uint64
 }
 
 // rowPrefix returns the start of the keys of one kind of rows in a key space. It has room for
@@ -48,7 +48,7 @@ func rowPrefix(kind byte, space uint32) []byte {
 
 // appendTo appends the code's length and position to the key of a row.
 func (id codeID) appendTo(key []byte) []byte {
-	key = binary.BigEndian.AppendUint32(key, id.length)
+	key = binary.BigEndian.AppendUint32(key, id.tier)
 	return binary.BigEndian.AppendUint64(key, id.pos)
 }
 
@@ -75,9 +75,9 @@ func spaceOf(key []byte) uint32 { return binary.BigEndian.Uint32(key[1:]) }
 // decodeID decodes the codeID at an offset of a row's key, and the reference that follows it.
 func decodeID(key []byte, offset int) (id codeID, reference string) {
 	id = codeID{
-		space:  spaceOf(key),
-		length: binary.BigEndian.Uint32(key[offset:]),
-		pos:    binary.BigEndian.Uint64(key[offset+4:]),
+		space: spaceOf(key),
+		tier:  binary.BigEndian.Uint32(key[offset:]),
+		pos:   binary.BigEndian.Uint64(key[offset+4:]),
 	}
 	return id, string(key[offset+codeIDSize:])
 }
@@ -129,18 +129,18 @@ var errMalformed = errors.New("a malformed row")
 // these lengths, and a key that is never issued: one that is unnumbered or has a blocked word. It
 // does not look up whether a take has the code. Its refusals do not quote the text, because codes
 // are secrets and errors end up in logs.
-func locate(lengths []spacerow.Length, text string) (_ codeID, code string, refused *pb.Result) {
-	length, meant := spacerow.Locate(lengths, text)
-	code, ok := length.Perm.Canonical(meant)
+func locate(tiers []spacerow.Tier, text string) (_ codeID, code string, refused *pb.Result) {
+	tier, meant := spacerow.Locate(tiers, text)
+	code, ok := tier.Perm.Canonical(meant)
 	if !ok {
-		return codeID{}, "", &pb.Result{Code: pb.Code_CODE_MISTYPED, Detail: length.Perm.Fault(meant)}
+		return codeID{}, "", &pb.Result{Code: pb.Code_CODE_MISTYPED, Detail: tier.Perm.Fault(meant)}
 	}
 
-	pos, hasPosition := length.Perm.Position(code)
-	if !hasPosition || length.Blocklist.Blocks([]byte(code)) {
+	pos, hasPosition := tier.Perm.Position(code)
+	if !hasPosition || tier.Blocklist.Blocks([]byte(code)) {
 		return codeID{}, code, &pb.Result{Code: pb.Code_CODE_NOT_ISSUED}
 	}
-	return codeID{space: lengths[0].ID, length: length.ID, pos: pos}, code, nil
+	return codeID{space: tiers[0].ID, tier: tier.ID, pos: pos}, code, nil
 }
 
 // validity returns Code_OK if a code can be redeemed at the given time, and otherwise the reason

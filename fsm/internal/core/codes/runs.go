@@ -9,7 +9,7 @@ import (
 
 // run is a range of positions that one take has issued. Its row never changes, so it can be cached.
 type run struct {
-	length uint32 // the id of the length
+	tier uint32 // the id of the length
 	keyspace.Run
 	take uint64
 	// hasRow has one bit per position, which is set if the code has a row. It is nil unless
@@ -17,7 +17,7 @@ type run struct {
 	hasRow []uint64
 }
 
-func (r run) has(id codeID) bool { return r.length == id.length && r.Contains(id.pos) }
+func (r run) has(id codeID) bool { return r.tier == id.tier && r.Contains(id.pos) }
 
 // mayHaveRow reports whether the code at a position of the run may have a row of its own. It
 // returns false only if the bitmap knows that it has none.
@@ -54,7 +54,7 @@ type runCache struct {
 func (c *runCache) after(id codeID) int {
 	// The -1 makes a run that starts at the code compare as smaller, so the search passes it.
 	at, _ := slices.BinarySearchFunc(c.runs, id, func(r run, id codeID) int {
-		return cmp.Or(cmp.Compare(r.length, id.length), cmp.Compare(r.From, id.pos), -1)
+		return cmp.Or(cmp.Compare(r.tier, id.tier), cmp.Compare(r.From, id.pos), -1)
 	})
 	return at
 }
@@ -73,6 +73,6 @@ func (c *runCache) add(r run) {
 	if len(c.runs) == maxCachedRuns || c.words+len(r.hasRow) > maxBitmapWords {
 		*c = runCache{}
 	}
-	c.runs = slices.Insert(c.runs, c.after(codeID{length: r.length, pos: r.From}), r)
+	c.runs = slices.Insert(c.runs, c.after(codeID{tier: r.tier, pos: r.From}), r)
 	c.words += len(r.hasRow)
 }

@@ -21,17 +21,17 @@ var dropSeparators = strings.NewReplacer("-", "", "_", "")
 //
 // The state machine must not call it while it applies a command. Unicode's tables differ between
 // builds, so the nodes could get different results.
-func Respell(lengths []spacerow.Length, text string) (_ string, ok bool) {
-	if len(lengths) == 0 {
+func Respell(tiers []spacerow.Tier, text string) (_ string, ok bool) {
+	if len(tiers) == 0 {
 		return text, false
 	}
-	if code, ok := canonical(lengths, text); ok {
+	if code, ok := canonical(tiers, text); ok {
 		return code, true
 	}
 
 	// Remove what keyboards and word processors add, and then read look-alike characters as
 	// those of the alphabet.
-	form := lengths[0].Perm.Space()
+	form := tiers[0].Perm.Space()
 	text = strings.Map(normalizeRune, norm.NFKC.String(text))
 	body, ok := cutPrefix(text, form.Prefix)
 	if !ok {
@@ -39,13 +39,13 @@ func Respell(lengths []spacerow.Length, text string) (_ string, ok bool) {
 	}
 
 	body = strings.Map(func(r rune) rune { return toAlphabet(form.Alphabet, r) }, body)
-	if code, ok := canonical(lengths, form.Prefix+body); ok {
+	if code, ok := canonical(tiers, form.Prefix+body); ok {
 		return code, true
 	}
 
 	// The alphabet may contain separators. Dropping them is only safe if the rest is as long as
 	// the longest codes: otherwise it could turn a long code into another, shorter one.
-	longest := lengths[len(lengths)-1:]
+	longest := tiers[len(tiers)-1:]
 	if code, ok := canonical(longest, form.Prefix+dropSeparators.Replace(body)); ok {
 		return code, true
 	}
@@ -54,9 +54,9 @@ func Respell(lengths []spacerow.Length, text string) (_ string, ok bool) {
 
 // canonical returns a text in the case in which codes are issued. ok is false if the text is a
 // key of none of the lengths.
-func canonical(lengths []spacerow.Length, text string) (code string, ok bool) {
-	for _, length := range lengths {
-		if code, ok := length.Perm.Canonical(text); ok {
+func canonical(tiers []spacerow.Tier, text string) (code string, ok bool) {
+	for _, tier := range tiers {
+		if code, ok := tier.Perm.Canonical(text); ok {
 			return code, true
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// twoLengths returns a key space that has grown from six characters to seven.
-func twoLengths(t *testing.T, alphabet, prefix string) (lengths []spacerow.Length) {
+// twoTiers returns a key space that has grown from six characters to seven.
+func twoTiers(t *testing.T, alphabet, prefix string) (tiers []spacerow.Tier) {
 	for _, n := range []int{6, 7} {
 		perm, err := keyspace.NewPermutation(keyspace.Space{
 			Alphabet: alphabet,
@@ -19,9 +19,9 @@ func twoLengths(t *testing.T, alphabet, prefix string) (lengths []spacerow.Lengt
 		if err != nil {
 			t.Fatal(err)
 		}
-		lengths = append(lengths, spacerow.Length{Perm: perm})
+		tiers = append(tiers, spacerow.Tier{Perm: perm})
 	}
-	return lengths
+	return tiers
 }
 
 func TestRespell(t *testing.T) {
@@ -38,14 +38,14 @@ func TestRespell(t *testing.T) {
 		{"0123456789-", "", "1234567", "12-34-567", "12345"},
 		{"0123456789-_", "", "12_3456", "12_3 456", "12_3-456|12-34-56"}, // not 123456, which is somebody else's
 	} {
-		lengths := twoLengths(t, c.alphabet, c.prefix)
+		tiers := twoTiers(t, c.alphabet, c.prefix)
 		for text := range strings.SplitSeq(c.code+"|"+c.same, "|") {
-			if got, ok := Respell(lengths, text); !ok || got != c.code {
+			if got, ok := Respell(tiers, text); !ok || got != c.code {
 				t.Errorf("%+q means %q (%t), want %s", text, got, ok, c.code)
 			}
 		}
 		for text := range strings.SplitSeq(c.mistyped, "|") {
-			if got, ok := Respell(lengths, text); ok {
+			if got, ok := Respell(tiers, text); ok {
 				t.Errorf("%+q means %q, want no code", text, got)
 			}
 		}

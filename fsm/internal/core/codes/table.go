@@ -25,8 +25,8 @@ const (
 
 // Keys is what a Table needs of the key tables.
 type Keys interface {
-	// CodeLengths returns the lengths of a redeemable key space, or a refusal.
-	CodeLengths(name string) ([]spacerow.Length, *pb.Result)
+	// CodeTiers returns the lengths of a redeemable key space, or a refusal.
+	CodeTiers(name string) ([]spacerow.Tier, *pb.Result)
 	// LeaseCodes leases up to count positions of the last length. spans are the grants together
 	// with the leased positions that have a blocked word, so they are far fewer runs.
 	LeaseCodes(op *pb.TakeCodes, count uint64) (_ *pb.Result, spans []keyspace.Run)
@@ -77,7 +77,7 @@ func (t *Table) now() int64 { return max(t.tx.Time, 1) }
 // Take issues a batch of codes. It refuses with NOT_ENOUGH_UNUSED if the last length has too few
 // keys. The leader then generates more keys and retries the command.
 func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
-	lengths, refused := t.keys.CodeLengths(op.Keyspace)
+	tiers, refused := t.keys.CodeTiers(op.Keyspace)
 	if refused != nil {
 		return refused
 	}
@@ -89,7 +89,7 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 		return refused
 	}
 
-	last := lengths[len(lengths)-1]
+	last := tiers[len(tiers)-1]
 	result, spans := t.lease(op, last)
 	if result.Code != pb.Code_OK || t.tx.Err() != nil {
 		return result
@@ -102,7 +102,7 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	}
 
 	// The id of its first length identifies the whole key space.
-	space := lengths[0].ID
+	space := tiers[0].ID
 	terms := &pb.Take{
 		Id:        t.nextTakeID(space),
 		Owner:     op.Owner,
@@ -114,7 +114,7 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	}
 	t.ledger.addTake(space, terms, result.Count)
 	for _, span := range spans {
-		t.ledger.issueRun(space, run{length: last.ID, Run: span, take: terms.Id})
+		t.ledger.issueRun(space, run{tier: last.ID, Run: span, take: terms.Id})
 	}
 
 	result.Take = terms.Id
@@ -138,7 +138,7 @@ func (t *Table) nextTakeID(space uint32) uint64 {
 // It needs a loop, because the work of one lease is limited, so it may get too few keys. In command
 // sets before Exclusions, a lease also grants keys with blocked words. These do not count, so the
 // next round replaces them.
-func (t *Table) lease(op *pb.TakeCodes, last spacerow.Length) (result *pb.Result, spans []keyspace.Run) {
+func (t *Table) lease(op *pb.TakeCodes, last spacerow.Tier) (result *pb.Result, spans []keyspace.Run) {
 	leaseOmitsBlocked := t.tx.Uses(cmdset.Exclusions)
 	result = &pb.Result{}
 	for result.Count < op.Count && t.tx.Err() == nil {
@@ -173,15 +173,15 @@ func (t *Table) lease(op *pb.TakeCodes, last spacerow.Length) (result *pb.Result
 // countAllowed returns how many keys of a grant have no blocked word.
 //
 // Only those count as codes of a take, because the others are never handed out.
-func countAllowed(length spacerow.Length, grant *pb.Grant) uint64 {
-	if length.Blocklist == nil {
+func countAllowed(tier spacerow.Tier, grant *pb.Grant) uint64 {
+	if tier.Blocklist == nil {
 		return grant.Count
 	}
 
 	var allowed uint64
-	keys := length.Perm.AppendKeys(nil, grant.From, grant.Count)
-	for key := range slices.Chunk(keys, length.Perm.Space().KeyLength()) {
-		if !length.Blocklist.Blocks(key) {
+	keys := tier.Perm.AppendKeys(nil, grant.From, grant.Count)
+	for key := range slices.Chunk(keys, tier.Perm.Space().KeyLength()) {
+		if !tier.Blocklist.Blocks(key) {
 			allowed++
 		}
 	}
@@ -190,7 +190,7 @@ func countAllowed(length spacerow.Length, grant *pb.Grant) uint64 {
 
 // Change redeems a code, undoes a redemption, or revokes a code.
 func (t *Table) Change(op *pb.ChangeCode) *pb.Result {
-	lengths, refused := t.keys.CodeLengths(op.Keyspace)
+	tiers, refused := t.keys.CodeTiers(op.Keyspace)
 	if refused != nil {
 		return refused
 	}
@@ -198,7 +198,7 @@ func (t *Table) Change(op *pb.ChangeCode) *pb.Result {
 		return refusal.New(pb.Code_INVALID, "a change of a code with a wrong action or reference")
 	}
 
-	id, spelling, refused := locate(lengths, op.Code)
+	id, spelling, refused := locate(tiers, op.Code)
 	if refused != nil {
 		return refused
 	}
@@ -311,13 +311,13 @@ func (t *Table) undo(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChange)
 // RevokeTake revokes all codes of a take. If op.As names an owner, the take must be theirs. The
 // result's Count is the number of codes in the take, including those that were revoked before.
 func (t *Table) RevokeTake(op *pb.RevokeTake) *pb.Result {
-	lengths, refused := t.keys.CodeLengths(op.Keyspace)
+	tiers, refused := t.keys.CodeTiers(op.Keyspace)
 	if refused != nil {
 		return refused
 	}
 
 	// The id of its first length identifies the whole key space.
-	take := t.ledger.take(lengths[0].ID, op.Take)
+	take := t.ledger.take(tiers[0].ID, op.Take)
 	if take == nil {
 		return refusal.New(pb.Code_TAKE_NOT_FOUND, "%d", op.Take)
 	}
@@ -325,7 +325,7 @@ func (t *Table) RevokeTake(op *pb.RevokeTake) *pb.Result {
 		return &pb.Result{Code: pb.Code_NOT_OWNER}
 	}
 
-	isFirst := t.ledger.revokeTake(lengths[0].ID, take, t.now())
+	isFirst := t.ledger.revokeTake(tiers[0].ID, take, t.now())
 	replayed := !isFirst && t.tx.Uses(cmdset.RevokeReplays)
 	return &pb.Result{Count: take.Counts.GetIssued(), Replayed: replayed}
 }
@@ -353,8 +353,8 @@ func (t *Table) SuspendAll() {
 // Suspend makes one key space refuse new redemptions until [Table.Resume], because another history
 // has redeemed or revoked its codes.
 func (t *Table) Suspend(name string) {
-	if lengths, refused := t.keys.CodeLengths(name); refused == nil {
-		t.ledger.suspend(lengths[0].ID)
+	if tiers, refused := t.keys.CodeTiers(name); refused == nil {
+		t.ledger.suspend(tiers[0].ID)
 	}
 }
 
@@ -368,13 +368,13 @@ func isUnconfirmed(space *pb.CodeSpace, r *pb.Redemption) bool {
 // again, and treats its unconfirmed redemptions as confirmed. It does nothing unless the key space
 // is suspended.
 func (t *Table) Resume(name string) {
-	lengths, refused := t.keys.CodeLengths(name)
+	tiers, refused := t.keys.CodeTiers(name)
 	if refused != nil {
 		return
 	}
 
 	// The id of its first length identifies the whole key space.
-	space := lengths[0].ID
+	space := tiers[0].ID
 	if !t.ledger.space(space).RedemptionsLost {
 		return
 	}

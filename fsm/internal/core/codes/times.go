@@ -12,13 +12,13 @@ import (
 // It refuses a revoked take, because a success would suggest that its codes are valid until the
 // new time.
 func (t *Table) UpdateTake(op *pb.UpdateTake) *pb.Result {
-	lengths, refused := t.keys.CodeLengths(op.Keyspace)
+	tiers, refused := t.keys.CodeTiers(op.Keyspace)
 	if refused != nil {
 		return refused
 	}
 
 	// The id of its first length identifies the whole key space.
-	space := lengths[0].ID
+	space := tiers[0].ID
 	take := t.ledger.take(space, op.Take)
 	if take == nil {
 		return refusal.New(pb.Code_TAKE_NOT_FOUND, "%d", op.Take)

@@ -22,15 +22,15 @@ import (
 
 // ID returns the key of a length's row. It is the same for two lengths if they have the same keys
 // at the same positions, whatever they are called, and whether they were created or have grown.
-func ID(length *pb.Keyspace) []byte {
-	mac := hmac.New(sha256.New, length.PermutationKey)
-	fmt.Fprintf(mac, "%s %s %d %t %t", length.Alphabet, length.Prefix, length.Length, length.Check, length.NoLeadingZero)
+func ID(tier *pb.Keyspace) []byte {
+	mac := hmac.New(sha256.New, tier.PermutationKey)
+	fmt.Fprintf(mac, "%s %s %d %t %t", tier.Alphabet, tier.Prefix, tier.Length, tier.Check, tier.NoLeadingZero)
 	return mac.Sum(nil)[:16]
 }
 
 // New returns the row for some positions of a length. If they form more than maxRuns runs, it
 // closes the narrowest gaps. runs must not be empty.
-func New(length *pb.Keyspace, runs []keyspace.Run, maxRuns int) *pb.ForeignKeys {
+func New(tier *pb.Keyspace, runs []keyspace.Run, maxRuns int) *pb.ForeignKeys {
 	bounds := boundsOf(runs)
 	first, last := bounds[0], bounds[len(bounds)-1]
 
@@ -40,7 +40,7 @@ func New(length *pb.Keyspace, runs []keyspace.Run, maxRuns int) *pb.ForeignKeys 
 
 	bounds = append(slices.Concat(widest...), first, last)
 	slices.Sort(bounds)
-	return &pb.ForeignKeys{Permutation: ID(length), Keyspace: length.Name, Bounds: bounds}
+	return &pb.ForeignKeys{Permutation: ID(tier), Keyspace: tier.Name, Bounds: bounds}
 }
 
 // Add adds the positions of other to row.

@@ -102,9 +102,9 @@ func (t *Tables) refuseLinks(name string) *pb.Result {
 		return refused
 	}
 
-	lengths := t.byName[cmp.Or(name, spacerow.Default)]
-	if lengths != nil && lengths[0].row.Standalone {
-		return refusal.New(pb.Code_STANDALONE, "%q", lengths[0].row.Name)
+	tiers := t.byName[cmp.Or(name, spacerow.Default)]
+	if tiers != nil && tiers[0].row.Standalone {
+		return refusal.New(pb.Code_STANDALONE, "%q", tiers[0].row.Name)
 	}
 	return nil
 }
@@ -112,38 +112,38 @@ func (t *Tables) refuseLinks(name string) *pb.Result {
 // bindTaken binds a key that the caller took before. It refuses one that cannot have been
 // issued to the caller.
 func (t *Tables) bindTaken(op *pb.CreateLink, key string) *pb.Result {
-	length, refused := t.lengthFor(op.Keyspace, key)
+	tier, refused := t.tierFor(op.Keyspace, key)
 	if refused != nil {
 		return refused
 	}
-	pos, ok := length.perm.Position(key)
-	if !ok && length.perm.IsUnnumbered(key) {
+	pos, ok := tier.perm.Position(key)
+	if !ok && tier.perm.IsUnnumbered(key) {
 		return refusal.New(pb.Code_KEY_NOT_TAKEN, "%s", key)
 	}
 	if !ok {
-		return length.refuseForeignKey(pb.Code_NOT_IN_KEYSPACE, key)
+		return tier.refuseForeignKey(pb.Code_NOT_IN_KEYSPACE, key)
 	}
 
 	// A lease also moves the excluded keys that it passes over to used_keys. Only the exclusion
 	// tells that nobody has received such a key.
-	lease, ok := length.issuingLease(pos, op.BufferedTo)
-	if !ok || length.exclusionAt(pos) == schema.NeverIssued {
+	lease, ok := tier.issuingLease(pos, op.BufferedTo)
+	if !ok || tier.exclusionAt(pos) == schema.NeverIssued {
 		return refusal.New(pb.Code_KEY_NOT_TAKEN, "%s", key)
 	}
-	if refused := t.checkReceipt(op, length, pos, lease); refused != nil {
+	if refused := t.checkReceipt(op, tier, pos, lease); refused != nil {
 		return refused
 	}
-	if t.bound.isBound(length, pos, key) {
+	if t.bound.isBound(tier, pos, key) {
 		return refusal.New(pb.Code_KEY_BOUND, "%s", key)
 	}
 
-	t.recordLink(length, pos, key)
+	t.recordLink(tier, pos, key)
 	return nil
 }
 
 // refuseForeignKey returns a refusal with this code that says why key is not one of the length.
-func (l *lengthState) refuseForeignKey(code pb.Code, key string) *pb.Result {
-	return refusal.New(code, "%s is not a key of %q: %s", key, l.row.Name, l.perm.Fault(key))
+func (tr *tier) refuseForeignKey(code pb.Code, key string) *pb.Result {
+	return refusal.New(code, "%s is not a key of %q: %s", key, tr.row.Name, tr.perm.Fault(key))
 }
 
 // issuingLease returns the id of the lease under which a caller may have received a position. ok
@@ -151,8 +151,8 @@ func (l *lengthState) refuseForeignKey(code pb.Code, key string) *pb.Result {
 //
 // The leader has checked that the key is not in its buffer, but that check covers only the
 // leases up to the log index bufferedTo.
-func (l *lengthState) issuingLease(pos, bufferedTo uint64) (lease uint64, ok bool) {
-	_, row, ok := l.used().Find(pos)
+func (tr *tier) issuingLease(pos, bufferedTo uint64) (lease uint64, ok bool) {
+	_, row, ok := tr.used().Find(pos)
 	if !ok {
 		return 0, false
 	}
@@ -160,22 +160,22 @@ func (l *lengthState) issuingLease(pos, bufferedTo uint64) (lease uint64, ok boo
 	// BLOCKED means burned. A restore burns leased positions too, but their holders may still bind
 	// them. It also empties all buffers, so such a key cannot be in one.
 	if row.Purpose == pb.Purpose_BLOCKED {
-		row, ok = l.leaseBeforeRestore(pos)
+		row, ok = tr.leaseBeforeRestore(pos)
 		return row.GetLease(), ok && row.Purpose == pb.Purpose_LEASE
 	}
 
 	// If the lease reached the buffer only after the leader's check, the caller cannot have
 	// received the key from it, and has guessed the key. A direct lease never enters the buffer.
-	bufferedAfterCheck := !row.Direct && row.Term == l.tx.Term && row.Index > bufferedTo
+	bufferedAfterCheck := !row.Direct && row.Term == tr.tx.Term && row.Index > bufferedTo
 	return row.Lease, row.Purpose == pb.Purpose_LEASE && !bufferedAfterCheck
 }
 
 // leaseBeforeRestore returns the row of used_keys that a burned position had before a restore,
 // if the restore has saved it in the table held_keys.
-func (l *lengthState) leaseBeforeRestore(pos uint64) (*pb.Used, bool) {
-	prefix := schema.SpaceKey(l.row.Id)
-	key := schema.PositionKey(l.row.Id, pos)
-	run, row, ok := schema.UsedRow(l.tx.Batch.Floor(store.HeldKeys, prefix, key))
+func (tr *tier) leaseBeforeRestore(pos uint64) (*pb.Used, bool) {
+	prefix := schema.SpaceKey(tr.row.Id)
+	key := schema.PositionKey(tr.row.Id, pos)
+	run, row, ok := schema.UsedRow(tr.tx.Batch.Floor(store.HeldKeys, prefix, key))
 	return row, ok && run.Contains(pos)
 }
 
@@ -185,9 +185,9 @@ func (l *lengthState) leaseBeforeRestore(pos uint64) (*pb.Used, bool) {
 // The receipt shows that the caller was given the key, and has not guessed it. It must name the
 // key's current lease, because a returned key may have been issued again to somebody else.
 // Behind a gap in the log, the ids of leases and tiers may have changed, so they do not count.
-func (t *Tables) checkReceipt(op *pb.CreateLink, length *lengthState, pos, lease uint64) *pb.Result {
+func (t *Tables) checkReceipt(op *pb.CreateLink, tier *tier, pos, lease uint64) *pb.Result {
 	if len(op.Receipt) == 0 {
-		settings := lastOf(t.byName[length.row.Name]).row
+		settings := lastOf(t.byName[tier.row.Name]).row
 		if settings.RequireReceipt {
 			return refusal.New(pb.Code_RECEIPT_REQUIRED, "%s", op.TakenKey)
 		}
@@ -196,7 +196,7 @@ func (t *Tables) checkReceipt(op *pb.CreateLink, length *lengthState, pos, lease
 
 	receipt, err := receipts.OpenAny(op.Link.Owner, t.tx.State.ReceiptSecret, op.Receipt)
 	leaseInReceipt, listed := receipts.LeaseOf(receipt, pos)
-	hasRightIDs := receipt.Space == length.row.Id && leaseInReceipt == lease
+	hasRightIDs := receipt.Space == tier.row.Id && leaseInReceipt == lease
 	provesKey := err == nil && listed && (hasRightIDs || t.tx.BehindGap)
 	if !provesKey {
 		return refusal.New(pb.Code_INVALID_RECEIPT, "it did not come with %s", op.TakenKey)
@@ -208,41 +208,41 @@ func (t *Tables) checkReceipt(op *pb.CreateLink, length *lengthState, pos, lease
 // part of the lease that the leader named, and one that was excluded since.
 func (t *Tables) bindGenerated(space string, generated *pb.GeneratedKey) *pb.Result {
 	key, pos := generated.GetKey(), generated.GetPosition()
-	length, refused := t.lengthFor(space, key)
+	tier, refused := t.tierFor(space, key)
 	if refused != nil {
 		return refused
 	}
-	if !length.hasKeyAt(pos, key) || t.folding.Canonical(key) != key {
+	if !tier.hasKeyAt(pos, key) || t.folding.Canonical(key) != key {
 		return refusal.New(pb.Code_INVALID,
-			"%q is not the key at position %d of %q", key, pos, length.row.Name)
+			"%q is not the key at position %d of %q", key, pos, tier.row.Name)
 	}
 
-	available := isLeasedAs(length.usedAt(pos), generated.GetLease()) &&
-		!t.bound.isBound(length, pos, key) &&
-		length.exclusionAt(pos) == schema.NotExcluded
+	available := isLeasedAs(tier.usedAt(pos), generated.GetLease()) &&
+		!t.bound.isBound(tier, pos, key) &&
+		tier.exclusionAt(pos) == schema.NotExcluded
 	if !available {
 		return refusal.New(pb.Code_GENERATED_KEY_BOUND, "%s", key)
 	}
 
-	t.recordLink(length, pos, key)
+	t.recordLink(tier, pos, key)
 	return nil
 }
 
 // hasKeyAt reports whether key is the key at a position, in exactly this spelling.
-func (l *lengthState) hasKeyAt(pos uint64, key string) bool {
+func (tr *tier) hasKeyAt(pos uint64, key string) bool {
 	var buf [64]byte
-	return pos < l.perm.Size() && string(l.perm.AppendKey(buf[:0], pos)) == key
+	return pos < tr.perm.Size() && string(tr.perm.AppendKey(buf[:0], pos)) == key
 }
 
 // recordLink notes that the key at a position has a link. It updates the bitmaps in memory from
 // which isBound answers without a lookup. The key may have a position in other key spaces too,
 // because [Tables.Init] does not check those of a new cluster for overlap.
-func (t *Tables) recordLink(length *lengthState, pos uint64, key string) {
-	t.bound.markPosition(length, pos)
+func (t *Tables) recordLink(tier *tier, pos uint64, key string) {
+	t.bound.markPosition(tier, pos)
 
 	for _, i := range t.index.Candidates(key) {
 		other := t.all[i]
-		if other == length || other.row.Standalone {
+		if other == tier || other.row.Standalone {
 			continue
 		}
 		if otherPos, ok := other.perm.Position(key); ok {

@@ -24,14 +24,14 @@ type Comeback struct {
 
 // ReadComeback returns the Comeback of the key space with these lengths. It reads only two rows
 // for each length, because the quarantines are sorted by their end.
-func ReadComeback(db *store.DB, lengths []*pb.Keyspace) (Comeback, error) {
+func ReadComeback(db *store.DB, tiers []*pb.Keyspace) (Comeback, error) {
 	var back Comeback
-	for _, length := range lengths {
-		if length.Returned == 0 {
+	for _, tier := range tiers {
+		if tier.Returned == 0 {
 			continue
 		}
 
-		first, last, err := quarantineEnds(db, length.Id)
+		first, last, err := quarantineEnds(db, tier.Id)
 		if err != nil {
 			return Comeback{}, err
 		}
@@ -40,7 +40,7 @@ func ReadComeback(db *store.DB, lengths []*pb.Keyspace) (Comeback, error) {
 			continue
 		}
 
-		back.Keys += length.Returned
+		back.Keys += tier.Returned
 		if back.First.IsZero() || first.Before(back.First) {
 			back.First = first
 		}

@@ -13,8 +13,8 @@ import (
 
 // refuseDifferent refuses to create a key space again if the request differs from the one that
 // exists.
-func (t *Tables) refuseDifferent(lengths []*lengthState, wanted *pb.Keyspace) *pb.Result {
-	found := differences(lengths[0].row, lastOf(lengths).row, wanted)
+func (t *Tables) refuseDifferent(tiers []*tier, wanted *pb.Keyspace) *pb.Result {
+	found := differences(tiers[0].row, lastOf(tiers).row, wanted)
 	if len(found) == 0 {
 		return nil
 	}
@@ -63,8 +63,8 @@ func differences(first, last, wanted *pb.Keyspace) (found []string) {
 // one table, so the key could be issued to two callers. Standalone key spaces have no links, and
 // never count as overlapping.
 func (t *Tables) refuseOverlap(row *pb.Keyspace) *pb.Result {
-	for _, length := range t.all {
-		if !spacerow.Overlap(length.row, row) {
+	for _, tier := range t.all {
+		if !spacerow.Overlap(tier.row, row) {
 			continue
 		}
 
@@ -73,7 +73,7 @@ func (t *Tables) refuseOverlap(row *pb.Keyspace) *pb.Result {
 			advice += ", or make it standalone (--standalone) if its keys never become links"
 		}
 		return refusal.New(pb.Code_KEYSPACES_MEET,
-			"a key of %q could be one of %q: %s", row.Name, length.row.Name, advice)
+			"a key of %q could be one of %q: %s", row.Name, tier.row.Name, advice)
 	}
 	return nil
 }

@@ -32,24 +32,24 @@ func (t *Tables) Create(op *pb.CreateKeyspace) *pb.Result {
 		return refused
 	}
 
-	if lengths := t.byName[row.Name]; lengths != nil {
-		return t.createAgain(lengths, row, op.Floor)
+	if tiers := t.byName[row.Name]; tiers != nil {
+		return t.createAgain(tiers, row, op.Floor)
 	}
 
 	if refused := t.admit(row, op.Floor); refused != nil {
 		return refused
 	}
 
-	length, err := t.newLengthState(row)
+	tier, err := t.newTier(row)
 	if err != nil {
 		return refusal.New(pb.Code_INVALID_KEYSPACE, "%v", err)
 	}
 
-	t.addLength(length)
+	t.addTier(tier)
 	t.beginNewTallies()
 	// guardAgainstLostTwin may have raised the high-water mark. Burn the positions below it.
-	length.burnStart()
-	length.claimExistingAliases()
+	tier.burnStart()
+	tier.claimExistingAliases()
 	return &pb.Result{Keyspace: spacerow.WithoutSecret(row), Count: 1}
 }
 
@@ -73,14 +73,14 @@ func (t *Tables) admit(row *pb.Keyspace, floor uint64) *pb.Result {
 
 // createAgain answers a request to create a key space that exists. It succeeds if the key space
 // is the wanted one and will issue no key below floor, and raises its floor if necessary.
-func (t *Tables) createAgain(lengths []*lengthState, wanted *pb.Keyspace, floor uint64) *pb.Result {
-	if refused := t.refuseDifferent(lengths, wanted); refused != nil {
+func (t *Tables) createAgain(tiers []*tier, wanted *pb.Keyspace, floor uint64) *pb.Result {
+	if refused := t.refuseDifferent(tiers, wanted); refused != nil {
 		return refused
 	}
 
-	last := lastOf(lengths).row
+	last := lastOf(tiers).row
 	if floor > 0 && t.tx.Uses(cmdset.RaisedFloors) {
-		if refused := t.raiseFloor(lengths, floor, spacerow.Grows(last)); refused != nil {
+		if refused := t.raiseFloor(tiers, floor, spacerow.Grows(last)); refused != nil {
 			return refused
 		}
 		return &pb.Result{Keyspace: spacerow.WithoutSecret(last)}
@@ -88,8 +88,8 @@ func (t *Tables) createAgain(lengths []*lengthState, wanted *pb.Keyspace, floor 
 
 	// Command sets before RaisedFloors cannot raise a floor, so the key space must be past it
 	// already. NextBurned counts the positions that the next length will burn at its start.
-	inShorterLengths, _ := spacerow.Offset(last, rowsOf(t.all))
-	if floor > inShorterLengths+last.HighWaterMark+last.NextBurned {
+	inShorterTiers, _ := spacerow.Offset(last, rowsOf(t.all))
+	if floor > inShorterTiers+last.HighWaterMark+last.NextBurned {
 		return refusal.New(pb.Code_KEYSPACE_EXISTS,
 			"%q, and it may issue keys below %d", wanted.Name, floor)
 	}
@@ -215,7 +215,7 @@ func (t *Tables) newKeyspaceRow(given *pb.Keyspace) (*pb.Keyspace, *pb.Result) {
 // each row, because a new cluster has just the default key space, with an alphabet, a length and a
 // permutation key.
 func (t *Tables) Init(rows []*pb.Keyspace) *pb.Result {
-	all := make([]*lengthState, len(rows))
+	all := make([]*tier, len(rows))
 	for i, given := range rows {
 		row := &pb.Keyspace{
 			Name:           given.Name,
@@ -232,21 +232,21 @@ func (t *Tables) Init(rows []*pb.Keyspace) *pb.Result {
 		if err := spacerow.Space(row).ValidateShort(); err != nil {
 			return refusal.New(pb.Code_INVALID, "key space %q: %v", row.Name, err)
 		}
-		length, err := t.newLengthState(row)
+		first, err := t.newTier(row)
 		if err != nil {
 			return refusal.New(pb.Code_INVALID, "%v", err)
 		}
-		hasSameName := func(other *lengthState) bool { return other.row.Name == row.Name }
+		hasSameName := func(other *tier) bool { return other.row.Name == row.Name }
 		if slices.ContainsFunc(all[:i], hasSameName) {
 			return refusal.New(pb.Code_INVALID, "two key spaces are called %q", row.Name)
 		}
 
-		length.dirty = true
-		all[i] = length
+		first.dirty = true
+		all[i] = first
 	}
 
 	t.tx.State.NextKeyspace += uint32(len(all))
-	t.setLengths(all)
+	t.setTiers(all)
 	t.beginNewTallies()
 	return nil
 }

@@ -48,7 +48,7 @@
 //
 // # Types
 //
-// [Tables] applies the commands, and knows all key spaces. A lengthState moves the positions of
+// [Tables] applies the commands, and knows all key spaces. A tier moves the positions of
 // one length between the tables. boundKeys knows which keys have had a link. [Spaces] is the
 // copy of the key spaces that other goroutines read.
 //

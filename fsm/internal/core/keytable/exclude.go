@@ -38,7 +38,7 @@ type keyPlace struct {
 // alone, unless op.RevokeIssued is set. No lease can grant them anyway, because codes cannot be
 // returned.
 func (t *Tables) Exclude(op *pb.ExcludeKeys, unrevoked map[uint32]bool) *pb.Result {
-	lengths, refused := t.lengthsOf(op.Keyspace)
+	tiers, refused := t.tiersOf(op.Keyspace)
 	if refused != nil {
 		return refused
 	}
@@ -51,7 +51,7 @@ func (t *Tables) Exclude(op *pb.ExcludeKeys, unrevoked map[uint32]bool) *pb.Resu
 	}
 
 	report := &pb.Excluded{}
-	places := locateAll(reachableLengths(lengths), op.Keys, report)
+	places := locateAll(reachableTiers(tiers), op.Keys, report)
 	for _, place := range places {
 		isCode := unrevoked[place.index]
 		if isCode && !op.RevokeIssued {
@@ -60,12 +60,12 @@ func (t *Tables) Exclude(op *pb.ExcludeKeys, unrevoked map[uint32]bool) *pb.Resu
 			continue
 		}
 
-		found := findExclusion(lengths, place)
+		found := findExclusion(tiers, place)
 		if found.isNew {
 			report.Added++
 		}
 		if found.isNew && !op.DryRun {
-			addExclusion(lengths[0], place, found)
+			addExclusion(tiers[0], place, found)
 		}
 
 		// The row of a code says NeverIssued if a restore has brought the code after the row.
@@ -85,30 +85,30 @@ func (t *Tables) Exclude(op *pb.ExcludeKeys, unrevoked map[uint32]bool) *pb.Resu
 	return &pb.Result{Excluded: report}
 }
 
-// reachableLengths returns the lengths of a key space, and those to which it can still grow.
+// reachableTiers returns the lengths of a key space, and those to which it can still grow.
 //
 // Exclude needs the future ones too, so that a key stays excluded when the key space grows.
-func reachableLengths(lengths []*lengthState) []spacerow.Length {
-	all := describeAll(lengths)
-	for _, perm := range spacerow.FuturePermutations(lastOf(lengths).row) {
-		all = append(all, spacerow.Length{Perm: perm})
+func reachableTiers(tiers []*tier) []spacerow.Tier {
+	all := describeAll(tiers)
+	for _, perm := range spacerow.FuturePermutations(lastOf(tiers).row) {
+		all = append(all, spacerow.Tier{Perm: perm})
 	}
 	return all
 }
 
 // locateAll returns the length and the position of each key, in ascending order and without
 // duplicates. It notes in report the texts that are not keys of these lengths.
-func locateAll(lengths []spacerow.Length, keys []string, report *pb.Excluded) []keyPlace {
-	shortest := lengths[0].Perm.Space().Length
+func locateAll(tiers []spacerow.Tier, keys []string, report *pb.Excluded) []keyPlace {
+	shortest := tiers[0].Perm.Space().Length
 	places := make([]keyPlace, 0, len(keys))
 	for i, text := range keys {
-		length, key := spacerow.Locate(lengths, text)
-		if pos, ok := length.Perm.Position(key); ok {
-			nth := length.Perm.Space().Length - shortest
+		tier, key := spacerow.Locate(tiers, text)
+		if pos, ok := tier.Perm.Position(key); ok {
+			nth := tier.Perm.Space().Length - shortest
 			places = append(places, keyPlace{index: uint32(i), nth: nth, pos: pos})
 			continue
 		}
-		if length.Perm.IsUnnumbered(key) {
+		if tier.Perm.IsUnnumbered(key) {
 			// No lease can grant the key, so it needs no row.
 			continue
 		}
@@ -135,8 +135,8 @@ type exclusion struct {
 }
 
 // findExclusion returns what excluding a key comes to. It only reads the tables.
-func findExclusion(lengths []*lengthState, place keyPlace) exclusion {
-	first := lengths[0]
+func findExclusion(tiers []*tier, place keyPlace) exclusion {
+	first := tiers[0]
 	key := schema.ExcludedKey(first.row.Id, place.nth, place.pos)
 	status := schema.ExcludedRow(first.tx.Batch.Get(store.ExcludedKeys, key))
 	if status != schema.NotExcluded {
@@ -144,16 +144,16 @@ func findExclusion(lengths []*lengthState, place keyPlace) exclusion {
 	}
 
 	// In a length that does not exist yet, all keys are free.
-	if place.nth >= len(lengths) {
+	if place.nth >= len(tiers) {
 		return exclusion{status: schema.NeverIssued, isNew: true, isFree: true}
 	}
 
-	status, isFree := lengths[place.nth].exclusionFor(place.pos)
+	status, isFree := tiers[place.nth].exclusionFor(place.pos)
 	return exclusion{status: status, isNew: status != schema.NotExcluded, isFree: isFree}
 }
 
 // addExclusion adds a new row to excluded_keys. first is the first length of the key space.
-func addExclusion(first *lengthState, place keyPlace, row exclusion) {
+func addExclusion(first *tier, place keyPlace, row exclusion) {
 	key := schema.ExcludedKey(first.row.Id, place.nth, place.pos)
 	first.tx.Batch.Add(store.ExcludedKeys, key, []byte{byte(row.status)})
 
@@ -174,14 +174,14 @@ func addExclusion(first *lengthState, place keyPlace, row exclusion) {
 // gets NotExcluded.
 //
 // The status tells the admin who excludes the key whether somebody may have it already.
-func (l *lengthState) exclusionFor(pos uint64) (status schema.Exclusion, isFree bool) {
+func (tr *tier) exclusionFor(pos uint64) (status schema.Exclusion, isFree bool) {
 	// Only aliases are used above the high-water mark. If there are none, this saves a lookup.
-	aboveMark := pos >= l.row.HighWaterMark
-	if aboveMark && spacerow.ClaimedAhead(l.row) == 0 {
+	aboveMark := pos >= tr.row.HighWaterMark
+	if aboveMark && spacerow.ClaimedAhead(tr.row) == 0 {
 		return schema.NeverIssued, true
 	}
 
-	row := l.usedAt(pos)
+	row := tr.usedAt(pos)
 	switch {
 	case row == nil:
 		return schema.NeverIssued, true
@@ -189,7 +189,7 @@ func (l *lengthState) exclusionFor(pos uint64) (status schema.Exclusion, isFree 
 		// A used position above the high-water mark was claimed by an alias. Its row may say burned
 		// instead, if a restore has dropped the alias's link.
 		return schema.NotExcluded, false
-	case l.blocklist.Blocks(l.perm.AppendKey(nil, pos)):
+	case tr.blocklist.Blocks(tr.perm.AppendKey(nil, pos)):
 		// A key with a blocked word is never handed out, even if its position is leased.
 		return schema.NeverIssued, false
 	default:
@@ -198,31 +198,31 @@ func (l *lengthState) exclusionFor(pos uint64) (status schema.Exclusion, isFree 
 }
 
 // exclusions returns the counts of a length's excluded keys, or nil if it has none.
-func (l *lengthState) exclusions() *pb.Exclusions {
-	return tally.Exclusions(l.first.row.Tally, l.nth)
+func (tr *tier) exclusions() *pb.Exclusions {
+	return tally.Exclusions(tr.first.row.Tally, tr.nth)
 }
 
 // exclusionAt returns the status of a position in excluded_keys, or NotExcluded.
-func (l *lengthState) exclusionAt(pos uint64) schema.Exclusion {
-	if l.exclusions() == nil {
+func (tr *tier) exclusionAt(pos uint64) schema.Exclusion {
+	if tr.exclusions() == nil {
 		return schema.NotExcluded
 	}
 
-	key := schema.ExcludedKey(l.first.row.Id, l.nth, pos)
-	return schema.ExcludedRow(l.tx.Batch.Get(store.ExcludedKeys, key))
+	key := schema.ExcludedKey(tr.first.row.Id, tr.nth, pos)
+	return schema.ExcludedRow(tr.tx.Batch.Get(store.ExcludedKeys, key))
 }
 
 // eachExcluded visits the excluded positions of a run in ascending order, until visit returns
 // false.
-func (l *lengthState) eachExcluded(run keyspace.Run, visit func(pos uint64) bool) {
-	if l.exclusions() != nil {
-		schema.ScanExcluded(l.tx.Batch.Scan, l.first.row.Id, l.nth, run, visit)
+func (tr *tier) eachExcluded(run keyspace.Run, visit func(pos uint64) bool) {
+	if tr.exclusions() != nil {
+		schema.ScanExcluded(tr.tx.Batch.Scan, tr.first.row.Id, tr.nth, run, visit)
 	}
 }
 
 // countExcluded returns the number of excluded positions in a run.
-func (l *lengthState) countExcluded(run keyspace.Run) (n uint64) {
-	l.eachExcluded(run, func(uint64) bool {
+func (tr *tier) countExcluded(run keyspace.Run) (n uint64) {
+	tr.eachExcluded(run, func(uint64) bool {
 		n++
 		return true
 	})

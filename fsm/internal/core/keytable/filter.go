@@ -20,19 +20,19 @@ const (
 )
 
 // mustFilter reports whether the length has keys that a lease must pass over.
-func (l *lengthState) mustFilter() bool {
-	return l.tx.Uses(cmdset.Exclusions) && (l.blocklist != nil || l.exclusions() != nil)
+func (tr *tier) mustFilter() bool {
+	return tr.tx.Uses(cmdset.Exclusions) && (tr.blocklist != nil || tr.exclusions() != nil)
 }
 
 // moveFiltered moves positions to used_keys for the lease that row describes, in a length that has
 // excluded keys or blocked words. It moves those keys too, but does not grant them. It goes on
 // until count positions are granted, the length has none left, or it reaches a limit of one
 // command.
-func (l *lengthState) moveFiltered(count uint64, row *pb.Used) leasedRuns {
-	filter := keyFilter{length: l, missing: count, maxPassed: maxPassed}
+func (tr *tier) moveFiltered(count uint64, row *pb.Used) leasedRuns {
+	filter := keyFilter{tier: tr, missing: count, maxPassed: maxPassed}
 	var taken, skipped []keyspace.Run
 	for !filter.isDone() {
-		run, ok := l.nextUnused(filter.missing)
+		run, ok := tr.nextUnused(filter.missing)
 		if !ok {
 			break
 		}
@@ -43,9 +43,9 @@ func (l *lengthState) moveFiltered(count uint64, row *pb.Used) leasedRuns {
 
 		// scan stops once the filter is done. The rest of the run stays unused.
 		run.To = filter.scan(run)
-		removed := l.unused().Remove(run)
-		l.expect(removed, run, "leased, but were not unused")
-		skipped = append(skipped, l.recordTaken(run)...)
+		removed := tr.unused().Remove(run)
+		tr.expect(removed, run, "leased, but were not unused")
+		skipped = append(skipped, tr.recordTaken(run)...)
 		taken = keyspace.AppendRun(taken, run)
 	}
 
@@ -56,28 +56,28 @@ func (l *lengthState) moveFiltered(count uint64, row *pb.Used) leasedRuns {
 		skipped:     skipped,
 	}
 	for _, run := range leased.all {
-		l.insertUsed(run, row)
+		tr.insertUsed(run, row)
 	}
 
-	l.countPassed(filter.excluded, filter.blocked)
+	tr.countPassed(filter.excluded, filter.blocked)
 	return leased
 }
 
 // nextUnused returns the unused run at which a lease continues. missing is the number of keys
 // that the lease still needs. nextUnused generates positions if there are none above the cursor,
 // and wraps around at the end of the length. ok is false if the length has no free position left.
-func (l *lengthState) nextUnused(missing uint64) (_ keyspace.Run, ok bool) {
+func (tr *tier) nextUnused(missing uint64) (_ keyspace.Run, ok bool) {
 	// A batch with an error finds no rows, so the loop must not go on after one.
-	for l.tx.Err() == nil {
-		if run, ok := l.firstUnusedAtCursor(); ok {
+	for tr.tx.Err() == nil {
+		if run, ok := tr.firstUnusedAtCursor(); ok {
 			return run, true
 		}
 
 		switch {
-		case l.row.HighWaterMark < l.perm.Size():
-			l.generateSome(max(missing, GenerateAhead(l.perm.Size())))
-		case l.row.Cursor > 0:
-			l.wrapCursor()
+		case tr.row.HighWaterMark < tr.perm.Size():
+			tr.generateSome(max(missing, GenerateAhead(tr.perm.Size())))
+		case tr.row.Cursor > 0:
+			tr.wrapCursor()
 		default:
 			return keyspace.Run{}, false
 		}
@@ -90,29 +90,29 @@ func (l *lengthState) nextUnused(missing uint64) (_ keyspace.Run, ok bool) {
 //
 // A lease that serves a single request is refused unless it can grant all the keys. So refuseLease
 // calls countGrantable before any key moves.
-func (l *lengthState) countGrantable(enough uint64) uint64 {
-	size := l.perm.Size()
-	free := size - l.row.Used
-	excludedAndFree := l.exclusions().GetAhead()
+func (tr *tier) countGrantable(enough uint64) uint64 {
+	size := tr.perm.Size()
+	free := size - tr.row.Used
+	excludedAndFree := tr.exclusions().GetAhead()
 	notExcluded := free - min(free, excludedAndFree)
 
 	// Blocked words rule out at most a tenth of the keys. With that many to spare, there is no need
 	// to look at the keys.
-	if l.blocklist == nil || notExcluded >= enough+size/10 {
+	if tr.blocklist == nil || notExcluded >= enough+size/10 {
 		return notExcluded
 	}
 
 	// Otherwise look at the keys themselves: first the unused, then the ungenerated ones.
-	filter := keyFilter{length: l, missing: enough, maxPassed: size}
-	for run := range l.unused().From(0) {
+	filter := keyFilter{tier: tr, missing: enough, maxPassed: size}
+	for run := range tr.unused().From(0) {
 		filter.scan(run)
 		if filter.isDone() {
 			break
 		}
 	}
-	for from := l.row.HighWaterMark; from < size && !filter.isDone(); from += filterStep {
+	for from := tr.row.HighWaterMark; from < size && !filter.isDone(); from += filterStep {
 		ungenerated := keyspace.Run{From: from, To: min(from+filterStep, size)}
-		for _, unclaimed := range l.used().Gaps(ungenerated) {
+		for _, unclaimed := range tr.used().Gaps(ungenerated) {
 			filter.scan(unclaimed)
 		}
 	}
@@ -121,7 +121,7 @@ func (l *lengthState) countGrantable(enough uint64) uint64 {
 
 // keyFilter collects the positions that may be issued. It only reads the tables.
 type keyFilter struct {
-	length    *lengthState
+	tier      *tier
 	missing   uint64 // the number of positions that it has yet to grant
 	maxPassed uint64 // the number of positions that it may pass over in all
 
@@ -139,7 +139,7 @@ func (f *keyFilter) isDone() bool { return f.missing == 0 || f.excluded+f.blocke
 // done. It returns the first position that it has not looked at.
 func (f *keyFilter) scan(run keyspace.Run) (next uint64) {
 	next = run.From
-	f.length.eachExcluded(run, func(excludedPos uint64) bool {
+	f.tier.eachExcluded(run, func(excludedPos uint64) bool {
 		next = f.scanWords(keyspace.Run{From: next, To: excludedPos})
 		if f.isDone() {
 			return false
@@ -154,7 +154,7 @@ func (f *keyFilter) scan(run keyspace.Run) (next uint64) {
 
 // scanWords is scan for a run without excluded positions: it only looks for blocked words.
 func (f *keyFilter) scanWords(run keyspace.Run) (next uint64) {
-	perm, blocklist := f.length.perm, f.length.blocklist
+	perm, blocklist := f.tier.perm, f.tier.blocklist
 
 	next = run.From
 	for next < run.To && !f.isDone() {

@@ -29,10 +29,10 @@ import (
 // generateBehindGap generates the keys that a lease lacks, and returns the tiers of its key space.
 // The lost entries may have generated those keys, or added their tier. If the lease were refused,
 // the recovery would not count its keys.
-func (t *Tables) generateBehindGap(space string, op *pb.Lease, count uint64) []*lengthState {
+func (t *Tables) generateBehindGap(space string, op *pb.Lease, count uint64) []*tier {
 	for t.tx.Err() == nil {
 		last := lastOf(t.byName[space])
-		hasEnough := lengthToLease(t.byName[space], op, count).row.Unused >= count
+		hasEnough := tierToLease(t.byName[space], op, count).row.Unused >= count
 
 		if last.isClaimingAliases() || !hasEnough && !last.isAllGenerated() {
 			t.Generate(&pb.Generate{Keyspace: space, Count: count - min(count, last.row.Unused)})
@@ -41,7 +41,7 @@ func (t *Tables) generateBehindGap(space string, op *pb.Lease, count uint64) []*
 		if hasEnough {
 			break
 		}
-		if _, refused := t.addNextLength(last); refused != nil {
+		if _, refused := t.addNextTier(last); refused != nil {
 			break
 		}
 	}
@@ -50,53 +50,53 @@ func (t *Tables) generateBehindGap(space string, op *pb.Lease, count uint64) []*
 
 // bindBehindGap binds a taken or generated key without comparing lease ids.
 func (t *Tables) bindBehindGap(op *pb.CreateLink, key string) *pb.Result {
-	length, refused := t.lengthFor(op.Keyspace, key)
+	tier, refused := t.tierFor(op.Keyspace, key)
 	if refused != nil {
 		return refused
 	}
-	pos, ok := length.perm.Position(key)
-	if !ok || length.exclusionAt(pos) == schema.NeverIssued {
+	pos, ok := tier.perm.Position(key)
+	if !ok || tier.exclusionAt(pos) == schema.NeverIssued {
 		return refusal.New(pb.Code_KEY_NOT_TAKEN, "%s", key)
 	}
 
-	if op.TakenKey == "" && length.exclusionAt(pos) != schema.NotExcluded {
+	if op.TakenKey == "" && tier.exclusionAt(pos) != schema.NotExcluded {
 		return refusal.New(pb.Code_GENERATED_KEY_BOUND, "%s", key) // the leader has retried with another key
 	}
 	if op.TakenKey != "" {
-		if refused := t.checkReceipt(op, length, pos, 0); refused != nil {
+		if refused := t.checkReceipt(op, tier, pos, 0); refused != nil {
 			return refused
 		}
 	}
 
-	if t.bound.isBound(length, pos, key) {
+	if t.bound.isBound(tier, pos, key) {
 		return refusal.New(pb.Code_KEY_BOUND, "%s", key)
 	}
-	if !length.claimIssued(op, pos) {
+	if !tier.claimIssued(op, pos) {
 		return refusal.New(pb.Code_KEY_NOT_TAKEN, "%s", key)
 	}
 
-	t.recordLink(length, pos, key)
+	t.recordLink(tier, pos, key)
 	return nil
 }
 
 // claimIssued reports whether a caller may have received a position, in this log or in the lost
 // entries. It burns such a position if no lease has it now.
-func (l *lengthState) claimIssued(op *pb.CreateLink, pos uint64) bool {
-	if l.usedAt(pos) != nil {
-		_, ok := l.issuingLease(pos, l.tx.Index)
+func (tr *tier) claimIssued(op *pb.CreateLink, pos uint64) bool {
+	if tr.usedAt(pos) != nil {
+		_, ok := tr.issuingLease(pos, tr.tx.Index)
 		return ok
 	}
 
 	// Unless the leader or a receipt vouches for the key, it may be a typo that was refused at the time.
-	margin := burn.GrowingMargin().WithJumps(true).Of(l.perm.Size())
+	margin := burn.GrowingMargin().WithJumps(true).Of(tr.perm.Size())
 	switch {
 	case op.TakenKey == "" || len(op.Receipt) > 0:
-		l.generateUpTo(pos + 1) // the recovery must count from here
-	case !op.LeaseLost || pos >= l.row.HighWaterMark+margin:
+		tr.generateUpTo(pos + 1) // the recovery must count from here
+	case !op.LeaseLost || pos >= tr.row.HighWaterMark+margin:
 		return false
 	}
 
-	l.moveOneToUsed(pos, pb.Purpose_BLOCKED)
-	l.countBurned(runAt(pos))
+	tr.moveOneToUsed(pos, pb.Purpose_BLOCKED)
+	tr.countBurned(runAt(pos))
 	return true
 }

@@ -21,22 +21,22 @@ func GenerateAhead(size uint64) uint64 { return min(10_000_000, size/100) }
 // keys whose quarantine is over, and continues the search for existing aliases. It may succeed with
 // no positions if more of that work remains.
 func (t *Tables) Generate(op *pb.Generate) *pb.Result {
-	length, refused := t.lastLength(op.Keyspace)
+	tier, refused := t.lastTier(op.Keyspace)
 	if refused != nil {
 		return refused
 	}
 
-	moreToFree := t.freeQuarantined(length)
-	if length.isClaimingAliases() {
-		length.claimExistingAliases()
+	moreToFree := t.freeQuarantined(tier)
+	if tier.isClaimingAliases() {
+		tier.claimExistingAliases()
 	}
-	if length.isClaimingAliases() {
+	if tier.isClaimingAliases() {
 		// The next Generate continues the search.
 		return &pb.Result{}
 	}
 
-	if !length.isAllGenerated() {
-		return &pb.Result{Count: length.generateSome(op.Count)}
+	if !tier.isAllGenerated() {
+		return &pb.Result{Count: tier.generateSome(op.Count)}
 	}
 	if moreToFree && t.tx.Uses(cmdset.EntryBudgets) {
 		// The key space is not exhausted, because the next Generate frees more returned keys.
@@ -44,34 +44,34 @@ func (t *Tables) Generate(op *pb.Generate) *pb.Result {
 		return &pb.Result{}
 	}
 	return refusal.New(pb.Code_KEYSPACE_EXHAUSTED,
-		"all %d keys of %q are generated", length.perm.Size(), length.row.Name)
+		"all %d keys of %q are generated", tier.perm.Size(), tier.row.Name)
 }
 
 // generateSome generates up to count positions, within the limits of one command. It returns the
 // number of new unused positions.
-func (l *lengthState) generateSome(count uint64) (added uint64) {
-	ungenerated := l.perm.Size() - l.row.HighWaterMark
+func (tr *tier) generateSome(count uint64) (added uint64) {
+	ungenerated := tr.perm.Size() - tr.row.HighWaterMark
 
 	// Each alias splits a run, and each run is a row to write. The permutation spreads the aliases
 	// evenly, so the runs have similar lengths.
-	expectedRunLen := min(ungenerated/(spacerow.ClaimedAhead(l.row)+1)+1, MaxLease)
+	expectedRunLen := min(ungenerated/(spacerow.ClaimedAhead(tr.row)+1)+1, MaxLease)
 
 	count = min(count, ungenerated, MaxLease, maxGenerateRuns*expectedRunLen)
-	return l.generateUpTo(l.row.HighWaterMark + count)
+	return tr.generateUpTo(tr.row.HighWaterMark + count)
 }
 
 // generateUpTo raises the high-water mark to at least mark, and returns the number of new
 // unused positions. It leaves out those that aliases have claimed.
-func (l *lengthState) generateUpTo(mark uint64) (added uint64) {
-	run := keyspace.Run{From: l.row.HighWaterMark, To: max(mark, l.row.HighWaterMark)}
-	for _, unclaimed := range l.used().Gaps(run) {
-		isNew := l.unused().Add(unclaimed)
-		l.expect(isNew, unclaimed, "generated before")
+func (tr *tier) generateUpTo(mark uint64) (added uint64) {
+	run := keyspace.Run{From: tr.row.HighWaterMark, To: max(mark, tr.row.HighWaterMark)}
+	for _, unclaimed := range tr.used().Gaps(run) {
+		isNew := tr.unused().Add(unclaimed)
+		tr.expect(isNew, unclaimed, "generated before")
 		added += unclaimed.Len()
 	}
 
-	l.row.HighWaterMark = run.To
-	l.row.Unused += added
-	l.dirty = true
+	tr.row.HighWaterMark = run.To
+	tr.row.Unused += added
+	tr.dirty = true
 	return added
 }

@@ -24,13 +24,13 @@ func (s *Spaces) IsHandedOut(db *store.DB, key string) (bool, error) {
 
 	for _, i := range s.index.Candidates(key) {
 		format := s.formats[i]
-		length := s.byID[format.Id]
-		pos, hasPosition := length.Perm.Position(key)
+		tier := s.byID[format.Id]
+		pos, hasPosition := tier.Perm.Position(key)
 		if !hasPosition || !spacerow.HasLinks(format) {
 			continue
 		}
 
-		row, err := readHolderRow(view, length.ID, pos)
+		row, err := readHolderRow(view, tier.ID, pos)
 		if err != nil {
 			return false, err
 		}
@@ -45,13 +45,13 @@ func (s *Spaces) IsHandedOut(db *store.DB, key string) (bool, error) {
 // isPassedOver reports whether a leased key was not granted, because it has a blocked word or was
 // excluded before its lease. format is the row of the key's tier.
 func (s *Spaces) isPassedOver(view *store.View, format *pb.Keyspace, key string, pos uint64) (bool, error) {
-	length := s.byID[format.Id]
-	canonical, _ := length.Perm.Canonical(key)
-	if length.Blocklist.Blocks([]byte(canonical)) {
+	tier := s.byID[format.Id]
+	canonical, _ := tier.Perm.Canonical(key)
+	if tier.Blocklist.Blocks([]byte(canonical)) {
 		return true, nil
 	}
 
-	first := s.Lengths[format.Name][0]
+	first := s.Tiers[format.Name][0]
 	nth := int(format.Length) - first.Perm.Space().Length
 	value, found, err := view.Get(store.ExcludedKeys, schema.ExcludedKey(first.ID, nth, pos))
 	return schema.ExcludedRow(value, found) == schema.NeverIssued, err

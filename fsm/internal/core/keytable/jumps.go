@@ -29,16 +29,16 @@ const maxJumpRuns = 4096
 // leases of a term carry the same number, so only the first one jumps. 0 means no jump.
 //
 // Without the jump, a cluster whose disks were all rolled back would issue its latest keys again.
-func (l *lengthState) jumpCursor(random uint64) {
+func (tr *tier) jumpCursor(random uint64) {
 	if random == 0 {
 		return
 	}
 
-	row := l.row
+	row := tr.row
 
 	// After a planned handover, the next leader reuses this term's number, so that it skips no
 	// keys. JumpTerm tells it that row.Jump is the number of this term.
-	row.JumpTerm = l.tx.Term
+	row.JumpTerm = tr.tx.Term
 	if random == row.Jump {
 		return
 	}
@@ -49,9 +49,9 @@ func (l *lengthState) jumpCursor(random uint64) {
 		row.Reached = row.LeasedTo
 	}
 
-	landing := l.ring().Land(row.Reached, l.jumpDistance(random))
+	landing := tr.ring().Land(row.Reached, tr.jumpDistance(random))
 	if landing > row.LeasedTo {
-		l.skipTo(landing)
+		tr.skipTo(landing)
 	}
 
 	row.Jump = random
@@ -62,12 +62,12 @@ func (l *lengthState) jumpCursor(random uint64) {
 // jumpDistance returns the number of free positions that the jump for a random number passes.
 // Many aliases among the ungenerated positions shorten the jump, because each one that it passes
 // costs a row.
-func (l *lengthState) jumpDistance(random uint64) uint64 {
-	size := l.perm.Size()
-	ungenerated := size - l.row.HighWaterMark
-	aliases := spacerow.ClaimedAhead(l.row)
+func (tr *tier) jumpDistance(random uint64) uint64 {
+	size := tr.perm.Size()
+	ungenerated := size - tr.row.HighWaterMark
+	aliases := spacerow.ClaimedAhead(tr.row)
 
-	if !l.tx.Uses(cmdset.WideJumps) {
+	if !tr.tx.Uses(cmdset.WideJumps) {
 		return jump.ShortDistance(random, size, ungenerated, aliases)
 	}
 	return jump.Distance(random, size, ungenerated, aliases)
@@ -77,34 +77,34 @@ func (l *lengthState) jumpDistance(random uint64) uint64 {
 // The positions in between stay unused, so it generates them if necessary. It also lists them in
 // skipped_keys, because LeasedTo moves up to landing and no longer shows that they were never
 // leased. The caller moves the cursor.
-func (l *lengthState) skipTo(landing uint64) {
-	l.generateUpTo(landing)
+func (tr *tier) skipTo(landing uint64) {
+	tr.generateUpTo(landing)
 
-	run := keyspace.Run{From: l.row.LeasedTo, To: landing}
-	added := l.skipped().Add(run)
-	l.expect(added, run, "skipped before")
+	run := keyspace.Run{From: tr.row.LeasedTo, To: landing}
+	added := tr.skipped().Add(run)
+	tr.expect(added, run, "skipped before")
 
-	l.row.Skipped += run.Len()
-	l.row.LeasedTo = landing
+	tr.row.Skipped += run.Len()
+	tr.row.LeasedTo = landing
 }
 
 // ring returns the positions at which a jump can land: the lowest ones that are unused or not
 // generated yet. In command sets before JumpsAmongUnused, the ring has only positions that were
 // never leased, so each released buffer moves it up.
-func (l *lengthState) ring() jump.Ring {
-	if !l.tx.Uses(cmdset.JumpsAmongUnused) {
+func (tr *tier) ring() jump.Ring {
+	if !tr.tx.Uses(cmdset.JumpsAmongUnused) {
 		return jump.Ring{
-			Size:     l.perm.Size(),
-			Frontier: l.row.LeasedTo,
-			Free:     l.row.Skipped,
-			Runs:     l.skipped().From,
+			Size:     tr.perm.Size(),
+			Frontier: tr.row.LeasedTo,
+			Free:     tr.row.Skipped,
+			Runs:     tr.skipped().From,
 		}
 	}
 	return jump.Ring{
-		Size:     l.perm.Size(),
-		Frontier: l.row.HighWaterMark,
-		Free:     l.row.Unused,
-		Runs:     l.unused().From,
+		Size:     tr.perm.Size(),
+		Frontier: tr.row.HighWaterMark,
+		Free:     tr.row.Unused,
+		Runs:     tr.unused().From,
 		MaxRuns:  maxJumpRuns,
 	}
 }
@@ -112,37 +112,37 @@ func (l *lengthState) ring() jump.Ring {
 // rewindJumpStart makes the next jump count from the start of a released buffer, not from its end.
 // Otherwise the jump could land in that buffer, whose keys may have been issued before a
 // rollback.
-func (l *lengthState) rewindJumpStart(released keyspace.Run) {
-	if l.tx.Uses(cmdset.JumpsAmongUnused) && released.From >= l.row.Cursor {
-		l.row.Reached = min(l.row.Reached, released.From)
+func (tr *tier) rewindJumpStart(released keyspace.Run) {
+	if tr.tx.Uses(cmdset.JumpsAmongUnused) && released.From >= tr.row.Cursor {
+		tr.row.Reached = min(tr.row.Reached, released.From)
 	}
 }
 
 // wrapCursor moves the cursor back to 0, so that leases reach the positions that jumps skipped.
-func (l *lengthState) wrapCursor() {
-	l.row.Cursor = 0
-	l.row.Reached = 0
+func (tr *tier) wrapCursor() {
+	tr.row.Cursor = 0
+	tr.row.Reached = 0
 }
 
 // recordTaken records that a lease has taken all unused positions in a run: the next jump starts
 // behind them, and they no longer count as skipped. It returns those that a jump had skipped.
 // They were never leased, so watchLease knows without a lookup that their keys have no link.
-func (l *lengthState) recordTaken(run keyspace.Run) (skipped []keyspace.Run) {
-	if l.row.Jump != 0 {
-		l.row.Reached = max(l.row.Reached, run.To)
+func (tr *tier) recordTaken(run keyspace.Run) (skipped []keyspace.Run) {
+	if tr.row.Jump != 0 {
+		tr.row.Reached = max(tr.row.Reached, run.To)
 	}
-	return l.removeSkipped(run)
+	return tr.removeSkipped(run)
 }
 
 // removeSkipped removes the positions of a run from skipped_keys, and returns those that were
 // there.
-func (l *lengthState) removeSkipped(run keyspace.Run) []keyspace.Run {
+func (tr *tier) removeSkipped(run keyspace.Run) []keyspace.Run {
 	// All skipped positions lie below LeasedTo, so most leases need no lookup.
-	if l.row.Skipped == 0 || run.From >= l.row.LeasedTo {
+	if tr.row.Skipped == 0 || run.From >= tr.row.LeasedTo {
 		return nil
 	}
 
-	removed := l.skipped().TakeIn(run, math.MaxUint64, math.MaxInt)
-	l.row.Skipped -= schema.CountPositions(removed)
+	removed := tr.skipped().TakeIn(run, math.MaxUint64, math.MaxInt)
+	tr.row.Skipped -= schema.CountPositions(removed)
 	return removed
 }

@@ -23,7 +23,7 @@ const (
 // Lease moves positions from unused_keys to used_keys, and returns them as grants. Only then
 // may a leader hand out their keys.
 func (t *Tables) Lease(op *pb.Lease) *pb.Result {
-	lengths, refused := t.lengthsOf(op.Keyspace)
+	tiers, refused := t.tiersOf(op.Keyspace)
 	if refused != nil {
 		return refused
 	}
@@ -31,42 +31,42 @@ func (t *Tables) Lease(op *pb.Lease) *pb.Result {
 		return refused
 	}
 
-	result, _ := t.lease(lengths, op)
+	result, _ := t.lease(tiers, op)
 	return result
 }
 
 // lease moves up to op.Count keys from unused_keys to used_keys, in one of the lengths of a key
 // space. It returns the grants or a refusal, and the runs that it has moved. LeaseCodes records
 // those runs for a batch of codes.
-func (t *Tables) lease(lengths []*lengthState, op *pb.Lease) (*pb.Result, leasedRuns) {
+func (t *Tables) lease(tiers []*tier, op *pb.Lease) (*pb.Result, leasedRuns) {
 	// The lease tries to move count keys. The uncapped op.Count only appears in refusals.
 	count := min(op.Count, MaxLease)
 	if t.tx.BehindGap && !op.Retried {
-		lengths = t.generateBehindGap(lengths[0].row.Name, op, count)
+		tiers = t.generateBehindGap(tiers[0].row.Name, op, count)
 	}
 
-	length, refused := t.prepareLease(lengths, op, count)
+	tier, refused := t.prepareLease(tiers, op, count)
 	if refused != nil {
 		return refused, leasedRuns{}
 	}
 
 	// This move is why no key is issued twice: no later lease finds these positions unused.
 	row := newLeaseRow(t.tx, op)
-	leased := length.moveToUsed(count, row)
+	leased := tier.moveToUsed(count, row)
 
 	// watchLease notes which of the keys cannot have a link yet, which saves lookups later. It
 	// reads LeasedTo, so it must run before countLease raises that.
-	t.bound.watchLease(length, op, leased)
-	length.countLease(leased)
+	t.bound.watchLease(tier, op, leased)
+	tier.countLease(leased)
 
-	result := length.leaseResult(row.Lease, leased.granted)
+	result := tier.leaseResult(row.Lease, leased.granted)
 
 	// The first length counts the keys in the leader's buffer. With each lease, the leader reports
 	// how many it has handed out since its last report. With op.Direct, the log entry itself gives
 	// the keys to a request, so they never count as buffered.
-	length.first.countHandedOut(op.HandedOut)
+	tier.first.countHandedOut(op.HandedOut)
 	if !op.Direct {
-		length.first.row.Buffered += result.Count
+		tier.first.row.Buffered += result.Count
 	}
 	return result, leased
 }
@@ -86,18 +86,18 @@ func grantAll(runs, skipped []keyspace.Run) leasedRuns {
 }
 
 // moveToUsed moves up to count keys from unused_keys to used_keys, where row describes their lease.
-func (l *lengthState) moveToUsed(count uint64, row *pb.Used) leasedRuns {
-	if leased, ok := l.moveFromFront(count, row); ok {
+func (tr *tier) moveToUsed(count uint64, row *pb.Used) leasedRuns {
+	if leased, ok := tr.moveFromFront(count, row); ok {
 		return leased
 	}
 	// With a blocklist or excluded keys, the lease moves some positions that it must not grant.
-	if l.mustFilter() {
-		return l.moveFiltered(count, row)
+	if tr.mustFilter() {
+		return tr.moveFiltered(count, row)
 	}
 
-	runs, skipped := l.takeUnused(count)
+	runs, skipped := tr.takeUnused(count)
 	for _, run := range runs {
-		l.insertUsed(run, row)
+		tr.insertUsed(run, row)
 	}
 	return grantAll(runs, skipped)
 }
@@ -108,23 +108,23 @@ func (l *lengthState) moveToUsed(count uint64, row *pb.Used) leasedRuns {
 //
 // It serves the leases that have no keys to pass over. watchLease needs the skipped positions:
 // they were never leased, so they have no link.
-func (l *lengthState) takeUnused(count uint64) (runs, skipped []keyspace.Run) {
+func (tr *tier) takeUnused(count uint64) (runs, skipped []keyspace.Run) {
 	taken := takenRuns{missing: count}
-	l.takeFromCursor(&taken)
-	if taken.hasEnoughOrMaxRuns() || l.row.Cursor == 0 {
+	tr.takeFromCursor(&taken)
+	if taken.hasEnoughOrMaxRuns() || tr.row.Cursor == 0 {
 		return taken.runs, taken.skipped
 	}
 
 	// Too few unused positions lie above the cursor, so the lease generates more itself. The leader
 	// sees no need for a Generate command, because its count of unused positions includes those
 	// below the cursor.
-	l.generateSome(max(taken.missing, GenerateAhead(l.perm.Size())))
-	l.takeFromCursor(&taken)
+	tr.generateSome(max(taken.missing, GenerateAhead(tr.perm.Size())))
+	tr.takeFromCursor(&taken)
 
 	// The cursor wraps around at the end of the length, or if the lease would get nothing.
-	if !taken.hasEnoughOrMaxRuns() && (l.isAllGenerated() || len(taken.runs) == 0) {
-		l.wrapCursor()
-		l.takeFromCursor(&taken)
+	if !taken.hasEnoughOrMaxRuns() && (tr.isAllGenerated() || len(taken.runs) == 0) {
+		tr.wrapCursor()
+		tr.takeFromCursor(&taken)
 	}
 	return keyspace.Union(taken.runs), taken.skipped
 }
@@ -143,35 +143,35 @@ func (t *takenRuns) hasEnoughOrMaxRuns() bool {
 // takeFromCursor removes the lowest positions at or above the cursor from unused_keys, and adds
 // them to taken. It stops when taken has enough positions or MaxLeaseRuns runs, or when none are
 // left above the cursor.
-func (l *lengthState) takeFromCursor(taken *takenRuns) {
-	fromCursor := keyspace.Run{From: l.row.Cursor, To: math.MaxUint64}
-	runs := l.unused().TakeIn(fromCursor, taken.missing, MaxLeaseRuns-len(taken.runs))
+func (tr *tier) takeFromCursor(taken *takenRuns) {
+	fromCursor := keyspace.Run{From: tr.row.Cursor, To: math.MaxUint64}
+	runs := tr.unused().TakeIn(fromCursor, taken.missing, MaxLeaseRuns-len(taken.runs))
 	if len(runs) == 0 {
 		return
 	}
 
 	extent := keyspace.Run{From: runs[0].From, To: runs[len(runs)-1].To}
-	taken.skipped = append(taken.skipped, l.recordTaken(extent)...)
+	taken.skipped = append(taken.skipped, tr.recordTaken(extent)...)
 	taken.runs = append(taken.runs, runs...)
 	taken.missing -= schema.CountPositions(runs)
 }
 
 // prepareLease returns the length from which a lease takes count keys, with its cursor where
 // they begin. It refuses before any key is leased, so a refusal costs none.
-func (t *Tables) prepareLease(lengths []*lengthState, op *pb.Lease, count uint64) (*lengthState, *pb.Result) {
-	for _, length := range lengths {
-		t.freeQuarantined(length)
+func (t *Tables) prepareLease(tiers []*tier, op *pb.Lease, count uint64) (*tier, *pb.Result) {
+	for _, tier := range tiers {
+		t.freeQuarantined(tier)
 	}
 
-	length := lengthToLease(lengths, op, count)
-	if refused := length.refuseLease(op, count); refused != nil {
+	tier := tierToLease(tiers, op, count)
+	if refused := tier.refuseLease(op, count); refused != nil {
 		return nil, refused
 	}
 
-	t.sampleTrend(length)
-	length.updateSeal(op)
-	length.jumpCursor(op.Jump)
-	return length, nil
+	t.sampleTrend(tier)
+	tier.updateSeal(op)
+	tier.jumpCursor(op.Jump)
+	return tier, nil
 }
 
 // isForOneCaller reports whether the keys of a lease go to a single request, which has no use for a
@@ -180,42 +180,42 @@ func (t *Tables) prepareLease(lengths []*lengthState, op *pb.Lease, count uint64
 // command sets before Exclusions, the leader sets it only if the key space has grown.
 func isForOneCaller(op *pb.Lease) bool { return op.Direct || op.LastLength }
 
-// lengthToLease returns the length from which a lease takes its keys. Leases for the leader's
+// tierToLease returns the length from which a lease takes its keys. Leases for the leader's
 // buffer use up the shorter lengths first. A lease for a single request uses the last length: the
 // request may need several leases, and its keys must all have one length.
-func lengthToLease(lengths []*lengthState, op *pb.Lease, count uint64) *lengthState {
+func tierToLease(tiers []*tier, op *pb.Lease, count uint64) *tier {
 	if isForOneCaller(op) {
-		return lastOf(lengths)
+		return lastOf(tiers)
 	}
 
-	for _, length := range lengths {
-		if count <= length.row.Unused {
-			return length
+	for _, tier := range tiers {
+		if count <= tier.row.Unused {
+			return tier
 		}
 	}
-	return lastOf(lengths)
+	return lastOf(tiers)
 }
 
 // refuseLease returns a refusal unless the length can lease count keys now.
-func (l *lengthState) refuseLease(op *pb.Lease, count uint64) *pb.Result {
+func (tr *tier) refuseLease(op *pb.Lease, count uint64) *pb.Result {
 	// A buffer can use fewer keys than it asked for, but a single request needs all of them.
-	if isForOneCaller(op) && l.mustFilter() {
-		grantable := l.countGrantable(count)
+	if isForOneCaller(op) && tr.mustFilter() {
+		grantable := tr.countGrantable(count)
 		if grantable < count {
 			refused := refusal.New(pb.Code_NOT_ENOUGH_UNUSED, "asked for %d of %d", op.Count, grantable)
 			// Before it retries, the leader must know how many free positions no lease can grant.
-			refused.Count = l.perm.Size() - l.row.Used - grantable
+			refused.Count = tr.perm.Size() - tr.row.Used - grantable
 			return refused
 		}
 	}
 
-	if count == 0 || count > l.row.Unused {
-		return refusal.New(pb.Code_NOT_ENOUGH_UNUSED, "asked for %d of %d", op.Count, l.row.Unused)
+	if count == 0 || count > tr.row.Unused {
+		return refusal.New(pb.Code_NOT_ENOUGH_UNUSED, "asked for %d of %d", op.Count, tr.row.Unused)
 	}
 
 	// After a restore, some unused keys may be aliases. Generate must find and claim them first.
 	// Command sets before Jumps do not wait for that.
-	if l.isClaimingAliases() && l.tx.Uses(cmdset.Jumps) {
+	if tr.isClaimingAliases() && tr.tx.Uses(cmdset.Jumps) {
 		return refusal.New(pb.Code_NOT_ENOUGH_UNUSED, "aliases are being claimed")
 	}
 	return nil
@@ -225,11 +225,11 @@ func (l *lengthState) refuseLease(op *pb.Lease, count uint64) *pb.Result {
 // its first lease that is not sealed.
 //
 // A restore may replace the permutation only of such a length.
-func (l *lengthState) updateSeal(op *pb.Lease) {
-	if op.Sealed && spacerow.MaySeal(l.row) {
-		l.row.Seal = pb.Keyspace_SEALED
+func (tr *tier) updateSeal(op *pb.Lease) {
+	if op.Sealed && spacerow.MaySeal(tr.row) {
+		tr.row.Seal = pb.Keyspace_SEALED
 	} else {
-		spacerow.EndSeal(l.row)
+		spacerow.EndSeal(tr.row)
 	}
 }
 
@@ -247,36 +247,36 @@ func newLeaseRow(tx *txn.Txn, op *pb.Lease) *pb.Used {
 }
 
 // countLease updates the counters of the length after a lease.
-func (l *lengthState) countLease(leased leasedRuns) {
+func (tr *tier) countLease(leased leasedRuns) {
 	// refuseLease has seen in the counters that there are unused keys. If the lease has moved none,
 	// the tables are damaged, and expect stops the state machine. Command sets before Exclusions
 	// lack this check.
-	if l.tx.Uses(cmdset.Exclusions) {
-		generated := keyspace.Run{To: l.row.HighWaterMark}
-		l.expect(len(leased.all) > 0, generated, "all used, but counted otherwise")
+	if tr.tx.Uses(cmdset.Exclusions) {
+		generated := keyspace.Run{To: tr.row.HighWaterMark}
+		tr.expect(len(leased.all) > 0, generated, "all used, but counted otherwise")
 	}
 
 	for _, run := range leased.all {
-		l.row.LeasedTo = max(l.row.LeasedTo, run.To)
+		tr.row.LeasedTo = max(tr.row.LeasedTo, run.To)
 	}
 
 	positions := schema.CountPositions(leased.all)
-	l.row.Unused -= positions
-	l.row.Used += positions
-	l.dirty = true
+	tr.row.Unused -= positions
+	tr.row.Used += positions
+	tr.dirty = true
 }
 
 // leaseResult returns the result of a lease that grants these runs.
-func (l *lengthState) leaseResult(lease uint64, granted []keyspace.Run) *pb.Result {
+func (tr *tier) leaseResult(lease uint64, granted []keyspace.Run) *pb.Result {
 	// A grant's Space is the id of its length, except that 0 stands for the first length.
-	var lengthID uint32
-	if l != l.first {
-		lengthID = l.row.Id
+	var tierID uint32
+	if tr != tr.first {
+		tierID = tr.row.Id
 	}
 
 	result := &pb.Result{}
 	for _, run := range granted {
-		grant := &pb.Grant{Lease: lease, From: run.From, Count: run.Len(), Space: lengthID}
+		grant := &pb.Grant{Lease: lease, From: run.From, Count: run.Len(), Space: tierID}
 		result.Grants = append(result.Grants, grant)
 		result.Count += grant.Count
 	}

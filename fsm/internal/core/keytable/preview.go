@@ -19,8 +19,8 @@ func Preview(state *pb.ClusterState, rows []*pb.Keyspace, op *pb.CreateKeyspace)
 	if refused != nil {
 		return refused, nil
 	}
-	if lengths := t.byName[row.Name]; lengths != nil {
-		return t.previewAgain(lengths, row, op.Floor), nil
+	if tiers := t.byName[row.Name]; tiers != nil {
+		return t.previewAgain(tiers, row, op.Floor), nil
 	}
 	if refused := t.admit(row, op.Floor); refused != nil {
 		return refused, nil
@@ -32,14 +32,14 @@ func Preview(state *pb.ClusterState, rows []*pb.Keyspace, op *pb.CreateKeyspace)
 }
 
 // previewAgain is createAgain, except that it only checks the floor.
-func (t *Tables) previewAgain(lengths []*lengthState, wanted *pb.Keyspace, floor uint64) *pb.Result {
-	if refused := t.refuseDifferent(lengths, wanted); refused != nil {
+func (t *Tables) previewAgain(tiers []*tier, wanted *pb.Keyspace, floor uint64) *pb.Result {
+	if refused := t.refuseDifferent(tiers, wanted); refused != nil {
 		return refused
 	}
 
-	last := lastOf(lengths).row
+	last := lastOf(tiers).row
 	if floor > 0 {
-		_, refused := t.effectiveFloor(lengths[0].row, last, floor, spacerow.Grows(last))
+		_, refused := t.effectiveFloor(tiers[0].row, last, floor, spacerow.Grows(last))
 		if refused != nil {
 			return refused
 		}
@@ -54,13 +54,13 @@ func PreviewFloor(state *pb.ClusterState, rows []*pb.Keyspace, op *pb.UpdateKeys
 	if err != nil {
 		return nil, err
 	}
-	lengths, refused := t.lengthsOf(op.Keyspace)
+	tiers, refused := t.tiersOf(op.Keyspace)
 	if refused != nil {
 		return refused, nil
 	}
 
-	last := lastOf(lengths).row
-	reach, refused := t.effectiveFloor(lengths[0].row, last, op.Floor, growsAfter(last, op))
+	last := lastOf(tiers).row
+	reach, refused := t.effectiveFloor(tiers[0].row, last, op.Floor, growsAfter(last, op))
 	if refused != nil {
 		return refused, nil
 	}
@@ -70,14 +70,14 @@ func PreviewFloor(state *pb.ClusterState, rows []*pb.Keyspace, op *pb.UpdateKeys
 // readOnly returns tables without a batch, for checks that only read the state and the rows.
 func readOnly(state *pb.ClusterState, rows []*pb.Keyspace) (*Tables, error) {
 	t := New(&txn.Txn{State: state})
-	var all []*lengthState
+	var all []*tier
 	for _, row := range rows {
-		length, err := t.newLengthState(row)
+		tier, err := t.newTier(row)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, length)
+		all = append(all, tier)
 	}
-	t.setLengths(all)
+	t.setTiers(all)
 	return t, nil
 }

@@ -16,11 +16,11 @@ import (
 
 // Spaces is an immutable copy of the key spaces, without their counters.
 type Spaces struct {
-	Lengths map[string][]spacerow.Length // by name, from the shortest keys to the longest
+	Tiers   map[string][]spacerow.Tier // by name, from the shortest keys to the longest
 	Folding spacerow.Folding
 	Speller spacerow.Speller
 
-	byID       map[uint32]spacerow.Length
+	byID       map[uint32]spacerow.Tier
 	blocklists map[*keyspace.Permutation]*keyspace.Blocklist
 	formats    []*pb.Keyspace // the rows, reduced by formatOf
 	index      spacerow.Index // of formats
@@ -37,25 +37,25 @@ func (t *Tables) Publish() {
 	}
 
 	spaces := &Spaces{
-		Lengths:    make(map[string][]spacerow.Length, len(t.byName)),
+		Tiers:      make(map[string][]spacerow.Tier, len(t.byName)),
 		Folding:    t.folding,
-		byID:       map[uint32]spacerow.Length{},
+		byID:       map[uint32]spacerow.Tier{},
 		blocklists: map[*keyspace.Permutation]*keyspace.Blocklist{},
 	}
 
 	var all, toRespell []*keyspace.Permutation
-	for _, length := range t.all {
-		row := length.row
-		spaces.Lengths[row.Name] = append(spaces.Lengths[row.Name], length.describe())
-		spaces.byID[row.Id] = length.describe()
-		spaces.blocklists[length.perm] = length.blocklist
+	for _, tier := range t.all {
+		row := tier.row
+		spaces.Tiers[row.Name] = append(spaces.Tiers[row.Name], tier.describe())
+		spaces.byID[row.Id] = tier.describe()
+		spaces.blocklists[tier.perm] = tier.blocklist
 		spaces.formats = append(spaces.formats, formatOf(row))
-		all = append(all, length.perm)
+		all = append(all, tier.perm)
 
 		// The Speller corrects a typed key without being told its key space. A standalone key space
 		// is left out, because its keys are only looked up under its name.
 		if !row.Standalone {
-			toRespell = append(toRespell, length.perm)
+			toRespell = append(toRespell, tier.perm)
 		}
 	}
 	spaces.index = spacerow.NewIndex(all)
@@ -122,19 +122,19 @@ func (s *Spaces) Obstacles(last *pb.Keyspace) (rows []*pb.Keyspace) {
 	return rows
 }
 
-// HasLink reports whether a key has a link that is not deleted, in any domain. lengthID is the
+// HasLink reports whether a key has a link that is not deleted, in any domain. tierID is the
 // id of the key's length, and used is the key's row of used_keys, or nil.
 //
 // A leased key has at most one link. If that is outside the default domain, an extra row, the bound
 // mark, names the domain (see putBoundMark). So HasLink searches all domains in only two cases.
 // Either the mark is from a command set before MarkedDomains, and names no domain. Or the key may
 // be an alias, which any number of domains can have.
-func HasLink(rows schema.Reader, lengthID uint32, key string, used *pb.Used, domains iter.Seq[string]) (has bool, err error) {
+func HasLink(rows schema.Reader, tierID uint32, key string, used *pb.Used, domains iter.Seq[string]) (has bool, err error) {
 	mark := &pb.Link{}
-	length := &pb.Keyspace{}
+	tier := &pb.Keyspace{}
 	err = cmp.Or(
 		schema.ReadRow(rows, store.Links, []byte(schema.BoundMark+key), mark),
-		schema.ReadRow(rows, store.Keyspaces, schema.SpaceKey(lengthID), length),
+		schema.ReadRow(rows, store.Keyspaces, schema.SpaceKey(tierID), tier),
 	)
 
 	hasLinkIn := func(domain string) bool {
@@ -153,7 +153,7 @@ func HasLink(rows schema.Reader, lengthID uint32, key string, used *pb.Used, dom
 	has = hasLinkIn("") || markedDomain != "" && hasLinkIn(markedDomain)
 
 	markNamesNoDomain := mark.DeletedAt != 0 && markedDomain == ""
-	if !has && (markNamesNoDomain || mayBeAlias(used, length)) {
+	if !has && (markNamesNoDomain || mayBeAlias(used, tier)) {
 		for domain := range domains {
 			if hasLinkIn(domain) {
 				has = true
@@ -166,9 +166,9 @@ func HasLink(rows schema.Reader, lengthID uint32, key string, used *pb.Used, dom
 
 // mayBeAlias reports whether a key may be an alias, given its row of used_keys or nil. Besides
 // a claimed key, that is a burned one, and any key while the search for aliases is incomplete.
-func mayBeAlias(used *pb.Used, length *pb.Keyspace) bool {
+func mayBeAlias(used *pb.Used, tier *pb.Keyspace) bool {
 	purpose := used.GetPurpose()
-	return purpose == pb.Purpose_ALIAS || purpose == pb.Purpose_BLOCKED || length.ClaimFrom != ""
+	return purpose == pb.Purpose_ALIAS || purpose == pb.Purpose_BLOCKED || tier.ClaimFrom != ""
 }
 
 // Lookup returns the row of used_keys for a position of the length with this id. If there is none,

@@ -37,7 +37,7 @@ func (t *Tables) reclaim(op *pb.CreateLink) (key string, refused *pb.Result) {
 // bindSpent binds a key that is in used_keys, and has had no link in the domain of op. It refuses
 // the key unless it is spent.
 func (t *Tables) bindSpent(op *pb.CreateLink, key string) *pb.Result {
-	var length *lengthState
+	var tier *tier
 	var pos uint64
 	for _, i := range t.index.Candidates(key) {
 		candidate := t.all[i]
@@ -49,7 +49,7 @@ func (t *Tables) bindSpent(op *pb.CreateLink, key string) *pb.Result {
 		if row := candidate.holderAt(at); !t.isSpent(row) {
 			return refuseRestore(op.Domain, key, whyNotSpent(row))
 		}
-		length = candidate
+		tier = candidate
 		pos = at
 	}
 
@@ -58,20 +58,20 @@ func (t *Tables) bindSpent(op *pb.CreateLink, key string) *pb.Result {
 	}
 
 	// Somebody may still hold the key, and must not bind it too.
-	t.recordLink(length, pos, key)
+	t.recordLink(tier, pos, key)
 	t.markOutsideDefault(op.Domain, key)
 	return nil
 }
 
 // holderAt is usedAt, but a position that a restore has burned still has its lease, because its
 // holder may have printed the key. Command sets before GuardedHeldKeys see only the burn.
-func (l *lengthState) holderAt(pos uint64) *pb.Used {
-	row := l.usedAt(pos)
-	if row.GetPurpose() != pb.Purpose_BLOCKED || !l.tx.Uses(cmdset.GuardedHeldKeys) {
+func (tr *tier) holderAt(pos uint64) *pb.Used {
+	row := tr.usedAt(pos)
+	if row.GetPurpose() != pb.Purpose_BLOCKED || !tr.tx.Uses(cmdset.GuardedHeldKeys) {
 		return row
 	}
 
-	if held, ok := l.leaseBeforeRestore(pos); ok {
+	if held, ok := tr.leaseBeforeRestore(pos); ok {
 		return held
 	}
 	return row

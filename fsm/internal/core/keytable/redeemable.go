@@ -13,16 +13,16 @@ import (
 // never returned or bound to links. Aliases ignore such a key space: a refused alias would tell
 // anybody that a code is issued.
 
-// CodeLengths returns the lengths of a redeemable key space, or a refusal.
-func (t *Tables) CodeLengths(name string) ([]spacerow.Length, *pb.Result) {
-	lengths, refused := t.lengthsOf(name)
+// CodeTiers returns the lengths of a redeemable key space, or a refusal.
+func (t *Tables) CodeTiers(name string) ([]spacerow.Tier, *pb.Result) {
+	tiers, refused := t.tiersOf(name)
 	if refused != nil {
 		return nil, refused
 	}
-	if !lengths[0].row.Redeemable {
-		return nil, refusal.New(pb.Code_NOT_REDEEMABLE, "%q", lengths[0].row.Name)
+	if !tiers[0].row.Redeemable {
+		return nil, refusal.New(pb.Code_NOT_REDEEMABLE, "%q", tiers[0].row.Name)
 	}
-	return describeAll(lengths), nil
+	return describeAll(tiers), nil
 }
 
 // Redeemable returns the ids of the first lengths of all redeemable key spaces.
@@ -38,8 +38,8 @@ func (t *Tables) LeaseCodes(op *pb.TakeCodes, count uint64) (_ *pb.Result, spans
 		return refused, nil
 	}
 
-	lengths, _ := t.lengthsOf(op.Keyspace)
-	last := lastOf(lengths)
+	tiers, _ := t.tiersOf(op.Keyspace)
+	last := lastOf(tiers)
 	// A restore, or a recovery that adds a length, can leave the search for aliases pending, and
 	// then leases are refused. No alias can claim a code, so Generate ends that search at once.
 	if last.row.Unused < count || last.isClaimingAliases() {
@@ -49,16 +49,16 @@ func (t *Tables) LeaseCodes(op *pb.TakeCodes, count uint64) (_ *pb.Result, spans
 	}
 
 	lease := &pb.Lease{Count: count, Direct: true, Owner: op.Owner, Jump: op.Jump}
-	result, leased := t.lease(lengths, lease)
+	result, leased := t.lease(tiers, lease)
 	return result, leased.notExcluded
 }
 
 // refuseRedeemable returns a refusal if the key space is redeemable, because codes are never
 // buffered and get no links. It returns nil for an unknown name.
 func (t *Tables) refuseRedeemable(name string) *pb.Result {
-	lengths := t.byName[cmp.Or(name, spacerow.Default)]
-	if lengths != nil && lengths[0].row.Redeemable {
-		return refusal.New(pb.Code_REDEEMABLE, "%q", lengths[0].row.Name)
+	tiers := t.byName[cmp.Or(name, spacerow.Default)]
+	if tiers != nil && tiers[0].row.Redeemable {
+		return refusal.New(pb.Code_REDEEMABLE, "%q", tiers[0].row.Name)
 	}
 	return nil
 }

@@ -19,12 +19,12 @@ const MaxLate = 8192
 // Release skips a grant that it may not free, instead of refusing the command. op.HandedOut is the
 // number of keys that the leader has handed out since its last report. It only updates the counts.
 func (t *Tables) Release(op *pb.Release) *pb.Result {
-	lengths, refused := t.lengthsOf(op.Keyspace)
+	tiers, refused := t.tiersOf(op.Keyspace)
 	if refused != nil {
 		return refused
 	}
 
-	first := lengths[0]
+	first := tiers[0]
 	if op.Unseal {
 		first.row.Seal = pb.Keyspace_UNSEALED
 		first.dirty = true
@@ -32,7 +32,7 @@ func (t *Tables) Release(op *pb.Release) *pb.Result {
 
 	// Only a deposed leader sets op.Term, to the term of its leases. Older command sets ignore it.
 	if op.Term != 0 && t.tx.Uses(cmdset.LateRelease) {
-		return t.releaseLate(lengths, op)
+		return t.releaseLate(tiers, op)
 	}
 
 	t.sampleTrend(first)
@@ -41,8 +41,8 @@ func (t *Tables) Release(op *pb.Release) *pb.Result {
 	isOfThisTerm := func(row *pb.Used) bool { return row.Term == t.tx.Term }
 	result := &pb.Result{}
 	for _, grant := range op.Grants {
-		length := lengthOfGrant(lengths, grant)
-		if length != nil && length.freeGrant(grant, isOfThisTerm) {
+		tier := tierOfGrant(tiers, grant)
+		if tier != nil && tier.freeGrant(grant, isOfThisTerm) {
 			result.Count += grant.Count
 			result.Grants = append(result.Grants, grant)
 		}
@@ -61,7 +61,7 @@ func (t *Tables) Release(op *pb.Release) *pb.Result {
 //   - It never had a link. Somebody may have guessed the key and bound it.
 //   - It was leased after the last recovery. An older lease may have been released, and the
 //     key issued again, in the part of the log that was lost.
-func (t *Tables) releaseLate(lengths []*lengthState, op *pb.Release) *pb.Result {
+func (t *Tables) releaseLate(tiers []*tier, op *pb.Release) *pb.Result {
 	if op.Term >= t.tx.Term {
 		return refusal.New(pb.Code_INVALID, "term %d is not over in term %d", op.Term, t.tx.Term)
 	}
@@ -72,52 +72,52 @@ func (t *Tables) releaseLate(lengths []*lengthState, op *pb.Release) *pb.Result 
 	result := &pb.Result{}
 	budget := uint64(MaxLate)
 	for _, grant := range op.Grants {
-		length := lengthOfGrant(lengths, grant)
-		if length == nil || grant.Count > budget || !length.containsGrant(grant) {
+		tier := tierOfGrant(tiers, grant)
+		if tier == nil || grant.Count > budget || !tier.containsGrant(grant) {
 			continue
 		}
 
 		budget -= grant.Count
-		if !t.bound.hasBoundKey(length, grant) && length.freeGrant(grant, isOfSender) {
+		if !t.bound.hasBoundKey(tier, grant) && tier.freeGrant(grant, isOfSender) {
 			result.Count += grant.Count
 			result.Grants = append(result.Grants, grant)
 		}
 	}
 
 	// The deposed leader's buffer counts as lost, except for the freed and the handed-out keys.
-	lengths[0].countRegained(result.Count, op.HandedOut)
+	tiers[0].countRegained(result.Count, op.HandedOut)
 	return result
 }
 
 // containsGrant reports whether all positions of a grant exist in the length.
-func (l *lengthState) containsGrant(grant *pb.Grant) bool {
-	size := l.perm.Size()
+func (tr *tier) containsGrant(grant *pb.Grant) bool {
+	size := tr.perm.Size()
 	return grant.From < size && grant.Count <= size-grant.From
 }
 
 // freeGrant moves a grant from a leader's buffer back to unused_keys, if mayFree accepts all its
 // rows of used_keys. It moves the whole grant or nothing, and reports whether it has moved it. Then
 // it burns the foreign keys among them.
-func (l *lengthState) freeGrant(grant *pb.Grant, mayFree func(*pb.Used) bool) bool {
+func (tr *tier) freeGrant(grant *pb.Grant, mayFree func(*pb.Used) bool) bool {
 	// A key below the floor may have been issued without this log knowing, so it stays used.
-	if grant.From < l.row.Floor {
+	if grant.From < tr.row.Floor {
 		return false
 	}
 
 	// A direct lease serves one request. Its keys went to the caller, and were never in a buffer.
 	run := keyspace.Run{From: grant.From, To: grant.From + grant.Count}
-	removed := l.used().Cut(run, func(row *pb.Used) bool {
-		isOfGrant := isLeasedAs(row, grant.Lease) || l.tx.BehindGap && row.Purpose == pb.Purpose_LEASE
+	removed := tr.used().Cut(run, func(row *pb.Used) bool {
+		isOfGrant := isLeasedAs(row, grant.Lease) || tr.tx.BehindGap && row.Purpose == pb.Purpose_LEASE
 		return isOfGrant && !row.Direct && mayFree(row)
 	})
 	if !removed {
 		return false
 	}
 
-	added := l.unused().Add(run)
-	l.expect(added, run, "leased, and unused too")
-	l.rewindJumpStart(run)
-	l.countFreed(run)
-	l.burnUnused(l.foreignAmong(run)...)
+	added := tr.unused().Add(run)
+	tr.expect(added, run, "leased, and unused too")
+	tr.rewindJumpStart(run)
+	tr.countFreed(run)
+	tr.burnUnused(tr.foreignAmong(run)...)
 	return true
 }

@@ -83,7 +83,7 @@ func (p *Proof) splitReturn(keys []grantedKey) (parts []*pb.ReturnKeys) {
 //   - nil, if there is no such key.
 //
 // It does not check for floors and recoveries. The keys must be sorted by position.
-func (s *Spaces) findUnreturnable(db *store.DB, lengthID uint32, keys []grantedKey) ([]string, error) {
+func (s *Spaces) findUnreturnable(db *store.DB, tierID uint32, keys []grantedKey) ([]string, error) {
 	view, err := db.View()
 	if err != nil {
 		return nil, err
@@ -98,7 +98,7 @@ func (s *Spaces) findUnreturnable(db *store.DB, lengthID uint32, keys []grantedK
 		}
 
 		if row == nil || row.To <= granted.pos {
-			row, err = readUsedRow(view, lengthID, granted.pos)
+			row, err = readUsedRow(view, tierID, granted.pos)
 			if err != nil {
 				return nil, err
 			}
@@ -109,7 +109,7 @@ func (s *Spaces) findUnreturnable(db *store.DB, lengthID uint32, keys []grantedK
 			return nil, err
 		}
 
-		isBound := linked && !s.byID[lengthID].Standalone
+		isBound := linked && !s.byID[tierID].Standalone
 		if isBound || !isLeasedAs(row, granted.grant.Lease) {
 			return []string{granted.key}, nil
 		}

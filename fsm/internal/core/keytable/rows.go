@@ -12,53 +12,53 @@ import (
 
 // unused returns the table unused_keys of the length. It closes the front first, because the
 // table still has the positions that were leased from it.
-func (l *lengthState) unused() keyspace.Set {
-	l.front.close()
-	return keyspace.NewSet(setRows{l.tx.Batch, store.UnusedKeys, l.row.Id})
+func (tr *tier) unused() keyspace.Set {
+	tr.front.close()
+	return keyspace.NewSet(setRows{tr.tx.Batch, store.UnusedKeys, tr.row.Id})
 }
 
 // skipped returns the table skipped_keys of the length: the positions that jumps have passed
 // and that were never leased. Aliases may have been claimed among them.
-func (l *lengthState) skipped() keyspace.Set {
-	return keyspace.NewSet(setRows{l.tx.Batch, store.SkippedKeys, l.row.Id})
+func (tr *tier) skipped() keyspace.Set {
+	return keyspace.NewSet(setRows{tr.tx.Batch, store.SkippedKeys, tr.row.Id})
 }
 
 // used returns the table used_keys of the length.
-func (l *lengthState) used() keyspace.Table[*pb.Used] {
-	return keyspace.NewTable(l.usedRows())
+func (tr *tier) used() keyspace.Table[*pb.Used] {
+	return keyspace.NewTable(tr.usedRows())
 }
 
 // usedRows returns the rows behind used. Unlike used, they do not check that runs are disjoint.
-func (l *lengthState) usedRows() keyspace.Rows[*pb.Used] {
-	return usedRows{l}
+func (tr *tier) usedRows() keyspace.Rows[*pb.Used] {
+	return usedRows{tr}
 }
 
 // insertUsed adds a run to used_keys that the caller has just taken out of unused_keys.
-func (l *lengthState) insertUsed(run keyspace.Run, row *pb.Used) {
-	inserted := l.used().Insert(run, row)
-	l.expect(inserted, run, "unused, and used too")
+func (tr *tier) insertUsed(run keyspace.Run, row *pb.Used) {
+	inserted := tr.used().Insert(run, row)
+	tr.expect(inserted, run, "unused, and used too")
 }
 
 // cachedRow is a row of used_keys in memory.
 type cachedRow struct {
-	length *lengthState // nil if no row is cached
-	run    keyspace.Run
-	row    *pb.Used
+	tier *tier // nil if no row is cached
+	run  keyspace.Run
+	row  *pb.Used
 }
 
 // usedAt returns the row of used_keys that contains a position, or nil. It caches the last row,
 // because consecutive links usually get their keys from the same lease.
-func (l *lengthState) usedAt(pos uint64) *pb.Used {
-	cached := l.lastUsed
-	if cached.length == l && cached.run.Contains(pos) {
+func (tr *tier) usedAt(pos uint64) *pb.Used {
+	cached := tr.lastUsed
+	if cached.tier == tr && cached.run.Contains(pos) {
 		return cached.row
 	}
 
-	run, row, ok := l.used().Find(pos)
+	run, row, ok := tr.used().Find(pos)
 	if !ok {
 		return nil
 	}
-	*cached = cachedRow{length: l, run: run, row: row}
+	*cached = cachedRow{tier: tr, run: run, row: row}
 	return row
 }
 
@@ -85,19 +85,19 @@ func runAt(pos uint64) keyspace.Run { return keyspace.Run{From: pos, To: pos + 1
 
 // setRows stores a keyspace.Set: the part of unused_keys or skipped_keys that belongs to a length.
 type setRows struct {
-	batch    *store.Batch
-	table    store.Table
-	lengthID uint32
+	batch  *store.Batch
+	table  store.Table
+	tierID uint32
 }
 
-func (r setRows) key(pos uint64) []byte { return schema.PositionKey(r.lengthID, pos) }
+func (r setRows) key(pos uint64) []byte { return schema.PositionKey(r.tierID, pos) }
 
 func (r setRows) Floor(pos uint64) (keyspace.Run, struct{}, bool) {
-	return schema.UnusedRow(r.batch.Floor(r.table, schema.SpaceKey(r.lengthID), r.key(pos)))
+	return schema.UnusedRow(r.batch.Floor(r.table, schema.SpaceKey(r.tierID), r.key(pos)))
 }
 
 func (r setRows) Ceil(pos uint64) (keyspace.Run, struct{}, bool) {
-	return schema.UnusedRow(r.batch.Ceil(r.table, schema.SpaceKey(r.lengthID), r.key(pos)))
+	return schema.UnusedRow(r.batch.Ceil(r.table, schema.SpaceKey(r.tierID), r.key(pos)))
 }
 
 func (r setRows) Put(run keyspace.Run, _ struct{}) {
@@ -107,18 +107,18 @@ func (r setRows) Put(run keyspace.Run, _ struct{}) {
 func (r setRows) Delete(from uint64) { r.batch.Delete(r.table, r.key(from)) }
 
 // usedRows stores a keyspace.Table: the part of used_keys that belongs to a length.
-type usedRows struct{ length *lengthState }
+type usedRows struct{ tier *tier }
 
-func (r usedRows) prefix() []byte { return schema.SpaceKey(r.length.row.Id) }
+func (r usedRows) prefix() []byte { return schema.SpaceKey(r.tier.row.Id) }
 
-func (r usedRows) key(pos uint64) []byte { return schema.PositionKey(r.length.row.Id, pos) }
+func (r usedRows) key(pos uint64) []byte { return schema.PositionKey(r.tier.row.Id, pos) }
 
 func (r usedRows) Floor(pos uint64) (keyspace.Run, *pb.Used, bool) {
-	return schema.UsedRow(r.length.tx.Batch.Floor(store.UsedKeys, r.prefix(), r.key(pos)))
+	return schema.UsedRow(r.tier.tx.Batch.Floor(store.UsedKeys, r.prefix(), r.key(pos)))
 }
 
 func (r usedRows) Ceil(pos uint64) (keyspace.Run, *pb.Used, bool) {
-	return schema.UsedRow(r.length.tx.Batch.Ceil(store.UsedKeys, r.prefix(), r.key(pos)))
+	return schema.UsedRow(r.tier.tx.Batch.Ceil(store.UsedKeys, r.prefix(), r.key(pos)))
 }
 
 func (r usedRows) Put(run keyspace.Run, used *pb.Used) {
@@ -128,20 +128,20 @@ func (r usedRows) Put(run keyspace.Run, used *pb.Used) {
 	// runs, such as both parts of a split row, so Put restores used.To afterwards.
 	originalTo := used.To
 	used.To = run.To
-	r.length.tx.Put(store.UsedKeys, r.key(run.From), used)
+	r.tier.tx.Put(store.UsedKeys, r.key(run.From), used)
 	used.To = originalTo
 }
 
 func (r usedRows) Delete(from uint64) {
 	r.uncache(from)
-	r.length.tx.Batch.Delete(store.UsedKeys, r.key(from))
+	r.tier.tx.Batch.Delete(store.UsedKeys, r.key(from))
 }
 
 // uncache drops the row that usedAt has cached if it starts at from. That is enough, because
 // every change of a row writes or deletes it at its first position.
 func (r usedRows) uncache(from uint64) {
-	cached := r.length.lastUsed
-	if cached.length != nil && cached.length.row.Id == r.length.row.Id && cached.run.From == from {
+	cached := r.tier.lastUsed
+	if cached.tier != nil && cached.tier.row.Id == r.tier.row.Id && cached.run.From == from {
 		*cached = cachedRow{}
 	}
 }

@@ -18,10 +18,10 @@ import (
 type Tables struct {
 	tx *txn.Txn
 
-	// setLengths sets these together.
-	all     []*lengthState            // the lengths of all key spaces, ordered by id
-	byName  map[string][]*lengthState // the lengths of each key space, the shortest first
-	index   spacerow.Index            // finds the elements of all that may have a key
+	// setTiers sets these together.
+	all     []*tier            // the lengths of all key spaces, ordered by id
+	byName  map[string][]*tier // the lengths of each key space, the shortest first
+	index   spacerow.Index     // finds the elements of all that may have a key
 	folding spacerow.Folding
 	readers *Spaces // the copy for readers; nil if Publish must make a new one
 
@@ -43,17 +43,17 @@ func New(tx *txn.Txn) *Tables { return &Tables{tx: tx, bound: boundKeys{tx: tx}}
 
 // Load reads the key spaces from db, and forgets all that it knew of the previous state.
 func (t *Tables) Load(db *store.DB) error {
-	var all []*lengthState
+	var all []*tier
 	err := schema.ScanRows(db, store.Keyspaces, func(_ []byte, row *pb.Keyspace) error {
-		length, err := t.newLengthState(row)
-		all = append(all, length)
+		tier, err := t.newTier(row)
+		all = append(all, tier)
 		return err
 	})
 	if err != nil {
 		return err
 	}
 
-	t.setLengths(all)
+	t.setTiers(all)
 	t.front = front{}
 	t.lastUsed = cachedRow{}
 	return t.bound.load(db)
@@ -70,10 +70,10 @@ func (t *Tables) EndEntry() {
 	// Direct leases take their positions from a run in memory, the front. Closing it removes those
 	// positions from unused_keys.
 	t.front.close()
-	for _, length := range t.all {
-		if length.dirty {
-			t.tx.Put(store.Keyspaces, schema.SpaceKey(length.row.Id), length.row)
-			length.dirty = false
+	for _, tier := range t.all {
+		if tier.dirty {
+			t.tx.Put(store.Keyspaces, schema.SpaceKey(tier.row.Id), tier.row)
+			tier.dirty = false
 		}
 	}
 }
@@ -85,39 +85,39 @@ func (t *Tables) Rows() []*pb.Keyspace { return rowsOf(t.all) }
 // added.
 func (t *Tables) Folding() spacerow.Folding { return t.folding }
 
-// lengthsOf returns the lengths of a key space, the shortest first, or a refusal if there is no
+// tiersOf returns the lengths of a key space, the shortest first, or a refusal if there is no
 // such key space. The name "" means the default one.
-func (t *Tables) lengthsOf(name string) ([]*lengthState, *pb.Result) {
+func (t *Tables) tiersOf(name string) ([]*tier, *pb.Result) {
 	name = cmp.Or(name, spacerow.Default)
-	if lengths := t.byName[name]; lengths != nil {
-		return lengths, nil
+	if tiers := t.byName[name]; tiers != nil {
+		return tiers, nil
 	}
 	return nil, refusal.New(pb.Code_KEYSPACE_NOT_FOUND, "%q", name)
 }
 
-// lastLength returns the length of a key space that has the longest keys, or a refusal.
-func (t *Tables) lastLength(name string) (*lengthState, *pb.Result) {
-	lengths, refused := t.lengthsOf(name)
+// lastTier returns the length of a key space that has the longest keys, or a refusal.
+func (t *Tables) lastTier(name string) (*tier, *pb.Result) {
+	tiers, refused := t.tiersOf(name)
 	if refused != nil {
 		return nil, refused
 	}
-	return lastOf(lengths), nil
+	return lastOf(tiers), nil
 }
 
-// lengthFor returns the length of a key space whose keys are as long as key. If there is none, it
+// tierFor returns the length of a key space whose keys are as long as key. If there is none, it
 // returns the last length. The caller then finds that the key is not in that length, and refuses
 // it like any other foreign key.
-func (t *Tables) lengthFor(name, key string) (*lengthState, *pb.Result) {
-	lengths, refused := t.lengthsOf(name)
+func (t *Tables) tierFor(name, key string) (*tier, *pb.Result) {
+	tiers, refused := t.tiersOf(name)
 	if refused != nil {
 		return nil, refused
 	}
-	for _, length := range lengths {
-		if length.perm.Space().KeyLength() == len(key) {
-			return length, nil
+	for _, tier := range tiers {
+		if tier.perm.Space().KeyLength() == len(key) {
+			return tier, nil
 		}
 	}
-	return lastOf(lengths), nil
+	return lastOf(tiers), nil
 }
 
 // RefuseUnknown returns a refusal unless name is "" or the name of a key space. It checks commands
@@ -126,81 +126,81 @@ func (t *Tables) RefuseUnknown(name string) *pb.Result {
 	if name == "" {
 		return nil
 	}
-	_, refused := t.lengthsOf(name)
+	_, refused := t.tiersOf(name)
 	return refused
 }
 
 // refuseRetired returns a refusal if the key space is retired. Every command that issues keys asks
 // it first. It returns nil for an unknown name.
 func (t *Tables) refuseRetired(name string) *pb.Result {
-	lengths := t.byName[name]
-	if lengths != nil && lastOf(lengths).row.Retired && !t.tx.BehindGap { // a lost entry may have ended the retirement
+	tiers := t.byName[name]
+	if tiers != nil && lastOf(tiers).row.Retired && !t.tx.BehindGap { // a lost entry may have ended the retirement
 		return refusal.New(pb.Code_KEYSPACE_RETIRED, "%q", name)
 	}
 	return nil
 }
 
-func lastOf(lengths []*lengthState) *lengthState { return lengths[len(lengths)-1] }
+func lastOf(tiers []*tier) *tier { return tiers[len(tiers)-1] }
 
-// lengthByID returns the length with this id, or nil.
-func lengthByID(lengths []*lengthState, id uint32) *lengthState {
-	for _, length := range lengths {
-		if length.row.Id == id {
-			return length
+// tierByID returns the length with this id, or nil.
+func tierByID(tiers []*tier, id uint32) *tier {
+	for _, tier := range tiers {
+		if tier.row.Id == id {
+			return tier
 		}
 	}
 	return nil
 }
 
 // rowsOf returns the rows that the lengths have in the table keyspaces.
-func rowsOf(lengths []*lengthState) []*pb.Keyspace {
-	rows := make([]*pb.Keyspace, len(lengths))
-	for i, length := range lengths {
-		rows[i] = length.row
+func rowsOf(tiers []*tier) []*pb.Keyspace {
+	rows := make([]*pb.Keyspace, len(tiers))
+	for i, tier := range tiers {
+		rows[i] = tier.row
 	}
 	return rows
 }
 
-// addLength adds the first length of a new key space, or the next length of an existing one. Its
+// addTier adds the first length of a new key space, or the next length of an existing one. Its
 // row must have the id NextKeyspace.
-func (t *Tables) addLength(length *lengthState) {
+func (t *Tables) addTier(tier *tier) {
 	t.tx.State.NextKeyspace++
-	t.setLengths(append(t.all, length))
+	t.setTiers(append(t.all, tier))
 	// Other goroutines need a new copy of the key spaces after the commit.
 	t.tx.Unpublished = true
-	length.dirty = true
+	tier.dirty = true
 }
 
-// setLengths replaces the lengths of all key spaces, and rebuilds what is derived from them.
-func (t *Tables) setLengths(all []*lengthState) {
+// setTiers replaces the lengths of all key spaces, and rebuilds what is derived from them.
+func (t *Tables) setTiers(all []*tier) {
 	t.all = all
 	t.readers = nil
 
-	t.byName = map[string][]*lengthState{}
-	for _, length := range all {
-		name := length.row.Name
-		length.nth = len(t.byName[name])
-		t.byName[name] = append(t.byName[name], length)
-		length.first = t.byName[name][0]
+	t.byName = map[string][]*tier{}
+	for _, tier := range all {
+		name := tier.row.Name
+		tier.nth = len(t.byName[name])
+		t.byName[name] = append(t.byName[name], tier)
+		tier.first = t.byName[name][0]
 	}
 
 	perms := make([]*keyspace.Permutation, len(all))
 	var linkable []*keyspace.Permutation
-	for i, length := range all {
-		perms[i] = length.perm
-		if spacerow.HasLinks(length.row) {
-			linkable = append(linkable, length.perm)
+	for i, tier := range all {
+		perms[i] = tier.perm
+		if spacerow.HasLinks(tier.row) {
+			linkable = append(linkable, tier.perm)
 		}
 	}
 	t.index = spacerow.NewIndex(perms)
 	t.folding = spacerow.NewFolding(linkable)
 }
 
-// lengthOfGrant returns the length to which a grant belongs, or nil. Grants name the first length
+// tierOfGrant returns the length to which a grant belongs, or nil. Grants name the first length
 // as 0.
-func lengthOfGrant(lengths []*lengthState, grant *pb.Grant) *lengthState {
+func tierOfGrant(tiers []*tier, grant *pb.Grant) *tier {
 	if grant.Space == 0 {
-		return lengths[0]
+		return tiers[0]
 	}
-	return lengthByID(lengths, grant.Space)
+	return tierByID(tiers, grant.Space)
 }

@@ -44,13 +44,13 @@ func (b *boundKeys) load(db *store.DB) error {
 // isBound reports whether the key at a leased position has, or had, a link.
 //
 // Such a key can neither get another link nor be returned.
-func (b *boundKeys) isBound(length *lengthState, pos uint64, key string) bool {
+func (b *boundKeys) isBound(tier *tier, pos uint64, key string) bool {
 	// A link with the same key has nothing to do with a standalone key space.
-	if length.row.Standalone {
+	if tier.row.Standalone {
 		return false
 	}
 
-	if watched := b.watching(length, pos); watched != nil {
+	if watched := b.watching(tier, pos); watched != nil {
 		return watched.has(pos)
 	}
 	return b.hadLink([]byte(key))
@@ -60,16 +60,16 @@ func (b *boundKeys) isBound(length *lengthState, pos uint64, key string) bool {
 // link.
 //
 // releaseLate must not free such a grant, or a key with a link would be issued again.
-func (b *boundKeys) hasBoundKey(length *lengthState, grant *pb.Grant) bool {
-	if length.row.Standalone {
+func (b *boundKeys) hasBoundKey(tier *tier, grant *pb.Grant) bool {
+	if tier.row.Standalone {
 		return false
 	}
 
 	var keys []byte
-	keySize := length.perm.Space().KeyLength()
+	keySize := tier.perm.Space().KeyLength()
 	for i := range grant.Count {
 		pos := grant.From + i
-		if watched := b.watching(length, pos); watched != nil {
+		if watched := b.watching(tier, pos); watched != nil {
 			if watched.has(pos) {
 				return true
 			}
@@ -78,7 +78,7 @@ func (b *boundKeys) hasBoundKey(length *lengthState, grant *pb.Grant) bool {
 
 		// The keys are computed all at once, and only if one must be looked up.
 		if keys == nil {
-			keys = length.perm.AppendKeys(nil, grant.From, grant.Count)
+			keys = tier.perm.AppendKeys(nil, grant.From, grant.Count)
 		}
 		if b.hadLink(keys[int(i)*keySize:][:keySize]) {
 			return true
@@ -113,13 +113,13 @@ func (b *boundKeys) putBoundMark(domain, key string) {
 // watchLease calls watch for the positions of a lease that were never leased before, because those
 // are known to have no link yet. They are the ones that a jump had skipped, and those from LeasedTo
 // on, which no lease or jump has passed. Call it before the lease raises LeasedTo.
-func (b *boundKeys) watchLease(length *lengthState, op *pb.Lease, leased leasedRuns) {
+func (b *boundKeys) watchLease(tier *tier, op *pb.Lease, leased leasedRuns) {
 	for _, run := range leased.skipped {
-		b.watch(watchedRun{length: length, direct: op.Direct, run: run})
+		b.watch(watchedRun{tier: tier, direct: op.Direct, run: run})
 	}
 	for _, run := range leased.all {
-		run.From = max(run.From, length.row.LeasedTo)
-		b.watch(watchedRun{length: length, direct: op.Direct, run: run})
+		run.From = max(run.From, tier.row.LeasedTo)
+		b.watch(watchedRun{tier: tier, direct: op.Direct, run: run})
 	}
 }
 
@@ -130,7 +130,7 @@ func (b *boundKeys) watchLease(length *lengthState, op *pb.Lease, leased leasedR
 // their speed.
 func (b *boundKeys) watch(added watchedRun) {
 	size := added.run.Len()
-	if size == 0 || size > maxWatchedRun || added.length.row.Standalone {
+	if size == 0 || size > maxWatchedRun || added.tier.row.Standalone {
 		return
 	}
 
@@ -139,7 +139,7 @@ func (b *boundKeys) watch(added watchedRun) {
 	// leases are one kind. The other runs form a separate kind for each length.
 	var sameKind, oldestOfKind int
 	for i, other := range slices.Backward(b.watched) {
-		if other.direct == added.direct && (added.direct || other.length == added.length) {
+		if other.direct == added.direct && (added.direct || other.tier == added.tier) {
 			sameKind++
 			oldestOfKind = i
 		}
@@ -154,9 +154,9 @@ func (b *boundKeys) watch(added watchedRun) {
 }
 
 // watching returns the newest watched run that contains a position, or nil.
-func (b *boundKeys) watching(length *lengthState, pos uint64) *watchedRun {
+func (b *boundKeys) watching(tier *tier, pos uint64) *watchedRun {
 	for i := len(b.watched) - 1; i >= 0; i-- {
-		if b.watched[i].contains(length, pos) {
+		if b.watched[i].contains(tier, pos) {
 			return &b.watched[i]
 		}
 	}
@@ -167,9 +167,9 @@ func (b *boundKeys) watching(length *lengthState, pos uint64) *watchedRun {
 //
 // isBound trusts their bitmaps, so a link that they missed would let the key be bound again, or
 // returned.
-func (b *boundKeys) markPosition(length *lengthState, pos uint64) {
+func (b *boundKeys) markPosition(tier *tier, pos uint64) {
 	for i := range b.watched {
-		if b.watched[i].contains(length, pos) {
+		if b.watched[i].contains(tier, pos) {
 			b.watched[i].add(pos)
 		}
 	}
@@ -180,14 +180,14 @@ func (b *boundKeys) markPosition(length *lengthState, pos uint64) {
 // was first leased, and markPosition records every link since. It stays valid if the keys are
 // released and leased again.
 type watchedRun struct {
-	length *lengthState
+	tier   *tier
 	direct bool // whether the lease was direct
 	run    keyspace.Run
 	bound  []uint64 // one bit for each position; nil if none has a link
 }
 
-func (w *watchedRun) contains(length *lengthState, pos uint64) bool {
-	return w.length == length && w.run.Contains(pos)
+func (w *watchedRun) contains(tier *tier, pos uint64) bool {
+	return w.tier == tier && w.run.Contains(pos)
 }
 
 // add records that the key at a position of the run has a link.

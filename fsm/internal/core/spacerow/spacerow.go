@@ -85,20 +85,20 @@ func ClaimedAhead(row *pb.Keyspace) uint64 {
 //
 // Each length numbers its positions from 0, but a floor counts on from one length to the next. So
 // callers subtract the offset from a floor to get a position in this length.
-func Offset(row *pb.Keyspace, rows []*pb.Keyspace) (inShorterLengths uint64, isLast bool) {
+func Offset(row *pb.Keyspace, rows []*pb.Keyspace) (inShorterTiers uint64, isLast bool) {
 	for _, other := range rows {
 		if other.Name != row.Name {
 			continue
 		}
 
 		if other.Id > row.Id {
-			return inShorterLengths, false
+			return inShorterTiers, false
 		}
 		if other.Id < row.Id {
-			inShorterLengths += Space(other).Size()
+			inShorterTiers += Space(other).Size()
 		}
 	}
-	return inShorterLengths, true
+	return inShorterTiers, true
 }
 
 // Grows reports whether a key space may grow, given the row of its last length.
@@ -185,8 +185,8 @@ func EndSeal(row *pb.Keyspace) {
 	}
 }
 
-// Length is one length of a key space, without its counters. It is immutable.
-type Length struct {
+// Tier is one length of a key space, without its counters. It is immutable.
+type Tier struct {
 	ID         uint32
 	Perm       *keyspace.Permutation
 	Blocklist  *keyspace.Blocklist

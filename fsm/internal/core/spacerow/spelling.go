@@ -64,17 +64,17 @@ func (s Speller) isKey(text string) bool {
 // Locate returns the length of a key space that fits a typed text, and the text respelled for that
 // length. It does not check that the key is valid: the caller asks the length's permutation. If no
 // length fits, Locate returns the last one, whose permutation then rejects the text.
-func Locate(lengths []Length, text string) (_ Length, key string) {
-	best := lengths[len(lengths)-1]
-	for _, length := range lengths {
-		space := length.Perm.Space()
+func Locate(tiers []Tier, text string) (_ Tier, key string) {
+	best := tiers[len(tiers)-1]
+	for _, tier := range tiers {
+		space := tier.Perm.Space()
 		if isCrockford(space) {
 			if key := readCrockford(space, text); key != "" {
-				return length, key
+				return tier, key
 			}
 		}
 		if space.KeyLength() == len(text) {
-			best = length
+			best = tier
 		}
 	}
 	return best, text

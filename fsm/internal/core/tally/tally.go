@@ -38,16 +38,16 @@ type Counts struct {
 
 // Count returns the counts of a key space at a time in Unix milliseconds. unreported is the
 // number of keys that the leader has handed out, but that the rows still count as buffered.
-func Count(lengths []*pb.Keyspace, unreported uint64, now int64) Counts {
-	first := lengths[0]
+func Count(tiers []*pb.Keyspace, unreported uint64, now int64) Counts {
+	first := tiers[0]
 	tally := first.Tally
 	if tally == nil {
 		// Older command sets keep no tally.
-		tally = Begin(lengths, now)
+		tally = Begin(tiers, now)
 	}
 
 	buffered := first.Buffered - min(first.Buffered, unreported)
-	counts := classify(lengths, tally, buffered)
+	counts := classify(tiers, tally, buffered)
 
 	// Keys that were used before the tally began count as issued, although some may be burned or
 	// aliases. They are a part of Issued, which shrinks when keys are returned.
@@ -58,10 +58,10 @@ func Count(lengths []*pb.Keyspace, unreported uint64, now int64) Counts {
 
 // classify assigns each position of a key space to one of the counts that add up to its size.
 // buffered is the number of keys that are still in the leader's buffer.
-func classify(lengths []*pb.Keyspace, tally *pb.Tally, buffered uint64) Counts {
+func classify(tiers []*pb.Keyspace, tally *pb.Tally, buffered uint64) Counts {
 	var counts Counts
 	var used, returned uint64
-	for i, row := range lengths {
+	for i, row := range tiers {
 		// Excluded keys that no lease has reached yet ("ahead") are free, but are never issued.
 		free := spacerow.Space(row).Size() - row.Used
 		excluded := min(Exclusions(tally, i).GetAhead(), free)
@@ -85,16 +85,16 @@ func classify(lengths []*pb.Keyspace, tally *pb.Tally, buffered uint64) Counts {
 	counts.Blocked = takeFromUsed(tally.Blocked)
 	counts.Excluded += takeFromUsed(tally.Excluded)
 	counts.Left += takeFromUsed(buffered)
-	counts.Lost = takeFromUsed(lengths[0].Lost)
+	counts.Lost = takeFromUsed(tiers[0].Lost)
 	counts.Issued = used
 	return counts
 }
 
 // Begin returns the first tally of a key space, which may have used positions already. Nobody has
 // counted why those are used, so the ones that appear to be issued are recorded as Uncertain.
-func Begin(lengths []*pb.Keyspace, now int64) *pb.Tally {
+func Begin(tiers []*pb.Keyspace, now int64) *pb.Tally {
 	tally := &pb.Tally{Since: now}
-	tally.Uncertain = classify(lengths, tally, lengths[0].Buffered).Issued
+	tally.Uncertain = classify(tiers, tally, tiers[0].Buffered).Issued
 	return tally
 }
 

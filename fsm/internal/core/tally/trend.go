@@ -36,7 +36,7 @@ func IsSampleDue(tally *pb.Tally, now int64) bool {
 // period without a sample thus had no demand.
 //
 // The samples give the rate at which the key space uses up its keys.
-func Sample(tally *pb.Tally, lengths []*pb.Keyspace, now int64) {
+func Sample(tally *pb.Tally, tiers []*pb.Keyspace, now int64) {
 	start := startOfPeriod(now)
 
 	// Samples are kept for a week. If an admin has set the clock back, tally.Since and some samples
@@ -46,7 +46,7 @@ func Sample(tally *pb.Tally, lengths []*pb.Keyspace, now int64) {
 		return s.Time <= start-week || s.Time >= start
 	})
 
-	consumed := classify(lengths, tally, lengths[0].Buffered).consumed()
+	consumed := classify(tiers, tally, tiers[0].Buffered).consumed()
 	tally.Samples = append(tally.Samples, &pb.Sample{Time: start, Consumed: consumed})
 }
 

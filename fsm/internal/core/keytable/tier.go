@@ -11,17 +11,17 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// lengthState is one length of a key space: its row with the counters, its permutation, and its
+// tier is one length of a key space: its row with the counters, its permutation, and its
 // part of the key tables.
-type lengthState struct {
+type tier struct {
 	row       *pb.Keyspace
 	dirty     bool // whether the current entry has changed row
 	perm      *keyspace.Permutation
 	blocklist *keyspace.Blocklist
 	foreignID []byte // its key in foreign_keys
 
-	first *lengthState // the first length of the key space, which has the counts for all of them
-	nth   int          // the number of shorter lengths
+	first *tier // the first length of the key space, which has the counts for all of them
+	nth   int   // the number of shorter lengths
 
 	// All lengths share these with Tables.
 	tx       *txn.Txn
@@ -29,15 +29,15 @@ type lengthState struct {
 	lastUsed *cachedRow
 }
 
-// newLengthState returns the length that a row describes. It does not add it to t, so first and
-// nth are unset until setLengths does that.
-func (t *Tables) newLengthState(row *pb.Keyspace) (*lengthState, error) {
+// newTier returns the length that a row describes. It does not add it to t, so first and
+// nth are unset until setTiers does that.
+func (t *Tables) newTier(row *pb.Keyspace) (*tier, error) {
 	perm, err := spacerow.Permutation(row)
 	if err != nil {
 		return nil, err
 	}
 
-	return &lengthState{
+	return &tier{
 		row:       row,
 		perm:      perm,
 		blocklist: keyspace.NewBlocklist(row.Blocklist),
@@ -50,39 +50,39 @@ func (t *Tables) newLengthState(row *pb.Keyspace) (*lengthState, error) {
 
 // describe returns an immutable description of the length, without its counters. Other packages
 // and goroutines use it instead of the row, which commands keep changing.
-func (l *lengthState) describe() spacerow.Length {
-	return spacerow.Length{
-		ID:         l.row.Id,
-		Perm:       l.perm,
-		Blocklist:  l.blocklist,
-		Redeemable: l.row.Redeemable,
-		Standalone: l.row.Standalone,
-		Restricted: l.row.Restricted,
-		Retired:    l.row.Retired,
+func (tr *tier) describe() spacerow.Tier {
+	return spacerow.Tier{
+		ID:         tr.row.Id,
+		Perm:       tr.perm,
+		Blocklist:  tr.blocklist,
+		Redeemable: tr.row.Redeemable,
+		Standalone: tr.row.Standalone,
+		Restricted: tr.row.Restricted,
+		Retired:    tr.row.Retired,
 	}
 }
 
 // describeAll returns the description of each length.
-func describeAll(lengths []*lengthState) []spacerow.Length {
-	described := make([]spacerow.Length, len(lengths))
-	for i, length := range lengths {
-		described[i] = length.describe()
+func describeAll(tiers []*tier) []spacerow.Tier {
+	described := make([]spacerow.Tier, len(tiers))
+	for i, tier := range tiers {
+		described[i] = tier.describe()
 	}
 	return described
 }
 
 // isAllGenerated reports whether the high-water mark has reached the end of the length.
-func (l *lengthState) isAllGenerated() bool { return l.row.HighWaterMark == l.perm.Size() }
+func (tr *tier) isAllGenerated() bool { return tr.row.HighWaterMark == tr.perm.Size() }
 
 // isClaimingAliases reports whether some links have yet to be searched for aliases that are keys
 // of this length. Until then, an unused key may have a link.
-func (l *lengthState) isClaimingAliases() bool { return l.row.ClaimFrom != "" }
+func (tr *tier) isClaimingAliases() bool { return tr.row.ClaimFrom != "" }
 
 // expect stops the machine if ok is false: the key tables contradict each other about a run, and
 // continuing could issue a key twice. found says what the positions are instead.
-func (l *lengthState) expect(ok bool, run keyspace.Run, found string) {
+func (tr *tier) expect(ok bool, run keyspace.Run, found string) {
 	if !ok {
-		l.tx.Fail(fmt.Errorf("%w: positions %d to %d of %q are %s",
-			schema.ErrDamaged, run.From, run.To-1, l.row.Name, found))
+		tr.tx.Fail(fmt.Errorf("%w: positions %d to %d of %q are %s",
+			schema.ErrDamaged, run.From, run.To-1, tr.row.Name, found))
 	}
 }
