@@ -5,13 +5,13 @@ var redemptions = []bug{
 	{
 		name:    "code-redeemed-too-often",
 		words:   "a code without a use left is redeemed",
-		edits:   []edit{{"fsm/internal/core/codes/rows.go", "	case usesLeft(take, use) == 0:\n", "	case use.Redemptions > take.Uses:\n"}},
+		edits:   []edit{{"fsm/internal/core/codes/rows.go", "	case usesLeft(batch, use) == 0:\n", "	case use.Redemptions > batch.Uses:\n"}},
 		profile: "kills",
 	},
 	{
 		name:    "code-redeemed-early",
 		words:   "a code is redeemed before the start of its batch",
-		edits:   []edit{{"fsm/internal/core/codes/rows.go", "	case clock < take.NotBefore:\n", "	case false:\n"}},
+		edits:   []edit{{"fsm/internal/core/codes/rows.go", "	case clock < batch.NotBefore:\n", "	case false:\n"}},
 		profile: "kills",
 	},
 	{

@@ -35,9 +35,9 @@ func Report(rows schema.Reader, first *pb.Keyspace) *pb.CodeReport {
 		rows.Scan(store.Codes, rowPrefix(kind, first.Id), rowPrefix(kind, first.Id+1), visit)
 	}
 
-	for _, kind := range []byte{takeRows, useRows} {
+	for _, kind := range []byte{batchRows, useRows} {
 		scan(kind, func(key, value []byte) bool {
-			isChanged := isRevokedOrUndone(key, value) || kind == takeRows && hasLaterChange(value, nil)
+			isChanged := isRevokedOrUndone(key, value) || kind == batchRows && hasLaterChange(value, nil)
 			if isChanged {
 				report.Rows = append(report.Rows, &pb.CodeRow{Key: bytes.Clone(key), Value: bytes.Clone(value)})
 			}
@@ -88,7 +88,7 @@ func (l *ledger) hasRedemption(row *pb.CodeRow) bool {
 // lacks is [Reader.Lacks] for one well-formed row.
 func (l *ledger) lacks(row *pb.CodeRow) bool {
 	switch kind := row.Key[0]; kind {
-	case takeRows:
+	case batchRows:
 		own := &pb.Take{}
 		value, ok := l.rows.Get(store.Codes, row.Key)
 		return ok && proto.Unmarshal(value, own) == nil && own.RevokedAt == 0 && isNewer(row.Key, row.Value, value)

@@ -52,7 +52,7 @@ func (d *driver) expect(want pb.Code, command func() *pb.Result) *pb.Result {
 	})
 }
 
-func (d *driver) take(want pb.Code, op *pb.TakeCodes) *pb.Result {
+func (d *driver) batch(want pb.Code, op *pb.TakeCodes) *pb.Result {
 	return d.expect(want, func() *pb.Result { return d.table.Take(op) })
 }
 
@@ -80,7 +80,7 @@ const (
 
 func TestEachReferenceUsesACodeOnce(t *testing.T) {
 	d := newDriver(t)
-	d.take(ok, &pb.TakeCodes{Count: 3, Uses: 2})
+	d.batch(ok, &pb.TakeCodes{Count: 3, Uses: 2})
 	d.change(pb.Code_CODE_NOT_ISSUED, redeem, 3, "a")
 	d.change(pb.Code_INVALID, redeem, 0, "")
 	txntest.Equal(t, d.change(ok, redeem, 0, "a").UsesLeft, 1)
@@ -100,17 +100,17 @@ func TestEachReferenceUsesACodeOnce(t *testing.T) {
 
 func TestARevokedCodeCountsOnce(t *testing.T) {
 	d := newDriver(t)
-	first := d.take(ok, &pb.TakeCodes{Count: 3, Owner: "ann"}).Take
-	d.take(ok, &pb.TakeCodes{Count: 2})
-	revokeTake := func(want pb.Code, as string) {
+	first := d.batch(ok, &pb.TakeCodes{Count: 3, Owner: "ann"}).Take
+	d.batch(ok, &pb.TakeCodes{Count: 2})
+	revokeBatch := func(want pb.Code, as string) {
 		d.expect(want, func() *pb.Result { return d.table.RevokeTake(&pb.RevokeTake{Take: first, As: as}) })
 	}
 	d.change(ok, revoke, 0, "")
 	d.change(ok, revoke, 0, "")
-	revokeTake(pb.Code_NOT_OWNER, "bob")
+	revokeBatch(pb.Code_NOT_OWNER, "bob")
 	txntest.Equal(t, d.counts(), [4]uint64{5, 0, 1, 0})
-	revokeTake(ok, "ann")
-	revokeTake(ok, "")
+	revokeBatch(ok, "ann")
+	revokeBatch(ok, "")
 	d.change(ok, revoke, 1, "")
 	txntest.Equal(t, d.counts(), [4]uint64{5, 0, 3, 0})
 	d.change(pb.Code_CODE_REVOKED, redeem, 2, "a")
@@ -119,8 +119,8 @@ func TestARevokedCodeCountsOnce(t *testing.T) {
 
 func TestExpiryAndSuspension(t *testing.T) {
 	d := newDriver(t)
-	d.take(pb.Code_LINK_TIMES, &pb.TakeCodes{Count: 1, ExpiresAt: d.Now})
-	d.take(ok, &pb.TakeCodes{Count: 3, Ttl: 10})
+	d.batch(pb.Code_LINK_TIMES, &pb.TakeCodes{Count: 1, ExpiresAt: d.Now})
+	d.batch(ok, &pb.TakeCodes{Count: 3, Ttl: 10})
 	d.Now += 9
 	d.change(ok, redeem, 0, "a")
 	d.expect(ok, func() *pb.Result {
@@ -141,7 +141,7 @@ func TestExpiryAndSuspension(t *testing.T) {
 
 func TestCodesWithManyUsesHaveShortAnswers(t *testing.T) {
 	d := newDriver(t)
-	d.take(ok, &pb.TakeCodes{Count: 1, Uses: 1_000_000})
+	d.batch(ok, &pb.TakeCodes{Count: 1, Uses: 1_000_000})
 	for i := range 250 {
 		d.change(ok, redeem, 0, fmt.Sprint(i))
 	}

@@ -37,19 +37,19 @@ type ledger struct {
 type countedID struct {
 	kind  byte
 	space uint32
-	take  uint64
+	batch uint64
 	label string
 }
 
-func takeID(space uint32, take uint64) countedID {
-	return countedID{kind: takeRows, space: space, take: take}
+func batchID(space uint32, batch uint64) countedID {
+	return countedID{kind: batchRows, space: space, batch: batch}
 }
 
 // key returns the row's key in the table codes. The row of a whole key space has no label, so its
 // key is only the prefix.
 func (id countedID) key() []byte {
-	if id.kind == takeRows {
-		return binary.BigEndian.AppendUint64(rowPrefix(takeRows, id.space), id.take)
+	if id.kind == batchRows {
+		return binary.BigEndian.AppendUint64(rowPrefix(batchRows, id.space), id.batch)
 	}
 	return append(rowPrefix(id.kind, id.space), id.label...)
 }
@@ -137,19 +137,19 @@ func (l *ledger) spaceToChange(id uint32) *pb.CodeSpace {
 	return loadToChange[pb.CodeSpace](l, countedID{kind: spaceRows, space: id})
 }
 
-// takeToChange returns the row of a take, and has flush write it.
-func (l *ledger) takeToChange(space uint32, id uint64) *pb.Take {
-	return loadToChange[pb.Take](l, takeID(space, id))
+// batchToChange returns the row of a take, and has flush write it.
+func (l *ledger) batchToChange(space uint32, id uint64) *pb.Take {
+	return loadToChange[pb.Take](l, batchID(space, id))
 }
 
 // take returns the row of a take, or nil if there is no such take. All callers share the row until
-// flush, which writes it only if takeToChange has marked it.
-func (l *ledger) take(space uint32, id uint64) *pb.Take {
-	take := load[pb.Take](l, takeID(space, id)).row.(*pb.Take)
-	if take.Id == 0 {
+// flush, which writes it only if batchToChange has marked it.
+func (l *ledger) batch(space uint32, id uint64) *pb.Take {
+	batch := load[pb.Take](l, batchID(space, id)).row.(*pb.Take)
+	if batch.Id == 0 {
 		return nil
 	}
-	return take
+	return batch
 }
 
 // runBefore returns the last run that starts at or before a code, or an empty run. A run is a range
@@ -164,11 +164,11 @@ func (l *ledger) runBefore(id codeID) run {
 	row := &pb.CodeRun{}
 	l.fail(proto.Unmarshal(value, row))
 	start, _ := decodeID(key, prefixSize)
-	return run{tier: id.tier, Run: keyspace.Run{From: start.pos, To: row.To}, take: row.Take}
+	return run{tier: id.tier, Run: keyspace.Run{From: start.pos, To: row.To}, batch: row.Take}
 }
 
 // changeCounts applies change to the counts of a take, of its label and of its key space.
-func (l *ledger) changeCounts(space uint32, take *pb.Take, change func(*pb.CodeCounts)) {
+func (l *ledger) changeCounts(space uint32, batch *pb.Take, change func(*pb.CodeCounts)) {
 	spaceRow := l.spaceToChange(space)
 	if spaceRow.Counts == nil {
 		spaceRow.Counts = &pb.CodeCounts{}
@@ -176,34 +176,34 @@ func (l *ledger) changeCounts(space uint32, take *pb.Take, change func(*pb.CodeC
 	change(spaceRow.Counts)
 
 	// take is the loaded row itself, so this only marks it for flush.
-	l.takeToChange(space, take.Id)
-	if take.Counts == nil {
-		take.Counts = &pb.CodeCounts{}
+	l.batchToChange(space, batch.Id)
+	if batch.Counts == nil {
+		batch.Counts = &pb.CodeCounts{}
 	}
-	change(take.Counts)
+	change(batch.Counts)
 
-	label := countedID{kind: labelRows, space: space, label: take.Label}
+	label := countedID{kind: labelRows, space: space, label: batch.Label}
 	change(loadToChange[pb.CodeCounts](l, label))
 }
 
-// addTake adds a take with this number of issued codes, and returns its row. It copies the id,
+// addBatch adds a take with this number of issued codes, and returns its row. It copies the id,
 // owner, label, uses, creation time, start and expiry from template. If template comes from a
-// backup, it also has counts, and perhaps a revocation or times of changes. addTake ignores these,
+// backup, it also has counts, and perhaps a revocation or times of changes. addBatch ignores these,
 // because a Merger applies the changes behind them one by one.
-func (l *ledger) addTake(space uint32, template *pb.Take, issued uint64) *pb.Take {
-	take := l.takeToChange(space, template.Id)
-	take.Id = template.Id
-	take.Owner = template.Owner
-	take.Label = template.Label
-	take.Uses = template.Uses
-	take.CreatedAt = template.CreatedAt
-	take.NotBefore = template.NotBefore
-	take.ExpiresAt = template.ExpiresAt
+func (l *ledger) addBatch(space uint32, template *pb.Take, issued uint64) *pb.Take {
+	batch := l.batchToChange(space, template.Id)
+	batch.Id = template.Id
+	batch.Owner = template.Owner
+	batch.Label = template.Label
+	batch.Uses = template.Uses
+	batch.CreatedAt = template.CreatedAt
+	batch.NotBefore = template.NotBefore
+	batch.ExpiresAt = template.ExpiresAt
 
-	l.changeCounts(space, take, func(counts *pb.CodeCounts) { counts.Issued += issued })
+	l.changeCounts(space, batch, func(counts *pb.CodeCounts) { counts.Issued += issued })
 	spaceRow := l.spaceToChange(space)
-	spaceRow.LastTake = max(spaceRow.LastTake, take.Id)
-	return take
+	spaceRow.LastTake = max(spaceRow.LastTake, batch.Id)
+	return batch
 }
 
 // addRun records that a take has issued the positions from first up to row.To.
@@ -213,22 +213,22 @@ func (l *ledger) addRun(first codeID, row *pb.CodeRun) { l.put(first.key(runRows
 // codes has a row yet. That saves the first redemption of each code a lookup in the store.
 func (l *ledger) issueRun(space uint32, issued run) {
 	first := codeID{space: space, tier: issued.tier, pos: issued.From}
-	l.addRun(first, &pb.CodeRun{To: issued.To, Take: issued.take})
+	l.addRun(first, &pb.CodeRun{To: issued.To, Take: issued.batch})
 
 	issued.hasRow = make([]uint64, (issued.Len()+63)/64)
 	l.runs.add(issued)
 }
 
-// revokeTake revokes all codes of a take by setting RevokedAt in its row; their own rows do not
+// revokeBatch revokes all codes of a take by setting RevokedAt in its row; their own rows do not
 // change. It returns false if the take was revoked already.
-func (l *ledger) revokeTake(space uint32, take *pb.Take, at int64) bool {
-	if take.RevokedAt != 0 {
+func (l *ledger) revokeBatch(space uint32, batch *pb.Take, at int64) bool {
+	if batch.RevokedAt != 0 {
 		return false
 	}
 
-	notYetRevoked := take.Counts.GetIssued() - take.Counts.GetRevoked()
-	l.changeCounts(space, take, func(counts *pb.CodeCounts) { counts.Revoked += notYetRevoked })
-	take.RevokedAt = at
+	notYetRevoked := batch.Counts.GetIssued() - batch.Counts.GetRevoked()
+	l.changeCounts(space, batch, func(counts *pb.CodeCounts) { counts.Revoked += notYetRevoked })
+	batch.RevokedAt = at
 	return true
 }
 
@@ -236,13 +236,13 @@ func (l *ledger) revokeTake(space uint32, take *pb.Take, at int64) bool {
 type issuedCode struct {
 	codeID
 	run    run
-	take   *pb.Take
+	batch  *pb.Take
 	use    *pb.CodeUse
 	hasRow bool // whether use is stored; a code without that row has no redemptions
 }
 
 // isRevoked reports whether the code or its whole take is revoked.
-func (c *issuedCode) isRevoked() bool { return c.use.Revoked || c.take.RevokedAt != 0 }
+func (c *issuedCode) isRevoked() bool { return c.use.Revoked || c.batch.RevokedAt != 0 }
 
 // code returns the code with this id, or nil if no take has its position. It does not check for
 // blocked words: a key with one can lie in a run although it was never issued, so the caller must
@@ -257,12 +257,12 @@ func (l *ledger) code(id codeID) *issuedCode {
 		l.runs.add(run)
 	}
 
-	take := l.take(id.space, run.take)
-	if take == nil {
+	batch := l.batch(id.space, run.batch)
+	if batch == nil {
 		return nil
 	}
 
-	code := &issuedCode{codeID: id, run: run, take: take, use: &pb.CodeUse{}}
+	code := &issuedCode{codeID: id, run: run, batch: batch, use: &pb.CodeUse{}}
 	code.hasRow = run.mayHaveRow(id.pos) && l.read(id.key(useRows), code.use)
 	return code
 }
@@ -298,9 +298,9 @@ func (l *ledger) putUse(code *issuedCode) {
 // counts.Redeemed counts the codes that have no use left, so only the last use raises it.
 func (l *ledger) redeem(code *issuedCode, reference string, redemption *pb.Redemption) {
 	code.use.Redemptions++
-	l.changeCounts(code.space, code.take, func(counts *pb.CodeCounts) {
+	l.changeCounts(code.space, code.batch, func(counts *pb.CodeCounts) {
 		counts.Redemptions++
-		if code.use.Redemptions == code.take.Uses {
+		if code.use.Redemptions == code.batch.Uses {
 			counts.Redeemed++
 		}
 	})
@@ -309,9 +309,9 @@ func (l *ledger) redeem(code *issuedCode, reference string, redemption *pb.Redem
 	l.add(code.redemptionKey(reference), l.encode(redemption))
 
 	// The index by time has the take and its label, so that a list can filter by the label.
-	takeAndLabel := binary.BigEndian.AppendUint64(l.scratch[:0], code.take.Id)
-	takeAndLabel = append(takeAndLabel, code.take.Label...)
-	l.add(code.timeKey(redemption.Time, reference), takeAndLabel)
+	batchAndLabel := binary.BigEndian.AppendUint64(l.scratch[:0], code.batch.Id)
+	batchAndLabel = append(batchAndLabel, code.batch.Label...)
+	l.add(code.timeKey(redemption.Time, reference), batchAndLabel)
 }
 
 // undo marks a reference as undone at a time. redemption is its row, which must not be undone
@@ -319,9 +319,9 @@ func (l *ledger) redeem(code *issuedCode, reference string, redemption *pb.Redem
 // code, and the new row keeps it from doing so later.
 func (l *ledger) undo(code *issuedCode, reference string, redemption *pb.Redemption, at int64) {
 	if redemption != nil {
-		l.changeCounts(code.space, code.take, func(counts *pb.CodeCounts) {
+		l.changeCounts(code.space, code.batch, func(counts *pb.CodeCounts) {
 			counts.Redemptions--
-			if code.use.Redemptions == code.take.Uses {
+			if code.use.Redemptions == code.batch.Uses {
 				counts.Redeemed--
 			}
 		})
@@ -341,19 +341,19 @@ func (l *ledger) revoke(code *issuedCode) bool {
 	}
 
 	code.use.Revoked = true
-	l.changeCounts(code.space, code.take, func(counts *pb.CodeCounts) { counts.Revoked++ })
+	l.changeCounts(code.space, code.batch, func(counts *pb.CodeCounts) { counts.Revoked++ })
 	l.putUse(code)
 	return true
 }
 
-// skippedTakeIDs is the number of ids that a key space skips after log entries were lost. Ids
+// skippedBatchIDs is the number of ids that a key space skips after log entries were lost. Ids
 // are timestamps, so this only matters if a wrong clock has moved them ahead.
-const skippedTakeIDs = 1_000_000
+const skippedBatchIDs = 1_000_000
 
 // suspend makes a key space refuse new redemptions after log entries were lost. It also skips the
 // ids that lost takes may have had.
 func (l *ledger) suspend(space uint32) {
 	spaceRow := l.spaceToChange(space)
 	spaceRow.RedemptionsLost = true
-	spaceRow.LastTake += skippedTakeIDs
+	spaceRow.LastTake += skippedBatchIDs
 }

@@ -56,9 +56,9 @@ type ListPage struct {
 }
 
 // List returns a page of the issued codes. It looks at no more than maxScanned runs and positions,
-// so a short or even an empty page need not be the last. isUnknownTake reports that q.Take names
+// so a short or even an empty page need not be the last. isUnknownBatch reports that q.Take names
 // no batch.
-func (r Reader) List(q ListQuery) (_ ListPage, isUnknownTake bool, err error) {
+func (r Reader) List(q ListQuery) (_ ListPage, isUnknownBatch bool, err error) {
 	// The id of its first tier identifies the whole key space.
 	space := r.tiers[0].ID
 	start := codeID{space: space}
@@ -68,8 +68,8 @@ func (r Reader) List(q ListQuery) (_ ListPage, isUnknownTake bool, err error) {
 
 	list := lister{query: q, tiers: r.tiers}
 	err = r.view(func(rows *viewRows, l *ledger) {
-		isUnknownTake = q.Take != 0 && l.take(space, q.Take) == nil
-		if isUnknownTake {
+		isUnknownBatch = q.Take != 0 && l.batch(space, q.Take) == nil
+		if isUnknownBatch {
 			return
 		}
 
@@ -81,7 +81,7 @@ func (r Reader) List(q ListQuery) (_ ListPage, isUnknownTake bool, err error) {
 		list.clock = cluster.Clock
 		list.fill(start)
 	})
-	return list.page, isUnknownTake, err
+	return list.page, isUnknownBatch, err
 }
 
 // lister fills one page of codes from one committed state.
@@ -118,28 +118,28 @@ func (l *lister) fill(start codeID) {
 
 		l.scanned++
 		l.ledger.fail(proto.Unmarshal(value, row))
-		if take := l.selectedTake(next.space, row.Take); take != nil {
-			l.addRun(next, row.To, take)
+		if batch := l.selectedBatch(next.space, row.Take); batch != nil {
+			l.addRun(next, row.To, batch)
 		}
 		return l.page.Next == ""
 	})
 }
 
-// selectedTake returns the batch with this id, or nil if the query does not select it.
-func (l *lister) selectedTake(space uint32, id uint64) *pb.Take {
+// selectedBatch returns the batch with this id, or nil if the query does not select it.
+func (l *lister) selectedBatch(space uint32, id uint64) *pb.Take {
 	if l.query.Take != 0 && l.query.Take != id {
 		return nil
 	}
 
-	take := l.ledger.take(space, id)
-	if l.query.Label != "" && l.query.Label != take.GetLabel() {
+	batch := l.ledger.batch(space, id)
+	if l.query.Label != "" && l.query.Label != batch.GetLabel() {
 		return nil
 	}
-	return take
+	return batch
 }
 
 // addRun adds the codes of a batch from next up to the position end, or as many as fit.
-func (l *lister) addRun(next codeID, end uint64, take *pb.Take) {
+func (l *lister) addRun(next codeID, end uint64, batch *pb.Take) {
 	// A tier is unknown if it was added after the Reader was created. Its codes are newer than the
 	// request then.
 	at := slices.IndexFunc(l.tiers, func(tier spacerow.Tier) bool { return tier.ID == next.tier })
@@ -149,27 +149,27 @@ func (l *lister) addRun(next codeID, end uint64, take *pb.Take) {
 	tier := l.tiers[at]
 	end = min(end, tier.Perm.Size())
 
-	l.noteChange(take.NotBefore)
-	l.noteChange(take.ExpiresAt)
+	l.noteChange(batch.NotBefore)
+	l.noteChange(batch.ExpiresAt)
 
 	for next.pos < end {
 		if l.isFull() || l.scanned >= maxScanned {
 			l.endAt(next)
 			return
 		}
-		next.pos = l.addStep(tier, next, min(end, next.pos+listStep), take)
+		next.pos = l.addStep(tier, next, min(end, next.pos+listStep), batch)
 	}
 }
 
 // addStep is addRun for up to listStep positions. It returns the first position that it has not
 // looked at.
-func (l *lister) addStep(tier spacerow.Tier, first codeID, end uint64, take *pb.Take) uint64 {
+func (l *lister) addStep(tier spacerow.Tier, first codeID, end uint64, batch *pb.Take) uint64 {
 	step := keyspace.Run{From: first.pos, To: end}
 	keys := tier.Perm.AppendKeys(nil, step.From, step.Len())
 
 	// The counts save a scan for each unused batch. That matters if batches have one code each.
 	var uses map[uint64]*pb.CodeUse
-	if take.Counts.GetRedemptions() > 0 || take.Counts.GetRevoked() > 0 {
+	if batch.Counts.GetRedemptions() > 0 || batch.Counts.GetRevoked() > 0 {
 		uses = l.readUses(first, end)
 	}
 
@@ -179,7 +179,7 @@ func (l *lister) addStep(tier spacerow.Tier, first codeID, end uint64, take *pb.
 			break
 		}
 		if !tier.Blocklist.Blocks(key) {
-			l.addCode(key, take, uses[pos])
+			l.addCode(key, batch, uses[pos])
 		}
 		l.scanned++
 		pos++
@@ -191,20 +191,20 @@ func (l *lister) addStep(tier spacerow.Tier, first codeID, end uint64, take *pb.
 var untouched = &pb.CodeUse{}
 
 // addCode adds a code if the query selects its state. use is nil if the code has no row.
-func (l *lister) addCode(code []byte, take *pb.Take, use *pb.CodeUse) {
+func (l *lister) addCode(code []byte, batch *pb.Take, use *pb.CodeUse) {
 	if use == nil {
 		use = untouched
 	}
 
-	refusal := validity(take, use, l.clock)
+	refusal := validity(batch, use, l.clock)
 	if l.query.Refusal != nil && *l.query.Refusal != refusal {
 		return
 	}
 	l.page.Codes = append(l.page.Codes, Listed{
 		Code:     string(code),
 		Refusal:  refusal,
-		Take:     take,
-		UsesLeft: usesLeft(take, use),
+		Take:     batch,
+		UsesLeft: usesLeft(batch, use),
 	})
 }
 

@@ -26,7 +26,7 @@ import (
 func PendingKey(current schema.Reader, key, value []byte) []byte {
 	// Only takes, runs, uses and redemptions are merged. The counts and the index by time are
 	// derived from them.
-	if key[0] < takeRows || key[0] > redemptionRows {
+	if key[0] < batchRows || key[0] > redemptionRows {
 		return nil
 	}
 	if own, ok := current.Get(store.Codes, key); ok && !isNewer(key, value, own) {
@@ -44,7 +44,7 @@ func isNewer(key, theirs, own []byte) bool {
 	if bytes.Equal(theirs, own) {
 		return false
 	}
-	if key[0] == takeRows && hasLaterChange(theirs, own) {
+	if key[0] == batchRows && hasLaterChange(theirs, own) {
 		return true
 	}
 	return isRevokedOrUndone(key, theirs) && !isRevokedOrUndone(key, own)
@@ -64,9 +64,9 @@ func hasLaterChange(theirRow, ownRow []byte) bool {
 // redemption undone. Nothing reverses either.
 func isRevokedOrUndone(key, value []byte) bool {
 	switch key[0] {
-	case takeRows:
-		take := &pb.Take{}
-		return proto.Unmarshal(value, take) == nil && take.RevokedAt != 0
+	case batchRows:
+		batch := &pb.Take{}
+		return proto.Unmarshal(value, batch) == nil && batch.RevokedAt != 0
 	case useRows:
 		use := &pb.CodeUse{}
 		return proto.Unmarshal(value, use) == nil && use.Revoked
@@ -131,11 +131,11 @@ func (m *Merger) flushIfFull() {
 // merge applies a row of the backup, and reports whether that changed anything.
 func (m *Merger) merge(key, value []byte) (changed bool) {
 	kind := key[0]
-	if kind == takeRows {
+	if kind == batchRows {
 		theirs := &pb.Take{}
 		m.ledger.fail(proto.Unmarshal(value, theirs))
 		theirs.Id = binary.BigEndian.Uint64(key[prefixSize:])
-		return m.mergeTake(spaceOf(key), theirs)
+		return m.mergeBatch(spaceOf(key), theirs)
 	}
 
 	id, reference := decodeID(key, prefixSize)
@@ -178,18 +178,18 @@ func (m *Merger) mergeRun(first codeID, theirs *pb.CodeRun) (changed bool) {
 	return true
 }
 
-// mergeTake adds a take of the backup if the cluster lacks it, and adopts a revocation and later
+// mergeBatch adds a take of the backup if the cluster lacks it, and adopts a revocation and later
 // changes of the start and the expiry. It reports whether any of that was new.
-func (m *Merger) mergeTake(space uint32, theirs *pb.Take) (isNew bool) {
-	own := m.ledger.take(space, theirs.Id)
+func (m *Merger) mergeBatch(space uint32, theirs *pb.Take) (isNew bool) {
+	own := m.ledger.batch(space, theirs.Id)
 	if own == nil {
-		own = m.ledger.addTake(space, theirs, theirs.Counts.GetIssued())
+		own = m.ledger.addBatch(space, theirs, theirs.Counts.GetIssued())
 		isNew = true
 	}
 
 	startMoved := m.ledger.setStart(space, own, theirs.NotBefore, theirs.StartUpdatedAt)
 	expiryMoved := m.ledger.setExpiry(space, own, theirs.ExpiresAt, theirs.UpdatedAt)
-	revoked := theirs.RevokedAt != 0 && m.ledger.revokeTake(space, own, theirs.RevokedAt)
+	revoked := theirs.RevokedAt != 0 && m.ledger.revokeBatch(space, own, theirs.RevokedAt)
 	return isNew || startMoved || expiryMoved || revoked
 }
 

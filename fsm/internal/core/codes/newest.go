@@ -7,15 +7,15 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// scanTakesBack calls fn with the rows of a key space's takes, the newest first, until fn returns
+// scanBatchesBack calls fn with the rows of a key space's takes, the newest first, until fn returns
 // false. It begins at the cursor from, or at the newest take if that is "".
-func (v *viewRows) scanTakesBack(space uint32, from string, fn func(key, value []byte) bool) {
-	prefix := rowPrefix(takeRows, space)
-	keyOf := func(take uint64) []byte { return binary.BigEndian.AppendUint64(rowPrefix(takeRows, space), take) }
+func (v *viewRows) scanBatchesBack(space uint32, from string, fn func(key, value []byte) bool) {
+	prefix := rowPrefix(batchRows, space)
+	keyOf := func(batch uint64) []byte { return binary.BigEndian.AppendUint64(rowPrefix(batchRows, space), batch) }
 
 	upTo := keyOf(math.MaxUint64)
 	if from != "" {
-		upTo = append(rowPrefix(takeRows, space), from...)
+		upTo = append(rowPrefix(batchRows, space), from...)
 	}
 
 	// The store only scans forward, so each step is a search. No take has the id 0.

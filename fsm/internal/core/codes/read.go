@@ -68,9 +68,9 @@ func (r Reader) Space() (*pb.CodeSpace, error) {
 }
 
 // IsAllRevoked reports whether all codes of a batch are revoked, together or one by one.
-func (r Reader) IsAllRevoked(take uint64) (bool, error) {
+func (r Reader) IsAllRevoked(batch uint64) (bool, error) {
 	row := &pb.Take{}
-	err := schema.GetRow(r.db, store.Codes, takeID(r.tiers[0].ID, take).key(), row)
+	err := schema.GetRow(r.db, store.Codes, batchID(r.tiers[0].ID, batch).key(), row)
 	return row.Id != 0 && row.Counts.GetRevoked() >= row.Counts.GetIssued(), err
 }
 
@@ -114,9 +114,9 @@ func (r Reader) Verify(text string) (State, error) {
 		cluster := &pb.ClusterState{}
 		l.fail(schema.ReadRow(rows, store.Meta, schema.StateKey, cluster))
 
-		state.Take = code.take
-		state.UsesLeft = usesLeft(code.take, code.use)
-		state.Refusal = validity(code.take, code.use, cluster.Clock)
+		state.Take = code.batch
+		state.UsesLeft = usesLeft(code.batch, code.use)
+		state.Refusal = validity(code.batch, code.use, cluster.Clock)
 		state.Suspended = l.space(id.space).RedemptionsLost
 		state.Redemptions = redemptionsOf(rows, l, code, spelling)
 	})
@@ -143,8 +143,8 @@ func redemptionsOf(rows *viewRows, l *ledger, code *issuedCode, spelling string)
 				Redemption: row,
 				Code:       spelling,
 				Reference:  string(key[prefixSize+codeIDSize:]),
-				Take:       code.take.Id,
-				Label:      code.take.Label,
+				Take:       code.batch.Id,
+				Label:      code.batch.Label,
 			})
 		}
 
@@ -216,8 +216,8 @@ func (r Reader) page(kind byte, q Query, add func(l *ledger, key, value []byte) 
 			return true
 		}
 
-		if kind == takeRows && q.NewestFirst {
-			rows.scanTakesBack(space, q.From, visit)
+		if kind == batchRows && q.NewestFirst {
+			rows.scanBatchesBack(space, q.From, visit)
 		} else {
 			rows.Scan(store.Codes, from, to, visit)
 		}
@@ -227,17 +227,17 @@ func (r Reader) page(kind byte, q Query, add func(l *ledger, key, value []byte) 
 }
 
 // Takes returns a page of takes, by default the oldest first, and Query.From for the next one.
-func (r Reader) Takes(q Query) (takes []*pb.Take, next string, err error) {
-	next, err = r.page(takeRows, q, func(l *ledger, _, value []byte) bool {
-		take := &pb.Take{}
-		l.fail(proto.Unmarshal(value, take))
-		if q.Label != "" && take.Label != q.Label {
+func (r Reader) Takes(q Query) (batches []*pb.Take, next string, err error) {
+	next, err = r.page(batchRows, q, func(l *ledger, _, value []byte) bool {
+		batch := &pb.Take{}
+		l.fail(proto.Unmarshal(value, batch))
+		if q.Label != "" && batch.Label != q.Label {
 			return false
 		}
-		takes = append(takes, take)
+		batches = append(batches, batch)
 		return true
 	})
-	return takes, next, err
+	return batches, next, err
 }
 
 // Label is a label with the counts of its codes.

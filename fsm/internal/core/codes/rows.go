@@ -16,7 +16,7 @@ import (
 const (
 	spaceRows      byte = iota // key space                                pb.CodeSpace
 	labelRows                  // key space, label                         pb.CodeCounts
-	takeRows                   // key space, take (8)                      pb.Take
+	batchRows                  // key space, take (8)                      pb.Take
 	runRows                    // key space, length, first position (8)    pb.CodeRun
 	useRows                    // key space, length, position              pb.CodeUse
 	redemptionRows             // key space, length, position, reference   pb.Redemption
@@ -98,7 +98,7 @@ func Check(key, value []byte) error {
 	case labelRows:
 		row = &pb.CodeCounts{}
 		keyFits = afterPrefix <= MaxLabel
-	case takeRows:
+	case batchRows:
 		row = &pb.Take{}
 		keyFits = afterPrefix == 8
 	case runRows:
@@ -147,15 +147,15 @@ func locate(tiers []spacerow.Tier, text string) (_ codeID, code string, refused 
 // why not. Redeeming and verifying share these rules. The replicated clock stands still without
 // writes, so Node.VerifyCode advances it if a code has started or expired by the node's own clock.
 // A new rule that depends on the clock needs the same there.
-func validity(take *pb.Take, use *pb.CodeUse, clock int64) pb.Code {
+func validity(batch *pb.Take, use *pb.CodeUse, clock int64) pb.Code {
 	switch {
-	case use.Revoked || take.RevokedAt != 0:
+	case use.Revoked || batch.RevokedAt != 0:
 		return pb.Code_CODE_REVOKED
-	case usesLeft(take, use) == 0:
+	case usesLeft(batch, use) == 0:
 		return pb.Code_CODE_REDEEMED
-	case take.ExpiresAt != 0 && take.ExpiresAt <= clock:
+	case batch.ExpiresAt != 0 && batch.ExpiresAt <= clock:
 		return pb.Code_CODE_EXPIRED
-	case clock < take.NotBefore:
+	case clock < batch.NotBefore:
 		return pb.Code_CODE_NOT_YET
 	}
 	return pb.Code_OK
@@ -163,6 +163,6 @@ func validity(take *pb.Take, use *pb.CodeUse, clock int64) pb.Code {
 
 // usesLeft returns how often a code can still be redeemed. After a merge, it may have more
 // redemptions than uses.
-func usesLeft(take *pb.Take, use *pb.CodeUse) uint64 {
-	return take.Uses - min(take.Uses, use.Redemptions)
+func usesLeft(batch *pb.Take, use *pb.CodeUse) uint64 {
+	return batch.Uses - min(batch.Uses, use.Redemptions)
 }

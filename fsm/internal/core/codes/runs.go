@@ -11,7 +11,7 @@ import (
 type run struct {
 	tier uint32 // the id of the length
 	keyspace.Run
-	take uint64
+	batch uint64
 	// hasRow has one bit per position, which is set if the code has a row. It is nil unless
 	// this process has applied the take.
 	hasRow []uint64

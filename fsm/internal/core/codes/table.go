@@ -104,7 +104,7 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	// The id of its first length identifies the whole key space.
 	space := tiers[0].ID
 	terms := &pb.Take{
-		Id:        t.nextTakeID(space),
+		Id:        t.nextBatchID(space),
 		Owner:     op.Owner,
 		Label:     op.Label,
 		Uses:      max(op.Uses, 1),
@@ -112,9 +112,9 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 		NotBefore: op.NotBefore,
 		ExpiresAt: expiresAt,
 	}
-	t.ledger.addTake(space, terms, result.Count)
+	t.ledger.addBatch(space, terms, result.Count)
 	for _, span := range spans {
-		t.ledger.issueRun(space, run{tier: last.ID, Run: span, take: terms.Id})
+		t.ledger.issueRun(space, run{tier: last.ID, Run: span, batch: terms.Id})
 	}
 
 	result.Take = terms.Id
@@ -125,9 +125,9 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	return result
 }
 
-// nextTakeID returns the id of a new take. It is based on the time in microseconds, so that it is
+// nextBatchID returns the id of a new take. It is based on the time in microseconds, so that it is
 // not reused after a rollback of the log.
-func (t *Table) nextTakeID(space uint32) uint64 {
+func (t *Table) nextBatchID(space uint32) uint64 {
 	return max(t.ledger.space(space).LastTake+1, uint64(t.now())*1000)
 }
 
@@ -208,7 +208,7 @@ func (t *Table) Change(op *pb.ChangeCode) *pb.Result {
 		return &pb.Result{Code: pb.Code_CODE_NOT_ISSUED}
 	}
 
-	change := &pb.CodeChange{Code: spelling, Take: code.take.Id, Label: code.take.Label}
+	change := &pb.CodeChange{Code: spelling, Take: code.batch.Id, Label: code.batch.Label}
 	// Replayed tells the client that it has made a retry. Older command sets do not set it here.
 	replayed := t.tx.Uses(cmdset.CodeReplays) && t.isDone(op, code)
 	switch op.Action {
@@ -240,8 +240,8 @@ func isWellFormed(op *pb.ChangeCode) bool {
 // code of a revoked take counts as a retry too, except in command sets before RevokeReplays.
 func (t *Table) isDone(op *pb.ChangeCode, code *issuedCode) bool {
 	if op.Action == pb.ChangeCode_REVOKE {
-		revokedWithTake := code.take.RevokedAt != 0 && t.tx.Uses(cmdset.RevokeReplays)
-		return code.use.Revoked || revokedWithTake
+		revokedWithBatch := code.batch.RevokedAt != 0 && t.tx.Uses(cmdset.RevokeReplays)
+		return code.use.Revoked || revokedWithBatch
 	}
 
 	earlier := t.ledger.redemption(code, op.Reference)
@@ -270,7 +270,7 @@ func (t *Table) redeem(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChang
 		return pb.Code_OK
 	}
 
-	if why := validity(code.take, code.use, t.tx.State.Clock); why != pb.Code_OK {
+	if why := validity(code.batch, code.use, t.tx.State.Clock); why != pb.Code_OK {
 		return why
 	}
 	if t.ledger.space(code.space).RedemptionsLost {
@@ -278,7 +278,7 @@ func (t *Table) redeem(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChang
 	}
 
 	change.Time = t.now()
-	change.UsesLeft = usesLeft(code.take, code.use) - 1
+	change.UsesLeft = usesLeft(code.batch, code.use) - 1
 	redemption := &pb.Redemption{Time: change.Time, UsesLeft: change.UsesLeft}
 	if t.tx.Uses(cmdset.UnconfirmedRedemptions) {
 		// After a recovery, the index tells whether the redemption is known to be committed (see
@@ -302,7 +302,7 @@ func (t *Table) undo(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChange)
 	}
 
 	change.Time = redemption.GetTime()
-	change.UsesLeft = usesLeft(code.take, code.use)
+	change.UsesLeft = usesLeft(code.batch, code.use)
 	if !isRetry && redemption != nil {
 		t.listener(pb.WebhookEvent_CODE_UNDONE, op, change)
 	}
@@ -317,17 +317,17 @@ func (t *Table) RevokeTake(op *pb.RevokeTake) *pb.Result {
 	}
 
 	// The id of its first length identifies the whole key space.
-	take := t.ledger.take(tiers[0].ID, op.Take)
-	if take == nil {
+	batch := t.ledger.batch(tiers[0].ID, op.Take)
+	if batch == nil {
 		return refusal.New(pb.Code_TAKE_NOT_FOUND, "%d", op.Take)
 	}
-	if op.As != "" && op.As != take.Owner {
+	if op.As != "" && op.As != batch.Owner {
 		return &pb.Result{Code: pb.Code_NOT_OWNER}
 	}
 
-	isFirst := t.ledger.revokeTake(tiers[0].ID, take, t.now())
+	isFirst := t.ledger.revokeBatch(tiers[0].ID, batch, t.now())
 	replayed := !isFirst && t.tx.Uses(cmdset.RevokeReplays)
-	return &pb.Result{Count: take.Counts.GetIssued(), Replayed: replayed}
+	return &pb.Result{Count: batch.Counts.GetIssued(), Replayed: replayed}
 }
 
 // SuspendAll makes all redeemable key spaces refuse new redemptions until [Table.Resume]. A

@@ -19,19 +19,19 @@ func (t *Table) UpdateTake(op *pb.UpdateTake) *pb.Result {
 
 	// The id of its first length identifies the whole key space.
 	space := tiers[0].ID
-	take := t.ledger.take(space, op.Take)
-	if take == nil {
+	batch := t.ledger.batch(space, op.Take)
+	if batch == nil {
 		return refusal.New(pb.Code_TAKE_NOT_FOUND, "%d", op.Take)
 	}
-	if take.RevokedAt != 0 {
+	if batch.RevokedAt != 0 {
 		return &pb.Result{Code: pb.Code_CODE_REVOKED}
 	}
 
-	notBefore := take.NotBefore
+	notBefore := batch.NotBefore
 	schema.Patch(&notBefore, op.NotBefore)
 	expiresAt, ttl := op.ExpiresAt, op.Ttl
 	if op.KeepExpiry {
-		expiresAt, ttl = take.ExpiresAt, 0
+		expiresAt, ttl = batch.ExpiresAt, 0
 	}
 	expiresAt, refused = t.expiry(notBefore, expiresAt, ttl)
 	if refused != nil {
@@ -40,12 +40,12 @@ func (t *Table) UpdateTake(op *pb.UpdateTake) *pb.Result {
 
 	// A restore keeps the later change, so the time must rise even if the leader's clock is behind.
 	if op.NotBefore != nil {
-		t.ledger.setStart(space, take, notBefore, max(t.now(), take.StartUpdatedAt+1))
+		t.ledger.setStart(space, batch, notBefore, max(t.now(), batch.StartUpdatedAt+1))
 	}
 	if !op.KeepExpiry {
-		t.ledger.setExpiry(space, take, expiresAt, max(t.now(), take.UpdatedAt+1))
+		t.ledger.setExpiry(space, batch, expiresAt, max(t.now(), batch.UpdatedAt+1))
 	}
-	return &pb.Result{Count: take.Counts.GetIssued(), NotBefore: notBefore, ExpiresAt: expiresAt}
+	return &pb.Result{Count: batch.Counts.GetIssued(), NotBefore: notBefore, ExpiresAt: expiresAt}
 }
 
 // expiry returns when codes expire: ttl milliseconds from now if that is not 0, and otherwise at
@@ -69,12 +69,12 @@ func (t *Table) expiry(notBefore, expiresAt, ttl int64) (int64, *pb.Result) {
 
 // setExpiry changes the expiry of a take. It returns false, and changes nothing, unless
 // updatedAt is later than the expiry's last change, so a merge keeps the later of two changes.
-func (l *ledger) setExpiry(space uint32, take *pb.Take, expiresAt, updatedAt int64) bool {
-	if updatedAt <= take.UpdatedAt {
+func (l *ledger) setExpiry(space uint32, batch *pb.Take, expiresAt, updatedAt int64) bool {
+	if updatedAt <= batch.UpdatedAt {
 		return false
 	}
 
-	row := l.takeToChange(space, take.Id)
+	row := l.batchToChange(space, batch.Id)
 	row.ExpiresAt = expiresAt
 	row.UpdatedAt = updatedAt
 	return true
@@ -82,12 +82,12 @@ func (l *ledger) setExpiry(space uint32, take *pb.Take, expiresAt, updatedAt int
 
 // setStart is setExpiry for the start. The start has its own time of change, so that a merge does
 // not drop a pause because the other side has changed the expiry since.
-func (l *ledger) setStart(space uint32, take *pb.Take, notBefore, updatedAt int64) bool {
-	if updatedAt <= take.StartUpdatedAt {
+func (l *ledger) setStart(space uint32, batch *pb.Take, notBefore, updatedAt int64) bool {
+	if updatedAt <= batch.StartUpdatedAt {
 		return false
 	}
 
-	row := l.takeToChange(space, take.Id)
+	row := l.batchToChange(space, batch.Id)
 	row.NotBefore = notBefore
 	row.StartUpdatedAt = updatedAt
 	return true
