@@ -335,7 +335,7 @@ func TestWatchAcrossVersion3(t *testing.T) {
 	d.ok(alias("one"))
 	changes, _, err := watch.Next()
 	check.NoError(t, err)
-	check.Equal(t, changes[0].ID, ChangeID{Index: d.index, N: Through(0).N, Log: lostlog.Mark(d.m.tx.State)})
+	check.Equal(t, changes[0].ID, ChangeID{Index: d.index, N: Through(0).N, Log: lostlog.LogID(d.m.tx.State)})
 	check.Equal(t, watch.After(), changes[0].ID)
 }
 

@@ -18,7 +18,7 @@ var restoredLinks = []bug{
 	{
 		name:    "restored-key-unmarked",
 		words:   "the holder of a restored key can give it a second link in another domain",
-		edits:   []edit{{"fsm/internal/core/keytable/reclaim.go", "	t.markOutsideDefault(op.Domain, key)\n", ""}},
+		edits:   []edit{{"fsm/internal/core/keytable/reclaim.go", "	t.recordOutsideDefault(op.Domain, key)\n", ""}},
 		profile: "recoveries",
 	},
 }

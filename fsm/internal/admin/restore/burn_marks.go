@@ -73,7 +73,7 @@ func (p *plan) setMarks(rows []*pb.Keyspace, above burn.Margin) {
 		if before, last := spacerow.Offset(row, rows); last {
 			var m burn.Margin
 			base := p.marginBase(row, rows)
-			reached, m = p.floors.Mark(base, rows, p.exclusions, above, p.jumps, cmdset.Of(p.now.state))
+			reached, m = p.floors.Limit(base, rows, p.exclusions, above, p.jumps, cmdset.Of(p.now.state))
 			mark = max(reached, known)
 			_, named := p.floors.Of(row.Name)
 			if named && p.now.uses(cmdset.FloorsBeyondGrowth) {

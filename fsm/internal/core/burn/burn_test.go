@@ -39,7 +39,7 @@ func TestMargins(t *testing.T) {
 	}
 }
 
-func TestMarkIsTheHigherOfMarginAndFloor(t *testing.T) {
+func TestTheBurnLimitIsTheHigherOfMarginAndFloor(t *testing.T) {
 	row := digits()
 	row.HighWaterMark = 2000
 	row.Unused = 2000
@@ -60,16 +60,16 @@ func TestMarkIsTheHigherOfMarginAndFloor(t *testing.T) {
 		"a name beats automatic": {Floors{Auto: true, Named: named(20_000).Named}, OwnMargin(), false, 20_007},
 		"the highest floor":      {named(math.MaxUint64), OwnMargin(), true, math.MaxUint64},
 	} {
-		if got, _ := c.floors.Mark(rows[0], rows, nil, c.margin, c.jumps, cmdset.Newest); got != c.want {
+		if got, _ := c.floors.Limit(rows[0], rows, nil, c.margin, c.jumps, cmdset.Newest); got != c.want {
 			t.Errorf("%s: %d, want %d", name, got, c.want)
 		}
 	}
 }
 
-func TestAMarkBeyondATierBurnsTheNextOne(t *testing.T) {
-	for mark, want := range map[uint64]uint64{999_999: 0, 1_000_000: 1_000_000, 3_500_000: 2_500_000} {
+func TestABurnLimitBeyondATierBurnsTheNextOne(t *testing.T) {
+	for limit, want := range map[uint64]uint64{999_999: 0, 1_000_000: 1_000_000, 3_500_000: 2_500_000} {
 		row := digits()
-		SpillOver(row, mark, AdoptedMargin(true))
+		SpillOver(row, limit, AdoptedMargin(true))
 		next, _ := NextTier(row, nil, nil)
 		txntest.Equal(t, [2]uint64{next.HighWaterMark, next.LeasedTo}, [2]uint64{want, want})
 	}

@@ -40,19 +40,19 @@ func (f Floors) Costs(rows []*pb.Keyspace) []Cost {
 		// mark is the position below which all keys are burned.
 		const leasesJump = true
 		margin := GrowingMargin().WithJumps(leasesJump)
-		mark, _ := f.Mark(row, after, nil, margin, leasesJump, cmdset.Newest)
+		limit, _ := f.Limit(row, after, nil, margin, leasesJump, cmdset.Newest)
 
 		// If the mark uses up this length, the key space grows if it can.
 		size := spacerow.Space(row).Size()
 		next, refused := NextTier(row, after, nil)
-		if mark >= size && refused == nil {
+		if limit >= size && refused == nil {
 			lastID++
 			next.Id = lastID
 			after = append(after, next)
 		}
 
 		// All unused positions lie below the mark, so they are burned.
-		row.HighWaterMark = min(mark, size)
+		row.HighWaterMark = min(limit, size)
 		row.Unused = 0
 	}
 	return Compare(rows, after)

@@ -43,14 +43,14 @@ func (x Excluded) pass(run keyspace.Run, row *pb.Keyspace, rows []*pb.Keyspace) 
 // aboveExclusions needs only the number of excluded keys. It assumes that they are spread evenly, as
 // the keys of another system are, and so extends the distance to mark by their share. That is too
 // little for keys that this key space has issued itself, because those lie side by side.
-func aboveExclusions(mark uint64, row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
+func aboveExclusions(limit uint64, row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	size := spacerow.Space(row).Size()
 	issuable := size - min(size, excludedIn(row, rows))
 	if issuable == size {
-		return mark
+		return limit
 	}
 
-	keysToBurn := mark - row.HighWaterMark
+	keysToBurn := limit - row.HighWaterMark
 	ungeneratedKeys := mulDiv(size-row.HighWaterMark, issuable, size)
 	if keysToBurn >= ungeneratedKeys {
 		// The rest lies in the next length.

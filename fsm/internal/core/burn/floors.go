@@ -232,7 +232,7 @@ func RefuseUnknown(name string) *pb.Result {
 	return refusal.New(pb.Code_RESTORE_REFUSED, "a floor is named for key space %q, which there is not", name)
 }
 
-// Mark returns the position below which a restore or recovery must burn row: its high-water mark
+// Limit returns the position below which a restore or recovery must burn row: its high-water mark
 // plus the margin, or its floor if that is higher. The margin is a number of extra positions, for
 // keys that may have been issued although this cluster's log does not show them. row is the last
 // length of a key space, and the position may lie beyond its end.
@@ -242,7 +242,7 @@ func RefuseUnknown(name string) *pb.Result {
 //
 // rows are those of all key spaces. From command set CoveredAliases on, they must have their
 // [FloorAliases] set.
-func (f Floors) Mark(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, margin Margin, leasesJump bool, version uint32) (uint64, Margin) {
+func (f Floors) Limit(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, margin Margin, leasesJump bool, version uint32) (uint64, Margin) {
 	isAuto := f.IsAuto(row.Name)
 	if isAuto {
 		margin = margin.Widened(isAuto).WithJumps(leasesJump)
@@ -251,9 +251,9 @@ func (f Floors) Mark(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, m
 	// The margin counts from the high-water mark. Aliases can occupy positions above it, and leases
 	// that this log lacks may have passed over those, so the mark rises by their number. OwnMargin
 	// means that there are no such leases, neither in lost entries nor in another cluster.
-	mark := row.HighWaterMark + margin.For(row, version)
+	limit := row.HighWaterMark + margin.For(row, version)
 	if version >= cmdset.CoveredAliases && margin != OwnMargin() {
-		mark += spacerow.ClaimedAhead(row)
+		limit += spacerow.ClaimedAhead(row)
 	}
 
 	// The floor counts from the start of the shortest length. The admin has only counted issued
@@ -266,11 +266,11 @@ func (f Floors) Mark(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, m
 		if leasesJump {
 			floorInRow = AboveJumps(floorInRow, row)
 		}
-		mark = max(mark, floorInRow)
+		limit = max(limit, floorInRow)
 	}
 
 	// An admin has accepted the estimate, so the exact count of excluded keys only raises it.
-	estimate := aboveExclusions(mark, row, rows)
-	exact := excluded.pass(keyspace.Run{From: row.HighWaterMark, To: mark}, row, rows)
+	estimate := aboveExclusions(limit, row, rows)
+	exact := excluded.pass(keyspace.Run{From: row.HighWaterMark, To: limit}, row, rows)
 	return max(estimate, exact), margin
 }

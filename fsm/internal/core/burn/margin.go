@@ -181,10 +181,10 @@ func NextTier(row *pb.Keyspace, all []*pb.Keyspace, excluded Excluded) (*pb.Keys
 // BeginAt burns the positions of a new row below mark. If the mark lies beyond the row's last
 // position, the rest counts in the next length. It raises LeasedTo too, because the burned
 // positions may have been leased.
-func BeginAt(row *pb.Keyspace, mark uint64) {
-	if mark > 0 {
-		SpillOver(row, mark, GrowingMargin())
-		row.HighWaterMark = min(mark, spacerow.Space(row).Size())
+func BeginAt(row *pb.Keyspace, limit uint64) {
+	if limit > 0 {
+		SpillOver(row, limit, GrowingMargin())
+		row.HighWaterMark = min(limit, spacerow.Space(row).Size())
 		row.LeasedTo = row.HighWaterMark
 	}
 }
@@ -193,9 +193,9 @@ func BeginAt(row *pb.Keyspace, mark uint64) {
 // below which keys are burned. If it reaches the end of the length, SpillOver raises
 // row.NextBurned: the number of positions that the next length burns when it is added. Each such
 // call adds at least the margin, because each loss of log entries may hide more issued keys.
-func SpillOver(row *pb.Keyspace, mark uint64, margin Margin) {
+func SpillOver(row *pb.Keyspace, limit uint64, margin Margin) {
 	size := spacerow.Space(row).Size()
-	if mark < size {
+	if limit < size {
 		return
 	}
 
@@ -205,5 +205,5 @@ func SpillOver(row *pb.Keyspace, mark uint64, margin Margin) {
 	if !next.IsLong() {
 		row.NextBurned += margin.Of(next.Size())
 	}
-	row.NextBurned = max(row.NextBurned, mark-size)
+	row.NextBurned = max(row.NextBurned, limit-size)
 }

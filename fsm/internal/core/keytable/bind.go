@@ -33,7 +33,7 @@ func (t *Tables) assignAlias(op *pb.CreateLink) (key string, refused *pb.Result)
 	// a key of a case-insensitive key space (folding.Has). Another domain can get that alias only
 	// if the mark shows that a link has had exactly this spelling.
 	if refused == nil && t.folding.Has(key) {
-		t.markOutsideDefault(op.Domain, key)
+		t.recordOutsideDefault(op.Domain, key)
 	}
 	return key, refused
 }
@@ -60,17 +60,17 @@ func (t *Tables) assignLeased(op *pb.CreateLink) (key string, refused *pb.Result
 	}
 
 	if refused == nil {
-		t.markOutsideDefault(op.Domain, key)
+		t.recordOutsideDefault(op.Domain, key)
 	}
 	return key, refused
 }
 
-// markOutsideDefault writes the bound mark of a key, unless its link is in the default domain. A
+// recordOutsideDefault writes the bound mark of a key, unless its link is in the default domain. A
 // lookup by key finds only the links of that domain, so in any other the mark keeps a leased key
 // from getting a second link.
-func (t *Tables) markOutsideDefault(domain, key string) {
+func (t *Tables) recordOutsideDefault(domain, key string) {
 	if schema.LinkID(domain, key) != key {
-		t.bound.putBoundMark(domain, key)
+		t.bound.putDomainRow(domain, key)
 	}
 }
 

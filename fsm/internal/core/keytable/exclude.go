@@ -176,8 +176,8 @@ func addExclusion(first *tier, place keyPlace, row exclusion) {
 // The status tells the admin who excludes the key whether somebody may have it already.
 func (tr *tier) exclusionFor(pos uint64) (status schema.Exclusion, isFree bool) {
 	// Only aliases are used above the high-water mark. If there are none, this saves a lookup.
-	aboveMark := pos >= tr.row.HighWaterMark
-	if aboveMark && spacerow.ClaimedAhead(tr.row) == 0 {
+	aboveHighWater := pos >= tr.row.HighWaterMark
+	if aboveHighWater && spacerow.ClaimedAhead(tr.row) == 0 {
 		return schema.NeverIssued, true
 	}
 
@@ -185,7 +185,7 @@ func (tr *tier) exclusionFor(pos uint64) (status schema.Exclusion, isFree bool) 
 	switch {
 	case row == nil:
 		return schema.NeverIssued, true
-	case row.Purpose == pb.Purpose_ALIAS || aboveMark:
+	case row.Purpose == pb.Purpose_ALIAS || aboveHighWater:
 		// A used position above the high-water mark was claimed by an alias. Its row may say burned
 		// instead, if a restore has dropped the alias's link.
 		return schema.NotExcluded, false

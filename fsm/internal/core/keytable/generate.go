@@ -62,8 +62,8 @@ func (tr *tier) generateSome(count uint64) (added uint64) {
 
 // generateUpTo raises the high-water mark to at least mark, and returns the number of new
 // unused positions. It leaves out those that aliases have claimed.
-func (tr *tier) generateUpTo(mark uint64) (added uint64) {
-	run := keyspace.Run{From: tr.row.HighWaterMark, To: max(mark, tr.row.HighWaterMark)}
+func (tr *tier) generateUpTo(end uint64) (added uint64) {
+	run := keyspace.Run{From: tr.row.HighWaterMark, To: max(end, tr.row.HighWaterMark)}
 	for _, unclaimed := range tr.used().Gaps(run) {
 		isNew := tr.unused().Add(unclaimed)
 		tr.expect(isNew, unclaimed, "generated before")

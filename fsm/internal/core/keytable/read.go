@@ -126,14 +126,14 @@ func (s *Spaces) Obstacles(last *pb.Keyspace) (rows []*pb.Keyspace) {
 // id of the key's length, and used is the key's row of used_keys, or nil.
 //
 // A leased key has at most one link. If that is outside the default domain, an extra row, the bound
-// mark, names the domain (see putBoundMark). So HasLink searches all domains in only two cases.
+// mark, names the domain (see putDomainRow). So HasLink searches all domains in only two cases.
 // Either the mark is from a command set before MarkedDomains, and names no domain. Or the key may
 // be an alias, which any number of domains can have.
 func HasLink(rows schema.Reader, tierID uint32, key string, used *pb.Used, domains iter.Seq[string]) (has bool, err error) {
-	mark := &pb.Link{}
+	domainRow := &pb.Link{}
 	tier := &pb.Keyspace{}
 	err = cmp.Or(
-		schema.ReadRow(rows, store.Links, []byte(schema.BoundMark+key), mark),
+		schema.ReadRow(rows, store.Links, []byte(schema.BoundMark+key), domainRow),
 		schema.ReadRow(rows, store.Keyspaces, schema.SpaceKey(tierID), tier),
 	)
 
@@ -149,11 +149,11 @@ func HasLink(rows schema.Reader, tierID uint32, key string, used *pb.Used, domai
 
 	// A bound mark is stored as a deleted link, with the domain in the place of the title. If the
 	// key has no mark, both fields are zero.
-	markedDomain := mark.Title
-	has = hasLinkIn("") || markedDomain != "" && hasLinkIn(markedDomain)
+	namedDomain := domainRow.Title
+	has = hasLinkIn("") || namedDomain != "" && hasLinkIn(namedDomain)
 
-	markNamesNoDomain := mark.DeletedAt != 0 && markedDomain == ""
-	if !has && (markNamesNoDomain || mayBeAlias(used, tier)) {
+	rowNamesNoDomain := domainRow.DeletedAt != 0 && namedDomain == ""
+	if !has && (rowNamesNoDomain || mayBeAlias(used, tier)) {
 		for domain := range domains {
 			if hasLinkIn(domain) {
 				has = true

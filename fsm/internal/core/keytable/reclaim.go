@@ -59,7 +59,7 @@ func (t *Tables) bindSpent(op *pb.CreateLink, key string) *pb.Result {
 
 	// Somebody may still hold the key, and must not bind it too.
 	t.recordLink(tier, pos, key)
-	t.markOutsideDefault(op.Domain, key)
+	t.recordOutsideDefault(op.Domain, key)
 	return nil
 }
 
@@ -110,11 +110,11 @@ func whyNotSpent(row *pb.Used) string {
 // with any key, both links must have aliases that people have chosen.
 func (t *Tables) mayShareSpent(op *pb.CreateLink, key string) bool {
 	// Without a bound mark, the other link is in the default domain.
-	mark := &pb.Link{}
-	t.tx.Get(store.Links, []byte(schema.BoundMark+key), mark)
+	domainRow := &pb.Link{}
+	t.tx.Get(store.Links, []byte(schema.BoundMark+key), domainRow)
 
 	other := &pb.Link{}
-	t.tx.Get(store.Links, []byte(schema.LinkID(mark.Title, key)), other)
+	t.tx.Get(store.Links, []byte(schema.LinkID(domainRow.Title, key)), other)
 	return !op.History.Generated && other.Alias && !other.WasGenerated
 }
 

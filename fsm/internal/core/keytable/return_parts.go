@@ -119,7 +119,7 @@ func (s *Spaces) findUnreturnable(db *store.DB, tierID uint32, keys []grantedKey
 }
 
 // readHadLink reports whether a key has or had a link, in the default domain or in another one (see
-// putBoundMark). Unlike boundKeys.hadLink, it reads a view, so any goroutine may call it.
+// putDomainRow). Unlike boundKeys.hadLink, it reads a view, so any goroutine may call it.
 func readHadLink(view *store.View, key string) (had bool, err error) {
 	_, had, err = view.Get(store.Links, []byte(key))
 	if had || err != nil {

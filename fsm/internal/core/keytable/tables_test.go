@@ -180,7 +180,7 @@ func (r *countingReader) Get(t store.Table, key []byte) ([]byte, bool) {
 	return r.Reader.Get(t, key)
 }
 
-func TestOnlyAliasesAndOldMarksAreSoughtInAllDomains(t *testing.T) {
+func TestOnlyAliasesAndUnnamedDomainsAreSoughtInAllDomains(t *testing.T) {
 	var domains []string
 	for i := range 100 {
 		domains = append(domains, fmt.Sprintf("d%d.example", i))
@@ -207,7 +207,7 @@ func TestOnlyAliasesAndOldMarksAreSoughtInAllDomains(t *testing.T) {
 				d.tx.Put(store.Links, []byte(schema.LinkID(c.domain, "123456")), link)
 			}
 			if c.domain != "" && c.purpose == pb.Purpose_LEASE {
-				d.bound.putBoundMark(c.domain, "123456")
+				d.bound.putDomainRow(c.domain, "123456")
 			}
 			rows := &countingReader{Reader: d.tx.Batch}
 			has, err := HasLink(rows, 1, "123456", &pb.Used{Purpose: c.purpose}, slices.Values(domains))

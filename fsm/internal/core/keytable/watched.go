@@ -27,16 +27,16 @@ const (
 type boundKeys struct {
 	tx            *txn.Txn
 	watched       []watchedRun // the oldest first
-	hasBoundMarks bool         // whether the table links has any bound mark
+	hasDomainRows bool         // whether the table links has any bound mark
 }
 
 // load drops the bitmaps of bound keys, because they describe the previous state. It also finds out
-// whether db has any bound mark (see putBoundMark). If not, hadLink saves a lookup for every key.
+// whether db has any bound mark (see putDomainRow). If not, hadLink saves a lookup for every key.
 func (b *boundKeys) load(db *store.DB) error {
 	b.watched = nil
-	b.hasBoundMarks = false
+	b.hasDomainRows = false
 	return db.Scan(store.Links, []byte(schema.BoundMark), nil, func(_, _ []byte) bool {
-		b.hasBoundMarks = true
+		b.hasDomainRows = true
 		return false
 	})
 }
@@ -93,21 +93,21 @@ func (b *boundKeys) hadLink(key []byte) bool {
 	if b.tx.Batch.Has(store.Links, key) {
 		return true
 	}
-	return b.hasBoundMarks && b.tx.Batch.Has(store.Links, append([]byte(schema.BoundMark), key...))
+	return b.hasDomainRows && b.tx.Batch.Has(store.Links, append([]byte(schema.BoundMark), key...))
 }
 
-// putBoundMark records that a key has a link outside the default domain, so that hadLink need not
+// putDomainRow records that a key has a link outside the default domain, so that hadLink need not
 // search all domains. This bound mark is a row of the table links. It is stored as a deleted link,
 // with the domain in the place of the title. HasLink reads the domain there to find the link.
-func (b *boundKeys) putBoundMark(domain, key string) {
-	mark := &pb.Link{DeletedAt: 1}
+func (b *boundKeys) putDomainRow(domain, key string) {
+	domainRow := &pb.Link{DeletedAt: 1}
 	// In older command sets the mark names no domain, so HasLink must search them all.
 	if b.tx.Uses(cmdset.MarkedDomains) {
-		mark.Title = domain
+		domainRow.Title = domain
 	}
 
-	b.tx.Put(store.Links, []byte(schema.BoundMark+key), mark)
-	b.hasBoundMarks = true
+	b.tx.Put(store.Links, []byte(schema.BoundMark+key), domainRow)
+	b.hasDomainRows = true
 }
 
 // watchLease calls watch for the positions of a lease that were never leased before, because those

@@ -134,12 +134,12 @@ func IsAhead(backup *pb.BackupHeader, state *pb.ClusterState, index uint64) bool
 		SharedUntil(state, backup) < backup.Index
 }
 
-// Mark returns a hash that identifies this log. It differs between clusters, and changes with each
+// LogID returns a hash that identifies this log. It differs between clusters, and changes with each
 // break (see Record). It is 0 before version 3 of the command set.
 //
 // Package changelog puts it into the ID of each change of a link. An index alone would not do,
 // because it means another entry in another log.
-func Mark(state *pb.ClusterState) uint32 {
+func LogID(state *pb.ClusterState) uint32 {
 	if cmdset.Of(state) < cmdset.Recoveries {
 		return 0
 	}

@@ -67,8 +67,8 @@ func TestWhereTwoLogsPart(t *testing.T) {
 	txntest.Equal(t, SharedUntil(state, &pb.BackupHeader{ClusterId: "other", Index: 50}), 0)
 }
 
-func TestEachLogHasItsMark(t *testing.T) {
-	seen := map[uint32]bool{Mark(&pb.ClusterState{ClusterId: "c", Version: 2}): true}
+func TestEachLogHasItsID(t *testing.T) {
+	seen := map[uint32]bool{LogID(&pb.ClusterState{ClusterId: "c", Version: 2}): true}
 	txntest.Equal(t, seen[0], true)
 	for _, state := range []*pb.ClusterState{
 		{ClusterId: "c"},
@@ -78,9 +78,9 @@ func TestEachLogHasItsMark(t *testing.T) {
 		{ClusterId: "c", Recoveries: []*pb.Recovery{{Index: 6, Time: 1}}},
 	} {
 		state.Version = cmdset.Newest
-		if seen[Mark(state)] {
-			t.Errorf("Mark(%v) = %d, want another mark than that of any earlier log", state, Mark(state))
+		if seen[LogID(state)] {
+			t.Errorf("Mark(%v) = %d, want another mark than that of any earlier log", state, LogID(state))
 		}
-		seen[Mark(state)] = true
+		seen[LogID(state)] = true
 	}
 }
