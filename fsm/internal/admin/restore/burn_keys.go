@@ -28,7 +28,7 @@ func (f *filler) fillUsed(t store.Table) error {
 			return err
 		}
 		if used.Purpose != pb.Purpose_ALIAS {
-			used.Purpose = pb.Purpose_BLOCKED
+			used.Purpose = schema.PurposeBurned
 		}
 		return f.putRow(t, key, used)
 	})
@@ -105,7 +105,7 @@ func (e *edit) mergeUsed(key, value []byte, exists bool) {
 	if exists {
 		row = &pb.Used{}
 		e.note(proto.Unmarshal(value, row))
-		row.Purpose = pb.Purpose_BLOCKED
+		row.Purpose = schema.PurposeBurned
 	}
 	e.setUsed(key, row)
 }

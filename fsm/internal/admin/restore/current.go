@@ -32,7 +32,7 @@ func (c current) blocked(end uint64) *pb.Used {
 	if j := c.job; j != nil {
 		return &pb.Used{
 			To:      end,
-			Purpose: pb.Purpose_BLOCKED,
+			Purpose: schema.PurposeBurned,
 			Node:    j.Leader,
 			Term:    j.Term,
 			Index:   j.Index,
@@ -41,7 +41,7 @@ func (c current) blocked(end uint64) *pb.Used {
 	}
 	return &pb.Used{
 		To:      end,
-		Purpose: pb.Purpose_BLOCKED,
+		Purpose: schema.PurposeBurned,
 		Node:    c.tx.Node,
 		Term:    c.tx.Term,
 		Index:   c.tx.Index,

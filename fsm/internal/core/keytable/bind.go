@@ -159,7 +159,7 @@ func (tr *tier) issuingLease(pos, bufferedTo uint64) (lease uint64, ok bool) {
 
 	// BLOCKED means burned. A restore burns leased positions too, but their holders may still bind
 	// them. It also empties all buffers, so such a key cannot be in one.
-	if row.Purpose == pb.Purpose_BLOCKED {
+	if row.Purpose == schema.PurposeBurned {
 		row, ok = tr.leaseBeforeRestore(pos)
 		return row.GetLease(), ok && row.Purpose == pb.Purpose_LEASE
 	}

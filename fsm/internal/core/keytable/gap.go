@@ -96,7 +96,7 @@ func (tr *tier) claimIssued(op *pb.CreateLink, pos uint64) bool {
 		return false
 	}
 
-	tr.moveOneToUsed(pos, pb.Purpose_BLOCKED)
+	tr.moveOneToUsed(pos, schema.PurposeBurned)
 	tr.countBurned(runAt(pos))
 	return true
 }

@@ -99,7 +99,7 @@ func WasReturned(db *store.DB, firstID uint32, result *pb.Result) (bool, error) 
 // So a return goes unnoticed if, say, a floor burns the key and a recovery follows. The key is then
 // burned, and no other caller gets it.
 func mayHideLease(row *pb.Used, leasedAt uint64, state *pb.ClusterState) bool {
-	if row.GetPurpose() != pb.Purpose_BLOCKED {
+	if row.GetPurpose() != schema.PurposeBurned {
 		return false
 	}
 	if cmdset.Of(state) < cmdset.HeldKeys {
@@ -114,7 +114,7 @@ func mayHideLease(row *pb.Used, leasedAt uint64, state *pb.ClusterState) bool {
 // kept in held_keys.
 func readHolderRow(view *store.View, id uint32, pos uint64) (*pb.Used, error) {
 	row, err := readUsedRow(view, id, pos)
-	if row.GetPurpose() != pb.Purpose_BLOCKED {
+	if row.GetPurpose() != schema.PurposeBurned {
 		return row, err
 	}
 

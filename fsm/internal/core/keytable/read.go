@@ -168,7 +168,7 @@ func HasLink(rows schema.Reader, tierID uint32, key string, used *pb.Used, domai
 // a claimed key, that is a burned one, and any key while the search for aliases is incomplete.
 func mayBeAlias(used *pb.Used, tier *pb.Keyspace) bool {
 	purpose := used.GetPurpose()
-	return purpose == pb.Purpose_ALIAS || purpose == pb.Purpose_BLOCKED || tier.ClaimFrom != ""
+	return purpose == pb.Purpose_ALIAS || purpose == schema.PurposeBurned || tier.ClaimFrom != ""
 }
 
 // Lookup returns the row of used_keys for a position of the length with this id. If there is none,

@@ -67,7 +67,7 @@ func (t *Tables) bindSpent(op *pb.CreateLink, key string) *pb.Result {
 // holder may have printed the key. Command sets before GuardedHeldKeys see only the burn.
 func (tr *tier) holderAt(pos uint64) *pb.Used {
 	row := tr.usedAt(pos)
-	if row.GetPurpose() != pb.Purpose_BLOCKED || !tr.tx.Uses(cmdset.GuardedHeldKeys) {
+	if row.GetPurpose() != schema.PurposeBurned || !tr.tx.Uses(cmdset.GuardedHeldKeys) {
 		return row
 	}
 
@@ -90,7 +90,7 @@ func (t *Tables) isSpent(row *pb.Used) bool {
 	case row.Purpose == pb.Purpose_LEASE:
 		return row.Index <= lostlog.LastRecovery(t.tx.State)
 	}
-	return row.Purpose == pb.Purpose_BLOCKED
+	return row.Purpose == schema.PurposeBurned
 }
 
 // whyNotSpent describes a key that is neither free nor spent, given its row of used_keys or nil.

@@ -164,7 +164,7 @@ func TestTheFrontNoticesUsedKeys(t *testing.T) {
 	tx := &d.log.Tx
 	tx.Batch = d.log.DB.NewBatch()
 	defer tx.Batch.Close()
-	d.all[0].usedRows().Put(keyspace.Run{From: 1, To: 2}, newUsed(d.tx, pb.Purpose_BLOCKED))
+	d.all[0].usedRows().Put(keyspace.Run{From: 1, To: 2}, newUsed(d.tx, schema.PurposeBurned))
 	d.Lease(&pb.Lease{Count: 1, Direct: true})
 	check.ErrorIs(t, tx.Err(), schema.ErrDamaged)
 }
