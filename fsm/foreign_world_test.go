@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/core/foreign"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/reported"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
@@ -29,7 +29,7 @@ func grownLength(row *pb.Keyspace) *pb.Keyspace {
 
 // foreignKeys returns a report for one length, with the start and the end of each run.
 func foreignKeys(length *pb.Keyspace, bounds ...uint64) *pb.ForeignKeys {
-	return &pb.ForeignKeys{Permutation: foreign.ID(length), Keyspace: length.Name, Bounds: bounds}
+	return &pb.ForeignKeys{Permutation: reported.ID(length), Keyspace: length.Name, Bounds: bounds}
 }
 
 var laterLengths = sync.OnceValue(func() (rows []*pb.Keyspace) {
@@ -82,7 +82,7 @@ func (p *promises) reported(op *pb.BurnKeys) {
 func (p *promises) grantsForeign(space string, g *pb.Grant) string {
 	lengths := p.d.lengths()
 	at := slices.IndexFunc(lengths, func(s length) bool { return s.row.Name == space && (g.Space == 0 || g.Space == s.row.Id) })
-	id := foreign.ID(lengths[at].row)
+	id := reported.ID(lengths[at].row)
 
 	for _, keys := range p.foreign {
 		for i := 1; i < len(keys.Bounds); i += 2 {

@@ -2,8 +2,8 @@ package fsm
 
 import (
 	"bytes"
-	"github.com/kgs-cluster/kgs/fsm/internal/core/foreign"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/keytable"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/reported"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
@@ -62,7 +62,7 @@ func (m *Machine) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 // row must have its secret, and runs must not be empty. They may overlap. If more than maxRuns are
 // left after joining them, it closes the narrowest gaps.
 func ForeignKeysOf(length *pb.Keyspace, runs []keyspace.Run, maxRuns int) *pb.ForeignKeys {
-	return foreign.New(length, runs, maxRuns)
+	return reported.New(length, runs, maxRuns)
 }
 
 // ForeignKeys returns all that the losers of split brains have reported to this cluster.
@@ -82,7 +82,7 @@ func (m *Machine) LacksCodeChanges(report *pb.CodeReport) (bool, error) {
 	}
 
 	tiers, err := m.Lengths(report.Keyspace)
-	if err != nil || !bytes.Equal(foreign.ID(tiers[0]), report.Permutation) {
+	if err != nil || !bytes.Equal(reported.ID(tiers[0]), report.Permutation) {
 		return false, err
 	}
 

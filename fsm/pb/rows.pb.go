@@ -896,7 +896,7 @@ func (x *Used) GetOwner() string {
 // ForeignKeys is a row of foreign_keys: positions that the losing side of a split brain may have issued.
 type ForeignKeys struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Identifies one length of a key space, and is the key of the row. See package foreign.
+	// Identifies one length of a key space, and is the key of the row. See package reported.
 	Permutation []byte `protobuf:"bytes,1,opt,name=permutation,proto3" json:"permutation,omitempty"`
 	// The loser's name for the key space. Only messages use it.
 	Keyspace string `protobuf:"bytes,2,opt,name=keyspace,proto3" json:"keyspace,omitempty"`

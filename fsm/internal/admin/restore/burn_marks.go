@@ -4,7 +4,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/burn"
-	"github.com/kgs-cluster/kgs/fsm/internal/core/foreign"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/reported"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
@@ -55,7 +55,7 @@ func (p *plan) adoptSpace(backed *pb.Keyspace) *pb.Keyspace {
 	}
 	row.Lost += row.Buffered
 	row.Buffered, row.BufferTerm = 0, 0
-	if _, isReported := p.now.rows.Get(store.ForeignKeys, foreign.ID(row)); isReported {
+	if _, isReported := p.now.rows.Get(store.ForeignKeys, reported.ID(row)); isReported {
 		row.ClaimFrom = spacerow.ClaimStart(row) // the search ends by burning the foreign keys
 	}
 	return row

@@ -3,7 +3,7 @@ package restore
 import (
 	"google.golang.org/protobuf/proto"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/core/foreign"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/reported"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -20,7 +20,7 @@ func (e *edit) finishForeign(t store.Table) {
 		e.note(proto.Unmarshal(value, own))
 		e.note(schema.ReadRow(e.rows, t, key, backed))
 
-		foreign.Add(own, backed)
+		reported.Add(own, backed)
 		e.put(t, key, own)
 		return e.ok()
 	})

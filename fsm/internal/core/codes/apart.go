@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/core/foreign"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/reported"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -30,7 +30,7 @@ const (
 // Report returns the rows of a key space that make codes invalid: the newest redemptions, the
 // revoked codes, and the batches that were revoked or changed. first is the row of its first tier.
 func Report(rows schema.Reader, first *pb.Keyspace) *pb.CodeReport {
-	report := &pb.CodeReport{Keyspace: first.Name, Permutation: foreign.ID(first)}
+	report := &pb.CodeReport{Keyspace: first.Name, Permutation: reported.ID(first)}
 	scan := func(kind byte, visit func(key, value []byte) bool) {
 		rows.Scan(store.Codes, rowPrefix(kind, first.Id), rowPrefix(kind, first.Id+1), visit)
 	}

@@ -121,7 +121,7 @@ func (t *Tables) bindTaken(op *pb.CreateLink, key string) *pb.Result {
 		return refusal.New(pb.Code_KEY_NOT_TAKEN, "%s", key)
 	}
 	if !ok {
-		return tier.refuseForeignKey(pb.Code_NOT_IN_KEYSPACE, key)
+		return tier.refuseNotInTier(pb.Code_NOT_IN_KEYSPACE, key)
 	}
 
 	// A lease also moves the excluded keys that it passes over to used_keys. Only the exclusion
@@ -141,8 +141,8 @@ func (t *Tables) bindTaken(op *pb.CreateLink, key string) *pb.Result {
 	return nil
 }
 
-// refuseForeignKey returns a refusal with this code that says why key is not one of the length.
-func (tr *tier) refuseForeignKey(code pb.Code, key string) *pb.Result {
+// refuseNotInTier returns a refusal with this code that says why key is not one of the length.
+func (tr *tier) refuseNotInTier(code pb.Code, key string) *pb.Result {
 	return refusal.New(code, "%s is not a key of %q: %s", key, tr.row.Name, tr.perm.Fault(key))
 }
 

@@ -43,7 +43,7 @@
 //
 // If the log may have lost entries ([lostlog]), package [burn] decides which positions must never
 // be issued. In used_keys they have the purpose BLOCKED, which has nothing to do with blocked
-// words. The [foreign] keys, which the loser of a split brain has reported, are burned too. Package
+// words. The [reported] keys, which the loser of a split brain has reported, are burned too. Package
 // [tally] counts the keys in all these states.
 //
 // # Types

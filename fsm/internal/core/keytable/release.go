@@ -118,6 +118,6 @@ func (tr *tier) freeGrant(grant *pb.Grant, mayFree func(*pb.Used) bool) bool {
 	tr.expect(added, run, "leased, and unused too")
 	tr.rewindJumpStart(run)
 	tr.countFreed(run)
-	tr.burnUnused(tr.foreignAmong(run)...)
+	tr.burnUnused(tr.reportedAmong(run)...)
 	return true
 }

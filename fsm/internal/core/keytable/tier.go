@@ -3,7 +3,7 @@ package keytable
 import (
 	"fmt"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/core/foreign"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/reported"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
@@ -14,11 +14,11 @@ import (
 // tier is one length of a key space: its row with the counters, its permutation, and its
 // part of the key tables.
 type tier struct {
-	row       *pb.Keyspace
-	dirty     bool // whether the current entry has changed row
-	perm      *keyspace.Permutation
-	blocklist *keyspace.Blocklist
-	foreignID []byte // its key in foreign_keys
+	row        *pb.Keyspace
+	dirty      bool // whether the current entry has changed row
+	perm       *keyspace.Permutation
+	blocklist  *keyspace.Blocklist
+	reportedID []byte // its key in foreign_keys
 
 	first *tier // the first length of the key space, which has the counts for all of them
 	nth   int   // the number of shorter lengths
@@ -38,13 +38,13 @@ func (t *Tables) newTier(row *pb.Keyspace) (*tier, error) {
 	}
 
 	return &tier{
-		row:       row,
-		perm:      perm,
-		blocklist: keyspace.NewBlocklist(row.Blocklist),
-		foreignID: foreign.ID(row),
-		tx:        t.tx,
-		front:     &t.front,
-		lastUsed:  &t.lastUsed,
+		row:        row,
+		perm:       perm,
+		blocklist:  keyspace.NewBlocklist(row.Blocklist),
+		reportedID: reported.ID(row),
+		tx:         t.tx,
+		front:      &t.front,
+		lastUsed:   &t.lastUsed,
 	}, nil
 }
 

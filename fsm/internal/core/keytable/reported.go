@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/core/foreign"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/reported"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
@@ -34,36 +34,36 @@ func (t *Tables) Burn(op *pb.BurnKeys) *pb.Result {
 	for _, keys := range op.Lengths {
 		row := proto.CloneOf(keys)
 		t.tx.Get(store.ForeignKeys, keys.Permutation, row)
-		foreign.Add(row, keys)
+		reported.Add(row, keys)
 		t.tx.Put(store.ForeignKeys, keys.Permutation, row)
 
-		at := slices.IndexFunc(t.all, func(tr *tier) bool { return bytes.Equal(tr.foreignID, keys.Permutation) })
+		at := slices.IndexFunc(t.all, func(tr *tier) bool { return bytes.Equal(tr.reportedID, keys.Permutation) })
 		if at < 0 || t.all[at].isClaimingAliases() {
-			result.Waiting[keys.Keyspace] += schema.CountPositions(foreign.Runs(keys))
-		} else if burned := t.all[at].burnForeign(); burned > 0 {
+			result.Waiting[keys.Keyspace] += schema.CountPositions(reported.Runs(keys))
+		} else if burned := t.all[at].burnReported(); burned > 0 {
 			result.Burned[t.all[at].row.Name] += burned
 		}
 	}
 	return result
 }
 
-// foreignAmong returns the parts of the runs that are in foreign_keys, in the same order.
-func (tr *tier) foreignAmong(runs ...keyspace.Run) (parts []keyspace.Run) {
+// reportedAmong returns the parts of the runs that are in foreign_keys, in the same order.
+func (tr *tier) reportedAmong(runs ...keyspace.Run) (parts []keyspace.Run) {
 	row := &pb.ForeignKeys{}
-	tr.tx.Get(store.ForeignKeys, tr.foreignID, row)
-	reported := foreign.Runs(row)
+	tr.tx.Get(store.ForeignKeys, tr.reportedID, row)
+	reportedRuns := reported.Runs(row)
 
 	for _, run := range runs {
-		inside, _ := foreign.Split(run, reported)
+		inside, _ := reported.Split(run, reportedRuns)
 		parts = append(parts, inside...)
 	}
 	return parts
 }
 
-// burnForeign burns the foreign positions that are free or in quarantine, and returns their number.
+// burnReported burns the foreign positions that are free or in quarantine, and returns their number.
 // It waits for the search for aliases, which extends a floor at the high-water mark.
-func (tr *tier) burnForeign() uint64 {
-	runs := tr.foreignAmong(keyspace.Run{To: tr.perm.Size()})
+func (tr *tier) burnReported() uint64 {
+	runs := tr.reportedAmong(keyspace.Run{To: tr.perm.Size()})
 	if len(runs) == 0 || tr.isClaimingAliases() {
 		return 0
 	}

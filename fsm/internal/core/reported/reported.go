@@ -1,4 +1,4 @@
-// Package foreign describes the keys that the losing side of a split brain may have issued. It is
+// Package reported describes the keys that the losing side of a split brain may have issued. It is
 // pure arithmetic on the rows of the table foreign_keys.
 //
 // A row has the runs of positions that losers have reported for one permutation. Reports and
@@ -6,7 +6,7 @@
 // on a key space: it stays if the cluster has no such length yet, or no longer.
 //
 // [github.com/kgs-cluster/kgs/fsm/internal/core/keytable] burns the positions.
-package foreign
+package reported
 
 import (
 	"cmp"
