@@ -278,7 +278,7 @@ type Lineage struct {
 	Id        uint64                 `protobuf:"fixed64,2,opt,name=id,proto3" json:"id,omitempty"`
 	FromIndex uint64                 `protobuf:"varint,3,opt,name=from_index,json=fromIndex,proto3" json:"from_index,omitempty"`
 	FromTerm  uint64                 `protobuf:"varint,4,opt,name=from_term,json=fromTerm,proto3" json:"from_term,omitempty"`
-	// identity.Hello.SparesOldBuilds.
+	// identity.Hello.SparesOlderReleases.
 	Untried bool `protobuf:"varint,5,opt,name=untried,proto3" json:"untried,omitempty"`
 	// identity.Lineage.Drill.
 	Branch        uint64 `protobuf:"fixed64,6,opt,name=branch,proto3" json:"branch,omitempty"`

@@ -56,7 +56,7 @@ func (e *logEnd) indexes() []uint64 {
 // mustReport decides whether a directory reports to the cluster that has replaced it. end is nil if the
 // directory is unreadable. why is the directory's refusal, if it has one.
 func mustReport(id *identity.File, end *logEnd, why *identity.Refusal, cluster *clusterpb.JoinResponse) bool {
-	isInDoubt := id.IsRejoinForced() || why.Has(identity.OldCopy)
+	isInDoubt := id.IsRejoinForced() || why.Has(identity.StaleCopy)
 	switch {
 	case why.Has(identity.OtherLineage): // it may also have the reports of a third side
 		return true

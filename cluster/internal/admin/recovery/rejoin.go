@@ -263,7 +263,7 @@ func findRemoval(m Member, own identity.Hello, isRepeated bool) (serving *identi
 
 	for _, addr := range m.Join {
 		h, _ := port.Probe(addr, port.DialTimeout())
-		if h.OwnRefusal.Has(identity.OldCopy) {
+		if h.OwnRefusal.Has(identity.StaleCopy) {
 			return nil, nil, m.errRolledBack(h.Peer.NodeID)
 		}
 
@@ -277,7 +277,7 @@ func findRemoval(m Member, own identity.Hello, isRepeated bool) (serving *identi
 		}
 
 		// A legacy build does not say whether it serves.
-		if h.OwnRefusal == nil && h.Peer.ClusterID != "" && (h.Peer.Serves || h.Peer.IsLegacy()) {
+		if h.OwnRefusal == nil && h.Peer.ClusterID != "" && (h.Peer.Serves || h.Peer.PredatesCommandSet7()) {
 			serving = &h.Peer
 		}
 	}
@@ -368,7 +368,7 @@ func askToReplace(ctx context.Context, m Member, id *identity.File, request *clu
 // askOnce asks one member, and shows it the hello. If the member refuses the hello, askOnce says why.
 func askOnce(ctx context.Context, m Member, addr string, self identity.Hello, request *clusterpb.JoinRequest, response *clusterpb.JoinResponse) (why identity.Reason, err error) {
 	h, err := m.call(ctx, addr, self, peers.MethodJoin, request, response)
-	if h.OwnRefusal.Has(identity.OldCopy) {
+	if h.OwnRefusal.Has(identity.StaleCopy) {
 		return "", m.errRolledBack(h.Peer.NodeID)
 	}
 

@@ -37,13 +37,13 @@ func (l *Loop) hello(f Facts) identity.Hello {
 	hello.Address = l.Address
 	hello.NonVoter = f.NonVoter
 	hello.Moved = l.addresses.moved(f.Members)
-	hello.SparesOldBuilds = mustSpareOldBuilds(hello)
+	hello.SparesOlderReleases = mustSpareOlderReleases(hello)
 	return hello
 }
 
-// mustSpareOldBuilds returns the value of Hello.SparesOldBuilds. An old build should stop only for
+// mustSpareOlderReleases returns the value of Hello.SparesOlderReleases. An old build should stop only for
 // a recovery that an admin has chosen, or that serves and has changes.
-func mustSpareOldBuilds(hello identity.Hello) bool {
+func mustSpareOlderReleases(hello identity.Hello) bool {
 	lineage := hello.Lineage
 	isInUse := hello.Serves && hello.Applied.Index > lineage.From.Index
 	return lineage.Count > 0 && lineage.Chosen == 0 && !isInUse
@@ -129,7 +129,7 @@ func (l *Loop) isClusterPeer(self identity.Hello, h identity.Handshake) bool {
 	// A drill of an older build has this cluster's id, but is refused as another cluster.
 	inCluster := self.HasLog() && h.Peer.ClusterID == self.ClusterID && !h.OwnRefusal.Has(identity.OtherCluster)
 	isOtherNode := h.Peer.Process != l.process && h.Peer.NodeID != l.id
-	return inCluster && isOtherNode && !h.Peer.IsLegacy()
+	return inCluster && isOtherNode && !h.Peer.PredatesCommandSet7()
 }
 
 // learnFrom records the progress of a member that this node has dialed. Any other peer may be a

@@ -60,8 +60,8 @@ func TestOnlyAChosenRecoveryStopsOldBuildsBeforeItIsUsed(t *testing.T) {
 				n.t.Fatal(err)
 			}
 
-			if got := n.Hello().SparesOldBuilds; got == floor {
-				n.t.Errorf("with a floor: %t; SparesOldBuilds = %t, want %t", floor, got, !floor)
+			if got := n.Hello().SparesOlderReleases; got == floor {
+				n.t.Errorf("with a floor: %t; SparesOlderReleases = %t, want %t", floor, got, !floor)
 			}
 		})
 	}

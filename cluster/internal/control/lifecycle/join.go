@@ -94,7 +94,7 @@ func (l *Loop) joinThrough(ctx context.Context, id, addr string) error {
 // isInCluster reports whether a peer has been part of a cluster. The first release shows only
 // its cluster's id.
 func isInCluster(peer identity.Hello) bool {
-	return peer.HasLog() || peer.IsLegacy() && peer.ClusterID != ""
+	return peer.HasLog() || peer.PredatesCommandSet7() && peer.ClusterID != ""
 }
 
 // isFailedHandshake reports whether something has accepted the connection of a probe, but has not

@@ -293,7 +293,7 @@ func TestAFencedMemberStops(t *testing.T) {
 		if !n.mayLeadWithin(heartbeat / 2) {
 			n.t.Error("it may not lead although all peers have answered")
 		}
-		n.File.Fence(&identity.Refusal{Reason: identity.OldCopy, Text: "an old copy"}, identity.Hello{})
+		n.File.Fence(&identity.Refusal{Reason: identity.StaleCopy, Text: "an old copy"}, identity.Hello{})
 		if n.mayLeadWithin(long) {
 			n.t.Error("it may lead although it is fenced")
 		}

@@ -39,7 +39,7 @@ func helloOf(c Identity, wanted string) *pb.Hello {
 	}
 	if c.Lineage.Count > 0 {
 		h.Lineage = encodeLineage(c.Lineage)
-		h.Lineage.Untried = c.SparesOldBuilds
+		h.Lineage.Untried = c.SparesOlderReleases
 	}
 
 	for _, l := range c.Ancestors {
@@ -80,13 +80,13 @@ func identityOf(h *pb.Hello) Identity {
 		c.Ancestors = append(c.Ancestors, decodeLineage(l))
 	}
 
-	c.SparesOldBuilds = h.GetLineage().GetUntried()
+	c.SparesOlderReleases = h.GetLineage().GetUntried()
 	if c.Process != 0 && h.ChangeIndex == nil && !h.GetLineage().GetUntried() { // a build before command set 12
 		c.Changed = identity.UnknownChange
 	}
 	if h.AppliedChangeIndex == nil { // a build before command set 13
 		c.Applied = c.Changed
-		c.OldRule = c.Process != 0 // still older ones have no rule
+		c.HasOlderRule = c.Process != 0 // still older ones have no rule
 	}
 	return c
 }

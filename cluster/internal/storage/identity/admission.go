@@ -16,7 +16,7 @@ var admissionRules = slices.Concat(nodeRules, lineageRules, diskRules)
 
 // Is the peer another node of this cluster, and the one that the dialer meant?
 var nodeRules = table[admission, *Refusal]{
-	{"a drill of an old build", admission.isDrill, admission.refuseDrill},
+	{"a copy that an older release recovered", admission.isDrill, admission.refuseDrill},
 	{"another cluster", admission.isOtherCluster, admission.refuseOtherCluster},
 	{"the wrong node has answered", admission.isWrongNode, admission.refuseWrongNode},
 	{"this very process", admission.isSelf, admission.refuseSelf},
@@ -30,21 +30,21 @@ var lineageRules = table[admission, *Refusal]{
 	{"a loser that is barred", admission.isBarredLoser, admission.refuseBarred},
 	{"a loser that reports its keys", admission.isLoser, admission.accept},
 	{"a member on the winning side", admission.isWinningMember, admission.refuseAndYield},
-	{"a legacy node on another side", admission.isLegacyOtherSide, admission.refuseLegacyOtherSide},
+	{"an older release on another side", admission.isOlderReleaseOnOtherSide, admission.refuseOlderRelease},
 	{"any other node on another side", admission.isOtherSide, admission.refuseOtherSide},
 }
 
 // Does the log say that the peer's disk is the member with its id?
 var diskRules = table[admission, *Refusal]{
-	{"an unknown id", admission.isUnlisted, admission.acceptUnlessOld},
-	{"the member's disk", admission.isMemberDisk, admission.acceptUnlessOld},
+	{"an unknown id", admission.isUnlisted, admission.acceptUnlessStale},
+	{"the member's disk", admission.isMemberDisk, admission.acceptUnlessStale},
 	{"a former disk of a member", admission.isSuperseded, admission.refuseSuperseded},
 	{"a removed disk", admission.isRemovedDisk, admission.refuseRemoved},
 	{"a barred id", admission.isBarred, admission.refuseBarred},
-	{"a disk that may have joined while this node lagged", admission.mayHaveJoined, admission.acceptUnlessOld},
+	{"a disk that may have joined while this node lagged", admission.mayHaveJoined, admission.acceptUnlessStale},
 	{"a new disk with the id of a member", admission.isIDInUse, admission.refuseIDInUse},
 	{"a new disk that speaks raft before it has joined", admission.isForRaft, admission.refuseNotJoined},
-	{"a new disk that may ask to join", always[admission], admission.acceptUnlessOld},
+	{"a new disk that may ask to join", always[admission], admission.acceptUnlessStale},
 }
 
 // View is what a node knows about a peer's id, and how far it can trust that.
@@ -89,10 +89,12 @@ func (a admission) acceptor() string {
 
 // The conditions of lineageRules.
 
-func (a admission) isLoser() bool           { return a.Peer.Yielded }
-func (a admission) isBarredLoser() bool     { return a.isLoser() && a.view.Record.Barred }
-func (a admission) isOtherSide() bool       { return a.self.IsOtherSide(a.Peer) }
-func (a admission) isLegacyOtherSide() bool { return a.isOtherSide() && a.Peer.IsLegacy() }
+func (a admission) isLoser() bool       { return a.Peer.Yielded }
+func (a admission) isBarredLoser() bool { return a.isLoser() && a.view.Record.Barred }
+func (a admission) isOtherSide() bool   { return a.self.IsOtherSide(a.Peer) }
+func (a admission) isOlderReleaseOnOtherSide() bool {
+	return a.isOtherSide() && a.Peer.PredatesCommandSet7()
+}
 
 // isForeignLoser reports whether the peer says that it has yielded, but cannot have yielded to this
 // side. Its disk does not matter: this side may have replaced it, or never have known it.

@@ -40,9 +40,9 @@ func (a admission) refuseAndYield() *Refusal {
 	return refuse(MustYield, "%s yields to %s after a recovery", a.self.NodeID, a.Peer.NodeID)
 }
 
-// refuseLegacyOtherSide tells the peer that it was removed, because a legacy build stops for
+// refuseOlderRelease tells the peer that it was removed, because a legacy build stops for
 // nothing else.
-func (a admission) refuseLegacyOtherSide() *Refusal {
+func (a admission) refuseOlderRelease() *Refusal {
 	return refuse(OtherLineage, "%s was removed from cluster %s by a recovery; %s%s",
 		a.Peer.NodeID, a.self.ClusterID, adviseRejoin, warnOnlyCopy).final()
 }
@@ -54,15 +54,15 @@ func (a admission) refuseOtherSide() *Refusal {
 	return refusal
 }
 
-// acceptUnlessOld accepts the peer, unless it lacks progress that this node has seen it make.
-func (a admission) acceptUnlessOld() *Refusal {
+// acceptUnlessStale accepts the peer, unless it lacks progress that this node has seen it make.
+func (a admission) acceptUnlessStale() *Refusal {
 	// A damaged peer shows no progress. Neither does a legacy build, which is allowed until all
 	// members are upgraded.
-	isExempt := a.Peer.Damaged || a.Peer.IsLegacy() && !a.view.Upgraded
+	isExempt := a.Peer.Damaged || a.Peer.PredatesCommandSet7() && !a.view.Upgraded
 	if isExempt || !a.Peer.lacks(a.view.Progress) {
 		return nil
 	}
-	return oldCopy(a.Peer.NodeID, a.view.Progress)
+	return staleCopy(a.Peer.NodeID, a.view.Progress)
 }
 
 func (a admission) refuseSuperseded() *Refusal {

@@ -92,7 +92,7 @@ func TestCheckPeer(t *testing.T) {
 			m.Peer.MemberAt = 11
 			k.Current = true
 		}, IDInUse, false, ""},
-		{"an old copy", func(k *K, m *M) { k.Progress.Index = 11 }, OldCopy, true, adviseRejoin},
+		{"an old copy", func(k *K, m *M) { k.Progress.Index = 11 }, StaleCopy, true, adviseRejoin},
 		{"a damaged node asks to be replaced", func(k *K, m *M) {
 			k.Progress.Index, m.Peer.Damaged = 11, true
 		}, "", false, ""},
@@ -106,7 +106,7 @@ func TestCheckPeer(t *testing.T) {
 			m.Peer.Process = 0
 			m.Peer.Stored = 0
 			k.Upgraded = true
-		}, OldCopy, true, ""},
+		}, StaleCopy, true, ""},
 		{"an older build of another lineage", func(k *K, m *M) {
 			m.Peer.Process = 0
 			m.Peer.Stored = 0
@@ -155,8 +155,8 @@ func TestCheckSelf(t *testing.T) {
 			Dialed:      "at b",
 			PeerRefusal: removed,
 		}, false},
-		{"an old copy", Handshake{Peer: member("b"), PeerRefusal: &Refusal{Reason: OldCopy, Progress: Progress{Index: 11}}}, true},
-		{"its hello was out of date", Handshake{Peer: member("b"), PeerRefusal: &Refusal{Reason: OldCopy, Progress: Progress{Index: 10}}}, false},
+		{"an old copy", Handshake{Peer: member("b"), PeerRefusal: &Refusal{Reason: StaleCopy, Progress: Progress{Index: 11}}}, true},
+		{"its hello was out of date", Handshake{Peer: member("b"), PeerRefusal: &Refusal{Reason: StaleCopy, Progress: Progress{Index: 10}}}, false},
 		{"a clone where any node may answer", Handshake{Peer: self, Dialed: "seed", OwnRefusal: &Refusal{Reason: Clone}}, false},
 		{"a clone that is ending", Handshake{
 			Peer:       Hello{NodeID: "a", Damaged: true},
@@ -208,7 +208,7 @@ func TestLegacyBuildsFenceNobody(t *testing.T) {
 			t.Errorf("%q ends the node", text)
 		}
 	}
-	if r := refuse(OldCopy, "old"); !errors.Is(r, fsm.ErrNodeConflict) || Parse(r.Text, true).Reason != IDInUse {
+	if r := refuse(StaleCopy, "old"); !errors.Is(r, fsm.ErrNodeConflict) || Parse(r.Text, true).Reason != IDInUse {
 		t.Errorf("an older build would not understand %q", r.Text)
 	}
 }

@@ -39,7 +39,7 @@ func fencedDir(t *testing.T) (*vfs.MemFS, *File) {
 	}
 	must(errors.Join(f.Adopt("c"), f.Recover(Recovery{From: raftlog.Position{Index: 5, Term: 1}, Lost: map[string]string{"lost": "gone"}}), f.BeginIncarnation()))
 	f.RecordPeer(witnessed, "at b")
-	f.Fence(refuse(OldCopy, "old"), member("c"))
+	f.Fence(refuse(StaleCopy, "old"), member("c"))
 	must(errors.Join(f.Sync(), f.Close()))
 	return files, f
 }
@@ -78,7 +78,7 @@ func TestSyncWaitsForAnotherWrite(t *testing.T) {
 		}
 		return nil
 	})))
-	f.Fence(refuse(OldCopy, "old"), member("b"))
+	f.Fence(refuse(StaleCopy, "old"), member("b"))
 	after := make(chan *vfs.MemFS, 1)
 	during = func() {
 		go func() {

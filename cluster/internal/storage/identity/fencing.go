@@ -23,7 +23,7 @@ var fencingRules = table[fencing, *Refusal]{
 	// What any other peer says.
 	{"its removal is committed", fencing.isRemoved, fencing.stopAsRemoved},
 	{"it leads alone, and was replaced", fencing.isReplacedOnlyMember, fencing.stopAsSuperseded},
-	{"it is an old copy", fencing.isOldCopy, fencing.stopAsOldCopy},
+	{"it is a stale copy", fencing.isStaleCopy, fencing.stopAsStaleCopy},
 	{"nothing is proved", always[fencing], fencing.keepRunning},
 }
 
@@ -46,7 +46,7 @@ func (f fencing) hasLost() bool { return f.OwnRefusal.Has(MustYield) && mustYiel
 func (f fencing) peerIsDamaged() bool { return f.Peer.Damaged }
 
 func (f fencing) peerIsOut() bool {
-	return f.OwnRefusal.Has(Removed) || f.OwnRefusal.Has(Barred) || f.OwnRefusal.Has(OldCopy)
+	return f.OwnRefusal.Has(Removed) || f.OwnRefusal.Has(Barred) || f.OwnRefusal.Has(StaleCopy)
 }
 
 // peerMayBeClone reports whether a member has connected from another address than its configured
@@ -63,12 +63,12 @@ func (f fencing) isRemoved() bool { return f.PeerRefusal.Has(Removed) && f.PeerR
 // if it really were ahead, it would know that peer, and refuse it as removed.
 func (f fencing) isReplacedOnlyMember() bool {
 	isOnlyMember := len(f.members) == 1 && f.members[f.self.NodeID] != "" && f.self.MemberAt > 0
-	acceptsPeer := f.OwnRefusal == nil && f.IsInbound() && !f.Peer.IsLegacy()
+	acceptsPeer := f.OwnRefusal == nil && f.IsInbound() && !f.Peer.PredatesCommandSet7()
 	return f.PeerRefusal.Has(IDInUse) && isOnlyMember && acceptsPeer
 }
 
-func (f fencing) isOldCopy() bool {
-	return f.PeerRefusal.Has(OldCopy) && f.self.lacks(f.PeerRefusal.Progress)
+func (f fencing) isStaleCopy() bool {
+	return f.PeerRefusal.Has(StaleCopy) && f.self.lacks(f.PeerRefusal.Progress)
 }
 
 func (f fencing) keepRunning() *Refusal { return nil }
@@ -83,4 +83,4 @@ func (f fencing) stopAsRemoved() *Refusal { return f.PeerRefusal }
 func (f fencing) stopAsSuperseded() *Refusal {
 	return Superseded(f.self.NodeID, f.self.ClusterID, true)
 }
-func (f fencing) stopAsOldCopy() *Refusal { return oldCopy(f.self.NodeID, f.PeerRefusal.Progress) }
+func (f fencing) stopAsStaleCopy() *Refusal { return staleCopy(f.self.NodeID, f.PeerRefusal.Progress) }

@@ -45,11 +45,11 @@ type Hello struct {
 	Damaged bool
 	// Yielded is set if the node has lost a split brain, and connects only to send its floors.
 	Yielded bool
-	// OldRule is set for a build before command set 13, which resolves a split brain differently.
-	OldRule bool
-	// SparesOldBuilds keeps builds before command set 12 running. Without it, they stop for every
+	// HasOlderRule is set for a build before command set 13, which resolves a split brain differently.
+	HasOlderRule bool
+	// SparesOlderReleases keeps builds before command set 12 running. Without it, they stop for every
 	// recovered node, even if they have a leader.
-	SparesOldBuilds bool
+	SparesOlderReleases bool
 
 	// Address is the one that the node advertises.
 	Address string
@@ -67,8 +67,8 @@ var UnknownChange = raftlog.Position{Index: math.MaxUint64}
 // HasLog reports whether the node has been part of its cluster.
 func (h Hello) HasLog() bool { return h.Stored > 0 || h.MemberAt > 0 }
 
-// IsLegacy reports whether the hello is from a legacy build: one before command set 7.
-func (h Hello) IsLegacy() bool { return h.Process == 0 }
+// PredatesCommandSet7 reports whether the hello is from a legacy build: one before command set 7.
+func (h Hello) PredatesCommandSet7() bool { return h.Process == 0 }
 
 // IsOtherSide reports whether two nodes are on different sides of a split brain: they belong to one
 // cluster, and a recovery has separated them.

@@ -210,7 +210,7 @@ func checkOneSide(n, peer *node, m Handshake) (fault string) {
 		m.PeerRefusal != nil &&
 		n.log != "" &&
 		atHome &&
-		(!forked || m.PeerRefusal.Reason == OldCopy):
+		(!forked || m.PeerRefusal.Reason == StaleCopy):
 		return "goes on although it is refused: " + m.PeerRefusal.Text
 	}
 	return ""

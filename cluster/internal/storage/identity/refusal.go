@@ -43,8 +43,8 @@ const (
 	IDInUse Reason = "occupied"
 	// NotJoined means that the peer is no member, and the connection is for raft.
 	NotJoined Reason = "not-joined"
-	// OldCopy means that the peer's disk was rolled back.
-	OldCopy Reason = "old-copy"
+	// StaleCopy means that the peer's disk was rolled back.
+	StaleCopy Reason = "old-copy"
 
 	// Unrepaired means that a repair of this node has not ended. It is never sent to a peer.
 	Unrepaired Reason = "unrepaired"
@@ -80,7 +80,7 @@ type Refusal struct {
 	MayYield bool `json:"-"`
 	// Final is set if the refusing node would say the same after it has caught up.
 	Final bool `json:"-"`
-	// Progress is set for OldCopy. It is what the refused node should have.
+	// Progress is set for StaleCopy. It is what the refused node should have.
 	Progress Progress `json:"-"`
 	// MemberAddress is set for IDInUse. It is where the member with that id should run.
 	MemberAddress string `json:"-"`
@@ -122,7 +122,7 @@ func (r Reason) err() error {
 		return ErrOtherCluster
 	case Barred:
 		return fsm.ErrNodeBarred
-	case DuplicateID, Clone, OtherLineage, MustYield, Removed, IDInUse, OldCopy:
+	case DuplicateID, Clone, OtherLineage, MustYield, Removed, IDInUse, StaleCopy:
 		return fsm.ErrNodeConflict
 	}
 	return nil
@@ -190,10 +190,10 @@ func Namesake(member Hello, addr string) *Refusal {
 		member.NodeID, addr, member.ClusterID)
 }
 
-// oldCopy returns the refusal of a node that lacks progress that it has made. One peer is enough
+// staleCopy returns the refusal of a node that lacks progress that it has made. One peer is enough
 // to prove that, even against a majority that was rolled back together and has served since.
-func oldCopy(id string, lacked Progress) *Refusal {
-	refusal := refuse(OldCopy, "%s has an old copy of its data directory, which lacks its later votes and log entries. "+
+func staleCopy(id string, lacked Progress) *Refusal {
+	refusal := refuse(StaleCopy, "%s has an old copy of its data directory, which lacks its later votes and log entries. "+
 		"If a majority was rolled back, it may have the only copy of changes since then, which kgs cluster recover --data-dir DIR --floor auto keeps. "+
 		"Otherwise %s", id, adviseRejoin).final()
 	refusal.Progress = lacked

@@ -18,7 +18,7 @@ import (
 // splitBrainRules decide whether this node's side loses.
 var splitBrainRules = table[sides, bool]{
 	{"an admin has chosen one side", sides.hasChoice, sides.peerIsChosen},
-	{"an old build yields to any recovery in use", sides.peerYieldsToAnyUse, sides.hasWrittenNothing},
+	{"an older release yields to any recovery in use", sides.peerYieldsToAnyUse, sides.hasWrittenNothing},
 	{"one side has written more", sides.differInWrites, sides.hasWrittenLess},
 	{"in a tie, the earlier lineage wins", always[sides], sides.isLater},
 }
@@ -32,12 +32,12 @@ type sides struct {
 	ownWrites  uint64
 	peerWrites uint64
 
-	peerHasOldRule bool
+	peerHasOlderRule bool
 }
 
 func (s sides) hasChoice() bool          { return s.own.Chosen != s.peer.Chosen }
 func (s sides) peerIsChosen() bool       { return s.own.Chosen < s.peer.Chosen }
-func (s sides) peerYieldsToAnyUse() bool { return s.peerHasOldRule && s.isLater() }
+func (s sides) peerYieldsToAnyUse() bool { return s.peerHasOlderRule && s.isLater() }
 func (s sides) hasWrittenNothing() bool  { return s.ownWrites == 0 }
 func (s sides) differInWrites() bool     { return s.ownWrites != s.peerWrites }
 func (s sides) hasWrittenLess() bool     { return s.ownWrites < s.peerWrites }
@@ -47,11 +47,11 @@ func (s sides) isLater() bool            { return s.own.after(s.peer) }
 func loses(self, peer Hello, peerChange raftlog.Position) bool {
 	fork := forkPoint(self, peer)
 	return splitBrainRules.decide(sides{
-		own:            self.Lineage,
-		peer:           peer.Lineage,
-		ownWrites:      written(fork, self.Changed),
-		peerWrites:     written(fork, peerChange),
-		peerHasOldRule: peer.OldRule,
+		own:              self.Lineage,
+		peer:             peer.Lineage,
+		ownWrites:        written(fork, self.Changed),
+		peerWrites:       written(fork, peerChange),
+		peerHasOlderRule: peer.HasOlderRule,
 	})
 }
 
@@ -61,7 +61,7 @@ func loses(self, peer Hello, peerChange raftlog.Position) bool {
 // nodes with newer entries than the survivor's. So does an old build, which would otherwise stop
 // for this node at the same time.
 func mustYield(self, peer Hello) bool {
-	winsWithoutLeader := peer.Lineage.after(self.Lineage) && !peer.OldRule
+	winsWithoutLeader := peer.Lineage.after(self.Lineage) && !peer.HasOlderRule
 	return loses(self, peer, peer.Applied) && (peer.Serves || winsWithoutLeader)
 }
 

@@ -85,7 +85,7 @@ func TestOnlyAnEarlierSideNeedsALeaderToWin(t *testing.T) {
 // Builds before command set 13 stop for a later side that has changes, and for any side that serves while they do not.
 func TestANodeDoesNotStopForAnOldBuildThatStopsForIt(t *testing.T) {
 	lost := side("a", unrecovered, at(3, 900))
-	lost.OldRule = true
+	lost.HasOlderRule = true
 	if got := dial(side("b", recovered, at(100, 20)), lost); got != nil {
 		t.Errorf("a recovery in use stops for old lost nodes: got %v, want nil", got)
 	}
@@ -94,7 +94,7 @@ func TestANodeDoesNotStopForAnOldBuildThatStopsForIt(t *testing.T) {
 	}
 
 	survivor := side("b", recovered, at(100, 900))
-	survivor.OldRule = true
+	survivor.HasOlderRule = true
 	survivor.Serves = false
 	if got := dial(side("a", unrecovered, at(3, 20)), survivor); got != nil {
 		t.Errorf("a lost node stops for an old survivor without a leader: got %v, want nil", got)

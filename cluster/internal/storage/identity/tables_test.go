@@ -46,22 +46,22 @@ func TestEveryAdmissionRule(t *testing.T) {
 	loser := Hello{ClusterID: "c", NodeID: "b", DiskID: "disk of b", Lineage: recovered, Damaged: true, Yielded: true}
 
 	cases := map[string]refusalCase[admission]{
-		"a drill of an old build":     {func(a *admission) { a.Peer.Lineage.Drill = 1 }, OtherCluster},
-		"another cluster":             {func(a *admission) { a.Peer.ClusterID = "d" }, OtherCluster},
-		"the wrong node has answered": {func(a *admission) { a.Wanted = "c" }, WrongNode},
-		"this very process":           {func(a *admission) { a.Peer = a.self }, SelfDial},
-		"this id with another disk":   {func(a *admission) { a.Peer.NodeID, a.Peer.Process = "a", 2 }, DuplicateID},
-		"this id with this disk":      {func(a *admission) { a.Peer, a.self.Process = a.self, 2 }, Clone},
+		"a copy that an older release recovered": {func(a *admission) { a.Peer.Lineage.Drill = 1 }, OtherCluster},
+		"another cluster":                        {func(a *admission) { a.Peer.ClusterID = "d" }, OtherCluster},
+		"the wrong node has answered":            {func(a *admission) { a.Wanted = "c" }, WrongNode},
+		"this very process":                      {func(a *admission) { a.Peer = a.self }, SelfDial},
+		"this id with another disk":              {func(a *admission) { a.Peer.NodeID, a.Peer.Process = "a", 2 }, DuplicateID},
+		"this id with this disk":                 {func(a *admission) { a.Peer, a.self.Process = a.self, 2 }, Clone},
 
 		"a loser that does not share this past": {func(a *admission) { a.Peer, a.self.Lineage = loser, recovered }, Unspecified},
 		"a loser that is barred":                {func(a *admission) { a.Peer, a.view.Record.Barred = loser, true }, Barred},
 		"a loser that reports its keys":         {func(a *admission) { a.Peer, a.view.Record.Removed = loser, true }, ""},
 		"a member on the winning side":          {func(a *admission) { a.Peer.Lineage, a.Dialed, a.Wanted = chosen, "at b", "b" }, MustYield},
-		"a legacy node on another side":         {func(a *admission) { a.self.Lineage, a.Peer.Process = recovered, 0 }, OtherLineage},
+		"an older release on another side":      {func(a *admission) { a.self.Lineage, a.Peer.Process = recovered, 0 }, OtherLineage},
 		"any other node on another side":        {func(a *admission) { a.Peer.Lineage = chosen }, OtherLineage},
 
 		"an unknown id":             {func(a *admission) { a.view.Record = Record{} }, ""},
-		"the member's disk":         {func(a *admission) { a.view.Progress.Index = 11 }, OldCopy},
+		"the member's disk":         {func(a *admission) { a.view.Progress.Index = 11 }, StaleCopy},
 		"a former disk of a member": {func(a *admission) { a.view.Record.Disk = "new" }, Removed},
 		"a removed disk":            {func(a *admission) { a.view.Record.Removed = true }, Removed},
 		"a barred id":               {func(a *admission) { a.Peer, a.view.Record.Barred = newDisk, true }, Barred},
@@ -103,8 +103,8 @@ func TestEveryFencingRule(t *testing.T) {
 			f.PeerRefusal = &Refusal{Reason: IDInUse}
 			delete(f.members, "b")
 		}, Removed},
-		"it is an old copy": {func(f *fencing) { f.PeerRefusal = &Refusal{Reason: OldCopy, Progress: Progress{Index: 11}} }, OldCopy},
-		"nothing is proved": {func(f *fencing) { f.PeerRefusal = &Refusal{Reason: Removed} }, ""},
+		"it is a stale copy": {func(f *fencing) { f.PeerRefusal = &Refusal{Reason: StaleCopy, Progress: Progress{Index: 11}} }, StaleCopy},
+		"nothing is proved":  {func(f *fencing) { f.PeerRefusal = &Refusal{Reason: Removed} }, ""},
 	}
 
 	input := func(c refusalCase[fencing]) fencing {
@@ -127,10 +127,10 @@ func TestEverySplitBrainRule(t *testing.T) {
 	}
 
 	cases := map[string]splitCase{
-		"an admin has chosen one side":               {sides{own: unrecovered, peer: chosen, ownWrites: 9}, true},
-		"an old build yields to any recovery in use": {sides{own: recovered, peer: unrecovered, ownWrites: 1, peerWrites: 9, peerHasOldRule: true}, false},
-		"one side has written more":                  {sides{own: unrecovered, peer: recovered, ownWrites: 1, peerWrites: 2}, true},
-		"in a tie, the earlier lineage wins":         {sides{own: recovered, peer: unrecovered, ownWrites: 2, peerWrites: 2}, true},
+		"an admin has chosen one side":                   {sides{own: unrecovered, peer: chosen, ownWrites: 9}, true},
+		"an older release yields to any recovery in use": {sides{own: recovered, peer: unrecovered, ownWrites: 1, peerWrites: 9, peerHasOlderRule: true}, false},
+		"one side has written more":                      {sides{own: unrecovered, peer: recovered, ownWrites: 1, peerWrites: 2}, true},
+		"in a tie, the earlier lineage wins":             {sides{own: recovered, peer: unrecovered, ownWrites: 2, peerWrites: 2}, true},
 	}
 
 	input := func(c splitCase) sides { return c.sides }
