@@ -22,7 +22,7 @@ import (
 // keep its connection while the member list changes. Nobody counts on the answers that this node gives to
 // a removed one, and the leader refuses its requests (identity.Roster.Recheck).
 
-var errOtherDisk = errors.New("this node's log gives the id to another data directory")
+var errOtherDirectory = errors.New("this node's log gives the id to another data directory")
 
 // Rebind has all dialed connections checked again before their next write. Call it when the log has another
 // member list, and before raft uses that list.
@@ -50,7 +50,7 @@ func (c *boundConn) Write(p []byte) (int, error) {
 func (c *boundConn) check() error {
 	changes := c.mux.listChanges.Load()
 	if lists := c.mux.cfg.Lists; lists != nil && !lists(c.node, c.disk) {
-		return errOtherDisk
+		return errOtherDirectory
 	}
 
 	c.checkedAt = changes

@@ -60,7 +60,7 @@ func TestAConnectionEndsWhenItsDiskIsReplaced(t *testing.T) {
 				check.NoError(t, writeTo(conn))
 
 				d.storeList("a later disk")
-				check.ErrorIs(t, writeTo(conn), errOtherDisk)
+				check.ErrorIs(t, writeTo(conn), errOtherDirectory)
 			})
 		})
 	}
@@ -72,14 +72,14 @@ func TestADiskIsReplacedDuringTheHandshake(t *testing.T) {
 		d.inHandshake = func() { d.storeList("a later disk") }
 
 		conn := check.Must(d.dialB(RPC))
-		check.ErrorIs(t, writeTo(conn), errOtherDisk)
+		check.ErrorIs(t, writeTo(conn), errOtherDirectory)
 	})
 }
 
 func TestRaftTalksOnlyToTheListedDisk(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		_, err := newDialer(t, "an earlier disk").dialB(Raft)
-		check.ErrorIs(t, err, errOtherDisk)
+		check.ErrorIs(t, err, errOtherDirectory)
 	})
 }
 

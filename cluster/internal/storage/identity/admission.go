@@ -12,7 +12,7 @@ func CheckPeer(self Hello, view View, h Handshake) *Refusal {
 }
 
 // admissionRules decide whether a node accepts a peer. They ask three questions in turn.
-var admissionRules = slices.Concat(nodeRules, lineageRules, diskRules)
+var admissionRules = slices.Concat(nodeRules, lineageRules, directoryRules)
 
 // Is the peer another node of this cluster, and the one that the dialer meant?
 var nodeRules = table[admission, *Refusal]{
@@ -20,8 +20,8 @@ var nodeRules = table[admission, *Refusal]{
 	{"another cluster", admission.isOtherCluster, admission.refuseOtherCluster},
 	{"the wrong node has answered", admission.isWrongNode, admission.refuseWrongNode},
 	{"this very process", admission.isSelf, admission.refuseSelf},
-	{"this id with another disk", admission.isDuplicateID, admission.refuseDuplicateID},
-	{"this id with this disk", admission.hasOwnID, admission.refuseClone},
+	{"this id with another directory", admission.isDuplicateID, admission.refuseDuplicateID},
+	{"this id with this directory", admission.hasOwnID, admission.refuseClone},
 }
 
 // Has a recovery separated the two? splitbrain.go says which side loses.
@@ -35,16 +35,16 @@ var lineageRules = table[admission, *Refusal]{
 }
 
 // Does the log say that the peer's disk is the member with its id?
-var diskRules = table[admission, *Refusal]{
+var directoryRules = table[admission, *Refusal]{
 	{"an unknown id", admission.isUnlisted, admission.acceptUnlessStale},
-	{"the member's disk", admission.isMemberDisk, admission.acceptUnlessStale},
-	{"a former disk of a member", admission.isSuperseded, admission.refuseSuperseded},
-	{"a removed disk", admission.isRemovedDisk, admission.refuseRemoved},
+	{"the member's directory", admission.isMemberDirectory, admission.acceptUnlessStale},
+	{"a former directory of a member", admission.isSuperseded, admission.refuseSuperseded},
+	{"a removed directory", admission.isRemovedDirectory, admission.refuseRemoved},
 	{"a barred id", admission.isBarred, admission.refuseBarred},
-	{"a disk that may have joined while this node lagged", admission.mayHaveJoined, admission.acceptUnlessStale},
-	{"a new disk with the id of a member", admission.isIDInUse, admission.refuseIDInUse},
-	{"a new disk that speaks raft before it has joined", admission.isForRaft, admission.refuseNotJoined},
-	{"a new disk that may ask to join", always[admission], admission.acceptUnlessStale},
+	{"a directory that may have joined while this node lagged", admission.mayHaveJoined, admission.acceptUnlessStale},
+	{"a new directory with the id of a member", admission.isIDInUse, admission.refuseIDInUse},
+	{"a new directory that uses raft before it has joined", admission.isForRaft, admission.refuseNotJoined},
+	{"a new directory that may ask to join", always[admission], admission.acceptUnlessStale},
 }
 
 // View is what a node knows about a peer's id, and how far it can trust that.
@@ -124,16 +124,16 @@ func (a admission) hasReachedMember() bool {
 	return a.view.Record.Disk == a.Peer.DiskID && !atRecovery.lacks(a.view.Progress)
 }
 
-// The conditions of diskRules.
+// The conditions of directoryRules.
 
-func (a admission) isUnlisted() bool    { return !a.view.Record.Listed }
-func (a admission) hasListedDisk() bool { return a.view.Record.Disk == a.Peer.DiskID }
-func (a admission) isIDInUse() bool     { return !a.view.Record.Removed }
-func (a admission) isMemberDisk() bool  { return a.isIDInUse() && a.hasListedDisk() }
-func (a admission) isSuperseded() bool  { return a.isIDInUse() && a.wasMemberEarlier() }
-func (a admission) isKnownDisk() bool   { return a.hasListedDisk() || a.wasMemberEarlier() }
-func (a admission) isRemovedDisk() bool { return !a.isIDInUse() && a.isKnownDisk() }
-func (a admission) isForRaft() bool     { return a.Raft }
+func (a admission) isUnlisted() bool         { return !a.view.Record.Listed }
+func (a admission) hasListedDiskID() bool    { return a.view.Record.Disk == a.Peer.DiskID }
+func (a admission) isIDInUse() bool          { return !a.view.Record.Removed }
+func (a admission) isMemberDirectory() bool  { return a.isIDInUse() && a.hasListedDiskID() }
+func (a admission) isSuperseded() bool       { return a.isIDInUse() && a.wasMemberEarlier() }
+func (a admission) isKnownDirectory() bool   { return a.hasListedDiskID() || a.wasMemberEarlier() }
+func (a admission) isRemovedDirectory() bool { return !a.isIDInUse() && a.isKnownDirectory() }
+func (a admission) isForRaft() bool          { return a.Raft }
 
 // wasMemberEarlier reports whether the peer's disk was a member before the entry that this node has
 // about its id.

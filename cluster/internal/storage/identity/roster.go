@@ -197,7 +197,7 @@ type cachedRow struct {
 	revision uint64
 }
 
-// Recheck applies diskRules to a peer again, by the state alone. The leader calls it for each
+// Recheck applies directoryRules to a peer again, by the state alone. The leader calls it for each
 // request, because a removed node may keep using the connections that it has.
 func (r *Roster) Recheck(peer Hello) error {
 	cached, err := r.cachedRowOf(peer.NodeID)
@@ -210,7 +210,7 @@ func (r *Roster) Recheck(peer Hello) error {
 		return nil
 	}
 
-	refusal := diskRules.decide(admission{
+	refusal := directoryRules.decide(admission{
 		self:      Hello{ClusterID: r.machine.ClusterID()},
 		view:      View{Record: r.recordOf(cached.row, cached.at, true), Leads: true},
 		Handshake: Handshake{Peer: peer},

@@ -50,8 +50,8 @@ func TestEveryAdmissionRule(t *testing.T) {
 		"another cluster":                        {func(a *admission) { a.Peer.ClusterID = "d" }, OtherCluster},
 		"the wrong node has answered":            {func(a *admission) { a.Wanted = "c" }, WrongNode},
 		"this very process":                      {func(a *admission) { a.Peer = a.self }, SelfDial},
-		"this id with another disk":              {func(a *admission) { a.Peer.NodeID, a.Peer.Process = "a", 2 }, DuplicateID},
-		"this id with this disk":                 {func(a *admission) { a.Peer, a.self.Process = a.self, 2 }, Clone},
+		"this id with another directory":         {func(a *admission) { a.Peer.NodeID, a.Peer.Process = "a", 2 }, DuplicateID},
+		"this id with this directory":            {func(a *admission) { a.Peer, a.self.Process = a.self, 2 }, Clone},
 
 		"a loser that does not share this past": {func(a *admission) { a.Peer, a.self.Lineage = loser, recovered }, Unspecified},
 		"a loser that is barred":                {func(a *admission) { a.Peer, a.view.Record.Barred = loser, true }, Barred},
@@ -60,16 +60,16 @@ func TestEveryAdmissionRule(t *testing.T) {
 		"an older release on another side":      {func(a *admission) { a.self.Lineage, a.Peer.Process = recovered, 0 }, OtherLineage},
 		"any other node on another side":        {func(a *admission) { a.Peer.Lineage = chosen }, OtherLineage},
 
-		"an unknown id":             {func(a *admission) { a.view.Record = Record{} }, ""},
-		"the member's disk":         {func(a *admission) { a.view.Progress.Index = 11 }, StaleCopy},
-		"a former disk of a member": {func(a *admission) { a.view.Record.Disk = "new" }, Removed},
-		"a removed disk":            {func(a *admission) { a.view.Record.Removed = true }, Removed},
-		"a barred id":               {func(a *admission) { a.Peer, a.view.Record.Barred = newDisk, true }, Barred},
+		"an unknown id":                  {func(a *admission) { a.view.Record = Record{} }, ""},
+		"the member's directory":         {func(a *admission) { a.view.Progress.Index = 11 }, StaleCopy},
+		"a former directory of a member": {func(a *admission) { a.view.Record.Disk = "new" }, Removed},
+		"a removed directory":            {func(a *admission) { a.view.Record.Removed = true }, Removed},
+		"a barred id":                    {func(a *admission) { a.Peer, a.view.Record.Barred = newDisk, true }, Barred},
 
-		"a disk that may have joined while this node lagged": {func(a *admission) { a.view.Record.Disk, a.Peer.MemberAt = "old", 11 }, ""},
-		"a new disk with the id of a member":                 {func(a *admission) { a.Peer = newDisk }, IDInUse},
-		"a new disk that speaks raft before it has joined":   {func(a *admission) { a.Peer, a.view.Record.Removed, a.Raft = newDisk, true, true }, NotJoined},
-		"a new disk that may ask to join":                    {func(a *admission) { a.Peer, a.view.Record.Removed = newDisk, true }, ""},
+		"a directory that may have joined while this node lagged": {func(a *admission) { a.view.Record.Disk, a.Peer.MemberAt = "old", 11 }, ""},
+		"a new directory with the id of a member":                 {func(a *admission) { a.Peer = newDisk }, IDInUse},
+		"a new directory that uses raft before it has joined":     {func(a *admission) { a.Peer, a.view.Record.Removed, a.Raft = newDisk, true, true }, NotJoined},
+		"a new directory that may ask to join":                    {func(a *admission) { a.Peer, a.view.Record.Removed = newDisk, true }, ""},
 	}
 
 	input := func(c refusalCase[admission]) admission {
