@@ -26,7 +26,7 @@ var nodeRules = table[admission, *Refusal]{
 
 // Has a recovery separated the two? splitbrain.go says which side loses.
 var lineageRules = table[admission, *Refusal]{
-	{"a loser that does not share this past", admission.isForeignLoser, admission.refuseForeignLoser},
+	{"a loser that does not share this past", admission.isUnrelatedLoser, admission.refuseUnrelatedLoser},
 	{"a loser that is barred", admission.isBarredLoser, admission.refuseBarred},
 	{"a loser that reports its keys", admission.isLoser, admission.accept},
 	{"a member on the winning side", admission.isWinningMember, admission.refuseAndYield},
@@ -96,9 +96,9 @@ func (a admission) isOlderReleaseOnOtherSide() bool {
 	return a.isOtherSide() && a.Peer.PredatesCommandSet7()
 }
 
-// isForeignLoser reports whether the peer says that it has yielded, but cannot have yielded to this
+// isUnrelatedLoser reports whether the peer says that it has yielded, but cannot have yielded to this
 // side. Its disk does not matter: this side may have replaced it, or never have known it.
-func (a admission) isForeignLoser() bool {
+func (a admission) isUnrelatedLoser() bool {
 	own, theirs := a.self.Lineage, a.Peer.Lineage
 	sharesPast := a.self.HasLog() && a.Peer.ClusterID == a.self.ClusterID && theirs.Drill == own.Drill
 	return a.isLoser() && (a.Raft || !sharesPast || theirs.Same(own))

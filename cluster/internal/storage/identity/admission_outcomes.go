@@ -27,7 +27,7 @@ func (a admission) refuseClone() *Refusal {
 	return refuse(Clone, "two processes run on copies of the data directory of %s", a.self.NodeID)
 }
 
-func (a admission) refuseForeignLoser() *Refusal {
+func (a admission) refuseUnrelatedLoser() *Refusal {
 	return refuse(Unspecified, "%s is not on a side to which %s can have yielded", a.self.NodeID, a.Peer.NodeID)
 }
 
