@@ -20,7 +20,7 @@ func applyLog(t *testing.T, s *Stopped) {
 	t.Helper()
 	check.NoError(t, s.dir.Stable.SetUint64(raftlog.CommittedKey, s.last.Index))
 	check.NoError(t, s.dir.Replay())
-	check.NoError(t, s.dir.Snapshots.Note(s.last, s.members))
+	check.NoError(t, s.dir.Snapshots.Record(s.last, s.members))
 }
 
 // spoil changes the first byte of the last file that matches a pattern. It returns the file's path in the

@@ -20,9 +20,9 @@ func (d *Dir) repairDir() repair.Dir {
 	return repair.Dir{Path: d.Pinned.Path(d.cfg.Path), DB: d.DB, Machine: d.Machine}
 }
 
-// ReplaceLostNote lets the only member of a cluster start without its snapshot note.
-func (d *Dir) ReplaceLostNote() error {
-	replaced, err := repair.Renote(d.cfg.Node, d.DB, d.Machine, d.Logs, d.Snapshots)
+// ReplaceLostMetadata lets the only member of a cluster start without its snapshot note.
+func (d *Dir) ReplaceLostMetadata() error {
+	replaced, err := repair.ReplaceMetadata(d.cfg.Node, d.DB, d.Machine, d.Logs, d.Snapshots)
 	if replaced && err == nil {
 		d.cfg.Log.Warn("a file in the folder snapshots was missing, and was written again; nothing is lost")
 	}

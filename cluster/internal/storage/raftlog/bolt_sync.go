@@ -43,7 +43,7 @@ func (l *boltLog) write(do func() error) error {
 	}
 
 	if l.metaPages != nil {
-		if err := l.note(writeMetaPages(l.path, l.metaPages)); err != nil {
+		if err := l.recordFailure(writeMetaPages(l.path, l.metaPages)); err != nil {
 			return err
 		}
 		l.metaPages = nil
@@ -56,15 +56,15 @@ func (l *boltLog) write(do func() error) error {
 
 	metaPages, unread := readMetaPages(l.path) // immediately, while they are still in the page cache
 	if unread != nil {
-		return l.note(unread)
+		return l.recordFailure(unread)
 	}
 
 	l.metaPages = metaPages
-	return l.note(err)
+	return l.recordFailure(err)
 }
 
-// note records a failure, unless its cause is a full disk.
-func (l *boltLog) note(err error) error {
+// recordFailure records a failure, unless its cause is a full disk.
+func (l *boltLog) recordFailure(err error) error {
 	if err != nil && !disk.IsFull(err) {
 		l.failed = fmt.Errorf("%w: %w", wal.ErrNotSynced, err)
 		return l.failed

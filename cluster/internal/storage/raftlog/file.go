@@ -30,7 +30,7 @@ func OpenFile(dir string) (Log, error) {
 		return nil, err
 	}
 
-	err = writeNote(dir)
+	err = writeStub(dir)
 	if err == nil && !found.any() { // a crash before this leaves a log of format 2
 		err = log.pair(dir)
 	}

@@ -29,15 +29,15 @@ type guardUnderTest struct {
 
 func newGuardUnderTest() *guardUnderTest {
 	g := &guardUnderTest{inner: &logtest.Store{LogStore: raft.NewInmemStore()}}
-	note := func(s string) {
+	stub := func(s string) {
 		g.mu.Lock()
 		g.calls = append(g.calls, s)
 		g.mu.Unlock()
 	}
 	g.guardedLog = newGuardedLog(g.inner, Config{
-		OnStall:   func(error) { note("stall") },
-		OnRecover: func() { note("recover") },
-		OnDead:    func(error) { note("dead") },
+		OnStall:   func(error) { stub("stall") },
+		OnRecover: func() { stub("recover") },
+		OnDead:    func(error) { stub("dead") },
 	}.withDefaults())
 	return g
 }

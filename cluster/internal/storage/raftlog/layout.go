@@ -28,15 +28,15 @@ const (
 	dirName    = "log"
 	ballotName = "vote.db"
 	markName   = "last-write"
-	note       = "The raft log is in the directory log. Only newer versions of kgs can read it.\n"
+	stub       = "The raft log is in the directory log. Only newer versions of kgs can read it.\n"
 )
 
-// maxNote tells a note, even a damaged one, from a bbolt file, which has at least four pages.
-const maxNote = 1 << 10
+// maxStub tells a note, even a damaged one, from a bbolt file, which has at least four pages.
+const maxStub = 1 << 10
 
 // traces says which files a directory has. An empty file or directory counts as none.
 type traces struct {
-	bolt, note             bool // what FileName is
+	bolt, stub             bool // what FileName is
 	entries, ballots, mark bool
 }
 
@@ -56,7 +56,7 @@ func findTraces(files vfs.FS, dir string) (found traces, err error) {
 	}
 
 	first := size(FileName)
-	found.bolt, found.note = first > maxNote, first > 0 && first <= maxNote
+	found.bolt, found.stub = first > maxStub, first > 0 && first <= maxStub
 	found.ballots, found.mark = size(ballotName) > 0, size(markName) > 0
 	return found, err
 }
@@ -67,13 +67,13 @@ func Exists(dir string) (bool, error) {
 	return found.any(), err
 }
 
-// writeNote makes sure that the note is on the disk. It replaces a damaged one, which held no data.
-func writeNote(dir string) error {
+// writeStub makes sure that the note is on the disk. It replaces a damaged one, which held no data.
+func writeStub(dir string) error {
 	path := filepath.Join(dir, FileName)
-	if info, err := os.Stat(path); err == nil && info.Size() == int64(len(note)) {
-		if text, err := os.ReadFile(path); err == nil && string(text) == note {
+	if info, err := os.Stat(path); err == nil && info.Size() == int64(len(stub)) {
+		if text, err := os.ReadFile(path); err == nil && string(text) == stub {
 			return disk.SyncDir(vfs.Default, dir) // the process that renamed it may have ended before this
 		}
 	}
-	return disk.ReplaceFile(vfs.Default, path, []byte(note))
+	return disk.ReplaceFile(vfs.Default, path, []byte(stub))
 }

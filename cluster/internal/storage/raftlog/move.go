@@ -57,7 +57,7 @@ func Move(dir string, room func(bytes int64) error) error {
 		return errors.Join(err, os.RemoveAll(path))
 	}
 
-	if err = writeNote(dir); err != nil {
+	if err = writeStub(dir); err != nil {
 		// The node goes on with the old log, unless the note has replaced it. A stale copy
 		// could pass for a newer log.
 		if found, unknown := findTraces(vfs.Default, dir); unknown == nil && found.bolt {

@@ -107,7 +107,7 @@ func TestALogThatHasLostAPartIsRefusedAndLeftAlone(t *testing.T) {
 	second := unmarked.with(ballotName, nil)
 	for name, damaged := range map[string]files{
 		"no entries":                    late.with(firstSegment, nil),
-		"only the note":                 {FileName: []byte(note)},
+		"only the note":                 {FileName: []byte(stub)},
 		"only term and vote":            {ballotName: ballots},
 		"only the mark":                 {markName: late[markName]},
 		"no term and vote":              second,
@@ -132,7 +132,7 @@ func TestALogThatHasLostAPartIsRefusedAndLeftAlone(t *testing.T) {
 			if log, err := OpenFile(dir); !errors.Is(err, ErrCorrupt) {
 				t.Errorf("opened: %T, %v; want ErrCorrupt", log, err)
 			}
-			if len(damaged[FileName]) > maxNote {
+			if len(damaged[FileName]) > maxStub {
 				if err := Move(dir, anyRoom); !errors.Is(err, ErrCorrupt) {
 					t.Errorf("moved: got %v, want ErrCorrupt", err)
 				}
@@ -168,8 +168,8 @@ func TestALogOpensWithoutItsNoteAndItsMark(t *testing.T) {
 	for name, harmless := range map[string]files{
 		"intact":            late,
 		"no note":           late.with(FileName, nil),
-		"a bit of the note": late.with(FileName, flipped([]byte(note), 3)),
-		"a longer note":     late.with(FileName, []byte(note+"\n")),
+		"a bit of the note": late.with(FileName, flipped([]byte(stub), 3)),
+		"a longer note":     late.with(FileName, []byte(stub+"\n")),
 		"no mark":           late.with(markName, nil),
 		"a bit of the mark": late.with(markName, flipped(late[markName], 15)),
 		"an old mark":       late.with(markName, early[markName]),
@@ -181,8 +181,8 @@ func TestALogOpensWithoutItsNoteAndItsMark(t *testing.T) {
 			if got := logtest.Contents(t, log) + state(t, log); got != want || Format(log) != 3 {
 				t.Errorf("the log is %q in format %d, want %q", got, Format(log), want)
 			}
-			if got := readFiles(t, dir)[FileName]; string(got) != note {
-				t.Errorf("the note is %q, want %q", got, note)
+			if got := readFiles(t, dir)[FileName]; string(got) != stub {
+				t.Errorf("the note is %q, want %q", got, stub)
 			}
 		})
 	}
@@ -234,7 +234,7 @@ func TestInterruptedConversion(t *testing.T) {
 		left   files
 		format int
 	}{
-		"no note yet":    {before.with(FileName, nil).with(FileName+".tmp", []byte(note[:9])), 2},
+		"no note yet":    {before.with(FileName, nil).with(FileName+".tmp", []byte(stub[:9])), 2},
 		"half a file":    {before.with(ballotName+".tmp", after[ballotName][:5000]), 2},
 		"no record":      {unpaired, 2},
 		"half a record":  {unpaired.with(firstSegment, segment[:used(segment)-4]), 2},

@@ -34,7 +34,7 @@ func (p *Plan) Install(d Dir) (aside string, err error) {
 
 	snaps, err := snapshots.New(files, filepath.Join(draft, newDir, snapshotsDir), d.DB)
 	if err == nil && p.Base.Index > 0 {
-		err = snaps.Note(p.Base, p.Members)
+		err = snaps.Record(p.Base, p.Members)
 	}
 	if err == nil && p.ReplacesState {
 		err = disk.MakeDir(files, filepath.Join(draft, newDir, stateDir))

@@ -22,8 +22,8 @@ type members struct {
 	known  map[string]uint64 // by node, the latest index at which its row is known to hold
 }
 
-func newMembers(machine *fsm.Machine, note raft.SnapshotMeta) (*members, error) {
-	m := &members{note.Configuration, note.ConfigurationIndex, map[string]*pb.Node{}, map[string]uint64{}}
+func newMembers(machine *fsm.Machine, metadata raft.SnapshotMeta) (*members, error) {
+	m := &members{metadata.Configuration, metadata.ConfigurationIndex, map[string]*pb.Node{}, map[string]uint64{}}
 	rows, err := machine.Nodes()
 	for _, row := range rows {
 		m.rows[row.Id], m.known[row.Id] = row, machine.Applied()

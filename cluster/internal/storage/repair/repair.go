@@ -76,20 +76,20 @@ func Examine(d Dir) (*Plan, error) {
 		Log:     raft.NewInmemStore(),
 	}
 
-	note, flushed, err := snapshots.Salvage(vfs.Default, filepath.Join(d.Path, snapshotsDir))
+	metadata, flushed, err := snapshots.Salvage(vfs.Default, filepath.Join(d.Path, snapshotsDir))
 	if err != nil {
 		return nil, err
 	}
 
 	remains, err := raftlog.Salvage(filepath.Join(d.Path, logDir), func(e *raft.Log) bool {
-		return e.Index > at.Index && e.Term >= at.Term || e.Type == raft.LogConfiguration || e.Index == note.Index
+		return e.Index > at.Index && e.Term >= at.Term || e.Type == raft.LogConfiguration || e.Index == metadata.Index
 	})
 	if err != nil {
 		return nil, err
 	}
-	remains.DropReplaced(raftlog.Position{Index: note.Index, Term: note.Term})
+	remains.DropReplaced(raftlog.Position{Index: metadata.Index, Term: metadata.Term})
 
-	members, err := newMembers(d.Machine, note)
+	members, err := newMembers(d.Machine, metadata)
 	if err != nil {
 		return nil, err
 	}
@@ -244,18 +244,18 @@ func (p *Plan) Only() *pb.Node {
 	return nil
 }
 
-// Renote replaces a lost snapshot note of a cluster's only member, and reports whether it has
+// ReplaceMetadata replaces a lost snapshot note of a cluster's only member, and reports whether it has
 // done so. Raft cannot start if its log begins after the newest note, although the state has
 // everything in between.
-func Renote(node string, db *store.DB, machine *fsm.Machine, log raft.LogStore, snaps *snapshots.Store) (bool, error) {
+func ReplaceMetadata(node string, db *store.DB, machine *fsm.Machine, log raft.LogStore, snaps *snapshots.Store) (bool, error) {
 	first, err1 := log.FirstIndex()
 	last, err2 := log.LastIndex()
-	note, err3 := snaps.Newest()
-	if err := errors.Join(err1, err2, err3); err != nil || first <= note.Index+1 || first > machine.Applied()+1 {
+	metadata, err3 := snaps.Newest()
+	if err := errors.Join(err1, err2, err3); err != nil || first <= metadata.Index+1 || first > machine.Applied()+1 {
 		return false, err
 	}
 
-	members, err := newMembers(machine, note)
+	members, err := newMembers(machine, metadata)
 	if err != nil {
 		return false, err
 	}
@@ -280,5 +280,5 @@ func Renote(node string, db *store.DB, machine *fsm.Machine, log raft.LogStore, 
 	}
 
 	at := db.Applied()
-	return true, snaps.Note(raftlog.Position{Index: at.Index, Term: at.Term}, found)
+	return true, snaps.Record(raftlog.Position{Index: at.Index, Term: at.Term}, found)
 }

@@ -85,7 +85,7 @@ func (k *Received) Withdraw() error {
 	if k.id == "" {
 		return nil
 	}
-	n, err := s.note(k.id)
+	n, err := s.readMetadata(k.id)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return s.removeIfThere(s.path(k.id, ".data"))
@@ -112,7 +112,7 @@ func (w checkedWriter) Write(p []byte) (int, error) {
 // the snapshot that has arrived.
 func (k *sink) ReadFrom(r io.Reader) (int64, error) {
 	arrived := k.store.offered.Load()
-	if arrived == nil || arrived.End != (raftlog.Position{Index: k.note.Index, Term: k.note.Term}) {
+	if arrived == nil || arrived.End != (raftlog.Position{Index: k.metadata.Index, Term: k.metadata.Term}) {
 		return io.Copy(checkedWriter{k, func([]byte) error { return nil }}, r) // hides ReadFrom from io.Copy
 	}
 	if err := k.store.fs.Rename(arrived.path, k.data()); err != nil {
@@ -125,8 +125,8 @@ func (k *sink) ReadFrom(r io.Reader) (int64, error) {
 	}
 
 	k.file = f
-	k.note.Received = true
-	k.note.Size = arrived.Size
-	arrived.id = k.note.ID
+	k.metadata.Received = true
+	k.metadata.Size = arrived.Size
+	arrived.id = k.metadata.ID
 	return arrived.Size, nil
 }

@@ -147,15 +147,15 @@ func TestAPowerLossNeverLeavesANoteWithoutItsStream(t *testing.T) {
 	if _, err := k.ReadFrom(nil); errors.Join(err, k.Close()) != nil {
 		t.Fatal("the snapshot was not stored")
 	}
-	notes := 0
+	all := 0
 	for _, left := range crashes {
 		if names, _ := left.List("/snapshots"); slices.Contains(names, k.ID()+".json") {
-			if notes++; !slices.Contains(names, k.ID()+".data") {
+			if all++; !slices.Contains(names, k.ID()+".data") {
 				t.Fatalf("a power loss leaves %v, want %q in it", names, k.ID()+".data")
 			}
 		}
 	}
-	if notes == 0 {
+	if all == 0 {
 		t.Error("no power loss has left a note")
 	}
 }

@@ -27,13 +27,13 @@ func Salvage(files vfs.FS, dir string) (meta raft.SnapshotMeta, applied uint64, 
 
 	s := &Store{fs: files, dir: dir}
 	for _, name := range slices.Backward(names) {
-		id, isNote := strings.CutSuffix(name, ".json")
+		id, isMetadata := strings.CutSuffix(name, ".json")
 		awaitsRestore := slices.Contains(names, id+".data")
-		if !isNote || awaitsRestore {
+		if !isMetadata || awaitsRestore {
 			continue
 		}
 
-		found, err := s.note(id)
+		found, err := s.readMetadata(id)
 		if errors.Is(err, ErrDamaged) {
 			continue
 		}
@@ -50,7 +50,7 @@ func AwaitsRestore(files vfs.FS, dir string) bool {
 	slices.Sort(names)
 
 	for _, name := range slices.Backward(names) {
-		if id, isNote := strings.CutSuffix(name, ".json"); isNote {
+		if id, isMetadata := strings.CutSuffix(name, ".json"); isMetadata {
 			return slices.Contains(names, id+".data")
 		}
 	}
@@ -59,7 +59,7 @@ func AwaitsRestore(files vfs.FS, dir string) bool {
 
 // Note records a snapshot at a log position that the state already includes. A repair calls it, so
 // that raft starts from there and needs no earlier entries.
-func (s *Store) Note(at raftlog.Position, members raft.Configuration) error {
+func (s *Store) Record(at raftlog.Position, members raft.Configuration) error {
 	const snapshotVersion = 1 // of raft's format
 	sink, err := s.Create(snapshotVersion, at.Index, at.Term, members, at.Index, nil)
 	if err != nil {

@@ -13,15 +13,15 @@ import (
 
 // sink writes one snapshot.
 type sink struct {
-	store *Store
-	note  note
-	file  vfs.File // nil for the node's own snapshot
-	done  bool
+	store    *Store
+	metadata metadata
+	file     vfs.File // nil for the node's own snapshot
+	done     bool
 }
 
-func (k *sink) ID() string { return k.note.ID }
+func (k *sink) ID() string { return k.metadata.ID }
 
-func (k *sink) data() string { return k.store.path(k.note.ID, ".data") }
+func (k *sink) data() string { return k.store.path(k.metadata.ID, ".data") }
 
 func (k *sink) Write(p []byte) (int, error) {
 	if err := k.store.Room(int64(len(p))); err != nil {
@@ -33,11 +33,11 @@ func (k *sink) Write(p []byte) (int, error) {
 		if err != nil {
 			return 0, err
 		}
-		k.file, k.note.Received = f, true
+		k.file, k.metadata.Received = f, true
 	}
 
 	n, err := k.file.Write(p)
-	k.note.Size += int64(n)
+	k.metadata.Size += int64(n)
 	return n, err
 }
 
@@ -51,34 +51,34 @@ func (k *sink) Close() error {
 	k.done = true
 	if k.file != nil {
 		// Restoring the stream takes about the same amount of space again.
-		if err := errors.Join(k.store.Room(k.note.Size), k.file.Sync(), k.file.Close(), disk.SyncDir(k.store.fs, k.store.dir), k.readApplied()); err != nil {
+		if err := errors.Join(k.store.Room(k.metadata.Size), k.file.Sync(), k.file.Close(), disk.SyncDir(k.store.fs, k.store.dir), k.readApplied()); err != nil {
 			return errors.Join(err, k.store.fs.Remove(k.data()))
 		}
 	} else {
 		// The store does not rely on its caller to keep snapshots from overlapping. Received
 		// ones were compared in Create.
-		if err := k.store.isNewest(k.note.Index); err != nil {
+		if err := k.store.isNewest(k.metadata.Index); err != nil {
 			return err
 		}
 		received, err := k.store.ReceivedUpTo()
 		if err != nil {
 			return err
 		}
-		k.note.ReceivedUpTo = received
+		k.metadata.ReceivedUpTo = received
 	}
 
-	data, err := json.Marshal(k.note)
+	data, err := json.Marshal(k.metadata)
 	if err != nil {
 		return err
 	}
-	if err := disk.ReplaceFile(k.store.fs, k.store.path(k.note.ID, ".json"), disk.WithChecksum(data)); err != nil {
+	if err := disk.ReplaceFile(k.store.fs, k.store.path(k.metadata.ID, ".json"), disk.WithChecksum(data)); err != nil {
 		return err
 	}
 	if k.file == nil {
-		k.store.Took(raftlog.Position{Index: k.note.Index, Term: k.note.Term})
+		k.store.Took(raftlog.Position{Index: k.metadata.Index, Term: k.metadata.Term})
 	}
 
-	return k.store.dropOld(k.note.ID)
+	return k.store.dropOld(k.metadata.ID)
 }
 
 // readApplied reads the applied index of a received stream into the note.
@@ -88,7 +88,7 @@ func (k *sink) readApplied() error {
 		return err
 	}
 	applied, err := store.ReadStreamHeader(f)
-	k.note.Applied = applied.Index
+	k.metadata.Applied = applied.Index
 	return errors.Join(err, f.Close())
 }
 

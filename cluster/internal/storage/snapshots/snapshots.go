@@ -55,13 +55,13 @@ type Store struct {
 // ErrDamaged means that a note cannot be read, or that the state lacks what a note says it has.
 var ErrDamaged = errors.New("the snapshots or the state of this node are damaged" + raftlog.Advice)
 
-// keptNotes is the number of notes to retain. Raft only needs the newest.
-const keptNotes = 2
+// keptMetadata is the number of notes to retain. Raft only needs the newest.
+const keptMetadata = 2
 
 // note is raft's metadata of a snapshot and the state of the machine. Applied is the minimum
 // index that the machine must have applied. It may be lower than raft's index, because raft's
 // own entries, such as barriers, never reach the machine.
-type note struct {
+type metadata struct {
 	raft.SnapshotMeta
 	Applied  uint64
 	Received bool // its stream is or was in a file
@@ -109,7 +109,7 @@ func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, configu
 		return nil, err
 	}
 
-	return &sink{store: s, note: note{Applied: s.db.Applied().Index, SnapshotMeta: raft.SnapshotMeta{ // not flushed yet
+	return &sink{store: s, metadata: metadata{Applied: s.db.Applied().Index, SnapshotMeta: raft.SnapshotMeta{ // not flushed yet
 		Version:            version,
 		ID:                 id,
 		Index:              index,
@@ -123,9 +123,9 @@ func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, configu
 // Recover compares the machine with the last note. An earlier snapshot may hold a later state,
 // so its note must not be the last.
 func (s *Store) newID(index, term uint64) (string, error) {
-	notes, err := s.notes()
+	all, err := s.allMetadata()
 	prefix, last := fmt.Sprintf("%020d-%020d-", index, term), uint64(0)
-	for _, n := range notes {
+	for _, n := range all {
 		if suffix, ok := strings.CutPrefix(n.ID, prefix); ok {
 			last, _ = strconv.ParseUint(suffix, 16, 64)
 		}
@@ -144,31 +144,31 @@ func (s *Store) isNewest(index uint64) error {
 
 // List implements raft.SnapshotStore. It returns the newest snapshot first.
 func (s *Store) List() ([]*raft.SnapshotMeta, error) {
-	notes, err := s.notes()
+	all, err := s.allMetadata()
 	if err != nil {
 		return nil, err
 	}
 	var metas []*raft.SnapshotMeta
-	for i := len(notes) - 1; i >= 0; i-- {
-		metas = append(metas, &notes[i].SnapshotMeta)
+	for i := len(all) - 1; i >= 0; i-- {
+		metas = append(metas, &all[i].SnapshotMeta)
 	}
 	return metas, nil
 }
 
 // Newest returns the newest snapshot, or the zero value if there is none.
 func (s *Store) Newest() (raft.SnapshotMeta, error) {
-	notes, err := s.notes()
-	if len(notes) == 0 {
+	all, err := s.allMetadata()
+	if len(all) == 0 {
 		return raft.SnapshotMeta{}, err
 	}
-	return notes[len(notes)-1].SnapshotMeta, nil
+	return all[len(all)-1].SnapshotMeta, nil
 }
 
 // ReceivedUpTo returns the highest applied index of a state that came from another node, or 0.
 // If an older release has sent it, the state may be ahead of the log up to this index.
 func (s *Store) ReceivedUpTo() (index uint64, err error) {
-	notes, err := s.notes()
-	for _, n := range notes {
+	all, err := s.allMetadata()
+	for _, n := range all {
 		index = max(index, n.ReceivedUpTo)
 		if n.Received {
 			index = max(index, n.Applied)
@@ -178,30 +178,30 @@ func (s *Store) ReceivedUpTo() (index uint64, err error) {
 }
 
 // notes returns all notes, oldest first: ids sort by index and term.
-func (s *Store) notes() ([]note, error) {
+func (s *Store) allMetadata() ([]metadata, error) {
 	names, err := s.fs.List(s.dir)
 	if err != nil {
 		return nil, err
 	}
 
 	slices.Sort(names)
-	var notes []note
+	var all []metadata
 	for _, name := range names {
 		id, ok := strings.CutSuffix(name, ".json")
 		if !ok {
 			continue
 		}
-		n, err := s.note(id)
+		n, err := s.readMetadata(id)
 		if err != nil {
 			return nil, err
 		}
-		notes = append(notes, n)
+		all = append(all, n)
 	}
 
-	return notes, nil
+	return all, nil
 }
 
-func (s *Store) note(id string) (n note, err error) {
+func (s *Store) readMetadata(id string) (n metadata, err error) {
 	data, err := disk.ReadFile(s.fs, s.path(id, ".json"))
 	if err != nil {
 		return n, err
@@ -219,7 +219,7 @@ func (s *Store) note(id string) (n note, err error) {
 // the snapshot yet. So unless the stream is in a file, it is Unmeasured, and the size in the
 // metadata is 0.
 func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	n, err := s.note(id)
+	n, err := s.readMetadata(id)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -268,12 +268,12 @@ func (c *closeOnce) Close() error {
 // safe: the node has not acknowledged the snapshot, and raft has not deleted any log entries
 // that follow the previous one.
 func (s *Store) Recover(m *fsm.Machine) error {
-	notes, err := s.notes()
-	if err != nil || len(notes) == 0 {
+	all, err := s.allMetadata()
+	if err != nil || len(all) == 0 {
 		return err
 	}
 
-	newest := notes[len(notes)-1]
+	newest := all[len(all)-1]
 	if m.Applied() >= newest.Applied {
 		return nil
 	}
@@ -288,8 +288,8 @@ func (s *Store) Recover(m *fsm.Machine) error {
 	}
 
 	if err := errors.Join(m.Restore(stream), stream.Close()); err != nil {
-		if len(notes) == 1 ||
-			m.Applied() < notes[len(notes)-2].Applied ||
+		if len(all) == 1 ||
+			m.Applied() < all[len(all)-2].Applied ||
 			s.db.Applied().Index >= newest.Applied ||
 			s.db.Err() != nil {
 			return fmt.Errorf("received snapshot %s: %w", newest.ID, err)
@@ -315,11 +315,11 @@ func (s *Store) drop(id string) error {
 // DropRestored removes the stream of the newest snapshot. Call it only after Recover, or after
 // the machine has restored that snapshot: then the state that replaces the stream is durable.
 func (s *Store) DropRestored() error {
-	notes, err := s.notes()
-	if err != nil || len(notes) == 0 {
+	all, err := s.allMetadata()
+	if err != nil || len(all) == 0 {
 		return err
 	}
-	newest := notes[len(notes)-1]
+	newest := all[len(all)-1]
 	if s.db.Applied().Index < newest.Applied {
 		return nil
 	}
@@ -330,19 +330,19 @@ func (s *Store) DropRestored() error {
 // may have the same index. The other streams have been restored. It touches no other files,
 // because another snapshot may be arriving.
 func (s *Store) dropOld(keep string) error {
-	notes, err := s.notes()
+	all, err := s.allMetadata()
 	if err != nil {
 		return err
 	}
 
-	for i, n := range notes {
+	for i, n := range all {
 		if n.ID == keep {
 			continue
 		}
-		if i < len(notes)-keptNotes {
+		if i < len(all)-keptMetadata {
 			err = errors.Join(err, s.removeIfThere(s.path(n.ID, ".json")))
 		}
-		if i < len(notes)-1 {
+		if i < len(all)-1 {
 			err = errors.Join(err, s.removeIfThere(s.path(n.ID, ".data")))
 		}
 	}
@@ -356,13 +356,13 @@ func (s *Store) clean() error {
 		return err
 	}
 
-	notes, err := s.notes()
+	all, err := s.allMetadata()
 	if err != nil {
 		return err
 	}
 
 	known := map[string]bool{}
-	for _, n := range notes {
+	for _, n := range all {
 		known[n.ID+".json"], known[n.ID+".data"] = true, true
 	}
 

@@ -37,12 +37,12 @@ func TestSnapshotNotesDoNotPileUp(t *testing.T) {
 		r.snapshot(index)
 	}
 	metas := r.list()
-	if len(metas) != keptNotes || metas[0].Index != 100 || metas[1].Index != 90 {
+	if len(metas) != keptMetadata || metas[0].Index != 100 || metas[1].Index != 90 {
 		t.Errorf("%d notes, newest first: %+v; want %v metas, metas[0].Index = 100 and metas[1].Index = 90",
-			len(metas), metas, keptNotes)
+			len(metas), metas, keptMetadata)
 	}
-	if files := r.files(); len(files) != keptNotes {
-		t.Errorf("files %v, want %v files", files, keptNotes)
+	if files := r.files(); len(files) != keptMetadata {
+		t.Errorf("files %v, want %v files", files, keptMetadata)
 	}
 }
 
@@ -229,8 +229,8 @@ func TestSnapshotCrashAtEachStep(t *testing.T) {
 		}, 10},
 		{"the stream is there, its note half written", func(r *replica) {
 			id := r.receive(50, data)
-			note := r.snaps.path(id, ".json")
-			if err := errors.Join(os.WriteFile(note+".tmp", []byte("{"), 0o600), os.Remove(note)); err != nil {
+			metadata := r.snaps.path(id, ".json")
+			if err := errors.Join(os.WriteFile(metadata+".tmp", []byte("{"), 0o600), os.Remove(metadata)); err != nil {
 				t.Fatal(err)
 			}
 		}, 10},
