@@ -34,13 +34,13 @@ import (
 
 // logEnd is what a directory's log says about its latest history.
 type logEnd struct {
-	last      logMark  // of the last entry with commands
-	committed logMark  // of the last such entry that is known to be committed
+	last      entryID  // of the last entry with commands
+	committed entryID  // of the last such entry that is known to be committed
 	voters    []string // their disk ids; "" for an unknown one
 }
 
-// logMark identifies an entry. It is zero if the log has no such entry.
-type logMark struct {
+// entryID identifies an entry. It is zero if the log has no such entry.
+type entryID struct {
 	index uint64
 	hash  []byte
 }
@@ -107,29 +107,29 @@ func readLogEnd(ctx context.Context, m Member, id *identity.File) *logEnd {
 	}
 
 	committed, committedErr := d.LastCommitted()
-	var lastErr, markErr error
-	end.last, lastErr = markAtOrBefore(d, stopped.last.Index)
-	end.committed, markErr = markAtOrBefore(d, committed)
-	if errors.Join(committedErr, lastErr, markErr) != nil {
+	var lastErr, entryErr error
+	end.last, lastErr = entryAtOrBefore(d, stopped.last.Index)
+	end.committed, entryErr = entryAtOrBefore(d, committed)
+	if errors.Join(committedErr, lastErr, entryErr) != nil {
 		return nil
 	}
 	return end
 }
 
-// markAtOrBefore returns the mark of the last entry with commands, up to an index. Such an entry has its
+// entryAtOrBefore returns the mark of the last entry with commands, up to an index. Such an entry has its
 // leader's time, whereas raft's own entries can be the same in two histories.
-func markAtOrBefore(d *datadir.Dir, index uint64) (logMark, error) {
+func entryAtOrBefore(d *datadir.Dir, index uint64) (entryID, error) {
 	for ; index > 0; index-- {
 		var entry raft.Log
 		if err := d.Logs.GetLog(index, &entry); errors.Is(err, raft.ErrLogNotFound) {
 			break
 		} else if err != nil {
-			return logMark{}, err
+			return entryID{}, err
 		}
 
 		if entry.Type == raft.LogCommand {
-			return logMark{index: index, hash: raftlog.Hash(&entry)}, nil
+			return entryID{index: index, hash: raftlog.Hash(&entry)}, nil
 		}
 	}
-	return logMark{}, nil
+	return entryID{}, nil
 }

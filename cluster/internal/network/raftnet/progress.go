@@ -54,14 +54,14 @@ func (p Progress) String() string {
 	return fmt.Sprintf("step %d of %d, %s", p.Phase, CatchingUp, text)
 }
 
-// progressMark begins the progress in a heartbeat. Only the leader knows of the first and the last
+// progressPrefix begins the progress in a heartbeat. Only the leader knows of the first and the last
 // phase, so it tells the receiver. It uses the same free field as partial, which older nodes ignore.
-const progressMark = 1
+const progressPrefix = 1
 
 // withProgress returns a copy of a heartbeat that carries p.
 func withProgress(heartbeat raft.AppendEntriesRequest, p Progress) *raft.AppendEntriesRequest {
 	//lint:ignore SA1019 see IsPartial
-	heartbeat.Leader = binary.AppendUvarint([]byte{progressMark, byte(p.Phase)}, uint64(p.Count))
+	heartbeat.Leader = binary.AppendUvarint([]byte{progressPrefix, byte(p.Phase)}, uint64(p.Count))
 	return &heartbeat
 }
 
@@ -69,7 +69,7 @@ func withProgress(heartbeat raft.AppendEntriesRequest, p Progress) *raft.AppendE
 func progressIn(heartbeat *raft.AppendEntriesRequest) Progress {
 	//lint:ignore SA1019 see IsPartial
 	field := heartbeat.Leader
-	if len(field) < 3 || field[0] != progressMark {
+	if len(field) < 3 || field[0] != progressPrefix {
 		return Progress{}
 	}
 

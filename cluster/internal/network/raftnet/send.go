@@ -222,7 +222,7 @@ func (t *Transport) committedAfter(index, term uint64) int64 {
 	return int64(max(t.commitIn(term), index) - index)
 }
 
-// tellProgress returns the heartbeat to send to a peer; see progressMark.
+// tellProgress returns the heartbeat to send to a peer; see progressPrefix.
 func (t *Transport) tellProgress(id raft.ServerID, heartbeat *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	tr, progress := t.sender.find(id)
 	isNews := progress.Phase == Measuring || progress.Phase == CatchingUp

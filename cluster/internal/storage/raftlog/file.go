@@ -59,7 +59,7 @@ func openFirstFormat(dir string, found traces) (Log, error) {
 		return nil, err
 	}
 
-	replaced := found.ballots || found.mark
+	replaced := found.ballots || found.lastWrite
 	if found.entries && !replaced {
 		if other, err := openWAL(vfs.Default, dir, 0); err == nil { // a copy that was being removed may have gaps
 			copied, _ := other.LastIndex()
@@ -105,8 +105,8 @@ func OpenWAL(files vfs.FS, dir string, segmentSize int64) (Log, error) {
 // openEntries opens or creates the write-ahead log, and checks it against the mark, which it
 // also returns.
 func openEntries(files vfs.FS, dir string, segmentSize int64) (*store, progress, error) {
-	path := filepath.Join(dir, markName)
-	seen, err := readMark(files, path)
+	path := filepath.Join(dir, lastWriteName)
+	seen, err := readLastWrite(files, path)
 	if err != nil {
 		return nil, seen, err
 	}
@@ -129,7 +129,7 @@ func openEntries(files vfs.FS, dir string, segmentSize int64) (*store, progress,
 		err = s.reaches(seen, path)
 	}
 	if err == nil {
-		s.mark, err = openMark(files, path)
+		s.lastWrite, err = openLastWrite(files, path)
 	}
 	if err != nil {
 		return nil, seen, errors.Join(err, log.Close())

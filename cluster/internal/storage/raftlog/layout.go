@@ -20,15 +20,15 @@ import (
 //	3  Like 2, but term and vote are in the bbolt file ballotName (ballot.go). The write-ahead log
 //	   says so in a record at which programs that only know format 2 refuse to start.
 //
-// Formats 2 and 3 may have a mark in markName (mark.go).
+// Formats 2 and 3 may have a mark in lastWriteName (mark.go).
 //
 // The note must never change: commit 32b1723 removes dirName if it finds any other text.
 const (
-	FileName   = "raft.db"
-	dirName    = "log"
-	ballotName = "vote.db"
-	markName   = "last-write"
-	stub       = "The raft log is in the directory log. Only newer versions of kgs can read it.\n"
+	FileName      = "raft.db"
+	dirName       = "log"
+	ballotName    = "vote.db"
+	lastWriteName = "last-write"
+	stub          = "The raft log is in the directory log. Only newer versions of kgs can read it.\n"
 )
 
 // maxStub tells a note, even a damaged one, from a bbolt file, which has at least four pages.
@@ -36,8 +36,8 @@ const maxStub = 1 << 10
 
 // traces says which files a directory has. An empty file or directory counts as none.
 type traces struct {
-	bolt, stub             bool // what FileName is
-	entries, ballots, mark bool
+	bolt, stub                  bool // what FileName is
+	entries, ballots, lastWrite bool
 }
 
 func (t traces) any() bool { return t != traces{} }
@@ -57,7 +57,7 @@ func findTraces(files vfs.FS, dir string) (found traces, err error) {
 
 	first := size(FileName)
 	found.bolt, found.stub = first > maxStub, first > 0 && first <= maxStub
-	found.ballots, found.mark = size(ballotName) > 0, size(markName) > 0
+	found.ballots, found.lastWrite = size(ballotName) > 0, size(lastWriteName) > 0
 	return found, err
 }
 

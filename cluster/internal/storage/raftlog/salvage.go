@@ -55,7 +55,7 @@ func Salvage(dir string, keep func(*raft.Log) bool) (Remains, error) {
 		}
 	}
 
-	seen, err := readMark(vfs.Default, filepath.Join(dir, markName))
+	seen, err := readLastWrite(vfs.Default, filepath.Join(dir, lastWriteName))
 	if err != nil {
 		return Remains{}, err
 	}

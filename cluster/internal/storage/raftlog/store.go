@@ -18,8 +18,8 @@ import (
 // was, and the mark says how far both have come.
 type store struct {
 	*wal.Log
-	ballots *ballots // nil in format 2
-	mark    *mark
+	ballots   *ballots // nil in format 2
+	lastWrite *lastWriteFile
 }
 
 // reaches checks that the write-ahead log is the one that a file has seen, and has not lost its
@@ -79,7 +79,7 @@ func (s *store) pair(dir string) error {
 	if err != nil {
 		return err
 	}
-	return s.marked(s.Pair())
+	return s.afterWrite(s.Pair())
 }
 
 func (s *store) progress() (now progress) {
@@ -91,22 +91,22 @@ func (s *store) progress() (now progress) {
 }
 
 // marked updates the mark if a write has succeeded, and returns its result.
-func (s *store) marked(err error) error {
+func (s *store) afterWrite(err error) error {
 	if err == nil {
-		s.mark.write(s.progress)
+		s.lastWrite.write(s.progress)
 	}
 	return err
 }
 
 // StoreLog stores an entry.
-func (s *store) StoreLog(entry *raft.Log) error { return s.marked(s.Log.StoreLog(entry)) }
+func (s *store) StoreLog(entry *raft.Log) error { return s.afterWrite(s.Log.StoreLog(entry)) }
 
 // StoreLogs stores entries.
-func (s *store) StoreLogs(entries []*raft.Log) error { return s.marked(s.Log.StoreLogs(entries)) }
+func (s *store) StoreLogs(entries []*raft.Log) error { return s.afterWrite(s.Log.StoreLogs(entries)) }
 
 // DeleteRange deletes the entries from first to last.
 func (s *store) DeleteRange(first, last uint64) error {
-	return s.marked(s.Log.DeleteRange(first, last))
+	return s.afterWrite(s.Log.DeleteRange(first, last))
 }
 
 // Set stores a value.
@@ -119,10 +119,10 @@ func (s *store) SetUint64(key []byte, value uint64) error { return s.Set(key, wa
 func (s *store) SetAll(values map[string][]byte) error {
 	for key := range values {
 		if s.ballots != nil && inBallot(key) {
-			return s.marked(s.ballots.set(values, s.progress().Batch))
+			return s.afterWrite(s.ballots.set(values, s.progress().Batch))
 		}
 	}
-	return s.marked(s.Log.SetAll(values))
+	return s.afterWrite(s.Log.SetAll(values))
 }
 
 // Get returns a value.
@@ -152,5 +152,5 @@ func (s *store) Close() error {
 	if s.ballots != nil {
 		err = errors.Join(err, s.ballots.db.Close())
 	}
-	return errors.Join(err, s.mark.close())
+	return errors.Join(err, s.lastWrite.close())
 }

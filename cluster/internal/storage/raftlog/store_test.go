@@ -103,13 +103,13 @@ func TestALogThatHasLostAPartIsRefusedAndLeftAlone(t *testing.T) {
 	segment, ballots := late[firstSegment], late[ballotName]
 	zeroed := bytes.Clone(segment)
 	clear(zeroed[used(segment)-500:])
-	unmarked := late.with(markName, nil)
+	unmarked := late.with(lastWriteName, nil)
 	second := unmarked.with(ballotName, nil)
 	for name, damaged := range map[string]files{
 		"no entries":                    late.with(firstSegment, nil),
 		"only the note":                 {FileName: []byte(stub)},
 		"only term and vote":            {ballotName: ballots},
-		"only the mark":                 {markName: late[markName]},
+		"only the mark":                 {lastWriteName: late[lastWriteName]},
 		"no term and vote":              second,
 		"empty term and vote":           unmarked.with(ballotName, []byte{}),
 		"older entries":                 late.with(firstSegment, early[firstSegment]),
@@ -170,9 +170,9 @@ func TestALogOpensWithoutItsNoteAndItsMark(t *testing.T) {
 		"no note":           late.with(FileName, nil),
 		"a bit of the note": late.with(FileName, flipped([]byte(stub), 3)),
 		"a longer note":     late.with(FileName, []byte(stub+"\n")),
-		"no mark":           late.with(markName, nil),
-		"a bit of the mark": late.with(markName, flipped(late[markName], 15)),
-		"an old mark":       late.with(markName, early[markName]),
+		"no mark":           late.with(lastWriteName, nil),
+		"a bit of the mark": late.with(lastWriteName, flipped(late[lastWriteName], 15)),
+		"an old mark":       late.with(lastWriteName, early[lastWriteName]),
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := harmless.dir(t)
@@ -238,7 +238,7 @@ func TestInterruptedConversion(t *testing.T) {
 		"half a file":    {before.with(ballotName+".tmp", after[ballotName][:5000]), 2},
 		"no record":      {unpaired, 2},
 		"half a record":  {unpaired.with(firstSegment, segment[:used(segment)-4]), 2},
-		"no mark":        {after.with(markName, []byte{}), 3},
+		"no mark":        {after.with(lastWriteName, []byte{}), 3},
 		"all steps done": {after, 3},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -28,13 +28,13 @@ type progress struct {
 // It is written after each sync of a store, and is never synced itself. So it is never ahead of
 // intact stores. It is exact after the process has ended, and may be some seconds old after a
 // power loss. A mark that is missing or damaged proves nothing, and is ignored.
-type mark struct {
+type lastWriteFile struct {
 	mu   sync.Mutex
 	file vfs.File // nil if it is closed, or there was no space for it
 }
 
-// readMark returns the progress in a mark, or zero if there is none.
-func readMark(files vfs.FS, path string) (seen progress, err error) {
+// readLastWrite returns the progress in a mark, or zero if there is none.
+func readLastWrite(files vfs.FS, path string) (seen progress, err error) {
 	data, err := disk.ReadFile(files, path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return seen, nil
@@ -47,16 +47,16 @@ func readMark(files vfs.FS, path string) (seen progress, err error) {
 	return seen, err
 }
 
-func openMark(files vfs.FS, path string) (*mark, error) {
+func openLastWrite(files vfs.FS, path string) (*lastWriteFile, error) {
 	file, err := files.OpenReadWrite(path, vfs.WriteCategoryUnspecified)
 	if disk.IsFull(err) {
-		return &mark{}, nil
+		return &lastWriteFile{}, nil
 	}
-	return &mark{file: file}, err
+	return &lastWriteFile{file: file}, err
 }
 
 // write stores the result of now. If that fails, the old mark is still true.
-func (m *mark) write(now func() progress) {
+func (m *lastWriteFile) write(now func() progress) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.file == nil {
@@ -70,7 +70,7 @@ func (m *mark) write(now func() progress) {
 	m.file.WriteAt(appendChecksum(data), 0)
 }
 
-func (m *mark) close() (err error) {
+func (m *lastWriteFile) close() (err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.file != nil {
