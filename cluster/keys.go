@@ -174,14 +174,14 @@ func (n *Node) KeyRows(ctx context.Context, level Level, used bool, space string
 	}
 
 	// A key space that has grown has several key lengths, each with its own id and its own rows.
-	lengths, err := n.machine.Lengths(space)
+	tiers, err := n.machine.Lengths(space)
 	if err != nil {
 		return nil, err
 	}
 
 	var all []KeyRow
-	for _, lengthRow := range lengths {
-		length := int(lengthRow.Length)
+	for _, tier := range tiers {
+		length := int(tier.Length)
 		if length < from.Length || len(all) == limit {
 			continue
 		}
@@ -191,7 +191,7 @@ func (n *Node) KeyRows(ctx context.Context, level Level, used bool, space string
 			from.Position = 0
 		}
 
-		rows, err := n.machine.KeyRows(table, lengthRow.Id, from.Position, limit-len(all))
+		rows, err := n.machine.KeyRows(table, tier.Id, from.Position, limit-len(all))
 		if err != nil {
 			return nil, err
 		}

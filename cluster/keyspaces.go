@@ -116,16 +116,16 @@ func (n *Node) writeKeyspace(ctx context.Context, cmd *pb.Command) (CreatedKeysp
 		err = nil
 	}
 
-	var lengths []*pb.Keyspace
+	var tiers []*pb.Keyspace
 	for _, row := range rows {
 		if row.Length < newest.Length {
-			lengths = append(lengths, row)
+			tiers = append(tiers, row)
 		}
 	}
-	lengths = append(lengths, newest)
+	tiers = append(tiers, newest)
 
 	return CreatedKeyspace{
-		Stats:    keyrequests.Usage(n.machine, lengths, keybuf.Stats{}, n.cfg.Now()),
+		Stats:    keyrequests.Usage(n.machine, tiers, keybuf.Stats{}, n.cfg.Now()),
 		New:      result.Count > 0,
 		Index:    result.Index,
 		Replayed: result.Replayed,
@@ -156,11 +156,11 @@ func (n *Node) Keyspace(ctx context.Context, level Level, name string) (Keyspace
 		return KeyspaceStats{}, err
 	}
 
-	lengths, err := n.machine.Lengths(name)
+	tiers, err := n.machine.Lengths(name)
 	if err != nil {
 		return KeyspaceStats{}, err
 	}
 
 	// Look the buffer up by the row's name, because name may be "" for the default key space.
-	return keyrequests.Usage(n.machine, lengths, buffers[lengths[0].Name], n.cfg.Now()), nil
+	return keyrequests.Usage(n.machine, tiers, buffers[tiers[0].Name], n.cfg.Now()), nil
 }

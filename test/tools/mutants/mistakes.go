@@ -64,7 +64,7 @@ var unguarded = []bug{
 	{
 		name:    "loser-burns-margin",
 		words:   "the loser of a split brain has its recovery's margin burned in key spaces that it has not used",
-		edits:   []edit{{"cluster/internal/admin/recovery/issued.go", " && !isMargin(recoveredFrom, length, row)", ""}},
+		edits:   []edit{{"cluster/internal/admin/recovery/issued.go", " && !isMargin(recoveredFrom, tier, row)", ""}},
 		profile: sim.Mistakes,
 	},
 	{

@@ -39,13 +39,13 @@ func (s *Stopped) unapplied() iter.Seq[fsm.LogEntry] {
 // KeyCounts returns the counters that each key space will have once the node has applied its log.
 // After Recover, they include what that has burned.
 func (s *Stopped) KeyCounts() map[string]fsm.KeyCounts {
-	lengths := map[string][]*pb.Keyspace{}
+	tiers := map[string][]*pb.Keyspace{}
 	for _, row := range s.latestSpaces() {
-		lengths[row.Name] = append(lengths[row.Name], row)
+		tiers[row.Name] = append(tiers[row.Name], row)
 	}
 
 	counts := map[string]fsm.KeyCounts{}
-	for name, rows := range lengths {
+	for name, rows := range tiers {
 		counts[name] = fsm.CountKeys(rows, 0, 0)
 	}
 	return counts

@@ -160,15 +160,15 @@ func (c *Client) answerFloors(ctx context.Context, loser mux.Identity, floors []
 // raiseFloor applies one floor and counts it in the response, or says why not and what an admin can do.
 func (c *Client) raiseFloor(ctx context.Context, floor *pb.Floor, isCopy bool, response *clusterpb.BurnResponse) (refusal string, err error) {
 	machine, name := c.Local.cfg.Machine, floor.Keyspace
-	lengths, err := machine.Lengths(name)
+	tiers, err := machine.Lengths(name)
 	if errors.Is(err, fsm.ErrKeyspaceNotFound) {
 		return "it has no such key space; a new one needs this --floor", nil
 	}
 
 	var size, reached uint64
-	for _, length := range lengths {
-		size += fsm.SpaceOf(length).Size()
-		reached += length.Floor
+	for _, tier := range tiers {
+		size += fsm.SpaceOf(tier).Size()
+		reached += tier.Floor
 	}
 
 	// Each floor pauses the leader. So a request may time out before the last one, and its retry
