@@ -34,7 +34,7 @@ func (m *Manager) Join(ctx context.Context, r *clusterpb.JoinRequest) error {
 	if err := m.completeRequest(ctx, r, at); err != nil {
 		return err
 	}
-	if err := m.checkVersion(r); err != nil {
+	if err := m.checkCommandSet(r); err != nil {
 		return err
 	}
 
@@ -128,8 +128,8 @@ func (m *Manager) isVoter(id string) bool {
 	return slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == id })
 }
 
-// checkVersion refuses a node that does not know the commands in use.
-func (m *Manager) checkVersion(r *clusterpb.JoinRequest) error {
+// checkCommandSet refuses a node that does not know the commands in use.
+func (m *Manager) checkCommandSet(r *clusterpb.JoinRequest) error {
 	if knows, used := peers.Commands(r), m.cfg.Machine.Version(); knows < used {
 		return fmt.Errorf("%w: the cluster uses commands of version %d, %s knows version %d; upgrade %s first", failure.ErrUpgrade, used, r.Id, knows, r.Id)
 	}
