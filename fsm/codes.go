@@ -112,27 +112,27 @@ func (m *Machine) ListCodes(space string, q CodeListQuery) (CodePage, error) {
 }
 
 func (m *Machine) codeReader(space string) (codes.Reader, error) {
-	lengths, err := m.publishedLengths(space)
+	tiers, err := m.publishedTiers(space)
 	if err != nil {
 		return codes.Reader{}, err
 	}
-	if !lengths[0].Redeemable {
+	if !tiers[0].Redeemable {
 		return codes.Reader{}, fmt.Errorf("%w: %q", ErrNotRedeemable, cmp.Or(space, DefaultKeyspace))
 	}
-	return codes.NewReader(m.db, lengths), nil
+	return codes.NewReader(m.db, tiers), nil
 }
 
 // IsRedeemable reports whether a key space exists and is redeemable.
 func (m *Machine) IsRedeemable(space string) bool {
-	lengths := m.keys.Published().Tiers[space]
-	return lengths != nil && lengths[0].Redeemable
+	tiers := m.keys.Published().Tiers[space]
+	return tiers != nil && tiers[0].Redeemable
 }
 
 // IsRestricted reports whether a key space is only for admins and for the tokens that are
 // limited to it.
 func (m *Machine) IsRestricted(space string) (bool, error) {
-	lengths, err := m.publishedLengths(space)
-	return err == nil && lengths[len(lengths)-1].Restricted, err
+	tiers, err := m.publishedTiers(space)
+	return err == nil && tiers[len(tiers)-1].Restricted, err
 }
 
 // RespellCode returns a typed text in the spelling of a key space, and whether it then has the
@@ -144,18 +144,18 @@ func (m *Machine) RespellCode(space, text string) (string, bool) {
 // HasRedeemed reports whether a reference has redeemed the code that a text means, even if that
 // was undone.
 func (m *Machine) HasRedeemed(space, text, reference string) (bool, error) {
-	lengths, err := m.publishedLengths(space)
+	tiers, err := m.publishedTiers(space)
 	if err != nil {
 		return false, err
 	}
-	return codes.NewReader(m.db, lengths).HasRedeemed(text, reference)
+	return codes.NewReader(m.db, tiers).HasRedeemed(text, reference)
 }
 
 // ValidShare returns an upper bound of the chance that a guessed code is valid.
 func (m *Machine) ValidShare(space string) (float64, error) {
-	lengths, err := m.publishedLengths(space)
+	tiers, err := m.publishedTiers(space)
 	if err != nil {
 		return 0, err
 	}
-	return codes.NewReader(m.db, lengths).ValidShare()
+	return codes.NewReader(m.db, tiers).ValidShare()
 }

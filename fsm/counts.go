@@ -25,8 +25,8 @@ type KeyCounts = tally.Counts
 // CountKeys returns the counts of the key space with these lengths, at a time in Unix
 // milliseconds. unreported is the number of keys that the leader has handed out, but that the
 // rows still count as buffered.
-func CountKeys(lengths []*pb.Keyspace, unreported uint64, now int64) KeyCounts {
-	return tally.Count(lengths, unreported, now)
+func CountKeys(tiers []*pb.Keyspace, unreported uint64, now int64) KeyCounts {
+	return tally.Count(tiers, unreported, now)
 }
 
 // Comeback says when the returned keys of a key space can be issued again. Its method
@@ -38,8 +38,8 @@ func CountKeys(lengths []*pb.Keyspace, unreported uint64, now int64) KeyCounts {
 type Comeback = keytable.Comeback
 
 // Comeback returns the Comeback of the key space with these lengths.
-func (m *Machine) Comeback(lengths []*pb.Keyspace) (Comeback, error) {
-	return keytable.ReadComeback(m.db, lengths)
+func (m *Machine) Comeback(tiers []*pb.Keyspace) (Comeback, error) {
+	return keytable.ReadComeback(m.db, tiers)
 }
 
 // KeyPeriod is the use of a key space in six hours. Its fields are:
@@ -50,6 +50,6 @@ type KeyPeriod = tally.Period
 
 // KeyHistory returns the periods of the week that counts.Rate covers, the oldest first. counts is
 // the result of CountKeys for the same lengths and time.
-func KeyHistory(lengths []*pb.Keyspace, counts KeyCounts, now int64) []KeyPeriod {
-	return tally.History(lengths[0].Tally, counts, now)
+func KeyHistory(tiers []*pb.Keyspace, counts KeyCounts, now int64) []KeyPeriod {
+	return tally.History(tiers[0].Tally, counts, now)
 }

@@ -68,27 +68,27 @@ func (m *Machine) KeyspacesAfter(entries iter.Seq[LogEntry]) (rows []*pb.Keyspac
 // UsedKeysAfter is like KeyspacesAfter, but also calls visit for each row of used_keys, with the
 // row of its length. An error of visit ends the call. It ignores the entries from one whose hash
 // differs, because a node stops there.
-func (m *Machine) UsedKeysAfter(entries iter.Seq[LogEntry], visit func(length *pb.Keyspace, row KeyRow) error) ([]*pb.Keyspace, error) {
+func (m *Machine) UsedKeysAfter(entries iter.Seq[LogEntry], visit func(tier *pb.Keyspace, row KeyRow) error) ([]*pb.Keyspace, error) {
 	batch := m.db.NewBatch() // it is never committed
 	defer batch.Close()
 
-	lengths, err := m.tryEntries(batch, entries, nil)
+	tiers, err := m.tryEntries(batch, entries, nil)
 	if err != nil && !errors.Is(err, ErrDiverged) {
 		return nil, err
 	}
 
-	for _, length := range lengths {
+	for _, tier := range tiers {
 		var err error
-		batch.Scan(store.UsedKeys, schema.SpaceKey(length.Id), schema.SpaceKey(length.Id+1), func(key, value []byte) bool {
+		batch.Scan(store.UsedKeys, schema.SpaceKey(tier.Id), schema.SpaceKey(tier.Id+1), func(key, value []byte) bool {
 			run, used, _ := schema.UsedRow(key, value, true)
-			err = visit(length, KeyRow{Run: run, Used: used})
+			err = visit(tier, KeyRow{Run: run, Used: used})
 			return err == nil
 		})
 		if err != nil {
 			return nil, err
 		}
 	}
-	return lengths, batch.Err()
+	return tiers, batch.Err()
 }
 
 // CodeReportsAfter is like UsedKeysAfter, but returns the redemptions and revocations of each key

@@ -47,18 +47,18 @@ func MaySeal(row *pb.Keyspace) bool { return spacerow.MaySeal(row) }
 // Space returns the permutation and the id of the last length of a key space; "" is the default
 // key space.
 func (m *Machine) Space(name string) (perm *keyspace.Permutation, id uint32, err error) {
-	lengths, err := m.publishedLengths(name)
+	tiers, err := m.publishedTiers(name)
 	if err != nil {
 		return nil, 0, err
 	}
-	last := lengths[len(lengths)-1]
+	last := tiers[len(tiers)-1]
 	return last.Perm, last.ID, nil
 }
 
-func (m *Machine) publishedLengths(name string) ([]spacerow.Tier, error) {
+func (m *Machine) publishedTiers(name string) ([]spacerow.Tier, error) {
 	name = cmp.Or(name, DefaultKeyspace)
-	if lengths := m.keys.Published().Tiers[name]; lengths != nil {
-		return lengths, nil
+	if tiers := m.keys.Published().Tiers[name]; tiers != nil {
+		return tiers, nil
 	}
 	return nil, fmt.Errorf("%w: %q", ErrKeyspaceNotFound, name)
 }
@@ -66,11 +66,11 @@ func (m *Machine) publishedLengths(name string) ([]spacerow.Tier, error) {
 // GrantSpace returns the permutation and the id of one length of a key space. space is the
 // Space field of a grant: the id of the length, or 0 for the first one.
 func (m *Machine) GrantSpace(name string, space uint32) (perm *keyspace.Permutation, id uint32, err error) {
-	lengths, err := m.publishedLengths(name)
+	tiers, err := m.publishedTiers(name)
 	if err != nil {
 		return nil, 0, err
 	}
-	for _, s := range lengths {
+	for _, s := range tiers {
 		if s.ID == space || space == 0 {
 			return s.Perm, s.ID, nil
 		}
@@ -82,12 +82,12 @@ func (m *Machine) GrantSpace(name string, space uint32) (perm *keyspace.Permutat
 // the length like the Space field of a grant. ok is false if the string is not a key of the key
 // space, or is unnumbered.
 func (m *Machine) Locate(name, key string) (perm *keyspace.Permutation, space uint32, pos uint64, ok bool, err error) {
-	lengths, err := m.publishedLengths(name)
+	tiers, err := m.publishedTiers(name)
 	if err != nil {
 		return nil, 0, 0, false, err
 	}
 
-	for i, s := range lengths {
+	for i, s := range tiers {
 		if pos, ok = s.Perm.Position(key); ok {
 			if i > 0 {
 				space = s.ID
@@ -132,18 +132,18 @@ func (m *Machine) RespellKey(space, text string) string {
 		return text
 	}
 
-	lengths := m.keys.Published().Tiers[space]
-	if lengths == nil {
+	tiers := m.keys.Published().Tiers[space]
+	if tiers == nil {
 		return m.Respell(text)
 	}
-	if lengths[0].Redeemable {
+	if tiers[0].Redeemable {
 		if code, ok := m.RespellCode(space, text); ok {
 			return code
 		}
 		return text
 	}
 
-	in, meant := spacerow.Locate(lengths, text)
+	in, meant := spacerow.Locate(tiers, text)
 	if meant != text && in.Perm.Space().Contains(meant) {
 		key, _ := in.Perm.Canonical(meant)
 		return key
@@ -158,19 +158,19 @@ func (m *Machine) KeyFault(space, text string) string {
 		return ""
 	}
 
-	lengths, err := m.publishedLengths(space)
+	tiers, err := m.publishedTiers(space)
 	if err != nil {
 		return ""
 	}
-	in, meant := spacerow.Locate(lengths, text)
+	in, meant := spacerow.Locate(tiers, text)
 	return in.Perm.Fault(meant)
 }
 
 // HasLinks reports whether the keys of a key space can become links: it is neither redeemable
 // nor standalone. It returns true for an unknown key space.
 func (m *Machine) HasLinks(space string) bool {
-	lengths := m.keys.Published().Tiers[space]
-	return lengths == nil || !lengths[0].Redeemable && !lengths[0].Standalone
+	tiers := m.keys.Published().Tiers[space]
+	return tiers == nil || !tiers[0].Redeemable && !tiers[0].Standalone
 }
 
 // KeyState is the state of a key. Row is nil unless the key is used.
@@ -190,12 +190,12 @@ type KeyState struct {
 // Key returns the state of a key, or ErrNotInKeyspace if the string is not a key of the key
 // space. It reads Crockford's alphabet as Respell does.
 func (m *Machine) Key(space, key string) (KeyState, error) {
-	lengths, err := m.publishedLengths(space)
+	tiers, err := m.publishedTiers(space)
 	if err != nil {
 		return KeyState{}, err
 	}
 
-	s, meant := spacerow.Locate(lengths, key)
+	s, meant := spacerow.Locate(tiers, key)
 	canonical, ok := s.Perm.Canonical(meant)
 	if !ok {
 		return KeyState{}, fmt.Errorf("%w: %s: %s", ErrNotInKeyspace, key, s.Perm.Fault(meant))
@@ -223,8 +223,8 @@ func (m *Machine) Key(space, key string) (KeyState, error) {
 			return KeyState{}, err
 		}
 
-		nth := s.Perm.Space().Length - lengths[0].Perm.Space().Length
-		state.Excluded = keytable.IsExcluded(rows, lengths[0].ID, nth, pos)
+		nth := s.Perm.Space().Length - tiers[0].Perm.Space().Length
+		state.Excluded = keytable.IsExcluded(rows, tiers[0].ID, nth, pos)
 	}
 	if s.Standalone {
 		return state, rows.Err()
@@ -273,13 +273,13 @@ func (m *Machine) Keyspaces() ([]*pb.Keyspace, error) {
 // Lengths returns the rows of one key space, one for each of its lengths; "" is the default key
 // space.
 func (m *Machine) Lengths(name string) ([]*pb.Keyspace, error) {
-	lengths, err := m.publishedLengths(name)
+	tiers, err := m.publishedTiers(name)
 	if err != nil {
 		return nil, err
 	}
 
-	rows := make([]*pb.Keyspace, len(lengths))
-	for i, s := range lengths {
+	rows := make([]*pb.Keyspace, len(tiers))
+	for i, s := range tiers {
 		rows[i] = &pb.Keyspace{}
 		value, ok, err := m.db.Get(store.Keyspaces, schema.SpaceKey(s.ID))
 		if err == nil && !ok {

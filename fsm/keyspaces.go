@@ -17,8 +17,8 @@ func SpaceOf(row *pb.Keyspace) keyspace.Space { return spacerow.Space(row) }
 // IsRetired reports whether a key space is retired, and so issues no keys. It returns false for an
 // unknown key space.
 func (m *Machine) IsRetired(space string) bool {
-	lengths := m.keys.Published().Tiers[space]
-	return lengths != nil && lengths[len(lengths)-1].Retired
+	tiers := m.keys.Published().Tiers[space]
+	return tiers != nil && tiers[len(tiers)-1].Retired
 }
 
 // PreviewKeyspace returns the result that a CreateKeyspace would have now, and changes nothing. The
@@ -61,8 +61,8 @@ func (m *Machine) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 // ForeignKeysOf returns what the loser of a split brain reports for some positions of a length. The
 // row must have its secret, and runs must not be empty. They may overlap. If more than maxRuns are
 // left after joining them, it closes the narrowest gaps.
-func ForeignKeysOf(length *pb.Keyspace, runs []keyspace.Run, maxRuns int) *pb.ForeignKeys {
-	return reported.New(length, runs, maxRuns)
+func ForeignKeysOf(tier *pb.Keyspace, runs []keyspace.Run, maxRuns int) *pb.ForeignKeys {
+	return reported.New(tier, runs, maxRuns)
 }
 
 // ForeignKeys returns all that the losers of split brains have reported to this cluster.

@@ -26,20 +26,20 @@ func (m *Machine) CheckReplay(cmd *pb.Command, result *pb.Result) (*pb.Result, e
 		return result, nil
 	}
 
-	lengths, err := m.publishedLengths(cmp.Or(cmd.GetLease().GetKeyspace(), cmd.GetTakeCodes().GetKeyspace()))
+	tiers, err := m.publishedTiers(cmp.Or(cmd.GetLease().GetKeyspace(), cmd.GetTakeCodes().GetKeyspace()))
 	if err != nil {
 		return nil, err
 	}
 
 	if cmd.GetTakeCodes() != nil {
-		revoked, err := codes.NewReader(m.db, lengths).IsAllRevoked(result.Take)
+		revoked, err := codes.NewReader(m.db, tiers).IsAllRevoked(result.Take)
 		if !revoked {
 			return result, err
 		}
 		return refuseReplay(result, pb.Code_CODE_REVOKED, "all codes of the first answer are revoked"), err
 	}
 
-	returned, err := keytable.WasReturned(m.db, lengths[0].ID, result)
+	returned, err := keytable.WasReturned(m.db, tiers[0].ID, result)
 	if !returned {
 		return result, err
 	}

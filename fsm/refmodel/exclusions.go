@@ -54,9 +54,9 @@ func (x exclusions) count(s *Space) (n uint64) {
 }
 
 func (m *Model) excludeKeys(op *pb.ExcludeKeys) *pb.Result {
-	lengths := m.Lengths(op.Keyspace)
+	tiers := m.Lengths(op.Keyspace)
 	switch {
-	case len(lengths) == 0:
+	case len(tiers) == 0:
 		return code(pb.Code_KEYSPACE_NOT_FOUND)
 	case len(op.Keys) > maxExclude:
 		return code(pb.Code_INVALID)
@@ -65,16 +65,16 @@ func (m *Model) excludeKeys(op *pb.ExcludeKeys) *pb.Result {
 	}
 
 	for {
-		next, _ := nextOf(lengths[len(lengths)-1], nil)
+		next, _ := nextOf(tiers[len(tiers)-1], nil)
 		if next == nil {
 			break
 		}
-		lengths = append(lengths, next)
+		tiers = append(tiers, next)
 	}
 
 	report, seen := &pb.Excluded{}, map[string]bool{}
 	for i, text := range op.Keys {
-		s, key := lengthOfText(lengths, text)
+		s, key := tierOfText(tiers, text)
 		switch {
 		case s == nil:
 			report.Invalid++
@@ -97,10 +97,10 @@ func (m *Model) excludeKeys(op *pb.ExcludeKeys) *pb.Result {
 	return &pb.Result{Excluded: report}
 }
 
-// lengthOfText returns the length of which a typed text is a key, and that key. It returns nil
+// tierOfText returns the length of which a typed text is a key, and that key. It returns nil
 // if there is none.
-func lengthOfText(lengths []*Space, text string) (*Space, string) {
-	for _, s := range lengths {
+func tierOfText(tiers []*Space, text string) (*Space, string) {
+	for _, s := range tiers {
 		if key := s.meant(text); key != "" {
 			return s, key
 		}

@@ -194,12 +194,12 @@ func (m *Model) lease(op *pb.Lease) *pb.Result {
 	if m.isRetired(op.Keyspace) {
 		return code(pb.Code_KEYSPACE_RETIRED)
 	}
-	for _, length := range all {
-		m.endQuarantine(length)
+	for _, tier := range all {
+		m.endQuarantine(tier)
 	}
 
 	count := min(op.Count, maxMoved)
-	s, refused := m.lengthToLease(all, count, op.Direct || op.LastLength)
+	s, refused := m.tierToLease(all, count, op.Direct || op.LastLength)
 	if refused != nil {
 		return refused
 	}
@@ -228,8 +228,8 @@ func (m *Model) lease(op *pb.Lease) *pb.Result {
 	return r
 }
 
-// lengthToLease returns the shortest length that has count unused keys, or a refusal.
-func (m *Model) lengthToLease(all []*Space, count uint64, onlyLast bool) (*Space, *pb.Result) {
+// tierToLease returns the shortest length that has count unused keys, or a refusal.
+func (m *Model) tierToLease(all []*Space, count uint64, onlyLast bool) (*Space, *pb.Result) {
 	last := all[len(all)-1]
 	if onlyLast && m.sifts(last) {
 		if left := m.keysLeft(last, count); left < count {

@@ -109,9 +109,9 @@ func (m *Model) begin(s *Space, mark uint64) {
 }
 
 // beyondAll reports whether the floor is higher than the key space can reach at any length.
-func beyondAll(floor uint64, lengths, all []*Space) bool {
-	last := lengths[len(lengths)-1]
-	for _, s := range lengths {
+func beyondAll(floor uint64, tiers, all []*Space) bool {
+	last := tiers[len(tiers)-1]
+	for _, s := range tiers {
 		floor -= min(floor, s.Perm.Size())
 	}
 

@@ -226,16 +226,16 @@ func (s *Space) inherit(previous *Space) (burned uint64) {
 // reached returns how many positions of a length, and of the one after it, the backup has
 // generated or burned.
 func (b *backup) reached(s *Space, spaces []*Space) (here, next uint64) {
-	for _, length := range (&Model{Spaces: spaces}).Lengths(s.Row.Name) {
+	for _, tier := range (&Model{Spaces: spaces}).Lengths(s.Row.Name) {
 		if at := slices.IndexFunc(b.header.Keyspaces, func(row *pb.Keyspace) bool {
-			return row.Id == length.Row.Id
+			return row.Id == tier.Row.Id
 		}); at >= 0 {
 			here, next = b.header.Keyspaces[at].HighWaterMark, b.header.Keyspaces[at].NextBurned
 		} else {
-			here = min(next, length.Perm.Size())
+			here = min(next, tier.Perm.Size())
 			next -= here
 		}
-		if length == s {
+		if tier == s {
 			break
 		}
 	}

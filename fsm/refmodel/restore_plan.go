@@ -28,8 +28,8 @@ type restorePlan struct {
 	told  *pb.Restored
 }
 
-// restoredLength is one length of a key space on both sides of a restore.
-type restoredLength struct {
+// restoredTier is one length of a key space on both sides of a restore.
+type restoredTier struct {
 	ours, theirs *Space // the same if the length is taken from the backup
 	autoFloor    bool
 
@@ -56,7 +56,7 @@ func (m *Model) planRestore(op *pb.RestoreBackup, b *backup) *restorePlan {
 	}
 
 	for i := 0; i < len(p.spaces); i++ {
-		l := p.lengthAt(i)
+		l := p.tierAt(i)
 		if p.isLast(l.ours) && !p.raiseMark(l) {
 			return nil
 		}
@@ -122,10 +122,10 @@ func (p *restorePlan) isLast(s *Space) bool {
 	return (&Model{Spaces: p.spaces}).Space(s.Row.Name) == s
 }
 
-// lengthAt combines what the two sides know about p.spaces[i].
-func (p *restorePlan) lengthAt(i int) *restoredLength {
+// tierAt combines what the two sides know about p.spaces[i].
+func (p *restorePlan) tierAt(i int) *restoredTier {
 	s := p.spaces[i]
-	l := &restoredLength{autoFloor: p.op.AutoFloor && !named(s, p.op.Floors)}
+	l := &restoredTier{autoFloor: p.op.AutoFloor && !named(s, p.op.Floors)}
 	if p.merges {
 		l.theirMark, l.theirNext = p.b.reached(s, p.spaces)
 	}
@@ -159,19 +159,19 @@ func (p *restorePlan) lengthAt(i int) *restoredLength {
 
 // raiseMark moves the mark of a last length above the margin and the floor, which may reach into
 // the next length. It returns false if the floor is refused.
-func (p *restorePlan) raiseMark(l *restoredLength) bool {
+func (p *restorePlan) raiseMark(l *restoredTier) bool {
 	s, size := l.ours, l.ours.Perm.Size()
-	lengths := (&Model{Spaces: p.spaces}).Lengths(s.Row.Name)
+	tiers := (&Model{Spaces: p.spaces}).Lengths(s.Row.Name)
 	above := p.margin
 	if l.autoFloor {
 		above = margin{autoMargin, widened(true), p.op.Jumps}
 	}
 
-	l.reached = p.reach(l, lengths, above)
+	l.reached = p.reach(l, tiers, above)
 	mark := max(l.reached, l.known)
 	grown, _ := nextOf(s, p.spaces)
 	grows := mark >= size && p.op.Grow && grown != nil
-	if !p.floorFits(s, lengths, grows) {
+	if !p.floorFits(s, tiers, grows) {
 		return false
 	}
 
@@ -196,7 +196,7 @@ func (p *restorePlan) raiseMark(l *restoredLength) bool {
 }
 
 // reach returns how far lost entries may have got in a last length. That can be beyond its end.
-func (p *restorePlan) reach(l *restoredLength, lengths []*Space, above margin) uint64 {
+func (p *restorePlan) reach(l *restoredTier, tiers []*Space, above margin) uint64 {
 	m, s, theirs := p.m, l.ours, l.theirs
 	from, withAliases := l.known, l.known
 	switch {
@@ -210,7 +210,7 @@ func (p *restorePlan) reach(l *restoredLength, lengths []*Space, above margin) u
 	}
 
 	size := s.Perm.Size()
-	reached := max(withAliases+m.withBlocked(above, s.Row), s.mark(lengths, p.floor(s), p.op.Jumps))
+	reached := max(withAliases+m.withBlocked(above, s.Row), s.mark(tiers, p.floor(s), p.op.Jumps))
 	byShare := aboveExclusions(reached, from, size, max(m.excluded.count(s), p.b.excluded.count(s)))
 	return max(byShare, m.pastExcluded(m.mergeExclusions(p.b), s, from, reached))
 }
@@ -219,18 +219,18 @@ func (p *restorePlan) floor(s *Space) uint64 { return floorOf(s, p.op.Floor, p.o
 
 // floorFits reports whether the floor for a last length is acceptable. Only a floor that names
 // the key space may use up that length.
-func (p *restorePlan) floorFits(s *Space, lengths []*Space, grows bool) bool {
+func (p *restorePlan) floorFits(s *Space, tiers []*Space, grows bool) bool {
 	isNamed := named(s, p.op.Floors)
 	if isNamed && p.m.since(3) {
-		return !beyondAll(p.floor(s), lengths, p.spaces)
+		return !beyondAll(p.floor(s), tiers, p.spaces)
 	}
 
-	position, size := s.floor(lengths, p.floor(s)), s.Perm.Size()
+	position, size := s.floor(tiers, p.floor(s)), s.Perm.Size()
 	return position < size || isNamed && (position == size || grows)
 }
 
 // burn adds the length to the plan, with the keys below its mark burned.
-func (p *restorePlan) burn(l *restoredLength) {
+func (p *restorePlan) burn(l *restoredTier) {
 	s := l.ours
 	burnt := p.m.burn(s, l.theirs, l.mark)
 	if p.m.since(12) && !p.lostLog() {
@@ -256,7 +256,7 @@ func (p *restorePlan) burn(l *restoredLength) {
 }
 
 // spareSkipped frees the positions that jumps have passed, if nobody can have issued them.
-func (p *restorePlan) spareSkipped(l *restoredLength, burnt *Space) {
+func (p *restorePlan) spareSkipped(l *restoredTier, burnt *Space) {
 	s, theirs := l.ours, l.theirs
 	hasFloor := l.autoFloor || p.floor(s) != 0
 	knowsAllLeases := !p.lostLog() && !hasFloor && theirs.Row.LeasedTo <= s.Row.LeasedTo

@@ -29,7 +29,7 @@ type draft struct {
 	lost    uint64                  // links that exist now, but not after the restore
 	records uint64                  // idempotency records
 
-	excluded map[lengthID]uint64 // numbers of rows in excluded_keys
+	excluded map[tierID]uint64 // numbers of rows in excluded_keys
 }
 
 // putFunc writes a row of a new state.
@@ -48,7 +48,7 @@ func newDraft(db *store.DB, p *plan) (_ *draft, err error) {
 		undone:   p.selectUndone(),
 		holds:    p.keepsLeases(),
 		burned:   map[uint32]*burnedSpace{},
-		excluded: map[lengthID]uint64{},
+		excluded: map[tierID]uint64{},
 	}
 
 	d.rows, err = db.NewDraft(func(put putFunc) error {

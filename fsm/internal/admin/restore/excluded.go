@@ -18,19 +18,19 @@ import (
 // cluster's row wins. A cluster that adopts a backup has no exclusions, because their positions
 // would be those of other permutations.
 
-// lengthID names a length as the rows of excluded_keys do.
-type lengthID struct {
+// tierID names a length as the rows of excluded_keys do.
+type tierID struct {
 	first uint32
 	nth   int
 }
 
-// maxLengths is more than the number of lengths that a key space can have.
-const maxLengths = 64
+// maxTiers is more than the number of lengths that a key space can have.
+const maxTiers = 64
 
 // countExclusion counts a new row of excluded_keys.
 func (d *draft) countExclusion(key []byte) {
 	first, nth, _ := schema.SplitExcludedKey(key)
-	d.excluded[lengthID{first, nth}]++
+	d.excluded[tierID{first, nth}]++
 }
 
 // fillExcluded writes the rows of both sides in ascending order.
@@ -115,18 +115,18 @@ func (e *edit) finishTallies() {
 	for _, s := range e.spaces {
 		planned[s.row.Name] = append(planned[s.row.Name], s)
 	}
-	for name, lengths := range planned {
-		after := make([]*pb.Keyspace, len(lengths))
-		for i, s := range lengths {
+	for name, tiers := range planned {
+		after := make([]*pb.Keyspace, len(tiers))
+		for i, s := range tiers {
 			after[i] = s.row
 		}
-		after[0].Tally = tally.AfterRestore(e.lengthsBefore(name), after, e.now.state.Clock)
-		e.recountExclusions(lengths)
+		after[0].Tally = tally.AfterRestore(e.tiersBefore(name), after, e.now.state.Clock)
+		e.recountExclusions(tiers)
 	}
 }
 
-// lengthsBefore returns the rows from which the restore has made those of a key space.
-func (e *edit) lengthsBefore(name string) []*pb.Keyspace {
+// tiersBefore returns the rows from which the restore has made those of a key space.
+func (e *edit) tiersBefore(name string) []*pb.Keyspace {
 	isOther := func(row *pb.Keyspace) bool { return row.Name != name }
 	own := slices.DeleteFunc(slices.Clone(e.now.spaces), isOther)
 	if len(own) > 0 && !e.replacesSpaces() {
@@ -136,20 +136,20 @@ func (e *edit) lengthsBefore(name string) []*pb.Keyspace {
 }
 
 // recountExclusions counts the exclusions of a key space in its tally.
-func (e *edit) recountExclusions(lengths []*plannedSpace) {
-	first := lengths[0].row
-	for nth := range maxLengths {
-		id := lengthID{first.Id, nth}
+func (e *edit) recountExclusions(tiers []*plannedSpace) {
+	first := tiers[0].row
+	for nth := range maxTiers {
+		id := tierID{first.Id, nth}
 		rows := e.excluded[id]
 		if rows == 0 {
 			continue
 		}
 
 		ahead := rows
-		if nth < len(lengths) {
-			ahead -= e.countExcluded(id, keyspace.Run{To: lengths[nth].row.HighWaterMark})
-			ahead -= e.countClaimed(id, lengths[nth].row, ahead)
-			for _, run := range lengths[nth].spared {
+		if nth < len(tiers) {
+			ahead -= e.countExcluded(id, keyspace.Run{To: tiers[nth].row.HighWaterMark})
+			ahead -= e.countClaimed(id, tiers[nth].row, ahead)
+			for _, run := range tiers[nth].spared {
 				ahead += e.countExcluded(id, run)
 			}
 		}
@@ -160,7 +160,7 @@ func (e *edit) recountExclusions(lengths []*plannedSpace) {
 // countClaimed returns how many of the excluded positions above the high-water mark are used,
 // because one side of a merge has claimed them for aliases. Writes wait meanwhile, so it scans
 // the table that has fewer rows there.
-func (e *edit) countClaimed(id lengthID, row *pb.Keyspace, excluded uint64) (n uint64) {
+func (e *edit) countClaimed(id tierID, row *pb.Keyspace, excluded uint64) (n uint64) {
 	count := func(t store.Table, key []byte) bool {
 		if _, ok := e.rows.Get(t, key); ok {
 			n++
@@ -182,7 +182,7 @@ func (e *edit) countClaimed(id lengthID, row *pb.Keyspace, excluded uint64) (n u
 	return n
 }
 
-func (e *edit) countExcluded(id lengthID, run keyspace.Run) (n uint64) {
+func (e *edit) countExcluded(id tierID, run keyspace.Run) (n uint64) {
 	schema.ScanExcluded(e.rows.Scan, id.first, id.nth, run, func(uint64) bool {
 		n++
 		return true

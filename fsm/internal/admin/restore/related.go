@@ -51,18 +51,18 @@ func (p *plan) mergeRelated(backed []*pb.Keyspace) {
 	for _, theirs := range backed[min(len(own), len(backed)):] {
 		row := p.adoptSpace(theirs)
 		row.ClaimFrom = spacerow.ClaimStart(row) // this cluster's aliases may be keys of it
-		if lastLength(own, row.Name) != nil {
-			continueLength(row, lastLength(rows, row.Name))
+		if lastTier(own, row.Name) != nil {
+			continueTier(row, lastTier(rows, row.Name))
 		}
 		rows = append(rows, row)
 	}
 	p.setMarks(rows, burn.AdoptedMargin(true).WithJumps(p.jumps))
 }
 
-// continueLength gives a length that only the backup has what it would have inherited if this
+// continueTier gives a length that only the backup has what it would have inherited if this
 // cluster had grown: the settings, and the positions that earlier floors have burned in
 // advance.
-func continueLength(row, previous *pb.Keyspace) {
+func continueTier(row, previous *pb.Keyspace) {
 	spacerow.Inherit(row, previous)
 
 	burned := min(previous.NextBurned, spacerow.Space(row).Size())
@@ -70,8 +70,8 @@ func continueLength(row, previous *pb.Keyspace) {
 	row.NextBurned = max(row.NextBurned, previous.NextBurned-burned)
 }
 
-// lastLength returns the row of a key space's last length, or nil.
-func lastLength(rows []*pb.Keyspace, name string) *pb.Keyspace {
+// lastTier returns the row of a key space's last length, or nil.
+func lastTier(rows []*pb.Keyspace, name string) *pb.Keyspace {
 	for _, row := range slices.Backward(rows) {
 		if row.Name == name {
 			return row

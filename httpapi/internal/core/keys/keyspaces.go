@@ -170,8 +170,8 @@ func newKeyspaceJSON(stats cluster.KeyspaceStats) client.Keyspace {
 
 	// Only a key space that has grown lists its lengths.
 	if len(stats.Lengths) > 1 {
-		for _, length := range stats.Lengths {
-			answer.Lengths = append(answer.Lengths, client.Length(length))
+		for _, tier := range stats.Lengths {
+			answer.Lengths = append(answer.Lengths, client.Length(tier))
 		}
 	}
 

@@ -42,8 +42,8 @@ func useCounters(ctx context.Context, s *remote.Session, done *client.Restored) 
 	}
 }
 
-// isLastLength reports whether all[i] is the last length of its key space.
-func isLastLength(all []client.RestoredKeyspace, i int) bool {
+// isLastTier reports whether all[i] is the last length of its key space.
+func isLastTier(all []client.RestoredKeyspace, i int) bool {
 	return !slices.ContainsFunc(all[i+1:], func(k client.RestoredKeyspace) bool { return k.Name == all[i].Name })
 }
 

@@ -178,7 +178,7 @@ func restoredRows(t *display.Table, done client.Restored) {
 	t.Row("links", done.Links)
 	t.Row("links lost", done.LinksLost)
 	for i, k := range done.Keyspaces {
-		if !isLastLength(done.Keyspaces, i) {
+		if !isLastTier(done.Keyspaces, i) {
 			continue
 		}
 

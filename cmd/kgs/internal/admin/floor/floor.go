@@ -65,7 +65,7 @@ func printLongerKeys(s *remote.Session, k client.Keyspace, reach uint64) {
 // share of the keys that are left.
 func shareBelow(ctx context.Context, s *remote.Session, now *pb.BackupHeader, k client.Keyspace, position uint64) (float64, error) {
 	var below, free, start, leasedTo uint64
-	inLength := map[int]uint64{} // where the position is in each length
+	inTier := map[int]uint64{} // where the position is in each length
 	for _, row := range now.Keyspaces {
 		if row.Name != k.Name {
 			continue
@@ -73,7 +73,7 @@ func shareBelow(ctx context.Context, s *remote.Session, now *pb.BackupHeader, k 
 
 		size := fsm.SpaceOf(row).Size()
 		end := min(position-min(position, start), size)
-		inLength[int(row.Length)] = end
+		inTier[int(row.Length)] = end
 		below += end - min(end, row.HighWaterMark)
 		free += size - row.HighWaterMark + row.Unused
 		if row.LeasedTo > 0 {
@@ -92,7 +92,7 @@ func shareBelow(ctx context.Context, s *remote.Session, now *pb.BackupHeader, k 
 			return 0, err
 		}
 		for _, row := range page.Rows {
-			end := inLength[row.Length]
+			end := inTier[row.Length]
 			below += min(row.To, end) - min(row.From, end)
 		}
 
