@@ -80,7 +80,7 @@ type CodeReader interface {
 	Verify(text string) (CodeState, error)
 	// The lists return a page, and CodeQuery.From for the next one or "". With a label, a page
 	// may end before it is full.
-	Takes(q CodeQuery) (takes []*pb.Take, next string, err error)
+	Takes(q CodeQuery) (batches []*pb.Take, next string, err error)
 	Labels(q CodeQuery) (labels []CodeLabel, next string, err error)
 	Redemptions(q CodeQuery) (list []Redemption, next string, err error)
 }
@@ -104,8 +104,8 @@ func (m *Machine) ListCodes(space string, q CodeListQuery) (CodePage, error) {
 		return CodePage{}, err
 	}
 
-	page, isUnknownTake, err := reader.List(q)
-	if err == nil && isUnknownTake {
+	page, isUnknownBatch, err := reader.List(q)
+	if err == nil && isUnknownBatch {
 		err = fmt.Errorf("%w: %d", ErrTakeNotFound, q.Take)
 	}
 	return page, err

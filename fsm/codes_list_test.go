@@ -94,7 +94,7 @@ func (h *shopHistory) issue() {
 	if h.oneIn(3) {
 		op.Jump = h.random.Uint64()
 	}
-	if h.uses(cmdset.TakeStart) && h.oneIn(3) {
+	if h.uses(cmdset.BatchStart) && h.oneIn(3) {
 		op.NotBefore = h.now + 15*minute
 	}
 
@@ -131,7 +131,7 @@ func (h *shopHistory) changeCodes() {
 			h.do(changeCode(pb.ChangeCode_REVOKE, h.space, code, ""))
 		case n == 28:
 			h.do(cmd(&pb.RevokeTake{Keyspace: h.space, Take: take}))
-		case h.uses(cmdset.TakeExpiry):
+		case h.uses(cmdset.BatchExpiry):
 			h.do(cmd(&pb.UpdateTake{Keyspace: h.space, Take: take, Ttl: 30 * minute}))
 		}
 	}

@@ -32,7 +32,7 @@ func (m *Machine) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 	m.upgradeTo(op.Version) // the only member knows this version
 	if m.tx.Uses(cmdset.Recoveries) {
 		lostlog.Record(&m.tx, m.tx.State, nil, op.Jumps, op.AutoFloor)
-		m.dedup.ForgetTakes(m.tx.Committed)
+		m.dedup.ForgetKeyRequests(m.tx.Committed)
 	}
 
 	m.tx.State.ClusterId = cmp.Or(op.ClusterId, m.tx.State.ClusterId)

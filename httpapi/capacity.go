@@ -44,7 +44,7 @@ type capacity struct {
 	reports      *limits.Slots
 	rankings     *limits.Slots
 	scrapes      *limits.Slots
-	takes        *limits.Slots
+	keyRequests  *limits.Slots
 	keyspaces    *limits.Slots
 	files        *limits.Slots // each up to 32 MiB
 	batches      *limits.Slots // each up to 16 MiB
@@ -85,7 +85,7 @@ func newCapacity(cores, maxBatches int) capacity {
 		reports:      slots("reports", 2*cores, "reports of visits"),
 		rankings:     slots("rankings", 2*cores, "lists of visited links"),
 		scrapes:      slots("scrapes", 2*cores, "requests for metrics"),
-		takes:        slots("takes", 4*cores, "takes of many keys"),
+		keyRequests:  slots("takes", 4*cores, "takes of many keys"),
 		keyspaces:    slots("keyspaces", 4*cores, "new key spaces or exclusions"),
 		files:        slots("files", cores, "files to import"),
 		batches:      slots("batches", maxBatches, "batches"),

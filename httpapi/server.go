@@ -177,7 +177,7 @@ func (s *Server) buildKeyService(parts shared) {
 		Node:    parts.node,
 		Access:  parts.access,
 		Gate:    s.gate,
-		Takes:   s.capacity.takes,
+		Takes:   s.capacity.keyRequests,
 		Returns: s.capacity.returns,
 	}
 

@@ -28,14 +28,14 @@ first. To stop a batch only for a while, pause it with 'kgs codes update --not-b
 		Args: cli.Args("[CODE]"),
 	}
 
-	take := cmd.Flags().String("take", "", "`ID` of the batch, as 'kgs codes takes' shows it")
+	batch := cmd.Flags().String("take", "", "`ID` of the batch, as 'kgs codes takes' shows it")
 	question := cli.NewQuestion(cmd)
 	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, args []string) (err error) {
 		var r client.Revoked
 		if len(args) > 0 {
 			r, err = revokeCode(ctx, s, question, keyspace, args[0])
 		} else {
-			r, err = revokeTake(ctx, s, question, keyspace, *take)
+			r, err = revokeBatch(ctx, s, question, keyspace, *batch)
 		}
 		if err != nil {
 			return adviseRepeat(err)
@@ -54,7 +54,7 @@ first. To stop a batch only for a while, pause it with 'kgs codes update --not-b
 	})
 
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
-		if (len(args) == 0) == (*take == "") {
+		if (len(args) == 0) == (*batch == "") {
 			return cli.UsageError(cmd, "want either a CODE or --take")
 		}
 		return nil
@@ -71,9 +71,9 @@ func revokeCode(ctx context.Context, s *remote.Session, question *cli.Question, 
 	return s.RevokeCode(ctx, keyspace, text)
 }
 
-func revokeTake(ctx context.Context, s *remote.Session, question *cli.Question, keyspace, id string) (client.Revoked, error) {
+func revokeBatch(ctx context.Context, s *remote.Session, question *cli.Question, keyspace, id string) (client.Revoked, error) {
 	if question.IsDue() {
-		if err := confirmRevokeTake(ctx, s, question, keyspace, id); err != nil {
+		if err := confirmRevokeBatch(ctx, s, question, keyspace, id); err != nil {
 			return client.Revoked{}, err
 		}
 	}
@@ -92,22 +92,22 @@ func confirmRevokeCode(ctx context.Context, s *remote.Session, question *cli.Que
 	return question.Ask("Revoke it for good?", "nothing was revoked")
 }
 
-// confirmRevokeTake asks, unless the batch does not exist or is revoked already.
-func confirmRevokeTake(ctx context.Context, s *remote.Session, question *cli.Question, keyspace, id string) error {
+// confirmRevokeBatch asks, unless the batch does not exist or is revoked already.
+func confirmRevokeBatch(ctx context.Context, s *remote.Session, question *cli.Question, keyspace, id string) error {
 	if number, err := strconv.ParseUint(id, 10, 64); err == nil { // the cluster ignores leading zeros
 		id = strconv.FormatUint(number, 10)
 	}
 
-	for take, err := range s.Takes(ctx, keyspace, "") {
+	for batch, err := range s.Takes(ctx, keyspace, "") {
 		if err != nil {
 			return err
 		}
-		if take.ID != id || !take.RevokedAt.IsZero() {
+		if batch.ID != id || !batch.RevokedAt.IsZero() {
 			continue
 		}
 
 		fmt.Fprintf(s.Stderr, "Batch %s of %s has %s, and %s, of which %s unspent.\n",
-			take.ID, display.Time(take.CreatedAt), describeLabel(take.Label), display.Plural(int(take.Codes.Issued), "code"), unspent(take.Codes))
+			batch.ID, display.Time(batch.CreatedAt), describeLabel(batch.Label), display.Plural(int(batch.Codes.Issued), "code"), unspent(batch.Codes))
 		fmt.Fprintln(s.Stderr, "No restore brings revoked codes back. A pause can be undone: 'kgs codes update --not-before TIME'.")
 		return question.Ask("Revoke the batch for good?", "nothing was revoked")
 	}

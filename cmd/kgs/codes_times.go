@@ -16,7 +16,7 @@ import (
 )
 
 func newCodesUpdate(f *remote.Flags) *cobra.Command {
-	var take string
+	var batch string
 	var changes client.TakeChanges
 	var once idempotency
 	cmd := &cobra.Command{
@@ -31,7 +31,7 @@ are redeemed or revoked. 'kgs codes takes' shows the ids.`,
   kgs codes update --take ID --not-before now --keyspace gifts`,
 		Args: cli.Args(),
 	}
-	cmd.Flags().StringVar(&take, "take", "", "`ID` of the batch, as 'kgs codes takes' shows it")
+	cmd.Flags().StringVar(&batch, "take", "", "`ID` of the batch, as 'kgs codes takes' shows it")
 	cmd.Flags().String("not-before", "", "`TIME` at which the codes become valid, or now")
 	cmd.Flags().DurationVar(&changes.TTL, "ttl", 0, "how long the codes are valid from now on, such as 24h or 90d")
 	cmd.Flags().String("expires-at", "", "`TIME` at which the codes expire, such as 2027-01-31 (0:00 UTC) or 2027-01-31T12:00:00Z, or never")
@@ -39,7 +39,7 @@ are redeemed or revoked. 'kgs codes takes' shows the ids.`,
 
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) (err error) {
 		switch given := cmd.Flags().Changed; {
-		case take == "":
+		case batch == "":
 			return cli.UsageError(cmd, "set --take; 'kgs codes takes' shows the ids")
 		case !given("not-before") && !given("ttl") && !given("expires-at"):
 			return cli.UsageError(cmd, "nothing to change: give --not-before, or either --ttl or --expires-at")
@@ -58,7 +58,7 @@ are redeemed or revoked. 'kgs codes takes' shows the ids.`,
 	}
 
 	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, _ []string) error {
-		updated, err := s.UpdateTake(ctx, keyspace, take, changes, once.option())
+		updated, err := s.UpdateTake(ctx, keyspace, batch, changes, once.option())
 		if err != nil {
 			return once.explain(err)
 		}

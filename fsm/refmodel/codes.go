@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	maxTake      = 100_000
-	maxUses      = 1_000_000_000
-	maxLabel     = 128
-	maxReference = 256
-	lostTakes    = 1_000_000
+	maxBatchCodes = 100_000
+	maxUses       = 1_000_000_000
+	maxLabel      = 128
+	maxReference  = 256
+	lostBatches   = 1_000_000
 )
 
 // Codes is what is known about the codes of one redeemable key space. Its maps name a code as
@@ -87,17 +87,17 @@ func (m *Model) takeCodes(op *pb.TakeCodes) *pb.Result {
 	if refused := m.refuseCodes(op.Keyspace); refused != nil {
 		return refused
 	}
-	if op.Count == 0 || op.Count > maxTake || op.Uses > maxUses || len(op.Label) > maxLabel {
+	if op.Count == 0 || op.Count > maxBatchCodes || op.Uses > maxUses || len(op.Label) > maxLabel {
 		return code(pb.Code_INVALID)
 	}
 
 	s, now := m.Space(op.Keyspace), max(m.time, 1)
-	take := &pb.Take{Owner: op.Owner, Label: op.Label, Uses: max(op.Uses, 1), CreatedAt: now, ExpiresAt: op.ExpiresAt}
-	take.NotBefore = op.NotBefore
+	batch := &pb.Take{Owner: op.Owner, Label: op.Label, Uses: max(op.Uses, 1), CreatedAt: now, ExpiresAt: op.ExpiresAt}
+	batch.NotBefore = op.NotBefore
 	if op.Ttl != 0 {
-		take.ExpiresAt = now + op.Ttl
+		batch.ExpiresAt = now + op.Ttl
 	}
-	if (op.Ttl != 0 || op.ExpiresAt != 0) && m.isNeverValid(take) {
+	if (op.Ttl != 0 || op.ExpiresAt != 0) && m.isNeverValid(batch) {
 		return code(pb.Code_LINK_TIMES)
 	}
 	if s.Row.Retired {
@@ -123,16 +123,16 @@ func (m *Model) takeCodes(op *pb.TakeCodes) *pb.Result {
 	}
 
 	c := m.codesOf(s.Row.Name)
-	take.Id = max(c.LastTake+1, uint64(now)*1000)
-	c.LastTake = take.Id
-	c.Takes[take.Id] = take
-	r.Take = take.Id
+	batch.Id = max(c.LastTake+1, uint64(now)*1000)
+	c.LastTake = batch.Id
+	c.Takes[batch.Id] = batch
+	r.Take = batch.Id
 	if m.since(13) {
-		r.ExpiresAt = take.ExpiresAt
+		r.ExpiresAt = batch.ExpiresAt
 	}
 
 	for _, key := range issued {
-		c.Issued[key] = take.Id
+		c.Issued[key] = batch.Id
 	}
 	return r
 }
@@ -176,16 +176,16 @@ func (c *Codes) isRevoked(key string) bool {
 
 // Refusal returns why a code, as it is issued, is not valid at a time, or Code_OK.
 func (c *Codes) Refusal(key string, clock int64) pb.Code {
-	switch take := c.Takes[c.Issued[key]]; {
-	case take == nil:
+	switch batch := c.Takes[c.Issued[key]]; {
+	case batch == nil:
 		return pb.Code_CODE_NOT_ISSUED
 	case c.isRevoked(key):
 		return pb.Code_CODE_REVOKED
 	case c.usesLeft(key) == 0:
 		return pb.Code_CODE_REDEEMED
-	case take.ExpiresAt != 0 && take.ExpiresAt <= clock:
+	case batch.ExpiresAt != 0 && batch.ExpiresAt <= clock:
 		return pb.Code_CODE_EXPIRED
-	case take.NotBefore > clock:
+	case batch.NotBefore > clock:
 		return pb.Code_CODE_NOT_YET
 	}
 	return pb.Code_OK
@@ -215,12 +215,12 @@ func (m *Model) changeCode(op *pb.ChangeCode) *pb.Result {
 	}
 
 	c := m.codesOf(m.Space(op.Keyspace).Row.Name)
-	take := c.Takes[c.Issued[key]]
-	if take == nil {
+	batch := c.Takes[c.Issued[key]]
+	if batch == nil {
 		return code(pb.Code_CODE_NOT_ISSUED)
 	}
 
-	change := &pb.CodeChange{Code: key, Take: take.Id, Label: take.Label}
+	change := &pb.CodeChange{Code: key, Take: batch.Id, Label: batch.Label}
 	switch op.Action {
 	case pb.ChangeCode_REVOKE:
 		return m.revokeCode(c, change)
@@ -306,23 +306,23 @@ func (m *Model) redeem(c *Codes, change *pb.CodeChange, reference string) *pb.Re
 	return &pb.Result{CodeChange: change}
 }
 
-func (m *Model) revokeTake(op *pb.RevokeTake) *pb.Result {
+func (m *Model) revokeBatch(op *pb.RevokeTake) *pb.Result {
 	if refused := m.refuseCodes(op.Keyspace); refused != nil {
 		return refused
 	}
 
 	c := m.codesOf(m.Space(op.Keyspace).Row.Name)
-	take := c.Takes[op.Take]
-	if take == nil {
+	batch := c.Takes[op.Take]
+	if batch == nil {
 		return code(pb.Code_TAKE_NOT_FOUND)
 	}
-	if op.As != "" && op.As != take.Owner {
+	if op.As != "" && op.As != batch.Owner {
 		return code(pb.Code_NOT_OWNER)
 	}
 
-	r := &pb.Result{Count: c.sizeOf(take), Replayed: m.since(13) && take.RevokedAt != 0}
-	if take.RevokedAt == 0 {
-		take.RevokedAt = max(m.time, 1)
+	r := &pb.Result{Count: c.sizeOf(batch), Replayed: m.since(13) && batch.RevokedAt != 0}
+	if batch.RevokedAt == 0 {
+		batch.RevokedAt = max(m.time, 1)
 	}
 	return r
 }
@@ -331,7 +331,7 @@ func (m *Model) suspendCodes(unconfirmed between) {
 	for _, s := range m.Spaces {
 		if s.Row.Redeemable && m.Space(s.Row.Name) == s {
 			c := m.codesOf(s.Row.Name)
-			c.Suspended, c.LastTake = true, c.LastTake+lostTakes
+			c.Suspended, c.LastTake = true, c.LastTake+lostBatches
 			if m.since(12) && c.unconfirmed == (between{}) {
 				c.unconfirmed = unconfirmed
 			}
@@ -361,26 +361,26 @@ func (m *Model) restoreCodes(b *backup, adopts, ahead bool) {
 
 // add reports whether theirs had something new. It assumes that no code was issued by two takes.
 func (c *Codes) add(theirs *Codes) (isNew bool) {
-	for id, take := range theirs.Takes {
+	for id, batch := range theirs.Takes {
 		if c.Takes[id] == nil {
-			c.Takes[id] = proto.CloneOf(take)
+			c.Takes[id] = proto.CloneOf(batch)
 			c.LastTake = max(c.LastTake, id)
 			isNew = true
 		}
 
 		own := c.Takes[id]
-		if own.RevokedAt == 0 && take.RevokedAt != 0 {
-			own.RevokedAt, isNew = take.RevokedAt, true
+		if own.RevokedAt == 0 && batch.RevokedAt != 0 {
+			own.RevokedAt, isNew = batch.RevokedAt, true
 		}
 
-		if own.StartUpdatedAt < take.StartUpdatedAt {
-			own.NotBefore = take.NotBefore
-			own.StartUpdatedAt = take.StartUpdatedAt
+		if own.StartUpdatedAt < batch.StartUpdatedAt {
+			own.NotBefore = batch.NotBefore
+			own.StartUpdatedAt = batch.StartUpdatedAt
 			isNew = true
 		}
-		if own.UpdatedAt < take.UpdatedAt {
-			own.ExpiresAt = take.ExpiresAt
-			own.UpdatedAt = take.UpdatedAt
+		if own.UpdatedAt < batch.UpdatedAt {
+			own.ExpiresAt = batch.ExpiresAt
+			own.UpdatedAt = batch.UpdatedAt
 			isNew = true
 		}
 	}

@@ -30,13 +30,13 @@ func (d derived) addCounts(c *pb.CodeCounts, of ...any) {
 }
 
 func (c *Codes) derive(name string, d derived) {
-	byTake := map[uint64]*pb.CodeCounts{}
+	byBatch := map[uint64]*pb.CodeCounts{}
 	for id := range c.Takes {
-		byTake[id] = &pb.CodeCounts{}
+		byBatch[id] = &pb.CodeCounts{}
 	}
 
 	for key, id := range c.Issued {
-		n := byTake[id]
+		n := byBatch[id]
 		n.Issued++
 		n.Redemptions += c.Standing(key)
 		if c.usesLeft(key) == 0 {
@@ -47,7 +47,7 @@ func (c *Codes) derive(name string, d derived) {
 		}
 	}
 
-	for id, n := range byTake {
+	for id, n := range byBatch {
 		d.addCounts(n, name)
 		d.addCounts(n, name, "label", c.Takes[id].Label)
 		d.addCounts(n, name, "take", id)
@@ -87,7 +87,7 @@ func (l *loader) codes() error {
 const (
 	codeSpaceRow = iota
 	codeLabelRow
-	codeTakeRow
+	codeBatchRow
 	codeRunRow
 	codeUseRow
 	redemptionRow
@@ -133,8 +133,8 @@ func (l *loader) codeRow(name string, kind byte, key, value []byte, stored deriv
 			return errors.New("unknown row")
 		}
 		time, reference := binary.BigEndian.Uint64(key), string(key[20:])
-		take, label := binary.BigEndian.Uint64(value), string(value[8:])
-		stored.add(1, "listed", time, l.codeAt(key[8:]), reference, take, label)
+		batch, label := binary.BigEndian.Uint64(value), string(value[8:])
+		stored.add(1, "listed", time, l.codeAt(key[8:]), reference, batch, label)
 	}
 	return nil
 }
@@ -144,7 +144,7 @@ func newCodeRow(kind byte) proto.Message {
 	return map[byte]proto.Message{
 		codeSpaceRow:  &pb.CodeSpace{},
 		codeLabelRow:  &pb.CodeCounts{},
-		codeTakeRow:   &pb.Take{},
+		codeBatchRow:  &pb.Take{},
 		codeRunRow:    &pb.CodeRun{},
 		codeUseRow:    &pb.CodeUse{},
 		redemptionRow: &pb.Redemption{},

@@ -6,53 +6,53 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-func (m *Model) updateTake(op *pb.UpdateTake) *pb.Result {
+func (m *Model) updateBatch(op *pb.UpdateTake) *pb.Result {
 	if refused := m.refuseCodes(op.Keyspace); refused != nil {
 		return refused
 	}
 
 	c := m.codesOf(m.Space(op.Keyspace).Row.Name)
-	take := c.Takes[op.Take]
+	batch := c.Takes[op.Take]
 	switch {
-	case take == nil:
+	case batch == nil:
 		return code(pb.Code_TAKE_NOT_FOUND)
-	case take.RevokedAt != 0:
+	case batch.RevokedAt != 0:
 		return code(pb.Code_CODE_REVOKED)
 	}
 
 	now := max(m.time, 1)
-	changed := proto.CloneOf(take)
+	changed := proto.CloneOf(batch)
 	if op.NotBefore != nil {
 		changed.NotBefore = *op.NotBefore
-		changed.StartUpdatedAt = max(now, take.StartUpdatedAt+1)
+		changed.StartUpdatedAt = max(now, batch.StartUpdatedAt+1)
 	}
 
-	expires := take.ExpiresAt != 0
+	expires := batch.ExpiresAt != 0
 	if !op.KeepExpiry {
 		expires = op.Ttl != 0 || op.ExpiresAt != 0
 		changed.ExpiresAt = op.ExpiresAt
 		if op.Ttl != 0 {
 			changed.ExpiresAt = now + op.Ttl
 		}
-		changed.UpdatedAt = max(now, take.UpdatedAt+1)
+		changed.UpdatedAt = max(now, batch.UpdatedAt+1)
 	}
 	if expires && m.isNeverValid(changed) {
 		return code(pb.Code_LINK_TIMES)
 	}
 
 	c.Takes[op.Take] = changed
-	return &pb.Result{Count: c.sizeOf(take), NotBefore: changed.NotBefore, ExpiresAt: changed.ExpiresAt}
+	return &pb.Result{Count: c.sizeOf(batch), NotBefore: changed.NotBefore, ExpiresAt: changed.ExpiresAt}
 }
 
 // isNeverValid reports whether a take that has an expiry has expired, or will before it starts.
-func (m *Model) isNeverValid(take *pb.Take) bool {
-	return take.ExpiresAt <= m.State.Clock || take.ExpiresAt <= take.NotBefore
+func (m *Model) isNeverValid(batch *pb.Take) bool {
+	return batch.ExpiresAt <= m.State.Clock || batch.ExpiresAt <= batch.NotBefore
 }
 
 // sizeOf returns how many codes a take has issued.
-func (c *Codes) sizeOf(take *pb.Take) (n uint64) {
+func (c *Codes) sizeOf(batch *pb.Take) (n uint64) {
 	for _, id := range c.Issued {
-		if id == take.Id {
+		if id == batch.Id {
 			n++
 		}
 	}

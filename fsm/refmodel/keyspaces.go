@@ -296,7 +296,7 @@ func (m *Model) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 	if op.RedemptionsLost && s.Row.Redeemable {
 		c := m.codesOf(s.Row.Name)
 		c.Suspended = true
-		c.LastTake += lostTakes
+		c.LastTake += lostBatches
 	}
 
 	return &pb.Result{Keyspace: m.told(s.Row), Count: burned}

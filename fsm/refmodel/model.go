@@ -199,9 +199,9 @@ func (m *Model) dispatch(c *pb.Command) *pb.Result {
 	case *pb.Command_ChangeCode:
 		return m.changeCode(op.ChangeCode)
 	case *pb.Command_RevokeTake:
-		return m.revokeTake(op.RevokeTake)
+		return m.revokeBatch(op.RevokeTake)
 	case *pb.Command_UpdateTake:
-		return m.updateTake(op.UpdateTake)
+		return m.updateBatch(op.UpdateTake)
 	case *pb.Command_Release:
 		return m.release(op.Release)
 	case *pb.Command_ReturnKeys:

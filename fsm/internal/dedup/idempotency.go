@@ -239,9 +239,9 @@ func (f *Filter) forgetRecord(expiry []byte) {
 	f.tx.State.IdempotencyRecords--
 }
 
-// ForgetTakes deletes the idempotency records of requests that took keys in entries that may
+// ForgetKeyRequests deletes the idempotency records of requests that took keys in entries that may
 // never have been committed. The lost nodes may have issued the same keys to other callers.
-func (f *Filter) ForgetTakes(committed uint64) {
+func (f *Filter) ForgetKeyRequests(committed uint64) {
 	var taken [][]byte
 	f.tx.Batch.Scan(store.Idempotency, nil, nil, func(key, value []byte) bool {
 		record, result := &pb.IdempotencyRecord{}, &pb.Result{}

@@ -14,7 +14,7 @@ const NotIssued = "V-GUESSED"
 // codes is a key space with one take, whose codes are all redeemed.
 type codes struct{}
 
-func take() *pb.Take { return &pb.Take{Id: 1, Uses: 1, Label: "spring", CreatedAt: Now.UnixMilli()} }
+func batch() *pb.Take { return &pb.Take{Id: 1, Uses: 1, Label: "spring", CreatedAt: Now.UnixMilli()} }
 
 func redemptions(code string) []fsm.Redemption {
 	return []fsm.Redemption{{
@@ -31,10 +31,10 @@ func (codes) Verify(code string) (fsm.CodeState, error) {
 	if code == NotIssued {
 		return fsm.CodeState{Code: code, Refusal: pb.Code_CODE_NOT_ISSUED}, nil
 	}
-	return fsm.CodeState{Code: code, Refusal: pb.Code_CODE_REDEEMED, Take: take(), Redemptions: redemptions(code)}, nil
+	return fsm.CodeState{Code: code, Refusal: pb.Code_CODE_REDEEMED, Take: batch(), Redemptions: redemptions(code)}, nil
 }
 
-func (codes) Takes(fsm.CodeQuery) ([]*pb.Take, string, error) { return []*pb.Take{take()}, "", nil }
+func (codes) Takes(fsm.CodeQuery) ([]*pb.Take, string, error) { return []*pb.Take{batch()}, "", nil }
 
 func (codes) Labels(fsm.CodeQuery) ([]fsm.CodeLabel, string, error) {
 	return []fsm.CodeLabel{{Name: "spring"}}, "", nil
@@ -52,7 +52,7 @@ func (n *Node) Codes(ctx context.Context, l cluster.Level, space string) (fsm.Co
 }
 
 func (n *Node) ListCodes(ctx context.Context, l cluster.Level, space string, q fsm.CodeListQuery) (fsm.CodePage, error) {
-	listed := fsm.ListedCode{Code: "V-1", Take: take(), UsesLeft: 1}
+	listed := fsm.ListedCode{Code: "V-1", Take: batch(), UsesLeft: 1}
 	return fsm.CodePage{Codes: []fsm.ListedCode{listed}}, n.enter(ctx, "ListCodes", l, space, q)
 }
 

@@ -119,7 +119,7 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 
 	result.Take = terms.Id
 	result.NotBefore = terms.NotBefore
-	if t.tx.Uses(cmdset.TakeExpiry) {
+	if t.tx.Uses(cmdset.BatchExpiry) {
 		result.ExpiresAt = expiresAt
 	}
 	return result

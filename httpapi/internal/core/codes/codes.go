@@ -127,23 +127,23 @@ func (h *Handler) Undo(ctx context.Context, c echo.Context) error {
 // Revoke is POST /v1/codes/revoke. It revokes one code, or all codes of a take: the batch that
 // one request has issued.
 func (h *Handler) Revoke(ctx context.Context, c echo.Context) error {
-	var take *string
-	r, err := h.decode(ctx, c, strictjson.String("take", &take))
+	var batch *string
+	r, err := h.decode(ctx, c, strictjson.String("take", &batch))
 	if err != nil {
 		return err
 	}
 
 	switch {
-	case r.code != nil && take == nil:
+	case r.code != nil && batch == nil:
 		return h.revokeCode(ctx, c, r)
-	case r.code == nil && take != nil:
-		return h.revokeTake(ctx, c, r, *take)
+	case r.code == nil && batch != nil:
+		return h.revokeBatch(ctx, c, r, *batch)
 	default:
 		return problem.Invalidf("want either code or take")
 	}
 }
 
-// revokeCode serves Revoke for one code. Unlike revokeTake, it does not require the caller to own
+// revokeCode serves Revoke for one code. Unlike revokeBatch, it does not require the caller to own
 // the code's batch. The response counts one revoked code even if the code was already revoked.
 func (h *Handler) revokeCode(ctx context.Context, c echo.Context, r codeRequest) error {
 	change, err := h.changeCode(ctx, c, r, pb.ChangeCode_REVOKE)
@@ -158,9 +158,9 @@ func (h *Handler) revokeCode(ctx context.Context, c echo.Context, r codeRequest)
 	})
 }
 
-// revokeTake serves Revoke for a whole take, which only its owner and admins may revoke.
-func (h *Handler) revokeTake(ctx context.Context, c echo.Context, r codeRequest, take string) error {
-	id, err := parseTakeID(take)
+// revokeBatch serves Revoke for a whole take, which only its owner and admins may revoke.
+func (h *Handler) revokeBatch(ctx context.Context, c echo.Context, r codeRequest, batch string) error {
+	id, err := parseBatchID(batch)
 	if err != nil {
 		return err
 	}

@@ -91,9 +91,9 @@ func (h *Handler) decodeWithReference(ctx context.Context, c echo.Context) (code
 	return r, keys.CheckText("reference", reference, fsm.MaxReference)
 }
 
-// parseTakeID parses the id of a take. Text that is not a number names no take, so the error is
+// parseBatchID parses the id of a take. Text that is not a number names no take, so the error is
 // TakeNotFound.
-func parseTakeID(text string) (uint64, error) {
+func parseBatchID(text string) (uint64, error) {
 	id, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
 		return 0, problem.TakeNotFound.Errorf("the id of a take is a number")

@@ -81,7 +81,7 @@ func parseCodeQuery(params url.Values) (q fsm.CodeListQuery, err error) {
 	}
 
 	if params.Has("take") {
-		q.Take, err = parseTakeID(params.Get("take"))
+		q.Take, err = parseBatchID(params.Get("take"))
 		if err == nil && q.Take == 0 { // in a query, 0 would select all batches
 			err = problem.TakeNotFound.Errorf("no take has the id 0")
 		}

@@ -87,8 +87,8 @@ func newRedemptionJSON(r fsm.Redemption) redemptionJSON {
 	}
 }
 
-// takeJSON is a take: the batch of codes that one request has issued.
-type takeJSON struct {
+// batchJSON is a take: the batch of codes that one request has issued.
+type batchJSON struct {
 	ID        uint64            `json:"id,string"`
 	Label     string            `json:"label,omitempty"`
 	Owner     string            `json:"owner,omitempty"`
@@ -100,17 +100,17 @@ type takeJSON struct {
 	Codes     client.CodeCounts `json:"codes"`
 }
 
-func newTakeJSON(take *pb.Take) takeJSON {
-	return takeJSON{
-		ID:        take.Id,
-		Label:     take.Label,
-		Owner:     take.Owner,
-		Uses:      take.Uses,
-		CreatedAt: strictjson.FormatTime(take.CreatedAt),
-		NotBefore: strictjson.OptionalTime(take.NotBefore),
-		ExpiresAt: strictjson.OptionalTime(take.ExpiresAt),
-		RevokedAt: strictjson.OptionalTime(take.RevokedAt),
-		Codes:     keys.CountsJSON(take.Counts),
+func newBatchJSON(batch *pb.Take) batchJSON {
+	return batchJSON{
+		ID:        batch.Id,
+		Label:     batch.Label,
+		Owner:     batch.Owner,
+		Uses:      batch.Uses,
+		CreatedAt: strictjson.FormatTime(batch.CreatedAt),
+		NotBefore: strictjson.OptionalTime(batch.NotBefore),
+		ExpiresAt: strictjson.OptionalTime(batch.ExpiresAt),
+		RevokedAt: strictjson.OptionalTime(batch.RevokedAt),
+		Codes:     keys.CountsJSON(batch.Counts),
 	}
 }
 

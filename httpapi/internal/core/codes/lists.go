@@ -16,16 +16,16 @@ import (
 // Takes is GET /v1/keyspaces/{name}/takes. It sends one page of takes. A take is the batch of
 // codes that one request has issued.
 func (h *Handler) Takes(ctx context.Context, c echo.Context) error {
-	reader, query, err := h.openList(ctx, c, isTake)
+	reader, query, err := h.openList(ctx, c, isBatch)
 	if err != nil {
 		return err
 	}
 
-	takes, next, err := reader.Takes(query)
+	batches, next, err := reader.Takes(query)
 	if err != nil {
 		return err
 	}
-	return respondPage(c, "takes", respond.List(takes, newTakeJSON), next)
+	return respondPage(c, "takes", respond.List(batches, newBatchJSON), next)
 }
 
 // Labels is GET /v1/keyspaces/{name}/labels. It sends one page of the labels that batches of codes
@@ -82,11 +82,11 @@ func (h *Handler) openList(ctx context.Context, c echo.Context, isPosition func(
 // The position of a take is its id, and that of a redemption is its time, its code and its reference.
 // Ids and times have eight bytes, and are too small to need the first one.
 const (
-	takeIDBytes      = 8
+	batchIDBytes     = 8
 	timeAndCodeBytes = 8 + 12
 )
 
-func isTake(position string) bool { return len(position) == takeIDBytes && position[0] == 0 }
+func isBatch(position string) bool { return len(position) == batchIDBytes && position[0] == 0 }
 
 func isRedemption(position string) bool { return len(position) >= timeAndCodeBytes && position[0] == 0 }
 

@@ -19,15 +19,15 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// takeUpdater is the optional part of a node that changes the start or the expiry of a take.
-type takeUpdater interface {
+// batchUpdater is the optional part of a node that changes the start or the expiry of a take.
+type batchUpdater interface {
 	UpdateTake(ctx context.Context, op *pb.UpdateTake, idem *cluster.Idempotency) (expiresAt int64, _ cluster.Outcome)
 }
 
-var _ takeUpdater = (*cluster.Node)(nil)
+var _ batchUpdater = (*cluster.Node)(nil)
 
-// updatedTakeJSON is the response of UpdateTake.
-type updatedTakeJSON struct {
+// updatedBatchJSON is the response of UpdateTake.
+type updatedBatchJSON struct {
 	Take      uint64 `json:"take,string"`
 	Codes     int    `json:"codes"`
 	NotBefore string `json:"not_before,omitempty"`
@@ -37,7 +37,7 @@ type updatedTakeJSON struct {
 // UpdateTake is PATCH /v1/keyspaces/{name}/takes/{id}. It gives all codes of a take a new start, a
 // new expiry, or both.
 func (h *Handler) UpdateTake(ctx context.Context, c echo.Context) error {
-	op, body, err := decodeTakeUpdate(c)
+	op, body, err := decodeBatchUpdate(c)
 	if err != nil {
 		return err
 	}
@@ -47,7 +47,7 @@ func (h *Handler) UpdateTake(ctx context.Context, c echo.Context) error {
 		return err
 	}
 
-	node, err := optional.Part[takeUpdater](h.node, "change the start or the expiry of codes")
+	node, err := optional.Part[batchUpdater](h.node, "change the start or the expiry of codes")
 	if err != nil {
 		return err
 	}
@@ -56,7 +56,7 @@ func (h *Handler) UpdateTake(ctx context.Context, c echo.Context) error {
 		return explainRefusedUpdate(err)
 	}
 
-	return respond.JSON(c, http.StatusOK, updatedTakeJSON{
+	return respond.JSON(c, http.StatusOK, updatedBatchJSON{
 		Take:      op.Take,
 		Codes:     outcome.Count,
 		NotBefore: strictjson.OptionalTime(outcome.NotBefore),
@@ -79,9 +79,9 @@ func explainRefusedUpdate(err error) error {
 	return err
 }
 
-// decodeTakeUpdate builds the command from the path and the body. It also returns the raw body,
+// decodeBatchUpdate builds the command from the path and the body. It also returns the raw body,
 // which is part of the fingerprint that identifies a retry with an Idempotency-Key.
-func decodeTakeUpdate(c echo.Context) (*pb.UpdateTake, []byte, error) {
+func decodeBatchUpdate(c echo.Context) (*pb.UpdateTake, []byte, error) {
 	op := &pb.UpdateTake{Keyspace: request.PathParam(c, "name")}
 	body, err := decodeTimes(c, op)
 	if err != nil {
@@ -91,7 +91,7 @@ func decodeTakeUpdate(c echo.Context) (*pb.UpdateTake, []byte, error) {
 	if err := keys.CheckSpaceName(op.Keyspace); err != nil {
 		return nil, nil, err
 	}
-	op.Take, err = parseTakeID(request.PathParam(c, "id"))
+	op.Take, err = parseBatchID(request.PathParam(c, "id"))
 	if err != nil {
 		return nil, nil, err
 	}

@@ -49,15 +49,15 @@ type Handler struct {
 }
 
 const (
-	// maxTake is the most keys that one request can take or return.
-	maxTake = 100_000
-	// maxSmallTake is the most keys that a request can take without a slot.
-	maxSmallTake = 1000
+	// maxRequestKeys is the most keys that one request can take or return.
+	maxRequestKeys = 100_000
+	// maxKeysWithoutSlot is the most keys that a request can take without a slot.
+	maxKeysWithoutSlot = 1000
 )
 
 // Take is POST /v1/keys. It takes keys from the node, and sends them as JSON or as text.
 func (h *Handler) Take(ctx context.Context, c echo.Context) error {
-	wanted, err := h.readTake(ctx, c)
+	wanted, err := h.readKeyRequest(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 		}
 	}
 
-	if wanted.Count > maxSmallTake {
+	if wanted.Count > maxKeysWithoutSlot {
 		leave, err := h.Gate.Enter(ctx, c, h.Takes)
 		if err != nil {
 			return err
@@ -98,8 +98,8 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 	return respondJSON(c, taken, guessable)
 }
 
-// readTake decodes a request for keys, and checks that its token may take them.
-func (h *Handler) readTake(ctx context.Context, c echo.Context) (cluster.TakeRequest, error) {
+// readKeyRequest decodes a request for keys, and checks that its token may take them.
+func (h *Handler) readKeyRequest(ctx context.Context, c echo.Context) (cluster.TakeRequest, error) {
 	body, err := request.ReadJSON(c)
 	if err != nil {
 		return cluster.TakeRequest{}, err
@@ -117,7 +117,7 @@ func (h *Handler) readTake(ctx context.Context, c echo.Context) (cluster.TakeReq
 	// A request without a body takes one key.
 	wanted := cluster.TakeRequest{Count: 1, Owner: access.Bearer(c).Owner}
 	if len(body) > 0 {
-		if err := decodeTake(body, &wanted); err != nil {
+		if err := decodeKeyRequest(body, &wanted); err != nil {
 			return wanted, err
 		}
 	}
@@ -146,8 +146,8 @@ func (h *Handler) readTake(ctx context.Context, c echo.Context) (cluster.TakeReq
 	return wanted, nil
 }
 
-// decodeTake overwrites the fields of wanted that the body sets, and validates them.
-func decodeTake(body []byte, wanted *cluster.TakeRequest) error {
+// decodeKeyRequest overwrites the fields of wanted that the body sets, and validates them.
+func decodeKeyRequest(body []byte, wanted *cluster.TakeRequest) error {
 	var terms termFields
 	err := strictjson.Decode(body, strictjson.NullIsAbsent,
 		strictjson.Custom("count", &wanted.Count, "a whole number from 1 to 100000"),
@@ -165,8 +165,8 @@ func decodeTake(body []byte, wanted *cluster.TakeRequest) error {
 	if err != nil {
 		return err
 	}
-	if wanted.Count < 1 || wanted.Count > maxTake {
-		return problem.Field("count").Value("%d", wanted.Count).Invalidf("want 1 to %d", maxTake)
+	if wanted.Count < 1 || wanted.Count > maxRequestKeys {
+		return problem.Field("count").Value("%d", wanted.Count).Invalidf("want 1 to %d", maxRequestKeys)
 	}
 	return CheckSpaceName(wanted.Keyspace)
 }

@@ -120,7 +120,7 @@ func TestTermsOfCodes(t *testing.T) {
 		`{"expires_at":"1970-01-02"}`:            {ExpiresAt: 86_400_000},
 	} {
 		take := cluster.TakeRequest{Count: 1}
-		if err := decodeTake([]byte(body), &take); err != nil || take.Terms != want {
+		if err := decodeKeyRequest([]byte(body), &take); err != nil || take.Terms != want {
 			t.Errorf("%s: got %+v, %v; want %+v", body, take.Terms, err, want)
 		}
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// maxReturnBody fits maxTake keys of the maximum length, each from a different lease.
+// maxReturnBody fits maxRequestKeys keys of the maximum length, each from a different lease.
 const maxReturnBody = 16 << 20
 
 // maxSmallReturn is the largest body that needs no slot. It fits the keys of a few small takes.
@@ -100,12 +100,12 @@ func decodeReturn(body []byte) (receipt []byte, keys []string, err error) {
 	var receiptText *string
 	err = strictjson.Decode(body, strictjson.NullIsAbsent,
 		strictjson.String("receipt", &receiptText),
-		strictjson.Strings("keys", &keys).AtMost(maxTake))
+		strictjson.Strings("keys", &keys).AtMost(maxRequestKeys))
 	if err != nil {
 		return nil, nil, err
 	}
 	if receiptText == nil || len(keys) == 0 {
-		return nil, nil, problem.Invalidf("want a receipt and 1 to %d keys", maxTake)
+		return nil, nil, problem.Invalidf("want a receipt and 1 to %d keys", maxRequestKeys)
 	}
 
 	// The node would refuse a long text too, but only after writing it to the log.

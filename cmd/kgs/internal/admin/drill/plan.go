@@ -51,7 +51,7 @@ func newPlan(ctx context.Context, c *client.Client, o options) (plan, error) {
 	if err != nil {
 		return p, err
 	}
-	return p, cmp.Or(checkKeyspace(space, p.takes()), checkKeyspace(linkSpace, p.links()))
+	return p, cmp.Or(checkKeyspace(space, p.keyRequests()), checkKeyspace(linkSpace, p.links()))
 }
 
 // checkKeyspace returns an error unless a drill may use so many keys of a key space.
@@ -82,13 +82,13 @@ func checkOneCluster(views []view) error {
 func (p plan) announce(w io.Writer) {
 	cost := fmt.Sprintf("%s of the key space %s", counted(p.requests(), "key"), p.keyspace)
 	if p.linkKeyspace != p.keyspace {
-		cost = fmt.Sprintf("%s of the key space %s, and %s of %s", counted(p.takes(), "key"), p.keyspace, grouped(p.links()), p.linkKeyspace)
+		cost = fmt.Sprintf("%s of the key space %s, and %s of %s", counted(p.keyRequests(), "key"), p.keyspace, grouped(p.links()), p.linkKeyspace)
 	}
 	fmt.Fprintf(w, "This drill runs for %s, and uses %s. Its links have the tag %s.\n", p.duration, cost, p.tag)
 }
 
-func (p plan) links() int { return p.requests() / 2 }
-func (p plan) takes() int { return p.requests() - p.links() }
+func (p plan) links() int       { return p.requests() / 2 }
+func (p plan) keyRequests() int { return p.requests() - p.links() }
 
 // urlPrefix returns the beginning of all targets. No host has a name in .invalid (RFC 2606).
 func (p plan) urlPrefix() string { return "https://kgs.invalid/" + p.tag + "/" }
