@@ -151,7 +151,7 @@ func (m *Machine) publish() {
 		m.tokens.Publish()
 		m.indexes.Publish()
 		m.published.Store(&published{state.ClusterId, state.ReceiptSecret, cmdset.Of(state), urlindex.IsComplete(state), retention.Of(state)})
-		changelog.SetMark(m.changes, lostlog.LogID(state))
+		changelog.SetLogID(m.changes, lostlog.LogID(state))
 		m.revision.Add(1)
 		m.tx.Unpublished = false
 	}

@@ -81,5 +81,5 @@ func (m *Machine) Watch(after ChangeID) (*LinkWatch, error) { return m.changes.W
 // IsOfAnotherLog reports whether the change was made in a log, or a part of one, that this
 // cluster does not have, or does not have yet.
 func (m *Machine) IsOfAnotherLog(id ChangeID) bool {
-	return id.Log != 0 && id.Log != changelog.Mark(m.changes)
+	return id.Log != 0 && id.Log != changelog.LogID(m.changes)
 }

@@ -508,7 +508,7 @@ func (m *Model) addVisits(op *pb.AddVisits) *pb.Result {
 		large := len(row.Days)+len(row.Hours)+len(row.Countries)+len(row.Referrers) > 32
 		if m.since(12) &&
 			(len(row.Days) > 2 && (late || large) || max(len(row.Referrers), len(row.Browsers), len(row.Systems)) > 128) {
-			m.addToRow(key+pastMark, splitOffPast(row))
+			m.addToRow(key+pastSuffix, splitOffPast(row))
 		}
 	}
 
@@ -534,7 +534,7 @@ func (m *Model) addNames(key string, has, add map[string]uint64) map[string]uint
 	}
 
 	names := slices.DeleteFunc(slices.Collect(maps.Keys(sum)), func(name string) bool { return name == "" })
-	if m.since(3) && (!m.since(12) || strings.HasSuffix(key, pastMark)) {
+	if m.since(3) && (!m.since(12) || strings.HasSuffix(key, pastSuffix)) {
 		if lost, trimmed := m.trim(sum, names, 64); trimmed {
 			sum[""] += lost
 		}

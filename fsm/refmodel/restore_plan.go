@@ -57,7 +57,7 @@ func (m *Model) planRestore(op *pb.RestoreBackup, b *backup) *restorePlan {
 
 	for i := 0; i < len(p.spaces); i++ {
 		l := p.tierAt(i)
-		if p.isLast(l.ours) && !p.raiseMark(l) {
+		if p.isLast(l.ours) && !p.raiseBurnLimit(l) {
 			return nil
 		}
 		p.burn(l)
@@ -157,9 +157,9 @@ func (p *restorePlan) tierAt(i int) *restoredTier {
 	return l
 }
 
-// raiseMark moves the mark of a last length above the margin and the floor, which may reach into
+// raiseBurnLimit moves the mark of a last length above the margin and the floor, which may reach into
 // the next length. It returns false if the floor is refused.
-func (p *restorePlan) raiseMark(l *restoredTier) bool {
+func (p *restorePlan) raiseBurnLimit(l *restoredTier) bool {
 	s, size := l.ours, l.ours.Perm.Size()
 	tiers := (&Model{Spaces: p.spaces}).Lengths(s.Row.Name)
 	above := p.margin

@@ -137,7 +137,7 @@ func (l *loader) timelines() error {
 		addCells(row, head)
 	}
 	return each(l.rows, store.VisitArchive, nil, func(key, value []byte) error {
-		if link, isPast := strings.CutSuffix(string(key), pastMark); isPast {
+		if link, isPast := strings.CutSuffix(string(key), pastSuffix); isPast {
 			if l.Visits[link] == nil {
 				return fmt.Errorf("the link has no visits")
 			}

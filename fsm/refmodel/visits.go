@@ -14,7 +14,7 @@ import (
 const (
 	visitSums     = 0xa0 // an index
 	defaultMisses = "\x00default"
-	pastMark      = "\xfe" // follows the key of a link in Model.Visits for the row with its earlier days
+	pastSuffix    = "\xfe" // follows the key of a link in Model.Visits for the row with its earlier days
 )
 
 // isMisses reports whether a key of Model.Visits stands for the unknown keys of a domain.
@@ -102,7 +102,7 @@ func splitOffPast(row *pb.Visits) *pb.Visits {
 
 func (m *Model) dropVisits(key string) {
 	delete(m.Visits, key)
-	delete(m.Visits, key+pastMark)
+	delete(m.Visits, key+pastSuffix)
 }
 
 // addMisses counts for the default domain whatever belongs to no added one.

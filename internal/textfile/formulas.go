@@ -47,10 +47,10 @@ func FromInertSemicolons(cell string) string {
 	return inertAfterSemicolon.ReplaceAllString(cell, ";$1")
 }
 
-// urlMark replaces a semicolon that could start a formula in a URL. No valid URL contains a
+// urlEscape replaces a semicolon that could start a formula in a URL. No valid URL contains a
 // space. So an import never mistakes a part of a URL for the mark, and versions that do not
 // know it refuse the row.
-const urlMark = "; '"
+const urlEscape = "; '"
 
 var formulaInURL = regexp.MustCompile(`;("*[-=+@＝＋－＠])`)
 
@@ -59,14 +59,14 @@ func InertURL(url string) string {
 	if !strings.Contains(url, ";") {
 		return url
 	}
-	return formulaInURL.ReplaceAllString(url, urlMark+"$1")
+	return formulaInURL.ReplaceAllString(url, urlEscape+"$1")
 }
 
-var inertInURL = regexp.MustCompile(urlMark + `("*[-=+@＝＋－＠])`)
+var inertInURL = regexp.MustCompile(urlEscape + `("*[-=+@＝＋－＠])`)
 
 // FromInertURL undoes InertURL.
 func FromInertURL(cell string) string {
-	if !strings.Contains(cell, urlMark) {
+	if !strings.Contains(cell, urlEscape) {
 		return cell
 	}
 	return inertInURL.ReplaceAllString(cell, ";$1")

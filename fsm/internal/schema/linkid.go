@@ -13,11 +13,11 @@ import (
 // links.
 
 const (
-	// DomainMark starts the IDs of links outside the default domain.
-	DomainMark = "~"
-	// BoundMark starts rows of links that only record that a key has or had a link in another
+	// DomainIDPrefix starts the IDs of links outside the default domain.
+	DomainIDPrefix = "~"
+	// DomainRowPrefix starts rows of links that only record that a key has or had a link in another
 	// domain than the default one. They are tombstones, and follow all links.
-	BoundMark = "~~"
+	DomainRowPrefix = "~~"
 )
 
 // DefaultDomain names the default domain where "" means no condition: in filters and tokens.
@@ -29,12 +29,12 @@ func LinkID(domain, key string) string {
 	if domain == "" || domain == DefaultDomain {
 		return key
 	}
-	return DomainMark + domain + "/" + key
+	return DomainIDPrefix + domain + "/" + key
 }
 
 // SplitID returns the domain and the key of a link. The default domain is "".
 func SplitID(id string) (domain, key string) {
-	if rest, ok := strings.CutPrefix(id, DomainMark); ok {
+	if rest, ok := strings.CutPrefix(id, DomainIDPrefix); ok {
 		if domain, key, ok = strings.Cut(rest, "/"); ok {
 			return domain, key
 		}
@@ -48,7 +48,7 @@ func InDomain(id, domain string) bool { return domain == "" || domain == DomainO
 // LinkName returns an ID as people write it: "key" or "domain/key".
 func LinkName(id string) string {
 	if domain, _ := SplitID(id); domain != "" {
-		return id[len(DomainMark):]
+		return id[len(DomainIDPrefix):]
 	}
 	return id
 }

@@ -121,7 +121,7 @@ func (p *plan) decide(backed []*pb.Keyspace) {
 		for i, own := range rows {
 			rows[i] = p.continueSpace(own, find(backed, own.Id))
 		}
-		p.setMarks(rows, above)
+		p.setBurnLimits(rows, above)
 		for i, s := range p.spaces[:min(len(p.spaces), len(p.now.spaces))] {
 			s.spares = p.maySpare(p.now.spaces[i], find(backed, s.row.Id))
 		}
@@ -141,7 +141,7 @@ func (p *plan) decide(backed []*pb.Keyspace) {
 		for i, row := range backed {
 			rows[i] = p.adoptSpace(row)
 		}
-		p.setMarks(rows, burn.AdoptedMargin(p.grow).WithJumps(p.jumps))
+		p.setBurnLimits(rows, burn.AdoptedMargin(p.grow).WithJumps(p.jumps))
 	}
 }
 

@@ -56,7 +56,7 @@ func (p *plan) mergeRelated(backed []*pb.Keyspace) {
 		}
 		rows = append(rows, row)
 	}
-	p.setMarks(rows, burn.AdoptedMargin(true).WithJumps(p.jumps))
+	p.setBurnLimits(rows, burn.AdoptedMargin(true).WithJumps(p.jumps))
 }
 
 // continueTier gives a length that only the backup has what it would have inherited if this

@@ -133,7 +133,7 @@ func HasLink(rows schema.Reader, tierID uint32, key string, used *pb.Used, domai
 	domainRow := &pb.Link{}
 	tier := &pb.Keyspace{}
 	err = cmp.Or(
-		schema.ReadRow(rows, store.Links, []byte(schema.BoundMark+key), domainRow),
+		schema.ReadRow(rows, store.Links, []byte(schema.DomainRowPrefix+key), domainRow),
 		schema.ReadRow(rows, store.Keyspaces, schema.SpaceKey(tierID), tier),
 	)
 

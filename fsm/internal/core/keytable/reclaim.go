@@ -111,7 +111,7 @@ func whyNotSpent(row *pb.Used) string {
 func (t *Tables) mayShareSpent(op *pb.CreateLink, key string) bool {
 	// Without a bound mark, the other link is in the default domain.
 	domainRow := &pb.Link{}
-	t.tx.Get(store.Links, []byte(schema.BoundMark+key), domainRow)
+	t.tx.Get(store.Links, []byte(schema.DomainRowPrefix+key), domainRow)
 
 	other := &pb.Link{}
 	t.tx.Get(store.Links, []byte(schema.LinkID(domainRow.Title, key)), other)

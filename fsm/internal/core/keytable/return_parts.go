@@ -126,6 +126,6 @@ func readHadLink(view *store.View, key string) (had bool, err error) {
 		return had, err
 	}
 
-	_, had, err = view.Get(store.Links, []byte(schema.BoundMark+key))
+	_, had, err = view.Get(store.Links, []byte(schema.DomainRowPrefix+key))
 	return had, err
 }

@@ -35,7 +35,7 @@ type boundKeys struct {
 func (b *boundKeys) load(db *store.DB) error {
 	b.watched = nil
 	b.hasDomainRows = false
-	return db.Scan(store.Links, []byte(schema.BoundMark), nil, func(_, _ []byte) bool {
+	return db.Scan(store.Links, []byte(schema.DomainRowPrefix), nil, func(_, _ []byte) bool {
 		b.hasDomainRows = true
 		return false
 	})
@@ -93,7 +93,7 @@ func (b *boundKeys) hadLink(key []byte) bool {
 	if b.tx.Batch.Has(store.Links, key) {
 		return true
 	}
-	return b.hasDomainRows && b.tx.Batch.Has(store.Links, append([]byte(schema.BoundMark), key...))
+	return b.hasDomainRows && b.tx.Batch.Has(store.Links, append([]byte(schema.DomainRowPrefix), key...))
 }
 
 // putDomainRow records that a key has a link outside the default domain, so that hadLink need not
@@ -106,7 +106,7 @@ func (b *boundKeys) putDomainRow(domain, key string) {
 		domainRow.Title = domain
 	}
 
-	b.tx.Put(store.Links, []byte(schema.BoundMark+key), domainRow)
+	b.tx.Put(store.Links, []byte(schema.DomainRowPrefix+key), domainRow)
 	b.hasDomainRows = true
 }
 

@@ -20,7 +20,7 @@ import (
 type ID struct {
 	Index uint64
 	N     uint32 // lastChange if it has no number
-	Log   uint32 // identifies the log, see SetMark; 0 if unspecified
+	Log   uint32 // identifies the log, see SetLogID; 0 if unspecified
 }
 
 const lastChange = math.MaxUint32
@@ -54,8 +54,8 @@ func ParseID(text string) (id ID, ok bool) {
 		n, _ := strconv.ParseUint(number, 10, 32)
 		id.N = uint32(n)
 	}
-	mark, _ := strconv.ParseUint(log, 36, 32)
-	id.Log = uint32(mark)
+	logID, _ := strconv.ParseUint(log, 36, 32)
+	id.Log = uint32(logID)
 	return id, id.String() == text && id != ID{}
 }
 
@@ -101,7 +101,7 @@ type Log struct {
 	first  uint64        // number of chunks[0], counting all chunks since the start
 	floor  ID            // all changes after this one are available
 	upto   uint64        // index of the last published entry
-	mark   uint32        // ID.Log of new changes
+	logID  uint32        // ID.Log of new changes
 	moved  chan struct{} // closed by the next Publish with changes; nil if no reader waits
 }
 
@@ -201,17 +201,17 @@ func (c *Log) Publish(index uint64) {
 	}
 }
 
-// Mark returns the identifier of the log. Mark and SetMark are not methods, because package fsm
+// LogID returns the identifier of the log. LogID and SetLogID are not methods, because package fsm
 // makes Log public.
-func Mark(c *Log) uint32 {
+func LogID(c *Log) uint32 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.mark
+	return c.logID
 }
 
-// SetMark sets the log's identifier for the IDs of changes from now on.
-func SetMark(c *Log, mark uint32) {
+// SetLogID sets the log's identifier for the IDs of changes from now on.
+func SetLogID(c *Log, logID uint32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.mark = mark
+	c.logID = logID
 }

@@ -29,14 +29,14 @@ func (c *Log) Watch(after ID) (*Watcher, error) {
 	if after == (ID{}) {
 		after = Through(c.upto)
 	}
-	if after.Log != 0 && after.Log != c.mark {
+	if after.Log != 0 && after.Log != c.logID {
 		return nil, fmt.Errorf("%w; %s belongs to another log: the cluster has since been recovered or restored from a backup", ErrGone, after)
 	}
 	if after.Compare(c.floor) < 0 {
 		return nil, c.gone(after)
 	}
 
-	after.Log = c.mark
+	after.Log = c.logID
 	return &Watcher{log: c, after: after, chunk: c.first}, nil
 }
 
@@ -79,7 +79,7 @@ func (w *Watcher) take() (data []byte, more <-chan struct{}, err error) {
 	defer c.mu.Unlock()
 
 	if w.after.Log == 0 { // the cluster has switched to version 3 since the watch started
-		w.after.Log = c.mark
+		w.after.Log = c.logID
 	}
 
 	if w.chunk < c.first {

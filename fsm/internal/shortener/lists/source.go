@@ -324,9 +324,9 @@ func idRanges(domain string) []idRange {
 	beyond := idRange{"\x7f", "\xff"} // the HTTP API refuses such aliases, but the machine accepts them
 	switch domain {
 	case "":
-		return []idRange{{"", schema.BoundMark}, beyond}
+		return []idRange{{"", schema.DomainRowPrefix}, beyond}
 	case schema.DefaultDomain:
-		return []idRange{{"", schema.DomainMark}, beyond}
+		return []idRange{{"", schema.DomainIDPrefix}, beyond}
 	}
 	return []idRange{{schema.LinkID(domain, ""), schema.LinkID(domain, "\xff")}}
 }

@@ -189,7 +189,7 @@ var errTimeline = errors.New("a malformed timeline of visits")
 
 // CheckArchive checks a row of visit_archive in a backup of a version of the command set.
 func CheckArchive(key, value []byte, version uint32) error {
-	if version >= cmdset.ClosedDays && len(key) > 1 && key[len(key)-1] == pastMark {
+	if version >= cmdset.ClosedDays && len(key) > 1 && key[len(key)-1] == pastSuffix {
 		return Check(value, version)
 	}
 	if version < cmdset.VisitRanges || !timeline.ValidRow(key, value) {

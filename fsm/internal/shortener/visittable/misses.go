@@ -19,12 +19,12 @@ import (
 // under a key that no link has. Before version 6 there was only ClusterState.Misses, which no
 // backup contains.
 
-const missMark = "\x00"
+const missPrefix = "\x00"
 
-func missKey(domain string) []byte { return []byte(missMark + domain) }
+func missKey(domain string) []byte { return []byte(missPrefix + domain) }
 
 // IsMissKey reports whether a key of link_visits is that of a domain's misses.
-func IsMissKey(key string) bool { return strings.HasPrefix(key, missMark) }
+func IsMissKey(key string) bool { return strings.HasPrefix(key, missPrefix) }
 
 // AdoptMisses gives the default domain the misses from before version 6.
 func (l *Ledger) AdoptMisses() {

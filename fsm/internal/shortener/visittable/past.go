@@ -18,11 +18,11 @@ const (
 	maxOpen = 32
 	// openDays leaves room for yesterday, or for a day that a wrong clock has put in the future.
 	openDays = 2
-	// pastMark ends the key of a past. The keys of timelines end with a multiple of 16.
-	pastMark = 0xfe
+	// pastSuffix ends the key of a past. The keys of timelines end with a multiple of 16.
+	pastSuffix = 0xfe
 )
 
-func pastKey(link string) []byte { return append([]byte(link), pastMark) }
+func pastKey(link string) []byte { return append([]byte(link), pastSuffix) }
 
 // needsClosing reports whether a row has days or names that belong in the past. first was its
 // first day before the change.

@@ -60,7 +60,7 @@ type bulkRequest struct {
 	stop <-chan struct{} // ends the search for links; nil if the action outlasts its client
 }
 
-const cleanedMark = "." // starts a cursor; base64 does not have it
+const cleanedPrefix = "." // starts a cursor; base64 does not have it
 
 // bulkAction returns the change for this version of a link, on behalf of an owner, or of an
 // editor if as is "". It returns nil if the link needs no change, and an error if it cannot be
@@ -89,7 +89,7 @@ func (h *Handler) bulkResult(ctx context.Context, c echo.Context, req bulkReques
 		step.Newest = strictjson.FormatTime(step.latest)
 	}
 	if step.cleaned && step.after != "" {
-		step.Next = new(cleanedMark + *step.Next)
+		step.Next = new(cleanedPrefix + *step.Next)
 	}
 	return step.BulkResult, nil
 }

@@ -111,7 +111,7 @@ func (r *bulkRequest) decode(c echo.Context, more ...strictjson.Field) error {
 	if err != nil {
 		return err
 	}
-	cursor, r.cleaned = strings.CutPrefix(cursor, cleanedMark)
+	cursor, r.cleaned = strings.CutPrefix(cursor, cleanedPrefix)
 	r.after, err = decodeListCursor(fsm.ByKey, cursor)
 	return err
 }

@@ -61,26 +61,26 @@ func (p *plan) adoptSpace(backed *pb.Keyspace) *pb.Keyspace {
 	return row
 }
 
-// setMarks adds the key spaces to the plan. It burns each up to its known high-water mark plus
+// setBurnLimits adds the key spaces to the plan. It burns each up to its known high-water mark plus
 // margin, or up to its floor if that is higher. If that uses up a key space, it adds its next
 // length.
-func (p *plan) setMarks(rows []*pb.Keyspace, above burn.Margin) {
+func (p *plan) setBurnLimits(rows []*pb.Keyspace, above burn.Margin) {
 	p.nextKeyspace = max(p.now.state.NextKeyspace, p.backup.Header.NextKeyspace)
 	for i := 0; i < len(rows) && p.refused == nil; i++ {
 		row := rows[i]
-		size, known, mark := spacerow.Space(row).Size(), row.HighWaterMark, row.HighWaterMark
+		size, known, limit := spacerow.Space(row).Size(), row.HighWaterMark, row.HighWaterMark
 		reached := size
 		if before, last := spacerow.Offset(row, rows); last {
 			var m burn.Margin
 			base := p.marginBase(row, rows)
 			reached, m = p.floors.Limit(base, rows, p.exclusions, above, p.jumps, cmdset.Of(p.now.state))
-			mark = max(reached, known)
+			limit = max(reached, known)
 			_, named := p.floors.Of(row.Name)
 			if named && p.now.uses(cmdset.FloorsBeyondGrowth) {
 				p.refused = p.floors.RefuseUnreachable(row, rows)
 			}
 
-			grown := mark >= size && p.growTo(row, &rows)
+			grown := limit >= size && p.growTo(row, &rows)
 			if !named || !grown && !p.now.uses(cmdset.FloorsBeyondGrowth) { // a floor for all key spaces may use up one of them by mistake
 				p.refused = p.floors.RefuseExhausting(row.Name, before+size)
 			}
@@ -90,7 +90,7 @@ func (p *plan) setMarks(rows []*pb.Keyspace, above burn.Margin) {
 			}
 		}
 
-		s := p.addSpace(row, min(mark, size), known, size)
+		s := p.addSpace(row, min(limit, size), known, size)
 		if p.related { // otherwise each backup that an admin tries would cost the last leader's jump
 			s.spares, s.reached = p.now.job != nil && p.jumps && reached < known, reached
 		}
@@ -113,15 +113,15 @@ func (p *plan) growTo(row *pb.Keyspace, rows *[]*pb.Keyspace) bool {
 }
 
 // addSpace adds a key space that is burned up to mark.
-func (p *plan) addSpace(row *pb.Keyspace, mark, known, size uint64) *plannedSpace {
-	row.HighWaterMark = mark
+func (p *plan) addSpace(row *pb.Keyspace, limit, known, size uint64) *plannedSpace {
+	row.HighWaterMark = limit
 	row.Unused = 0
 	row.Used = 0
 	row.Returned = 0
-	row.LeasedTo = mark
+	row.LeasedTo = limit
 	row.Skipped, row.JumpTerm = 0, 0
 	spacerow.EndSeal(row)
-	report := &pb.RestoredKeyspace{Name: row.Name, HighWaterMark: mark, Margin: mark - known, Left: size - mark}
+	report := &pb.RestoredKeyspace{Name: row.Name, HighWaterMark: limit, Margin: limit - known, Left: size - limit}
 	if p.grow {
 		report.Length = row.Length
 	}
