@@ -16,14 +16,14 @@ func TestAWinnerWithAnOlderCommandSetTakesFloors(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			if cfg.NodeID == "n2" {
-				cfg.KnowCommands(cmdset.ForeignKeys - 1)
+				cfg.KnowCommands(cmdset.ReportedKeys - 1)
 			}
 		})
 		create := func(n *cluster.Node, name string) {
 			form := keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: name}
 			harness.MustCreateKeyspace(t, n, cluster.KeyspaceRequest{Name: name, Space: form})
 		}
-		check.AwaitTrue(t, "the version is raised", func() bool { return c.Node("n3").Machine().Version() == cmdset.ForeignKeys-1 })
+		check.AwaitTrue(t, "the version is raised", func() bool { return c.Node("n3").Machine().Version() == cmdset.ReportedKeys-1 })
 		create(c.Node("n3"), "orders")
 		c.WaitEqual(t)
 		for _, id := range c.Up() {

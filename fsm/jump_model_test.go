@@ -57,7 +57,7 @@ func (w *jumpWorld) oneOf(numbers ...uint64) uint64 { return numbers[w.random.In
 func (w *jumpWorld) step() {
 	space := []string{digits, digits, digits, vouchers.Name}[w.random.IntN(4)]
 	switch n := w.random.IntN(200); {
-	case n < 4 && w.m.Version() >= cmdset.ForeignKeys:
+	case n < 4 && w.m.Version() >= cmdset.ReportedKeys:
 		w.reportAny()
 	case n < 160:
 		if n < 130 {

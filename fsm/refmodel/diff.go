@@ -29,7 +29,7 @@ func Diff(got, want *Model) error {
 	if !maps.Equal(got.excluded, want.excluded) {
 		return fmt.Errorf("excluded keys %v, want %v", got.excluded, want.excluded)
 	}
-	if err := diffRows("foreign keys", got.foreign, want.foreign); err != nil {
+	if err := diffRows("foreign keys", got.reported, want.reported); err != nil {
 		return err
 	}
 	if err := diffRows("link", got.Links, want.Links); err != nil {

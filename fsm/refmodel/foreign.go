@@ -27,11 +27,11 @@ func (m *Model) burnKeys(op *pb.BurnKeys) *pb.Result {
 
 	r := &pb.Result{Burned: map[string]uint64{}, Waiting: map[string]uint64{}}
 	for _, keys := range op.Lengths {
-		m.addForeign(keys)
+		m.addReported(keys)
 
 		at := slices.IndexFunc(m.Spaces, func(s *Space) bool { return s.permutationID() == string(keys.Permutation) })
 		if at >= 0 && m.Spaces[at].Row.ClaimFrom == "" {
-			if burned := m.burnForeign(m.Spaces[at]); burned > 0 {
+			if burned := m.burnReported(m.Spaces[at]); burned > 0 {
 				r.Burned[m.Spaces[at].Row.Name] += burned
 			}
 			continue
@@ -46,14 +46,14 @@ func (m *Model) burnKeys(op *pb.BurnKeys) *pb.Result {
 	return r
 }
 
-// addForeign adds positions to the row of their permutation. The row keeps its first name.
-func (m *Model) addForeign(keys *pb.ForeignKeys) {
-	old := m.foreign[string(keys.Permutation)]
+// addReported adds positions to the row of their permutation. The row keeps its first name.
+func (m *Model) addReported(keys *pb.ForeignKeys) {
+	old := m.reported[string(keys.Permutation)]
 	row := &pb.ForeignKeys{Permutation: keys.Permutation, Keyspace: keys.Keyspace, Bounds: unionOf(old, keys)}
 	if old != nil {
 		row.Keyspace = old.Keyspace
 	}
-	m.foreign[string(keys.Permutation)] = row
+	m.reported[string(keys.Permutation)] = row
 }
 
 // unionOf returns the bounds of the positions that either row has. A run of the union can only begin
@@ -77,9 +77,9 @@ func hasPosition(keys *pb.ForeignKeys, pos uint64) bool {
 	return false
 }
 
-// foreignAmong returns the foreign positions from one up to another, in ascending order.
-func (m *Model) foreignAmong(s *Space, from, to uint64) (positions []uint64) {
-	for pair := range slices.Chunk(m.foreign[s.permutationID()].GetBounds(), 2) {
+// reportedAmong returns the foreign positions from one up to another, in ascending order.
+func (m *Model) reportedAmong(s *Space, from, to uint64) (positions []uint64) {
+	for pair := range slices.Chunk(m.reported[s.permutationID()].GetBounds(), 2) {
 		for pos := max(from, pair[0]); pos < min(to, pair[1]); pos++ {
 			positions = append(positions, pos)
 		}
@@ -87,9 +87,9 @@ func (m *Model) foreignAmong(s *Space, from, to uint64) (positions []uint64) {
 	return positions
 }
 
-// burnForeign burns the foreign positions that are free or returned, and returns their number.
-func (m *Model) burnForeign(s *Space) (count uint64) {
-	positions := m.foreignAmong(s, 0, s.Perm.Size())
+// burnReported burns the foreign positions that are free or returned, and returns their number.
+func (m *Model) burnReported(s *Space) (count uint64) {
+	positions := m.reportedAmong(s, 0, s.Perm.Size())
 	if len(positions) == 0 {
 		return 0
 	}
@@ -101,8 +101,8 @@ func (m *Model) burnForeign(s *Space) (count uint64) {
 		s.skipped = append(s.skipped, s.Row.LeasedTo)
 	}
 	s.skipped = slices.DeleteFunc(s.skipped, func(pos uint64) bool {
-		_, isForeign := slices.BinarySearch(positions, pos)
-		return isForeign
+		_, isReported := slices.BinarySearch(positions, pos)
+		return isReported
 	})
 	s.Row.Skipped = uint64(len(s.skipped))
 
@@ -144,23 +144,23 @@ func (s *Space) leaveQuarantine(pos uint64) {
 	}
 }
 
-// restoreForeign keeps the foreign keys of both sides. An adopted length that has some of the
+// restoreReported keeps the foreign keys of both sides. An adopted length that has some of the
 // cluster's searches for aliases again.
-func (m *Model) restoreForeign(b *backup, adopts bool) {
+func (m *Model) restoreReported(b *backup, adopts bool) {
 	for _, s := range m.Spaces {
-		if adopts && m.foreign[s.permutationID()] != nil {
+		if adopts && m.reported[s.permutationID()] != nil {
 			s.Row.ClaimFrom = claimStart(s.Row)
 		}
 	}
-	for _, keys := range b.foreign {
-		m.addForeign(keys)
+	for _, keys := range b.reported {
+		m.addReported(keys)
 	}
 }
 
-func (l *loader) foreignKeys() error {
+func (l *loader) reportedKeys() error {
 	row := &pb.ForeignKeys{}
 	return each(l.rows, store.ForeignKeys, row, func(key, _ []byte) error {
-		l.foreign[string(key)] = proto.CloneOf(row)
+		l.reported[string(key)] = proto.CloneOf(row)
 		return nil
 	})
 }

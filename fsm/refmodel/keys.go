@@ -407,7 +407,7 @@ func (m *Model) freeGrant(s *Space, g *pb.Grant, may mayFree) bool {
 	for i := range g.Count {
 		s.put(g.From+i, 0)
 	}
-	for _, pos := range m.foreignAmong(s, g.From, g.From+g.Count) {
+	for _, pos := range m.reportedAmong(s, g.From, g.From+g.Count) {
 		m.burnPosition(s, pos)
 	}
 	if m.since(8) && s.Row.Cursor <= g.From && g.From < s.Row.Reached {
@@ -463,7 +463,7 @@ func (m *Model) returnKeys(op *pb.ReturnKeys) *pb.Result {
 	count := uint64(len(positions))
 	s.Row.Returned += count
 	for pos := range positions {
-		if len(m.foreignAmong(s, pos, pos+1)) > 0 {
+		if len(m.reportedAmong(s, pos, pos+1)) > 0 {
 			s.leaveQuarantine(pos)
 			m.burnPosition(s, pos)
 		}

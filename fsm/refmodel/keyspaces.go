@@ -375,7 +375,7 @@ func (m *Model) claim(s *Space) {
 		s.Row.ClaimFrom = ""
 	}
 	if s.Row.ClaimFrom == "" {
-		m.burnForeign(s)
+		m.burnReported(s)
 	}
 }
 

@@ -38,7 +38,7 @@ func Load(rows Rows) (*Model, error) {
 	}
 
 	for _, part := range []func() error{
-		l.state, l.spaces, l.used, l.unused, l.skipped, l.held, l.exclusions, l.foreignKeys, l.quarantine, l.codes,
+		l.state, l.spaces, l.used, l.unused, l.skipped, l.held, l.exclusions, l.reportedKeys, l.quarantine, l.codes,
 		l.links, l.domains, l.certificates, l.tags, l.urls, l.expiries, l.visits, l.timelines, l.visitJournal, l.lists, l.owners,
 		l.nodes, l.tokens, l.endedTokens, l.sessions, l.records, l.staged,
 	} {

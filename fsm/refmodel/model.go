@@ -37,7 +37,7 @@ type Model struct {
 	Certificates map[string]proto.Message // all rows of that table
 
 	excluded exclusions
-	foreign  map[string]*pb.ForeignKeys // by permutation
+	reported map[string]*pb.ForeignKeys // by permutation
 
 	endedTokens map[endedKind][]endedToken // oldest first
 
@@ -74,7 +74,7 @@ func New() *Model {
 		Domains:      map[string]*pb.Domain{},
 		Certificates: map[string]proto.Message{},
 		excluded:     exclusions{},
-		foreign:      map[string]*pb.ForeignKeys{},
+		reported:     map[string]*pb.ForeignKeys{},
 		endedTokens:  map[endedKind][]endedToken{},
 	}
 }

@@ -95,7 +95,7 @@ func readBackup(file []byte) *backup {
 	if l.spaces() != nil ||
 		l.used() != nil ||
 		l.exclusions() != nil ||
-		l.foreignKeys() != nil ||
+		l.reportedKeys() != nil ||
 		l.codes() != nil ||
 		l.links() != nil ||
 		l.visits() != nil ||

@@ -279,7 +279,7 @@ func (p *restorePlan) apply() {
 	m.tallyRestore(p.burnt, b, p.adopts)
 	m.excluded = m.mergeExclusions(b)
 	m.Spaces = p.burnt
-	m.restoreForeign(b, p.adopts)
+	m.restoreReported(b, p.adopts)
 
 	m.Links = p.links
 	m.Visits = b.Visits

@@ -224,7 +224,7 @@ func refusedByProxy(err error) bool {
 	e, ok := errors.AsType[*Error](err)
 	return ok && !e.fromNode() && e.isPermanent() ||
 		errors.Is(err, errProxyPage) ||
-		errors.Is(err, errForeign) ||
+		errors.Is(err, errOtherService) ||
 		errors.Is(err, errNoBackup)
 }
 

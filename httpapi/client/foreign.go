@@ -13,8 +13,8 @@ import (
 )
 
 var (
-	errProxyPage = errors.New("the response is a web page: check that the address leads to a kgs node")
-	errForeign   = errors.New("the response is from another service: check that the address leads to a kgs node")
+	errProxyPage    = errors.New("the response is a web page: check that the address leads to a kgs node")
+	errOtherService = errors.New("the response is from another service: check that the address leads to a kgs node")
 )
 
 // ProxyError means that a request went to a proxy, such as the one in HTTP_PROXY, and that no
@@ -81,7 +81,7 @@ func (c *call) checkOrigin(got *answer) error {
 	}
 
 	if !genuine {
-		return errForeign
+		return errOtherService
 	}
 	return nil
 }

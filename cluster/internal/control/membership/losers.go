@@ -112,7 +112,7 @@ func (c *Client) suspendIfLacking(ctx context.Context, loser mux.Identity, repor
 // burnReported is the part of answerReport that burns keys.
 func (c *Client) burnReported(ctx context.Context, loser mux.Identity, r *clusterpb.BurnRequest, isCopy bool) (*clusterpb.BurnResponse, error) {
 	cfg := c.Local.cfg
-	if len(r.Keys) == 0 || isCopy || cfg.Machine.Version() < cmdset.ForeignKeys {
+	if len(r.Keys) == 0 || isCopy || cfg.Machine.Version() < cmdset.ReportedKeys {
 		return c.answerFloors(ctx, loser, r.Floors, isCopy)
 	}
 

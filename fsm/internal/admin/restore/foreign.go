@@ -13,8 +13,8 @@ import (
 // lie below the new mark. The others belong to a length that one side lacks, or in which it still
 // searches for aliases. Such a length searches again after the restore, and then burns them.
 
-// finishForeign adds the current rows to those of the backup.
-func (e *edit) finishForeign(t store.Table) {
+// finishReportedKeys adds the current rows to those of the backup.
+func (e *edit) finishReportedKeys(t store.Table) {
 	e.now.rows.Scan(t, nil, nil, func(key, value []byte) bool {
 		own, backed := &pb.ForeignKeys{}, &pb.ForeignKeys{}
 		e.note(proto.Unmarshal(value, own))

@@ -45,7 +45,7 @@ var ownRules = map[store.Table]rule{
 	store.SkippedKeys:       {finish: (*edit).finishSpared},
 	store.HeldKeys:          {fill: (*filler).fillHeld}, // followUsed updates it too
 	store.ExcludedKeys:      {fill: (*filler).fillExcluded, follow: (*edit).followExcluded},
-	store.ForeignKeys:       {fill: (*filler).copyBackup, finish: (*edit).finishForeign},
+	store.ForeignKeys:       {fill: (*filler).copyBackup, finish: (*edit).finishReportedKeys},
 	store.Links:             {fill: (*filler).copyBackup, follow: (*edit).followLink},
 	store.VisitJournal:      {fill: (*filler).copyBackup, finish: (*edit).finishJournal},
 	store.Owners:            {fill: (*filler).fillOwners},
