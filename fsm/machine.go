@@ -121,7 +121,7 @@ func (m *Machine) load() error {
 		}
 	}
 
-	if err := checkVersion(m.tx.State); err != nil {
+	if err := checkCommandSet(m.tx.State); err != nil {
 		return err
 	}
 

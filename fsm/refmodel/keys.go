@@ -13,14 +13,14 @@ import (
 )
 
 const (
-	defaultKeyspace   = "default"
-	quarantine        = 25 * hour
-	maxMoved          = 100_000_000 // positions moved by one Lease or Generate
-	maxGenerateRuns   = 1024
-	maxLeaseRuns      = 1024
-	maxQuarantineRows = 512 // per entry
-	oldQuarantineRows = 64  // per command, before version 3
-	maxLate           = 8192
+	defaultKeyspace          = "default"
+	quarantine               = 25 * hour
+	maxMoved                 = 100_000_000 // positions moved by one Lease or Generate
+	maxGenerateRuns          = 1024
+	maxLeaseRuns             = 1024
+	maxQuarantineRows        = 512 // per entry
+	quarantineRowsBeforeSet3 = 64  // per command, before version 3
+	maxLate                  = 8192
 )
 
 // Space is one length of a key space. A position below the high-water mark is either used or
@@ -130,7 +130,7 @@ func (s *Space) put(pos uint64, row uint32) {
 // endQuarantine reports whether it leaves runs whose quarantine is over.
 func (m *Model) endQuarantine(s *Space) bool {
 	if m.State.Version < 3 {
-		m.toMove = oldQuarantineRows
+		m.toMove = quarantineRowsBeforeSet3
 	}
 
 	for ; len(s.returned) > 0 && s.returned[0].until <= m.State.Clock; m.toMove-- {

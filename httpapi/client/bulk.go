@@ -128,7 +128,7 @@ func (c *Client) bulkStep(ctx context.Context, path string, b bulkBody, total *B
 		err = b.decode(got)
 	}
 	if refusal, ok := errors.AsType[*Error](err); ok {
-		refusal.explainOldNode()
+		refusal.explainOlderRelease()
 	}
 
 	total.Undercounted = total.Undercounted || step.Undercounted || running.mayHave || errors.Is(err, ErrOutcomeUnknown)

@@ -150,7 +150,7 @@ func (c *Client) UpdateDomain(ctx context.Context, name string, targets DomainTa
 func (c *Client) putDomain(ctx context.Context, method, path string, body any, opts []Option) (Domain, error) {
 	domain, err := write[Domain](ctx, c, method, path, body, opts)
 	if refusal, ok := errors.AsType[*Error](err); ok {
-		refusal.explainOldNode()
+		refusal.explainOlderRelease()
 	}
 	return domain, err
 }

@@ -101,7 +101,7 @@ func (c *Client) postExclusion(ctx context.Context, keyspace string, keys []stri
 
 	part, err := write[Exclusion](ctx, c, http.MethodPost, "/v1/keys/exclude", request, nil)
 	if refusal, ok := errors.AsType[*Error](err); ok {
-		refusal.explainOldNode()
+		refusal.explainOlderRelease()
 		if refusal.Code == CodeMethodNotAllowed {
 			// An old node takes the path for that of the key "exclude".
 			refusal.needUpgrade("This node cannot exclude keys")

@@ -57,9 +57,9 @@ var laterFields = map[string]string{
 	"revoke_issued":   "This node can neither preview an exclusion nor leave issued codes alone",
 }
 
-// explainOldNode turns the refusal of a node that is too old to know a field or a form into the
+// explainOlderRelease turns the refusal of a node that is too old to know a field or a form into the
 // one that the upgraded nodes of its cluster give.
-func (e *Error) explainOldNode() {
+func (e *Error) explainOlderRelease() {
 	for field, title := range laterFields {
 		if e.Status == http.StatusBadRequest && strings.Contains(e.Detail, `unknown field "`+field+`"`) {
 			e.needUpgrade(title)

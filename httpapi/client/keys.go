@@ -52,7 +52,7 @@ func (c *Client) Take(ctx context.Context, keyspace string, count int, opts ...O
 	call.defaults = count == 1 && keyspace == ""
 	got, err := c.do(ctx, call)
 	if refusal, ok := errors.AsType[*Error](err); ok {
-		refusal.explainOldNode()
+		refusal.explainOlderRelease()
 	}
 	if err != nil {
 		return Keys{}, err

@@ -177,7 +177,7 @@ type NewKeyspace struct {
 func (c *Client) CreateKeyspace(ctx context.Context, k NewKeyspace, opts ...Option) (Keyspace, error) {
 	created, err := write[Keyspace](ctx, c, http.MethodPost, "/v1/keyspaces", k, opts)
 	if refusal, ok := errors.AsType[*Error](err); ok {
-		refusal.explainOldNode()
+		refusal.explainOlderRelease()
 	}
 	return withCounts(created, err)
 }
@@ -203,7 +203,7 @@ type KeyspaceChanges struct {
 func (c *Client) UpdateKeyspace(ctx context.Context, name string, changes KeyspaceChanges, opts ...Option) (Keyspace, error) {
 	changed, err := write[Keyspace](ctx, c, http.MethodPatch, "/v1/keyspaces/"+url.PathEscape(name), changes, opts)
 	if refusal, ok := errors.AsType[*Error](err); ok {
-		refusal.explainOldNode()
+		refusal.explainOlderRelease()
 	}
 	return withCounts(changed, err)
 }

@@ -135,7 +135,7 @@ func (c *Client) UpdateLink(ctx context.Context, key string, change LinkChange, 
 func (c *Client) mutateLink(ctx context.Context, method, path string, body any, opts []Option) (link Link, err error) {
 	link.Meta, err = c.mutate(ctx, method, path, body, opts, &link)
 	if refusal, ok := errors.AsType[*Error](err); ok {
-		refusal.explainOldNode()
+		refusal.explainOlderRelease()
 	}
 	return link, err
 }

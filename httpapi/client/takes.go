@@ -89,7 +89,7 @@ func (c *Client) UpdateTake(ctx context.Context, keyspace, take string, changes 
 	path := "/v1/keyspaces/" + url.PathEscape(keyspace) + "/takes/" + url.PathEscape(take)
 	u.Meta, err = c.mutate(ctx, http.MethodPatch, path, changes.json(), opts, &u)
 	if refusal, ok := errors.AsType[*Error](err); ok {
-		refusal.explainOldNode()
+		refusal.explainOlderRelease()
 	}
 	return u, err
 }

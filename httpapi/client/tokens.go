@@ -47,7 +47,7 @@ func (c *Client) CreateToken(ctx context.Context, t NewToken) (Token, error) {
 func (c *Client) RegisterToken(ctx context.Context, text string, t NewToken) (Token, error) {
 	made, err := c.postToken(ctx, &text, t)
 	if refusal, ok := errors.AsType[*Error](err); ok {
-		refusal.explainOldNode()
+		refusal.explainOlderRelease()
 	}
 	return made, err
 }

@@ -83,7 +83,7 @@ func (c *Client) CreateWebhook(ctx context.Context, w NewWebhook, opts ...Option
 		Interval textDuration `json:"visits_interval,omitempty"`
 	}{w, textDuration(w.VisitsInterval)}, opts)
 	if refusal, ok := errors.AsType[*Error](err); ok {
-		refusal.explainOldNode()
+		refusal.explainOlderRelease()
 	}
 	return hook, err
 }

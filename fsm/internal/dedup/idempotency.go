@@ -28,8 +28,8 @@ const (
 	// maxCreations is the limit above which no link can be created with another idempotency
 	// key. The difference to MaxRecords is reserved for other changes during an import.
 	maxCreations = 10_000_000
-	// oldMaxRecords is the limit in version 2 of the command set.
-	oldMaxRecords = 4_000_000
+	// maxRecordsInSet2 is the limit in version 2 of the command set.
+	maxRecordsInSet2 = 4_000_000
 	// sweepForRoom is the number of expired records that a command removes if the limit has
 	// been reached.
 	sweepForRoom = 100
@@ -173,7 +173,7 @@ func (f *Filter) roomFor(cmd *pb.Command) (remembered bool, refused *pb.Result) 
 	}
 
 	if !f.tx.Uses(cmdset.RecordLimits) {
-		if f.tx.State.IdempotencyRecords >= oldMaxRecords {
+		if f.tx.State.IdempotencyRecords >= maxRecordsInSet2 {
 			refused = refusal.New(pb.Code_TOO_MANY_RECORDS, "%d keys; they are kept for %s", f.tx.State.IdempotencyRecords, RecordKept)
 		}
 		return true, refused
