@@ -280,8 +280,8 @@ func (m *Model) burn(s, theirs *Space, mark uint64) *Space {
 	}
 
 	m.newRow(burnt, pb.Purpose_BLOCKED)
-	blocked := uint32(len(burnt.rows) - 1)
-	if job, row := m.Job(), burnt.rows[blocked]; job != nil {
+	burnedRow := uint32(len(burnt.rows) - 1)
+	if job, row := m.Job(), burnt.rows[burnedRow]; job != nil {
 		row.Node = job.Leader
 		row.Term = job.Term
 		row.Index = job.Index
@@ -290,7 +290,7 @@ func (m *Model) burn(s, theirs *Space, mark uint64) *Space {
 
 	burnt.rowOf.grow(mark)
 	theirs.rowOf.visit(0, s.Perm.Size(), func(from, to uint64, row uint32) { burnt.rowOf.fill(from, to, row) })
-	burnt.rowOf.fill(0, mark, blocked)
+	burnt.rowOf.fill(0, mark, burnedRow)
 	s.rowOf.visit(mark, s.Perm.Size(), func(from, to uint64, row uint32) { // keys whose links no longer exist
 		u := proto.CloneOf(s.rows[row])
 		u.Purpose = pb.Purpose_BLOCKED

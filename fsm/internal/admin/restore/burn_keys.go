@@ -49,7 +49,7 @@ func (e *edit) burn(planned *plannedSpace) {
 
 	blockUpTo := func(to uint64) {
 		if to > s.gap {
-			e.setUsed(schema.PositionKey(id, s.gap), e.now.blocked(to))
+			e.setUsed(schema.PositionKey(id, s.gap), e.now.burnedRow(to))
 		}
 	}
 

@@ -26,9 +26,9 @@ type current struct {
 
 func (c current) inBackground() bool { return c.tx == nil }
 
-// blocked returns the row of used_keys for burned positions up to end. It names the entry that
+// burnedRow returns the row of used_keys for burned positions up to end. It names the entry that
 // began the job, which a preparation knows, or else the restore's own entry.
-func (c current) blocked(end uint64) *pb.Used {
+func (c current) burnedRow(end uint64) *pb.Used {
 	if j := c.job; j != nil {
 		return &pb.Used{
 			To:      end,

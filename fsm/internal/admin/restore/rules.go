@@ -40,7 +40,7 @@ func ruleFor(t store.Table) rule {
 // ownRules are those of the tables that are merged or derived.
 var ownRules = map[store.Table]rule{
 	store.Keyspaces:         {finish: (*edit).finishKeyspaces},
-	store.UsedKeys:          {fill: (*filler).fillUsed, follow: (*edit).followUsed, finish: (*edit).unblockSpared},
+	store.UsedKeys:          {fill: (*filler).fillUsed, follow: (*edit).followUsed, finish: (*edit).unburnSpared},
 	store.UnusedKeys:        {finish: (*edit).finishSpared},
 	store.SkippedKeys:       {finish: (*edit).finishSpared},
 	store.HeldKeys:          {fill: (*filler).fillHeld}, // followUsed updates it too

@@ -95,15 +95,15 @@ func (e *edit) finishSpared(t store.Table) {
 	}
 }
 
-// unblockSpared cuts the spared runs out of the blocked rows of used_keys.
-func (e *edit) unblockSpared(store.Table) {
+// unburnSpared cuts the spared runs out of the blocked rows of used_keys.
+func (e *edit) unburnSpared(store.Table) {
 	for _, s := range e.spaces {
 		id := s.row.Id
 		var key []byte
-		blocked := &pb.Used{} // the part of a row that follows the last run
+		burnedRow := &pb.Used{} // the part of a row that follows the last run
 		for _, run := range s.spared {
-			if run.From >= blocked.To {
-				key, blocked = e.rowAt(id, run.From)
+			if run.From >= burnedRow.To {
+				key, burnedRow = e.rowAt(id, run.From)
 				if !e.ok() {
 					break
 				}
@@ -111,14 +111,14 @@ func (e *edit) unblockSpared(store.Table) {
 
 			e.rows.Delete(store.UsedKeys, key)
 			if binary.BigEndian.Uint64(key[4:]) < run.From {
-				before := proto.CloneOf(blocked)
+				before := proto.CloneOf(burnedRow)
 				before.To = run.From
 				e.put(store.UsedKeys, key, before)
 			}
 
 			key = schema.PositionKey(id, run.To)
-			if run.To < blocked.To {
-				e.put(store.UsedKeys, key, blocked)
+			if run.To < burnedRow.To {
+				e.put(store.UsedKeys, key, burnedRow)
 			}
 		}
 	}
