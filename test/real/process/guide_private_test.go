@@ -92,6 +92,11 @@ func TestGuidePrivateCluster(t *testing.T) {
 		omit:    missingLanguages(t, root, python),
 		prelude: variables + privateMachines + clientTools + proc.PatientDrill,
 		leaves:  []string{"root@127.0.0.11", "root@127.0.0.12", "root@127.0.0.13"},
+		detour: detour{
+			page:    "docs/reference/http.md",
+			section: "Clients with a private CA",
+			before:  "8. Check the backups",
+		},
 		varies: []string{
 			`\d{4}-\d\d-\d\d \d\d:\d\d:\d\d`,
 			`(?m)^[0-9A-Z]{10}$`, // a key

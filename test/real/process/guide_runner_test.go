@@ -36,6 +36,14 @@ type guide struct {
 	leaves  []string // what it may create in the clone outside bin, where it could be in the way of the next guide
 	prelude string   // shell commands that run first, such as stand-ins for programs
 	omit    []string // headings of sections that are left out, because this machine lacks their tools
+	detour  detour
+}
+
+// A detour is a section of another page that the guide sends its reader to.
+type detour struct {
+	page    string
+	section string // its heading
+	before  string // the heading of the guide at which the reader comes back
 }
 
 var (
@@ -115,19 +123,42 @@ func movePorts(text string, free []int) string {
 	})
 }
 
-// read returns the page without the sections that are left out. A section ends at the next heading.
+// read returns the page with its detour, and without the sections that are left out. These end at the next heading.
 func (g guide) read(t *testing.T) string {
-	page, err := os.ReadFile("../../../" + g.page)
-	if err != nil {
-		t.Fatal(err)
+	page := readPage(t, g.page)
+	if g.detour.page != "" {
+		page = g.detour.insertInto(t, page)
 	}
 
 	for _, heading := range g.omit {
 		section := regexp.MustCompile(`(?ms)^##+ ` + regexp.QuoteMeta(heading) + `\n.*?^(##)`)
-		if !section.Match(page) {
+		if !section.MatchString(page) {
 			t.Fatalf("%s has no section %q", g.page, heading)
 		}
-		page = section.ReplaceAll(page, []byte("$1"))
+		page = section.ReplaceAllString(page, "$1")
+	}
+	return page
+}
+
+// insertInto returns the text of a guide with the detour's section in its place.
+func (d detour) insertInto(t *testing.T, text string) string {
+	_, rest, found := strings.Cut(readPage(t, d.page), "\n## "+d.section+"\n")
+	if !found {
+		t.Fatalf("%s has no section %q", d.page, d.section)
+	}
+	section, _, _ := strings.Cut(rest, "\n## ")
+
+	heading := "\n## " + d.before + "\n"
+	if !strings.Contains(text, heading) {
+		t.Fatalf("the guide has no section %q", d.before)
+	}
+	return strings.Replace(text, heading, section+heading, 1)
+}
+
+func readPage(t *testing.T, name string) string {
+	page, err := os.ReadFile("../../../" + name)
+	if err != nil {
+		t.Fatal(err)
 	}
 	return string(page)
 }

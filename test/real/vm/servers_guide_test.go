@@ -15,8 +15,11 @@ import (
 )
 
 const (
-	privateGuide    = "docs/guides/private-cluster.md"
-	programsHeading = "7. Connect your program"
+	privateGuide = "docs/guides/private-cluster.md"
+
+	// Step 7 of the guide sends its reader to the programs in this section.
+	programsPage    = "docs/reference/http.md"
+	programsHeading = "Clients with a private CA"
 )
 
 // adminShell keeps ssh away from the user's own settings and keys, which it finds without $HOME. Commands get time
@@ -47,11 +50,12 @@ kgs() {
 // A new block of commands needs a place in testServers.
 func TestVMKnowsThePrivateGuide(t *testing.T) {
 	total := 0
-	for i, want := range []int{1, 1, 2, 1, 1, 1, 3, 3, 1, 1, 1} {
+	for i, want := range []int{1, 1, 2, 1, 1, 1, 0, 3, 1, 1, 1} {
 		check.Equal(t, strings.Count(sectionOfStep(t, i+1), "```sh"), want)
 		total += want
 	}
 	check.Equal(t, strings.Count(read(t, privateGuide), "```sh"), total)
+	check.Equal(t, len(blocksOf(t, programsPage, "sh")[programsHeading]), 3)
 }
 
 func sectionOfStep(t *testing.T, number int) string {
@@ -91,11 +95,11 @@ func buildAsPrinted(t *testing.T, home string) {
 func installClients(t *testing.T, home string) {
 	dir := home + "/kgs-admin"
 	for language, file := range map[string]string{"go": "main.go", "ts": "main.mts", "python": "main.py"} {
-		program := blocksOf(t, privateGuide, language)[programsHeading][0]
+		program := blocksOf(t, programsPage, language)[programsHeading][0]
 		check.NoError(t, os.WriteFile(filepath.Join(dir, file), []byte(program), 0o600))
 	}
 
-	for _, block := range blocksOf(t, privateGuide, "sh")[programsHeading] {
+	for _, block := range blocksOf(t, programsPage, "sh")[programsHeading] {
 		install, _, _ := strings.Cut(block, "\n")
 		install, _, _ = strings.Cut(install, " && .venv/bin/pip")
 		onHost(t, dir, install)
@@ -135,7 +139,7 @@ func (s *site) openPorts(v *server) {
 func testRestOfGuide(s *site) {
 	const orderNumber = `(?m)^[0-9A-Z]{10}$`
 	s.expectOutput(guideStep(s.t, 6), orderNumber)
-	for _, block := range blocksOf(s.t, privateGuide, "sh")[programsHeading] {
+	for _, block := range blocksOf(s.t, programsPage, "sh")[programsHeading] {
 		_, run, _ := strings.Cut(block, "\n")
 		s.expectOutput(run, orderNumber)
 	}
