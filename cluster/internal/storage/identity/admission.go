@@ -24,7 +24,7 @@ var nodeRules = table[admission, *Refusal]{
 	{"this id with this directory", admission.hasOwnID, admission.refuseClone},
 }
 
-// Has a recovery separated the two? splitbrain.go says which side loses.
+// Did a recovery separate this node and the peer? splitbrain.go says which side loses.
 var lineageRules = table[admission, *Refusal]{
 	{"a loser that does not share this past", admission.isUnrelatedLoser, admission.refuseUnrelatedLoser},
 	{"a loser that is barred", admission.isBarredLoser, admission.refuseBarred},
@@ -34,7 +34,7 @@ var lineageRules = table[admission, *Refusal]{
 	{"any other node on another side", admission.isOtherSide, admission.refuseOtherSide},
 }
 
-// Does the log say that the peer's disk is the member with its id?
+// Does the log give the peer's node id to the peer's data directory?
 var directoryRules = table[admission, *Refusal]{
 	{"an unknown id", admission.isUnlisted, admission.acceptUnlessStale},
 	{"the member's directory", admission.isMemberDirectory, admission.acceptUnlessStale},
@@ -47,19 +47,19 @@ var directoryRules = table[admission, *Refusal]{
 	{"a new directory that may ask to join", always[admission], admission.acceptUnlessStale},
 }
 
-// View is what a node knows about a peer's id, and how far it can trust that.
+// View is what a node knows about a peer's id, and how up to date that knowledge is.
 type View struct {
 	// Record is what the log says about the id.
 	Record Record
-	// Progress is what the peer's disk has been seen to have.
+	// Progress is what this node has seen in the peer's data directory.
 	Progress Progress
-	// Address is that of the id in raft's configuration, or in the one before a recovery.
+	// Address is the id's address in raft's member list, or in the list from before a recovery.
 	Address string
 
 	// Current is set if this node has caught up, and leads or has just heard from the leader.
 	Current bool
 	Leads   bool
-	// Upgraded is set if no member runs a legacy build any more.
+	// Upgraded is set if every member supports command set 7 (see Hello.PredatesCommandSet7).
 	Upgraded bool
 }
 
@@ -96,8 +96,8 @@ func (a admission) isOlderReleaseOnOtherSide() bool {
 	return a.isOtherSide() && a.Peer.PredatesCommandSet7()
 }
 
-// isUnrelatedLoser reports whether the peer says that it has yielded, but cannot have yielded to this
-// side. Its disk does not matter: this side may have replaced it, or never have known it.
+// isUnrelatedLoser reports whether the peer says that it lost a split brain, but cannot have lost to this
+// side. The peer's disk id does not matter: this side may have replaced the peer, or never have known it.
 func (a admission) isUnrelatedLoser() bool {
 	own, theirs := a.self.Lineage, a.Peer.Lineage
 	sharesPast := a.self.HasLog() && a.Peer.ClusterID == a.self.ClusterID && theirs.Drill == own.Drill
@@ -108,8 +108,9 @@ func (a admission) isWinningMember() bool {
 	return a.isOtherSide() && a.hasReachedMember() && mustYield(a.self, a.Peer)
 }
 
-// hasReachedMember reports whether this node has dialed a present or lost member, and has found it.
-// A node yields only to such a peer. Otherwise a recovered copy on a laptop could stop the cluster.
+// hasReachedMember reports whether this node dialed a member, or a node that a recovery left behind, and that
+// node answered. A node yields only to such a peer. Otherwise a recovered copy on a laptop could stop the
+// cluster.
 func (a admission) hasReachedMember() bool {
 	if !a.ReachedTarget() || a.view.Address == "" {
 		return false
@@ -118,7 +119,8 @@ func (a admission) hasReachedMember() bool {
 		return true
 	}
 
-	// At another address, the peer must have had everything of the member when it was recovered.
+	// The peer answered at another address. It counts as the member only if it has the member's disk id, and
+	// had all of the member's known progress when it was recovered.
 	atRecovery := a.Peer
 	atRecovery.Stored = atRecovery.Lineage.From.Index
 	return a.view.Record.Disk == a.Peer.DiskID && !atRecovery.lacks(a.view.Progress)
@@ -135,18 +137,18 @@ func (a admission) isKnownDirectory() bool   { return a.hasListedDiskID() || a.w
 func (a admission) isRemovedDirectory() bool { return !a.isIDInUse() && a.isKnownDirectory() }
 func (a admission) isForRaft() bool          { return a.Raft }
 
-// wasMemberEarlier reports whether the peer's disk was a member before the entry that this node has
-// about its id.
+// wasMemberEarlier reports whether the peer's data directory was a member before this node's record of the
+// id.
 func (a admission) wasMemberEarlier() bool { return a.Peer.MemberAt > 0 && !a.peerIsAhead() }
 
-// isBarred reports whether the peer's id is barred. A follower allows for a readmission that it has
-// not seen yet. The leader would know of one, and a stolen node may claim anything.
+// isBarred reports whether the peer's id is barred. A follower lets a peer pass that is ahead, because the
+// follower may have missed a readmission. The leader would know of a readmission, so it believes no peer.
 func (a admission) isBarred() bool {
 	return a.view.Record.Barred && (a.view.Leads || !a.peerIsAhead())
 }
 
-// mayHaveJoined reports whether this node lags too far to contradict a peer that says it is a
-// member. A current node refuses instead, because it soon hears from the leader if the peer is right.
+// mayHaveJoined reports whether this node lags too far to contradict a peer that claims to be a member. An
+// up-to-date node refuses such a peer: if the claim is true, the leader soon confirms it.
 func (a admission) mayHaveJoined() bool { return a.peerIsAhead() && !a.view.Current }
 
 // peerIsAhead reports whether the peer's state lists it at a later position than that of this
@@ -157,7 +159,7 @@ func (a admission) peerIsAhead() bool {
 		return false
 	}
 
-	// A later term at an earlier index may replace entries that are not committed. If they are, the
-	// peer's log is a fork of this one.
+	// The peer has a later term. If its index is not higher, the peer is ahead only while this node's record
+	// is uncommitted, and so can be replaced. If the record is committed, the peer's log is a fork.
 	return a.Peer.MemberAt > record.At.Index || !record.Applied
 }

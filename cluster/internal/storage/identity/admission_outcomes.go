@@ -40,8 +40,8 @@ func (a admission) refuseAndYield() *Refusal {
 	return refuse(MustYield, "%s yields to %s after a recovery", a.self.NodeID, a.Peer.NodeID)
 }
 
-// refuseOlderRelease tells the peer that it was removed, because a legacy build stops for
-// nothing else.
+// refuseOlderRelease tells the peer that it was removed, because a release before command set 7 stops for no
+// other reason.
 func (a admission) refuseOlderRelease() *Refusal {
 	return refuse(OtherLineage, "%s was removed from cluster %s by a recovery; %s%s",
 		a.Peer.NodeID, a.self.ClusterID, adviseRejoin, warnOnlyCopy).final()
@@ -56,8 +56,8 @@ func (a admission) refuseOtherSide() *Refusal {
 
 // acceptUnlessStale accepts the peer, unless it lacks progress that this node has seen it make.
 func (a admission) acceptUnlessStale() *Refusal {
-	// A damaged peer shows no progress. Neither does a legacy build, which is allowed until all
-	// members are upgraded.
+	// A damaged peer shows no progress. Neither does a release before command set 7, which is allowed until
+	// all members are upgraded.
 	isExempt := a.Peer.Damaged || a.Peer.PredatesCommandSet7() && !a.view.Upgraded
 	if isExempt || !a.Peer.lacks(a.view.Progress) {
 		return nil

@@ -1,42 +1,44 @@
 // Package identity decides which peers a node accepts, and when a node must stop for good.
 //
-// Raft is safe only while each member remembers its vote and the entries that it has
-// acknowledged. It knows members by id and address, and an admin can give both to a node that
-// remembers nothing, or to an old copy of one. So kgs identifies a member by five things:
+// Raft is safe only while each member remembers its vote and the entries that it acknowledged. Raft knows a
+// member only by id and address. But an admin can start a node with the same id and address on an empty data
+// directory, or on a stale copy, such as last week's disk image. So kgs identifies a member by five things:
 //
 //	cluster id    random, chosen by the node that bootstraps the cluster
 //	lineage       the latest recovery from which the node descends, if any
 //	node id       chosen by the admin
 //	disk id       random, chosen when the data directory is created
-//	incarnation   chosen by each process once it has caught up, and when the members change
+//	incarnation   a new number after each start (once caught up), and when the members change
 //
-// An address is only a hint where to dial.
+// An address is only a hint where to dial. A recovery (kgs cluster recover) makes one node, the survivor, the
+// only member, and leaves the other members behind.
 //
 // # The rules
 //
-// Every connection begins with a [Handshake], in which both nodes send these in a [Hello]. Each
-// node then consults three decision tables. They do no I/O, and the first row that applies decides.
+// Every connection begins with a [Handshake], in which each node sends its five values in a [Hello]. Each
+// node then consults three decision tables. The tables do no I/O, and the first row that applies decides.
 //
 //	admission.go    whether this node accepts the peer ([CheckPeer])
 //	fencing.go      whether the handshake proves that this node must stop ([CheckSelf])
 //	splitbrain.go   which side loses if a recovery has split the cluster
 //
-// A node that must stop is fenced: its [File] records the reason, and it exits at every start
-// until an admin recovers it or lets it rejoin. Package lifecycle carries that out.
+// A node that must stop is fenced: its [File] records the reason, and the node exits at every start until an
+// admin runs kgs cluster recover or kgs cluster rejoin. Package lifecycle carries that out.
 //
-// # How an old copy is detected
+// # How a stale copy is detected
 //
-// A node records the [Progress] of every other member: its latest incarnation, and a committed
-// index in its log. A data directory that lacks either has been rolled back. The node records
-// progress only from connections that it has dialed. A clone can connect to anybody and claim
-// anything, but nobody dials it while its original answers. So it cannot make the original look
-// old.
+// A node records the [Progress] of every other member: the member's latest incarnation, and a committed index
+// in the member's log. A data directory that later lacks either was rolled back. For example, n1 saw index
+// 900 in the log of n2. If n2 comes back with a log that ends at 500, n1 refuses n2.
 //
-// An old copy goes unnoticed if every node that has seen newer data is down, or was rolled back
-// as well.
+// A node records progress only on connections that it dialed itself. The reason is clones: second processes
+// that run on a copy of a member's data directory. A clone can connect to any node, but no node dials the
+// clone while the original answers. So a clone cannot make the original look stale.
+//
+// A stale copy goes unnoticed if every node that has seen newer data is down, or was rolled back as well.
 //
 // # What the rules read
 //
-// The [File] holds what the node knows about itself and its peers, and keeps the data directory
-// locked. The [Roster] reads from the log which disk belongs to which member.
+// The [File] holds what the node knows about itself and its peers, and keeps the data directory locked. The
+// [Roster] reads from the log which data directory belongs to which member.
 package identity

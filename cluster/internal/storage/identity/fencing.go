@@ -1,9 +1,9 @@
 package identity
 
-// CheckSelf returns why a handshake proves that this node must stop for good, or nil if it does
-// not. members has the addresses in the node's log, by id.
+// CheckSelf returns the reason why this node must stop for good, if a handshake proves one, and otherwise
+// nil. members has the addresses in the node's log, by id.
 //
-// self must be newer than the hello that the node has sent. The node may have written more during
+// Pass a fresh hello as self, not the hello that the node sent. The node may have stored more entries during
 // the handshake, and must not stop for a reason that no longer holds.
 func CheckSelf(self Hello, members map[string]string, h Handshake) *Refusal {
 	return fencingRules.decide(fencing{self: self, members: members, Handshake: h})
@@ -34,8 +34,8 @@ type fencing struct {
 	Handshake
 }
 
-// hasReachedOriginal reports whether this node has dialed its own address in the configuration,
-// and has found another process with its disk there. An only member has no cluster to harm.
+// hasReachedOriginal reports whether this node is a clone: it dialed its own address in the member list, and
+// another process with its disk id answered. The clone of an only member has no cluster to harm.
 func (f fencing) hasReachedOriginal() bool {
 	return f.OwnRefusal.Has(Clone) && f.ReachedTarget() && !f.Peer.Damaged && len(f.members) != 1
 }
@@ -49,8 +49,8 @@ func (f fencing) peerIsOut() bool {
 	return f.OwnRefusal.Has(Removed) || f.OwnRefusal.Has(Barred) || f.OwnRefusal.Has(StaleCopy)
 }
 
-// peerMayBeClone reports whether a member has connected from another address than its configured
-// one. If it has only moved, this node will dial it there and hear the same.
+// peerMayBeClone reports whether a member connected from an address other than its configured one. If the
+// member only moved, this node will dial the new address and get the same refusal there.
 func (f fencing) peerMayBeClone() bool {
 	configured := f.members[f.Peer.NodeID]
 	return f.IsInbound() && configured != "" && configured != f.Peer.Address
@@ -58,9 +58,12 @@ func (f fencing) peerMayBeClone() bool {
 
 func (f fencing) isRemoved() bool { return f.PeerRefusal.Has(Removed) && f.PeerRefusal.Final }
 
-// isReplacedOnlyMember recognizes a disk from the time when its node was the only member. It can
-// lead by itself, so it seems to be ahead of any peer that says that another disk has its id. But
-// if it really were ahead, it would know that peer, and refuse it as removed.
+// isReplacedOnlyMember recognizes a data directory from the time when its node was the only member.
+//
+// For example, n1 founded the cluster alone, n2 and n3 joined, and n1 was replaced. Then somebody starts n1
+// on a copy from the first day. That n1 elects itself, so it seems to be ahead of n2, which says that the id
+// n1 belongs to another directory. But an n1 that really was ahead would know n2, and would refuse n2 as
+// removed.
 func (f fencing) isReplacedOnlyMember() bool {
 	isOnlyMember := len(f.members) == 1 && f.members[f.self.NodeID] != "" && f.self.MemberAt > 0
 	acceptsPeer := f.OwnRefusal == nil && f.IsInbound() && !f.Peer.PredatesCommandSet7()

@@ -82,8 +82,8 @@ func (f *File) load(node string) (err error) {
 		f.Damage = historyErr
 	}
 
-	// Sync leaves an unchanged NameFile alone. That of an older release must be written once more,
-	// or a flipped bit in it would pass for another id.
+	// Sync does not rewrite an unchanged NameFile. Force one write if the file has no checksum, as in older
+	// releases. Without a checksum, a flipped bit would look like another id.
 	if data, _ := disk.ReadFile(f.fs, filepath.Join(f.dir, NameFile)); !disk.HasChecksum(data) {
 		f.inNameFile = history{}
 	}
@@ -105,9 +105,9 @@ func (f *File) load(node string) (err error) {
 	return nil
 }
 
-// update makes a change visible once it is on the disk, together with all earlier ones. It calls
-// change twice: on the copy that it writes, and then on the history in memory, which others may
-// have changed meanwhile.
+// update writes a change to the disk, together with all earlier changes, and only then makes it visible.
+// update calls change twice: first on the copy of the history that it writes, then on the history in memory,
+// which other goroutines may have changed during the write.
 func (f *File) update(change func(*history) error) error {
 	f.writing.Lock()
 	defer f.writing.Unlock()
@@ -179,7 +179,7 @@ func (f *File) isDirty() bool {
 // Close unlocks the directory. It does not call Sync.
 func (f *File) Close() error { return f.lock.Close() }
 
-// RandomID returns a new id for a cluster, a disk or a restore.
+// RandomID returns a new id for a cluster, a data directory or a restore.
 func RandomID() string {
 	var b [8]byte
 	rand.Read(b[:])

@@ -13,23 +13,24 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 )
 
-// The files of the identity in a data directory. Older builds rewrite NameFile without the
-// fields that they do not know, so everything else is in historyFile. That file repeats the
-// name, and so replaces a lost NameFile.
+// A data directory keeps its identity in two files. NameFile has the [Name], and historyFile has everything
+// else, because older releases rewrite NameFile and drop the fields that they do not know. historyFile also
+// repeats the Name, so the node survives the loss of either file.
 const (
 	NameFile    = "node.json"
 	historyFile = "history.json"
 )
 
-// Name says to whom a data directory belongs. It is in NameFile, and is written before anything else.
+// Name says to which node a data directory belongs. Disk is the disk id: the directory's random id. The Name
+// is in NameFile, and is written before anything else.
 type Name struct {
 	Node string `json:"node"`
 	Disk string `json:"disk"`
 	// Cluster is set once the node knows it, and only after raft's log was created.
 	Cluster string `json:"cluster,omitempty"`
 
-	// A directory that replaces a damaged one (replace.go) has these until it knows its cluster:
-	// the old disk id, and the subdirectory with the old data.
+	// A directory that replaces a damaged one (replace.go) has these until it knows its cluster: the previous
+	// disk id, and the subdirectory with the old data.
 	Replaces string `json:"replaces,omitempty"`
 	Aside    string `json:"aside,omitempty"`
 }
@@ -51,8 +52,8 @@ type history struct {
 	Planned *Recovery `json:"planned_recovery,omitempty"`
 }
 
-// essentials returns the content of NameFile: the name, and a copy of what a recovery has recorded.
-// Without that, the survivor and the nodes that it has left behind could both serve for good.
+// essentials returns the content of NameFile: the name, and a copy of what a recovery has recorded. If that
+// record were lost, both sides of a split brain could serve for ever.
 func (h history) essentials() history {
 	return history{
 		Name:      h.Name,

@@ -7,13 +7,13 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// The first entry of a log lists the founding members by id, and the table of nodes gets their disks
-// only a few entries later. A node that stopped in between could return after years, take an emptied
-// founder for the member, and form the cluster again with its vote.
+// Raft's first log entry lists the founders (the initial members) only by id and address. The table of nodes
+// gets their disk ids a few entries later. Suppose that n3 stops in between, and returns after n2 has lost
+// its data. n3 would accept the empty n2 as a founder, win its vote, and form the cluster a second time.
 //
-// So the first entry also names the disks that the founder has surveyed. They are in its Extensions,
-// which every release stores and passes on, so no node has the list without them. They have the form of
-// an entry with the command PutNode for each, and count for the roster as if they were one.
+// So the first entry also carries the founders' disk ids, which the bootstrapping node collected beforehand.
+// They are in the entry's Extensions, which every release stores and replicates. They are encoded as one
+// PutNode command per founder, and the roster reads them like the commands of any other entry.
 
 // SetFounders sets the members that the first entry will name. Call it before raft's bootstrap.
 func (r *Roster) SetFounders(founders []*pb.Node) error {
@@ -43,8 +43,8 @@ func (l foundingLog) StoreLog(entry *raft.Log) error {
 	return l.LogStore.StoreLog(entry)
 }
 
-// FSM returns the machine for raft to use. It takes no snapshot before the state has the founders,
-// because that would replace the first entry.
+// FSM returns the state machine for raft to use. It refuses to take a snapshot until the state has the
+// founders, because the snapshot would replace the first entry.
 func (r *Roster) FSM(machine raft.BatchingFSM) raft.BatchingFSM { return foundingFSM{machine, r} }
 
 type foundingFSM struct {

@@ -13,15 +13,15 @@ type Hello struct {
 	NodeID    string
 	DiskID    string
 
-	// MemberAt and MemberTerm are the applied index and term of the node's state, if that state
-	// lists this disk, even as removed. Otherwise they are 0.
+	// MemberAt and MemberTerm are the applied index and term of the node's state, if that state lists this
+	// data directory, even as removed. Otherwise they are 0.
 	MemberAt   uint64
 	MemberTerm uint64
 
-	// Process is random for each process of a node, and never 0. Builds before command set 7 send
-	// neither it nor any of the following fields.
+	// Process is random for each process of a node, and never 0. Releases before command set 7 send neither
+	// Process nor any of the following fields.
 	Process uint64
-	// Incarnations are the latest ones of this disk, in ascending order.
+	// Incarnations are the latest incarnations of this data directory, in ascending order.
 	Incarnations []uint64
 
 	Lineage Lineage
@@ -43,11 +43,11 @@ type Hello struct {
 	// Damaged is set if nobody may rely on the node's log, because the node is fenced or asks to be
 	// replaced.
 	Damaged bool
-	// Yielded is set if the node has lost a split brain, and connects only to send its floors.
+	// Yielded is set if the node has lost a split brain, and connects only to report its keys.
 	Yielded bool
-	// HasOlderRule is set for a build before command set 13, which resolves a split brain differently.
+	// HasOlderRule is set for a release before command set 13, which resolves a split brain differently.
 	HasOlderRule bool
-	// SparesOlderReleases keeps builds before command set 12 running. Without it, they stop for every
+	// SparesOlderReleases keeps releases before command set 12 running. Without the flag, they stop for every
 	// recovered node, even if they have a leader.
 	SparesOlderReleases bool
 
@@ -57,7 +57,7 @@ type Hello struct {
 	NonVoter bool
 	// Moved says, by id, where the node has found members that are not at their configured address.
 	Moved map[string]string
-	// Lost is the node's [File.Lost]. It passes them on so that later members probe these nodes too.
+	// Lost is the node's [File.Lost]. It is passed on so that later members also probe the nodes left behind.
 	Lost map[string]string
 }
 
@@ -67,7 +67,8 @@ var UnknownChange = raftlog.Position{Index: math.MaxUint64}
 // HasLog reports whether the node has been part of its cluster.
 func (h Hello) HasLog() bool { return h.Stored > 0 || h.MemberAt > 0 }
 
-// PredatesCommandSet7 reports whether the hello is from a legacy build: one before command set 7.
+// PredatesCommandSet7 reports whether the sender runs a release from before command set 7, whose hello ends
+// before Process. A command set is the numbered set of log commands that a release understands.
 func (h Hello) PredatesCommandSet7() bool { return h.Process == 0 }
 
 // IsOtherSide reports whether two nodes are on different sides of a split brain: they belong to one

@@ -108,7 +108,7 @@ func (f *File) RecordExpected(by Hello) error {
 	})
 }
 
-// BeginIncarnation adds an incarnation, which makes all earlier copies of the directory old.
+// BeginIncarnation adds an incarnation, which makes all earlier copies of the directory stale.
 func (f *File) BeginIncarnation() error {
 	random := rand.Uint32()
 	return f.update(func(h *history) error {
@@ -117,8 +117,8 @@ func (f *File) BeginIncarnation() error {
 	})
 }
 
-// Fence records why this node must stop for good, and the peer whose handshake has proved it. The
-// first reason stays. It counts immediately, and reaches the disk with the next Sync.
+// Fence records why this node must stop for good, and the peer whose handshake proved it. Only the first
+// reason is kept. The fence takes effect immediately, and reaches the disk with the next Sync.
 func (f *File) Fence(why *Refusal, by Hello) {
 	f.updateInMemory(func(h *history) bool {
 		if h.Fenced != nil {
@@ -150,7 +150,7 @@ func (f *File) FenceReason() *Refusal {
 	return f.history.Fenced
 }
 
-// RecordAnswer records the winner's answer to the floors of this node, which must be fenced.
+// RecordAnswer records the winner's answer to this node's report of its keys. The node must be fenced.
 func (f *File) RecordAnswer(answer Answer) error {
 	return f.update(func(h *history) error {
 		why := *h.Fenced

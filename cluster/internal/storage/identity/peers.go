@@ -60,8 +60,8 @@ func (f *File) RecordPeer(member Hello, addr string) (isNewIncarnation bool) {
 	return isNewIncarnation
 }
 
-// RecordAck records that a member has acknowledged a committed index. It does nothing unless
-// RecordPeer has seen the member's disk.
+// RecordAck records that a member has acknowledged a committed index. It does nothing unless RecordPeer has
+// seen the member's disk id.
 func (f *File) RecordAck(member *Hello, index uint64) {
 	f.updateInMemory(func(h *history) bool {
 		p := h.Peers[member.NodeID]
@@ -80,11 +80,12 @@ func (f *File) RecordAck(member *Hello, index uint64) {
 // maxHelloAge is the longest time from the making of a hello to its check.
 const maxHelloAge = 5 * time.Second
 
-// Progress returns what the sender of a hello must have.
+// Progress returns the progress that the sender of a hello must show, or else it is a stale copy.
 //
-// It returns nothing if that very process has just advanced its progress, because the hello may be
-// older than that. Later the progress counts again: a virtual machine can be rolled back together
-// with its processes.
+// The result is zero if the same process advanced its progress within the last maxHelloAge. For example, n2
+// builds a hello at index 100, and acknowledges index 105 before this node checks the hello. After
+// maxHelloAge the progress counts even for the same process, because a virtual machine can be rolled back
+// together with its processes.
 func (f *File) Progress(of Hello) Progress {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -128,8 +129,8 @@ func (h *history) peersWithoutProgress() map[string]peer {
 	return peers
 }
 
-// Lost returns the addresses of the members that a recovery has left behind, by id. A copy has
-// none. The caller must not change the map.
+// Lost returns the addresses of the members that a recovery has left behind, by id. A directory that was
+// recovered with --copy has none. The caller must not change the map.
 func (f *File) Lost() map[string]string {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -2,8 +2,8 @@ package identity
 
 import "slices"
 
-// Progress is what a member has been seen to have. It keeps that forever, unless its disk is
-// rolled back.
+// Progress is how far a member is known to have come. A member never falls behind its progress, unless its
+// data directory is rolled back.
 type Progress struct {
 	Incarnation uint64 `json:"incarnation,omitempty"`
 	// Index is a committed index in the member's log.

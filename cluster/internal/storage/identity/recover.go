@@ -22,11 +22,13 @@ type Recovery struct {
 	Cluster string `json:"cluster,omitempty"`
 }
 
-// PlanRecovery records a recovery before its entries are written. A node with those entries and its old
-// lineage would lead alone, and tell a serving majority that it was removed.
+// PlanRecovery records a recovery before the recovery's entries are written to the log, so that
+// SettleRecovery can finish it after a crash. Without the plan, a crash could leave the node with the new
+// entries but its previous lineage. The node would then lead alone, and tell a working majority that its
+// nodes were removed.
 //
-// Releases up to 0.11.0 ignore the plan, so they must not start a node whose recovery was interrupted.
-// Test: TestOpenCompletesARecoveryThatHasWrittenOnlyItsEntries in package recovery.
+// Releases up to 0.11.0 ignore the plan, so they must not start a node whose recovery was interrupted. Test:
+// TestOpenCompletesARecoveryThatHasWrittenOnlyItsEntries in package recovery.
 func (f *File) PlanRecovery(r Recovery) error {
 	return f.update(func(h *history) error {
 		h.Planned = &r
@@ -84,8 +86,8 @@ func (f *File) Recover(r Recovery) error {
 	})
 }
 
-// addLost adds to the lost nodes. Those of an earlier recovery stay, because they may still run
-// and not know this node.
+// addLost adds to the nodes that were left behind. The nodes of an earlier recovery stay in the list, because
+// they may still run without knowing this node.
 func (h *history) addLost(lost map[string]string, now time.Time) {
 	if len(lost) == 0 {
 		return
@@ -113,9 +115,12 @@ func (h *history) beginLineage(id uint64, from raftlog.Position) {
 	}
 }
 
-// RecoveryRounds returns for how many recoveries the next one counts. Each burns keys. A node
-// that has yielded must first burn as many as the other side has, or it would continue with the
-// very keys that the other side has issued.
+// RecoveryRounds returns how many recoveries the next recovery counts as: normally 1. Each round burns (skips
+// for good) a range of keys.
+//
+// A node that lost a split brain needs more rounds if the winner was recovered more often. For example, the
+// winner was recovered twice and this node never, so the result is 3. With a single round, this node would
+// continue with keys that the winner has already issued.
 func (f *File) RecoveryRounds() int {
 	own := f.Hello().Lineage.Count
 	fenced := f.FenceReason()
@@ -124,7 +129,7 @@ func (f *File) RecoveryRounds() int {
 	case !fenced.Has(OtherLineage):
 		return 1
 	case fenced.Winner == nil:
-		// Older builds did not record the winner. It has probably been recovered once.
+		// Older releases did not record the winner. Assume that the winner was recovered once.
 		return 2
 	case fenced.Winner.Count > own:
 		return 1 + int(min(fenced.Winner.Count-own, maxAncestors))

@@ -25,9 +25,9 @@ const (
 	WrongNode Reason = "wrong-node"
 	// SelfDial means that the node has dialed itself.
 	SelfDial Reason = "itself"
-	// DuplicateID means that the peer has this node's id, and another disk.
+	// DuplicateID means that the peer has this node's id, and another disk id.
 	DuplicateID Reason = "namesake"
-	// Clone means that the peer has this node's id and disk.
+	// Clone means that the peer has this node's id and disk id.
 	Clone Reason = "twin"
 
 	// OtherLineage means that the peer is on another side of a split brain.
@@ -35,15 +35,15 @@ const (
 	// MustYield means that the peer is on the winning side, so this node must stop.
 	MustYield Reason = "left-behind"
 
-	// Removed means that the peer's disk was a member, and never will be again.
+	// Removed means that the peer's data directory was a member, and never will be again.
 	Removed Reason = "removed"
 	// Barred means that an admin must readmit the peer's id.
 	Barred Reason = "barred"
-	// IDInUse means that another disk is the member with the peer's id.
+	// IDInUse means that the member with the peer's id has another data directory.
 	IDInUse Reason = "occupied"
 	// NotJoined means that the peer is no member, and the connection is for raft.
 	NotJoined Reason = "not-joined"
-	// StaleCopy means that the peer's disk was rolled back.
+	// StaleCopy means that the peer's data directory was rolled back.
 	StaleCopy Reason = "old-copy"
 
 	// Unrepaired means that a repair of this node has not ended. It is never sent to a peer.
@@ -61,12 +61,12 @@ type Refusal struct {
 	Text string `json:"text"`
 	// By is the address of the peer whose handshake has fenced this node.
 	By string `json:"by,omitempty"`
-	// ByNode is that peer's id. Builds before command set 16 store none.
+	// ByNode is that peer's id. Releases before command set 16 store none.
 	ByNode string `json:"by_node,omitempty"`
 
 	// Winner is set if this node has lost a split brain. It is the lineage that goes on.
 	Winner *Lineage `json:"winner,omitempty"`
-	// WinnerAncestors are the winner's earlier recoveries. Builds before command set 15 store none.
+	// WinnerAncestors are the winner's earlier recoveries. Releases before command set 15 store none.
 	WinnerAncestors []Lineage `json:"winner_ancestors,omitempty"`
 	// Settled is set once the winner has answered this node's report, or if it has no keys to report.
 	Settled bool `json:"burned,omitempty"`
@@ -128,8 +128,8 @@ func (r Reason) err() error {
 	return nil
 }
 
-// Plain returns the text for an admin. A removal is an ordinary event, so Plain does not call it a
-// conflict. Text keeps that prefix, because legacy builds tell refusals apart by it.
+// Plain returns the text for an admin. A removal is an ordinary event, so Plain does not call it a conflict.
+// Text keeps that prefix, because releases before command set 7 tell refusals apart by it.
 func (r *Refusal) Plain() string {
 	if r.Reason != Removed {
 		return r.Text
@@ -171,9 +171,9 @@ func (r *Refusal) final() *Refusal {
 // Bar returns the refusal of a barred node.
 func Bar(id string) *Refusal { return refuse(Barred, "kgs cluster replace %s", id) }
 
-// Superseded returns the refusal of a removed directory whose id has joined again. Such a
-// directory has no more right than an empty one to displace that member, so an admin must
-// decide.
+// Superseded returns the refusal for a data directory that was removed, and whose node id has since joined
+// again with another directory. The removed directory must not displace the current member by itself, so the
+// text leaves that decision to an admin.
 func Superseded(id, cluster string, isFinal bool) *Refusal {
 	refusal := refuse(Removed, "%s was removed from cluster %s, and has joined again with another data directory; "+
 		"keep using that one, wherever kgs status shows it; "+
@@ -200,9 +200,9 @@ func staleCopy(id string, lacked Progress) *Refusal {
 	return refusal
 }
 
-// SecondBootstrap returns why a node is fenced that has bootstrapped a cluster although the peer's
-// cluster expects it. A recovery lifts that, because the peer may be a forgotten node of a former
-// cluster.
+// SecondBootstrap returns the reason to fence a node that bootstrapped a new cluster, although the peer's
+// cluster lists the node as a member. That can happen when a member starts with an empty data directory. An
+// admin can lift the fence with a recovery, because the peer may be a forgotten node of a former cluster.
 func SecondBootstrap(self, peer Hello) *Refusal {
 	refusal := refuse(OtherCluster, "%s at %s expects %s in cluster %s, but %[3]s has founded cluster %[5]s, "+
 		"and has the only copy of the changes that it has accepted. Start it with its right data directory. "+
@@ -219,8 +219,8 @@ func InterruptedRepair(id string) *Refusal {
 		"repeat kgs cluster recover --data-dir DIR --yes, with the same flags", id)
 }
 
-// Parse returns the refusal that a legacy build has sent as a mere text. It never has a reason
-// that fences a node, because legacy builds believe what a clone says.
+// Parse returns the refusal that a release before command set 7 sent as plain text. The result never has a
+// reason that fences a node, because those releases believe what a clone says.
 func Parse(text string, isFinal bool) *Refusal {
 	refusal := &Refusal{Reason: Unspecified, Text: text, Final: isFinal}
 	for _, reason := range []Reason{OtherCluster, Barred, IDInUse} {

@@ -12,17 +12,17 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 )
 
-// A data directory that cannot be a member again becomes an empty one with a new disk id. It
-// may be a mount point, so its content moves, into a subdirectory:
+// A data directory that cannot be a member again is turned into an empty directory with a new disk id. The
+// directory may be a mount point, which cannot be renamed, so its content moves into a subdirectory:
 //
-//  1. Successor writes the new name to planFile. It keeps an earlier one, which the cluster may
-//     know.
-//  2. The caller asks the cluster to replace the member. Until it has, nothing else changes.
-//  3. Replace adds the subdirectory to planFile, moves the data there, and renames planFile to
-//     NameFile. After a crash in between, Open completes this.
+//  1. Successor writes the new Name to planFile. If planFile already has one, Successor keeps that Name,
+//     because the cluster may know it.
+//  2. The caller asks the cluster to replace the member. Nothing else changes until the cluster agrees.
+//  3. Replace records the subdirectory in planFile, moves the data there, and renames planFile to NameFile.
+//     If the node crashes during this step, Open completes it.
 //
-// An admin can request all this for the node's next start. The request is in planFile, so step
-// 3 ends it.
+// An admin can request the replacement for the node's next start. The request is stored in planFile, so the
+// rename in step 3 also clears the request.
 
 const planFile = "rejoin.json"
 

@@ -15,9 +15,11 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Roster knows which disk belongs to which member, according to the whole log. Raft also counts
-// votes using the latest configuration in its log, committed or not. The state alone is not
-// sufficient: it lags behind the log, after a crash by a lot. It is safe for concurrent use.
+// Roster tells which data directory (by disk id) belongs to which member. It is safe for concurrent use.
+//
+// Roster reads the applied state and also the log entries after it, committed or not. It has to, because raft
+// counts votes by the latest member list in the log, and the state lags behind the log, especially after a
+// crash.
 type Roster struct {
 	db      *store.DB
 	machine *fsm.Machine
@@ -63,9 +65,10 @@ func NewRoster(db *store.DB, machine *fsm.Machine, log raft.LogStore) *Roster {
 	return &Roster{db: db, machine: machine, log: log}
 }
 
-// stateRow returns the row of an id in the state, or nil, and the position of that state. It
-// needs a view: with a row that is newer than its position, a node would claim to have been a
-// member before it joined, and count as removed.
+// stateRow returns the row of a node id in the state, or nil, and the log position of that state. It reads
+// both from one view of the store. Otherwise a node that joins at index 100 could pair its new row with
+// position 99. It would claim to have been a member before it joined, and its peers would refuse it as
+// removed.
 func (r *Roster) stateRow(id string) (row *pb.Node, at raftlog.Position, err error) {
 	view, err := r.db.View()
 	if err != nil {
@@ -83,9 +86,9 @@ func (r *Roster) stateRow(id string) (row *pb.Node, at raftlog.Position, err err
 	return row, at, proto.Unmarshal(value, row)
 }
 
-// MemberAt returns the position of the state if that lists the directory, and otherwise zero. A
-// directory that is listed as removed counts too: with zero, its peers would take it for a new
-// one, and advise to remove its successor.
+// MemberAt returns the log position of the state if the state lists this data directory, and otherwise zero.
+// A directory that is listed as removed counts too. If it reported zero, its peers would treat it as a new
+// directory, and would advise the admin to remove the member that replaced it.
 func (r *Roster) MemberAt(name Name) raftlog.Position {
 	row, at, err := r.stateRow(name.Node)
 	if err != nil || row.GetDiskId() != name.Disk {
@@ -116,27 +119,33 @@ func (r *Roster) Record(id string) (Record, error) {
 	return r.recordOf(row, at, at == applied), nil
 }
 
-// Supports reports whether the node with this file may vote for a candidate whose log ends at
-// last. joins says that the settings make the node a joiner, in case the file has forgotten
-// that.
+// Supports reports whether this node may vote for a candidate whose log ends at last. f is the node's
+// identity file. Supports keeps a node that reuses an id from casting the vote of the earlier member with
+// that id.
+//
+// Set joins if the node was started with --join. The checks for joining nodes then apply even if f does not
+// record the join.
 func (r *Roster) Supports(f *File, joins bool, last raftlog.Position) bool {
-	// A joiner that catches up passes configurations in which its id was that of an earlier disk. It
-	// must not use that member's vote.
+	// A joining node replays old member lists, in which its id may mean an earlier data directory. It must
+	// not use that member's vote.
 	name := f.Name()
 	if (joins || f.Followed()) && !r.Lists(name.Node, name.Disk) {
 		return false
 	}
 
-	// It becomes a voter only after it has caught up. So a candidate that asks before its log has any
-	// disk for the id means an earlier one. Older releases do not check that.
+	// A joining node becomes a voter only after it has caught up. So if its log has no disk id for its node
+	// id yet, the candidate means an earlier member. Candidates of older releases do not check that
+	// themselves.
 	if joins && !r.hasRecord(name.Node) {
 		return false
 	}
 
-	// The state may know of an admission that the member list is older than: an older leader's snapshot
-	// has such a list, and so may uncommitted entries after a snapshot. But a log that reaches the state
-	// has the removal before that admission. The removal was committed before the admission was written,
-	// so every leader since has it.
+	// The state may already record that this directory joined, while raft's member list is older and still
+	// means the earlier member with this id. That can happen after a snapshot from an older release, or with
+	// uncommitted entries after a snapshot.
+	//
+	// So vote only for a candidate whose log reaches the position of the state. Such a log contains the
+	// removal of the earlier member, because that removal was committed before the join was written.
 	state := r.db.Applied()
 	return last.Reaches(raftlog.Position{Index: state.Index, Term: state.Term})
 }
@@ -146,15 +155,15 @@ func (r *Roster) hasRecord(id string) bool {
 	return err == nil && record.Disk != ""
 }
 
-// Lists reports whether the log gives an id to this disk. A founding member of a cluster that a release
-// up to 0.11.0 has formed may have no disk yet, and then any will do.
+// Lists reports whether the log gives a node id to this disk id. If the log has no disk id for the node yet,
+// any disk id matches. That happens for the founders of a cluster that a release up to 0.11.0 formed.
 func (r *Roster) Lists(id, disk string) bool {
 	record, err := r.Record(id)
 	return err == nil && (record.Disk == "" || record.Disk == disk)
 }
 
-// Changed returns the last entry with a change for a client, in the log and in the state. In
-// doubt, the former is a later entry and the latter an earlier one.
+// Changed returns the last entry with a change for a client, in the log and in the state. In doubt, stored is
+// too late and applied too early.
 func (r *Roster) Changed() (stored, applied raftlog.Position) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -6,14 +6,19 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// A recovery forks the log. If the nodes that it has left behind run again, that is a split brain:
-// the cluster has two sides, and one must yield to the other.
+// A recovery forks the log. If the nodes that the recovery left behind run again, the cluster has two sides:
+// a split brain. One side must yield, which means that its nodes stop for good. Normally the side that has
+// written less since the fork yields.
 //
-// Each node decides alone, from two hellos, while both sides go on writing. One side still keeps
-// its majority, because a node compares all that it has stored with only what the peer has
-// applied. Suppose that both sides had lost their majorities. Each side's last committed change
-// is stored on a majority, and so on a node that has yielded to a committed change of the other
-// side. Then each side would have written more than the other.
+// Each node decides alone, from two hellos, while both sides go on writing. A node compares the changes that
+// it has stored, committed or not, with only the changes that the peer has applied. For example, n1 has
+// stored 10 entries since the fork. It loses to a peer that has applied 12, but not to a peer that has stored
+// 12 and applied 8.
+//
+// This is why one side always keeps its majority. Suppose that a majority of side A yielded. A's last
+// committed change is stored on a majority too, so one of the nodes that yielded had that change. Side B
+// therefore committed more than A. If a majority of B also yielded, A committed more than B, which is a
+// contradiction. (A tie always goes to the same side.)
 
 // splitBrainRules decide whether this node's side loses.
 var splitBrainRules = table[sides, bool]{
@@ -55,11 +60,12 @@ func loses(self, peer Hello, peerChange raftlog.Position) bool {
 	})
 }
 
-// mustYield reports whether a node must stop now for a member that is on another side.
+// mustYield reports whether this node must stop now because of a member on the other side.
 //
-// An earlier side wins only while it has a leader, because every recovery expects single lost
-// nodes with newer entries than the survivor's. So does an old build, which would otherwise stop
-// for this node at the same time.
+// The peer's side must win by splitBrainRules. If the peer has the earlier lineage, it must also have a
+// leader. Otherwise a single node that was left behind with a few more entries than the survivor, which is
+// normal, would stop the recovered cluster. A peer with Hello.HasOlderRule always needs a leader, or the two
+// nodes could stop for each other at the same time.
 func mustYield(self, peer Hello) bool {
 	winsWithoutLeader := peer.Lineage.after(self.Lineage) && !peer.HasOlderRule
 	return loses(self, peer, peer.Applied) && (peer.Serves || winsWithoutLeader)
@@ -72,7 +78,7 @@ func written(fork, change raftlog.Position) uint64 {
 	case change.Index > fork.Index:
 		return change.Index - fork.Index
 	case change.Term > fork.Term:
-		// The side has replaced entries that the survivor has kept.
+		// This side overwrote entries that the recovery's survivor kept.
 		return 1
 	}
 	return 0
