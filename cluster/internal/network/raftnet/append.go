@@ -11,14 +11,13 @@ import (
 
 var errDeposed = errors.New("this node no longer leads in the term of the entries")
 
-// AppendEntries sends a heartbeat, or the entries that the peer's pipeline has not sent yet.
-// When it returns, args contains the entries that the answer is about, which may be fewer or
-// more than raft has put there.
+// AppendEntries sends a heartbeat, or the entries that the peer's pipeline has not sent yet. On return,
+// args.Entries holds the entries that the response covers, which may be fewer or more than raft passed in.
 //
-// It only sends entries if this node still leads in the term of the request. Raft reads the
-// entries from the log after their predecessor, and may do so long after this node was deposed.
-// Then a later leader may have replaced them, and the peer would accept the new entries as
-// successors of the old predecessor. While this node leads, its log only grows.
+// AppendEntries sends entries only if this node still leads in the request's term. Raft reads the previous
+// entry and the new entries in separate steps, possibly long after this node was deposed. For example, raft
+// reads entry 10, a new leader overwrites entries 10 and 11, and raft reads the new entry 11. The peer would
+// store the new 11 after the old 10. A node that still leads is safe, because its log only grows.
 func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if IsHeartbeat(args) {
 		return t.heartbeat(id, target, args, resp)
@@ -85,15 +84,15 @@ type attempt struct {
 	holds   func(index uint64) // see Hooks.Follower; may be nil
 }
 
-// beginAppend is called just before any append is written to a connection. If it succeeds,
-// endAppend must follow.
+// beginAppend must be called just before an append is written to a connection. If it succeeds, the caller
+// must call endAppend.
 //
-// It limits the commit index to the last entry sent. Raft's followers commit up to the leader's
-// commit index or the end of their own log, instead of the last entry that they have compared
-// (Raft, figure 2). Raft also chooses the entries before replication backs off, but reads the
-// commit index afterwards, so that it may be seconds newer than the entries. In this situation,
-// a deposed leader that came back applied an entry of its own that was never committed
-// (TestRaftFollowerCommitsOnlyWhatItWasSent).
+// beginAppend caps the commit index at the last entry sent. In the raft paper (figure 2), a follower commits
+// only entries that it has compared with the leader's. A follower of hashicorp/raft commits up to the end of
+// its own log instead. For example, an append carries entries up to 10 and the commit index 12. A deposed
+// leader that still has its own uncommitted entry 11 would apply that entry
+// (TestRaftFollowerCommitsOnlyWhatItWasSent). Such appends occur because raft chooses the entries before it
+// backs off, and reads the commit index seconds later.
 func (t *Transport) beginAppend(id raft.ServerID, args *raft.AppendEntriesRequest) (*attempt, error) {
 	if t.isMuted(args.Term) {
 		return nil, errDeposed

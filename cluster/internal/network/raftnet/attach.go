@@ -65,8 +65,8 @@ func (n node) leads(term uint64) bool {
 // servers returns the members in the latest configuration.
 func (n node) servers() []raft.Server { return n.raft.GetConfiguration().Configuration().Servers }
 
-// commitOfTerm returns the commit index if this node leads in the term, and 0 otherwise. It checks
-// that after it has read the index, which could be that of a later leader.
+// commitOfTerm returns the commit index if this node leads in the term, and 0 otherwise. It reads the index
+// first and checks the term second, so the index cannot come from a later leader.
 func (n node) commitOfTerm(term uint64) uint64 {
 	if index := n.raft.CommitIndex(); n.leads(term) {
 		return index
@@ -84,8 +84,8 @@ func (n node) entry(index uint64) *raft.Log {
 	return &e
 }
 
-// committedUpTo returns how far this node knows its own log to be committed. Raft forgets that at a restart,
-// but the state does not. A state from another node only counts if the log has its last entry.
+// committedUpTo returns the index up to which this node knows its log to be committed. Raft forgets that
+// index at a restart, so the state's position counts too, provided that the log has the same entry there.
 func (n node) committedUpTo(state raftlog.Position) uint64 {
 	known := n.raft.AppliedIndex()
 	if last := n.entry(state.Index); last != nil && last.Term == state.Term {
@@ -176,7 +176,6 @@ func (t *Transport) storing(entries []*raft.Log) {
 // Wait returns when all calls in the background have ended, after Close.
 func (t *Transport) Wait() { t.calls.Wait() }
 
-// Mute stops all appends and heartbeats of the term. The followers then elect a leader, and
-// raft steps down when its lease expires. Mute reports whether it is the first call for the
-// term.
+// Mute stops all appends and heartbeats of the term. The followers then elect a new leader, and raft on this
+// node steps down when its leader lease expires. Mute returns false if the term was already muted.
 func (t *Transport) Mute(term uint64) bool { return t.muted.Swap(term) != term }

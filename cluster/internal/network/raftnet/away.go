@@ -11,11 +11,12 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
-// unreachablePeers makes raft send entries to an unreachable peer as soon as the peer is back.
-// After each failed append, raft doubles its backoff, up to 10 s (replicateTo in
-// replication.go). Meanwhile the peer gets heartbeats but no entries. It serves old links, and
-// if another node stops, no write can be committed. So an append to an unreachable peer waits
-// instead of failing: until one of the heartbeats, which raft always sends, has arrived.
+// unreachablePeers lets a peer that was unreachable get entries as soon as it is back.
+//
+// After each failed append, raft doubles its backoff, up to 10 s (replicateTo in replication.go). So a peer
+// that restarts could get heartbeats but no entries for 10 s. The peer would serve outdated links, and if
+// another node stopped, no write could commit. To avoid the backoff, an append to an unreachable peer blocks
+// instead of failing. It continues as soon as the peer answers a heartbeat, which raft keeps sending.
 type unreachablePeers struct {
 	// wanted reports whether this node still leads in the term and the peer is a member. nil: no
 	// append waits.

@@ -15,9 +15,9 @@ import (
 // voteAttempts is how often a candidate waits for a voter for Timeout.
 const voteAttempts = 3
 
-// Stable returns the stable store for raft to use. While raft stores a term or a vote, the
-// transport answers heartbeats for it. Otherwise a slow voter would cost the winner its
-// majority.
+// Stable wraps the store in which raft keeps its term and vote. While raft writes to that store, the
+// transport answers heartbeats in raft's place. Otherwise a newly elected leader would hear nothing from a
+// voter with a slow disk, and could lose its majority.
 func (t *Transport) Stable(stable raft.StableStore) raft.StableStore {
 	return watchedStable{stable, t}
 }
@@ -41,13 +41,16 @@ func (s watchedStable) SetUint64(key []byte, value uint64) error {
 	return s.StableStore.SetUint64(key, value)
 }
 
-// nameCandidacy makes a request name its candidate exactly. Raft stores a vote by the field Addr, and
-// repeats it to every request of that term with the same value, without a look at its log. But
-// another member can get the address, and another disk the id. No two disks campaign under one id
-// with the same log, because the log says which of them has the id (joiners.go).
+// nameCandidacy adds the candidate's id and the end of its log to the Addr of a vote request.
 //
-// A node's vote for itself, and those that older releases have stored, are plain addresses. They equal
-// no such name, so they are never repeated.
+// Raft stores a vote as the candidate's Addr. It then grants every request with the same term and Addr,
+// without comparing logs. For example, n3 votes for n1, n1 crashes, and n2 restarts at the address of n1. n3
+// would vote for n2 in the same term. The id alone is not enough either, because a new data directory can
+// reuse an id. But two directories never campaign with the same id and the same log, because the log says
+// which directory has the id (joiners.go).
+//
+// A node's vote for itself is stored as a plain address, and so are the votes of older releases. A plain
+// address never equals the extended Addr, so raft never grants those votes again.
 func nameCandidacy(r *raft.RequestVoteRequest) {
 	candidacy := fmt.Sprintf("%s/%d/%d", r.ID, r.LastLogIndex, r.LastLogTerm)
 	r.Addr = []byte(mux.At(candidacy, string(r.Addr)))

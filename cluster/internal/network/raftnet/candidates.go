@@ -6,12 +6,14 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// Raft rejects a candidate that is not a voter in its own configuration (requestVote in
-// raft.go). But this configuration may be outdated. Suppose that a node was made a voter with
-// the votes of others, and then the power failed. That node has the longer log, so it cannot
-// vote for this one, and raft would not let this one vote for it: there would never be a
-// leader. A candidate with a longer log has the newer configuration, so this node may vote for
-// it (Raft dissertation, 4.1). Raft still compares the logs.
+// A raft node refuses to vote for a candidate that is not a voter in the node's own member list (requestVote
+// in raft.go). But that list may be outdated. For example, the leader n1 promotes n3 to voter, and dies
+// before n2 gets that entry. n2 refuses n3 as a non-voter, and n3 refuses n2 because n2's log is shorter. No
+// leader is ever elected.
+//
+// A candidate with a longer log has the newer member list, so a node may vote for it (Raft dissertation,
+// 4.1). The transport therefore shows such a candidate to raft under the id of a known voter. Raft still
+// compares the logs.
 
 // votersID returns the id by which raft should judge a candidate: that of a voter if the
 // candidate is not a voter in this node's log but has a longer log; otherwise its own.

@@ -7,19 +7,21 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Followers derive the age of their state from the commit index in appends. So the leader sends
-// its latest commit index, and marks the append if more entries may be committed than it says.
-// Followers rely on getting the unmarked appends one after the other, so only one of them is in
-// flight at a time. An append that timed out may still arrive, so the leader then marks all
-// appends until the peer answers.
+// A follower computes the age of its state, which local reads report, from the commit index in appends. So
+// the leader puts its latest commit index into each append. If more entries may be committed than the append
+// says, the leader marks the append as partial.
+//
+// A follower relies on getting the unmarked appends in order, so only one unmarked append per follower is in
+// flight at a time. An append that timed out may still arrive. After a timeout, the leader therefore marks
+// every append until the follower answers again.
 
-// partial is that mark. It takes the place of the leader's address, which raft only reads if the
-// header does not contain it. Older nodes never set it.
+// partial is the value of the field Leader in a partial append. Raft reads that field only if the header
+// lacks the leader's address. Older releases never send this value.
 var partial = []byte{0}
 
 // IsPartial reports whether more entries may be committed than the append says.
 func IsPartial(r *raft.AppendEntriesRequest) bool {
-	//lint:ignore SA1019 raft no longer uses the field, so it is free for the mark
+	//lint:ignore SA1019 raft no longer uses the field, so it is free for partial
 	return bytes.Equal(r.Leader, partial)
 }
 
@@ -54,10 +56,12 @@ func (t *Transport) endClaim(id raft.ServerID, marked bool) {
 	t.unmarked.Delete(id)
 }
 
-// followedSinceUnmarked reports whether a majority has followed this node since the peer
-// received the last unmarked append. If not, a later leader may already have committed entries
-// at that time. The peer itself counts, because it ignores the append if it knows a later term.
-// So with three voters, the leader and the peer are enough.
+// followedSinceUnmarked reports whether a majority has confirmed this leader since the last unmarked append
+// to the peer ended. If not, a newer leader may have committed entries by that time, so the next append must
+// be partial.
+//
+// The peer counts toward the majority, because it ignores the append if it knows a later term. So with three
+// voters, the leader and a voting peer are always enough.
 func (t *Transport) followedSinceUnmarked(id raft.ServerID, args *raft.AppendEntriesRequest) bool {
 	servers := t.servers.Load()
 	last, ok := t.unmarkedAt.Load(id)

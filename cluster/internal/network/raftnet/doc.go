@@ -2,11 +2,17 @@
 // (docs/testing/hazards.md), pipelines entries to followers while the leader writes them, and
 // sends snapshots without slowing down clients.
 //
-// Raft's fast path for heartbeats is off. While nobody writes, a follower gets one message per
-// heartbeat. Large appends are split and small ones extended, entries for an unreachable peer
-// wait until it is back, and the log that the receiver of a snapshot needs next is retained.
-// The transport also knows whether a majority still follows this leader, which linearizable
-// reads rely on. docs/raft.md argues for each of these departures that it keeps raft safe.
+// The transport differs from raft's own in these ways:
+//
+//   - Heartbeats go through raft's main loop, not through its fast path (transport.go).
+//   - An idle follower gets only one message per heartbeat (idle.go).
+//   - Large appends are split, and small ones are extended (parts.go).
+//   - Entries for an unreachable peer wait until the peer is back (away.go).
+//   - The leader retains the log that a follower needs after a snapshot (retention.go).
+//   - The transport tracks whether a majority still follows this leader, for linearizable reads (quorum.go).
+//
+// docs/raft.md explains why the departures keep raft safe. In this package, an append is an AppendEntries
+// request, and a member list is what raft calls a configuration.
 //
 // # Internals of raft
 //
@@ -31,8 +37,8 @@
 //	A candidate computes its majority   A new list must end that election   TestRaftCountsVotesByItsListBeforeThePreVote
 //	once, before the pre-vote.          (forfeit.go).
 //
-//	The bootstrap stores the first      Package identity adds the disks of  TestP1_AClusterIsNotFormedAgainWithAnEmptiedFounder
-//	entry with StoreLog.                the founders to it.                 in test/cluster/membership
+//	The bootstrap stores the first      Package identity adds the disk ids  TestP1_AClusterIsNotFormedAgainWithAnEmptiedFounder
+//	entry with StoreLog.                of the founders to it.              in test/cluster/membership
 //
 //	A vote is three writes, with known  Package raftlog combines them, so   TestRaftStoresAVoteInThreeSteps
 //	keys and in a known order.          that no crash splits a vote.

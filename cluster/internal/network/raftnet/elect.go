@@ -10,12 +10,12 @@ import (
 // anonymous is the header of the requests that the transport makes up itself.
 var anonymous = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
 
-// answerWhileWriting answers a heartbeat in raft's place while its main loop writes to the
-// disk or installs a snapshot, and reports whether it did. Otherwise slow disks on the followers
-// would depose the leader, and no successor could do better.
+// answerWhileWriting answers a heartbeat in raft's place while raft's main loop writes to the disk or
+// installs a snapshot. It reports whether it answered. Without these answers, slow disks on the followers
+// would depose a healthy leader, and each new leader in turn.
 //
-// Unlike raft's fast path, it changes nothing. The answer only says that this node knows of no
-// later term, and raft publishes a term before it votes in it.
+// Unlike raft's fast path for heartbeats, answerWhileWriting changes no state. The answer only says that this
+// node knows no later term. That is safe, because raft updates CurrentTerm before it votes in a new term.
 func (t *Transport) answerWhileWriting(rpc raft.RPC) bool {
 	request, ok := rpc.Command.(*raft.AppendEntriesRequest)
 	r := t.raft.Load()
@@ -45,9 +45,9 @@ func (t *Transport) Silence() time.Duration {
 	return silence
 }
 
-// Connect makes sure, in the background, that a connection to the voter is open. A new one
-// would add two or three round trips to an election. It sends a pre-vote for term 0, which
-// changes nothing.
+// Connect opens a connection to a voter in the background, unless one is open. Dialing during an election
+// would add two or three round trips. To make raft's transport dial, Connect sends a pre-vote for term 0,
+// which has no effect on the voter.
 func (t *Transport) Connect(to raft.Server) {
 	t.calls.Go(func() {
 		_ = skipStale(func() error { // if it fails, the election dials
@@ -82,17 +82,18 @@ func (t *Transport) MayCampaign() bool {
 	return believed <= end.Index && t.supports(end.Index, end.Term)
 }
 
-// ElectNow makes raft start an election immediately, like a leader that transfers its
-// leadership. It returns false if this node may not be elected, the term is over, or raft did
-// not take the request before ctx ended.
+// ElectNow makes raft start an election immediately, as if the leader had transferred leadership to this
+// node. It returns false if this node may not campaign, if term is no longer the current term, or if ctx ends
+// before raft accepts the request.
 func (t *Transport) ElectNow(ctx context.Context, term uint64) bool {
 	if r := t.raft.Load(); r != nil {
 		if !t.MayCampaign() {
 			return false
 		}
 
-		// Raft may be storing another candidate's term, and this node would depose the winner.
-		// Raft ignores a heartbeat of term 0, but takes it only after that write.
+		// Raft may be storing another candidate's term right now, and a new election would depose that
+		// winner. So wait for the write: raft ignores a heartbeat of term 0, but accepts it only after the
+		// write.
 		if !t.inject(ctx, &raft.AppendEntriesRequest{RPCHeader: anonymous}) || r.CurrentTerm() != term {
 			return false
 		}

@@ -6,15 +6,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Raft takes its own snapshots on one goroutine and installs received ones on another, and
-// treats the one that ends last as the newest (setLastSnapshot). If that is the older one, the
-// node forgets where its log continues. It then rejects the entries that follow, and every
-// snapshot between the two. So a node never takes and installs a snapshot at the same time.
+// Raft takes its own snapshots on one goroutine, and installs received snapshots on another. It treats
+// whichever finishes last as the newest (setLastSnapshot). For example, a node begins a snapshot at index
+// 100, installs the leader's snapshot at index 900, and then finishes its own. Raft now believes that its
+// snapshot ends at 100. It rejects entry 901, and every snapshot between the two indexes. So the transport
+// never lets a node take and install a snapshot at the same time.
 
 var errInstalling = errors.New("a snapshot from another node is being installed")
 
-// FSM returns the machine for raft to use. Its snapshots never overlap with the installation of
-// a received one.
+// FSM returns the state machine for raft to use. Its snapshots never overlap with the installation of a
+// received one.
 func (t *Transport) FSM(machine raft.BatchingFSM) raft.BatchingFSM {
 	return exclusiveFSM{trackedFSM{machine, t}, t.snapshotting}
 }

@@ -6,19 +6,23 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Raft computes how many votes it needs when it becomes a candidate, before the pre-vote (runCandidate in
-// raft.go). It asks for the votes later, by the member list that it has then. In between, a candidate can
-// get another list from the leader of its term: in a snapshot, or in an append after a late TimeoutNow. For
-// example, it needs two votes of three, stores a list of five voters, and wins with two of five.
+// Raft computes how many votes it needs when a node becomes a candidate, before the pre-vote (runCandidate in
+// raft.go). It asks for the votes later, using the member list that it has by then. In between, the leader
+// can send the candidate another list: in a snapshot, or in an append after a late TimeoutNow. For example, a
+// candidate needs two votes of three, stores a list of five voters, and wins with two of five.
 //
 // So a candidate whose member list changes forfeits its next election: it asks for no votes in that term.
 //
-// That would not stop a candidate that needs one vote, its own. But then its list had one voter. If that is the
-// candidate, no other node can lead and send it a list. If it is another node, the candidate is no voter.
-// Raft obeys a TimeoutNow even then, so the transport asks for nothing, and the pre-vote never succeeds.
+// A forfeit cannot stop a candidate that needs only its own vote, because its list had a single voter. But
+// both such cases are safe:
 //
-// The forfeit stays if the node becomes a follower again. If that node then campaigns first in the next
-// term, the cluster needs a second election. That takes a candidate that stores a member list, which is rare.
+//   - The candidate is that voter. Then no other node can lead and send it a new list.
+//   - Another node is that voter. Raft obeys a TimeoutNow even on a non-voter, but the transport sends no
+//     requests for a non-voter, so the pre-vote never succeeds.
+//
+// The forfeit remains if the node becomes a follower again. If the node is then the first to campaign in the
+// next term, the cluster needs a second election. That is rare, because candidates rarely store a member
+// list.
 
 // forfeitIfCandidate must be called when the member list changes. Raft's main loop waits for the call, so
 // the role and the term are settled.

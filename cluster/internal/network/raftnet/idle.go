@@ -8,17 +8,17 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Raft sends each follower an empty append after every CommitTimeout, even if the follower already
-// knows the commit index. The timeout must be short, because followers apply the last write only
-// then. So an idle cluster would exchange hundreds of messages per second.
+// Raft sends each follower an empty append after every CommitTimeout, even if the follower already knows the
+// commit index. CommitTimeout must be short, because that append tells followers to apply the last write. So
+// an idle cluster would exchange hundreds of messages per second.
 //
-// Instead, the transport parks raft's call once the follower has acknowledged that the whole log is
-// committed. Until there are new entries, the parked append is sent in place of each heartbeat. It
-// tells the follower that its state is still current, which a heartbeat does not.
+// To avoid that traffic, the transport parks (blocks) raft's call once the follower knows that the whole log
+// is committed. Until new entries arrive, the transport sends a copy of the parked append in place of each
+// heartbeat. Unlike a heartbeat, the append tells the follower that its state is still current.
 //
-// The leader's heartbeats may be too rare for a follower with a shorter heartbeat timeout. So
-// followers state their timeout, and calls are only parked for those that wait at least as long
-// as the leader.
+// A follower with a shorter heartbeat timeout than the leader's may need messages more often than the leader
+// sends heartbeats. So each follower reports its timeout, and the leader parks a call only if that timeout is
+// at least as long as its own.
 
 // parkLimit bounds the time between two appends to a peer, however long the heartbeat timeout is.
 const parkLimit = 2 * time.Second
@@ -60,8 +60,8 @@ func (t *Transport) stateTimeout(rpc *raft.RPC) {
 	}()
 }
 
-// heartbeatsSuffice reports whether the peer that answered has at least this node's heartbeat
-// timeout. Older nodes do not state theirs.
+// heartbeatsSuffice reports whether the peer that answered has at least this node's heartbeat timeout. Older
+// releases do not report their timeout.
 func (i *idlePeers) heartbeatsSuffice(resp *raft.AppendEntriesResponse) bool {
 	timeout, err := time.ParseDuration(string(resp.Addr))
 	return err == nil && int64(timeout) >= i.timeout.Load()
@@ -129,7 +129,7 @@ func (t *Transport) appendEmpty(id raft.ServerID, target raft.ServerAddress, arg
 	t.accepted(id, args)
 
 	if !t.idle.heartbeatsSuffice(resp) {
-		if IsPartial(args) { // the mark stays until other voters answer, and their heartbeats are too rare for this peer
+		if IsPartial(args) { // appends stay partial until other voters answer, and their heartbeats are too rare for this peer
 			t.idle.interrupt()
 		}
 		return nil

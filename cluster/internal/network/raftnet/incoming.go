@@ -48,7 +48,7 @@ func (t *Transport) IncomingFailure() error {
 	return nil
 }
 
-// Installs reports whether raft's main loop waits for the machine to restore a snapshot.
+// Installs reports whether raft's main loop waits for the state machine to restore a snapshot.
 func (t *Transport) Installs() bool { return t.Incoming().Phase == Installing }
 
 // noteProgress records what a heartbeat says about a transfer to this node.

@@ -9,10 +9,13 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// Raft believes the latest member list that it has, and knows members only by id. So while a
-// node that reuses an id catches up, old lists give it the vote of an earlier member. The
-// transport withholds its votes and its requests for votes. But an only voter needs neither, so
-// raft is shown such a list without that vote.
+// Raft uses the latest member list in its log, and knows members only by id. A new node that reuses an id
+// replays old lists while it catches up, and those lists give it the vote of the earlier member. So the
+// transport keeps such a node from voting and from asking for votes.
+//
+// That is not enough if an old list has the id as its only voter, because an only voter elects itself without
+// any message. For example, n1 founded the cluster alone, and a new n1 has received only the first entry. In
+// that case the transport shows raft the list with no voter at all.
 
 // Electorate says who may take part in elections.
 type Electorate struct {
@@ -30,9 +33,9 @@ func (t *Transport) supports(lastIndex, lastTerm uint64) bool {
 	return e == nil || e.Supports(raftlog.Position{Index: lastIndex, Term: lastTerm})
 }
 
-// withoutSoleVote returns an encoded member list without any voter if this node is its only
-// one, and otherwise the same list. If it comes from another leader, such a list is always an
-// old one.
+// withoutSoleVote returns an encoded member list unchanged, unless this node is the list's only voter. Then
+// it returns the list with this node as a non-voter. A list from another leader in which this node is the
+// only voter is always outdated.
 func (t *Transport) withoutSoleVote(list []byte) []byte {
 	e := t.electorate.Load()
 	if e == nil {
@@ -70,8 +73,8 @@ func (l *joinerLog) GetLog(index uint64, entry *raft.Log) error {
 	return err
 }
 
-// StoreLogs stores copies of member lists, and changes raft's own. A follower adopts those
-// afterwards (appendEntries in raft.go), while a leader never reads them again.
+// StoreLogs stores member lists unchanged, but applies withoutSoleVote to the entries that raft holds. A
+// follower adopts those entries afterwards (appendEntries in raft.go). A leader never reads them again.
 func (l *joinerLog) StoreLogs(entries []*raft.Log) error {
 	stored := entries
 	for i, entry := range entries {

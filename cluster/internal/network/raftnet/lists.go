@@ -10,10 +10,13 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/pb"
 )
 
-// Raft does not tell when it adopts a member list, or from which entry. So the transport watches the
-// lists that raft stores. A change ends a candidacy (forfeit.go), and has the connections checked again
-// (mux.Mux.Rebind). The leader also compares the nodes' lists, which the hash of the state does not cover
-// (membership.Manager.CompareLists).
+// Raft does not report when it adopts a member list, or from which log entry. So the transport watches the
+// lists that raft stores, for three purposes:
+//
+//   - A candidate whose list changes must give up its election (forfeit.go).
+//   - After a change, the open connections must be checked again (mux.Mux.Rebind).
+//   - The leader compares the lists of all nodes (membership.Manager.CompareLists), because the hash of the
+//     state does not cover them.
 
 // storedLists has the indexes of the latest member lists in the snapshot and the log, oldest first.
 type storedLists struct {
@@ -30,7 +33,7 @@ func (s *storedLists) reset(index uint64) {
 	s.indexes = []uint64{index}
 }
 
-// add notes consecutive entries, which replace all from the first one on.
+// add records consecutive entries, which replace all from the first one on.
 func (s *storedLists) add(entries ...*raft.Log) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -80,7 +83,7 @@ func (t *Transport) listChanged() {
 	}
 }
 
-// listWatchingLog notes each member list after it is stored, and before raft adopts it.
+// listWatchingLog records each member list after it is stored, and before raft adopts it.
 type listWatchingLog struct {
 	raft.LogStore
 	transport *Transport
@@ -111,7 +114,7 @@ func (l listWatchingLog) stored(entries []*raft.Log, err error) error {
 	return err
 }
 
-// GetLog notes the lists that raft reads at its start. It reads those after its snapshot last, in order.
+// GetLog records the lists that raft reads at its start. It reads those after its snapshot last, in order.
 func (l listWatchingLog) GetLog(index uint64, entry *raft.Log) error {
 	err := l.LogStore.GetLog(index, entry)
 	isStarting := l.transport.raft.Load() == nil

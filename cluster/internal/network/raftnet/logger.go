@@ -12,9 +12,9 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
-// quietLogger logs less than raft. Raft logs each step of its protocol and, while a node is away,
-// the same error several times per second. quietLogger logs raft's errors as warnings, each at
-// most once per minute. It logs expected errors and everything else for debugging.
+// quietLogger reduces raft's logging. Raft logs each step of its protocol, and repeats the same error several
+// times per second while a node is down. quietLogger logs an unexpected error as a warning, at most once per
+// minute for each message. Everything else goes to the debug level.
 type quietLogger struct {
 	hclog.Logger
 	said    *pace.Messages

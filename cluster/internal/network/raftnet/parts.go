@@ -6,21 +6,22 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Raft sends up to 64 entries in one request, regardless of their size, and the request must
-// arrive within Timeout. Otherwise raft sends all of them again. Over a slow link, a node
-// that was away during an import would never catch up. So a large request is sent in parts,
-// each with its own timeout, and raft is told which entries have arrived.
+// Raft sends up to 64 entries in one request, regardless of their size. If the request does not arrive within
+// Timeout, raft sends all 64 again. So over a slow link, a node that missed a large import would never catch
+// up. The transport therefore splits a large request into parts, each with its own timeout, and tells raft
+// which entries arrived.
 const (
 	partBytes = 2 << 20         // bytes of entries per part; a single entry may be larger
 	partsTime = 1 * time.Second // no part starts later, so that raft learns about the earlier ones
 )
 
-// raftBatch is the most entries that raft puts into an append. That is too few for a distant peer:
-// at 150 ms, it would get 430 a second. Raft's own limit cannot be raised, because it would then
-// read as many large entries at once.
+// raftBatch is the most entries that raft puts into an append. That is too few for a distant peer: with a
+// round trip of 150 ms, the peer would get 430 entries per second. Raising raft's limit is no solution,
+// because raft would then also read that many large entries into memory at once.
 //
-// So a pipeline starts with raftBatch entries per append, and allows twice as many as the peer has
-// accepted within partsTime. Appends soon fill a part, except on a link that is too narrow for one.
+// So the transport extends appends itself. A pipeline starts with a limit of raftBatch entries. When the peer
+// accepts an append within partsTime, the limit rises to twice the entries of that append: 64, 128, 256 and
+// so on. Appends soon reach partBytes, unless the link is too slow for that.
 const raftBatch = 64
 
 // entryOverhead stands for what an entry costs besides its data, in memory and in the time to

@@ -12,19 +12,19 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// Raft sends an entry only after the leader has written it, and after the follower has answered
-// the previous append. So a commit would wait for two disks in a row, and for somebody else's
-// round trip. A pipeline sends new entries at once (Raft dissertation, 10.2.1 and 10.2.2).
+// Raft sends an entry only after the leader has written it, and after the follower has answered the previous
+// append. So a commit would wait for two disk writes in a row, and for the round trip of an earlier append. A
+// pipeline sends new entries at once instead (Raft dissertation, 10.2.1 and 10.2.2).
 //
-// Raft's bookkeeping does not change. It asks to send the entries later, and then gets the
-// follower's answer without another round trip. So an entry counts for the leader only once it
-// is in its log, and for a follower only when raft asks.
+// Raft does not know about the pipeline. When raft later asks to send the same entries, the transport returns
+// the follower's answer without another round trip. So raft counts its majority as usual: the leader counts
+// once it has written the entry, and a follower counts once raft has asked for its answer.
 //
-// This is safe, because a pipeline only sends early what raft will send anyway: entries that
-// this node created as the leader of their term, after their predecessor. If the leader then
-// fails to write an entry, or crashes, no other entry has the same index and term: raft steps
-// down after a failed write, and no node leads twice in a term. A follower that accepts an
-// append has the leader's log up to its end, whatever became of earlier appends.
+// Sending early is safe, because a pipeline sends only what raft would send anyway: entries that this node
+// created as the leader of their term, in order. Suppose that the leader sends entry 10 of term 3, and then
+// crashes or fails to write it. No different entry 10 of term 3 can ever exist, because raft steps down after
+// a failed write, and no node leads twice in one term. Lost appends do no harm either: a follower that
+// accepts an append has the leader's log up to the end of that append.
 
 // tailBytes bounds the newest entries that are kept for pipelines. A peer that lags more is served
 // from the log; see extend.
@@ -138,9 +138,9 @@ func (ps *pipelines) batchAfter(id raft.ServerID, term, index uint64) int {
 	return p.batch
 }
 
-// windows returns how many appends with entries, and how many without, may be in flight. The
-// peer syncs its log for each of the former, so more than it can write in a round trip would
-// only queue up.
+// windows returns how many appends may be in flight to the peer: loaded counts appends with entries, and
+// empty counts appends without. The peer syncs its log once per loaded append. So loaded depends on how many
+// syncs fit into a round trip; more appends would only queue up at the peer.
 func (ps *pipelines) windows(p *pipeline) (loaded, empty int) {
 	roundTrip := ps.t.RoundTrips.To(p.id)
 	loaded, empty = 1, 1

@@ -10,12 +10,13 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// AppendEntriesPipeline keeps raft from pipelining by itself. It would bypass the guards of
-// AppendEntries, and a follower that rejects one append could be cut off forever:
-// pipelineDecode returns, decodeResponses waits for somebody to take the next answer, and
-// pipelineSend waits for decodeResponses (raft#612, raft#614, pyroscope#5518;
-// TestRaftFollowerDiskFails). Our pipelines use the same kind of connection, but read it until
-// they close it.
+// AppendEntriesPipeline always fails, which turns off raft's own pipelining. Raft's pipeline would bypass the
+// checks in AppendEntries. It can also deadlock when a follower rejects an append: pipelineDecode returns,
+// decodeResponses waits for somebody to take the next answer, and pipelineSend waits for decodeResponses. The
+// follower then never gets entries again (raft#612, raft#614, pyroscope#5518; TestRaftFollowerDiskFails).
+//
+// The pipelines of this package use the same kind of connection, but keep reading answers until they close
+// it.
 func (t *Transport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
 	return nil, raft.ErrPipelineReplicationNotSupported
 }

@@ -54,8 +54,8 @@ func (p Progress) String() string {
 	return fmt.Sprintf("step %d of %d, %s", p.Phase, CatchingUp, text)
 }
 
-// progressPrefix begins the progress in a heartbeat. Only the leader knows of the first and the last
-// phase, so it tells the receiver. It uses the same free field as partial, which older nodes ignore.
+// progressPrefix begins the progress in a heartbeat. Only the leader knows of the first and the last phase,
+// so it tells the receiver. The progress uses the same free field as partial, which older releases ignore.
 const progressPrefix = 1
 
 // withProgress returns a copy of a heartbeat that carries p.

@@ -8,9 +8,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// readQuorum tracks the latest read round that each peer has acknowledged. Rounds are ordered by a
-// counter, not by a clock. So an answer only confirms rounds that began before its append was
-// sent, no matter how long it took or how long this process was paused.
+// readQuorum tracks the latest read round that each peer has confirmed. A read round is the leader's check,
+// before a linearizable read, that a majority still follows it.
+//
+// Rounds are numbered by a counter, not timed by a clock. An append that is sent after round 7 began, and
+// before round 8, confirms only the rounds up to 7. That holds however late the answer arrives, and however
+// long this process was paused.
 type readQuorum struct {
 	rounds atomic.Uint64 // number of rounds so far
 

@@ -18,10 +18,10 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/snapshots"
 )
 
-// Raft reads a snapshot from another node on its main loop, to the end even if it rejects it.
-// Meanwhile the node neither votes nor hears from a leader, for minutes or as long as the
-// sender is paused. So the transport receives the snapshot without blocking raft, and passes it
-// on once it is complete in a file.
+// Raft reads an incoming snapshot on its main loop, and reads to the end even if it rejects the snapshot.
+// During that time the node can neither vote nor hear from a leader. That can last minutes, or as long as the
+// sender is paused. So the transport first receives the snapshot into a file, without blocking raft, and
+// passes it to raft only when the file is complete.
 
 // receiver receives snapshots from other nodes.
 type receiver struct {
@@ -167,8 +167,8 @@ func (t *Transport) offer(r *receiver, spool *snapshots.Received, request *raft.
 			return answer, errRedundant
 		}
 
-		// At a shutdown, raft answers while the machine may still be restoring. The next start
-		// settles it.
+		// At a shutdown, raft answers while the state machine may still be restoring. The next start settles
+		// it.
 		if answer.Error != nil && !errors.Is(answer.Error, raft.ErrRaftShutdown) {
 			answer.Error = errors.Join(answer.Error, spool.Withdraw())
 		}
@@ -178,9 +178,10 @@ func (t *Transport) offer(r *receiver, spool *snapshots.Received, request *raft.
 	}
 }
 
-// endRequest ends the connection of a request whose stream was not read to the end: otherwise,
-// raft would read the rest as the next request. If stream is no longer raft's own reader,
-// endRequest reads the rest instead.
+// endRequest disposes of a snapshot request whose stream was not read to the end, so that raft does not parse
+// the rest of the stream as the next request. Normally endRequest makes raft's reader report EOF, which
+// closes the connection. If stream is not the kind of reader that raft v1.7.3 uses, endRequest reads and
+// discards the rest instead.
 func endRequest(stream io.Reader) {
 	if limited, ok := stream.(*io.LimitedReader); ok {
 		if all, ok := limited.R.(*bufio.Reader); ok {
@@ -209,12 +210,12 @@ func (l patientLayer) Accept() (net.Conn, error) {
 // rpcInstallSnapshot is the first byte of a request with a snapshot (net_transport.go).
 const rpcInstallSnapshot = 2
 
-// requestConn fails permanently if the other side sends nothing for Timeout in the middle of a
-// request. A request begins with the first read after an answer. In a pipeline it may begin
-// earlier, but snapshots never use one.
+// requestConn is an incoming connection that fails for good if the sender pauses for Timeout in the middle of
+// a request. Between requests there is no limit. requestConn assumes that a request begins with the first
+// read after an answer. A pipelined request may begin earlier, but snapshots are never pipelined.
 //
-// A snapshot may pause for stallTimeout, because its sender reads it from a busy disk, and may have
-// to skip millions of deleted rows.
+// A snapshot may pause for the longer stallTimeout, because the sender reads the snapshot from a busy disk,
+// and may have to skip millions of deleted rows.
 type requestConn struct {
 	net.Conn
 	limit  time.Duration // for a pause in the current request

@@ -7,12 +7,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Raft adopts the member list of every snapshot that it installs, and never reads the later lists in
-// its log again. So a node installs no snapshot whose last entry it has. It answers as if it had,
-// because the leader learns the same from either: the node has the log up to that entry.
+// Raft adopts the member list of every snapshot that it installs, even if its log has a later list. For
+// example, a snapshot with three voters is delayed, and meanwhile the follower stores a list with five.
+// Installing the snapshot would take the follower back to three voters.
 //
-// The leader's question (askForSnapshot) cannot ensure this. A snapshot or an append may arrive long
-// after it, and releases up to 0.11.0 do not always ask.
+// So a node does not install a snapshot if it already has the snapshot's last entry. It still reports
+// success, which tells the leader the truth: the node has the log up to that entry.
+//
+// The leader asks before it sends a snapshot (askForSnapshot), but the receiver must check too. A snapshot or
+// an append may arrive long after the question, and releases up to 0.11.0 do not always ask.
 
 var errRedundant = errors.New("this node has the last entry of the snapshot")
 

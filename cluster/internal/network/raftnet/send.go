@@ -71,9 +71,9 @@ func (s *sender) find(to raft.ServerID) (*transfer, Progress) {
 	return tr, progress
 }
 
-// SendSnapshots sets the rate of snapshots in bytes per second, and the logger for their progress.
-// room returns an error if the disk has less free space than that; see retention. Call it before
-// raft starts.
+// SendSnapshots configures how this node sends snapshots: the rate limit, and the logger for their progress.
+// room(n) must return an error if the disk has fewer than n bytes free, which limits the retained log
+// (retention.go). Call SendSnapshots before raft starts.
 func (t *Transport) SendSnapshots(bytesPerSecond int64, room func(bytes int64) error, log hclog.Logger) {
 	t.sender.pace.SetLimit(rate.Limit(bytesPerSecond))
 	t.sender.log = log
@@ -106,12 +106,15 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	return nil
 }
 
-// askForSnapshot sets resp.Success if the peer does not need the snapshot.
+// askForSnapshot asks the peer, with an empty append, whether it already has the snapshot's last entry. If
+// so, askForSnapshot sets resp.Success, and the snapshot need not be sent.
 //
-// Raft does not know what the pipeline has sent, and goes back by one entry for each append that a
-// full disk refuses. So an empty append first asks whether the peer has the snapshot's last entry,
-// which saves a transfer that the peer would refuse in the end (redundant.go). A refusal also stops
-// the pipeline. And the leader does not prepare a stream for a peer that is down.
+// Raft can choose a snapshot needlessly. It does not know what the pipeline has sent, and it steps back one
+// entry for each append that a peer with a full disk refuses. The peer would refuse such a snapshot, but only
+// after the whole transfer (redundant.go).
+//
+// The question has two more benefits. A negative answer stops the pipeline to the peer. And if the peer is
+// down, the leader finds out before it prepares the stream.
 func (t *Transport) askForSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse) error {
 	if t.commit.Load() == nil { // not attached
 		return nil
@@ -174,9 +177,10 @@ func (t *Transport) sendSnapshot(tr *transfer, id raft.ServerID, target raft.Ser
 	return t.NetworkTransport.InstallSnapshot(id, memberAddress(id, target), args, resp, stream)
 }
 
-// label makes a request say what its stream carries. Raft has filled it from the note of this node's
-// last snapshot, and the state has moved on since. The receiver compares logs and counts votes by what
-// the request says. Raft continues after the new index, because it reads the metadata again.
+// label corrects the index, term and member list in a snapshot request to match the state in the stream. Raft
+// filled them in from the metadata of this node's last snapshot, say index 500. But the stream carries the
+// current state, say index 900. The receiver relies on these fields to compare logs and to count votes. Raft
+// on this node reads the metadata again after the transfer, so it continues with entry 901.
 func (t *Transport) label(args *raft.InstallSnapshotRequest, state snapshots.Unmeasured) error {
 	entry := t.entry.Load()
 	if entry == nil {

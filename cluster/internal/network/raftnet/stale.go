@@ -8,9 +8,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Raft keeps idle connections forever, and only notices that the peer has closed one when a
-// call on it fails. It does not repeat a request for a vote or a transfer. So a restart of the
-// peer, however long ago, would cost an election.
+// Raft pools idle connections forever, and notices that the peer closed one only when a call on it fails.
+// Raft does not retry a vote request or a leadership transfer. So if a peer restarted, even days ago, the
+// next election would fail on the dead connection.
 
 // staleWithin is the longest time in which a call fails on a connection that the peer has closed.
 const staleWithin = time.Second

@@ -8,9 +8,9 @@ import (
 // stallTimeout is how long one read or write of a snapshot may take.
 const stallTimeout = time.Minute
 
-// dialedConn fails if the peer stops reading a snapshot. Raft's only deadline is for the whole
-// snapshot, and can be hours away. Until then raft would send the member no entries, even at a
-// new address.
+// dialedConn is an outgoing connection whose writes fail if the peer stops reading a snapshot for
+// stallTimeout. Raft itself sets one deadline for the whole snapshot, which can be hours away. Until that
+// deadline, raft would send the peer no entries, even if the peer came back at a new address.
 type dialedConn struct {
 	net.Conn
 	distant time.Time // the deadline, if it was more than stallTimeout away when it was set

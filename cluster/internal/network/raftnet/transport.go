@@ -22,18 +22,17 @@ const poolSize = 4
 // Timeout is the time limit of one RPC of raft.
 const Timeout = 5 * time.Second
 
-// Transport is raft's network transport without its fast path for heartbeats.
+// Transport is raft's network transport, with the fast path for heartbeats turned off.
 //
-// NetworkTransport passes heartbeats to a callback on the connection's goroutine, concurrently
-// with raft's main loop. There, a heartbeat of a new leader changes term and state while the
-// main loop may be in the middle of dispatchLogs. The deposed leader then writes an entry with
-// the new term, so that two logs contain different entries at the same index and term
-// (hashicorp/raft#695, open; reproduced with v1.7.3). Without the callback, heartbeats use the
-// Consumer channel like any other RPC, and only the main loop processes them.
+// On the fast path, raft.NetworkTransport handles a heartbeat on the connection's goroutine, concurrently
+// with raft's main loop. A new leader's heartbeat can then change the term while the deposed leader is in the
+// middle of dispatchLogs. The deposed leader writes its entry with the new term, so two logs have different
+// entries with the same index and term (hashicorp/raft#695, open; reproduced with v1.7.3). Transport sends
+// heartbeats through the Consumer channel like any other RPC, so only the main loop handles them.
 //
-// Transport embeds the pointer to keep the optional interfaces that raft looks for (WithPreVote
-// in NewRaft and preElectSelf, WithClose in Shutdown). NetworkTransport does not implement
-// WithPeers, which only tests use.
+// Transport embeds *raft.NetworkTransport to keep the optional interfaces that raft looks for (WithPreVote in
+// NewRaft and preElectSelf, WithClose in Shutdown). NetworkTransport does not implement WithPeers, which only
+// tests use.
 type Transport struct {
 	*raft.NetworkTransport
 	RoundTrips pace.RoundTrips
@@ -116,9 +115,9 @@ func newTransport(layer raft.StreamLayer, logger hclog.Logger, timeout time.Dura
 	return t
 }
 
-// memberAddress returns the address under which the stream layer connects to this member and to
-// no other node. Raft credits each answer to the member that it has dialed, and never checks
-// who answered.
+// memberAddress returns an address that includes the member's id, so that the stream layer connects only if
+// that member answers. Raft itself never checks who answered: it credits each answer to the member that it
+// meant to dial.
 func memberAddress(id raft.ServerID, addr raft.ServerAddress) raft.ServerAddress {
 	return raft.ServerAddress(mux.At(string(id), string(addr)))
 }
@@ -132,9 +131,9 @@ type waitingRequest struct {
 	since time.Time
 }
 
-// receive passes requests to raft until the transport is closed. If raft has not taken a
-// request by the time its sender gives up, receive answers it with an error: raft's main loop
-// may wait for its disk for hours, and each request keeps a connection and its buffer open.
+// receive passes incoming requests to raft until the transport is closed. If raft has not accepted a request
+// within Timeout, the sender has given up, so receive answers the request with an error. Otherwise requests
+// would pile up, each holding a connection and a buffer, while raft's main loop waits for a stuck disk.
 func (t *Transport) receive() {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -242,9 +241,9 @@ func (t *Transport) Close() error {
 // SetHeartbeatHandler ignores the handler; see Transport.
 func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 
-// RequestPreVote asks for no votes while this node should not be elected, because raft has no
-// other way to prevent it. This is safe: a node may always decline to be a candidate, and a
-// pre-vote changes no state.
+// RequestPreVote implements raft.WithPreVote. While this node should not be elected, RequestPreVote sends
+// nothing and reports a denied vote, because raft offers no other way to keep a node from campaigning. That
+// is safe: a node may always decline to be a candidate, and a pre-vote changes no state.
 func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, request *raft.RequestPreVoteRequest, response *raft.RequestPreVoteResponse) error {
 	avoids := t.avoidsLeadership.Load()
 	if avoids != nil && (*avoids)() || !t.MayCampaign() {

@@ -11,24 +11,23 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// When a node installs a snapshot from another node, its log lacks the snapshot's last entry
-// (redundant.go), and may have entries that were never committed: those of a deposed leader. Raft only
-// deletes the oldest of them. The node deletes them all once the machine has the snapshot (Raft,
-// figure 13). Otherwise it could send them as a leader, take a member list from them at its next
-// start, or commit them in a recovery.
+// A node that installs a snapshot may still have uncommitted entries from a deposed leader. Raft deletes only
+// the oldest entries of the log. kgs deletes the whole log once the state machine has restored the snapshot
+// (Raft, figure 13). Otherwise the node could later replicate those entries as a leader, adopt a member list
+// from them at its next start, or commit them in a recovery.
 //
-// But raft still believes in the last entry that it has stored. If that is beyond the snapshot, it
-// would reject everything that follows the snapshot, and receive the snapshot again, forever
-// (raft#697). So the transport tells raft not to compare the previous entry if a leader's entries
-// directly follow the snapshot. This is safe: the end of the snapshot is committed, and all later
-// entries are compared one by one. And raft finds a placeholder for the first deleted one, which
-// differs from every real entry; see emptiedLog.
+// But raft still remembers the last entry that it stored. For example, the log ended at 120, and the snapshot
+// ends at 100. When entry 101 arrives, raft looks for entry 100 in the emptied log and rejects the append.
+// The leader sends the snapshot again, forever (raft#697). Two corrections prevent that:
 //
-// A node's own snapshots need the former too. The entries before their last one are
-// deleted once enough entries follow, even if those are never committed. A new leader that
-// asked for one was told "not found", went back to older entries, and finally sent a snapshot
-// older than the node's own. The same happens if the leader repeats entries whose answers were
-// lost.
+//   - If an append's previous entry lies within the snapshot, Transport.adjust drops the entries that the
+//     snapshot covers, and tells raft not to compare the previous entry. That is safe, because the snapshot
+//     is committed, and raft compares all later entries one by one.
+//   - When raft looks up entry 101, emptiedLog returns a placeholder that conflicts with every real entry.
+//     Raft then replaces the entries that it remembers.
+//
+// The first correction also applies to a node's own snapshots, because a leader can send entries that the
+// follower has already compacted: after an election, or when an answer was lost.
 
 // RestoringFSM calls restored after each restored snapshot.
 type RestoringFSM struct {
@@ -76,12 +75,12 @@ func (l emptiedLog) GetLog(index uint64, entry *raft.Log) error {
 	return nil
 }
 
-// SetSnapshot records the end of the newest snapshot that the machine contains.
+// SetSnapshot records the end of the newest snapshot that the state machine contains.
 func (t *Transport) SetSnapshot(end raftlog.Position) { t.snapshot.Store(&end) }
 
-// beginsWithin reports whether an append follows an entry of the snapshot that ends there. The
-// leader has the same entries up to that end, because they are committed, unless their terms
-// prove otherwise.
+// beginsWithin reports whether an append's previous entry lies within the snapshot that ends at end. The
+// snapshot is committed, so the leader should have the same entries up to end. beginsWithin returns false if
+// a term in the append contradicts that.
 func beginsWithin(r *raft.AppendEntriesRequest, end raftlog.Position) bool {
 	fits := func(index, term uint64) bool { return term == end.Term || index < end.Index && term < end.Term }
 	return r.PrevLogEntry <= end.Index && fits(r.PrevLogEntry, r.PrevLogTerm) &&
@@ -90,9 +89,9 @@ func beginsWithin(r *raft.AppendEntriesRequest, end raftlog.Position) bool {
 		})
 }
 
-// installed returns the end of the newest snapshot if raft knows of it too, and otherwise nil.
-// An installation can fail after the machine has the snapshot. Raft must then receive it again,
-// or it would look for the entries.
+// installed returns the end of the newest snapshot, or nil if there is none or raft has not recorded it. An
+// installation can fail after the state machine restored the snapshot, but before raft recorded it. Raft must
+// then receive the snapshot again, or it would look for the deleted entries in its log.
 func (t *Transport) installed() *raftlog.Position {
 	end, r := t.snapshot.Load(), t.raft.Load()
 	if end != nil && r != nil && r.AppliedIndex() < end.Index {
@@ -101,7 +100,7 @@ func (t *Transport) installed() *raftlog.Position {
 	return end
 }
 
-// InSnapshot reports whether the machine contains a snapshot that includes the log index.
+// InSnapshot reports whether the state machine contains a snapshot that includes the log index.
 func (t *Transport) InSnapshot(index uint64) bool {
 	end := t.snapshot.Load()
 	return end != nil && index <= end.Index
