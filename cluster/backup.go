@@ -43,11 +43,11 @@ type Floors = fsm.Floors
 // FloorCost is what a restore or a recovery costs a key space. Its fields are:
 //
 //	Keyspace   string  the name of the key space
-//	Burned     uint64  the keys of its last length that are given up
-//	Left       uint64  the keys of that length that remain
+//	Burned     uint64  the keys that are given up in its last tier (its longest keys)
+//	Left       uint64  the keys that remain in that tier
 //	Ends       bool    it has keys now, but none afterwards, and cannot grow
 //	GrowsTo    uint32  the key length with which it continues, if that is a new one
-//	GrownLeft  uint64  the keys that are left in that length
+//	GrownLeft  uint64  the keys that are left in the new tier
 type FloorCost = fsm.FloorCost
 
 // BackupHeader describes a backup. Its fields are:

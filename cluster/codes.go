@@ -10,7 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// CodeTerms are what the codes of one take have in common. Only redeemable key spaces accept terms.
+// CodeTerms are what the voucher codes of one batch have in common. Only redeemable key spaces accept terms.
 type CodeTerms struct {
 	Label     string        // a name for the codes, such as that of a campaign
 	Uses      uint64        // how often each code can be redeemed; 0 means once
@@ -19,8 +19,8 @@ type CodeTerms struct {
 	NotBefore int64         // when they become valid, in Unix milliseconds; 0 means at once
 }
 
-// Codes returns the reader of a redeemable key space, once this node is as up to date as level
-// requires. Get a new reader for each request: it does not know key lengths that are added later.
+// Codes returns the reader of a redeemable key space, once this node is as up to date as level requires. Get
+// a new reader for each request: a reader does not know the longer keys of a key space that grows later.
 func (n *Node) Codes(ctx context.Context, level Level, space string) (fsm.CodeReader, error) {
 	if err := n.CatchUp(ctx, level); err != nil {
 		return nil, err
@@ -105,10 +105,10 @@ func (n *Node) advanceClock(ctx context.Context, space string) error {
 // somebody has typed it. A change that has succeeded is safe to repeat, so only a refusal is stored
 // under the idempotency key.
 func (n *Node) ChangeCode(ctx context.Context, op *pb.ChangeCode, idem *Idempotency) (*pb.CodeChange, Outcome) {
-	// This node corrects the spelling, such as look-alike characters, before it writes the command.
-	// That must not happen while the command is applied, because Unicode's tables differ between
-	// builds. Unless the code has its canonical spelling already, the node catches up first: the
-	// key space may be new, or have grown.
+	// This node corrects the spelling, such as look-alike characters, before it writes the command. That must
+	// not happen while the command is applied, because Unicode's tables differ between releases. Unless the
+	// code has its canonical spelling already, the node catches up first: the key space may be new, or have
+	// grown.
 	code, ok := n.machine.RespellCode(op.Keyspace, op.Code)
 	if !ok || code != op.Code {
 		if err := n.CatchUp(ctx, Linearizable); err != nil {
@@ -128,13 +128,14 @@ func (n *Node) ChangeCode(ctx context.Context, op *pb.ChangeCode, idem *Idempote
 	return answer.Result.GetCodeChange(), outcomeOf(answer)
 }
 
-// RevokeTake revokes all codes of a take. Outcome.Count is their number.
+// RevokeTake revokes all voucher codes of a batch. The API calls a batch a take. Outcome.Count is their
+// number.
 func (n *Node) RevokeTake(ctx context.Context, op *pb.RevokeTake, idem *Idempotency) Outcome {
 	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_RevokeTake{RevokeTake: op}})
 }
 
-// UpdateTake changes when the codes of a take start or expire. It returns their expiry in Unix
-// milliseconds, or 0 for never. Outcome.Count is their number, and Outcome.NotBefore their start.
+// UpdateTake changes when the voucher codes of a batch (a take) start or expire. It returns their expiry in
+// Unix milliseconds, or 0 for never. Outcome.Count is their number, and Outcome.NotBefore their start.
 func (n *Node) UpdateTake(ctx context.Context, op *pb.UpdateTake, idem *Idempotency) (expiresAt int64, _ Outcome) {
 	answer := n.write(ctx, idem, &pb.Command{Op: &pb.Command_UpdateTake{UpdateTake: op}})
 	outcome := outcomeOf(answer)

@@ -25,8 +25,8 @@ import (
 
 // Config is what a node needs to know. Fields without "required" have a default.
 type Config struct {
-	// NodeID is required, and unique in the cluster. A node with an empty directory can reuse an
-	// id once the old member is replaced.
+	// NodeID is required, and unique in the cluster. A node with an empty directory can reuse an id once the
+	// previous member with that id is replaced.
 	NodeID string
 	// DataDir is required, and must not be shared with another node.
 	DataDir string
@@ -145,8 +145,8 @@ type Config struct {
 	// answer was lost.
 	Issued func(keyspace string, keys *pb.Grant)
 
-	// Only tests set these: the wrappers slow down the state machine, the log and the snapshots,
-	// and commands replaces fsm.Version to simulate an older build.
+	// Only tests set these: the wrappers slow down the state machine, the log and the snapshots, and commands
+	// replaces fsm.Version to simulate an older release.
 	wrapFSM       func(raft.BatchingFSM) raft.BatchingFSM
 	wrapLog       func(raft.LogStore) raft.LogStore
 	wrapSnapshots func(raft.SnapshotStore) raft.SnapshotStore

@@ -142,8 +142,8 @@ func (n *Node) BeginRemoval(id string) error {
 	return n.raft.RemoveServer(raft.ServerID(id), 0, 0).Error()
 }
 
-// SendSnapshotsLikeOlderReleases makes the node send its state with the index, term and member list of
-// its last note, as releases up to 0.11.0 do.
+// SendSnapshotsLikeOlderReleases makes the node send its state with the index, term and member list of its
+// last snapshot metadata, as releases up to 0.11.0 do.
 func (c *Config) SendSnapshotsLikeOlderReleases() {
 	c.wrapSnapshots = func(inner raft.SnapshotStore) raft.SnapshotStore { return olderSnapshots{inner} }
 }

@@ -13,9 +13,10 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// TakeKeys issues keys. Nobody else gets them, unless the caller returns them afterwards. So a retry
-// with the same idempotency key fails with fsm.ErrKeysReturned once one of its keys was returned, and
-// with fsm.ErrCodeRevoked once all its codes are revoked.
+// TakeKeys issues keys. Nobody else gets these keys, unless the caller returns them.
+//
+// A retry with the same idempotency key fails with fsm.ErrKeysReturned if one of the keys was returned in the
+// meantime, and with fsm.ErrCodeRevoked if the keys are voucher codes and all were revoked.
 func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 	if r.Count < 1 {
 		return Keys{}, fmt.Errorf("cluster: %d keys asked for", r.Count)
@@ -52,13 +53,13 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 	}, nil
 }
 
-// takeGrants chooses one of the three ways to take keys. The keys come in grants, each a part of
-// one lease. logged is the result of the command that has recorded the request, or nil if the log
-// has no record of it.
+// takeGrants gets the keys for a request, in one of three ways. The keys come in grants. A grant is a part of
+// one lease, and a lease is a batch of keys that one log entry reserved. logged is the result of the command
+// that recorded the request, or nil if the keys came from the leader's buffer.
 func (n *Node) takeGrants(ctx context.Context, r *TakeRequest) (grants []keybuf.Grant, logged *pb.Result, err error) {
 	switch {
 	case r.hasCodeTerms() || n.machine.IsRedeemable(r.Keyspace):
-		// Codes go through the log, which records them with their terms.
+		// Voucher codes go through the log, which records them with their terms, such as the expiry.
 		return n.keyRequests.TakeCodes(ctx, r.takeCodesOp(), r.Idempotency.toProto())
 
 	case r.Idempotency != nil && !r.Buffered:
@@ -101,14 +102,14 @@ func joinKeys(grants []keybuf.Grant) []byte {
 	return keys
 }
 
-// ReturnKeys takes back keys. If one of them cannot be returned, none is. The receipt proves that
-// they were issued to the caller. The parameter as is the TakeRequest.Owner that has taken them. If
-// it is empty, the keys must have been taken without a token.
+// ReturnKeys gives issued keys back to the cluster. If one of the keys cannot be returned, none is. The
+// receipt proves that the keys were issued to the caller. The parameter "as" is the TakeRequest.Owner of the
+// request that got the keys. If "as" is empty, the keys must have been taken without a token.
 //
-// A large request is split into several log entries, so that others can write in between. It can
-// therefore succeed in part: if somebody else binds or returns one of the keys meanwhile, all other
-// keys are returned, and the error says so. Outcome.Count is then set despite the error. If the
-// outcome is unknown, Count is a lower bound.
+// A large request is split into several log entries, so that other clients can write in between. A large
+// request can therefore succeed in part: if somebody else uses one of the keys for a link or returns it
+// meanwhile, all other keys are returned, and the error says so. Outcome.Count is then set despite the error.
+// If the outcome is unknown, Count is a lower bound.
 func (n *Node) ReturnKeys(ctx context.Context, as string, receipt []byte, keys []string, idem *Idempotency) Outcome {
 	op := &pb.ReturnKeys{As: as, Receipt: receipt, Keys: keys}
 	returned := n.keyRequests.Return(ctx, op, idem.toProto())
@@ -128,9 +129,9 @@ func (n *Node) ReturnKeys(ctx context.Context, as string, receipt []byte, keys [
 	}
 }
 
-// ExcludeKeys makes sure that up to fsm.MaxExclude keys are never issued from now on. It leaves
-// issued codes alone, and lists them in the report. Texts that are no keys of the key space do not
-// fail the call; the report counts them.
+// ExcludeKeys makes sure that the given keys, at most fsm.MaxExclude, are never issued from now on. Voucher
+// codes that are already issued stay valid, and the report lists them. A string that is not a key of the key
+// space does not fail the call; the report counts such strings.
 func (n *Node) ExcludeKeys(ctx context.Context, space string, keys []string, idem *Idempotency) (*pb.Excluded, Outcome) {
 	return n.ExcludeKeysWith(ctx, space, keys, ExcludeOptions{}, idem)
 }
@@ -160,9 +161,9 @@ func (n *Node) Key(ctx context.Context, level Level, space, key string) (fsm.Key
 	return n.machine.Key(space, key)
 }
 
-// KeyRows returns up to limit rows of used_keys, or of unused_keys if used is false. Each row is a
-// run of positions. The rows are ordered by key length and then by position. They begin with the
-// first row that starts at or after from.
+// KeyRows returns up to limit rows of used_keys, or of unused_keys if used is false. Each row is a range of
+// positions (a position is the number of a key). The rows are ordered by key length and then by position. The
+// first row is the first one that starts at or after from.
 func (n *Node) KeyRows(ctx context.Context, level Level, used bool, space string, from KeyPlace, limit int) ([]KeyRow, error) {
 	if err := n.CatchUp(ctx, level); err != nil {
 		return nil, err
@@ -173,7 +174,7 @@ func (n *Node) KeyRows(ctx context.Context, level Level, used bool, space string
 		table = store.UsedKeys
 	}
 
-	// A key space that has grown has several key lengths, each with its own id and its own rows.
+	// A key space that has grown has one tier for each key length, each with its own id and rows.
 	tiers, err := n.machine.Lengths(space)
 	if err != nil {
 		return nil, err
@@ -186,7 +187,7 @@ func (n *Node) KeyRows(ctx context.Context, level Level, used bool, space string
 			continue
 		}
 
-		// The position only applies to the length at which the page begins.
+		// The position only applies to the tier in which the page begins.
 		if length > from.Length {
 			from.Position = 0
 		}

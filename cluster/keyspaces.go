@@ -100,9 +100,9 @@ func (n *Node) ChangeKeyspace(ctx context.Context, c KeyspaceChange, idem *Idemp
 	})
 }
 
-// writeKeyspace writes a command that creates or changes a key space, and returns the key space.
-// The statistics of its newest length are from the command's result, those of older lengths from
-// the current state. Unlike Keyspace, it does not ask the leader about its buffer.
+// writeKeyspace writes a command that creates or changes a key space, and returns the key space. A key space
+// has one tier for each key length. The statistics of the newest tier come from the command's result, and the
+// others from the current state. Unlike Keyspace, writeKeyspace does not ask the leader about its buffer.
 func (n *Node) writeKeyspace(ctx context.Context, cmd *pb.Command) (CreatedKeyspace, error) {
 	result, err := n.writes.WriteOne(ctx, cmd)
 	if err != nil {

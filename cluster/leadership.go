@@ -24,8 +24,9 @@ func (n *Node) leaderWork() leadership.Work {
 
 // leaderTasks returns what runs in the background while this node leads.
 func (n *Node) leaderTasks() []func(context.Context) {
-	// In a new cluster, the issuer leaves the default buffer empty until the command set supports
-	// seals. upgrades.Run returns once it has raised the command set, so Prefill follows it.
+	// In a new cluster, the issuer leaves the default buffer empty until the command set supports seals
+	// (which let a leader prove that it issued nothing from a lease). upgrades.Run returns once it has raised
+	// the command set, so Prefill follows it.
 	upgradeAndPrefill := func(ctx context.Context) {
 		n.upgrades.Run(ctx)
 		n.issuer.Prefill()
@@ -72,9 +73,9 @@ func (n *Node) prepareTerm(ctx context.Context, term uint64) bool {
 	// The leader's time goes into every entry, so compare it with that of the others first.
 	n.clock.Verify(ctx, n.peers)
 
-	// After an election, leases jump over a random number of positions. If all disks were rolled
-	// back, the next positions may have been issued already. A leader to which its predecessor has
-	// handed over continues with the predecessor's number.
+	// After an election, leases jump over a random number of positions. If all data directories were rolled
+	// back, the next positions may have been issued already. A leader to which its predecessor has handed
+	// over continues with the predecessor's number.
 	n.issuer.DrawJump(term, n.transport.HandedOver())
 
 	founder := membership.Founder{

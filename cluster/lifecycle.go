@@ -205,10 +205,9 @@ func (e removedError) Error() string {
 
 func (e removedError) Unwrap() error { return e.refusal }
 
-// fromMembers wraps the handlers so that the leader rejects peers that were removed after their
-// handshake. Followers skip the check: their state may be old, and they change nothing without
-// the leader. Any peer may still ask for the status. The loser of a split brain is no member, and
-// can only have its keys burned.
+// fromMembers wraps the handlers so that the leader rejects peers that were removed after their handshake.
+// Followers skip the check: their state may be outdated, and they change nothing without the leader. Any peer
+// may still ask for the status. The loser of a split brain is no member, and can only have its keys burned.
 func (n *Node) fromMembers(handlers map[rpc.Method]rpc.Handler) map[rpc.Method]rpc.Handler {
 	for method, handler := range handlers {
 		if method != peers.MethodStatus && method != peers.MethodBurn {

@@ -10,7 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
-// An older node would redirect everybody to the link's URL.
+// An older release would redirect everybody to the link's URL.
 func TestRulesAndPasswordsWaitForAnUpgrade(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {

@@ -72,7 +72,7 @@ func listenError(addr string, err error) error {
 //	Current() (own *tls.Certificate, roots *x509.CertPool)
 type Credentials mux.Credentials
 
-// Identity is the part of what a node sends about itself that all builds know.
+// Identity is the part of what a node sends about itself that all releases know.
 //
 // Deprecated: no function takes or returns it.
 type Identity struct {

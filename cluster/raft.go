@@ -107,7 +107,7 @@ func (n *Node) raftConfig() *raft.Config {
 	// The store keeps the state on disk, so raft need not load a snapshot; see datadir.Dir.Open.
 	c.NoSnapshotRestoreOnStart = true
 
-	// The legacy metrics are duplicates of others.
+	// What raft calls legacy telemetry duplicates its other metrics.
 	c.NoLegacyTelemetry = true
 	return c
 }
@@ -170,9 +170,9 @@ func (n *Node) raftSnapshots() raft.SnapshotStore {
 	return snapshots
 }
 
-// supportsCandidate reports whether this node may vote for a candidate whose log ends at
-// last. It may not if the candidate lacks entries that this node has applied, or if this node
-// has joined under an id that its state still lists with another disk.
+// supportsCandidate reports whether this node may vote for a candidate whose log ends at last. It may not if
+// the candidate lacks entries that this node has applied, or if this node has joined under an id that its
+// state still lists with another disk id.
 func (n *Node) supportsCandidate(last raftlog.Position) bool {
 	joins := len(n.cfg.Join) > 0
 	return n.roster.Supports(n.dir.ID, joins, last)

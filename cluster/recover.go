@@ -71,10 +71,9 @@ func (cfg Config) member() recovery.Member {
 	}
 }
 
-// RequestRejoin marks the data directory of a stopped node, and returns the node's id. It only
-// uses the fields DataDir, Disk and Logger. The mark lasts until Rejoin or Stopped.Recover
-// succeeds. It refuses a directory that is in use, a clone, and an only member that knows of no
-// other node.
+// RequestRejoin marks the data directory of a stopped node, and returns the node's id. It only uses the
+// fields DataDir, Disk and Logger. The request lasts until Rejoin or Stopped.Recover succeeds. It refuses a
+// directory that is in use, a clone, and an only member that knows of no other node.
 func RequestRejoin(cfg Config) (node string, err error) {
 	return recovery.RequestRejoin(cfg.withDefaults().dataDir(), false)
 }
@@ -126,7 +125,7 @@ type Stopped = recovery.Stopped
 //	                               not become members again
 //	Outvoted     bool              it went on when most voters stopped because their states
 //	                               differed from the leader's, so its own is probably wrong
-//	Upgrades     bool              a recovery switches to a newer command set, so older builds
+//	Upgrades     bool              a recovery switches to a newer command set, so older releases
 //	                               cannot run the node afterwards
 type Survivor = recovery.Survivor
 

@@ -73,7 +73,7 @@ func (c *staleCluster) writeAndSnapshot(n *cluster.Node) {
 	check.Await(c.t, "a snapshot of "+n.ID(), n.Snapshot)
 }
 
-// replaceN2 adds the voter n4, so that the cluster can spare n2, and then starts n2 on a new disk.
+// replaceN2 adds the voter n4, so that the cluster can spare n2, and then starts n2 on a new data directory.
 func (c *staleCluster) replaceN2() *cluster.Node {
 	throughLeader := func(cfg *cluster.Config) { cfg.Join = []string{harness.Addr("n3")} }
 	c.RunJoining("n4", throughLeader)
@@ -94,7 +94,8 @@ func (c *staleCluster) checkLooksLonger(than *cluster.Node) {
 	check.Greater(c.t, check.Must(c.disks["n1"].Log.LastIndex()), than.Machine().Applied())
 }
 
-// The member list of n1 still has n2 as one of three voters, and the last note of n3 is from its term.
+// The member list of n1 still has n2 as one of three voters, and the last snapshot metadata of n3 is from its
+// term.
 func TestP1_ANewDiskDoesNotElectADeposedLeader(t *testing.T) {
 	withStaleLog(t, func(t *testing.T, c *staleCluster) {
 		n2 := c.replaceN2()
@@ -108,7 +109,7 @@ func TestP1_ANewDiskDoesNotElectADeposedLeader(t *testing.T) {
 	})
 }
 
-// The state that n1 receives has the new disk of n2, which is empty and would vote for anybody.
+// The state that n1 receives has the new data directory of n2, which is empty and would vote for anybody.
 func TestP1_ADeposedLeaderDoesNotCampaignAfterASnapshot(t *testing.T) {
 	withStaleLog(t, func(t *testing.T, c *staleCluster) {
 		c.writeAndSnapshot(c.leader)
@@ -129,7 +130,7 @@ func TestP1_ADeposedLeaderDoesNotCampaignAfterASnapshot(t *testing.T) {
 	})
 }
 
-// n1 gets the state of n3, and then meets n2, which has a later note and an earlier state.
+// n1 gets the state of n3, and then meets n2, which has later snapshot metadata and an earlier state.
 func TestP8_AStartAppliesNoEntryOfADeposedLeader(t *testing.T) {
 	withStaleLog(t, func(t *testing.T, c *staleCluster) {
 		c.writeAndSnapshot(c.leader)
@@ -172,7 +173,7 @@ func TestASnapshotSaysWhatItCarries(t *testing.T) {
 		harness.MustCreateMany(t, c.Node("n2"), 3)
 		check.Await(t, "a snapshot", c.Node("n3").Snapshot)
 
-		// The term, the members and the state all change after the note of n3.
+		// The term, the members and the state all change after the snapshot metadata of n3.
 		leader := c.TransferTo(t, "n3")
 		c.RunJoining("n4", nil)
 		c.WaitRole(t, "n4", harness.Voter)

@@ -111,7 +111,7 @@ func roleOf(member peers.Member, leader string) Role {
 
 // clockAhead returns how far the clock of a member that has answered is ahead of this node's time.
 func (n *Node) clockAhead(member peers.Member) time.Duration {
-	// Older builds do not report their clock.
+	// Older releases do not report their clock.
 	if member.Status.Clock == 0 {
 		return 0
 	}
@@ -139,8 +139,8 @@ func (n *Node) replicationProblem(id raft.ServerID) error {
 	return nil
 }
 
-// ownStatus returns what this node tells others that poll it. Its uptime is at least 1 ms, because
-// 0 stands for an older build that reports none.
+// ownStatus returns what this node tells others that poll it. Its uptime is at least 1 ms, because 0 stands
+// for an older release that reports none.
 func (n *Node) ownStatus() *clusterpb.StatusResponse {
 	self := n.dir.ID.Hello()
 	_, leading := n.Age()

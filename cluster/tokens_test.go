@@ -10,7 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Whose command it was, the log does not say: older nodes know no such field.
+// Whose command it was, the log does not say: older releases know no such field.
 func TestTheLogHoldsNoTokens(t *testing.T) {
 	n := alone(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)

@@ -76,7 +76,7 @@ type Keys struct {
 	Receipt  []byte // the signed proof of this take; see Node.ReturnKeys
 	Index    uint64 // as in Outcome
 	Replayed bool   // as in Outcome
-	Take     uint64 // the id of the take, in a redeemable key space
+	Take     uint64 // the id of the batch of voucher codes, in a redeemable key space
 	// ExpiresAt is when the codes expire, in Unix milliseconds. It is 0 if they never do, and
 	// before command set 13.
 	ExpiresAt int64
@@ -180,7 +180,7 @@ type CreatedKeyspace struct {
 //	RequireReceipt   bool           as in KeyspaceRequest
 //	Grows            bool           it continues with longer keys when it runs out
 //	GrowthBlocked    string         why it cannot grow although it is set to, or ""
-//	Lengths          []LengthStats  the usage of each key length, shortest first
+//	Lengths          []LengthStats  the usage of each tier (key length), shortest first
 //	Codes            *pb.CodeSpace  nil unless the key space is redeemable
 //
 // These counts add up to Size (uint64), the number of all its keys:
@@ -208,7 +208,7 @@ type CreatedKeyspace struct {
 //	History          []fsm.KeyPeriod  the use that Rate is the average of
 type KeyspaceStats = keyrequests.KeyspaceStats
 
-// LengthStats is the usage of one key length of a key space. Its fields are:
+// LengthStats is the usage of one tier of a key space: all its keys of one length. Its fields are:
 //
 //	Length  int     the length, without prefix and check character
 //	Size    uint64  the number of all keys of this length
@@ -222,7 +222,7 @@ type KeyPlace struct {
 	Position uint64
 }
 
-// KeyRow is a row of a key table, of the positions of one length.
+// KeyRow is a row of a key table. Length is the key length of the row's tier.
 type KeyRow struct {
 	Length int
 	fsm.KeyRow
@@ -249,7 +249,7 @@ type NodeStatus struct {
 	Applied     uint64
 	LastContact time.Duration // since it heard from the leader; 0 on the leader
 	Version     string
-	Commands    uint32 // newest version of the command set that it knows, see fsm.Version
+	Commands    uint32 // newest command set that it knows, see fsm.Version
 	// ClockAhead is how far its clock is ahead of Status.Clock.Nodes; 0 if unknown.
 	ClockAhead time.Duration
 	// OtherSide is a running node from which a recovery has parted this one, as "ID at
@@ -265,8 +265,8 @@ type NodeStatus struct {
 	// CatchUp is "running" if its Problem is that it is being sent the whole state, "retrying" if
 	// an attempt at that has failed, and otherwise "".
 	CatchUp string
-	// ClosedPort describes, for people, which members reach it only over old connections; "" if
-	// there are none. If one of them votes, it is not healthy.
+	// ClosedPort describes, for people, which members reach it only over existing connections; "" if there
+	// are none. If one of them votes, it is not healthy.
 	ClosedPort string
 	// Silent is set if it has not answered. Problem says why.
 	Silent bool
@@ -292,7 +292,7 @@ type Status struct {
 	ClusterID string
 	Leader    string // "" when there is none
 	Term      uint64
-	Commands  uint32 // version of the command set in use: all members know it
+	Commands  uint32 // the command set in use: all members know it
 	Nodes     []NodeStatus
 	Clock     Clock
 	// Applied is the index of the last entry that the answering node has applied, and Chain is
@@ -323,5 +323,5 @@ type JoinRequest struct {
 //	Failed       bool    not OK until a restart: the node has called Config.Fatal
 //	OtherSide    bool    not OK while another side of a split brain runs, so start no further node
 //	CatchUp      string  not OK while the node is being sent the whole state; see NodeStatus.CatchUp
-//	ClosedPorts  string  the members that it reaches only over old connections, as "ID=PORT,..."
+//	ClosedPorts  string  the members that it reaches only over existing connections, as "ID=PORT,..."
 type Check = health.Check

@@ -28,8 +28,8 @@ func (n *Node) VisitUnlocked(ctx context.Context, key, passwordHash string) Outc
 	return n.mutate(ctx, nil, &pb.Command{Op: &pb.Command_VisitLink{VisitLink: op}})
 }
 
-// AddVisits counts visits. If the outcome is unknown, they may have been counted or not. During
-// an upgrade it leaves out the details that older nodes do not know.
+// AddVisits counts visits. If the outcome is unknown, they may have been counted or not. During an upgrade it
+// leaves out the details that older releases do not know.
 func (n *Node) AddVisits(ctx context.Context, visits *pb.AddVisits) error {
 	op := fsm.VisitsForVersion(visits, n.machine.Version())
 	return n.mutate(ctx, nil, &pb.Command{Op: &pb.Command_AddVisits{AddVisits: op}}).Err
@@ -93,7 +93,7 @@ func (n *Node) UnknownVisits(ctx context.Context, level Level, domain string) (*
 // CountsHours returns ErrUpgrade until the cluster counts visits by hour and country, and misses
 // by time. A miss is a visit to a key without a link.
 func (n *Node) CountsHours() error {
-	// Ask whether the cluster would accept a command that uses a field of that version.
+	// Ask whether the cluster would accept a command that uses a field of that command set.
 	probe := &pb.AddVisits{Missed: []*pb.LinkVisits{{}}}
 	cmd := &pb.Command{Op: &pb.Command_AddVisits{AddVisits: probe}}
 	return propose.CheckSupported(n.machine, cmd)

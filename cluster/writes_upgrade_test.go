@@ -10,7 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
-// During an upgrade, a batch fails only for the links that older nodes cannot find.
+// During an upgrade, a batch fails only for the links that older releases cannot find.
 func TestBatchDuringAnUpgrade(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {

@@ -114,7 +114,7 @@ func (db *DB) CheckFiles() error {
 	}
 	defer s.unref()
 
-	// If the rows can be read after all, a Rewrite removes the mark.
+	// If the rows can be read after all, a Rewrite undoes KeepDamage.
 	if cause := s.damage.Err(); errors.Is(cause, ErrDamagedRows) {
 		return corrupt(s.dir, cause)
 	}

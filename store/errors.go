@@ -13,9 +13,8 @@ import (
 
 // The errors of the store, for errors.Is. They also wrap their cause.
 //
-// Do not change the texts of ErrVersion, ErrStream and the errors of a StreamReader. While a
-// cluster still uses command version 1 or 2, package fsm puts them into replicated results,
-// which must be equal on all nodes.
+// Do not change the texts of ErrVersion, ErrStream and the errors of a StreamReader. While a cluster still
+// uses command set 1 or 2, package fsm puts them into replicated results, which must be equal on all nodes.
 var (
 	// ErrLocked: another process, or another DB in this process, has the directory open.
 	ErrLocked = errors.New("store: directory is in use by another process")
@@ -26,7 +25,7 @@ var (
 	// ErrDamagedRows is the Damage of a state after KeepDamage. A Report of package cluster recognizes
 	// it by this text.
 	ErrDamagedRows = errors.New("damaged rows were kept")
-	// ErrVersion: the state or stream was written by a version of kgs that this one does not know.
+	// ErrVersion: the state or stream was written in a format that this release does not know.
 	ErrVersion = errors.New("store: written by another version of kgs; upgrade this node: run the version that wrote it, or a later one")
 	// ErrStream: a snapshot stream is truncated, damaged, or not a snapshot stream.
 	ErrStream = errors.New("store: bad snapshot stream")

@@ -59,7 +59,7 @@ func newUnflushed(o Options) *unflushed {
 // watchedEntries is how long a table is watched after a probe.
 const watchedEntries = 1000
 
-// watch notes the writes to a table for a while, from the entry after a position on.
+// watch records the writes to a table for a while, from the entry after a position on.
 func (u *unflushed) watch(t Table, after Applied) { u.watchedUntil[t] = after.Index + watchedEntries }
 
 // noteWrite records that the entry after a position puts or deletes a row.

@@ -54,7 +54,8 @@ func longestChain(chain []*x509.Certificate, roots *x509.CertPool, use x509.ExtK
 		return nil, err
 	}
 
-	// A leaf for six days ends all paths at once, but a renewed CA is not due, unlike its old copy.
+	// A leaf for six days ends all paths at once, but a renewed CA is not due, unlike its previous
+	// certificate.
 	return slices.MaxFunc(verified, func(a, b []*x509.Certificate) int {
 		return cmp.Or(firstEnd(a).Compare(firstEnd(b)), renewalDue(a...).Compare(renewalDue(b...)))
 	}), nil

@@ -32,13 +32,13 @@ type Hello struct {
 	// Drawn when the data directory was made: tells a node from its wiped self.
 	DiskId string `protobuf:"bytes,3,opt,name=disk_id,json=diskId,proto3" json:"disk_id,omitempty"`
 	// Index and term of the log entry up to which this node's own state lists it with
-	// this disk, even as removed; 0: it does not. A node that knows less of the log takes its word.
+	// this disk id, even as removed; 0: it does not. A node that knows less of the log takes its word.
 	MemberAt   uint64 `protobuf:"varint,4,opt,name=member_at,json=memberAt,proto3" json:"member_at,omitempty"`
 	MemberTerm uint64 `protobuf:"varint,7,opt,name=member_term,json=memberTerm,proto3" json:"member_term,omitempty"`
-	// Only builds before command set 7 send these, and judge a node only if it does.
+	// Only releases before command set 7 send these, and judge a node only if it does.
 	Began       uint64 `protobuf:"varint,5,opt,name=began,proto3" json:"began,omitempty"`
 	BeganBefore uint64 `protobuf:"varint,6,opt,name=began_before,json=beganBefore,proto3" json:"began_before,omitempty"`
-	// See identity.Hello for the following fields. Older builds do not know them.
+	// See identity.Hello for the following fields. Older releases do not know them.
 	Process      uint64            `protobuf:"fixed64,8,opt,name=process,proto3" json:"process,omitempty"`
 	Incarnations []uint64          `protobuf:"fixed64,9,rep,packed,name=incarnations,proto3" json:"incarnations,omitempty"`
 	Lineage      *Lineage          `protobuf:"bytes,10,opt,name=lineage,proto3" json:"lineage,omitempty"`
@@ -50,12 +50,12 @@ type Hello struct {
 	Moved        map[string]string `protobuf:"bytes,16,rep,name=moved,proto3" json:"moved,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The id of the node that the dialer means; empty: any.
 	Wanted string `protobuf:"bytes,17,opt,name=wanted,proto3" json:"wanted,omitempty"`
-	// Builds before command set 12 send none of these.
+	// Releases before command set 12 send none of these.
 	Ancestors   []*Lineage        `protobuf:"bytes,18,rep,name=ancestors,proto3" json:"ancestors,omitempty"`
 	ChangeIndex *uint64           `protobuf:"varint,19,opt,name=change_index,json=changeIndex,proto3,oneof" json:"change_index,omitempty"`
 	ChangeTerm  uint64            `protobuf:"varint,20,opt,name=change_term,json=changeTerm,proto3" json:"change_term,omitempty"`
 	Lost        map[string]string `protobuf:"bytes,21,rep,name=lost,proto3" json:"lost,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// Builds before command set 13 send neither of these.
+	// Releases before command set 13 send neither of these.
 	AppliedChangeIndex *uint64 `protobuf:"varint,22,opt,name=applied_change_index,json=appliedChangeIndex,proto3,oneof" json:"applied_change_index,omitempty"`
 	AppliedChangeTerm  uint64  `protobuf:"varint,23,opt,name=applied_change_term,json=appliedChangeTerm,proto3" json:"applied_change_term,omitempty"`
 	// The node has lost a split brain, and connects only to send its floors. Since command set 14.
@@ -499,7 +499,7 @@ func (x *Verdict) GetGround() *Ground {
 	return nil
 }
 
-// Ground is a refusal for programs; see identity.Refusal. Older builds send none.
+// Ground is a refusal for programs; see identity.Refusal. Older releases send none.
 type Ground struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Reason        string                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`

@@ -753,7 +753,7 @@ type StatusResponse struct {
 	Fault string `protobuf:"bytes,15,opt,name=fault,proto3" json:"fault,omitempty"`
 	// How full the node's disk is, when that is too full for commands.
 	DiskFull string `protobuf:"bytes,16,opt,name=disk_full,json=diskFull,proto3" json:"disk_full,omitempty"`
-	// Newest version of the log's commands that the node knows; 0 is 1.
+	// Newest command set that the node knows; 0 is 1.
 	Commands uint32 `protobuf:"varint,17,opt,name=commands,proto3" json:"commands,omitempty"`
 	// What the node's own clock shows, Unix milliseconds; 0: it does not say.
 	Clock int64 `protobuf:"varint,18,opt,name=clock,proto3" json:"clock,omitempty"`
@@ -774,7 +774,7 @@ type StatusResponse struct {
 	SlowDisk bool `protobuf:"varint,26,opt,name=slow_disk,json=slowDisk,proto3" json:"slow_disk,omitempty"`
 	// Set if stall describes a snapshot for this node; see cluster.NodeStatus.
 	CatchUp string `protobuf:"bytes,27,opt,name=catch_up,json=catchUp,proto3" json:"catch_up,omitempty"`
-	// As in cluster.NodeStatus. Builds before command set 15 send neither.
+	// As in cluster.NodeStatus. Releases before command set 15 send neither.
 	OtherClusters string `protobuf:"bytes,30,opt,name=other_clusters,json=otherClusters,proto3" json:"other_clusters,omitempty"`
 	ExpectsVoters bool   `protobuf:"varint,31,opt,name=expects_voters,json=expectsVoters,proto3" json:"expects_voters,omitempty"`
 	// Unset while the node installs a snapshot. Releases up to 0.11.0 send none.
@@ -782,7 +782,7 @@ type StatusResponse struct {
 	// Why its new connections fail, by the id of each member that answers over an old one. Releases up
 	// to 0.11.0 send none.
 	ClosedPorts map[string]string `protobuf:"bytes,33,rep,name=closed_ports,json=closedPorts,proto3" json:"closed_ports,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// Builds before command set 14 send none.
+	// Releases before command set 14 send none.
 	Report *Report `protobuf:"bytes,40,opt,name=report,proto3" json:"report,omitempty"`
 	// Unset if the node knows of no running restore job.
 	Restore       *RestoreStatus `protobuf:"bytes,60,opt,name=restore,proto3" json:"restore,omitempty"`
@@ -1523,7 +1523,7 @@ func (x *JoinRequest) GetEntryIndexes() []uint64 {
 type JoinResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	// The answer to the keys. Builds before command set 15 send none.
+	// The answer to the keys. Releases before command set 15 send none.
 	Burn *BurnResponse `protobuf:"bytes,2,opt,name=burn,proto3" json:"burn,omitempty"`
 	// Both answer entry_indexes. Releases up to 0.12.0 send neither. running_voters has the disk ids of the voters that
 	// answer. entry_hashes lacks a truncated entry, and has an empty hash for one beyond the end of the log.
@@ -1597,7 +1597,7 @@ type BurnRequest struct {
 	// Where the keys of each key space end. A cluster before command set 16 uses these, and so does one that gets no keys.
 	Floors      []*pb.Floor   `protobuf:"bytes,1,rep,name=floors,proto3" json:"floors,omitempty"`
 	LoserFloors []*LoserFloor `protobuf:"bytes,2,rep,name=loser_floors,json=loserFloors,proto3" json:"loser_floors,omitempty"`
-	// The positions that the loser may have issued. Builds before command set 16 send none.
+	// The positions that the loser may have issued. Releases before command set 16 send none.
 	Keys []*pb.ForeignKeys `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`
 	// The codes that the loser may have redeemed or revoked. Releases up to 0.12.0 neither send nor read them.
 	Codes []*pb.CodeReport `protobuf:"bytes,4,rep,name=codes,proto3" json:"codes,omitempty"`
@@ -1733,7 +1733,7 @@ func (x *LeaseRow) GetUsed() *pb.Used {
 	return nil
 }
 
-// LoserFloor is a floor with the form of its key space. Only builds of command set 15 send and read it.
+// LoserFloor is a floor with the form of its key space. Only releases of command set 15 send and read it.
 type LoserFloor struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Keyspace      *pb.Keyspace           `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
@@ -1800,9 +1800,9 @@ type BurnResponse struct {
 	Refused []string `protobuf:"bytes,1,rep,name=refused,proto3" json:"refused,omitempty"`
 	// The number of keys that the cluster has burned, by key space.
 	Burned map[string]uint64 `protobuf:"bytes,2,rep,name=burned,proto3" json:"burned,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	// Set if burned is complete. Builds before command set 15 set neither.
+	// Set if burned is complete. Releases before command set 15 set neither.
 	Counted bool `protobuf:"varint,3,opt,name=counted,proto3" json:"counted,omitempty"`
-	// The number of keys that wait for their length, by the loser's name for the key space.
+	// The number of keys that wait for their tier (key length), by the loser's name for the key space.
 	Waiting map[string]uint64 `protobuf:"bytes,4,rep,name=waiting,proto3" json:"waiting,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// The key spaces that have stopped redeeming, because they lack changes of the loser.
 	Suspended []string `protobuf:"bytes,5,rep,name=suspended,proto3" json:"suspended,omitempty"`

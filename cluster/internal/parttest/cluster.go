@@ -70,7 +70,7 @@ func NewCluster(t *testing.T, voters ...string) *Cluster {
 	return c
 }
 
-// FormedCluster returns a cluster that lists its voters, and uses this version of the command set.
+// FormedCluster returns a cluster that lists its voters, and uses the given command set.
 func FormedCluster(t *testing.T, version uint32, voters ...string) *Cluster {
 	t.Helper()
 	c := NewCluster(t, voters...)

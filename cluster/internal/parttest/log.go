@@ -63,7 +63,7 @@ func emptyLog(t *testing.T) *Log {
 // LogOf returns a log in term 1 that applies its entries to m.
 func LogOf(t *testing.T, m *fsm.Machine) *Log { return &Log{Machine: m, t: t, term: 1} }
 
-// form writes the first state of a cluster that uses this version of the command set.
+// form writes the first state of a cluster that uses the given command set.
 func (l *Log) form(version uint32) {
 	l.t.Helper()
 	secret := make([]byte, keyspace.CipherKeySize)

@@ -5,7 +5,7 @@ var oneLog = []bug{
 	// A snapshot says what it carries.
 	{
 		name:  "snapshot-understated",
-		words: "a snapshot has the index, term and members of the last note, and a later state",
+		words: "a snapshot has the index, term and members of the last snapshot metadata, and a later state",
 		edits: []edit{{"cluster/internal/network/raftnet/send.go", "err := t.label(args, state); err != nil", "err := error(nil); err != nil"}},
 		pkg:   "./cluster",
 		run:   "TestASnapshotSaysWhatItCarries",

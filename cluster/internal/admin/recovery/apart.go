@@ -26,7 +26,7 @@ import (
 // The leader may have truncated that part of its log, or the directory's last entries may just never
 // have been committed. The directory then reports if there is a reason for doubt:
 //
-//   - It has lost a split brain, was refused as an old copy, or an admin has used --force.
+//   - It has lost a split brain, was refused as a stale copy, or an admin has used --force.
 //   - Its voters that no longer run in the cluster are a majority, and so could serve on their own. That
 //     holds for a copy of n1 from the time when n1 was the only voter, but not for one follower of three.
 //
@@ -116,8 +116,8 @@ func readLogEnd(ctx context.Context, m Member, id *identity.File) *logEnd {
 	return end
 }
 
-// entryAtOrBefore returns the mark of the last entry with commands, up to an index. Such an entry has its
-// leader's time, whereas raft's own entries can be the same in two histories.
+// entryAtOrBefore identifies the last entry with commands, up to an index. Such an entry has its leader's
+// time, whereas raft's own entries can be the same in two histories.
 func entryAtOrBefore(d *datadir.Dir, index uint64) (entryID, error) {
 	for ; index > 0; index-- {
 		var entry raft.Log

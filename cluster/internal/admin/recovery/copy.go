@@ -31,7 +31,7 @@ func (s *Stopped) IsCopy() bool {
 		return true
 	}
 
-	// The hello names no member, so that no build draws conclusions from it.
+	// The hello names no member, so that no release draws conclusions from it.
 	visitor := Member{Dir: datadir.Config{Log: hclog.NewNullLogger()}, Network: s.settings.Network}
 	port := visitor.port(identity.Hello{NodeID: "(recover)", Damaged: true}, nil)
 	defer port.Close()

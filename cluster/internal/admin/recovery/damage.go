@@ -193,8 +193,8 @@ func (s *Stopped) openIntact(nameErr error) error {
 	return repair.ReadState(d.DB) // Open reads few rows
 }
 
-// checkDisk returns an error if the only member has another disk than its state says. Earlier
-// versions wrote a new identity when they started without one.
+// checkDisk returns an error if the only member's disk id differs from the one in its state. Older releases
+// wrote a new identity when they started without one.
 func (s *Stopped) checkDisk() error {
 	d := s.dir
 	row, err := d.Machine.Node(s.node)

@@ -16,7 +16,7 @@ import (
 // those, and would burn their keys when a caller returns them.
 //
 // The index of a recovery does not tell where the fork is, because the lost nodes may have come back from
-// older copies. So the node shows the cluster some of its leases. If the cluster has one of them, it has
+// stale copies. So the node shows the cluster some of its leases. If the cluster has one of them, it has
 // applied the same log entry, and all earlier entries too.
 //
 // Tests: TestALoserLeavesOutTheLeasesFromBeforeTheFork and TestP1_ALoserReportsKeysFromBeforeTheRecovery

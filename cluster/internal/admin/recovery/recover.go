@@ -152,8 +152,8 @@ func (s *Stopped) prepareIdentity(floors fsm.Floors) error {
 // recoveryEntry returns the encoded entry with the command RecoverCluster. It replays the log
 // first, because the entry names the index and the hash of the state.
 //
-// The command also switches the cluster to this build's command set. The entry has that version,
-// so that an older build stops at it, instead of switching without the steps of the upgrade.
+// The command also switches the cluster to this release's command set. The entry names that command set, so
+// that an older release stops at the entry, instead of switching without the steps of the upgrade.
 func (s *Stopped) recoveryEntry(self raft.Server, floors fsm.Floors) ([]byte, error) {
 	d := s.dir
 	row := &pb.Node{

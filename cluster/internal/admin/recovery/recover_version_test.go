@@ -11,8 +11,8 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// A build stops at an entry of a newer version. With any other version, an older build would switch to
-// this one's command set without the steps of the upgrade.
+// A release stops at an entry of a newer command set. With any other command set, an older release would
+// switch to this one's command set without the steps of the upgrade.
 func TestARecoverysEntryHasTheVersionToWhichItSwitches(t *testing.T) {
 	t.Parallel()
 	s := open(t, stoppedMember(t, "n1", "n2"))

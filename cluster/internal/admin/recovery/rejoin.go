@@ -33,10 +33,10 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// A data directory that is damaged, old or removed has lost votes and entries that its node
-// promised to keep. So the node returns as a new member with the same id: the leader removes
-// the old one, unless that would cost the majority, and adds the new one as a non-voter. Only
-// then is the data set aside (identity.File.Replace).
+// A data directory that is damaged, stale or removed has lost votes and entries that its node promised to
+// keep. So the node returns as a new member with the same id: the leader removes the previous member, unless
+// that would cost the majority, and adds the new member as a non-voter. Only then is the data set aside
+// (identity.File.Replace).
 
 const (
 	rejoinTimeout  = 30 * time.Second       // for finding a member that takes this node back
@@ -276,7 +276,7 @@ func findRemoval(m Member, own identity.Hello, isRepeated bool) (serving *identi
 			return nil, r, nil
 		}
 
-		// A legacy build does not say whether it serves.
+		// A release before command set 7 does not say whether it serves.
 		if h.OwnRefusal == nil && h.Peer.ClusterID != "" && (h.Peer.Serves || h.Peer.PredatesCommandSet7()) {
 			serving = &h.Peer
 		}
@@ -326,7 +326,7 @@ func (m Member) joinRequest(next identity.Name) *clusterpb.JoinRequest {
 // askToReplace sends a request from joinRequest to the members, until one has answered.
 func askToReplace(ctx context.Context, m Member, id *identity.File, request *clusterpb.JoinRequest) (_ *clusterpb.JoinResponse, err error) {
 	old := id.Name()
-	idInUse := identity.Superseded(old.Node, old.Cluster, true) // why another disk is the member
+	idInUse := identity.Superseded(old.Node, old.Cluster, true) // why another data directory is the member
 	if fenced := id.FenceReason(); fenced != nil && fenced.Cluster != "" {
 		old.Cluster = fenced.Cluster
 		idInUse = fenced
@@ -341,7 +341,7 @@ func askToReplace(ctx context.Context, m Member, id *identity.File, request *clu
 		for _, addr := range m.Join {
 			self := identity.Hello{ClusterID: old.Cluster, NodeID: old.Node, DiskID: old.Disk, Damaged: true}
 			first, answer := askOnce(ctx, m, addr, self, request, response)
-			if errors.As(answer, new(*mux.RefusedError)) { // the old member was already replaced or removed
+			if errors.As(answer, new(*mux.RefusedError)) { // the previous member was already replaced or removed
 				self.DiskID = request.Disk
 				var second identity.Reason
 				second, answer = askOnce(ctx, m, addr, self, request, response)

@@ -8,11 +8,11 @@ import (
 	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
-// If a majority of the disks is rolled back, those nodes form a working cluster, and the node that
-// has kept its data looks like the odd one out. An admin may then let it rejoin, which would discard
-// the only good copy. So a node that rejoins still checks its peers for old copies.
+// If the data directories of a majority are rolled back, those nodes form a working cluster, and the node
+// that has kept its data looks like the odd one out. An admin may then let that node rejoin, which would
+// discard the only good copy. So a node that rejoins still checks its peers for stale copies.
 
-// viewOf returns what the node knows about a peer's disk. It knows nothing about a peer from
+// viewOf returns what the node knows about a peer's data directory. It knows nothing about a peer from
 // another lineage: a recovery has burned keys, and an admin has accepted its losses.
 func (m Member) viewOf(peer identity.Hello) identity.View {
 	if m.witness == nil || !m.witness.Hello().Lineage.Same(peer.Lineage) {
@@ -21,7 +21,7 @@ func (m Member) viewOf(peer identity.Hello) identity.View {
 	return identity.View{Progress: m.witness.Progress(peer)}
 }
 
-// errRolledBack returns the refusal to rejoin through a member that is an old copy.
+// errRolledBack returns the refusal to rejoin through a member that is a stale copy.
 func (m Member) errRolledBack(member string) error {
 	return fmt.Errorf("%w: %s was rolled back to an old copy of its data directory, so %s may have the only copy of later changes, "+
 		"and the cluster may issue keys twice. To keep those changes, stop all nodes, and run kgs cluster recover %s --floor auto --yes. "+

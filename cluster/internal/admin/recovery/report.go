@@ -20,17 +20,17 @@ import (
 	"github.com/kgs-cluster/kgs/internal/numtext"
 )
 
-// Both sides of a split brain draw their keys from the same permutation, so the winner would reach
-// the loser's keys sooner or later. The loser therefore reports the positions that it may have
-// issued (issued.go). It does so when it stops, because an
-// admin may then delete its data, and when it rejoins.
+// Both sides of a split brain issue keys in the same order, so sooner or later the winner would issue the
+// loser's keys again. The loser therefore reports the positions (key numbers) that it may have issued
+// (issued.go), and the winner burns them: it marks them as used for good. The loser reports as soon as it
+// stops, because an admin may then delete its data. It reports again when it rejoins.
 
 // sendTimeout limits the wait for an answer. The winner may still have to elect a leader.
 const sendTimeout = 10 * time.Second
 
-// Report has the winner of a split brain burn the keys that a stopped node has issued, and
-// says how many were burned. It does nothing unless the node has yielded. Any answer of the winner
-// is final: later calls only repeat it.
+// Report asks the winner of a split brain to burn the keys that this stopped node issued, and returns a text
+// that says how many were burned. Report does nothing unless the node lost a split brain. The winner's answer
+// is stored, so later calls return the same answer without asking again.
 func Report(ctx context.Context, m Member) (burned string, err error) {
 	answer, err := settle(ctx, m)
 	if err == nil && answer.Unburned != "" {
@@ -101,8 +101,8 @@ func settle(ctx context.Context, m Member) (answer identity.Answer, err error) {
 	return answer, nil
 }
 
-// notWithWinner returns the other members of the loser's side, except those that run on another
-// side: they are the survivor of its recovery, or have rejoined.
+// notWithWinner returns the other members of the loser's side, which must report too. It leaves out members
+// that now run on another side, because they were recovered or have rejoined.
 func (m Member) notWithWinner(own identity.Hello, side []raft.Server, fenced *identity.Refusal) (ids []string) {
 	port := m.port(identity.Hello{ClusterID: own.ClusterID, NodeID: own.NodeID, DiskID: own.DiskID, Damaged: true}, nil)
 	defer port.Close()
@@ -161,7 +161,7 @@ func isEmpty(report *clusterpb.BurnRequest) bool {
 	return len(report.GetKeys()) == 0 && len(report.GetCodes()) == 0 && len(report.GetLeases()) == 0
 }
 
-// describeAnswer puts the winner's response into words. An older winner's response may be nil.
+// describeAnswer puts the winner's response into words. The response of an older release may be nil.
 func describeAnswer(request *clusterpb.BurnRequest, response *clusterpb.BurnResponse) (answer identity.Answer) {
 	if refused := response.GetRefused(); len(refused) > 0 {
 		answer.Unburned = "it has refused " + strings.Join(refused, " and ")
@@ -190,8 +190,8 @@ func describeAnswer(request *clusterpb.BurnRequest, response *clusterpb.BurnResp
 	return answer
 }
 
-// reportAtRejoin reports the keys and codes of a node that the cluster has just replaced. It repeats the
-// request to join, which has no further effect.
+// reportAtRejoin reports the keys and voucher codes of a node that the cluster has just replaced. It repeats
+// the request to join, which has no further effect.
 func reportAtRejoin(ctx context.Context, m Member, id *identity.File, why *identity.Refusal, request *clusterpb.JoinRequest) error {
 	send := func(report *clusterpb.BurnRequest) (*clusterpb.BurnResponse, error) {
 		request.Floors = report.Floors

@@ -22,7 +22,7 @@ func RequestRejoin(dir datadir.Config, force bool) (node string, err error) {
 		return "", err
 	}
 
-	// An old copy from the time when its node was alone knows no member either.
+	// A stale copy from the time when its node was alone knows no member either.
 	if !force && !remembersPeers(dir, name.Node) && isOnlyMember(dir) {
 		return "", errOnlyMember(name.Node)
 	}

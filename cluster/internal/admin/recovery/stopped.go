@@ -85,8 +85,8 @@ type Survivor struct {
 	// Outvoted means that this node went on when most voters stopped because their states differed
 	// from the leader's. So its own state is probably wrong.
 	Outvoted bool
-	// Upgrades means that the cluster uses an older command set than this build. A recovery
-	// switches to the new one, so older builds cannot run the node afterwards.
+	// Upgrades means that the cluster uses an older command set than this release. A recovery switches to the
+	// new command set, so older releases cannot run the node afterwards.
 	Upgrades bool
 }
 
@@ -232,7 +232,7 @@ func (s *Stopped) readCommands(data []byte) error {
 	return nil
 }
 
-// addSpaces adds the key spaces whose names are new, each with all its lengths.
+// addSpaces adds the key spaces whose names are new, each with all its tiers (one for each key length).
 func (s *Stopped) addSpaces(spaces ...*pb.Keyspace) {
 	before := s.spaces
 	for _, space := range spaces {

@@ -65,7 +65,7 @@ type Clock struct {
 type answer struct {
 	offset time.Duration
 	at     time.Duration // since the start
-	mute   bool          // an older version, which does not report its time
+	mute   bool          // an older release, which does not report its time
 }
 
 // view is the result of comparing the voters' clocks.

@@ -20,8 +20,7 @@ import (
 // diskTick is how often the leader asks the voters about their disks.
 const diskTick = 500 * time.Millisecond
 
-// diskView is the conclusion from the state of all disks. In the zero value, all have free
-// space.
+// diskView is the conclusion from the free space of all voters. In the zero value, all have free space.
 type diskView struct {
 	refusal error // why commands are refused; nil if they are accepted
 	move    bool  // a voter with free space should lead

@@ -61,7 +61,7 @@ func (d *Divergence) Announce() {
 	var told sync.WaitGroup
 	for _, s := range servers {
 		if s.ID != d.cfg.Self {
-			told.Go(func() { // a member may be down, or of a build without this method
+			told.Go(func() { // a member may be down, or run a release without this method
 				_ = peers.Call(ctx, d.cfg.Client, peers.Target(s), peers.MethodDiverged, &emptypb.Empty{}, &emptypb.Empty{})
 			})
 		}
@@ -83,7 +83,7 @@ func (d *Divergence) Receive(_ context.Context, from mux.Identity, _ *emptypb.Em
 	return &emptypb.Empty{}, d.cfg.Stable.SetUint64(raftlog.OutvotedKey, term)
 }
 
-// record notes the report of a member. It returns whether most voters have now reported.
+// record stores the report of a member. It returns whether most voters have now reported.
 func (d *Divergence) record(from mux.Identity, voters []raft.Server) (outvoted bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

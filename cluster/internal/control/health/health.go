@@ -53,8 +53,8 @@ type Check struct {
 
 	CatchUp string // peers.CatchUpRunning or CatchUpRetrying if Detail describes a snapshot for this node
 
-	// ClosedPorts lists the members that this node reaches only over old connections, as
-	// "ID=PORT,...". It does not affect OK.
+	// ClosedPorts lists the members that this node reaches only over existing connections, as "ID=PORT,...".
+	// It does not affect OK.
 	ClosedPorts string
 
 	// private replaces Detail in the status, which needs a token, and in the log. It quotes an
@@ -340,9 +340,8 @@ func (m *Monitor) checkCaughtUp(age time.Duration) Check {
 // Problem says why the node cannot continue, or why its log hangs; "" if neither is so.
 func (m *Monitor) Problem() string { return m.checkNode().fullDetail() }
 
-// verdict returns the first fault of the node itself among the checks, and why it makes no
-// progress. An election alone makes no node unhealthy: if it takes too long, the state gets
-// old.
+// verdict returns the first fault of the node itself among the checks, and why it makes no progress. An
+// election alone makes no node unhealthy: if it takes too long, the state becomes outdated.
 func verdict(checks []Check) (fault, stall string) {
 	election := ""
 	for _, c := range checks {
@@ -388,7 +387,7 @@ func (m *Monitor) Report(s *clusterpb.StatusResponse) {
 	s.WriteMs = new(speed.Write.Milliseconds())
 	s.SlowDisk = speed.IsSlow()
 
-	// An idle disk cannot show that it has recovered, so old writes must not keep the node
+	// An idle disk cannot show that it has recovered, so slow writes of long ago must not keep the node
 	// unhealthy.
 	if speed.IsSlow() && speed.Write > tooSlow && m.Writes.wroteWithin(patience(m.Heartbeat)) {
 		stall := "disk too slow: " + describeWrite(speed)

@@ -24,9 +24,9 @@ const (
 	closedAfter  = 4 // failed dials in a row; a lost packet, or a pause of this process, costs only one
 )
 
-// Ports finds the members whose cluster port is closed: they answer over an old connection, but new
-// ones fail. A stateful firewall does that. The cluster then works until a node restarts, so a
-// closed port is only reported. It has no effect on readiness, requests or leadership.
+// Ports finds the members whose cluster port is closed: they answer over an existing connection, but new ones
+// fail. A stateful firewall does that. The cluster then works until a node restarts, so a closed port is only
+// reported. It has no effect on readiness, requests or leadership.
 //
 // The probes of package lifecycle cannot tell: an idle cluster sends none, and their handshake also
 // fails if the member is only busy.

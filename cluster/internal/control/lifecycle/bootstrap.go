@@ -15,14 +15,14 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// A node that has lost its disk looks like a new one, and starts with the settings that it has
-// always had. It must not bootstrap a second cluster. So only the first initial node, by id,
-// bootstraps, and only if all others are new and have the same list, and no existing cluster has
-// dialed it for one heartbeat timeout. The others wait for the first leader.
+// A node that lost its data directory looks like a new node, and starts with the settings that it has always
+// had. It must not bootstrap a second cluster. So only the first initial node, by id, bootstraps, and only if
+// all others are new and have the same list, and no existing cluster has dialed it for one heartbeat timeout.
+// The others wait for the first leader.
 //
-// If the cluster exists, an initial node joins it, even with another list, because the members keep
-// theirs until they restart. If the node was a member, they refuse it until an admin has removed
-// its old disk.
+// If the cluster exists, an initial node joins it, even with another list, because the members keep theirs
+// until they restart. If the node was a member, the members refuse it until an admin has removed or replaced
+// that member.
 
 // stepNew bootstraps the cluster, or finds that it exists. It returns an error if the settings rule
 // out both.
@@ -64,7 +64,7 @@ type survey struct {
 	refused error
 	// misconfigured says what is wrong with the settings.
 	misconfigured error
-	// founders are this node and the others that are ready, with their disks.
+	// founders are this node and the others that are ready, with their disk ids.
 	founders []*pb.Node
 }
 
@@ -143,8 +143,8 @@ func (l *Loop) probeInitial(ctx context.Context, id, addr string) result {
 	return r
 }
 
-// isExpected reports whether a cluster has dialed this empty initial node as a member with another
-// disk.
+// isExpected reports whether a cluster has dialed this empty initial node as a member with another data
+// directory.
 func (l *Loop) isExpected(self identity.Hello, h identity.Handshake) bool {
 	isEmptyInitial := !self.HasLog() && len(l.Initial) > 0
 	isDialedAsMember := h.IsInbound() && h.Wanted == l.id && h.PeerRefusal.Has(identity.IDInUse)

@@ -47,7 +47,7 @@ type Node interface {
 	// "" is this node. It returns the cluster's id, or an error that is ErrJoinRefused if a retry
 	// cannot help.
 	Join(ctx context.Context, target string, moves bool) (cluster string, err error)
-	// Bootstrap makes the initial nodes, with these disks, the members of a new cluster.
+	// Bootstrap makes the initial nodes, with these disk ids, the members of a new cluster.
 	Bootstrap(founders []*fsmpb.Node) error
 	// End takes the node out of service, and makes the process exit.
 	End(why error)

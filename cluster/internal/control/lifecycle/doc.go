@@ -15,20 +15,20 @@
 //	any       its settings or its peers keep it out                 Refused
 //	any       it leads with a wrong member list                     Refused
 //
-// A node starts as a Member if it has a log, and otherwise as New. Removed and Refused stop the
-// process. A fenced node stops again at every start. Any other gets a new chance, because an admin
-// may have corrected its settings or the members.
+// A node starts as a Member if it has a log, and otherwise as New. The states Removed and Refused stop the
+// process. A node is fenced if its data directory records why it must stop, and a fenced node stops again at
+// every start. A node that was Refused without a fence tries again at its next start, because an admin may
+// have corrected its settings or the members.
 //
 // # Probes
 //
-// Raft alone would never reach a node that it has removed, or that a recovery has left behind. So
-// the loop probes: it dials a node, makes the handshake, and closes the connection. A member probes
-// all others before it votes, and again whenever the log has grown, the leader is missing, or a
-// peer shows something new.
+// Raft never contacts a node that was removed, or that a recovery left behind. So the loop probes: it dials a
+// node, makes the handshake, and closes the connection. A member probes all other members before it votes. It
+// probes them again whenever the log has grown, the leader is missing, or a handshake shows something new.
 //
 // # Goroutines
 //
-// The methods in handshake.go run on the goroutines of connections, inbound and outbound. They
-// record what they learn in the identity file, and wake the loop. Only the loop changes the state.
-// Each probe has a goroutine of its own, and sends its result to the loop.
+// The methods in handshake.go run on the goroutines of connections, inbound and outbound. These methods
+// record what they learn in the identity file, and wake the loop. Only the loop changes the state. Each probe
+// has a goroutine of its own, and sends its result to the loop.
 package lifecycle

@@ -6,8 +6,9 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 )
 
-// An old copy must not vote, and the loser of a split brain must not serve. A node only finds out
-// that it is one from its peers. So it keeps out of raft until it has probed them.
+// A stale copy of a data directory must not vote, and the loser of a split brain must not serve. Only its
+// peers can tell a node that it is stale or has lost. So a node stays out of raft until it has probed its
+// peers.
 
 // allowRaftIfProbed lets the node take part in raft once everybody who could object has been
 // probed. It waits no longer for silent nodes than raft would, unless the node is about to lead

@@ -41,8 +41,9 @@ func (l *Loop) hello(f Facts) identity.Hello {
 	return hello
 }
 
-// mustSpareOlderReleases returns the value of Hello.SparesOlderReleases. An old build should stop only for
-// a recovery that an admin has chosen, or that serves and has changes.
+// mustSpareOlderReleases returns the value of Hello.SparesOlderReleases. A node of an older release should
+// stop only for a recovery that an admin chose (Lineage.Chosen), or whose side serves and has applied
+// changes.
 func mustSpareOlderReleases(hello identity.Hello) bool {
 	lineage := hello.Lineage
 	isInUse := hello.Serves && hello.Applied.Index > lineage.From.Index
@@ -54,8 +55,8 @@ func (l *Loop) CheckPeer(h identity.Handshake) *identity.Refusal {
 	f := l.Node.Facts()
 	self := l.hello(f)
 
-	// A fenced node may remember a history that the cluster has abandoned. Another handshake can
-	// fence it at any time, so this asks the hello that the rules would get, and not the file.
+	// A fenced node may remember a history that the cluster has abandoned. Another handshake can fence the
+	// node at any time, so check the hello that the rules will get, not the file.
 	if self.Damaged {
 		return &identity.Refusal{Reason: identity.Unspecified, Text: identity.ErrEnding.Error()}
 	}
@@ -84,8 +85,9 @@ func (l *Loop) knownAddresses(f Facts) map[string]string {
 	return known
 }
 
-// AfterHandshake acts on a handshake, whether or not it has succeeded. If raft is to use the
-// connection, it waits until this node may take part in raft. An error closes the connection.
+// AfterHandshake acts on a handshake, whether or not it succeeded: it fences this node (stops it for good) if
+// the handshake proves a reason, and otherwise records what the peer showed. If the connection is for raft,
+// AfterHandshake waits until this node may take part in raft. An error closes the connection.
 func (l *Loop) AfterHandshake(h identity.Handshake) error {
 	f := l.Node.Facts()
 	self := l.hello(f)
@@ -126,7 +128,7 @@ func (l *Loop) checkSelf(self identity.Hello, f Facts, h identity.Handshake) *id
 // isClusterPeer reports whether the peer is another node of the cluster whose log this node has,
 // and shows enough to learn from.
 func (l *Loop) isClusterPeer(self identity.Hello, h identity.Handshake) bool {
-	// A drill of an older build has this cluster's id, but is refused as another cluster.
+	// A copy that an older release recovered has this cluster's id, but is refused as another cluster.
 	inCluster := self.HasLog() && h.Peer.ClusterID == self.ClusterID && !h.OwnRefusal.Has(identity.OtherCluster)
 	isOtherNode := h.Peer.Process != l.process && h.Peer.NodeID != l.id
 	return inCluster && isOtherNode && !h.Peer.PredatesCommandSet7()
@@ -162,7 +164,7 @@ func (l *Loop) learnFrom(self identity.Hello, f Facts, h identity.Handshake) {
 
 // prepareForRaft returns once raft may use a connection that both nodes have accepted.
 func (l *Loop) prepareForRaft(self identity.Hello, h identity.Handshake) error {
-	// An empty node is about to get its first entries. It records whose they are first.
+	// An empty node is about to get its first entries. It first records the sender's cluster and lineage.
 	if !self.HasLog() && h.Peer.ClusterID != "" {
 		defer l.Nudge()
 		if err := l.File.Follow(h.Peer); err != nil {
@@ -176,8 +178,8 @@ func (l *Loop) prepareForRaft(self identity.Hello, h identity.Handshake) error {
 	return l.awaitRaft(nil)
 }
 
-// Follower returns the function that records which committed index a member has acknowledged.
-// Get it before the request, because the member may be replaced in the meantime.
+// Follower returns the function that records which committed index a member has acknowledged. Call Follower
+// before sending the request, because the member may be replaced in the meantime.
 func (l *Loop) Follower(id string) (recordAck func(index uint64)) {
 	if recorder, ok := l.ackRecorders.Load(id); ok {
 		return recorder.(func(uint64))

@@ -9,9 +9,9 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 )
 
-// Some refusals prove nothing for good, and so fence nobody: an admin can remove the old member, or
-// correct the settings. But a node that they keep out should exit and say why, instead of waiting
-// forever.
+// Some refusals prove nothing for good, and so fence nobody: an admin can remove the previous member with the
+// id, or correct the settings. But a node that such refusals keep out should exit and say why, instead of
+// waiting forever.
 
 // keptOutLimit is how long the peers must keep a node out before it exits. By then, a member that
 // refused because it lagged has caught up.

@@ -196,7 +196,7 @@ func (l *Loop) stepFenced(why *identity.Refusal, f Facts) error {
 		l.enter(Refused)
 	}
 
-	// The text for the loser of a split brain says what it holds, unless an older build wrote it.
+	// The text for the loser of a split brain says what it holds, unless an older release wrote it.
 	mayHaveServedApart := f.Alone || why.Reason == identity.OtherLineage
 	if why.Winner == nil && mayHaveServedApart {
 		return why.WithCaution()

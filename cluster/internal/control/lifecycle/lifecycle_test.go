@@ -364,8 +364,8 @@ func TestAMemberIsDialedWhereItWasFound(t *testing.T) {
 	})
 }
 
-// Raft misses a leader after up to three timeouts. An old copy that starts in its place meanwhile may lead alone after
-// one, so it must be called before that.
+// Raft misses a leader after up to three timeouts. A stale copy that starts in its place meanwhile may lead
+// alone after one, so it must be called before that.
 func TestALeaderThatHasHungUpIsCalledUntilItIsMissed(t *testing.T) {
 	withMember(t, func(n *fakeNode) {
 		var last atomic.Pointer[time.Time]

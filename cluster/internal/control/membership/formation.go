@@ -102,8 +102,8 @@ func (f Founder) formOnce(ctx context.Context) error {
 	return nil
 }
 
-// firstMembers returns commands that list the members with the disks that the first entry names. If an
-// older release has written that, it lists the members that answer, and the others register themselves.
+// firstMembers returns commands that list the members with the disk ids from the first log entry. If an older
+// release wrote that entry, firstMembers lists the members that answer, and the others register themselves.
 func (f Founder) firstMembers(ctx context.Context) ([]*pb.Command, error) {
 	members, err := f.Peers.Poll(ctx, peers.All)
 	if err != nil {

@@ -56,8 +56,8 @@ func (m *Manager) Join(ctx context.Context, r *clusterpb.JoinRequest) error {
 	return m.changeAlone(ctx, func() (func(uint64) error, error) { return m.planJoin(r) })
 }
 
-// completeRequest asks the joiner itself if the request may be from an admin, because only the
-// node knows its disk. at is the address that the member has so far, or "".
+// completeRequest asks the joiner itself if the request may be from an admin, because only the node knows its
+// disk id. at is the address that the member has so far, or "".
 func (m *Manager) completeRequest(ctx context.Context, r *clusterpb.JoinRequest, at string) error {
 	moves := at != "" && at != r.Cluster && r.Replaces == ""
 	mayBeFromAdmin := r.Disk == "" || moves || r.Listens

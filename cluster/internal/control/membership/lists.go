@@ -15,9 +15,9 @@ import (
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
-// Up to release 0.11.0, a snapshot could take a node back to an old member list, which then entered
-// the node's own snapshots. Such a node looks healthy, but may take a minority for a majority. So the
-// leader compares the lists.
+// Up to release 0.11.0, a snapshot could take a node back to an outdated member list, which then entered the
+// node's own snapshots. Such a node looks healthy, but may take a minority for a majority. So the leader
+// compares the lists.
 //
 // A new entry with the same list cures any follower, because raft adopts every list that it stores. A
 // leader with a wrong list must not write that entry. It stops instead, and its successor cures it.

@@ -125,8 +125,8 @@ func (c *Client) burnReported(ctx context.Context, loser mux.Identity, r *cluste
 	return &clusterpb.BurnResponse{Burned: result.Burned, Waiting: result.Waiting, Counted: true}, nil
 }
 
-// isCopyOfMember reports whether a healthy member runs with the loser's disk. The loser then comes
-// from a drill, whose keys no real client has.
+// isCopyOfMember reports whether a healthy member runs with the loser's disk id. The loser then comes from a
+// drill, whose keys no real client has.
 func (c *Client) isCopyOfMember(ctx context.Context, loser mux.Identity) bool {
 	cfg := c.Local.cfg
 	row, err := cfg.Machine.Node(loser.NodeID)
@@ -138,8 +138,8 @@ func (c *Client) isCopyOfMember(ctx context.Context, loser mux.Identity) bool {
 	return member.Fault() == nil && member.Status.Disk == loser.DiskID
 }
 
-// answerFloors burns by floors, if one side is too old for runs. It describes each floor that it
-// does not apply, such as those of a copy, and goes on with the others.
+// answerFloors burns by floors, if one side runs a release that cannot report runs of positions. It describes
+// each floor that it does not apply, such as those of a copy, and goes on with the others.
 func (c *Client) answerFloors(ctx context.Context, loser mux.Identity, floors []*pb.Floor, isCopy bool) (*clusterpb.BurnResponse, error) {
 	response := &clusterpb.BurnResponse{Burned: map[string]uint64{}, Counted: true}
 	for _, floor := range floors {

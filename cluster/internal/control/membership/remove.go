@@ -159,7 +159,7 @@ func (m *Manager) checkMajority(ctx context.Context, r removal, left []raft.Serv
 	asked.Wait()
 	var sick []string
 	for i, problem := range peers.Problems(members, m.cfg.Self) {
-		// This leader can go on with its old connections, but the next one needs new ones.
+		// This leader can go on with its existing connections, but the next leader needs new connections.
 		closed := members[i].ClosedPort(members, peers.All)
 		if problem == nil && closed != "" && r.id == m.cfg.Self {
 			problem = errors.New(closed)

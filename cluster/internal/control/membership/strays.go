@@ -26,7 +26,7 @@ const (
 
 // RemoveStrays records the removal of strays, so that they exit and say how to join again.
 func (m *Manager) RemoveStrays(ctx context.Context) {
-	var checks map[string]int // by disk
+	var checks map[string]int // by disk id
 	for range pace.Ticks(ctx, strayTick) {
 		rows, _ := m.cfg.Machine.Nodes() // none if the node is stopping
 		now := map[string]int{}

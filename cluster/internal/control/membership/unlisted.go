@@ -12,14 +12,14 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Releases up to 0.11.0 form a cluster without the row of a founder that does not answer, and leave it
-// to that node to register. One that cannot dial never does, although it votes. Any disk would then pass
-// for it, also an emptied one.
+// Releases up to 0.11.0 form a cluster without the row of a founder that does not answer, and leave it to
+// that node to register. A founder that cannot dial never registers, although it votes. Any data directory,
+// even an empty one, would then be accepted as that founder.
 
 // unlistedTick is how often the leader looks for members without a row.
 const unlistedTick = time.Second
 
-// RecordUnlisted gives each member without a row the disk with which it answers.
+// RecordUnlisted writes a row for each member that has none, with the disk id from the member's answer.
 func (m *Manager) RecordUnlisted(ctx context.Context) {
 	for range pace.Ticks(ctx, unlistedTick) {
 		unlisted, err := m.cfg.Peers.Servers(m.isUnlisted)

@@ -16,7 +16,7 @@ import (
 
 // UpgraderConfig is what an Upgrader needs of its node.
 type UpgraderConfig struct {
-	Commands uint32 // the newest version that this build supports
+	Commands uint32 // the newest command set that this release supports
 	Machine  *fsm.Machine
 	Peers    *peers.Poller
 	Log      hclog.Logger
@@ -25,7 +25,7 @@ type UpgraderConfig struct {
 	Futures  *await.Futures
 }
 
-// Upgrader is the leader's part in a rolling upgrade: it raises the version of the command set.
+// Upgrader is the leader's part in a rolling upgrade: it switches the cluster to a newer command set.
 type Upgrader struct{ cfg UpgraderConfig }
 
 // NewUpgrader returns the Upgrader of a node.
@@ -35,8 +35,8 @@ func NewUpgrader(cfg UpgraderConfig) *Upgrader { return &Upgrader{cfg} }
 // long as it knows newer ones than the cluster uses.
 const upgradeTick = time.Second
 
-// Run enables newer commands once all members support them, that is, at the end of a rolling
-// upgrade. It waits for unreachable members, which may return with their old version.
+// Run enables newer commands once all members support them, that is, at the end of a rolling upgrade. It
+// waits for unreachable members, which may return with an older release.
 func (u *Upgrader) Run(ctx context.Context) {
 	if u.isDone() {
 		return
@@ -75,11 +75,11 @@ func (u *Upgrader) raise(ctx context.Context, members []peers.Member) {
 	}
 }
 
-// olderBeat is how often nodes of version 2, whose timeout is 300 ms, hear from a leader.
+// olderBeat is how often nodes of command set 2, whose timeout is 300 ms, hear from a leader.
 const olderBeat = 50 * time.Millisecond
 
-// HeartbeatOlderNodes sends extra heartbeats while the cluster may have nodes of version 2, so
-// that their shorter timeout causes no election during an upgrade.
+// HeartbeatOlderNodes sends extra heartbeats while the cluster may have nodes of command set 2, so that their
+// shorter timeout causes no election during an upgrade.
 func (u *Upgrader) HeartbeatOlderNodes(ctx context.Context) {
 	for u.cfg.Machine.Version() < cmdset.LongHeartbeats && ctx.Err() == nil {
 		_ = await.Until(ctx, func() error { return u.cfg.Futures.Verify(u.cfg.Raft.VerifyLeader) }) // sends a heartbeat to each member

@@ -15,7 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// withUpgrader runs a test in a bubble, on a cluster of three that uses version 2.
+// withUpgrader runs a test in a bubble, on a cluster of three that uses command set 2.
 func withUpgrader(t *testing.T, test func(*testing.T, *parttest.Cluster, *Upgrader)) {
 	check.Bubble(t, func(t *testing.T) {
 		c := parttest.FormedCluster(t, 2, "n1", "n2", "n3")

@@ -132,7 +132,7 @@ func choose(found []candidate, why occasion) (raft.Server, error) {
 	return best.Server, nil
 }
 
-// better prefers a disk that is not slow, and then the longer log. a may be nil.
+// better prefers a node whose disk is not slow, and then the longer log. a may be nil.
 func better(a, b *candidate) *candidate {
 	switch {
 	case a == nil:

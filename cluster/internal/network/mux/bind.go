@@ -5,10 +5,10 @@ import (
 	"net"
 )
 
-// A new data directory can get the id and the address of a removed one, whose process may still run. Raft
-// and the RPC client keep their connections for ever, and take whoever answers on them for the member. So
-// a connection that this node has dialed is bound to the disk id in its handshake. After each change of the
-// member list, the connection fails unless this node's log still gives the id to that disk.
+// A new data directory can get the id and the address of a removed one, whose process may still run. Raft and
+// the RPC client keep their connections for ever, and take whoever answers on them for the member. So a
+// connection that this node has dialed is bound to the disk id in its handshake. After each change of the
+// member list, the connection fails unless this node's log still gives the node id to that disk id.
 //
 // For example, n2 is cut off from the leader and removed, and a new n2 joins and later leads. Without the
 // binding, n3 would forward all writes to the removed n2, and count its vote.

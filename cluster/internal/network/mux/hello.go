@@ -81,12 +81,12 @@ func identityOf(h *pb.Hello) Identity {
 	}
 
 	c.SparesOlderReleases = h.GetLineage().GetUntried()
-	if c.Process != 0 && h.ChangeIndex == nil && !h.GetLineage().GetUntried() { // a build before command set 12
+	if c.Process != 0 && h.ChangeIndex == nil && !h.GetLineage().GetUntried() { // a release before command set 12
 		c.Changed = identity.UnknownChange
 	}
-	if h.AppliedChangeIndex == nil { // a build before command set 13
+	if h.AppliedChangeIndex == nil { // a release before command set 13
 		c.Applied = c.Changed
-		c.HasOlderRule = c.Process != 0 // still older ones have no rule
+		c.HasOlderRule = c.Process != 0 // still older releases have no rule
 	}
 	return c
 }

@@ -58,7 +58,7 @@ func (m Member) CatchUp() string {
 	case m.Fault() != nil:
 		return ""
 	case errors.Is(m.Unreplicated, ErrSentState):
-		return cmp.Or(m.Status.CatchUp, CatchUpRunning) // older builds do not say
+		return cmp.Or(m.Status.CatchUp, CatchUpRunning) // older releases do not say
 	case m.Unreplicated != nil:
 		return ""
 	}
@@ -88,8 +88,7 @@ func All(raft.Server) bool { return true }
 // IsVoter selects the members that vote.
 func IsVoter(s raft.Server) bool { return s.Suffrage == raft.Voter }
 
-// Commands returns the newest version of the command set that a node supports. Nodes of version
-// 1 report 0.
+// Commands returns the newest command set that a node supports. Nodes of command set 1 report 0.
 func Commands(message interface{ GetCommands() uint32 }) uint32 {
 	return max(message.GetCommands(), 1)
 }

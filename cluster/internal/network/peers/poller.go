@@ -23,9 +23,9 @@ type Config struct {
 	Unreplicated func(raft.ServerID) error        // see Member.Unreplicated
 }
 
-// Poller asks members for their status. It keeps no answers: tasks raise versions and remove
-// members on their strength, and even one from half a second ago may be that of another
-// process.
+// Poller asks members for their status. It keeps no answers: callers use the answers to raise the command set
+// and to remove members, and even an answer from half a second ago may come from a process that has since
+// been replaced.
 type Poller struct{ cfg Config }
 
 // NewPoller returns the Poller of a node.

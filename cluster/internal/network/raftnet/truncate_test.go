@@ -16,7 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/memnet"
 )
 
-// The log is only truncated after the machine has restored the snapshot.
+// The log is only truncated after the state machine has restored the snapshot.
 func TestRestoringFSM(t *testing.T) {
 	failed := errors.New("failed")
 	for _, want := range []error{nil, failed} {

@@ -16,7 +16,8 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// An older leader's snapshot can take the state back. A start would then apply the log up to the note.
+// An older leader's snapshot can take the state back. A start would then apply the log up to the recorded
+// commit index.
 func TestOnlyAnEntryOfTheLogIsNotedAsCommitted(t *testing.T) {
 	const stateIndex, stateTerm = 7, 3
 	for logTerm, want := range map[uint64]uint64{stateTerm: stateIndex, stateTerm + 1: 0} {

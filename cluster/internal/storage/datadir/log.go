@@ -137,7 +137,7 @@ func (d *Dir) truncateLog() error {
 	return raftlog.Truncate(d.Logs, raftlog.Position{Index: snapshot.Index, Term: snapshot.Term})
 }
 
-// logFormat returns the newest format of the log that all builds with this command set can read.
+// logFormat returns the newest format of the log that all releases with this command set can read.
 func logFormat(commands uint32) int {
 	switch {
 	case commands >= cmdset.VotesInBolt:
@@ -148,10 +148,9 @@ func logFormat(commands uint32) int {
 	return 1
 }
 
-// PrepareLog makes the changes to a checked log that only a starting node may make. It stores a
-// term, so that checkLog can tell this log from a new one. And it converts the log, but only to
-// the format of the cluster's command set, because an admin may still downgrade to any build
-// that knows it.
+// PrepareLog makes the changes to a checked log that only a starting node may make. It stores a term, so that
+// checkLog can tell this log from a new one. And it converts the log, but only to the format of the cluster's
+// command set, because an admin may still downgrade to any release that knows that command set.
 func (d *Dir) PrepareLog() error {
 	if _, err := d.Stable.GetUint64(raftlog.CurrentTermKey); raftlog.IsUnset(err) {
 		return d.Stable.SetUint64(raftlog.CurrentTermKey, 0)

@@ -179,7 +179,7 @@ func TestALogThatHasLostItsBeginningIsRefused(t *testing.T) {
 	refusesItsLog(t, cfg, "it begins at index")
 }
 
-// The entries testify to the term even if the mark has gone back with it.
+// The entries testify to the term even if the last-write file has gone back with it.
 func TestATermBehindTheEntriesIsRefused(t *testing.T) {
 	t.Parallel()
 	cfg := stopped(t, nil)

@@ -20,7 +20,7 @@ func (d *Dir) repairDir() repair.Dir {
 	return repair.Dir{Path: d.Pinned.Path(d.cfg.Path), DB: d.DB, Machine: d.Machine}
 }
 
-// ReplaceLostMetadata lets the only member of a cluster start without its snapshot note.
+// ReplaceLostMetadata lets the only member of a cluster start without its snapshot metadata.
 func (d *Dir) ReplaceLostMetadata() error {
 	replaced, err := repair.ReplaceMetadata(d.cfg.Node, d.DB, d.Machine, d.Logs, d.Snapshots)
 	if replaced && err == nil {
@@ -67,7 +67,8 @@ func (d *Dir) RequireLog() error {
 // checkPosition refuses a state that has gone back so far that the log cannot continue it. Its files
 // then stay as they are. Otherwise the log has all rows of the tables that Pebble deletes.
 func (d *Dir) checkPosition(at store.Applied) error {
-	// Earlier notes say nothing then, because a received snapshot can take the state back.
+	// The metadata of earlier snapshots says nothing then, because a received snapshot can take the state
+	// back.
 	if snapshots.AwaitsRestore(d.cfg.Files, d.Path("snapshots")) {
 		return nil
 	}

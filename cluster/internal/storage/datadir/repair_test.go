@@ -22,7 +22,7 @@ func TestAReceivedSnapshotMayTakeTheStateBack(t *testing.T) {
 
 	write("100.json", `{"Index":100,"Applied":150,"Received":true}`)
 	write("110.data", "the stream")
-	check.ErrorIs(t, d.checkPosition(at), store.ErrCorrupt) // a stream without a note is a leftover
+	check.ErrorIs(t, d.checkPosition(at), store.ErrCorrupt) // a stream without metadata is a leftover
 
 	write("110.json", `{"Index":110,"Applied":120,"Received":true}`)
 	check.NoError(t, d.checkPosition(at))

@@ -98,7 +98,7 @@ func (d *Dir) LastCommitted() (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	if noted, err := d.Stable.GetUint64(raftlog.CommittedKey); err == nil { // an error means that there is no note
+	if noted, err := d.Stable.GetUint64(raftlog.CommittedKey); err == nil { // an error means that no index was recorded
 		committed = max(committed, min(noted, last))
 	}
 	return max(committed, applied), nil

@@ -6,8 +6,9 @@ import (
 	"hash/crc32"
 )
 
-// JSON with a flipped bit is often still valid, and then has another index or id. So a JSON file ends
-// with the checksum of the bytes before it. The checksum is a member, which older builds ignore.
+// JSON with a flipped bit is often still valid, and then has another index or id. So a JSON file ends with
+// the checksum of the bytes before it. The checksum is a field of the JSON object, which older releases
+// ignore.
 const checksumStart = ",\n  \"crc32\": "
 
 // WithChecksum adds a checksum to a JSON object that has at least one member.
@@ -16,11 +17,11 @@ func WithChecksum(object []byte) []byte {
 	return append(bytes.Clone(members), checksumOf(members)...)
 }
 
-// HasChecksum reports whether a file is the result of WithChecksum. Older builds write no checksum.
+// HasChecksum reports whether a file is the result of WithChecksum. Older releases write no checksum.
 func HasChecksum(file []byte) bool { return bytes.Contains(file, []byte(checksumStart)) }
 
-// FailsChecksum reports whether the result of WithChecksum has changed. A file without a checksum,
-// as older builds write it, passes.
+// FailsChecksum reports whether the result of WithChecksum has changed. A file without a checksum, as older
+// releases write it, passes.
 func FailsChecksum(file []byte) bool {
 	at := bytes.LastIndex(file, []byte(checksumStart))
 	return at >= 0 && string(file[at:]) != checksumOf(file[:at])

@@ -147,7 +147,8 @@ func TestNamesOfReleasedBuildsOpen(t *testing.T) {
 			Replaces: "old",
 		},
 	} {
-		// A released build may also have replaced the directory, and left the history of the old disk.
+		// An older release may also have replaced the directory, and left the history of the previous
+		// directory.
 		files, _ := fencedDir(t)
 		must(disk.ReplaceFile(files, filepath.Join(testDir, NameFile), []byte(content)))
 		bare := powerLoss(files)

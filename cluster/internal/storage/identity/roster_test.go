@@ -69,7 +69,7 @@ func TestRosterFollowsTheLog(t *testing.T) {
 	expect("nothing", "", false, 0)
 	write(1, 1, put("a"))
 	expect("joined", "a", false, 1)
-	write(2, 1, put("b")) // rejected: it is a member with another disk
+	write(2, 1, put("b")) // rejected: it is a member with another disk id
 	expect("an impostor asked", "a", false, 1)
 	write(3, 1, remove)
 	write(4, 1, put("b"))

@@ -89,7 +89,7 @@ func openStore(dir string) (*store, error) {
 	return s, nil
 }
 
-// OpenWAL opens or creates a log of format 2, without the note, in any file system. bbolt only
+// OpenWAL opens or creates a log of format 2, without the stub (layout.go), in any file system. bbolt only
 // runs on that of the operating system. See wal.OpenSized for segmentSize.
 func OpenWAL(files vfs.FS, dir string, segmentSize int64) (Log, error) {
 	s, _, err := openEntries(files, dir, segmentSize)
@@ -102,8 +102,8 @@ func OpenWAL(files vfs.FS, dir string, segmentSize int64) (Log, error) {
 	return s, nil
 }
 
-// openEntries opens or creates the write-ahead log, and checks it against the mark, which it
-// also returns.
+// openEntries opens or creates the write-ahead log, and checks it against the last-write file, whose content
+// it also returns.
 func openEntries(files vfs.FS, dir string, segmentSize int64) (*store, progress, error) {
 	path := filepath.Join(dir, lastWriteName)
 	seen, err := readLastWrite(files, path)

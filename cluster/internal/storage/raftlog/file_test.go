@@ -101,7 +101,7 @@ func TestMove(t *testing.T) {
 	}
 }
 
-// If the process ends before the note is written, the old log counts, and what was copied does not.
+// If the process ends before the stub is written, the old log counts, and what was copied does not.
 func TestInterruptedMove(t *testing.T) {
 	dir, want := oldLog(t)
 	old, err := os.ReadFile(filepath.Join(dir, FileName))

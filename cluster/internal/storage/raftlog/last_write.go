@@ -19,21 +19,21 @@ type progress struct {
 	Ballot uint64 // number of the last ballot; 0 in format 2
 }
 
-// mark is a file with the progress after the last write.
+// lastWriteFile records how far the write-ahead log and the ballot file had come after the last write.
 //
-// Both stores take damage to their last write for a crash, and silently go back to the write
-// before. A lost last segment or a page of zeros even looks as if nothing had been written. The
-// mark tells these cases apart.
+// Both stores mistake damage to their last write for a crash during that write, and silently go back to the
+// write before. A lost last segment or a page of zeros even looks as if nothing had been written. The
+// last-write file tells damage from a crash.
 //
-// It is written after each sync of a store, and is never synced itself. So it is never ahead of
-// intact stores. It is exact after the process has ended, and may be some seconds old after a
-// power loss. A mark that is missing or damaged proves nothing, and is ignored.
+// The file is written after each sync of a store, so it is never ahead of intact stores. The file itself is
+// never synced: it is exact after the process exits, but may be some seconds behind after a power loss. A
+// last-write file that is missing or damaged proves nothing, and is ignored.
 type lastWriteFile struct {
 	mu   sync.Mutex
 	file vfs.File // nil if it is closed, or there was no space for it
 }
 
-// readLastWrite returns the progress in a mark, or zero if there is none.
+// readLastWrite returns the progress in a last-write file, or zero if there is none.
 func readLastWrite(files vfs.FS, path string) (seen progress, err error) {
 	data, err := disk.ReadFile(files, path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -55,7 +55,7 @@ func openLastWrite(files vfs.FS, path string) (*lastWriteFile, error) {
 	return &lastWriteFile{file: file}, err
 }
 
-// write stores the result of now. If that fails, the old mark is still true.
+// write stores the result of now. If that fails, the previous content is still true.
 func (m *lastWriteFile) write(now func() progress) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -15,14 +15,15 @@ import (
 // The directory of the log has one of three formats:
 //
 //	1  FileName is a bbolt file with entries, term and vote.
-//	2  The directory dirName contains a write-ahead log with all of them, and FileName is the note.
-//	   Programs that only know format 1 take the note for a damaged log, and refuse to start.
+//	2  The directory dirName contains a write-ahead log with all of them, and FileName is the stub.
+//	   Programs that only know format 1 take the stub for a damaged log, and refuse to start.
 //	3  Like 2, but term and vote are in the bbolt file ballotName (ballot.go). The write-ahead log
 //	   says so in a record at which programs that only know format 2 refuse to start.
 //
-// Formats 2 and 3 may have a mark in lastWriteName (mark.go).
+// Formats 2 and 3 may have a last-write file, lastWriteName (last_write.go).
 //
-// The note must never change: commit 32b1723 removes dirName if it finds any other text.
+// The stub is a short text file. Its text must never change: commit 32b1723 removes dirName if it finds any
+// other text.
 const (
 	FileName      = "raft.db"
 	dirName       = "log"
@@ -31,7 +32,7 @@ const (
 	stub          = "The raft log is in the directory log. Only newer versions of kgs can read it.\n"
 )
 
-// maxStub tells a note, even a damaged one, from a bbolt file, which has at least four pages.
+// maxStub tells a stub, even a damaged one, from a bbolt file, which has at least four pages.
 const maxStub = 1 << 10
 
 // traces says which files a directory has. An empty file or directory counts as none.
@@ -67,7 +68,7 @@ func Exists(dir string) (bool, error) {
 	return found.any(), err
 }
 
-// writeStub makes sure that the note is on the disk. It replaces a damaged one, which held no data.
+// writeStub makes sure that the stub is on the disk. It replaces a damaged one, which held no data.
 func writeStub(dir string) error {
 	path := filepath.Join(dir, FileName)
 	if info, err := os.Stat(path); err == nil && info.Size() == int64(len(stub)) {

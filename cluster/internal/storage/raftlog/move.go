@@ -30,9 +30,8 @@ func Convert(dir string, format int, room func(bytes int64) error) error {
 // moveBytes is about the size of the batches of CopyEntries.
 const moveBytes = 4 << 20
 
-// Move changes a log of format 1 to format 2. If it fails or is interrupted, the log has not
-// changed. After it, older programs cannot use the log. room returns an error if there is no
-// space for that many bytes.
+// Move changes a log of format 1 to format 2. If it fails or is interrupted, the log has not changed. After
+// it, older releases cannot use the log. room returns an error if there is no space for that many bytes.
 func Move(dir string, room func(bytes int64) error) error {
 	found, err := findTraces(vfs.Default, dir)
 	if err != nil || !found.bolt {
@@ -58,8 +57,8 @@ func Move(dir string, room func(bytes int64) error) error {
 	}
 
 	if err = writeStub(dir); err != nil {
-		// The node goes on with the old log, unless the note has replaced it. A stale copy
-		// could pass for a newer log.
+		// The node goes on with the old log, unless the stub has replaced it. A stale copy could pass for a
+		// newer log.
 		if found, unknown := findTraces(vfs.Default, dir); unknown == nil && found.bolt {
 			err = errors.Join(err, os.RemoveAll(path))
 		}

@@ -13,9 +13,9 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/wal"
 )
 
-// store is a log of format 2 or 3. Its parts testify for each other: the write-ahead log says
-// that there is a ballot, the ballot says which write-ahead log it belongs to and how long that
-// was, and the mark says how far both have come.
+// store is a log of format 2 or 3. Its parts testify for each other: the write-ahead log says that there is a
+// ballot, the ballot says which write-ahead log it belongs to and how long that was, and the last-write file
+// says how far both have come.
 type store struct {
 	*wal.Log
 	ballots   *ballots // nil in format 2
@@ -34,7 +34,7 @@ func (s *store) reaches(seen progress, witness string) error {
 	return nil
 }
 
-// openBallots opens term and vote if the log has format 3. seen is the content of the mark.
+// openBallots opens term and vote if the log has format 3. seen is the content of the last-write file.
 func (s *store) openBallots(dir string, seen progress) error {
 	path := filepath.Join(dir, ballotName)
 	last, err := readBallot(path)
@@ -90,7 +90,7 @@ func (s *store) progress() (now progress) {
 	return now
 }
 
-// marked updates the mark if a write has succeeded, and returns its result.
+// afterWrite updates the last-write file if a write succeeded, and returns the write's error.
 func (s *store) afterWrite(err error) error {
 	if err == nil {
 		s.lastWrite.write(s.progress)

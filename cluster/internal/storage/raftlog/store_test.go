@@ -162,7 +162,7 @@ func newerMeta(file []byte) int {
 	return 0
 }
 
-// The note and the mark hold no data.
+// The stub and the last-write file hold no data.
 func TestALogOpensWithoutItsNoteAndItsMark(t *testing.T) {
 	early, late, want := history(t)
 	for name, harmless := range map[string]files{
@@ -188,7 +188,7 @@ func TestALogOpensWithoutItsNoteAndItsMark(t *testing.T) {
 	}
 }
 
-// A write that a crash has interrupted is ahead of the mark.
+// A write that a crash has interrupted is ahead of the last-write file.
 func TestATornWriteIsReportedUntilItIsReplaced(t *testing.T) {
 	_, late, want := history(t)
 	dir := late.dir(t)

@@ -40,7 +40,7 @@ type tailEntry struct {
 	index uint64
 }
 
-// markBehindGap marks the entries from the first gap on. machine has the state before p.Log.
+// markBehindGap marks the entries from the first gap on. The state machine has the state before p.Log.
 func (p *Plan) markBehindGap(machine *fsm.Machine) error {
 	if len(p.Gaps) == 0 {
 		return nil
@@ -57,7 +57,7 @@ func (p *Plan) markBehindGap(machine *fsm.Machine) error {
 	behind := slices.DeleteFunc(all, func(entry tailEntry) bool { return entry.index < p.Gaps[0].First })
 	for _, entry := range behind {
 		entry.BehindGap = true
-		entry.Version = fsm.Version // an older build would ignore the mark, so it must stop here
+		entry.Version = fsm.Version // an older release would ignore the flag, so it must stop here
 	}
 
 	behind.markRetriedLeases()

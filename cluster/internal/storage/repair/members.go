@@ -31,7 +31,7 @@ func newMembers(machine *fsm.Machine, metadata raft.SnapshotMeta) (*members, err
 	return m, err
 }
 
-// configure notes an entry with a configuration.
+// configure records an entry with a configuration.
 func (m *members) configure(e *raft.Log) error {
 	config, err := raftlog.Configuration(e)
 	if err == nil && e.Index >= m.index {
@@ -40,13 +40,13 @@ func (m *members) configure(e *raft.Log) error {
 	return err
 }
 
-// read notes a command that the state lacks.
+// read records a command that the state lacks.
 func (m *members) read(index uint64, c *pb.Command) {
 	row := c.GetPutNode().GetNode()
 	if row == nil {
 		return
 	}
-	if old := m.rows[row.Id]; old.GetDiskId() == "" || old.Removed || old.DiskId == row.DiskId { // another disk is refused
+	if old := m.rows[row.Id]; old.GetDiskId() == "" || old.Removed || old.DiskId == row.DiskId { // another disk id is refused
 		m.rows[row.Id], m.known[row.Id] = row, index
 	}
 }

@@ -1,12 +1,11 @@
 // Package repair rebuilds raft's files for a node whose state is intact, and which has no
 // cluster to copy them from.
 //
-// The state needs nothing of the log up to its own index. So the new files are a snapshot note
-// at that index, and the readable entries after it. [Examine] collects them in memory and
-// changes nothing. If entries may be missing, the caller appends a recovery, which burns the
-// keys that they may have issued. [Plan.Install] then switches to the new files in one step, so
-// the node never starts from a shorter log without that recovery. The entries behind a missing one
-// do not keep all their effects (gap.go).
+// The state needs nothing of the log up to its own index. So the new files are snapshot metadata at that
+// index, and the readable entries after it. [Examine] collects them in memory and changes nothing. If entries
+// may be missing, the caller appends a recovery, which burns the keys that they may have issued.
+// [Plan.Install] then switches to the new files in one step, so the node never starts from a shorter log
+// without that recovery. The entries behind a missing one do not keep all their effects (gap.go).
 //
 // An empty state replaces a damaged one in the same step, if the log still begins with the
 // cluster's first entry. Otherwise a state with damaged rows can only be kept as it is, for an
@@ -138,8 +137,8 @@ func (p *Plan) DropChecks() error {
 	return p.writeTail(all)
 }
 
-// DropEntriesThatReadDamage ends the log before the first entry that the machine cannot apply
-// because it needs damaged rows. That entry would stop the node at every start.
+// DropEntriesThatReadDamage ends the log before the first entry that the state machine cannot apply because
+// it needs damaged rows. That entry would stop the node at every start.
 func (p *Plan) DropEntriesThatReadDamage(machine *fsm.Machine) error {
 	last, err := p.Log.LastIndex()
 	if err != nil {
@@ -233,7 +232,7 @@ func (p *Plan) fill(remains raftlog.Remains, members *members) (complete uint64,
 	return complete, p.Log.SetUint64(raftlog.CurrentTermKey, max(remains.Term, last.Term)+1) // nobody knows the vote any more
 }
 
-// Only returns the row of the only member, or nil if there are more, or its disk is not known.
+// Only returns the row of the only member, or nil if there are more, or its disk id is not known.
 func (p *Plan) Only() *pb.Node {
 	if len(p.Members.Servers) != 1 {
 		return nil
@@ -244,9 +243,9 @@ func (p *Plan) Only() *pb.Node {
 	return nil
 }
 
-// ReplaceMetadata replaces a lost snapshot note of a cluster's only member, and reports whether it has
-// done so. Raft cannot start if its log begins after the newest note, although the state has
-// everything in between.
+// ReplaceMetadata replaces the lost snapshot metadata of a cluster's only member, and reports whether it has
+// done so. Raft cannot start if its log begins after the newest snapshot, although the state has everything
+// in between.
 func ReplaceMetadata(node string, db *store.DB, machine *fsm.Machine, log raft.LogStore, snaps *snapshots.Store) (bool, error) {
 	first, err1 := log.FirstIndex()
 	last, err2 := log.LastIndex()

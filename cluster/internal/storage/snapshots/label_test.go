@@ -8,7 +8,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// The note is at index 10. The state moves on to 15 before the stream is opened, and to 20 before it is
+// The metadata is at index 10. The state moves on to 15 before the stream is opened, and to 20 before it is
 // measured. Entries 12, 18 and 21 have member lists.
 func TestALabelDescribesTheStateInTheStream(t *testing.T) {
 	listAt := func(index uint64) raft.Configuration {
@@ -48,7 +48,7 @@ func TestALabelDescribesTheStateInTheStream(t *testing.T) {
 	}
 }
 
-// The entries between the state and its note are raft's own.
+// The entries between the state and its metadata are raft's own.
 func TestALabelIsNeverBeforeItsNote(t *testing.T) {
 	r := openReplica(t, t.TempDir())
 	r.apply(10)

@@ -34,7 +34,7 @@ type Unmeasured interface {
 // checkpoints, so raft's next attempt sends rows.
 type outgoing struct {
 	store  *Store
-	meta   *raft.SnapshotMeta // that of the note, until Label corrects it
+	meta   *raft.SnapshotMeta // as stored, until Label corrects it
 	view   *store.View
 	source source        // the view, unless Measure has replaced it
 	state  store.Applied // the last entry in source
@@ -68,7 +68,7 @@ func (o *outgoing) Measure(progress func(bytes int64) error) (int64, error) {
 }
 
 func (o *outgoing) Label(entry func(index uint64) *raft.Log) (raft.SnapshotMeta, error) {
-	// The state does not count raft's own entries, so it may end before the note that it belongs to.
+	// The state does not count raft's own entries, so it may end before the index in the snapshot's metadata.
 	if o.state.Index <= o.meta.Index {
 		return *o.meta, nil
 	}
@@ -85,8 +85,8 @@ func (o *outgoing) Label(entry func(index uint64) *raft.Log) (raft.SnapshotMeta,
 	return *o.meta, nil
 }
 
-// findMembers replaces the note's member list with the last one between the note and the state, if
-// there is one.
+// findMembers replaces the metadata's member list with the last list between the metadata's index and the
+// state, if there is one.
 func (o *outgoing) findMembers(entry func(index uint64) *raft.Log) (err error) {
 	for index := o.state.Index; index > o.meta.Index; index-- {
 		e := entry(index)

@@ -24,7 +24,7 @@ type Received struct {
 	path  string
 	End   raftlog.Position
 	Size  int64
-	id    string // of its note, once raft has taken the file
+	id    string // of its metadata, once raft has taken the file
 }
 
 // Receive writes a snapshot from another node to a file. If ctx ends, it returns the cause.
@@ -74,12 +74,12 @@ func (s *Store) Offered() *Received { return s.offered.Load() }
 // Remove deletes the file unless raft has installed the snapshot.
 func (k *Received) Remove() error { return k.store.removeIfThere(k.path) }
 
-// Withdraw deletes a snapshot that raft has failed to install. Raft makes the note visible
-// before the machine restores the stream, and leaves it there after an error. The node would
-// then refuse older snapshots, drop the notes that its log follows, and start from a state that
-// it never had. The leader got no acknowledgement, and raft has not deleted any entries.
+// Withdraw deletes a snapshot that raft has failed to install. Raft makes the snapshot's metadata visible
+// before the state machine restores the stream, and leaves the metadata there after an error. The node would
+// then refuse older snapshots, drop the metadata of the snapshots that its log follows, and start from a
+// state that it never had. The leader got no acknowledgement, and raft has not deleted any entries.
 //
-// The note stays if the state may have been replaced before the error. No restore may be running.
+// The metadata stays if the state may have been replaced before the error. No restore may be running.
 func (k *Received) Withdraw() error {
 	s := k.store
 	if k.id == "" {

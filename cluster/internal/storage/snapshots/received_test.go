@@ -92,7 +92,7 @@ func TestOnlyARestoredStreamIsDropped(t *testing.T) {
 	}
 }
 
-// Raft may also fail after the restore. Then only the note explains why the state is ahead of the log.
+// Raft may also fail after the restore. Then only the metadata explains why the state is ahead of the log.
 func TestAWithdrawnSnapshotStaysOnlyIfItWasRestored(t *testing.T) {
 	leader := openReplica(t, t.TempDir())
 	leader.apply(50)
@@ -121,7 +121,8 @@ func TestAWithdrawnSnapshotStaysOnlyIfItWasRestored(t *testing.T) {
 	}
 }
 
-// A power loss keeps any subset of the names that were not synced. A note without its stream would stop every start.
+// A power loss keeps any subset of the names that were not synced. Metadata without its stream would stop
+// every start.
 func TestAPowerLossNeverLeavesANoteWithoutItsStream(t *testing.T) {
 	leader, follower := openReplica(t, t.TempDir()), openReplica(t, t.TempDir())
 	leader.apply(20)

@@ -89,7 +89,7 @@ func (r *replica) create(index uint64) raft.SnapshotSink {
 	return k
 }
 
-// snapshot takes a snapshot of the replica's own state, like raft and the machine do.
+// snapshot takes a snapshot of the replica's own state, like raft and the state machine do.
 func (r *replica) snapshot(index uint64) (id string) {
 	r.t.Helper()
 	k := r.create(index)

@@ -16,8 +16,8 @@ import (
 // returns raft's metadata of that snapshot, and the index that the state machine had applied when
 // it was taken. Both are zero if there is no such snapshot.
 //
-// It skips a snapshot whose note is damaged. It also skips one that still has its data file: the
-// node has received that snapshot, but may not have restored it.
+// It skips a snapshot whose metadata is damaged. It also skips one that still has its data file: the node has
+// received that snapshot, but may not have restored it.
 func Salvage(files vfs.FS, dir string) (meta raft.SnapshotMeta, applied uint64, err error) {
 	names, err := files.List(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -57,8 +57,8 @@ func AwaitsRestore(files vfs.FS, dir string) bool {
 	return false
 }
 
-// Note records a snapshot at a log position that the state already includes. A repair calls it, so
-// that raft starts from there and needs no earlier entries.
+// Record writes the metadata of a snapshot at a log position that the state already includes. A repair calls
+// it, so that raft starts from there and needs no earlier entries.
 func (s *Store) Record(at raftlog.Position, members raft.Configuration) error {
 	const snapshotVersion = 1 // of raft's format
 	sink, err := s.Create(snapshotVersion, at.Index, at.Term, members, at.Index, nil)

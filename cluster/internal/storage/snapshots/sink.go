@@ -41,8 +41,8 @@ func (k *sink) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// Close makes the snapshot visible: it syncs the stream and its name first, then writes the
-// note. A note without its stream would pass for restored.
+// Close makes the snapshot visible: it syncs the stream and its name first, then writes the metadata.
+// Metadata without its stream would look like a snapshot that was already restored.
 func (k *sink) Close() error {
 	if k.done {
 		return nil
@@ -81,7 +81,7 @@ func (k *sink) Close() error {
 	return k.store.dropOld(k.metadata.ID)
 }
 
-// readApplied reads the applied index of a received stream into the note.
+// readApplied reads the applied index of a received stream into the metadata.
 func (k *sink) readApplied() error {
 	f, err := k.store.fs.Open(k.data())
 	if err != nil {

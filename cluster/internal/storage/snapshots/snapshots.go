@@ -25,19 +25,20 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Store implements raft.SnapshotStore. The state already is on disk in the node's store, so a
-// snapshot of the node's own is only a note of its index ("the store was flushed at this index"),
-// and taking one copies no data. When a follower needs the data, Open streams the current state
-// of the store. That is usually ahead of the note, so the stream gets its own index, term and member
-// list (see Unmeasured). Releases up to 0.11.0 send those of the note. The receiver's machine then
-// skips the log entries that it already contains.
+// Store implements raft.SnapshotStore. The state is already on disk in the node's store. So a node's own
+// snapshot is only a metadata file ("the store was flushed at this index"), and taking one copies no data.
 //
-// A snapshot received from another node is a complete stream. It stays in a file until the
-// machine has restored it. From then on, its note is sufficient. If the restore fails, both are
+// When a follower needs the data, Open streams the current state of the store. That state is usually ahead of
+// the metadata, so the stream gets its own index, term and member list (see Unmeasured). Releases up to
+// 0.11.0 send the values from the metadata instead. The receiver's state machine then skips the log entries
+// that it already contains.
+//
+// A snapshot received from another node is a complete stream. The stream stays in a file until the state
+// machine has restored it. From then on, the metadata is sufficient. If the restore fails, both files are
 // deleted.
 //
-//	DIR/ID.json   the note, made visible by rename
-//	DIR/ID.data   the stream of a received snapshot, complete if the note exists
+//	DIR/ID.json   the metadata, made visible by rename
+//	DIR/ID.data   the stream of a received snapshot, complete if the metadata exists
 type Store struct {
 	fs   vfs.FS
 	dir  string
@@ -52,21 +53,21 @@ type Store struct {
 	offered atomic.Pointer[Received]
 }
 
-// ErrDamaged means that a note cannot be read, or that the state lacks what a note says it has.
+// ErrDamaged means that a snapshot's metadata cannot be read, or that the state is behind that metadata.
 var ErrDamaged = errors.New("the snapshots or the state of this node are damaged" + raftlog.Advice)
 
-// keptMetadata is the number of notes to retain. Raft only needs the newest.
+// keptMetadata is the number of metadata files to retain. Raft only needs the newest.
 const keptMetadata = 2
 
-// note is raft's metadata of a snapshot and the state of the machine. Applied is the minimum
-// index that the machine must have applied. It may be lower than raft's index, because raft's
-// own entries, such as barriers, never reach the machine.
+// metadata is the content of a snapshot's JSON file. Applied is the minimum index that the state machine must
+// have applied. Applied may be lower than raft's index, because raft's own entries, such as barriers, never
+// reach the state machine.
 type metadata struct {
 	raft.SnapshotMeta
 	Applied  uint64
 	Received bool // its stream is or was in a file
 
-	// ReceivedUpTo preserves the result of Store.ReceivedUpTo when older notes are dropped.
+	// ReceivedUpTo preserves the result of Store.ReceivedUpTo when older metadata is dropped.
 	ReceivedUpTo uint64 `json:",omitempty"`
 }
 
@@ -119,9 +120,9 @@ func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, configu
 	}}}, nil
 }
 
-// newID returns an id that sorts after those of earlier snapshots with the same index and term.
-// Recover compares the machine with the last note. An earlier snapshot may hold a later state,
-// so its note must not be the last.
+// newID returns an id that sorts after those of earlier snapshots with the same index and term. Recover
+// compares the state machine with the metadata that sorts last. An earlier snapshot may hold a later state,
+// so its metadata must not sort last.
 func (s *Store) newID(index, term uint64) (string, error) {
 	all, err := s.allMetadata()
 	prefix, last := fmt.Sprintf("%020d-%020d-", index, term), uint64(0)
@@ -177,7 +178,7 @@ func (s *Store) ReceivedUpTo() (index uint64, err error) {
 	return index, err
 }
 
-// notes returns all notes, oldest first: ids sort by index and term.
+// allMetadata returns the metadata of all snapshots, oldest first: ids sort by index and term.
 func (s *Store) allMetadata() ([]metadata, error) {
 	names, err := s.fs.List(s.dir)
 	if err != nil {
@@ -251,7 +252,7 @@ func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	return stream.meta, stream, nil
 }
 
-// closeOnce allows raft to close a stream that its machine has already closed.
+// closeOnce allows raft to close a stream that the state machine has already closed.
 type closeOnce struct {
 	vfs.File
 	once sync.Once
@@ -300,8 +301,8 @@ func (s *Store) Recover(m *fsm.Machine) error {
 	return nil
 }
 
-// drop deletes a snapshot that was not restored. The note goes first: without its stream, it would
-// pass for restored.
+// drop deletes a snapshot that was not restored. The metadata goes first: without its stream, the snapshot
+// would look restored.
 func (s *Store) drop(id string) error {
 	if err := s.fs.Remove(s.path(id, ".json")); err != nil {
 		return err
@@ -312,8 +313,8 @@ func (s *Store) drop(id string) error {
 	return s.removeIfThere(s.path(id, ".data"))
 }
 
-// DropRestored removes the stream of the newest snapshot. Call it only after Recover, or after
-// the machine has restored that snapshot: then the state that replaces the stream is durable.
+// DropRestored removes the stream of the newest snapshot. Call it only after Recover, or after the state
+// machine has restored that snapshot: then the state that replaces the stream is durable.
 func (s *Store) DropRestored() error {
 	all, err := s.allMetadata()
 	if err != nil || len(all) == 0 {
@@ -326,9 +327,9 @@ func (s *Store) DropRestored() error {
 	return s.removeIfThere(s.path(newest.ID, ".data"))
 }
 
-// dropOld removes old notes and all streams except those of the newest note and of keep, which
-// may have the same index. The other streams have been restored. It touches no other files,
-// because another snapshot may be arriving.
+// dropOld removes old metadata, and all streams except the streams of the newest snapshot and of keep, which
+// may have the same index. The other streams have been restored. It touches no other files, because another
+// snapshot may be arriving.
 func (s *Store) dropOld(keep string) error {
 	all, err := s.allMetadata()
 	if err != nil {

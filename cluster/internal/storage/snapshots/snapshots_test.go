@@ -59,13 +59,13 @@ func TestSnapshotOlderThanTheNewestIsRefused(t *testing.T) {
 	r.receive(20, r.stream())
 	r.apply(30)
 	r.snapshot(30)
-	if want := []raftlog.Position{{Index: 20, Term: 1}, {Index: 30, Term: 1}}; !slices.Equal(took, want) { // the received one is missing, because the machine has not restored it
+	if want := []raftlog.Position{{Index: 20, Term: 1}, {Index: 30, Term: 1}}; !slices.Equal(took, want) { // the received one is missing, because the state machine has not restored it
 		t.Errorf("told of %v, want %v", took, want)
 	}
 }
 
-// The stream contains the state at the time it is opened, which is ahead of the note. The
-// receiver skips the entries that it already contains.
+// The stream contains the state at the time it is opened, which is ahead of the metadata. The receiver skips
+// the entries that it already contains.
 func TestSnapshotStreamIsAheadOfItsNote(t *testing.T) {
 	leader, follower := openReplica(t, t.TempDir()), openReplica(t, t.TempDir())
 	leader.apply(20)
@@ -83,8 +83,8 @@ func TestSnapshotStreamIsAheadOfItsNote(t *testing.T) {
 	sameState(t, leader, again)
 }
 
-// Barriers and configurations have indexes in raft's log, but never reach the machine. So a
-// note may be ahead of the machine and still be valid.
+// Barriers and configurations have indexes in raft's log, but never reach the state machine. So the metadata
+// may be ahead of the state machine and still be valid.
 func TestSnapshotWhoseLastEntriesAreRaftsOwn(t *testing.T) {
 	leader := openReplica(t, t.TempDir())
 	leader.apply(20)
@@ -103,8 +103,7 @@ func TestSnapshotWhoseLastEntriesAreRaftsOwn(t *testing.T) {
 	sameState(t, leader, follower)
 }
 
-// A received stream is needed until it is restored. The note of the next snapshot makes it
-// obsolete.
+// A received stream is needed until it is restored. The metadata of the next snapshot makes it obsolete.
 func TestSnapshotReceivedStreamGoesWithTheNextNote(t *testing.T) {
 	leader, follower := openReplica(t, t.TempDir()), openReplica(t, t.TempDir())
 	leader.apply(20)
@@ -120,7 +119,7 @@ func TestSnapshotReceivedStreamGoesWithTheNextNote(t *testing.T) {
 	if slices.ContainsFunc(files, func(name string) bool { return strings.HasSuffix(name, ".data") }) {
 		t.Errorf("files %v", files)
 	}
-	if _, reader, err := follower.snaps.Open(id); err != nil { // its note can still be opened, from the store
+	if _, reader, err := follower.snaps.Open(id); err != nil { // it can still be opened, from the store
 		t.Error(err)
 	} else {
 		reader.Close()
@@ -343,7 +342,7 @@ func TestSnapshotReaderGivenUpHalfWay(t *testing.T) {
 	r.reopen() // hangs if the view is still open
 }
 
-// Earlier versions kept such notes. Raft must not start from the older one.
+// Older releases kept such metadata. Raft must not start from the older one.
 func TestSnapshotRecoverAfterTwoThatWereNotRestored(t *testing.T) {
 	leader, r := openReplica(t, t.TempDir()), openReplica(t, t.TempDir())
 	leader.apply(50)

@@ -157,7 +157,7 @@ func readBatch(data []byte, id, number uint64) (*batch, error) {
 	return b, nil
 }
 
-// read notes the content of a record.
+// read records the content of a record.
 func (b *batch) read(record []byte, at int) error {
 	content := record[recordHead:]
 	switch kind := record[8]; {
