@@ -24,9 +24,9 @@ func (n *Node) leaderWork() leadership.Work {
 
 // leaderTasks returns what runs in the background while this node leads.
 func (n *Node) leaderTasks() []func(context.Context) {
-	// In a new cluster, the issuer leaves the default buffer empty until the command set supports seals
-	// (which let a leader prove that it issued nothing from a lease). upgrades.Run returns once it has raised
-	// the command set, so Prefill follows it.
+	// In a new cluster, the issuer leaves the default buffer empty until the command set supports seals (a
+	// seal is a leader's promise to issue no key of a lease yet). upgrades.Run returns once it has raised the
+	// command set, so Prefill follows it.
 	upgradeAndPrefill := func(ctx context.Context) {
 		n.upgrades.Run(ctx)
 		n.issuer.Prefill()
