@@ -21,7 +21,7 @@ type Raft struct {
 }
 
 // NewRaft returns the adapter. flush must make all applied entries durable. fatal is called
-// once, when the machine has failed and the node must stop.
+// once, when the state machine has failed and the node must stop.
 func NewRaft(m *Machine, flush func() error, fatal func(error)) *Raft {
 	return &Raft{machine: m, flush: flush, fatal: fatal}
 }
@@ -29,7 +29,7 @@ func NewRaft(m *Machine, flush func() error, fatal func(error)) *Raft {
 // Reply is the response of the raft.ApplyFuture of a pb.Entry.
 type Reply struct {
 	Results []*pb.Result
-	Err     error // the machine has failed; the entry may or may not have been applied here
+	Err     error // the state machine has failed; the entry may or may not have been applied here
 }
 
 // Apply implements raft.FSM.
@@ -87,8 +87,8 @@ func (r *Raft) Restore(stream io.ReadCloser) error {
 // flushed is a snapshot whose content is the store's own files.
 type flushed struct{ flush func() error }
 
-// Persist makes the state durable before the snapshot becomes visible, because raft then
-// deletes the log entries from which the state could be rebuilt.
+// Persist flushes the state to disk, and only then completes the snapshot. The order matters: once the
+// snapshot exists, raft deletes the log entries from which the state could be rebuilt.
 func (f flushed) Persist(sink raft.SnapshotSink) error {
 	if err := f.flush(); err != nil {
 		return errors.Join(err, sink.Cancel())

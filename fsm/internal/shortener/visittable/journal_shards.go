@@ -9,11 +9,16 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// A fold takes the links of one shard. It is much faster if their rows are neighbors in the
-// store, so links share a shard if their keys start alike. But keys with a common prefix would
-// all crowd one shard, which is slow to search, and whose folds end before they have merged the
-// visits of a link. A batch spreads such links by the hash of their whole key, as it does with
-// all links before cmdset.NeighborShards.
+// The journal holds recent visits in 256 shards. Later, a fold moves the visits of one shard into the rows of
+// their links. This file chooses the shard for a link.
+//
+// A fold is much faster if its links are neighbors in the store. So a link normally goes to the shard that
+// the first two bytes of its key select (neighborShard): "abX1" and "abY2" share a shard.
+//
+// That fails if many keys have the same prefix, such as "go-1", "go-2" and so on. They would crowd one shard,
+// which would be slow to search, and a fold would reach its size limit before it had merged all visits of a
+// link. So if a batch of visits would crowd a shard, the links of that shard go to the shard that their whole
+// key selects (hashedShard). Before cmdset.NeighborShards, all links did.
 
 const (
 	shards = 256

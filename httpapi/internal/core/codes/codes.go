@@ -1,8 +1,9 @@
-// Package codes serves the routes that verify, redeem, revoke and list the codes of redeemable
-// key spaces, and that change their start or expiry. Package keys issues them. Its only state is
-// each client's budget of wrong guesses.
+// Package codes serves the HTTP routes for voucher codes, which are the keys of a redeemable key space. The
+// routes verify, redeem, revoke and list codes, and change their start or expiry. Package keys issues the
+// codes. The codes that one request issued form a batch, which the API calls a "take".
 //
-// Codes are bearer secrets, so they never appear in URLs or in errors.
+// The only state in this package is each client's budget of wrong guesses. Anybody who knows a code can
+// redeem it, so codes never appear in URLs or in errors.
 package codes
 
 import (
@@ -27,7 +28,7 @@ import (
 type Node interface {
 	Store
 
-	// Machine returns nil if the node is a custom httpapi.Service without one.
+	// Machine returns the node's state machine, or nil for a custom httpapi.Service that has none.
 	Machine() *fsm.Machine
 }
 
@@ -101,9 +102,12 @@ func (h *Handler) Redeem(ctx context.Context, c echo.Context) error {
 	})
 }
 
-// Undo is POST /v1/codes/undo. It reverses the redemption with this reference, so the code gets
-// that use back. If there is no such redemption, one may still be in flight. So Undo then bars the
-// reference from redeeming the code later.
+// Undo is POST /v1/codes/undo. It cancels the redemption that was made under the request's reference, such as
+// an order id, and the code gets that use back.
+//
+// An undo can overtake its redemption. For example, a shop's request to redeem a code for order 17 times out,
+// and the shop sends an undo while that request is still in flight. So if Undo finds no redemption, it bars
+// the reference from redeeming this code later.
 func (h *Handler) Undo(ctx context.Context, c echo.Context) error {
 	r, err := h.decodeWithReference(ctx, c)
 	if err != nil {
@@ -124,8 +128,7 @@ func (h *Handler) Undo(ctx context.Context, c echo.Context) error {
 	})
 }
 
-// Revoke is POST /v1/codes/revoke. It revokes one code, or all codes of a take: the batch that
-// one request has issued.
+// Revoke is POST /v1/codes/revoke. It revokes one code, or all codes of the batch whose id is in the field "take".
 func (h *Handler) Revoke(ctx context.Context, c echo.Context) error {
 	var batch *string
 	r, err := h.decode(ctx, c, strictjson.String("take", &batch))
@@ -158,7 +161,7 @@ func (h *Handler) revokeCode(ctx context.Context, c echo.Context, r codeRequest)
 	})
 }
 
-// revokeBatch serves Revoke for a whole take, which only its owner and admins may revoke.
+// revokeBatch serves Revoke for a whole batch, which only its owner and admins may revoke.
 func (h *Handler) revokeBatch(ctx context.Context, c echo.Context, r codeRequest, batch string) error {
 	id, err := parseBatchID(batch)
 	if err != nil {
@@ -170,7 +173,7 @@ func (h *Handler) revokeBatch(ctx context.Context, c echo.Context, r codeRequest
 		return err
 	}
 
-	// op.As is the owner on whose behalf the command runs. The state machine refuses a take of
+	// op.As is the owner on whose behalf the command runs. The state machine refuses a batch of
 	// another owner, unless op.As is empty.
 	op := &pb.RevokeTake{Keyspace: r.keyspace, Take: id}
 	if !access.Has(c, pb.Role_ADMIN) {
@@ -192,9 +195,9 @@ func (h *Handler) revokeBatch(ctx context.Context, c echo.Context, r codeRequest
 	})
 }
 
-// changeCode redeems or revokes the request's code, or undoes a redemption. The response reveals
-// whether the code was issued, so a wrong code counts against the client's budget of guesses, as in
-// Verify.
+// changeCode redeems or revokes the request's code, or undoes a redemption. Each of these actions reveals
+// whether the code exists, so an attacker could use them to guess codes. Therefore a code that was never
+// issued counts against the client's budget of guesses, as in Verify.
 func (h *Handler) changeCode(
 	ctx context.Context, c echo.Context, r codeRequest, action pb.ChangeCode_Action,
 ) (*pb.CodeChange, error) {
@@ -219,9 +222,10 @@ func (h *Handler) changeCode(
 		h.chargeGuess(budget, r.keyspace)
 	}
 
-	// MarkOutcome adds the log index to the response. With a refusal, the index tells the client
-	// that no earlier attempt took effect. That would be untrue here: this reference did redeem the
-	// code before a recovery, but kgs cannot tell whether that redemption was ever committed.
+	// Send this one refusal without the log index that MarkOutcome would add. A client reads a refusal with
+	// an index as proof that its earlier attempts had no effect. Here, an earlier attempt may have had an
+	// effect: the state records a redemption under this reference, but after a recovery kgs cannot tell
+	// whether that redemption was ever committed.
 	if errors.Is(outcome.Err, fsm.ErrRedemptionUnconfirmed) {
 		return nil, outcome.Err
 	}

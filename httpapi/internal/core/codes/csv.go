@@ -76,9 +76,11 @@ func (h *Handler) sendCSV(c echo.Context, query fsm.CodeQuery) error {
 	}
 }
 
-// readRedemptions reads one page from this node's state. It opens a new reader each time, because
-// the key space may have grown since the last page. A local read suffices, because openList has
-// already waited until this node is as current as the request's consistency level demands.
+// readRedemptions reads one page of redemptions from this node's local state. A local read is enough, because
+// openList already waited for the consistency level that the request asked for.
+//
+// Each page gets a new reader. The key space may have grown since the last page, and the previous reader
+// would not know the longer codes.
 func (h *Handler) readRedemptions(
 	ctx context.Context, space string, query fsm.CodeQuery,
 ) (page []fsm.Redemption, next string, err error) {

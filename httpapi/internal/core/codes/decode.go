@@ -14,8 +14,8 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// maxTyped is the length in bytes at which a typed code is truncated. Every code fits, even
-// with a dash and invisible marks after each character.
+// maxTyped is the length in bytes at which a typed voucher code is truncated. Every code fits, even
+// with a dash and invisible characters after each character.
 const maxTyped = 1024
 
 var (
@@ -35,9 +35,9 @@ type codeRequest struct {
 	reference string  // only set by decodeWithReference
 }
 
-// decode reads the key space, the code and any further fields from the body, and checks access to
-// the key space. It removes white space from the code. The code may be absent, and r.code is then
-// nil.
+// decode parses a request body with the fields "keyspace" and "code", and any further fields in more. It
+// checks that the token may use the key space, and removes white space from the code. If the body has no
+// code, r.code is nil.
 func (h *Handler) decode(
 	ctx context.Context, c echo.Context, more ...strictjson.Field,
 ) (r codeRequest, err error) {
@@ -91,8 +91,7 @@ func (h *Handler) decodeWithReference(ctx context.Context, c echo.Context) (code
 	return r, keys.CheckText("reference", reference, fsm.MaxReference)
 }
 
-// parseBatchID parses the id of a take. Text that is not a number names no take, so the error is
-// TakeNotFound.
+// parseBatchID parses the id of a batch. Text that is not a number names no batch, so the error is TakeNotFound.
 func parseBatchID(text string) (uint64, error) {
 	id, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {

@@ -20,13 +20,12 @@ const (
 	// guessBurst is how long a client takes to earn a full budget of guesses.
 	guessBurst = 10 * time.Second
 
-	// fullPrice is the highest price of a wrong guess under an adaptive limit. The price falls
-	// with the chance of a hit and is rounded down, so guesses are free below an exposure of
-	// 1/fullPrice.
+	// fullPrice is what a wrong guess costs under an adaptive limit if the codes are easy to guess. If they
+	// are harder to guess, the price is lower; see guessPrice.
 	fullPrice = 1000
 )
 
-// Guesses limits how often each client may try codes that were not issued. Each client has a
+// Guesses limits how often each client may try voucher codes that were not issued. Each client has a
 // budget that refills at a steady rate, and pays a price for each wrong guess.
 type Guesses struct {
 	budgets  *limits.Rate
@@ -34,11 +33,12 @@ type Guesses struct {
 	limited  prometheus.Counter
 }
 
-// NewGuesses returns a limit of perSecond wrong guesses per second for each client. limited counts
-// the refused requests.
+// NewGuesses returns a limiter that allows each client perSecond wrong guesses per second. It increments the
+// counter limited for each request that it refuses.
 //
-// An adaptive limit applies to each key space separately, and perSecond is only its minimum. The
-// less likely a guess is to hit a valid code, the more guesses it allows.
+// If adaptive is true, a client has a separate budget for each key space, and may guess faster where codes are
+// harder to hit. perSecond then applies to key spaces whose codes are easy to guess. For example, with perSecond =
+// 10, a client gets 10 wrong guesses per second if keys.Exposure is 1 or more, and 100 if it is 0.1.
 func NewGuesses(perSecond float64, adaptive bool, limited prometheus.Counter) *Guesses {
 	// An adaptive budget counts fullPrice units per guess, so that a price can be a fraction of a
 	// guess and still be an integer.
@@ -62,9 +62,12 @@ func (g *Guesses) budgetOf(client limits.Client, space string) limits.Client {
 	return client
 }
 
-// guessPrice returns how many units of a client's budget a wrong guess in a key space costs. Under
-// a fixed limit, a unit is one guess. Under an adaptive limit, the price is fullPrice if the codes
-// are easy to guess. It falls with the chance of hitting a valid code, down to 0.
+// guessPrice returns how many units of a client's budget a wrong guess in a key space costs. Under a fixed
+// limit, the price is always 1.
+//
+// Under an adaptive limit, the price follows keys.Exposure, which measures how easy the codes are to guess.
+// An exposure of 1 or more costs fullPrice (1,000 units), an exposure of 0.1 costs 100 units, and below 0.001
+// guesses are free.
 func (h *Handler) guessPrice(space string) int {
 	if !h.guesses.adaptive {
 		return 1
@@ -80,11 +83,12 @@ func (h *Handler) chargeGuess(budget limits.Client, space string) {
 	h.guesses.budgets.ChargeN(budget, time.Now(), h.guessPrice(space))
 }
 
-// admitGuess refuses a client that has used up its budget of guesses. It refuses valid codes too,
-// or the refusal would tell the client that its guess was wrong.
+// admitGuess returns an error if the client's budget of wrong guesses is empty. It refuses the request even if the
+// code is valid. Otherwise an attacker could keep guessing, because each refusal would mean "wrong code".
 //
-// admitGuess charges nothing: the caller does that once it knows that the guess was wrong. So
-// concurrent requests can overdraw the budget, and the client then waits that much longer.
+// admitGuess does not charge the budget. The caller does that later, once it knows that the guess was wrong.
+// So concurrent requests can overdraw the budget: if one guess is left, five concurrent requests may all
+// pass. The client then waits longer for the budget to refill.
 func (h *Handler) admitGuess(ctx context.Context, budget limits.Client, r codeRequest) error {
 	hasBudget, wait := h.guesses.budgets.Peek(budget, time.Now())
 	if hasBudget {
@@ -134,9 +138,9 @@ func (h *Handler) wasWrongGuess(ctx context.Context, r codeRequest, err error) b
 		return true
 	}
 
-	// The outcome is unknown if the client disconnects early. If such a guess cost nothing, a
-	// client could disconnect every time, and look in the list of redemptions for the codes that
-	// worked.
+	// If the client disconnects before the change is applied, the outcome is unknown. A wrong code must still
+	// be charged. Otherwise an attacker could guess for free: send redemptions, disconnect each time, and
+	// then read the list of redemptions to see which codes worked.
 	return errors.Is(err, fsm.ErrOutcomeUnknown) && h.seemsNotIssued(ctx, r)
 }
 

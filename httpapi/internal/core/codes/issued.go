@@ -28,7 +28,7 @@ type codeLister interface {
 
 var _ codeLister = (*cluster.Node)(nil)
 
-// List is GET /v1/keyspaces/{name}/codes. It sends one page of the issued codes with their states.
+// List is GET /v1/keyspaces/{name}/codes. It sends one page of the issued voucher codes with their states.
 func (h *Handler) List(ctx context.Context, c echo.Context) error {
 	query, err := parseCodeQuery(c.QueryParams())
 	if err != nil {
@@ -56,8 +56,8 @@ func newListedJSON(code fsm.ListedCode) client.ListedCode {
 	}
 }
 
-// parseCodeQuery refuses an empty take, label or state. It may come from an unset variable, and would
-// reveal all codes to a script that wants a few.
+// parseCodeQuery parses the query of List. It refuses an empty value for "take", "label" or "state". An empty
+// value may come from an unset variable in a script, and ignoring it would reveal all codes instead of a few.
 func parseCodeQuery(params url.Values) (q fsm.CodeListQuery, err error) {
 	q.Label = params.Get("label")
 	if params.Has("label") && q.Label == "" {

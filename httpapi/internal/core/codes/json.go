@@ -11,7 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// stateNames maps the refusal that redeeming a code would get to the state of the code.
+// stateNames maps the refusal that redeeming a voucher code would get to the state of the code.
 var stateNames = map[pb.Code]string{
 	pb.Code_OK:              client.StateValid,
 	pb.Code_CODE_MISTYPED:   client.StateMistyped,
@@ -36,9 +36,9 @@ type stateJSON struct {
 	RedemptionsLost bool      `json:"redemptions_lost,omitempty"`
 }
 
-// newStateJSON converts the state of a code. A mistyped code has no canonical spelling, so the
-// response then repeats what was typed. state.Suspended means that the key space refuses new
-// redemptions, because a recovery or a restore may have lost some.
+// newStateJSON converts the state of a code to the response of Verify. The response normally shows the code
+// in its canonical spelling. A mistyped code has no such spelling, so the response shows typed, the text that
+// the client sent.
 func newStateJSON(state fsm.CodeState, typed string) stateJSON {
 	return stateJSON{
 		Code:            cmp.Or(state.Code, typed),
@@ -50,7 +50,7 @@ func newStateJSON(state fsm.CodeState, typed string) stateJSON {
 		Uses:            state.Take.GetUses(),
 		UsesLeft:        state.UsesLeft,
 		Redemptions:     respond.List(state.Redemptions, newUseJSON),
-		RedemptionsLost: state.Suspended,
+		RedemptionsLost: state.Suspended, // a recovery or a restore may have lost some, so new ones are refused
 	}
 }
 
@@ -87,7 +87,7 @@ func newRedemptionJSON(r fsm.Redemption) redemptionJSON {
 	}
 }
 
-// batchJSON is a take: the batch of codes that one request has issued.
+// batchJSON is a batch: the codes that one request issued.
 type batchJSON struct {
 	ID        uint64            `json:"id,string"`
 	Label     string            `json:"label,omitempty"`

@@ -13,8 +13,8 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
 )
 
-// Takes is GET /v1/keyspaces/{name}/takes. It sends one page of takes. A take is the batch of
-// codes that one request has issued.
+// Takes is GET /v1/keyspaces/{name}/takes. It sends one page of batches. A batch, or "take" in the API, is
+// the voucher codes that one request issued.
 func (h *Handler) Takes(ctx context.Context, c echo.Context) error {
 	reader, query, err := h.openList(ctx, c, isBatch)
 	if err != nil {
@@ -79,8 +79,8 @@ func (h *Handler) openList(ctx context.Context, c echo.Context, isPosition func(
 	return reader, query, err
 }
 
-// The position of a take is its id, and that of a redemption is its time, its code and its reference.
-// Ids and times have eight bytes, and are too small to need the first one.
+// A cursor holds a position in a list. For a batch, that is its id. For a redemption, it is the time, the code and
+// the reference. Ids and times take eight bytes, and are small enough that the first byte is always 0.
 const (
 	batchIDBytes     = 8
 	timeAndCodeBytes = 8 + 12

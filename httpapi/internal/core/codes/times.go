@@ -19,7 +19,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// batchUpdater is the optional part of a node that changes the start or the expiry of a take.
+// batchUpdater is the optional part of a node that changes the start or the expiry of a batch of voucher codes.
 type batchUpdater interface {
 	UpdateTake(ctx context.Context, op *pb.UpdateTake, idem *cluster.Idempotency) (expiresAt int64, _ cluster.Outcome)
 }
@@ -34,7 +34,7 @@ type updatedBatchJSON struct {
 	ExpiresAt string `json:"expires_at,omitempty"`
 }
 
-// UpdateTake is PATCH /v1/keyspaces/{name}/takes/{id}. It gives all codes of a take a new start, a
+// UpdateTake is PATCH /v1/keyspaces/{name}/takes/{id}. It gives all codes of a batch a new start, a
 // new expiry, or both.
 func (h *Handler) UpdateTake(ctx context.Context, c echo.Context) error {
 	op, body, err := decodeBatchUpdate(c)

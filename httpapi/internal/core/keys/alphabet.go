@@ -22,13 +22,14 @@ const (
 	longestName = 15
 )
 
-// parseAlphabet returns the characters of an alphabet. The text has one of three forms: a name
-// such as base58, characters and ranges such as a-z0-9_, or "chars:" followed by literal
-// characters.
+// parseAlphabet returns the characters of the alphabet that text describes. The text can be a name
+// ("base58"), characters and ranges ("a-z0-9_"), or "chars:" followed by literal characters ("chars:xyz").
 //
-// The alphabet of a key space can never change, so parseAlphabet refuses an ambiguous text, such as
-// a word that may be a misspelled name. The state machine only sees the resulting characters, so
-// these rules can change without a new command set.
+// The alphabet of a key space can never change, so parseAlphabet refuses an ambiguous text. For example, it
+// refuses "base85", which is probably a mistyped name and not the six characters b, a, s, e, 8 and 5.
+//
+// Only the resulting characters go into the raft log. So a new release can change these rules, and all nodes
+// still apply the same commands.
 func parseAlphabet(text string) (string, error) {
 	if text == "" {
 		// Space.Validate reports the missing alphabet.
@@ -159,10 +160,12 @@ var orderedName = regexp.MustCompile(`^(` + strings.Join([]string{
 	`(?i:any|bin|bits?|int)\d*`, // a few common words
 }, "|") + `)$`)
 
-// looksLikeName reports whether a text is more likely a word than a list of characters. People
-// list letters in alphabetical order, and the letters of a word are rarely in that order.
-// orderedName has the exceptions. parseAlphabet refuses such a text, so that a mistyped name does
-// not become the alphabet of a key space.
+// looksLikeName reports whether text is probably a mistyped name rather than a list of characters.
+// parseAlphabet refuses such a text.
+//
+// People list letters in alphabetical order, as in "abcdef", while the letters of a word such as "hexa" are
+// rarely in order. So a short text counts as a name if its letters are out of order. It also counts as a name
+// if it matches orderedName, as "b58" does.
 func looksLikeName(text string) bool {
 	if len(text) > longestName {
 		return false

@@ -11,10 +11,12 @@ import (
 // shortestWord is the shortest word that keyspace.CleanBlocklist accepts.
 const shortestWord = 3
 
-// parseBlocklist prepares a list of blocked words for keyspace.CleanBlocklist, which refuses a
-// whole list for one bad word. Published lists contain phrases, non-Latin words, and more words
-// than a key space can store. So parseBlocklist drops the words that the key space cannot use, and
-// describes them in note. space must be valid.
+// parseBlocklist returns the words of list that the key space can use as blocked words. note tells the admin
+// which words were dropped, and why. space must be valid.
+//
+// Admins often upload a published list of offensive words. Such a list contains phrases and non-Latin words,
+// and may be longer than a key space can store. Without this filter, keyspace.CleanBlocklist would refuse the
+// whole list for a single bad word.
 func parseBlocklist(space keyspace.Space, grows bool, list []string, spell speller) (words []string, note string) {
 	// An admin can let any key space grow later, so start with all words that its longest possible
 	// keys could contain.
@@ -38,7 +40,8 @@ func parseBlocklist(space keyspace.Space, grows bool, list []string, spell spell
 		})
 	}
 
-	// Look-alikes must not make a list too long that fits as it is written.
+	// If the list is still too long, drop look-alike spellings such as "b00t". kgs added these itself, so
+	// they must not make the admin's list fail.
 	if excess := len(words) - keyspace.MaxBlocklist; excess > 0 {
 		written, _, _ := usableWords(fullyGrown(space), list, asWritten)
 		words, skipped.surplus = dropLookAlikes(words, written, excess)
@@ -47,8 +50,8 @@ func parseBlocklist(space keyspace.Space, grows bool, list []string, spell spell
 	return words, skipped.note()
 }
 
-// dropLookAlikes drops up to n words that the sorted list written lacks. It chooses the longest,
-// because the fewest keys contain them. kept is sorted.
+// dropLookAlikes drops up to n words that are not in written, the sorted words as the admin wrote them. It
+// drops the longest first, because the fewest keys contain them. kept is sorted.
 func dropLookAlikes(words, written []string, n int) (kept, dropped []string) {
 	kept, respelled := partition(words, func(word string) bool {
 		_, found := slices.BinarySearch(written, word)
@@ -63,7 +66,7 @@ func dropLookAlikes(words, written []string, n int) (kept, dropped []string) {
 }
 
 // usableWords returns the words of a list that can block keys: sorted, distinct and in lower
-// case. It also returns those that no key can contain, and those that are too short.
+// case. It also returns the words that no key can contain, and the words that are too short.
 func usableWords(space keyspace.Space, list []string, spell speller) (usable, impossible, short []string) {
 	for _, line := range list {
 		word := strings.TrimSpace(line)
@@ -127,7 +130,8 @@ func withLookAlikes(space keyspace.Space, word string) []string {
 	for inPrefix := range min(len(prefix), len(word)) + 1 {
 		spelling := word[:inPrefix] + withDigits[inPrefix:]
 
-		// A prefix such as SAVE100 means a number, and blocking that would block all keys.
+		// Skip a spelling that is part of the prefix. For example, "loo" as "100" would block every key that
+		// starts with SAVE100.
 		if canContain(space, spelling) && !strings.Contains(prefix, spelling) {
 			spellings = append(spellings, spelling)
 		}

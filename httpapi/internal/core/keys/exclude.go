@@ -39,7 +39,7 @@ var (
 )
 
 // Exclude is POST /v1/keys/exclude. It makes sure that the key space never issues these keys,
-// for example because another system has.
+// for example because another system already issued them.
 func (h *Handler) Exclude(ctx context.Context, c echo.Context) error {
 	r, err := decodeExclusion(c)
 	if err != nil {
@@ -105,10 +105,10 @@ func decodeExclusion(c echo.Context) (r exclusionRequest, err error) {
 	return r, CheckSpaceName(r.keyspace)
 }
 
-// withoutLongTexts returns a copy of keys in which each entry that is far too long for a key is "".
-// That keeps such entries out of the log. They keep their indexes, because the node's report refers
-// to keys by index. The node reports them as invalid, so one stray line does not stop the exclusion
-// of a whole file.
+// withoutLongTexts returns a copy of keys in which "" replaces every entry that is far too long to be a key.
+// That keeps long texts out of the raft log. The node then reports each "" as an invalid key, and still
+// excludes the other keys. The entries are blanked rather than removed, because the node's report refers to
+// keys by index.
 func withoutLongTexts(keys []string) []string {
 	short := make([]string, len(keys))
 	for i, text := range keys {

@@ -2,8 +2,8 @@ package keys
 
 import "github.com/kgs-cluster/kgs/fsm"
 
-// safeShare is the highest share of valid codes that resists guessing. At this share, 10
-// guesses per second at each of three nodes find one code a year.
+// safeShare is the highest share of valid voucher codes, among all possible ones, that resists guessing. At
+// this share, 10 guesses per second at each of three nodes find one code a year.
 const safeShare = 1e-9
 
 // guessableWarning has no figures, so that a retry gets the same text. It needs no escaping in
@@ -11,11 +11,12 @@ const safeShare = 1e-9
 const guessableWarning = "these codes can be guessed, because the key space is too small for so many: " +
 	"use one with longer codes, or limit the attempts of each customer"
 
-// Exposure tells how easy the codes of a key space are to guess. It is an upper bound of the chance
-// that one guess hits a valid code, divided by safeShare. So above 1, the codes count as guessable.
+// Exposure tells how easy the voucher codes of a key space are to guess. Above 1, the codes count as
+// guessable. The result is an upper bound on the chance that one guess hits a valid code, divided by
+// safeShare. For example, 5,000 valid codes among 10^12 possible ones have an exposure of 5.
 //
-// It returns exactly 1 if m is nil or the chance is unknown. An adaptive limit on wrong guesses is
-// then at its strictest (see package codes), but Take does not warn that the codes are guessable.
+// If m is nil or the chance is unknown, Exposure returns exactly 1. That value is high enough to get the
+// strictest limit on wrong guesses (see package codes), but too low to make Take warn the client.
 func Exposure(m *fsm.Machine, space string) float64 {
 	if m == nil {
 		return 1

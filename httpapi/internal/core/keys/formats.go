@@ -26,8 +26,8 @@ const (
 	// Node.js allows 16 KiB.
 	maxReceipt = 12_000
 
-	// maxTextKeys is the number of keys whose receipt fits into that header even if a tenth of
-	// the key space is blocked. Each blocked key splits a run, and a receipt lists all runs.
+	// maxTextKeys is the number of keys whose receipt fits into that header, even if a tenth of all keys
+	// contain a blocked word. A receipt lists ranges of positions, and each skipped key splits a range.
 	maxTextKeys = 10_000
 )
 
@@ -56,9 +56,12 @@ func prefersText(header http.Header) bool {
 	return false
 }
 
-// checkReceiptFitsHeader refuses a key space with blocked words, because the receipt could get too
-// long for its header; see maxTextKeys. Take calls it only for a request that wants more than
-// maxTextKeys keys as text. It does so before it takes any, so that a refusal wastes no keys.
+// checkReceiptFitsHeader returns an error if the key space has blocked words and issues receipts. A text
+// response carries the receipt in a header, and every key that is skipped for a blocked word makes the
+// receipt longer. With more than maxTextKeys keys, the receipt might not fit.
+//
+// Take calls this function only for text requests of that size, and before it takes any keys, so that a
+// refusal wastes none.
 func (h *Handler) checkReceiptFitsHeader(ctx context.Context, name string) error {
 	space, err := h.Node.Keyspace(ctx, cluster.Linearizable, cmp.Or(name, fsm.DefaultKeyspace))
 	if err != nil {
@@ -133,10 +136,11 @@ func estimateSize(taken cluster.Keys) int {
 	return len(taken.Bytes) + separators + encodedReceipt + len(taken.Keyspace) + fieldNames
 }
 
-// appendKeysJSON appends an object such as {"keyspace":"default","keys":["a","b"],"receipt":"AQ"}.
-// It avoids encoding/json because this is the most performance-critical response. Names of key
-// spaces and keys consist of A-Za-z0-9_-, so nothing needs escaping. taken must have at least one
-// key.
+// appendKeysJSON appends the JSON response to dst, for example
+// {"keyspace":"default","keys":["a","b"],"receipt":"AQ"}. taken must have at least one key.
+//
+// This is the most performance-critical response, so it is built without encoding/json. Nothing needs
+// escaping, because keys and the names of key spaces consist only of A-Za-z0-9_-.
 func appendKeysJSON(dst []byte, taken cluster.Keys, guessable bool) []byte {
 	dst = append(dst, `{"keyspace":"`...)
 	dst = append(dst, taken.Keyspace...)
@@ -186,13 +190,12 @@ func appendEach(dst []byte, taken cluster.Keys, separator string) []byte {
 // wordSize is the number of bytes that appendShortKeys copies at once.
 const wordSize = 8
 
-// appendShortKeys is the fast path of appendEach, for keys of at most wordSize bytes. It stops when
-// fewer than wordSize bytes of keys remain, and returns those bytes as rest for the caller to
-// append.
+// appendShortKeys is the fast path of appendEach, for keys of at most 8 bytes (wordSize). It stops when fewer
+// than 8 bytes of input remain, and returns those bytes as rest for the caller to append.
 //
-// For each key, it copies wordSize bytes and then 4 bytes of separator, because copies of a fixed
-// size are three times as fast as appends. A copy may write past the end of its key or separator,
-// but the next copy overwrites the excess.
+// Copies of a fixed size are three times as fast as appends. So the loop always copies 8 bytes for a key and
+// 4 bytes for a separator, and lets the next copy overwrite the excess. For example, a 6-byte key is copied
+// together with 2 bytes of the next key, and the separator then overwrites those 2 bytes.
 func appendShortKeys(dst []byte, taken cluster.Keys, separator string) (_, rest []byte) {
 	var padded [4]byte
 	copy(padded[:], separator)

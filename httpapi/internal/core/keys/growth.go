@@ -8,13 +8,17 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// blockedGrowthNote takes the name of a key space, its next length, and the name of the new one.
+// blockedGrowthNote is a format. Its arguments are the key space that cannot grow, the key length that it
+// would grow to, and the new key space.
 const blockedGrowthNote = "%q cannot grow to length %d when its keys run out, " +
 	"because they could be keys of %q; a standalone key space would not have prevented that"
 
-// growthNotes returns a note for the admin about each key space that the new one keeps from
-// growing. A key space cannot grow to a length whose keys could also be keys of another one, unless
-// one of the two is standalone.
+// growthNotes returns a warning for the admin about each key space that can no longer grow because of the
+// newly created key space.
+//
+// A key space that runs out of keys grows by making its keys one character longer. It may not grow if the
+// longer keys could equal keys of another key space, unless one of the two is standalone. For example, a new
+// key space of 8-digit keys keeps a key space of 7-digit keys from growing.
 func (h *Handler) growthNotes(ctx context.Context, created cluster.KeyspaceStats) (notes []string) {
 	if created.Standalone {
 		return nil

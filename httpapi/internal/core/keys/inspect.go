@@ -51,9 +51,9 @@ type keyJSON struct {
 	Unnumbered bool `json:"unnumbered,omitempty"`
 }
 
-// newKeyJSON converts the state of a key. askedSpace is the key space of the request, which applies
-// if a custom httpapi.Service leaves state.Keyspace empty. state.Row is the key's row in used_keys,
-// if it has one.
+// newKeyJSON converts the state of a key to the response of Inspect. askedSpace is the key space that the
+// request named. The response falls back to askedSpace if state.Keyspace is empty, as it may be with a custom
+// httpapi.Service.
 func newKeyJSON(state fsm.KeyState, askedSpace string) keyJSON {
 	answer := keyJSON{
 		Key:        state.Key,

@@ -1,6 +1,9 @@
-// Package keys serves the routes that issue, return, exclude and inspect keys, and those that
-// manage key spaces. Start reading at [Handler.Take], which decodes a request and passes it to
+// Package keys serves the HTTP routes that issue, return, exclude and inspect keys, and the routes that
+// manage key spaces. Start reading at [Handler.Take], which decodes a request for keys and passes it to
 // [cluster.Node.TakeKeys].
+//
+// The keys of a redeemable key space are voucher codes, or "codes" for short. This package issues them too,
+// and package codes serves everything that follows.
 package keys
 
 import (
@@ -24,7 +27,7 @@ import (
 
 // Node is what this package needs of a *cluster.Node.
 type Node interface {
-	// Machine returns nil if the node is a custom httpapi.Service without one.
+	// Machine returns the node's state machine, or nil for a custom httpapi.Service that has none.
 	Machine() *fsm.Machine
 
 	ChangeKeyspace(ctx context.Context, c cluster.KeyspaceChange, idem *cluster.Idempotency) (cluster.CreatedKeyspace, error)
@@ -42,7 +45,7 @@ type Handler struct {
 	Node   Node
 	Access *access.Checker
 
-	// Only large takes and returns need a slot.
+	// Takes and Returns limit how many large requests take or return keys at once. Small requests need no slot.
 	Gate    *admission.Gate
 	Takes   *limits.Slots
 	Returns *limits.Slots
@@ -90,7 +93,7 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 		return err
 	}
 
-	// The response warns the client if so many codes are valid that somebody could guess one.
+	// The response warns the client if so many voucher codes are valid that somebody could guess one.
 	guessable := areCodes(taken) && Exposure(h.Node.Machine(), taken.Keyspace) > 1
 	if asText {
 		return respondText(c, taken, guessable)
@@ -105,9 +108,9 @@ func (h *Handler) readKeyRequest(ctx context.Context, c echo.Context) (cluster.T
 		return cluster.TakeRequest{}, err
 	}
 
-	// The router checked the token, if the request needed one, before the body arrived. If the body
-	// was slow, the token may have been revoked since. The leader checks the token of each write
-	// again, but taking keys from its buffer is not a write.
+	// The router checked the token when the headers arrived. If the body arrived much later, an admin may
+	// have revoked the token in between, so check it again. For a write, the leader would repeat the check
+	// anyway. But keys from the leader's in-memory buffer are issued without a write.
 	if access.Guarded(c) && request.BodyWasLate(c) {
 		if err := h.Access.Check(ctx, c, pb.Role_KEYS); err != nil {
 			return cluster.TakeRequest{}, err
@@ -138,10 +141,9 @@ func (h *Handler) readKeyRequest(ctx context.Context, c echo.Context) (cluster.T
 		return wanted, err
 	}
 
-	// With an idempotency key, a retry gets the same keys, but each request needs a log entry. A
-	// client that prefers speed sends "Prefer: buffered". Its keys then come from the leader's
-	// buffer, and a retry gets different ones. Codes always go through the log, so the header does
-	// not affect them.
+	// A request with an idempotency key normally needs its own log entry, so that a retry gets the same keys. A
+	// client that prefers speed sends "Prefer: buffered". The keys then come from the leader's in-memory buffer,
+	// and a retry gets different keys. The header has no effect on voucher codes, which always need a log entry.
 	wanted.Buffered = wanted.Idempotency != nil && request.Prefers(c.Request().Header, "buffered")
 	return wanted, nil
 }
@@ -171,9 +173,11 @@ func decodeKeyRequest(body []byte, wanted *cluster.TakeRequest) error {
 	return CheckSpaceName(wanted.Keyspace)
 }
 
-// wantsCodes reports whether a request asks for codes, which a token that is limited to a domain
-// must not take. Only codes have terms, such as a label. So a request with one of those asks
-// for codes, even if this node does not know the key space yet.
+// wantsCodes reports whether a request asks for voucher codes rather than ordinary keys. The caller needs to
+// know, because a token that is limited to a domain must not take codes.
+//
+// A request asks for codes if its key space is redeemable, or if it sets a field that only codes have, such
+// as a label. The second test works even if this node lags and does not know the key space yet.
 func (h *Handler) wantsCodes(wanted cluster.TakeRequest) bool {
 	if hasCodeTerms(wanted) {
 		return true
@@ -186,7 +190,7 @@ func (h *Handler) wantsCodes(wanted cluster.TakeRequest) bool {
 // hasCodeTerms reports whether a request sets a field that only applies to codes.
 func hasCodeTerms(wanted cluster.TakeRequest) bool { return wanted.Terms != cluster.CodeTerms{} }
 
-// areCodes reports whether keys come from a redeemable key space. Only those have a take id.
+// areCodes reports whether the keys are voucher codes. Only codes have a batch id, which is in the field Take.
 func areCodes(taken cluster.Keys) bool { return taken.Take != 0 }
 
 // checkTaken refuses a result that does not answer the request. A custom httpapi.Service may return
@@ -206,9 +210,9 @@ func checkTaken(wanted cluster.TakeRequest, taken cluster.Keys) error {
 	return nil
 }
 
-// CheckSpaceName refuses a name that no key space can have, with the same problem as for an
-// unknown one. Handlers call it before they put a name into a command, because the log only
-// accepts UTF-8.
+// CheckSpaceName returns the error "key space not found" if name is too long for a key space, or is not valid
+// UTF-8. Handlers call it before they put a name into a log command, because a command with invalid UTF-8
+// cannot be encoded.
 func CheckSpaceName(name string) error {
 	if len(name) > fsm.MaxKeyspaceName || !utf8.ValidString(name) {
 		return problem.KeyspaceNotFound.Errorf("%.80q", name)

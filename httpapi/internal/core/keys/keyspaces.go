@@ -168,7 +168,7 @@ func newKeyspaceJSON(stats cluster.KeyspaceStats) client.Keyspace {
 		answer.RedemptionsLost = stats.Codes.RedemptionsLost
 	}
 
-	// Only a key space that has grown lists its lengths.
+	// A key space has one tier for each key length. The response lists the tiers only if there are several.
 	if len(stats.Lengths) > 1 {
 		for _, tier := range stats.Lengths {
 			answer.Lengths = append(answer.Lengths, client.Length(tier))

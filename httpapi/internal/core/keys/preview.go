@@ -48,8 +48,8 @@ func (h *Handler) previewSpace(ctx context.Context, c echo.Context, wanted clust
 	return respond.JSON(c, http.StatusOK, answer)
 }
 
-// exampleKeys returns a few keys of a form, without blocked words. They come from a secret of their
-// own, so they tell nothing about the keys that a key space issues.
+// exampleKeys returns a few sample keys of a form, without blocked words. It generates them with a new random
+// secret, so they reveal nothing about the keys that the key space will issue.
 func exampleKeys(form keyspace.Space, blockedWords []string) (keys []string, err error) {
 	secret := make([]byte, keyspace.CipherKeySize)
 	rand.Read(secret)

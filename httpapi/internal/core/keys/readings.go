@@ -13,7 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// keptListNote is for a key space that an earlier release has created from the same words.
+// keptListNote tells the admin that an older release created this key space, and blocked no look-alikes.
 const keptListNote = "the key space keeps the blocklist with which it was created, " +
 	"so its keys may contain words with 0 for O, or with 1 for I or L"
 
@@ -24,12 +24,14 @@ type reading struct {
 	err     error
 }
 
-// resolveKeyspace parses the alphabet and the blocklist of a request. note describes the words
-// that it has skipped.
+// resolveKeyspace parses the alphabet and the blocklist of a request to create a key space. note tells the
+// admin which words of the blocklist were skipped.
 //
-// Earlier releases blocked no look-alikes, and the first ones knew no ranges such as a-z. A setup
-// script that sends the same request after an upgrade must still succeed. So if the key space
-// exists as an earlier release would have created it, resolveKeyspace reads the request that way.
+// A setup script may send the same request before and after an upgrade, and must succeed both times. But
+// older releases parsed the request differently: they did not block look-alike spellings, such as "b00t" for
+// "boot", and the first releases did not expand ranges such as a-z. So resolveKeyspace also parses the
+// request in those two older ways. If the key space already exists and matches only an older reading,
+// resolveKeyspace returns that reading.
 func (h *Handler) resolveKeyspace(
 	ctx context.Context, raw cluster.KeyspaceRequest,
 ) (_ cluster.KeyspaceRequest, note string, _ error) {
@@ -74,8 +76,8 @@ func (h *Handler) chooseReading(ctx context.Context, current reading, earlier ..
 	return current, nil
 }
 
-// hasBlocklist reports whether a key space blocks these words. A custom httpapi.Service may have no
-// state machine, and then tells only their number.
+// hasBlocklist reports whether a key space blocks exactly these words. If the node is a custom
+// httpapi.Service without a state machine, hasBlocklist can only compare the number of words.
 func (h *Handler) hasBlocklist(existing cluster.KeyspaceStats, words []string) bool {
 	if machine := h.Node.Machine(); machine != nil {
 		if row, err := machine.Keyspace(existing.Name); err == nil {

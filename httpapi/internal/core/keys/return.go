@@ -22,7 +22,7 @@ import (
 // maxReturnBody fits maxRequestKeys keys of the maximum length, each from a different lease.
 const maxReturnBody = 16 << 20
 
-// maxSmallReturn is the largest body that needs no slot. It fits the keys of a few small takes.
+// maxSmallReturn is the largest body that needs no slot. It fits the keys of a few small key requests.
 const maxSmallReturn = 32 << 10
 
 // Return is POST /v1/keys/return. It takes back keys that a client has not used. The receipt
@@ -42,7 +42,7 @@ func (h *Handler) Return(ctx context.Context, c echo.Context) error {
 		}
 		defer leave()
 
-		// Enter may have received the body.
+		// Gate.Enter may have read the body while the request waited, so open it again.
 		if reader, err = request.BoundedBody(c, maxReturnBody); err != nil {
 			return err
 		}
@@ -129,13 +129,13 @@ func DecodeReceipt(text string) ([]byte, error) {
 	return receipt, nil
 }
 
-// checkKeyspaceOfToken only concerns a token that is limited to one key space. It refuses a key
-// that does not belong to that key space. If the key space is redeemable, it refuses every key,
-// because codes cannot be returned.
+// checkKeyspaceOfToken returns an error if the request's token is limited to one key space, and key does not
+// belong to that key space. It also returns an error if that key space holds voucher codes, because codes
+// cannot be returned. A token without such a limit always passes.
 //
-// returnKeys also checks the key space that the receipt names, but that alone is not enough. A node
-// that lags may not know that key space yet, and a custom httpapi.Service may have no state machine
-// to read the receipt.
+// returnKeys also checks the token against the key space that the receipt names. But that check passes if
+// this node cannot read the receipt: for example, if the node lags and does not know the key space yet, or is
+// a custom httpapi.Service without a state machine.
 func (h *Handler) checkKeyspaceOfToken(ctx context.Context, c echo.Context, key string) error {
 	onlySpace := access.Bearer(c).Keyspace
 	if onlySpace == "" {
@@ -150,9 +150,9 @@ func (h *Handler) checkKeyspaceOfToken(ctx context.Context, c echo.Context, key 
 	return err
 }
 
-// respondReturned responds with the number of keys that were taken back, as {"returned":3}. A large
-// return takes several log entries, so it can fail although some keys were taken back. The error
-// response then has their number too.
+// respondReturned responds with the number of keys that kgs took back, as in {"returned":3}. A large return
+// needs several log entries, so it can fail after kgs took back some of the keys. In that case, the error
+// response includes the number too.
 func respondReturned(c echo.Context, outcome cluster.Outcome) error {
 	err := respond.MarkOutcome(c, outcome)
 	if err != nil && outcome.Count > 0 {

@@ -66,7 +66,7 @@ func parseRowCursor(encoded string) (cluster.KeyPlace, error) {
 		return cluster.KeyPlace{}, err
 	}
 
-	// A cursor from an earlier release has only a position. Length 0 makes the page start at the
+	// A cursor from an older release has only a position. Length 0 makes the page start at the
 	// shortest keys.
 	lengthText, positionText, hasLength := strings.Cut(cursor, ".")
 	if !hasLength {
@@ -85,8 +85,8 @@ func parseRowCursor(encoded string) (cluster.KeyPlace, error) {
 	return cluster.KeyPlace{Length: int(length), Position: position}, nil
 }
 
-// rowJSON is a row of unused_keys or used_keys: a range of positions, not the keys at these
-// positions.
+// rowJSON is a row of unused_keys or used_keys. It shows a range of positions (the numbers that kgs encrypts
+// to get keys), not the keys themselves.
 type rowJSON struct {
 	Length  int        `json:"length,omitempty"` // the length of the keys
 	From    uint64     `json:"from_position"`

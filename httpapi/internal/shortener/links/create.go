@@ -17,9 +17,12 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 )
 
-// createLinks is Node.CreateLinks for people: it reads taken keys as they were typed, and says
-// why a key, an alias without a link, or a key space that the client did not name, is refused. The
-// log does none of that, because its effects and texts are replicated.
+// createLinks calls Node.CreateLinks, and adds two conveniences for people.
+//
+// Before the call, it corrects the spelling of each key that the client took earlier and now supplies, for
+// example its case. After the call, it adds an explanation to some refusals, such as why an alias is taken
+// although no link has it. The state machine does neither, because its effects and its error texts must be
+// the same in every release.
 func (h *Handler) createLinks(ctx context.Context, c echo.Context, requests []cluster.CreateRequest) []cluster.Outcome {
 	m := h.Node.Machine()
 	for _, r := range requests {
@@ -76,7 +79,8 @@ func howToRestore(id string) string {
 	return "; an admin can put its link back, even without a backup (" + command + ")"
 }
 
-// explainAlias returns the refusal of an alias, with the reason if no link has it.
+// explainAlias returns the error for an alias that is taken. If no link has the alias, the error says why it
+// is taken all the same.
 func explainAlias(m *fsm.Machine, id string, refusal error) error {
 	var why string
 	_, _, err := m.Find(id)
@@ -107,8 +111,8 @@ var keyspaceFaults = []error{
 	fsm.ErrRedeemable,
 }
 
-// explainKeyspace adds to the refusal of a key space that the link's domain has chosen it. It
-// returns other errors, and nil, as they are.
+// explainKeyspace extends an error about a key space that the client did not name: it adds that the link's
+// domain chose the key space. It returns other errors, and nil, unchanged.
 func explainKeyspace(m *fsm.Machine, create *pb.CreateLink, err error) error {
 	if err == nil || m.KeyspaceOfNew(create) == create.Keyspace {
 		return err

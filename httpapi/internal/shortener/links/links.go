@@ -42,7 +42,7 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 	return respond.JSON(c, status, link)
 }
 
-// CreateWith creates the link that decode returns for the body and the Creator.
+// CreateWith creates one link. The caller supplies decode, which turns the request body into the command.
 func (h *Handler) CreateWith(ctx context.Context, c echo.Context, decode func([]byte, *http.Request) (*pb.CreateLink, error)) (cluster.Outcome, error) {
 	create, body, idem, err := readChange(h, c, decode)
 	if err != nil {
@@ -65,8 +65,8 @@ func (h *Handler) CreateWith(ctx context.Context, c echo.Context, decode func([]
 	return outcomes[0], respond.MarkOutcome(c, outcomes[0])
 }
 
-// placeNew gives a new link its domain. Only then is its short URL known, which a restored link must
-// not have as a target.
+// placeNew sets the domain of a new link. If the link is being restored, placeNew also checks that the link
+// does not redirect to its own short URL, which is only known once the domain is set.
 func (h *Handler) placeNew(c echo.Context, create *pb.CreateLink) (err error) {
 	create.Domain, err = h.Access.DomainOfNew(c, create.Domain)
 	if err != nil || !create.History.GetRestore() {
@@ -114,8 +114,8 @@ func (h *Handler) Get(ctx context.Context, c echo.Context) error {
 	return respond.JSON(c, http.StatusOK, h.asRead(c.Request(), key, link))
 }
 
-// asRead returns a link as a read shows it. Unlike the response to a change, that may depend on
-// the time.
+// asRead returns the JSON of a link for a read. If the link has expired, asRead adds when kgs will delete it.
+// The response to a change leaves that out, because it must not depend on the current time.
 func (h *Handler) asRead(r *http.Request, key string, link *pb.Link) linkjson.Link {
 	j := linkjson.New(h.Site, r, key, link)
 	if expires := link.GetExpiresAt(); expires != 0 && expires <= h.Node.Now().UnixMilli() {
@@ -124,8 +124,8 @@ func (h *Handler) asRead(r *http.Request, key string, link *pb.Link) linkjson.Li
 	return j
 }
 
-// Find returns the link whose key is in the path. Unlike a change, it forgives the typing
-// errors that a key space allows.
+// Find returns the link whose key is in the path. It forgives the typing errors that the key space allows,
+// such as the wrong case. Requests that change a link need the exact key.
 func (h *Handler) Find(ctx context.Context, c echo.Context) (key string, link *pb.Link, err error) {
 	level, err := request.ParseLevel(c.Request())
 	if err != nil {
@@ -204,8 +204,8 @@ func (h *Handler) update(ctx context.Context, c echo.Context, decode updateDecod
 	return outcome.Key, outcome.Link, respond.MarkOutcome(c, outcome)
 }
 
-// keepingTargets returns a decoder that also accepts the link's present targets if they point to
-// this service: many clients send all fields to change one.
+// keepingTargets wraps decode for an update. decode refuses a target URL that points to this service. The
+// wrapper accepts such a URL if the link already has it, because many clients send all fields to change one.
 func (h *Handler) keepingTargets(ctx context.Context, key string, decode updateDecoder) updateDecoder {
 	return func(body []byte, r *http.Request) (*linkjson.Update, error) {
 		update, refusal := decode(body, r)
@@ -224,7 +224,8 @@ func (h *Handler) keepingTargets(ctx context.Context, key string, decode updateD
 	}
 }
 
-// checkNewValues refuses the targets and languages that a link may only keep, but not get.
+// checkNewValues refuses target URLs and languages that a new link could not have, unless this link already
+// has them.
 func (h *Handler) checkNewValues(ctx context.Context, key string, update *pb.UpdateLink) error {
 	if err := h.checkChangedTargets(ctx, key, update); err != nil {
 		return err

@@ -26,16 +26,15 @@ var nullable = map[string]bool{
 	"baseUrlRedirect": true, "invalidShortUrlRedirect": true, "regular404Redirect": true,
 }
 
-// Bodies may have unknown members and empty elements, so these bounds are far above those of
-// any field.
+// These limits are far above what any field needs, because a body may also have unknown members and empty elements.
 const (
 	maxParameters = 200  // of a form
 	maxValues     = 2000 // of JSON, at all depths; the longest valid rules have about 1,500
 )
 
-// decodeBody decodes a JSON object or a form as Shlink does. It ignores unknown members: they
-// differ between versions of Shlink, and clients send the same ones to every version. Strings
-// may contain numbers and booleans.
+// decodeBody decodes a JSON object or a form into fields, as leniently as Shlink does. It ignores unknown
+// members, because Shlink's releases differ in their members, and clients send the same body to every
+// release. It also accepts a number or a boolean inside a string, such as "5" or "true".
 func decodeBody(body []byte, r *http.Request, null strictjson.Nulls, fields ...strictjson.Field) error {
 	members, err := bodyMembers(body, r, fields)
 	if err != nil {
@@ -85,9 +84,12 @@ func bodyMembers(body []byte, r *http.Request, fields []strictjson.Field) (membe
 	return members, nil
 }
 
-// parseForm parses a form or a query with a longUrl and the known parameters. It refuses one
-// that would yield another URL than the client meant. If the URL is not escaped, an unknown
-// parameter after it is probably its own.
+// parseForm parses a form or a query string that has the parameter longUrl. known names the other parameters
+// that the caller expects.
+//
+// Some clients forget to escape the URL. In "longUrl=https://a.example/?x=1&y=2", y belongs to the URL but
+// parses as a form parameter. To avoid storing a truncated URL, parseForm rejects unknown parameters after an
+// unescaped longUrl.
 func parseForm(form string, known ...string) (url.Values, error) {
 	if n := strings.Count(form, "&") + 1; n > maxParameters {
 		return nil, problem.Invalidf("there are %d parameters: at most %d", n, maxParameters)
@@ -139,9 +141,8 @@ func formMembers(form string, fields []strictjson.Field) (map[string]json.RawMes
 	return members, nil
 }
 
-// listOf returns the elements of a list in a form or query, in the notation tags[]=a&tags[]=b
-// or, as PHP has it, tags[0]=a&tags[1]=b. It leaves out empty elements, and returns nil only if
-// there is no such list.
+// listOf returns the elements of a list in a form or query. It accepts both tags[]=a&tags[]=b and PHP's notation
+// tags[0]=a&tags[1]=b. It leaves out empty elements. The result is nil only if values has no list of that name.
 func listOf(values url.Values, name string) (list []string) {
 	keys := slices.DeleteFunc(slices.Collect(maps.Keys(values)), func(key string) bool {
 		return !strings.HasPrefix(key, name+"[") || !strings.HasSuffix(key, "]")
