@@ -1,18 +1,19 @@
 // Package await lets requests wait cheaply and with a deadline.
 //
-// Under load, many requests wait for the same thing, so they share the cost:
+// Under load, many requests wait for the same thing, so they can share the cost:
 //
-//   - A [Batcher] combines them into one batch, which becomes one log entry or one RPC. A batch
-//     is in flight, and occupies a slot, from when it is sent until it is answered.
-//   - [Rounds] answers all waiting readers with one request for a read index, called a round.
-//   - A [SharedTimer] gives them one timer.
+//   - A [Batcher] combines requests into a batch, which becomes one log entry or one RPC. A limited number
+//     of batches can be in flight, that is, sent but not yet answered.
+//   - [Rounds] serves all waiting readers with one request for a read index. That request is called a
+//     round.
+//   - A [SharedTimer] gives all waiting requests one timer.
 //
-// A new batch or round normally waits for the answers to earlier ones. If the nodes are far
-// apart, that would add up to a round trip to each request. So a few may overlap: they start
-// after a fixed pause, the gap, without waiting for an answer.
+// A new batch or round normally waits until earlier ones are answered. If the nodes are far apart, that
+// wait would add up to one round trip to every request. In that case batches and rounds may overlap: each
+// starts a short time after the previous one, without waiting for its answer. That time is called the gap.
 //
-// A [Claim] tells a caller that gives up whether its request may have had an effect. [Futures]
-// makes sure that nobody waits for a raft that has shut down.
+// A [Claim] tells a caller that gives up whether its request may have had an effect. [Futures] makes sure
+// that nobody waits forever for a raft instance that has shut down.
 package await
 
 import (

@@ -9,9 +9,9 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
-// Batcher combines the items that arrive while earlier batches are in flight. When idle, it
-// sends an item immediately, and under load the batches grow by themselves. It keeps the order
-// of the items.
+// Batcher groups items into batches, and preserves their order. When idle, it sends an item immediately.
+// Items that arrive while earlier batches are in flight wait and share the next batch, so batches grow with
+// the load.
 type Batcher[T any] struct {
 	limits Limits
 	size   func(T) (count, bytes int)
@@ -31,9 +31,9 @@ type Limits struct {
 	Count    int // commands, or requests for keys, in one batch
 	Bytes    int // size of one batch
 
-	// OnlyFull holds back a partial batch while others are in flight. Otherwise many small
-	// batches take the place of a few large ones, although the cost of a batch hardly depends
-	// on its size.
+	// OnlyFull holds back a batch that is not full for as long as other batches are in flight. Use it when
+	// a small batch costs almost as much as a large one, so that a few large batches are cheaper than many
+	// small ones.
 	OnlyFull bool
 
 	// Gap returns how soon a batch may overlap those in flight. If nodes are far apart, up to
@@ -41,12 +41,11 @@ type Limits struct {
 	Gap func() time.Duration
 }
 
-// NewBatcher starts a batcher that stops when ctx ends. Items that are still queued then are not
-// answered, so their callers need deadlines.
+// NewBatcher starts a batcher that runs until ctx ends. Items that are still queued at that point are never
+// answered, so callers need their own deadlines.
 //
-// size returns how much an item counts towards Limits.Count and Limits.Bytes. flush sends a
-// batch, and must call done once the batch is answered. No other batch is formed until flush
-// returns.
+// size returns how much an item counts toward Limits.Count and Limits.Bytes. flush sends a batch, and must
+// call done once the batch is answered. The batcher does not start the next batch until flush returns.
 func NewBatcher[T any](
 	ctx context.Context,
 	limits Limits,
@@ -65,9 +64,9 @@ func NewBatcher[T any](
 	return b
 }
 
-// Add queues an item, and waits if the queue is full. After an error, the item has had no effect.
-// Success does not promise an answer: a stopped batcher still accepts items while its queue has
-// room.
+// Add queues an item, and blocks while the queue is full. If Add returns an error, the item was not queued.
+// If it returns nil, the item may still never be sent, because a stopped batcher accepts items as long as
+// its queue has room.
 func (b *Batcher[T]) Add(ctx context.Context, item T) error {
 	// The queue nearly always has room. Trying it alone first saves the cost of ctx.Done.
 	select {
@@ -124,9 +123,9 @@ func (b *Batcher[T]) run(ctx context.Context) {
 	}
 }
 
-// awaitSlot waits until another batch may be sent. Usually that is when fewer than Limits.InFlight
-// batches are in flight. If nodes are far apart, it is enough that Limits.Gap has passed since the
-// last batch was sent, and then mayOverlap is true. ok is false if ctx ends first.
+// awaitSlot waits until another batch may be sent. Normally that is when fewer than Limits.InFlight batches
+// are in flight. If the nodes are far apart, awaitSlot also returns once Limits.Gap has passed since the
+// previous batch, and then sets mayOverlap. ok is false if ctx ends first.
 func (b *Batcher[T]) awaitSlot(ctx context.Context) (mayOverlap, ok bool) {
 	for int(b.inFlight.Load()) >= b.limits.InFlight {
 		select {
@@ -193,9 +192,9 @@ func (b *Batcher[T]) drainQueue(batch *draft[T]) bool {
 	}
 }
 
-// shouldHoldBack reports whether the batch should wait for more items. With Limits.OnlyFull, a
-// partial batch waits while others are in flight, because a small batch costs about as much as a
-// large one.
+// shouldHoldBack reports whether the batch should wait for more items. With Limits.OnlyFull, a batch that
+// is not full waits while other batches are in flight, because a small batch costs about as much as a large
+// one.
 func (b *Batcher[T]) shouldHoldBack(batch *draft[T]) bool {
 	if !b.limits.OnlyFull || batch.mayOverlap {
 		return false
@@ -220,9 +219,9 @@ func (b *Batcher[T]) addTo(batch *draft[T], item T) bool {
 	return true
 }
 
-// afterGap returns a channel that fires once Limits.Gap has passed since the last batch was sent.
-// The next batch may then overlap those in flight. The channel is nil, and so never fires, if there
-// is no gap or too many batches overlap already. Then the batch must wait for an answer.
+// afterGap returns a channel that fires when Limits.Gap has passed since the previous batch was sent. The
+// next batch may then be sent without waiting for an answer. If there is no gap, or too many batches are in
+// flight already, afterGap returns a nil channel, which never fires.
 func (b *Batcher[T]) afterGap() <-chan time.Time {
 	if b.limits.Gap == nil || int(b.inFlight.Load()) >= b.limits.InFlight+pace.MaxOverlap {
 		return nil

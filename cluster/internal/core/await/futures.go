@@ -10,10 +10,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Futures tracks the requests to raft that are not answered yet. Raft answers all of them while
-// it runs. But when it shuts down, it forgets those that are still in its queues, and later
-// accepts new ones: the callers would wait forever, even beyond the timeout of their request. So
-// the node sends no requests once it closes, and shuts raft down only after the last answer.
+// Futures tracks the requests that raft has not answered yet, so that the node can shut raft down safely.
+//
+// A running raft answers every request. But at shutdown, raft forgets the requests in its queues, and it
+// even accepts new requests afterwards. Their callers would wait forever, regardless of the timeout that
+// they passed to raft. So a closing node first stops sending requests, waits for the pending answers, and
+// only then shuts raft down.
 type Futures struct {
 	mu      sync.Mutex
 	pending int // requests between Begin and End
@@ -46,14 +48,13 @@ func (f *Futures) Await(request func() raft.Future) error {
 	return future.Error()
 }
 
-// Bind makes the future fail with raft.ErrRaftShutdown if Close times out before raft has
-// answered it. That happens if the disk hangs, or if a disk failure has made raft's main
-// goroutine exit.
+// Bind makes the future fail with raft.ErrRaftShutdown if Close times out before raft answers. Raft may
+// never answer if the disk hangs, or if its main goroutine exited after a disk failure.
 func (f *Futures) Bind(future raft.Future) { failOn(future, f.abandoned) }
 
-// failOn makes the future fail with raft.ErrRaftShutdown once abort is closed. Raft has an
-// exported field for this, but in an unexported type (future.go), so it takes reflection. The
-// comment of package raftnet lists all such internals.
+// failOn makes the future fail with raft.ErrRaftShutdown once abort is closed. It sets the future's
+// ShutdownCh field by reflection, because the field belongs to an unexported type (raft's future.go). The
+// package comment of raftnet lists all raft internals that kgs depends on.
 func failOn(future raft.Future, abort chan struct{}) {
 	field := reflect.Indirect(reflect.ValueOf(future)).FieldByName("ShutdownCh")
 	if field.CanSet() {
@@ -96,9 +97,9 @@ func (f *Futures) Verify(verifyLeader func() raft.Future) error {
 	return future.Error()
 }
 
-// EndVerifications fails all pending calls of Verify. It must follow each change of the
-// configuration: raft keeps waiting for the majority of the old voters, which may never answer
-// again.
+// EndVerifications fails all pending calls of Verify. Call it after every change of the cluster's
+// membership. A pending VerifyLeader keeps waiting for a majority of the previous voters, and a removed
+// voter may never answer.
 func (f *Futures) EndVerifications() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -106,9 +107,9 @@ func (f *Futures) EndVerifications() {
 	f.verifyAbort = make(chan struct{})
 }
 
-// Begin reports whether the caller may send a request to raft. If so, the caller must pass raft's
-// future to Bind, and call End after the answer. Begin reports false once Close has been called,
-// because raft might never answer a request that arrives while it shuts down.
+// Begin reports whether the caller may send a request to raft. If so, the caller must pass raft's future to
+// Bind, and call End after the answer. Begin reports false once Close has been called, because raft might
+// never answer a request that arrives during shutdown.
 func (f *Futures) Begin() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

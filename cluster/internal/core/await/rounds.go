@@ -10,9 +10,10 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
-// Rounds lets all waiting readers share one answer. A reader joins the next round, not the
-// current one, so that its answer is not older than its question. etcd's LinearizableReadLoop
-// does the same. The zero value is ready to use.
+// Rounds lets concurrent readers share one request for a read index. That request is called a round. A
+// reader that arrives during a round waits for the next round, because the current round's index could miss
+// a write that finished just before the reader arrived. etcd's LinearizableReadLoop works the same way. The
+// zero value is ready to use.
 type Rounds struct {
 	// Gap lets rounds overlap if nodes are far apart; see pace.Gap. It may be nil.
 	Gap func() time.Duration
@@ -31,9 +32,11 @@ type round struct {
 	err   error
 }
 
-// Do returns a read index that was asked for after Do was called, or failure.ErrNoLeader if ctx
-// ends first. A round is one call of ask, whose answer all waiting readers share. So all callers
-// must pass an equivalent ask, and ask needs a timeout of its own.
+// Do returns a read index from a call of ask that started after Do was called. If ctx ends first, Do
+// returns failure.ErrNoLeader.
+//
+// Concurrent callers share one call of ask, and any caller's ask may be the one that runs. So all callers
+// must pass equivalent functions, and ask must have its own timeout instead of using a caller's context.
 func (r *Rounds) Do(ctx context.Context, ask func() (uint64, error)) (uint64, error) {
 	joined := r.join(ask)
 	select {

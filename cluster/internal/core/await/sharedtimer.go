@@ -9,12 +9,12 @@ import (
 // sharedTick is the longest wait for a tick.
 const sharedTick = 50 * time.Millisecond
 
-// SharedTimer is a timer that many callers share. It only runs while callers wait. The zero
-// value is ready to use.
+// SharedTimer lets many callers wait for an answer without each setting up a timer. It runs only while
+// callers wait. The zero value is ready to use.
 //
-// To wait on a context costs a timer and an entry in each parent context, which is a tenth of
-// the leader's work for a new link. Nearly all answers arrive quickly. So a caller first waits
-// for the next shared tick, and only then on its context.
+// Waiting on a request's context costs a timer and a registration with each parent context. That adds up to
+// a tenth of the leader's work for a new link. But nearly all answers arrive quickly. So a caller first
+// waits for its answer or the next shared tick, and only after the tick does it wait on its context.
 type SharedTimer struct {
 	next atomic.Pointer[chan struct{}] // nil if no tick is scheduled
 }

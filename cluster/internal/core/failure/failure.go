@@ -1,9 +1,9 @@
-// Package failure defines the errors of a request, and whether the caller may retry.
+// Package failure defines the errors that a request can fail with, and says which errors allow a retry.
 //
-// Two questions decide what happens to a failed attempt: whether another one can succeed
-// (Retryable), and whether this one may have taken effect (MaybeDone). A write that may have
-// reached the log is never reported as failed. Errors keep their text and both properties when
-// they travel to another node.
+// Two questions decide what happens after a failed attempt. Can another attempt succeed (Retryable)? Could
+// the failed attempt have taken effect anyway (MaybeDone)? A write that may have reached the log is
+// reported as "outcome unknown", never as failed. An error that is sent to another node keeps its text and
+// its answers to both questions.
 package failure
 
 import (
@@ -62,9 +62,9 @@ func UnknownOutcome(cmd *pb.Command) error {
 	return &UnknownOutcomeError{Request: id}
 }
 
-// Retryable reports whether another attempt, perhaps at another leader, can succeed. The failed
-// attempt may still have taken effect (see MaybeDone), so the retry of a write must keep its
-// request id.
+// Retryable reports whether another attempt could succeed, possibly at another leader. The failed attempt
+// may have taken effect anyway (see MaybeDone). So a retried write must keep its request id, which keeps
+// the state machine from executing it twice.
 func Retryable(err error) bool {
 	return errors.Is(err, ErrNotLeader) ||
 		errors.Is(err, ErrNoLeader) ||

@@ -9,8 +9,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 )
 
-// wireErrors are the errors that errors.Is still matches after an RPC. The index is the code on
-// the wire. Nodes of different releases exchange these codes, so a code must never change.
+// wireErrors are the errors that errors.Is still matches after an RPC. The index is the error code on the
+// wire. Nodes of different releases exchange these codes, so a code must never change.
 var wireErrors = []error{
 	1:  ErrNotLeader,
 	2:  fsm.ErrOutcomeUnknown,

@@ -31,9 +31,10 @@ func (d *rpcDeadlines) add(deadline time.Time) {
 	}
 }
 
-// forLeader returns the deadline for the leader. In an RPC that waits for keys, it is early
-// enough for the answer to reach the caller with the first deadline. Otherwise that caller would
-// get an unknown outcome instead of a clear refusal.
+// forLeader returns the deadline to send to the leader. If the leader may wait for keys in this RPC, it
+// must give up early enough for its answer to reach the most impatient caller. Otherwise that caller would
+// get "outcome unknown" instead of a clear refusal. For example, if the callers have 1 s and 5 s left, the
+// leader gets 0.9 s.
 func (d *rpcDeadlines) forLeader() time.Time {
 	if d.wait == issuer.NoWait {
 		return d.last
@@ -42,9 +43,11 @@ func (d *rpcDeadlines) forLeader() time.Time {
 	return d.first.Add(-margin)
 }
 
-// errorFor returns the error for a caller with this deadline, given the leader's err, which may be
-// nil. ErrBusy may mean that the leader stopped waiting for keys because of another caller's
-// earlier deadline. A caller with time left then gets ErrWouldWait, so that it retries.
+// errorFor translates the leader's error, which may be nil, for the caller with the given deadline.
+//
+// The leader stops waiting for keys at the earliest deadline in the RPC, and answers ErrBusy. For example,
+// if two callers have 1 s and 5 s left, both get ErrBusy after 0.9 s. The second caller still has time, so
+// errorFor gives it ErrWouldWait instead, which makes it retry.
 func (d *rpcDeadlines) errorFor(err error, deadline time.Time) error {
 	if d.wait == issuer.NoWait || !errors.Is(err, failure.ErrBusy) {
 		return err

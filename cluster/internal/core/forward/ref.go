@@ -13,9 +13,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Leader is the node that leads: this one (localLeader in package cluster), or another one
-// (remoteLeader). Each call is one attempt and ends with its context. The Router decides
-// whether another attempt follows.
+// Leader is the interface to the current leader, whether that is this node (localLeader in package cluster)
+// or another node (remoteLeader). Each method makes a single attempt, and returns when its context ends at
+// the latest. Retries are up to the Router.
 type Leader interface {
 	// Propose commits the commands, and returns an answer for each.
 	Propose(ctx context.Context, commands []*pb.Command) []propose.Answer
@@ -40,9 +40,9 @@ type Ref struct {
 	cancel context.CancelFunc
 }
 
-// Bind returns a context that ends with ctx, or when the leader changes. The caller must cancel
-// it after the attempt. So an attempt at a leader that is gone ends early, and leaves time for the
-// next one.
+// Bind returns a context for one attempt at this leader. The context ends when ctx ends or when the leader
+// changes, so a request does not waste its remaining time on a leader that is gone. The caller must call
+// the cancel function after the attempt.
 func (r Ref) Bind(ctx context.Context) (context.Context, context.CancelFunc) {
 	attempt := &attemptContext{Context: ctx, leader: r.ctx}
 	return attempt, attempt.release
@@ -54,9 +54,8 @@ func (r Ref) Context() context.Context { return r.ctx }
 // retryPause is the longest wait between two attempts at the same leader.
 const retryPause = 20 * time.Millisecond
 
-// AwaitChange waits between two attempts. It returns as soon as the leader changes, a short pause
-// is over, or ctx ends. The pause is longest while no leader is known, that is, while r.ID is
-// empty.
+// AwaitChange pauses between two attempts. It returns when the leader changes, when ctx ends, or after at
+// most retryPause. The pause is shorter just after a new leader became known.
 func (r Ref) AwaitChange(ctx context.Context) {
 	pause := retryPause
 	if r.ID != "" {
@@ -74,9 +73,9 @@ func (r Ref) AwaitChange(ctx context.Context) {
 	}
 }
 
-// attemptContext ends with its request, when the leader changes, or when it is released. Joining
-// two contexts is costly, and most attempts finish before anybody waits on theirs. So it joins
-// them only at the first call of Done.
+// attemptContext is the context of one attempt. It ends when the request's context ends, when the leader
+// changes, or when release is called. Combining two contexts is expensive, and most attempts finish before
+// anybody calls Done. So attemptContext combines them lazily, at the first call of Done.
 type attemptContext struct {
 	context.Context                 // the request's context
 	leader          context.Context // ends when the leader changes
@@ -132,9 +131,9 @@ func (c *attemptContext) Err() error {
 	}
 }
 
-// Value implements context.Context. It must ask the joined context if there is one. Package context
-// calls Value to find the context that owns the Done channel. If it finds none, it starts a
-// goroutine for each child context.
+// Value implements context.Context. Once the joined context exists, Value must delegate to it. Package
+// context calls Value to find the cancelable context behind a Done channel. If that lookup fails, package
+// context starts an extra goroutine for every child context.
 func (c *attemptContext) Value(key any) any {
 	c.mu.Lock()
 	joined := c.joined

@@ -74,8 +74,8 @@ func newRemoteLeader(router *Router, id, addr string) *remoteLeader {
 // nearRoundTrip is the longest round trip to a leader that counts as near.
 const nearRoundTrip = 250 * time.Microsecond
 
-// keyRequestsAreQuick reports whether the leader is near, and nobody wants many keys of it. Then a take
-// loses little by waiting for the RPC before it, and shares the next one with many others.
+// keyRequestsAreQuick reports whether the leader is near, and no large key request is pending. Then a key
+// request loses little by waiting for the previous RPC, and shares the next RPC with many others.
 func (r *remoteLeader) keyRequestsAreQuick() bool {
 	roundTrip := r.router.cfg.RoundTrips.To(raft.ServerID(r.id))
 	return 0 < roundTrip && roundTrip <= nearRoundTrip && r.largeKeyRequests.Load() == 0
@@ -95,11 +95,11 @@ type rpcQueue[T any] struct {
 	bySpace *spaceQueue[T]    // for calls that got failure.ErrWouldWait; the leader waits
 }
 
-// newRPCQueue starts a queue that stops when ctx ends.
+// newRPCQueue starts a queue that runs until ctx ends.
 //
-// size returns what a call adds to an RPC, and limits.Count and limits.Bytes limit the sums. For
-// requests for keys, the "bytes" are keys. send makes the RPC, and returns once its calls are
-// answered. While isQuick reports true, each RPC waits for the one before it.
+// size returns how much a call adds to an RPC, and limits.Count and limits.Bytes limit the totals. For key
+// requests, "bytes" means the number of keys. send makes one RPC, and returns once its calls are answered.
+// While isQuick reports true, the queue sends one shared RPC at a time instead of several in parallel.
 func newRPCQueue[T any](
 	ctx context.Context,
 	limits await.Limits,
@@ -146,9 +146,9 @@ func (r *remoteLeader) Change(ctx context.Context, method rpc.Method, request, r
 	return peers.Call(ctx, r.router.cfg.Client, r.target, method, request, response)
 }
 
-// call makes an RPC, which is canceled when the leader changes. This node waits for the answer
-// until deadline. The leader gives up at leaderDeadline, which may be earlier. Its refusal then
-// reaches the callers before they time out with an unknown outcome.
+// call makes an RPC to the leader, and cancels it if the leader changes. This node waits for the response
+// until deadline. The leader is told to give up at leaderDeadline, which may be earlier, so that its
+// refusal arrives before the callers time out with an unknown outcome.
 func (r *remoteLeader) call(deadline, leaderDeadline time.Time, method rpc.Method, request, response proto.Message) error {
 	current := r.router.Current()
 	if current.Leader != Leader(r) {

@@ -75,9 +75,9 @@ func (r *remoteLeader) proposeBySpace(ctx context.Context, commands []*pb.Comman
 	}
 }
 
-// spaceOf returns the key space whose keys the command needs. For a new link that is a guess,
-// which only selects the queue in which it waits. The leader decides, because this node may not
-// have applied the last change of the link's domain.
+// spaceOf returns the key space from which the command needs keys. The result only selects the queue in
+// which the command waits. For a new link it is a guess, because this node may not have applied the latest
+// change to the link's domain. The leader determines the real key space.
 func (c Config) spaceOf(cmd *pb.Command) string {
 	if op := cmd.GetLease(); op != nil {
 		return op.Keyspace
@@ -141,9 +141,9 @@ func (r *remoteLeader) proposeRPC(calls []*propose.Call, wait issuer.WaitMode) e
 	return nil
 }
 
-// finishCalls gives each call of an RPC its share of the leader's answers, which are in the order
-// of the commands. If the leader stopped waiting for keys because of another call's earlier
-// deadline, the answer becomes failure.ErrWouldWait, so that Propose retries.
+// finishCalls distributes the leader's answers, which are in command order, among the calls of an RPC. A
+// call that timed out at the leader only because of another call's earlier deadline gets
+// failure.ErrWouldWait, so that Propose retries it (see errorFor).
 func finishCalls(calls []*propose.Call, received []*clusterpb.ProposeAnswer, deadlines *rpcDeadlines) {
 	for _, call := range calls {
 		answers := make([]propose.Answer, len(call.Commands))

@@ -48,9 +48,10 @@ func (c *keyCall) retry() *keyCall {
 	}
 }
 
-// TakeKeys requests keys in an RPC that it shares with other callers. If the leader must wait
-// for keys, it asks again in an RPC for this key space. If the answer is lost, so are the keys:
-// no other caller gets them.
+// TakeKeys asks the leader for keys, in an RPC that is shared with other callers. If the leader's buffer
+// has too few keys, TakeKeys asks again in an RPC for this key space alone, in which the leader may wait
+// for a refill. If the leader's response is lost, its keys are wasted: they are never issued to anybody
+// else.
 func (r *remoteLeader) TakeKeys(ctx context.Context, space string, count int) ([]keybuf.Grant, error) {
 	ctx, endSpan := r.router.traceForward(ctx, r.id)
 	defer endSpan()
@@ -91,9 +92,11 @@ func (r *remoteLeader) TakeKeys(ctx context.Context, space string, count int) ([
 	return call.grants, nil
 }
 
-// wait returns the error of the call's answer, or nil if the call has its keys. If ctx ends while
-// the call is still queued, it will never be sent. If it was already sent, the error is
-// rpc.ErrNoAnswer, because the leader may have issued the keys.
+// wait waits for the call's answer, and returns nil if the call got its keys. If ctx ends first, wait
+// returns:
+//
+//   - failure.ErrQueueTimeout if the call was still queued. It will never be sent.
+//   - rpc.ErrNoAnswer if the call was already sent, because the leader may have issued the keys.
 func (c *keyCall) wait(ctx context.Context, timer *await.SharedTimer) error {
 	if timer.Await(ctx, c.done) {
 		return c.err
@@ -106,9 +109,9 @@ func (c *keyCall) wait(ctx context.Context, timer *await.SharedTimer) error {
 	return rpc.ErrNoAnswer
 }
 
-// sendKeyCalls sends the calls in one RPC, and answers each of them. It merges consecutive calls for
-// the same key space into one take, that is, one request for keys. If the leader has too few keys
-// for a merged take, it gives none. Then a second RPC asks for each of those calls separately.
+// sendKeyCalls sends the calls in one RPC, and answers each call. It merges consecutive calls for the same
+// key space into one key request. The leader grants a request in full or not at all. So if the leader
+// refuses a merged request, a second RPC asks for each of its calls separately.
 func (r *remoteLeader) sendKeyCalls(calls []*keyCall, wait issuer.WaitMode) {
 	// Drop the calls whose callers have given up. claim.Take succeeds only once, here or in wait,
 	// so the other callers can no longer withdraw their calls.
@@ -124,8 +127,9 @@ func (r *remoteLeader) sendKeyCalls(calls []*keyCall, wait issuer.WaitMode) {
 	}
 }
 
-// keysRPC makes one RPC for the calls, in which it merges consecutive calls into takes of at most
-// maxMerged keys. It answers all calls except those of refused merged takes, which it returns.
+// keysRPC makes one RPC for the calls, and merges consecutive calls into key requests of at most maxMerged
+// keys. If the leader refuses a merged request, keysRPC returns its calls unanswered. It answers all
+// others.
 func (r *remoteLeader) keysRPC(calls []*keyCall, maxMerged int, wait issuer.WaitMode) (unanswered []*keyCall) {
 	request := &clusterpb.TakeRequest{AtOnce: wait == issuer.NoWait}
 	deadlines := rpcDeadlines{wait: wait}
@@ -159,9 +163,9 @@ func (r *remoteLeader) keysRPC(calls []*keyCall, maxMerged int, wait issuer.Wait
 	return unanswered
 }
 
-// mergeFirstCalls returns one take for the first call and for those that directly follow it in
-// the same key space, up to maxKeys keys in all. merged is the number of those calls, and at
-// least 1. So the leader serves many small requests with one access to its buffer.
+// mergeFirstCalls merges calls[0] and the calls that directly follow it into one key request, so that the
+// leader can serve them with one access to its buffer. It stops at a call for another key space, or before
+// the total would exceed maxKeys. merged is the number of calls in the request, and is at least 1.
 func mergeFirstCalls(calls []*keyCall, maxKeys int) (one *clusterpb.TakeOne, merged int) {
 	space := calls[0].space
 	keys := calls[0].count
@@ -175,7 +179,7 @@ func mergeFirstCalls(calls []*keyCall, maxKeys int) (one *clusterpb.TakeOne, mer
 	return &clusterpb.TakeOne{Keyspace: space, Count: uint64(keys)}, merged
 }
 
-// callTake sends the request to the leader, and returns one answer for each of its takes.
+// callTake makes the Take RPC, and returns one answer for each key request in it.
 func (r *remoteLeader) callTake(request *clusterpb.TakeRequest, deadlines *rpcDeadlines) ([]*clusterpb.TakeAnswer, error) {
 	response := &clusterpb.TakeResponse{}
 	sent := time.Now()
@@ -184,7 +188,8 @@ func (r *remoteLeader) callTake(request *clusterpb.TakeRequest, deadlines *rpcDe
 		return nil, err
 	}
 
-	// A follower has few other answers to time, and under load none of those may be quick.
+	// Use this RPC to measure the round trip. A follower has few other RPCs to measure, and under load all
+	// of them may be slow.
 	r.router.cfg.RoundTrips.Observe(raft.ServerID(r.id), time.Since(sent))
 
 	if len(response.Answers) != len(request.Takes) {
@@ -194,10 +199,11 @@ func (r *remoteLeader) callTake(request *clusterpb.TakeRequest, deadlines *rpcDe
 	return response.Answers, nil
 }
 
-// answerGroup passes the leader's answer to a take on to the calls that were merged into it. It
-// reports false, and answers none of them, if they might succeed separately. That is so if the
-// take was refused for good: the key space may have enough keys left for some of the calls, but
-// not for all.
+// answerGroup passes the leader's answer to a merged key request on to the calls in the group.
+//
+// If the leader refused the request for good, the calls might still succeed one by one. For example, calls
+// for 3 and 4 keys were merged, and the key space has 5 keys left. In that case answerGroup answers no
+// call, and reports false.
 func answerGroup(group []*keyCall, answer *clusterpb.TakeAnswer, deadlines *rpcDeadlines) bool {
 	var err error
 	switch {
@@ -219,9 +225,9 @@ func answerGroup(group []*keyCall, answer *clusterpb.TakeAnswer, deadlines *rpcD
 	return true
 }
 
-// finishKeyCalls wakes the callers. err is nil if the calls have their keys. If the leader stopped
-// waiting for keys because of another caller's deadline, a call with time left gets
-// failure.ErrWouldWait, and is sent again.
+// finishKeyCalls answers the calls with err and wakes their callers. err is nil if the calls got their
+// keys. A call that timed out at the leader only because of another call's earlier deadline gets
+// failure.ErrWouldWait, so that TakeKeys retries it (see errorFor).
 func finishKeyCalls(calls []*keyCall, err error, deadlines *rpcDeadlines) {
 	for _, call := range calls {
 		call.err = deadlines.errorFor(err, call.deadline)
@@ -229,8 +235,8 @@ func finishKeyCalls(calls []*keyCall, err error, deadlines *rpcDeadlines) {
 	}
 }
 
-// distribute divides the keys of an answer among the calls that were merged into its take, in
-// their order. After an error, no call has a key.
+// distribute divides the keys of an answer among the calls that were merged into one key request, in order.
+// After an error, no call has a key.
 func distribute(answer *clusterpb.TakeAnswer, calls []*keyCall) error {
 	var wanted uint64
 	for _, call := range calls {
@@ -258,9 +264,9 @@ func distribute(answer *clusterpb.TakeAnswer, calls []*keyCall) error {
 	return nil
 }
 
-// decodeGrants returns the grants of an answer, each with its keys. It returns an error unless the
-// answer has exactly the wanted number of keys. The error is rpc.ErrNoAnswer, because the leader
-// may have issued the keys all the same.
+// decodeGrants returns the grants (runs of positions) in the leader's answer, each with its keys. It fails
+// unless the answer has exactly the wanted number of keys. The error wraps rpc.ErrNoAnswer, because the
+// leader may have issued keys even though its answer is unusable.
 func decodeGrants(answer *clusterpb.TakeAnswer, wanted uint64) ([]keybuf.Grant, error) {
 	grants := make([]keybuf.Grant, len(answer.Grants))
 	var total uint64

@@ -21,7 +21,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// A take that waited for the RPC before it would take up to twice as long to a leader in another zone.
+// A key request that waited for the RPC before it would take up to twice as long to a leader in another zone.
 func TestOnlyALeaderThatHasAnsweredQuicklyIsNear(t *testing.T) {
 	var roundTrips pace.RoundTrips
 	leader := &remoteLeader{id: "n1", router: &Router{cfg: Config{RoundTrips: &roundTrips}}}

@@ -1,19 +1,18 @@
-// Package forward takes requests to the leader, wherever it is. It owns what this node knows
-// about who leads, and the queues of requests to another node. It touches neither the log nor
-// the state machine.
+// Package forward sends requests to the leader, whichever node that is. It tracks who leads, and owns the
+// queues of requests to a leader on another node. It touches neither the log nor the state machine.
 //
-// A [Router] gives callers the same interface for this node and for another one, and retries
-// through elections. An attempt is one try of a request at one leader. The router distinguishes
-// requests that certainly failed from those that may have succeeded.
+// A [Router] offers the same interface whether this node or another node leads, and retries requests across
+// elections. Each attempt goes to a [Ref], which is the leader of one term. The router distinguishes
+// requests that definitely failed from requests that may have succeeded. For example, a caller that gives
+// up while its request is still queued learns that the request had no effect ([await.Claim]).
 //
-// There are two main kinds of request: commands for the log, and takes, which ask for keys from
-// the leader's buffer. Each goes to a [Ref]: the leader of one term. A caller that gives up before
-// its request is sent knows that it had no effect ([await.Claim]).
+// There are two main kinds of request: commands for the log, and key requests, which take keys from the
+// leader's buffer.
 //
-// Calls to another node share RPCs, which the [Server] there answers, and several takes may be
-// merged into one. A call that must wait for keys would delay all others in its RPC. So in a
-// shared RPC (AtOnce) the leader refuses it with [failure.ErrWouldWait] (Later), and the router
-// sends it again in an RPC for its key space alone.
+// Many requests share one RPC, which the leader's [Server] answers. A request that has to wait for a refill
+// of the buffer would delay the whole RPC. So a shared RPC has the flag AtOnce, and the leader answers such
+// a request with Later ([failure.ErrWouldWait]) instead of waiting. The router then resends the request in
+// an RPC for its key space alone, in which the leader may wait.
 package forward
 
 import (
@@ -157,9 +156,8 @@ func (r *Router) logLeader(ref *Ref) {
 	}
 }
 
-// countChange records the leader of ref as the last known one. It counts a change if the previous
-// leader was another node, so a re-election does not count. The count is the metric
-// kgs_leader_changes_total.
+// countChange remembers ref as the last known leader. If the previous leader was a different node, it also
+// counts a change for the metric kgs_leader_changes_total. A re-election of the same node does not count.
 func (r *Router) countChange(ref *Ref) {
 	if ref.ID == "" {
 		return
@@ -183,9 +181,9 @@ func (r *Router) SinceRefresh() time.Duration {
 	return time.Since(time.Unix(0, r.refreshedAt.Load()))
 }
 
-// leaderAt returns the leader with this id and address: Config.Local for this node, or else a
-// remoteLeader, which it keeps for as long as no other remote node leads. It is only called when
-// the leader changes, so requests need not ask whether this node leads.
+// leaderAt returns the Leader for the node with this id and address: Config.Local for this node, or a
+// remoteLeader for another node. It reuses the remoteLeader until a different remote node leads. leaderAt
+// runs only when the leader changes, so individual requests need not check whether this node leads.
 func (r *Router) leaderAt(id, addr string) Leader {
 	if id == r.cfg.Node {
 		return r.cfg.Local
@@ -195,7 +193,7 @@ func (r *Router) leaderAt(id, addr string) Leader {
 		if previous.id == id && previous.addr == addr {
 			return previous
 		}
-		// Requests that began before the change may still reach the old queues, which refuse
+		// Requests that began before the change may still reach the previous leader's queues, which refuse
 		// them. So the queues run until all such requests have timed out.
 		time.AfterFunc(await.MaxRequestTime, previous.stop)
 	}

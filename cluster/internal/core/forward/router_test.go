@@ -183,9 +183,9 @@ func TestRetryEndsWithTheNode(t *testing.T) {
 	}
 }
 
-// A command whose first try may be in the log is not called failed because a
-// later try certainly was not proposed (P10); and a leader that was overtaken
-// while the command waited there is no reason to fail it (P9).
+// If the first attempt may be in the log, the command is not reported as failed, even if a later attempt was
+// definitely not proposed (P10). Nor does a command fail because its leader was replaced while the command
+// waited there (P9).
 func TestProposeSaysWhatIsKnown(t *testing.T) {
 	done := propose.Answer{Result: &pb.Result{Key: "k"}}
 	for _, c := range []struct {

@@ -75,9 +75,9 @@ func encodeProposeAnswer(answer propose.Answer) *clusterpb.ProposeAnswer {
 	return &clusterpb.ProposeAnswer{Result: answer.Result}
 }
 
-// Take answers the takes of one RPC, that is, its requests for keys. Those that the buffers cannot
-// serve immediately run concurrently, so they do not block each other. AtOnce forbids waiting for
-// keys: a take that would have to wait gets the answer Later, and the other node sends it again.
+// Take answers the key requests in one RPC. Requests that a buffer cannot serve immediately run
+// concurrently, so that they do not block each other. If the RPC has AtOnce set, no request waits for a
+// refill. Such a request gets the answer Later instead, and the other node resends it in a separate RPC.
 func (s *Server) Take(ctx context.Context, from mux.Identity, request *clusterpb.TakeRequest) (*clusterpb.TakeResponse, error) {
 	ctx, endSpans := s.traceReceived(ctx, "take", from, request.Origins)
 	defer endSpans()
@@ -110,7 +110,7 @@ func (s *Server) Take(ctx context.Context, from mux.Identity, request *clusterpb
 	return response, nil
 }
 
-// waitMode returns whether the takes of a request may wait for keys.
+// waitMode returns whether the key requests of an RPC may wait for keys.
 func waitMode(r *clusterpb.TakeRequest) issuer.WaitMode {
 	if r.AtOnce {
 		return issuer.NoWait
@@ -118,8 +118,8 @@ func waitMode(r *clusterpb.TakeRequest) issuer.WaitMode {
 	return issuer.MayWait
 }
 
-// encodeTakeAnswer returns the outcome of a take in the form that an RPC carries. Later tells the
-// other node to send the take again, in an RPC that may wait for keys.
+// encodeTakeAnswer returns the outcome of a key request in the form that an RPC carries. Later tells the
+// other node to send the request again, in an RPC that may wait for keys.
 func encodeTakeAnswer(grants []keybuf.Grant, err error) *clusterpb.TakeAnswer {
 	if err == failure.ErrWouldWait {
 		return &clusterpb.TakeAnswer{Later: true}

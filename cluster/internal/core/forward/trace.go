@@ -11,15 +11,15 @@ import (
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
-// The id of a request (WithRequestID) is sent to the leader, which logs it at level debug. With
-// Config.Tracer, a request has these spans below that of the front end:
+// A forwarded request carries its id (WithRequestID) to the leader, which logs the id at debug level. If
+// Config.Tracer is set, a traced request also gets these spans, below the span of its HTTP request:
 //
-//	forward            on the node of the front end, unless it leads
-//	  propose or take  on the leader
-//	    queue          until the log entry is proposed
-//	    commit         until the entry is committed and applied
+//	forward              on the client's node, unless that node leads
+//	  propose or take    on the leader
+//	    queue            until the log entry is proposed
+//	    commit           until the entry is committed and applied
 //
-// Requests share RPCs and log entries, but no spans.
+// Each request gets its own spans, even if it shares an RPC or a log entry with other requests.
 
 type requestIDKey struct{}
 
@@ -87,9 +87,9 @@ func (r *Router) traceForward(ctx context.Context, leader string) (context.Conte
 	return ctx, func() { span.End() }
 }
 
-// traceReceived logs the requests that another node forwards in one RPC, and begins a span for
-// each that is traced. The returned context carries these spans to the proposer, which adds its
-// own below each. The returned function ends them.
+// traceReceived logs the requests that another node forwarded in one RPC, and starts a span for each traced
+// request. The returned context carries these spans to the proposer, which adds child spans to them. The
+// returned function ends the spans.
 func (s *Server) traceReceived(ctx context.Context, rpcName string, from mux.Identity, origins []*clusterpb.Origin) (context.Context, func()) {
 	if len(origins) == 0 {
 		return ctx, noop

@@ -10,28 +10,33 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
 )
 
-// An alias may be a key that waits in a buffer. The log counts that key as used and would refuse
-// the alias, and the buffer would later give the key to somebody else. So the leader first returns
-// the key through the log. No key is issued twice (promises P1 and P4):
+// A client may choose an alias that happens to be a key in the leader's buffer. That key is leased, so the
+// state machine counts it as used and would refuse the alias. Later the buffer would give the key to
+// somebody else. The leader therefore releases the key first: it moves the key back to unused_keys with a
+// log entry.
 //
-//   - The key leaves the buffer under the mutex that every take needs. So either a caller has it,
-//     and the log refuses the alias, or no caller gets it from this lease.
-//   - Holds reports the key until its release is answered. So nobody can guess it and create a link
-//     under it that the release would overlook.
-//   - The buffer takes the key back only if the release has certainly failed.
-//   - The log alone decides about the alias, and accepts it only for a position that is unused. It
-//     frees a position only in the term and under the lease that the release names.
+// Four rules ensure that the key is not issued twice (promises P1 and P4 in docs/testing):
 //
-// So bad timing can at worst get the alias refused. That happens if its key is lent to a new link,
-// if a lease that has only just begun overtakes the alias, or if the next leader leases the key.
+//   - The key leaves the buffer under the mutex that every key request needs. If a request got the key
+//     first, the state machine refuses the alias. Otherwise no request gets the key from this lease.
+//   - Holds reports the key as buffered until the release is answered. So a client that guesses the key
+//     cannot create a link under it, which the release would overlook.
+//   - The buffer takes the key back only if the release definitely failed.
+//   - The state machine has the last word. It accepts the alias only if the key is unused, and it frees the
+//     key only if the release matches the key's lease and term.
+//
+// At worst, bad timing gets the alias refused. That happens if the key is lent to another new link, if a
+// new lease reaches the log ahead of the alias, or if the next leader leases the key.
 
 // leaseWait limits how long an alias waits for a lease that might contain its key. A key space that
 // grows has no lease for as long as it searches the links.
 const leaseWait = time.Second
 
-// ReleaseAliases returns those of the aliases to unused_keys that are keys in a buffer. If it has
-// returned any, their buffer is not refilled until the caller has proposed the aliases and calls
-// done. So the caller must not wait for keys in between. It must call done even after an error.
+// ReleaseAliases looks for aliases that are also keys in a buffer, and moves these keys back to
+// unused_keys, so that the state machine can accept the aliases.
+//
+// The caller proposes the aliases next, and then calls done, even after an error. A buffer that gave up a
+// key is not refilled until done is called. So the caller must not wait for keys in between.
 func (is *Issuer) ReleaseAliases(ctx context.Context, aliases []string, wait WaitMode) (done func(), err error) {
 	locked := map[string]*keybuf.Buffer{}
 	done = func() { unlockBuffers(locked) }
@@ -71,7 +76,7 @@ func (is *Issuer) ReleaseAliases(ctx context.Context, aliases []string, wait Wai
 	return done, nil
 }
 
-// locateAliases returns the places of those aliases that are keys, by key space.
+// locateAliases finds the aliases that are also keys, and returns their positions by key space.
 func (is *Issuer) locateAliases(aliases []string) map[string][]keybuf.Place {
 	places := map[string][]keybuf.Place{}
 	for _, alias := range aliases {
@@ -130,15 +135,15 @@ func (is *Issuer) awaitLease(ctx context.Context, space string, b *keybuf.Buffer
 	return true, nil
 }
 
-// anyGenerated reports whether one of the places may be below the high-water mark of its length.
-// Only those can be leased.
+// anyGenerated reports whether one of the places may be below the high-water mark of its tier (key length).
+// No other position can be leased.
 func (is *Issuer) anyGenerated(space string, places []keybuf.Place) bool {
 	rows, err := is.cfg.Machine.Lengths(space)
 	if err != nil {
 		return true
 	}
 
-	// A place has the id 0 for the first length.
+	// A Place identifies the first tier by 0 instead of its id.
 	highWater := map[uint32]uint64{0: rows[0].HighWaterMark}
 	for _, row := range rows[1:] {
 		highWater[row.Id] = row.HighWaterMark

@@ -1,54 +1,55 @@
-// Package issuer issues keys on the leader. It owns the key buffers. It reads the state
-// machine, and changes it only through the log.
+// Package issuer issues keys on the leader. It owns the key buffers. It reads the state machine, and
+// changes it only through the log.
 //
-// A log entry for each key would be slow. So the leader leases many keys with one entry, keeps
-// them in a [keybuf.Buffer] for each key space, and hands them out from memory. When a buffer
-// runs low, the issuer refills it. If unused_keys is short, it first has the log generate more
-// positions, or grow the key space. A key space that can do neither is exhausted.
+// A log entry for each key would be slow. So the leader leases keys in bulk: one log entry moves many keys
+// from the table unused_keys to used_keys. The leader keeps the leased keys in a [keybuf.Buffer], one for
+// each key space, and hands them out from memory. A release is the opposite of a lease: it moves keys that
+// nobody received back to unused_keys.
 //
-// What these commands do to the tables, and what a sealed lease promises, is in
-// [github.com/kgs-cluster/kgs/fsm/internal/core/keytable].
+// When a buffer runs low, the issuer refills it with another lease. If unused_keys has too few keys, the
+// issuer first proposes to generate more, or to grow the key space by a tier of longer keys. (A key space
+// has one tier for each key length.) If neither is possible, the key space is exhausted.
 //
-// In this package, a string named space is the name of a key space, and "" is the default one.
+// For what these commands do to the tables, see [github.com/kgs-cluster/kgs/fsm/internal/core/keytable]. In
+// this package, a string named space is the name of a key space, and "" is the default one.
 //
 // # Why no key is issued twice
 //
-//  1. The log marks a key as used before anyone receives it. A lease moves its keys to
-//     used_keys, and they enter a buffer only after that entry is applied. The log gives each
-//     lease different keys. So two nodes that both believe they lead still issue different
-//     keys, and no clock or timeout matters.
-//  2. A buffer only gets the keys of a lease that this process proposed, and that was applied
-//     in the term of the buffer. It hands out each of them once. It is never stored, and it is
-//     empty when a term begins.
-//  3. A key is reused only if nobody can have it. The leader takes keys out of the buffer
-//     before it returns them through the log (Release, Leftovers, ReleaseAliases). The key of a
-//     new link returns to the buffer only if the log has certainly not used it (Lend). Nobody
-//     can create a link under a guessed key that is in a buffer (Holds). An issued key comes
-//     back only if its holder returns it, and then after a quarantine.
-//  4. In doubt, keys are lost. If the outcome of a lease or release is unknown, or the process
-//     dies, this leader never hands out those keys. At worst they stay used forever. The size
-//     of the buffers bounds this loss.
-//  5. A restore blocks keys that a lost history may have issued (fsm/internal/core/burn), and
-//     buffered keys may be among them. So the leader releases all buffers first, and leases
-//     again only after it has applied the restore.
-//  6. Leases do not grant excluded keys. Before the leader proposes an exclusion, it empties
-//     the buffer if that has one of the keys, and it leases none until the exclusion is in the
-//     log (WithoutKeys).
+//  1. A key is marked as used before anyone receives it. Keys enter a buffer only after their lease is
+//     applied, and the state machine gives each lease different keys. So even if n1 and n2 both believe
+//     that they lead, they issue different keys. No clock or timeout is involved.
+//  2. A buffer accepts a lease only if this process proposed the lease, and the lease was applied in the
+//     buffer's term. The buffer hands out each key once. It is never written to disk, and it starts each
+//     term empty.
+//  3. A key is reused only if nobody can have it. The leader removes keys from the buffer before it
+//     releases them (Release, Leftovers, ReleaseAliases). A key that was lent to a new link goes back into
+//     the buffer only if the link definitely did not get it (Lend). A client that guesses a buffered key
+//     cannot create a link under it (Holds). An issued key is reused only if its holder returns it, and
+//     then only after a quarantine.
+//  4. When in doubt, the leader abandons keys. If the outcome of a lease or release is unknown, or the
+//     process dies, this leader never hands out the keys involved. At worst they stay in used_keys forever.
+//     The size of the buffers limits this loss.
+//  5. A restore burns the keys that lost log entries may have issued, so that they are never issued again
+//     (fsm/internal/core/burn). Buffered keys may be among them. So the leader releases all buffers first,
+//     and leases again only after it has applied the restore.
+//  6. Leases skip the keys that an admin has excluded. If the buffer holds one of the keys of a new
+//     exclusion, the leader empties the buffer first. It leases no keys until the exclusion is in the log
+//     (WithoutKeys).
 //
-// All this assumes one log. A cluster that starts from a copy of its disks has lost the end of
-// its log, and would lease the same keys again. So each term skips a random number of keys,
-// which makes it improbable that the two histories overlap (DrawJump).
+// These steps assume that the log never loses an entry. But if all nodes are rolled back to stale copies of
+// their data, the cluster forgets its latest leases, and would lease the same keys again. So a newly
+// elected leader jumps: it skips a random number of keys, which makes an overlap with the forgotten leases
+// unlikely. After a handover no entry is lost, so the new leader normally does not jump (see DrawJump).
 //
 // # A raft term
 //
-// DrawJump and Open begin a term, and Close ends it. Before a planned end, the caller pauses
-// the leader and calls Release, so that no key is lost. If the node then still leads, Resume
-// continues the term. For terms, barriers and pauses, see
-// [github.com/kgs-cluster/kgs/cluster/internal/core/leadership].
+// DrawJump and Open begin a term, and Close ends it. Before a planned end, the caller pauses the leader and
+// calls Release, so that no key is lost. If the node still leads afterwards, Resume continues the term. For
+// terms, barriers and pauses, see [github.com/kgs-cluster/kgs/cluster/internal/core/leadership].
 //
 // # Locks
 //
-// A buffer's Leasing lock is held from the proposal of a lease until its keys have arrived. The
-// lock order is Leasing, Issuer.mu, and then the buffer's own mutex. Only Leasing may be held
-// while waiting for the log.
+// A buffer's Leasing lock is held from the proposal of a lease until its keys are in the buffer. The lock
+// order is Leasing, Issuer.mu, and then the buffer's own mutex. Only Leasing may be held while waiting for
+// the log.
 package issuer

@@ -6,11 +6,11 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// encoder returns the encoder that turns the positions of one length of a key space into keys.
-// tierID is the id of that length, or 0 for the first length. perm encrypts its positions.
+// encoder returns the encoder that turns positions into keys for one tier (key length) of a key space.
+// tierID is the id of the tier, or 0 for the first tier. perm is the tier's permutation.
 //
-// It caches the last encoder, because creating one decrypts every reserved word to find its
-// position. Requests with an idempotency key bypass the buffer, so each of them needs an encoder.
+// The most recent encoder is cached. Creating an encoder is slow, because it decrypts every reserved word.
+// And every request with an idempotency key needs an encoder, because these requests bypass the buffer.
 func (is *Issuer) encoder(space string, tierID uint32, perm *keyspace.Permutation) keybuf.Encoder {
 	cached := is.cachedEncoder.Load()
 	if cached != nil && cached.Perm == perm && cached.Space == tierID {
@@ -28,25 +28,24 @@ func (is *Issuer) encoder(space string, tierID uint32, perm *keyspace.Permutatio
 	return encoder
 }
 
-// newestEncoder returns the encoder for a key space's newest length. A buffer gets it when it
-// opens.
+// newestEncoder returns the encoder for a key space's newest tier. A buffer gets it when it opens.
 func (is *Issuer) newestEncoder(space string) (keybuf.Encoder, error) {
 	perm, tierID, err := is.cfg.Machine.Space(space)
 	if err != nil {
 		return keybuf.Encoder{}, err
 	}
 
-	// The encoder must identify the length as grants do. They use 0 for the first length, and the
-	// real id only for later ones.
+	// The encoder must identify the tier as grants do: by 0 for the first tier, and by the real id only for
+	// later tiers.
 	if !is.hasGrown(space) {
 		tierID = 0
 	}
 	return is.encoder(space, tierID, perm), nil
 }
 
-// grantEncoder returns the encoder for the grants of one lease. This node must have applied the
-// lease. Otherwise it could miss an earlier entry that adds a length to the key space, or a restore
-// that replaces its permutation.
+// grantEncoder returns the encoder for the grants (runs of positions) of one lease. Call it only after this
+// node has applied the lease. Until then, the node may not have applied an earlier entry that the encoder
+// depends on: one that adds a tier to the key space, or a restore that replaces the permutation.
 func (is *Issuer) grantEncoder(space string, grants []*pb.Grant) (keybuf.Encoder, error) {
 	var tierID uint32
 	if len(grants) > 0 {
@@ -70,7 +69,7 @@ func (is *Issuer) Encode(space string, grants []*pb.Grant) ([]keybuf.Grant, erro
 	return encoder.Encode(grants), nil
 }
 
-// hasGrown reports whether the key space has keys of several lengths.
+// hasGrown reports whether the key space has more than one tier.
 func (is *Issuer) hasGrown(space string) bool {
 	_, firstID, _ := is.cfg.Machine.GrantSpace(space, 0)
 	_, newestID, err := is.cfg.Machine.Space(space)

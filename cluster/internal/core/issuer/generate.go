@@ -14,20 +14,23 @@ import (
 type Demand struct {
 	Keyspace string
 	Count    uint64
-	// Unusable is the number of unused positions of the newest length that the lease would pass
-	// over, because their keys are blocked or excluded. Its refusal has that number.
+	// Unusable is the number of unused positions in the newest tier (key length) that the lease would skip,
+	// because their keys contain a blocked word or are excluded. The state machine reports this number when
+	// it refuses the lease.
 	Unusable uint64
 }
 
-// usable returns how many unused keys the lease can get, given the row of the newest length.
+// usable returns how many unused keys the lease can get, given the row of the newest tier.
 func (d Demand) usable(newest *pb.Keyspace) uint64 {
 	return newest.Unused - min(newest.Unused, d.Unusable)
 }
 
-// Generate adds keys to unused_keys after the log has refused a direct lease (pb.Lease.Direct), or
-// a batch of codes, for lack of them. The next attempt then finds enough, unless other callers take
-// them first. If the key space has too few keys and cannot grow, Generate releases those in the
-// buffer. If even that would not be enough, the error is fsm.ErrKeyspaceExhausted.
+// Generate adds keys to unused_keys, so that a request that found too few can be retried. It is for
+// requests that bypass the buffer: direct leases (pb.Lease.Direct) and batches of voucher codes. The retry
+// finds enough keys, unless other requests take them first.
+//
+// If the key space has run out and cannot grow, Generate moves the buffered keys back to unused_keys. If
+// even the buffered keys would not be enough, it returns fsm.ErrKeyspaceExhausted.
 func (is *Issuer) Generate(ctx context.Context, demand Demand) error {
 	_, err := is.generateFor(ctx, demand, needAll)
 	// Only the leader's own entry is in doubt. The caller's request had no effect.
@@ -35,7 +38,7 @@ func (is *Issuer) Generate(ctx context.Context, demand Demand) error {
 		return retryableError(ctx)
 	}
 
-	// The buffer may have the missing keys. A redeemable key space, which holds codes, has no
+	// The buffer may have the missing keys. A redeemable key space, which holds voucher codes, has no
 	// buffer.
 	short, isShort := errors.AsType[*shortage](err)
 	if !isShort || is.cfg.Machine.IsRedeemable(demand.Keyspace) {
@@ -51,13 +54,15 @@ func (is *Issuer) Generate(ctx context.Context, demand Demand) error {
 	return is.releaseLastKeys(ctx, b, demand, short)
 }
 
-// generateFor generates keys until the newest length meets the demand. It returns the number of
-// unused keys of that length, minus demand.Unusable. If the length has too few and no more to
-// generate, mode decides: needAll grows the key space at once, and acceptFewer only when that
-// number is 0.
+// generateFor generates keys until the newest tier (key length) has enough to meet the demand. It returns
+// how many unused keys of that tier the lease can get.
 //
-// This may take many log entries, because each may generate fewer keys than requested. A transfer
-// of leadership waits for at most one of them.
+// If the tier is fully generated and still has too few keys, mode decides what happens. For example, 100
+// keys are wanted and 30 are left. With acceptFewer, generateFor returns 30; it grows the key space only
+// when none are left. With needAll, it grows the key space right away.
+//
+// generateFor may need many log entries, because each entry does a limited amount of work. It checks for a
+// pause between entries, so a leadership transfer waits for one entry at most.
 func (is *Issuer) generateFor(ctx context.Context, demand Demand, mode leaseMode) (usable uint64, err error) {
 	for !is.cfg.Leadership.Paused() {
 		newest, allGenerated, err := is.generateOnce(ctx, demand)
@@ -80,14 +85,14 @@ func (is *Issuer) generateFor(ctx context.Context, demand Demand, mode leaseMode
 			return 0, shortageOf(err, usable, demand.Count)
 		}
 
-		// The unusable positions belong to the previous length.
+		// The unusable positions belong to the previous tier.
 		demand.Unusable = 0
 	}
 	return 0, failure.ErrNotLeader
 }
 
-// generateOnce proposes one command that generates keys. It returns the row of the newest length
-// afterwards, and whether that length has no more keys to generate.
+// generateOnce proposes one command that generates keys. It returns the updated row of the newest tier, and
+// whether that tier has no more keys to generate.
 func (is *Issuer) generateOnce(ctx context.Context, demand Demand) (newest *pb.Keyspace, allGenerated bool, err error) {
 	perm, tierID, err := is.cfg.Machine.Space(demand.Keyspace)
 	if err != nil {
@@ -110,7 +115,7 @@ func (is *Issuer) generateOnce(ctx context.Context, demand Demand) (newest *pb.K
 		return nil, false, err
 	}
 
-	// If the id has changed, another caller has added a length in the meantime.
+	// If the id has changed, another caller added a tier in the meantime.
 	return newest, exhausted && newest.Id == tierID, nil
 }
 
@@ -121,7 +126,7 @@ func GrowCommand(row *pb.Keyspace) *pb.Command {
 	return &pb.Command{Op: &pb.Command_GrowKeyspace{GrowKeyspace: op}}
 }
 
-// grow adds a key length after that of the row, unless another caller has done so already.
+// grow adds a tier after the row's tier, unless another caller has done so already.
 func (is *Issuer) grow(ctx context.Context, row *pb.Keyspace) error {
 	cmd := GrowCommand(row)
 	if err := propose.CheckSupported(is.cfg.Machine, cmd); err != nil {
@@ -133,7 +138,7 @@ func (is *Issuer) grow(ctx context.Context, row *pb.Keyspace) error {
 		return err
 	}
 
-	// The count is 0 if another caller has added the length.
+	// The count is 0 if another caller added the tier.
 	if result.Count > 0 {
 		is.cfg.Log.Warn("all keys are generated: the key space goes on with longer ones",
 			"keyspace", row.Name, "length", result.Keyspace.Length)

@@ -9,7 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// Two callers find a key space exhausted. The slower one must not try to add a length after the new one.
+// Two callers find a key space exhausted. The slower one must not try to add a tier after the new one.
 func TestTwoCallersGrowAKeySpaceOnce(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		const space, size = "small", 1_000_000

@@ -8,11 +8,12 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// WithoutKeys calls propose while the buffer holds none of the keys, so that propose can exclude
-// them. If the buffer has one of them, WithoutKeys first releases the whole buffer. Otherwise
-// requests can go on taking its keys. No refill happens until propose returns.
+// WithoutKeys makes sure that the buffer holds none of the given keys, and then calls propose, which
+// proposes to exclude them. If the buffer holds any of the keys, WithoutKeys first releases the whole
+// buffer to unused_keys. Otherwise the buffer keeps serving requests. In both cases, the buffer is not
+// refilled until propose returns.
 //
-// propose gets the term of the buffer. The exclusion is only safe in that term, because the next
+// propose receives the current term. The exclusion must take effect only in that term, because the next
 // leader's buffer may hold the keys.
 func (is *Issuer) WithoutKeys(ctx context.Context, space string, keys []string, propose func(term uint64)) error {
 	space = SpaceName(space)
@@ -43,9 +44,9 @@ func (is *Issuer) WithoutKeys(ctx context.Context, space string, keys []string, 
 	return nil
 }
 
-// lockBuffer returns the open buffer of a key space with its Leasing lock held, and its term. No
-// keys can be leased for the buffer until the caller unlocks it, so the caller can empty it and
-// have it stay empty.
+// lockBuffer returns the open buffer of a key space and the current term, with the buffer's Leasing lock
+// held. The lock prevents refills. So if the caller empties the buffer, no new lease fills it until the
+// caller unlocks.
 func (is *Issuer) lockBuffer(ctx context.Context, space string) (b *keybuf.Buffer, term uint64, err error) {
 	b, err = is.bufferOf(space)
 	if err != nil {
@@ -81,10 +82,11 @@ func (is *Issuer) holdsAny(b *keybuf.Buffer, space string, keys []string) bool {
 	return false
 }
 
-// releaseOpenBuffer empties a buffer and returns its keys to unused_keys through the log, while the
-// leader goes on serving. It is used before one of the keys is excluded, and when an oversize lease
-// needs the last keys of the key space. The caller holds Leasing, so no refill intervenes.
-// If two large requests race for the last keys, the refused one can cost some.
+// releaseOpenBuffer empties a buffer and moves its keys back to unused_keys, without pausing the leader.
+// The caller holds the Leasing lock, which prevents refills.
+//
+// It is called before a buffered key is excluded, and when a large request needs the last keys of the key
+// space. If two large requests race for the last keys, the request that loses can waste some of them.
 func (is *Issuer) releaseOpenBuffer(ctx context.Context, space string, b *keybuf.Buffer) error {
 	grants := b.Surrender()
 	// An empty buffer has set no keys aside, so it needs neither a release nor EndSurrender.

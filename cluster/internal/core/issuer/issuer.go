@@ -30,7 +30,7 @@ type Config struct {
 	Log        hclog.Logger
 	Spawn      func(task func(context.Context)) // runs a task until the node closes
 	Stopping   func() bool                      // whether the node is about to close
-	Commands   uint32                           // the newest version of the command set that the node knows
+	Commands   uint32                           // the newest command set that the node knows
 
 	// See cluster.Config for these settings.
 	BufferMin int
@@ -67,9 +67,12 @@ func New(cfg Config) *Issuer {
 	return &Issuer{cfg: cfg, buffers: map[string]*keybuf.Buffer{}}
 }
 
-// Open begins a term, after its barrier. It opens the buffer of the default key space. There may
-// be a thousand other key spaces, so their buffers open at their first request. The goroutines
-// that fill the buffers stop with ctx. The caller can wait for them with fillers.
+// Open starts issuing keys in a new term. Call it once the leader has applied all earlier entries (the
+// barrier).
+//
+// Open opens only the buffer of the default key space. There may be a thousand other key spaces, so each of
+// their buffers opens at its first request. Every open buffer has a goroutine that refills it. These
+// goroutines stop when ctx ends, and the caller can wait for them with fillers.
 func (is *Issuer) Open(ctx context.Context, term uint64, fillers *sync.WaitGroup) {
 	is.startSeal()
 
@@ -95,11 +98,11 @@ func (is *Issuer) dropUnknownBuffers() {
 	})
 }
 
-// Prefill opens the default buffer, so that the first request need not wait for a lease.
+// Prefill opens the buffer of the default key space, so that the first request need not wait for a lease.
 //
-// It does nothing in a new cluster whose command set cannot seal leases yet. After an unsealed
-// lease, the log could not prove that the cluster has issued no key (see seal.go). Call Prefill
-// again once the cluster has switched to a newer command set.
+// Prefill does nothing in a new cluster whose command set does not support sealed leases yet (see seal.go).
+// An unsealed lease would destroy the proof that the cluster has never issued a key. Call Prefill again
+// once the cluster has switched to a newer command set.
 func (is *Issuer) Prefill() {
 	// The other nodes may be stopping too, and then nobody would take the keys back.
 	if is.cfg.Stopping() {
@@ -130,7 +133,7 @@ func (is *Issuer) Close() {
 	is.open = nil
 }
 
-// Buffers returns the buffers by key space, for their statistics. Those of earlier terms are empty.
+// Buffers returns the buffers by key space, for their statistics. Buffers of earlier terms are empty.
 func (is *Issuer) Buffers() map[string]*keybuf.Buffer {
 	is.mu.Lock()
 	defer is.mu.Unlock()
@@ -194,16 +197,16 @@ func (is *Issuer) openBuffer(space string) (*keybuf.Buffer, error) {
 	return b, nil
 }
 
-// Buffer sizes of all key spaces but the default one. A buffer starts at spaceBufferInitial
-// keys, and grows up to an equal share of Config.BufferMax. That share is at least
-// spaceBufferMinShare.
+// These constants size the buffer of every key space except the default one. The buffer starts with
+// spaceBufferInitial keys, and grows with demand up to its share of Config.BufferMax. The share is
+// BufferMax divided by the number of key spaces, but at least spaceBufferMinShare.
 const (
 	spaceBufferInitial  = 100
 	spaceBufferMinShare = 1000
 )
 
-// affordableBuffer returns the most keys that a crash may cost a key space of this size. A large
-// key space needs a large buffer to be fast, because each refill waits for the log.
+// affordableBuffer returns the largest buffer for a key space of this size. A crash loses the buffered
+// keys, but a larger buffer is faster, because each refill waits for the log.
 func affordableBuffer(size uint64) int {
 	const (
 		always    = 10_000
@@ -212,9 +215,9 @@ func affordableBuffer(size uint64) int {
 	return int(min(max(always, size/lossOneIn), math.MaxInt32))
 }
 
-// newBuffer returns a closed buffer of the size that the key space gets. Only the default key
-// space has a minimum. The others start small and get a share of Config.BufferMax, because there
-// may be a thousand of them.
+// newBuffer returns a closed buffer for the key space. The default key space gets a buffer of
+// Config.BufferMin to Config.BufferMax keys. There may be a thousand other key spaces, so their buffers
+// have no minimum size, and each gets only a share of BufferMax.
 func (is *Issuer) newBuffer(space string, encoder keybuf.Encoder) *keybuf.Buffer {
 	if space == fsm.DefaultKeyspace {
 		return keybuf.New(encoder, 0, is.cfg.BufferMin, is.cfg.BufferMax)

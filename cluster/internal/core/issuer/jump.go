@@ -8,17 +8,23 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Every lease carries the leader's random number, and a key space that sees a new one jumps
-// ahead (see package fsm). The number is only in memory, so a node that starts from a copy of
-// its disk draws another one.
-
-// DrawJump chooses the random number that the leases of a term carry. It makes each key space skip
-// some positions, so that a cluster that was started from a copy of its disks is unlikely to issue
-// the same keys again.
+// If all nodes are rolled back to stale copies of their data, the cluster forgets its latest leases, and
+// would issue the same keys again. To make that unlikely, a new leader jumps: it skips a random number of
+// positions.
 //
-// Call it before the leader forms a new cluster, whose first term need not jump: there is no
-// earlier history. After a transfer or a resignation (handedOver), the leader continues with the
-// number of its predecessor, so only key spaces that the predecessor did not use still jump.
+// Every lease carries the leader's jump number. When a key space sees a different number than in its
+// previous lease, the state machine jumps (fsm/internal/core/jump). A newly elected leader draws its number
+// at random, so a cluster that was rolled back does not repeat the jump that it forgot.
+
+// DrawJump chooses the jump number that all leases of a term carry. After an ordinary election the number
+// is new, so each key space jumps at its first lease in the term.
+//
+// Set handedOver if the previous leader asked this node to take over, in a transfer or a resignation. No
+// log entry is lost in a handover, so the new leader reuses its predecessor's number (see jumpOfTerm). Then
+// a key space jumps only if it has not seen that number yet.
+//
+// The first leader of a new cluster need not jump, because there are no earlier leases. DrawJump recognizes
+// that case by the missing cluster id, so call DrawJump before the leader forms the cluster.
 func (is *Issuer) DrawJump(term uint64, handedOver bool) {
 	is.jump.Store(is.nextJump(term, handedOver))
 }
@@ -43,9 +49,9 @@ func (is *Issuer) nextJump(term uint64, handedOver bool) uint64 {
 	return max(binary.BigEndian.Uint64(random[:]), 1)
 }
 
-// jumpOfTerm returns the number that the leader of a term has used, or 0 if the default key space
-// does not show it. After a planned handover no history is lost, so the next leader reuses that
-// number to avoid skipping keys.
+// jumpOfTerm returns the jump number that the leader of the given term used. It reads the number from the
+// row of the default key space, and returns 0 if the row has no number for that term. After a handover, the
+// next leader reuses the number, so that it skips no keys.
 func (is *Issuer) jumpOfTerm(term uint64) uint64 {
 	row, err := is.cfg.Machine.Keyspace(fsm.DefaultKeyspace)
 	if err != nil || row.JumpTerm != term {

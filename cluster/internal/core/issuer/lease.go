@@ -51,9 +51,11 @@ func (is *Issuer) fill(ctx context.Context, term uint64, space string, b *keybuf
 	}
 }
 
-// refill leases keys if the buffer needs some, and reports to the log how many were handed out.
-// proposed is false if there was nothing to do. refill abandons a lease whose outcome is unknown,
-// or that was applied in another term.
+// refill leases keys if the buffer is low, and reports to the log how many keys the buffer has handed out.
+// proposed is false if neither was needed.
+//
+// The keys enter the buffer only if the lease was applied in the given term. If the outcome of the lease is
+// unknown, or the lease was applied in another term, refill abandons the keys: nobody gets them.
 func (is *Issuer) refill(ctx context.Context, term uint64, space string, b *keybuf.Buffer) (proposed bool, err error) {
 	// A transfer of leadership waits for this lock, so that it also returns the keys of a lease in
 	// progress.
@@ -81,7 +83,7 @@ func (is *Issuer) refill(ctx context.Context, term uint64, space string, b *keyb
 		return false, nil
 	}
 	if err != nil {
-		// Repeat the report only if it has certainly failed, so that no key is counted twice.
+		// Retry the report only if it definitely failed, so that no key is counted twice.
 		if !errors.Is(err, fsm.ErrOutcomeUnknown) {
 			b.Unreport(handedOut)
 		}
@@ -147,9 +149,11 @@ func (is *Issuer) addLease(term uint64, space string, b *keybuf.Buffer, lease *p
 	return nil
 }
 
-// backOff waits after a failed refill. If the cause is a full disk or a wrong clock, it makes the
-// callers that wait for keys fail with that error instead of timing out. It logs the reason unless
-// that is lastWarning, and returns the reason that was logged last.
+// backOff handles a refill that failed with err, and sleeps before the next attempt. If the cause is a full
+// disk or a wrong clock, requests that wait for keys fail with err right away instead of timing out.
+//
+// backOff warns only once about the same reason. It returns the reason of its latest warning, which the
+// caller passes to the next call as lastWarning.
 func (is *Issuer) backOff(ctx context.Context, space string, b *keybuf.Buffer, err error, lastWarning string) string {
 	reason := err.Error()
 	switch {
@@ -195,8 +199,8 @@ func (is *Issuer) supply(space string) keybuf.Supply {
 	return supply
 }
 
-// limitToOlderTier returns count, or fewer if an older length of the key space still has keys.
-// The log leases from the first length that has enough, so a larger lease would pass them over.
+// limitToOlderTier returns count, or fewer if an older tier (a shorter key length) still has unused keys. A
+// lease comes from the first tier that has enough keys, so a larger lease would skip the older tier.
 func (is *Issuer) limitToOlderTier(space string, count uint64) uint64 {
 	rows, err := is.cfg.Machine.Lengths(space)
 	if err != nil {
@@ -225,9 +229,9 @@ const (
 	needAll
 )
 
-// leaseKeys proposes a lease. If there are too few unused keys, it generates some and tries again.
-// The caller holds the Leasing lock of b. If the key space has fewer keys left than op asks for,
-// mode decides whether the lease takes those or fails.
+// leaseKeys proposes a lease. If unused_keys has too few keys, leaseKeys generates more and retries. If the
+// whole key space has fewer keys left than op asks for, mode decides whether the lease takes the remaining
+// keys or fails. The caller holds b.Leasing.
 func (is *Issuer) leaseKeys(ctx context.Context, b *keybuf.Buffer, op *pb.Lease, mode leaseMode) (*pb.Result, error) {
 	cmd := &pb.Command{Op: &pb.Command_Lease{Lease: op}}
 	for {
@@ -257,9 +261,9 @@ func (is *Issuer) leaseKeys(ctx context.Context, b *keybuf.Buffer, op *pb.Lease,
 	}
 }
 
-// proposeInTerm proposes a command that moves keys. It has no timeout, because a slow lease
-// still commits, and giving up on it would lose its keys. The wait ends with the term at the
-// latest.
+// proposeInTerm proposes a lease or a release, and waits for the answer. It sets no timeout of its own: a
+// slow lease still commits, and its keys would be lost if the leader had stopped waiting. The wait ends
+// when the term does, at the latest.
 func (is *Issuer) proposeInTerm(ctx context.Context, cmd *pb.Command) propose.Answer {
 	commands := []*pb.Command{cmd}
 	return is.cfg.Proposer.Submit(ctx, commands, propose.Size(commands))[0]

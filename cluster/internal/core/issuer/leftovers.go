@@ -9,13 +9,14 @@ import (
 // This does not compile unless a chunk fits into one command, which lateReleases relies on.
 const _ = uint(fsm.MaxLate - keybuf.ChunkKeys)
 
-// Leftovers returns the commands that release what the buffers held when they closed. A deposed
-// leader that is still running sends them to the new leader. A second call returns none.
+// Leftovers returns commands that release the keys that were still in the buffers at Close. A node that
+// lost leadership sends these commands to the new leader, so that the keys are not wasted. A second call
+// returns no commands.
 //
-// Nobody has those keys, and nobody gets them from this node: keys that were handed out, or
-// lent to a link that is being created, have left the buffer. A closed buffer takes none back,
-// and is empty when it opens again. The state machine checks what others did with the keys in
-// the meantime, so a late or duplicate command does no harm.
+// Releasing these keys is safe, because this node never issued them and never will. Keys that were handed
+// out, or lent to a new link, had left the buffer before Close. A closed buffer takes no keys back, and is
+// empty when it reopens. The commands may arrive late or twice, because the state machine checks what
+// happened to each key in the meantime.
 func (is *Issuer) Leftovers() (commands []*pb.Command) {
 	is.mu.Lock()
 	defer is.mu.Unlock()
@@ -29,10 +30,12 @@ func (is *Issuer) Leftovers() (commands []*pb.Command) {
 	return commands
 }
 
-// lateReleases splits the leftover of one buffer into releases of at most fsm.MaxLate keys. They
-// are late because they reach the log after the term of their leases. The first one also reports
-// the keys that were handed out. No grant needs splitting, because a buffer stores its keys in
-// grants of at most keybuf.ChunkKeys, which fit into one release.
+// lateReleases splits the leftover keys of one buffer into release commands of at most fsm.MaxLate keys
+// each. A release is called late if it reaches the log after the term in which its keys were leased. The
+// first command also reports how many keys the buffer handed out.
+//
+// A grant (a run of keys) never needs splitting: it has at most keybuf.ChunkKeys keys, which fit into one
+// command.
 func lateReleases(space string, leftover *pb.Release) []*pb.Command {
 	var commands []*pb.Command
 	op := &pb.Release{Keyspace: space, Term: leftover.Term, HandedOut: leftover.HandedOut}

@@ -13,10 +13,11 @@ import (
 // the first requests after an election.
 const lostDelay = time.Second
 
-// CountLost makes the log count as lost the keys that earlier leaders have left in their buffers.
-// The state machine does so at a key space's first lease or release in a term, and an idle key
-// space has neither. Each new leader runs CountLost, which returns when all are counted, or when
-// ctx ends.
+// CountLost updates the count of lost keys after a change of leader. Keys are lost if they were still in an
+// earlier leader's buffer when its term ended. The state machine counts them at the key space's first lease
+// or release in the new term. An idle key space has neither, so CountLost proposes an empty release for it.
+//
+// Every new leader runs CountLost. It returns when all key spaces are up to date, or when ctx ends.
 func (is *Issuer) CountLost(ctx context.Context) {
 	for {
 		await.Sleep(ctx, lostDelay)
@@ -36,9 +37,9 @@ func (is *Issuer) CountLost(ctx context.Context) {
 	}
 }
 
-// proposeEmptyReleases proposes an empty release for each key space with keys in a buffer of an
-// earlier term, which makes the state machine count them as lost. It reports whether there was no
-// such key space.
+// proposeEmptyReleases finds the key spaces that still count keys as buffered by an earlier leader, and
+// proposes an empty release for each. The release makes the state machine count these keys as lost.
+// allCounted is true if no key space needed a release.
 func (is *Issuer) proposeEmptyReleases(ctx context.Context) (allCounted bool) {
 	term, err := is.cfg.Leadership.Leading()
 	if err != nil {

@@ -12,10 +12,12 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// A request for more keys than the buffer may give gets a lease of its own. A proposed lease
-// cannot be withdrawn, so the leader waits for it even if the caller gives up, and then
-// releases the keys. It holds Buffer.Leasing throughout. So a term ends with at most one lease
-// in flight, and a transfer waits for it, so that it loses no keys.
+// A request for more keys than Buffer.MaxRequest bypasses the buffer, and gets a lease of its own: an
+// oversize lease. A lease cannot be withdrawn once it is proposed. So if the client gives up, the leader
+// still waits for the lease, and then releases the keys.
+//
+// The leader holds Buffer.Leasing the whole time. So a key space has at most one such lease in flight when
+// a term ends, and a leadership transfer can wait for that lease instead of losing its keys.
 
 // takeOversize gets keys with an oversize lease. The log counts them as buffered until the leader
 // reports that they were issued. If the leader crashes before that, they count as lost.
@@ -95,9 +97,9 @@ func (is *Issuer) serveOversize(ctx context.Context, call *oversizeCall) {
 
 	callerWaits := call.claim.Take()
 	if callerWaits && err == nil {
-		// The buffer gets none of these keys, but it reports them to the log as handed out. It must
-		// also record the lease's log index: links can only be created under keys of leases up to
-		// that index (see Holds).
+		// These keys bypass the buffer, but the buffer must know two things. It needs the number of keys,
+		// to report them to the log as handed out. And it needs the lease's log index, because clients can
+		// create links only under keys that were leased up to that index (see Holds).
 		call.to.recordOversize(call.buffer, lease.OversizeLease)
 		call.buffer.RecordLease(call.term, lease.index, 0, nil)
 		call.grants = lease.Keys
@@ -119,9 +121,10 @@ type oversizeLease struct {
 	index  uint64      // the log index of the last entry
 }
 
-// leaseOversize leases until it has call.count keys. One lease may not be enough: the log may grant
-// fewer positions, and the encoder leaves out reserved and blocked words. After an error,
-// leaseOversize returns what it has leased so far, for the caller to release.
+// leaseOversize proposes leases until it has call.count keys. One lease may not be enough: the state
+// machine may grant fewer positions than requested, and the encoder drops keys that are reserved words or
+// contain a blocked word. After an error, leaseOversize returns what it has leased so far, and the caller
+// must release it.
 func (is *Issuer) leaseOversize(ctx context.Context, call *oversizeCall) (oversizeLease, error) {
 	var lease oversizeLease
 	lease.Term = call.term
@@ -146,13 +149,14 @@ func (is *Issuer) leaseOversize(ctx context.Context, call *oversizeCall) (oversi
 	return lease, nil
 }
 
-// leaseOversizeOnce leases count positions for a call. It abandons a lease whose outcome is
-// unknown, or that was applied in another term. The error is then ErrNotLeader, so that the request
-// is retried.
+// leaseOversizeOnce proposes one lease of count positions. If the outcome is unknown, or the lease was
+// applied in another term, nobody gets its keys. leaseOversizeOnce then returns ErrNotLeader, which makes
+// the client's node retry the request.
 func (is *Issuer) leaseOversizeOnce(ctx context.Context, call *oversizeCall, count uint64) (*pb.Result, error) {
-	// All keys of a request must have the same length, so LastLength asks for the newest one. The
-	// flag also makes the log refuse the lease if blocked or excluded keys leave too few. So from
-	// the command set cmdset.Exclusions on, it is set even if the key space has only one length.
+	// Lease.LastLength takes the keys from the newest tier (key length), because all keys of a request must
+	// be equally long. The flag has a second effect: the state machine refuses the lease if too few keys
+	// remain after skipping blocked and excluded ones. So once the command set supports exclusions, the
+	// flag is set even for a key space with only one tier.
 	newestTierOnly := is.hasGrown(call.space) || is.cfg.Machine.Version() >= cmdset.Exclusions
 	op := &pb.Lease{Keyspace: call.space, Count: count, LastLength: newestTierOnly}
 
@@ -168,12 +172,14 @@ func (is *Issuer) leaseOversizeOnce(ctx context.Context, call *oversizeCall, cou
 	return result, nil
 }
 
-// releaseUnissued returns keys that nobody has received to unused_keys, unless the term ends first.
-// Nobody can have created a link under one of them, because the buffer has recorded neither their
-// lease nor a later one. That stays true only while the caller holds Buffer.Leasing.
+// releaseUnissued moves the keys of an oversize lease that nobody received back to unused_keys. It retries
+// until the term ends.
 //
-// On a completely full disk it abandons the keys, because the log may refuse the release for hours.
-// Meanwhile a transfer of leadership would wait for Leasing, and requests would time out instead of
+// The caller must hold Buffer.Leasing. The lock keeps the buffer from recording a later lease, and so keeps
+// clients from creating links under these keys in the meantime (see Holds).
+//
+// If the disk is completely full, releaseUnissued abandons the keys, because the release could fail for
+// hours. All that time, the lock would block a leadership transfer, and requests would time out instead of
 // learning that the disk is full.
 func (is *Issuer) releaseUnissued(ctx context.Context, term uint64, space string, grants []*pb.Grant) {
 	if len(grants) == 0 {

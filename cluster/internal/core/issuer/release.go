@@ -16,10 +16,11 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Enter reports whether the caller may propose commands, and borrow keys from the buffers for new
-// links. It reports false while the leader is paused, as during a transfer of leadership. If it
-// reports true, the caller must give back the keys that it has not used, and then call Leave.
-// Release waits up to borrowersTimeout for that.
+// Enter reports whether the caller may propose commands and borrow buffered keys for new links. It reports
+// false while the leader is paused, for example during a leadership transfer.
+//
+// If Enter reports true, the caller must give back the keys that it did not use, and then call Leave.
+// Release waits up to borrowersTimeout for all callers to leave before it empties the buffers.
 func (is *Issuer) Enter() bool {
 	// Count first. Then either Release waits for this caller, or the caller sees the pause.
 	is.borrowers.Add(1)
@@ -36,9 +37,10 @@ func (is *Issuer) Leave() { is.borrowers.Add(-1) }
 // borrowersTimeout limits how long Release waits for callers to leave.
 const borrowersTimeout = 2 * time.Second
 
-// awaitBorrowers waits until all callers of Enter have left, so that their unused keys are back in
-// the buffers. Those that wait for more keys fail, because a paused leader leases none. After
-// borrowersTimeout it gives up, and the keys that are still on loan stay used.
+// awaitBorrowers waits until every caller of Enter has called Leave, so that the borrowed keys that no link
+// used are back in the buffers. Callers that are waiting for a refill get an error, because a paused leader
+// does not refill. awaitBorrowers gives up after borrowersTimeout; any keys that are still on loan then
+// stay in used_keys.
 func (is *Issuer) awaitBorrowers(ctx context.Context, term uint64) {
 	for _, b := range is.buffersOf(term) {
 		b.StopWaits()
@@ -72,11 +74,12 @@ const (
 	WillStop
 )
 
-// Release empties the buffers of the term and returns their keys through the log. The caller
-// has paused the leader. From then on, the node issues no keys until Resume or a new term.
+// Release empties all buffers, and then moves their keys back to unused_keys through the log. The caller
+// must have paused the leader. The node issues no more keys until Resume or a new term.
 //
-// Release uses as few entries as possible, because the leader serves no requests meanwhile. A
-// buffer gets its keys back only if its release was certainly not proposed.
+// The leader serves no requests meanwhile, so Release uses as few log entries as possible. If a release
+// fails, the buffer gets its keys back only if the command definitely never reached the log. Otherwise both
+// this buffer and a later lease could hand out the same keys.
 func (is *Issuer) Release(ctx context.Context, term uint64, mode ReleaseMode) error {
 	is.awaitBorrowers(ctx, term)
 	buffers := is.buffersOf(term)
@@ -99,10 +102,11 @@ func (is *Issuer) Release(ctx context.Context, term uint64, mode ReleaseMode) er
 	return failed
 }
 
-// lockBuffers takes the Leasing locks, and so waits for the leases in progress. Their keys would
-// otherwise miss the release and be lost. If a lease takes too long, lockBuffers returns an error.
-// In the mode WillStop, it first locks as many other buffers as it can. It returns the buffers that
-// it has locked, even with an error.
+// lockBuffers takes the Leasing lock of each buffer, which waits for any lease in flight. Otherwise the
+// keys of that lease would arrive after the release, and be lost.
+//
+// If a lease takes too long, lockBuffers returns an error. With MayResume it stops there; with WillStop it
+// still locks as many other buffers as it can. Even with an error, it returns the buffers that it locked.
 func lockBuffers(ctx context.Context, buffers map[string]*keybuf.Buffer, mode ReleaseMode) (locked map[string]*keybuf.Buffer, err error) {
 	timeout := releaseTimeout
 	if mode == WillStop {
@@ -208,9 +212,11 @@ func releaseCommand(op *pb.Release) *pb.Command {
 	return &pb.Command{Op: &pb.Command_Release{Release: op}}
 }
 
-// Quiesce waits until no key is on its way into or out of a buffer. A transfer begins with it, so
-// that even if the leader then resigns without Release, Leftovers has all keys that were not
-// issued. The caller has paused the leader.
+// Quiesce waits for the leases in flight and for the keys on loan to new links. The caller must have paused
+// the leader.
+//
+// A leadership transfer calls Quiesce first, because a leader with a slow disk then resigns without calling
+// Release. After Quiesce, every unissued key is in a buffer, where Leftovers finds it.
 func (is *Issuer) Quiesce(ctx context.Context, term uint64) error {
 	is.awaitBorrowers(ctx, term)
 

@@ -9,12 +9,13 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// A seal is the log's proof that a new cluster has never issued a key, although its leaders have
-// leased some. Only such a cluster can adopt another one's backup.
+// A new cluster can adopt another cluster's backup only if the new cluster has never issued a key. But a
+// leader fills its buffer before the first request arrives, and after a crash nobody knows whether any
+// buffered keys were issued.
 //
-// After a crash, nobody knows which keys of a buffer were issued. So the leaders of a new cluster
-// mark the leases of the default buffer as sealed, and break the seal in the log before they hand
-// out the first key.
+// Seals solve this. The leaders of a new cluster mark their leases for the default key space as sealed.
+// That is a promise to hand out none of the keys before writing a log entry that breaks the seal. So as
+// long as the seal is intact, the log proves that no key was issued.
 
 // The states of Issuer.seal.
 const (
@@ -23,9 +24,9 @@ const (
 	sealBreaking               // new leases are not sealed, but earlier ones may be
 )
 
-// startSeal decides whether a new term seals its leases. It does if the log still proves that the
-// default key space has never issued a key. Sealed leases keep that proof valid while the buffer is
-// full.
+// startSeal decides whether the leases of a new term are sealed. They are sealed if the log still proves
+// that the default key space has never issued a key. The leader can then fill its buffer without destroying
+// that proof.
 func (is *Issuer) startSeal() {
 	state := sealBroken
 	row, err := is.cfg.Machine.Keyspace(fsm.DefaultKeyspace)
@@ -35,18 +36,18 @@ func (is *Issuer) startSeal() {
 	is.seal.Store(state)
 }
 
-// sealsLease returns the value for Lease.Sealed. It must read the version before the seal,
-// because breakSeal changes the seal before it reads the version.
+// sealsLease returns the value for Lease.Sealed. It must read the command set before the seal, because
+// breakSeal changes the seal before it reads the command set.
 func (is *Issuer) sealsLease(space string) bool {
 	return is.cfg.Machine.Version() >= cmdset.SealedLeases &&
 		is.mustBreakSeal(space) &&
 		is.seal.Load() == sealIntact
 }
 
-// cannotSealYet reports whether leases should be sealed, but the cluster has yet to reach a
-// version that allows it.
+// cannotSealYet reports whether leases should be sealed, but the cluster's command set does not support
+// that yet.
 func (is *Issuer) cannotSealYet() bool {
-	// A node that does not know sealed leases only waits for the newest version that it knows.
+	// A node that does not know sealed leases only waits for the newest command set that it knows.
 	wanted := min(cmdset.SealedLeases, is.cfg.Commands)
 	return is.mustBreakSeal(fsm.DefaultKeyspace) && is.cfg.Machine.Version() < wanted
 }

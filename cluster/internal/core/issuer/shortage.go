@@ -52,9 +52,9 @@ func preventsGrowth(err error) bool {
 		errors.Is(err, failure.ErrUpgrade)
 }
 
-// restateShortage adapts the shortage error of a refill to a caller who has asked the buffer for
-// count keys. Otherwise the client would be told the size of a lease that it never asked for. Other
-// errors, and nil, are returned as they are.
+// restateShortage rewrites the numbers in a shortage error for a client that asked the buffer for count
+// keys. The error comes from a refill, so a client that asked for 5 keys might otherwise read that 10,000
+// were asked for. Other errors, and nil, are returned unchanged.
 func (is *Issuer) restateShortage(err error, space string, b *keybuf.Buffer, count int) error {
 	short, ok := errors.AsType[*shortage](err)
 	if !ok {
@@ -81,10 +81,14 @@ func (is *Issuer) comeback(space string) string {
 	return back.Describe(time.Now())
 }
 
-// releaseLastKeys helps a request whose own lease has found too few keys in a key space that cannot
-// grow. If the buffer has the missing keys, it releases the buffer to unused_keys, where the next
-// attempt finds them. Otherwise the error is a shortage that counts the buffered keys as left. The
-// caller holds Buffer.Leasing.
+// releaseLastKeys handles a request that bypasses the buffer, when unused_keys has too few keys and the key
+// space cannot grow. If the buffer holds the missing keys, releaseLastKeys moves all buffered keys back to
+// unused_keys, where the retry finds them.
+//
+// For example, a request wants 8,000 keys, and unused_keys has 5,000. With 4,000 keys in the buffer, the
+// buffer is released. With 2,000, the result is a shortage error that says 7,000 are left.
+//
+// The caller holds Buffer.Leasing.
 func (is *Issuer) releaseLastKeys(ctx context.Context, b *keybuf.Buffer, demand Demand, short *shortage) error {
 	// Count again, because another caller may have emptied the buffer since.
 	row, err := is.cfg.Machine.Keyspace(demand.Keyspace)

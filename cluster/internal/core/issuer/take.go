@@ -161,13 +161,16 @@ func (is *Issuer) reportIssued(space string, grants []keybuf.Grant, to recipient
 	}
 }
 
-// Holds reports whether a key in used_keys was never issued, so that no link may be created under
-// it. held means that this leader's buffer still has the key. blocked means that the key is a
-// reserved word or contains a blocked one.
+// Holds tells whether a key that a client claims to have taken was in fact never issued. No link may be
+// created under such a key. held means that the key is still in this leader's buffer. blocked means that
+// the key is a reserved word or contains a blocked word.
 //
-// knownTo is the log index of the newest lease of this term that the buffer knows, or 0. The caller
-// passes it to the state machine, which refuses the keys of later leases, except direct ones. An
-// unknown key space or an invalid key is no error here, because the state machine will refuse it.
+// knownTo is the log index of the newest lease that the buffer has seen in this term, or 0. A later lease
+// for the buffer may already be in the log, but none of its keys was issued yet. So the caller passes
+// knownTo to the state machine, which refuses the keys of such leases.
+//
+// For an unknown key space or an invalid key, Holds returns no error; the state machine refuses those
+// links.
 func (is *Issuer) Holds(space, key string) (held, blocked bool, knownTo uint64, err error) {
 	b, err := is.bufferOf(space)
 	if errors.Is(err, fsm.ErrKeyspaceNotFound) {
@@ -187,9 +190,10 @@ func (is *Issuer) Holds(space, key string) (held, blocked bool, knownTo uint64, 
 	return held, blocked, knownTo, err
 }
 
-// retryableError replaces fsm.ErrOutcomeUnknown for a log entry that the leader proposed for
-// itself. The caller's own request had no effect, so it may safely retry. ErrNotLeader makes its
-// node do that. ErrBusy says that its time is up.
+// retryableError returns the error for a client whose request needed a preparatory log entry, such as one
+// that generates keys, when the outcome of that entry is unknown. The client's request itself had no
+// effect, so fsm.ErrOutcomeUnknown would be wrong. The result is ErrNotLeader, which makes the client's
+// node retry, or ErrBusy if ctx has ended.
 func retryableError(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return failure.ErrBusy

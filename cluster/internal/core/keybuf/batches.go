@@ -6,15 +6,15 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// Excluded keys cut a lease into short runs, but a permutation is fastest for many consecutive
-// positions. So runs that lie close together are encoded as one batch, and the keys between
-// them are dropped.
+// A permutation encodes many consecutive positions faster than the same number in short runs. But excluded
+// keys cut a lease into short runs. So runs that lie close together are encoded as one batch, including the
+// gaps between them, and the keys in the gaps are dropped afterwards.
 
-// cutBatch splits off the leading runs that encodeBatch should encode together, and returns them
-// and the rest. It may change runs in place.
+// cutBatch splits runs into the next batch for encodeBatch and the rest. It may modify runs in place.
 //
-// A batch spans at most size positions. It ends before a gap that is longer than the preceding run,
-// so the gaps at most double the work.
+// A batch spans at most size positions. It also ends at any gap that is longer than the run before the gap,
+// so that gaps at most double the work. For example, the runs [0,10) and [12,20) share a batch, but [50,60)
+// starts a new one.
 func cutBatch(runs []keyspace.Run, size uint64) (batch, rest []keyspace.Run) {
 	end := runs[0].From + size
 

@@ -21,18 +21,18 @@ var (
 // keys in the buffer.
 const MaxShare = 100
 
-// Buffer holds the leased keys of one key space, encoded. Its rules prevent bugs that real
-// systems had:
+// Buffer holds the leased keys of one key space in memory, ready to be handed out. It follows five rules,
+// which prevent bugs that other systems have had:
 //
-//  1. Only keys of a lease that this node proposed and applied in the current term enter the
-//     buffer. If the outcome of a lease is unknown, its keys are abandoned.
-//  2. The buffer opens only after a barrier in the leader's own term.
-//  3. When leadership is lost, the buffer is emptied before anything else happens.
-//  4. On a planned transfer, the remaining keys are returned through the log.
+//  1. The buffer accepts keys only from a lease that this node proposed and applied in the current term. If
+//     the outcome of a lease is unknown, nobody gets its keys.
+//  2. The buffer opens only after the new leader has applied all entries of earlier terms (a barrier).
+//  3. When the node loses leadership, it empties the buffer before it does anything else.
+//  4. Before a planned leadership transfer, the remaining keys go back to unused_keys through the log.
 //  5. Every wait for keys has a deadline.
 type Buffer struct {
-	// Encoder is for the newest key length. While a key space grows, the buffer also has keys of
-	// older lengths.
+	// Encoder is for the newest tier (key length). While a key space grows, the buffer also has keys of
+	// older tiers.
 	Encoder Encoder
 	// Leasing is held from the proposal of a lease until its keys are in the buffer.
 	Leasing ctxlock.Mutex
@@ -92,9 +92,9 @@ type Buffer struct {
 // termCount is a number of keys that belongs to a term.
 type termCount struct{ term, keys uint64 }
 
-// New returns a buffer that serves no keys until Open. The number of keys that it tries to hold
-// (its target) follows the demand, between minKeys and maxKeys. A caller that finds too few keys
-// raises the target to at least initial.
+// New returns a closed buffer; call Open before using it. The buffer's target, the number of keys that it
+// tries to hold, starts at minKeys and follows demand up to maxKeys. When a request finds too few keys, the
+// target rises to at least initial.
 func New(encoder Encoder, initial, minKeys, maxKeys int) *Buffer {
 	// A crash loses the buffered keys, so a buffer holds only a share of its key space. Even the
 	// smallest key space, with half a million keys, allows a buffer of 5,000.
@@ -114,12 +114,11 @@ func New(encoder Encoder, initial, minKeys, maxKeys int) *Buffer {
 	}
 }
 
-// Inherit takes over from the buffer that this one replaces; old may be nil. The issuer replaces a
-// buffer after its key space has grown or was restored, which can happen within a term.
+// Inherit copies state from old, the buffer that b replaces. old may be nil. The issuer replaces a buffer
+// after its key space grew or was restored, which can happen in the middle of a term.
 //
-// Inherit copies no keys, only the statistics and the log index of the newest lease. Without that
-// index (see Holds), clients could not create links under the keys that they took earlier in the
-// term.
+// Inherit copies the statistics and the log index of the newest lease, but no keys. Holds needs that index:
+// without it, clients could not create links under keys that they took earlier in the term.
 func (b *Buffer) Inherit(old *Buffer) {
 	if old == nil {
 		return
@@ -158,9 +157,8 @@ func (b *Buffer) begin(term uint64, now time.Time) {
 	}
 }
 
-// Reopen lets the buffer serve again when a paused leader resumes, such as after a failed
-// leadership transfer. If Drain has closed the buffer, it starts empty. Otherwise it keeps its
-// keys.
+// Reopen makes the buffer serve requests again when a paused leader resumes, for example after a failed
+// leadership transfer. A buffer that Drain closed starts empty. A buffer that is still open keeps its keys.
 func (b *Buffer) Reopen(term uint64, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -172,9 +170,9 @@ func (b *Buffer) Reopen(term uint64, now time.Time) {
 	b.requestRefill()
 }
 
-// StopWaits makes callers that would wait for keys fail with ErrNotLeader, until the buffer is
-// opened again. It still hands out the keys that it holds. A paused leader calls it, because no
-// refill will come.
+// StopWaits makes requests fail with ErrNotLeader instead of waiting for a refill. A paused leader calls
+// StopWaits, because it does not refill. Requests that find enough keys in the buffer still get them. Open
+// and Reopen allow waiting again.
 func (b *Buffer) StopWaits() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -197,9 +195,9 @@ func (b *Buffer) Close() {
 	b.reset()
 }
 
-// Leftover returns a release of the keys that the buffer held at Close. The issuer of a deposed
-// leader splits it into commands for the next leader. Leftover returns nil at a second call, or if
-// the buffer has been opened again.
+// Leftover returns a release for the keys that the buffer held when Close was called. A node that lost
+// leadership sends the release to the next leader, so that the keys are not wasted (see Issuer.Leftovers).
+// Leftover returns nil if it was called before, or if the buffer has reopened since.
 func (b *Buffer) Leftover() *pb.Release {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -215,10 +213,10 @@ type drained struct {
 	chunks chunks
 }
 
-// Drain closes the buffer while the node still leads, such as before a leadership transfer. It
-// returns the keys that were left, and the number of keys handed out since the leader last reported
-// that to the log. The caller proposes both in a release command. The buffer keeps a copy of the
-// keys, so that Undrain can put them back.
+// Drain closes and empties the buffer while the node still leads, for example before a leadership transfer.
+// left are the keys that were in the buffer. handedOut is the number of keys handed out since the last
+// report to the log. The caller proposes both in a release command. Drain keeps a copy of the keys for
+// Undrain, in case the release fails.
 func (b *Buffer) Drain() (left []*pb.Grant, handedOut uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -230,9 +228,9 @@ func (b *Buffer) Drain() (left []*pb.Grant, handedOut uint64) {
 	return left, b.handedOut
 }
 
-// Undrain reopens the buffer with the keys that Drain removed. Call it only if their release was
-// certainly not proposed, or they could be issued twice. It reports false if leadership was lost in
-// the meantime: then the keys are lost too.
+// Undrain reopens the buffer with the keys that Drain removed. Call it only if the release of these keys
+// definitely never reached the log; otherwise they could be issued twice. If the node lost leadership after
+// Drain, the keys are gone, and Undrain reports false.
 func (b *Buffer) Undrain() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

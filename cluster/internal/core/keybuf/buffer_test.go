@@ -276,7 +276,7 @@ func TestBufferConcurrentTakers(t *testing.T) {
 	}
 }
 
-// While a key space grows, the buffer has keys of two lengths. No request gets both, and a large
+// While a key space grows, the buffer has keys of two tiers. No request gets both, and a large
 // request does not wait until the shorter keys are gone.
 func TestBufferOfTwoTiers(t *testing.T) {
 	b := testBuffer(100, 1000)
@@ -318,7 +318,7 @@ func TestBufferOfTwoTiers(t *testing.T) {
 			t.Errorf("position 102 of length %d is held: %t, want %t", space, held, want)
 		}
 	}
-	// Nine are left, eight of one length. A request for nine waits for a lease.
+	// Nine are left, eight of one tier. A request for nine waits for a lease.
 	if _, more, err := b.PopForClient(nil, 9); more == nil || err != nil {
 		t.Fatalf("asked for nine keys of two lengths: got keys or the error %v, want a wait", err)
 	}

@@ -6,13 +6,15 @@ import (
 	"sort"
 )
 
-// chunks are the keys in a buffer, ordered by length, lease and position. That is the order in
-// which they arrive, and in which they are issued. Keys that clients have returned one by one
-// make a chunk each, so there may be a million. No method that serves a request looks at all of
-// them.
+// chunks holds the keys of a buffer. Each chunk is a run of consecutive positions with their keys. The
+// chunks are sorted by tier (key length), then by lease, then by position, which is also the order in which
+// keys arrive and are issued.
+//
+// There may be a million chunks: if clients returned scattered keys, each of these keys is a chunk of its
+// own when it is leased again. So no method that serves a request scans all chunks.
 type chunks []Grant
 
-// indexFor returns the index at which a grant belongs. The field Space identifies its key length.
+// indexFor returns the index at which a grant belongs. The field Space identifies its tier.
 func (cs chunks) indexFor(g Grant) int {
 	at, _ := slices.BinarySearchFunc(cs, g, func(a, b Grant) int {
 		return cmp.Or(
@@ -62,24 +64,24 @@ func (cs *chunks) remove(tierID uint32, pos uint64) (key Grant, ok bool) {
 	return key, true
 }
 
-// ofFirstLease returns the chunks that have the lease of the first one. All of cs must have one
-// key length.
+// ofFirstLease returns the chunks that belong to the same lease as cs[0]. All of cs must be of one tier.
 func (cs chunks) ofFirstLease() chunks {
 	end := sort.Search(len(cs), func(i int) bool { return cs[i].Lease > cs[0].Lease })
 	return cs[:end]
 }
 
-// ofTier returns the chunks of one key length.
+// ofTier returns the chunks of one tier.
 func (cs chunks) ofTier(tierID uint32) chunks {
 	start := sort.Search(len(cs), func(i int) bool { return cs[i].Space >= tierID })
 	end := sort.Search(len(cs), func(i int) bool { return cs[i].Space > tierID })
 	return cs[start:end]
 }
 
-// findTier looks for the shortest key length of which the chunks have at least n keys, because
-// all keys of a request must have the same length. If there is one, start is the index of its first
-// chunk, and most is n. Otherwise start is -1, and most is the largest number of keys of any one
-// length.
+// findTier finds the first tier that has at least n keys in the chunks. A request cannot mix tiers, because
+// all its keys must be equally long.
+//
+// On success, start is the index of the tier's first chunk, and most is n. If no tier has enough keys,
+// start is -1, and most is the largest number of keys that any tier has.
 func (cs chunks) findTier(n int) (start, most int) {
 	count := 0
 	for i := range cs {
@@ -104,9 +106,10 @@ const (
 	searchPerKey = 16
 )
 
-// findConsecutive returns the index of a chunk that begins n consecutive keys of the same
-// length. It searches from start, and returns start if it finds none. Consecutive keys make a
-// short receipt, because it lists each run.
+// findConsecutive looks for n keys at consecutive positions, and returns the index of the chunk where they
+// begin. It searches a limited number of chunks from start on, within one tier, and returns start if it
+// finds nothing. Consecutive keys keep the client's receipt short, because a receipt lists every run of
+// positions.
 func (cs chunks) findConsecutive(start, n int) int {
 	end := min(len(cs), start+searchChunks+searchPerKey*n)
 
@@ -127,8 +130,8 @@ func (cs chunks) findConsecutive(start, n int) int {
 	return start
 }
 
-// cut moves n keys to dst, beginning with the chunk at start. The caller has checked with
-// findTier that there are enough keys of that length.
+// cut moves n keys to dst, beginning with the chunk at start. The caller has checked with findTier that the
+// tier has enough keys.
 func (cs *chunks) cut(dst []Grant, start, n int) []Grant {
 	all := *cs
 	emptied := 0
@@ -153,17 +156,18 @@ func (cs *chunks) cut(dst []Grant, start, n int) []Grant {
 }
 
 const (
-	// With maxRestoredChunks chunks, restore adds no more, because that would move them all.
-	// The keys stay used then. Exclusions can make a chunk of each key, so the limit is above
-	// the 10,000 keys that a small key space buffers.
+	// maxRestoredChunks is the number of chunks at which restore drops keys instead of inserting another
+	// chunk, because an insertion shifts the whole slice. The limit is above 10,000 because a small key
+	// space buffers that many keys, and exclusions can make each key a separate chunk.
 	maxRestoredChunks = 1 << 14
 	// restore joins chunks up to maxJoinedKeys keys.
 	maxJoinedKeys = 1000
 )
 
-// restore puts back keys that were lent for new links and not used. It joins them to an adjacent
-// chunk if it can, so that the chunks stay few. If it cannot and there are too many chunks, it
-// drops the keys and reports false. Nobody gets dropped keys: the buffer counts them as handed out.
+// restore puts back keys that were lent to new links but not used. To keep the number of chunks low, it
+// merges the keys into an adjacent chunk if possible. Otherwise it inserts a new chunk, unless there are
+// maxRestoredChunks already. In that case restore drops the keys and reports false. Dropped keys are never
+// issued, and count as handed out.
 func (cs *chunks) restore(g Grant) bool {
 	all := *cs
 	at := all.indexFor(g)

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Leases of several lengths overlap in their positions, and arrive in any order.
+// Leases of several tiers overlap in their positions, and arrive in any order.
 func TestChunksHoldExactlyTheirKeys(t *testing.T) {
 	type key struct {
 		space uint32

@@ -1,27 +1,30 @@
-// Package keybuf holds the leader's keys that are ready to be issued. It does no I/O: package
-// issuer talks to the log, and tells a Buffer what has happened there.
+// Package keybuf holds the leader's keys that are ready to be issued. It does no I/O: package issuer
+// proposes the log entries, and tells the [Buffer] their results.
 //
-// A [Buffer] is open during one raft term in which its node leads. It holds leased positions as
-// chunks, each a [Grant] whose keys an [Encoder] has computed. For positions, see
-// [github.com/kgs-cluster/kgs/fsm/keyspace]. For leases, grants and releases, see
+// A Buffer is open for one raft term in which its node leads. Its keys come from leases: log entries that
+// mark many keys as used at once. A lease grants runs of positions, and an [Encoder] computes the key for
+// each position. The buffer stores each run with its keys as a [Grant].
+//
+// For positions, see [github.com/kgs-cluster/kgs/fsm/keyspace]. For leases, grants and releases, see
 // [github.com/kgs-cluster/kgs/fsm/internal/core/keytable].
 //
 // # How keys enter
 //
-// A buffer tries to hold a target number of keys, which follows the demand, and asks for a refill
-// when it runs low (refill.go). If the key space is exhausted, its [Supply] tells when to ask
-// again. A caller that wants more than [Buffer.MaxRequest] gets an [OversizeLease], which bypasses
-// the buffer.
+// A buffer tries to hold a target number of keys, which follows demand. It asks for a refill when it runs
+// low (refill.go). If the key space is exhausted, the buffer asks again after a delay, or when the key
+// space's [Supply] changes. A request for more than [Buffer.MaxRequest] keys bypasses the buffer with an
+// [OversizeLease].
 //
 // # How keys leave
 //
-// Each key leaves in one of three ways, and the buffer never has it twice:
+// A key leaves the buffer in one of three ways:
 //
-//   - It is handed out for good (take.go). The leader reports the number of these keys to the log
-//     from time to time, because a crash counts all others as lost. A key that went to another
-//     node, or to a link whose outcome is unknown, may not have reached a client: it is unconfirmed.
-//   - It is part of a [Loan] for new links, and comes back if no link gets it.
-//   - It is taken out for a release. [Buffer.Drain] also closes the buffer, as before a transfer of
-//     leadership. [Buffer.Surrender] and [Buffer.SurrenderKeys] leave it open. [Buffer.Leftover]
-//     has the keys of a buffer that was closed without warning.
+//   - The key is handed out for good (take.go). The leader regularly reports the number of these keys to
+//     the log, because after a crash all unreported keys count as lost. A key is called unconfirmed if it
+//     may not have reached a client: it went to another node, or to a link whose outcome is unknown.
+//   - The key is lent to a new link ([Loan]), and comes back if the link does not use it.
+//   - The key is removed so that the issuer can release it to unused_keys. [Buffer.Drain] removes all keys
+//     and closes the buffer, for example before a leadership transfer. [Buffer.Surrender] and
+//     [Buffer.SurrenderKeys] remove keys but leave the buffer open. [Buffer.Leftover] returns the keys
+//     after an unplanned close.
 package keybuf

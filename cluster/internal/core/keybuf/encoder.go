@@ -8,9 +8,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Encoder returns the keys for positions of a key space, for one key length. It leaves out keys
-// that must not be issued: those that are a reserved word, and those that contain a blocked word.
-// These stay in used_keys.
+// Encoder turns positions into keys, for one tier (key length) of a key space. It drops keys that must not
+// be issued: reserved words, and keys that contain a blocked word. Dropped keys stay in used_keys.
 type Encoder struct {
 	Space uint32                // as in Grant
 	Perm  *keyspace.Permutation // maps positions to keys
@@ -19,9 +18,8 @@ type Encoder struct {
 	blocklist *keyspace.Blocklist // nil if no word is blocked
 }
 
-// NewEncoder returns an encoder that leaves out reserved words, and keys with a blocked word in
-// them. Reserved words are paths that the HTTP server uses itself, so a link with such a key would
-// collide with them.
+// NewEncoder returns an encoder that drops reserved words and keys that contain a word from blocklist.
+// Reserved words are paths that the HTTP server uses itself, so they cannot be the key of a link.
 func NewEncoder(tierID uint32, perm *keyspace.Permutation, reserved []string, blocklist *keyspace.Blocklist) Encoder {
 	e := Encoder{Space: tierID, Perm: perm, blocklist: blocklist}
 	for _, word := range reserved {

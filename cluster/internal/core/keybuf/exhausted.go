@@ -20,7 +20,7 @@ type exhausted struct {
 
 // Supply is the state of a key space that decides whether it can provide keys again.
 type Supply struct {
-	Version uint32 // the version of the command set
+	Version uint32 // the cluster's command set
 	Length  uint32 // the newest key length
 	Unused  uint64 // the unused keys of all tiers
 	Grow    bool   // whether the key space is set to grow
@@ -31,9 +31,11 @@ type Supply struct {
 // not changed. They are needed because keys leave quarantine only when a lease looks for them.
 const ExhaustedRetry = 10 * time.Second
 
-// Exhaust records that a refill has found no keys left in the key space. Callers that lack keys
-// fail with err instead of waiting, and there are no more refills until RetryExhausted allows one.
-// supply is the state of the key space before that refill, so that RetryExhausted can see a change.
+// Exhaust records that a refill failed because the key space has no keys left. From now on, a request that
+// finds too few keys fails with err instead of waiting. Refills stop until RetryExhausted allows another.
+//
+// Pass the supply as it was before the failed refill, so that RetryExhausted also notices a change that
+// happened during the refill.
 func (b *Buffer) Exhaust(err error, supply Supply, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

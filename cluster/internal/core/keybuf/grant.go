@@ -54,8 +54,8 @@ func CountKeys(grants []Grant) (n uint64) {
 	return n
 }
 
-// SameTier appends more to the grants of one caller, who must get keys of one length. If the key
-// space has grown since, it drops the earlier grants, and nobody gets their keys.
+// SameTier appends more to before, the grants that one request has collected so far. If more is of another
+// tier because the key space grew, SameTier drops before: a request gets keys of one length only.
 func SameTier(before, more []Grant) []Grant {
 	if len(before) > 0 && len(more) > 0 && before[0].Space != more[0].Space {
 		return more

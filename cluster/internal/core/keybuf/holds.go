@@ -5,16 +5,18 @@ import "github.com/kgs-cluster/kgs/fsm/keyspace"
 // A client may only create a link under a key that it has taken. The log knows which keys are
 // leased, but not which of them are still in the buffer. The leader learns that from Holds.
 
-// knownLease is the newest lease of a term whose keys the buffer knows: each is in the buffer,
-// or was handed out. It remains valid after a failed transfer, because in the same term, clients
-// still have the keys that they were given before it.
+// knownLease is the newest lease that the buffer has been told about, by term and log index. For the keys
+// that the buffer got in that term, up to that index, Holds knows whether they were handed out.
+//
+// The value survives when a failed leadership transfer closes and reopens the buffer. The term is still the
+// same, and clients must be able to create links under the keys that they took before the transfer.
 type knownLease struct{ term, index uint64 }
 
-// RecordLease tells the buffer of the lease at a log index, which Holds then returns as knownTo.
-// Call it before any key of the lease is handed out.
+// RecordLease tells the buffer that a lease was applied at the given log index. Holds then returns that
+// index as knownTo. Call RecordLease before any key of the lease is handed out.
 //
-// incoming are the positions that the caller passes to Add next. Holds reports them as held while
-// they are being encoded. The buffer keeps and modifies that slice.
+// incoming lists the positions that the caller will pass to Add next. Holds reports these positions as held
+// while Add is still encoding them. The buffer keeps the slice and modifies it.
 func (b *Buffer) RecordLease(term, index uint64, tierID uint32, incoming []keyspace.Run) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -29,9 +31,10 @@ func (b *Buffer) RecordLease(term, index uint64, tierID uint32, incoming []keysp
 	b.leases++
 }
 
-// trimIncoming updates b.incoming when the run [from, to) enters the buffer. It removes that run,
-// or Holds would still report its keys after they were handed out. It also removes the positions
-// before the run, which the encoder has left out. The caller holds the lock.
+// trimIncoming removes the positions [from, to) from b.incoming when their keys enter the buffer. Otherwise
+// Holds would still report these keys after they were handed out. Earlier positions go too, because the
+// encoder dropped their keys. For example, if incoming is [100,200) and 100 is a reserved word,
+// trimIncoming(101, 150) leaves [150,200). The caller holds the lock.
 func (b *Buffer) trimIncoming(from, to uint64) {
 	for len(b.incoming) > 0 && !b.incoming[0].Contains(from) {
 		b.incoming = b.incoming[1:]
@@ -47,12 +50,15 @@ func (b *Buffer) trimIncoming(from, to uint64) {
 	}
 }
 
-// Holds reports whether the leader still has a key: the key is in the buffer, is being encoded, is
-// being released (Surrender), or is lent for a new link. The leader asks before it creates a link
-// under a key that a client names. A key that is still held was guessed, and would be issued again.
+// Holds reports whether the leader still has the key at a position: the key is in the buffer, is being
+// encoded, is being released (Surrender), or is lent to a new link.
 //
-// knownTo is the log index of the newest lease of this term that the buffer knows, or 0. held says
-// nothing about the keys of later leases.
+// The leader calls Holds when a client wants a link under a key that it claims to have taken. If the key is
+// still held, the client guessed it. The link must be refused, or the key would later be issued to somebody
+// else.
+//
+// knownTo is the log index of the newest lease that the buffer has seen in this term, or 0. For a key of a
+// later lease, held is false although the key was not issued.
 func (b *Buffer) Holds(tierID uint32, pos uint64) (held bool, knownTo uint64, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

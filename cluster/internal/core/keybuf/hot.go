@@ -9,11 +9,12 @@ import (
 )
 
 const (
-	// keysPerTurn is how many keys one of several workers takes from a batch at a time. After each
-	// turn, it offers its core to requests. If it loses the core, the others take its turns.
+	// keysPerTurn is how many keys a worker encodes at a time. After each turn, the worker yields its core
+	// to requests. If it does not get the core back soon, the other workers take over its share of the
+	// batch.
 	keysPerTurn = 1024
-	// turnsPerWorker makes a batch last about 20 ms. At its end the workers wait for each other, so
-	// shorter batches leave cores idle, and longer ones make callers wait at an empty buffer.
+	// turnsPerWorker makes a batch last about 20 ms. At the end of a batch the workers wait for each other,
+	// so shorter batches leave cores idle. Longer batches make callers wait at an empty buffer.
 	turnsPerWorker = 64
 )
 
@@ -24,9 +25,9 @@ type encoding struct {
 	workers   uint64 // the most goroutines that share a batch
 }
 
-// chooseEncoding returns the encoding for the present demand. While keys are in high demand, a
-// buffer uses lookup tables, or several cores if its keys are too long for tables. At other times it
-// leaves the memory and the other cores to requests.
+// chooseEncoding decides how to compute keys, based on current demand. Under high demand it chooses lookup
+// tables, or several cores if the keys are too long for tables. Otherwise it chooses one core and no
+// tables, which leaves the memory and the other cores to requests.
 func (b *Buffer) chooseEncoding(perm *keyspace.Permutation) encoding {
 	// One of Go's threads stays free. While all are busy, Go polls the network only every 10 ms.
 	workers := uint64(min(cores.Threads()-1, cores.OfMachine()))

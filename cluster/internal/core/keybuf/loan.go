@@ -2,15 +2,17 @@ package keybuf
 
 import "slices"
 
-// A link gets its key before the log decides whether the link is created. If the log refuses the
-// link, the key returns to the buffer. Otherwise an owner with too many links could exhaust a key
-// space. Returning the key is safe, because nobody has it and nobody can create a link under it:
+// The leader gives a new link its key before the state machine decides whether to create the link. So the
+// key is only lent: if the link is refused, the key goes back into the buffer. Otherwise a client that is
+// over its limit of links could exhaust a key space with refused requests.
+//
+// Reusing the key is safe, because nobody has it and no link can be created under it:
 //
 //   - The key was in at most one log entry, and the outcome of that entry is known.
-//   - Nobody was told the key: a refusal does not contain it.
-//   - Until it returns, the buffer holds it. So a client that guesses the key cannot use it.
-//   - A buffer that was closed or drained in the meantime, or has surrendered its keys, does
-//     not take it back.
+//   - No client saw the key, because a refusal does not contain it.
+//   - Holds reports the key during the loan, so a client that guesses the key cannot use it.
+//   - If the buffer was closed, drained or emptied by Surrender during the loan, it does not take the key
+//     back.
 
 // Loan is a set of keys that were taken for new links and may return to the buffer.
 type Loan struct {
@@ -43,9 +45,11 @@ func (b *Buffer) lend(loan *Loan, grants []Grant) {
 	b.onLoan += loan.count
 }
 
-// repay ends a loan. It takes back the keys that no link got, so that refused links do not use up
-// the key space, and counts the others as handed out. It takes none back if Surrender has marked
-// the loan as final, because one of the keys may have been excluded since.
+// repay ends a loan. The unused keys go back into the buffer, so that refused links do not use up the key
+// space. The rest of the loan counts as handed out.
+//
+// If Surrender emptied the buffer during the loan (loan.final), repay takes no keys back, because an admin
+// may have excluded one of them in the meantime.
 func (b *Buffer) repay(loan *Loan, unused []Grant) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -1,8 +1,9 @@
 package keybuf
 
-// The keys of an oversize lease never enter the buffer. But the log counts them as buffered until
-// the leader reports them as handed out, so the buffer has to know of them. As with Pop, there is a
-// method for each kind of recipient. They do nothing if the term of the lease has ended.
+// An oversize lease serves a single request that is too large for the buffer. Its keys never enter the
+// buffer, but the state machine counts them as buffered until the leader reports them as handed out. The
+// buffer keeps the count for that report, so the issuer must call one of the Record methods below: there is
+// one for each kind of recipient. They do nothing if the lease's term has ended.
 
 // OversizeLease is what was leased for one caller, past the buffer.
 type OversizeLease struct {
@@ -22,9 +23,9 @@ func (b *Buffer) RecordOversizeForClient(lease OversizeLease) {
 	}
 }
 
-// RecordOversizeForPeer counts the keys of an oversize lease as handed out to another node. The
-// answer may not reach that node, so they are unconfirmed: if the leader is deposed before its next
-// report to the log, they count as lost.
+// RecordOversizeForPeer counts the keys of an oversize lease as handed out to another node. The response
+// may never reach that node, so the keys count as unconfirmed: if this node loses leadership before its
+// next report to the log, the statistics show the keys as lost, not as issued.
 func (b *Buffer) RecordOversizeForPeer(lease OversizeLease) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -35,11 +36,11 @@ func (b *Buffer) RecordOversizeForPeer(lease OversizeLease) {
 	}
 }
 
-// RecordOversizeForLoan lends the keys of an oversize lease to new links. Keys that no link gets
-// will enter the buffer, so none counts as handed out until the loan is repaid.
+// RecordOversizeForLoan lends the keys of an oversize lease to new links. The keys do not count as handed
+// out until the loan is repaid, because any that the links do not use will go into the buffer.
 //
-// The lease may have further positions whose keys nobody gets, such as reserved words. Those count
-// as handed out at once, or a crash would count them as lost.
+// The lease may also contain positions that the encoder dropped, such as reserved words. These positions
+// count as handed out right away; otherwise they would count as lost after a crash.
 func (b *Buffer) RecordOversizeForLoan(loan *Loan, lease OversizeLease) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -51,9 +52,9 @@ func (b *Buffer) RecordOversizeForLoan(loan *Loan, lease OversizeLease) {
 	}
 }
 
-// countOversize adds the positions of a lease to the next report, except for those that are only
-// lent. Unlike countHandedOut, it does not add them to the demand that sets the target. It wakes
-// the goroutine that refills, because that also sends the reports. The caller holds the lock.
+// countOversize counts the positions of an oversize lease as handed out, minus the number that are only
+// lent. Unlike countHandedOut, it does not count them as demand, so they do not make the buffer grow. It
+// then wakes the refill goroutine, which also reports the count to the log. The caller holds the lock.
 func (b *Buffer) countOversize(lease OversizeLease, lent uint64) {
 	handedOut := lease.Positions - min(lease.Positions, lent)
 	b.handedOut += handedOut

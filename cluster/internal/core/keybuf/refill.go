@@ -25,13 +25,13 @@ const (
 	hotKeys = 250_000
 )
 
-// NextRefill returns what the leader should propose next for this buffer. count is the number of
-// keys to lease, or 0 for no lease.
+// NextRefill returns what the leader should propose next for this buffer. count is the number of keys to
+// lease, or 0 if no lease is needed.
 //
-// handedOut is the number of keys handed out since the last report to the log, or 0 if no report is
-// due. The buffer restarts that count, so the caller must report the number or call Unreport. After
-// many keys, a report is due even without a lease, because a crash counts all unreported keys as
-// lost.
+// handedOut is the number of keys handed out since the last report to the log, or 0 if no report is due.
+// NextRefill resets that counter, so the caller must either report the number or pass it to Unreport. A
+// report normally goes with a lease. After many keys, a report is due even without a lease, because all
+// unreported keys count as lost after a crash.
 func (b *Buffer) NextRefill(now time.Time) (count int, handedOut uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -78,9 +78,9 @@ func (b *Buffer) measureDemand(now time.Time) {
 	wanted := max(int(b.rate*targetSeconds), b.target*3/4)
 	b.target = min(max(wanted, b.minTarget), b.maxTarget)
 
-	// burst counts the keys handed out while the demand stays at or above hotRate. After a long
-	// burst, Buffer.fastest stores a precomputed permutation in b.hot. Free its memory once the
-	// demand is well below hotRate.
+	// burst counts the keys handed out since demand last fell below hotRate. After a long burst,
+	// Buffer.fastest builds lookup tables and keeps them in b.hot. Free the tables once demand has dropped
+	// to a tenth of hotRate.
 	b.burst += b.taken
 	if float64(b.taken) < hotRate*elapsed {
 		b.burst = 0
@@ -93,9 +93,9 @@ func (b *Buffer) measureDemand(now time.Time) {
 	b.measuredAt = now
 }
 
-// missingKeys returns how many keys to lease now, and whether the buffer has enough keys for the
-// time being. The count is also 0 if it has too few, but cannot lease more. The caller holds the
-// lock.
+// missingKeys returns how many keys to lease now, and whether the buffer has enough keys for the moment.
+// count can be 0 even if hasEnough is false, for example when the key space is exhausted. The caller holds
+// the lock.
 func (b *Buffer) missingKeys() (count int, hasEnough bool) {
 	if b.isExhausted() {
 		return 0, b.available > 0
@@ -103,9 +103,9 @@ func (b *Buffer) missingKeys() (count int, hasEnough bool) {
 
 	belowTarget := max(b.target-b.available-b.onLoan, 0)
 
-	// unmetRequest is the largest request that has found too few keys. It gets them even if the
-	// target has decreased in the meantime. All keys of a request have the same length, so only the
-	// keys of one length count.
+	// Lease enough for the largest request that found too few keys (unmetRequest), even if the target has
+	// dropped since. A request gets all its keys from one tier (key length), so count only the keys of the
+	// fullest tier.
 	_, mostOfOneTier := b.chunks.findTier(b.unmetRequest)
 	if mostOfOneTier < b.unmetRequest {
 		// Lease enough for two requests of that size, so that the next one need not wait.
@@ -146,10 +146,11 @@ func (b *Buffer) Unreport(handedOut uint64) {
 // requestRefill signals that a refill may be due.
 func (b *Buffer) requestRefill() { pace.Wake(b.RefillDue) }
 
-// Add adds the keys of a lease. encoder must be for the key length of the lease. It leaves out the
-// keys that are a reserved word or contain a blocked one. Add makes each batch available as soon
-// as it is encoded. It reports false if the term of the lease has ended: then the remaining keys
-// are abandoned.
+// Add computes the keys for the runs of a lease, and adds them to the buffer. encoder must belong to the
+// lease's tier (key length). Keys that are reserved words or contain a blocked word are dropped.
+//
+// Add works in batches, and requests can take the keys of each batch as soon as it is done. If the term
+// ends first, Add abandons the remaining keys and reports false.
 func (b *Buffer) Add(term uint64, encoder Encoder, lease uint64, runs ...keyspace.Run) bool {
 	var rest []keyspace.Run
 	var total uint64
@@ -179,9 +180,9 @@ func (b *Buffer) Add(term uint64, encoder Encoder, lease uint64, runs ...keyspac
 	return true
 }
 
-// pushInChunks adds a grant as chunks of at most ChunkKeys keys. A deposed leader returns its keys
-// in commands of limited size, and each chunk must fit into one. pushInChunks reports false if the
-// term has ended.
+// pushInChunks adds a grant to the buffer in chunks of at most ChunkKeys keys, and reports false if the
+// term has ended. The size limit matters when the node loses leadership: it then releases its keys in
+// commands of limited size, and each chunk must fit into one command.
 func (b *Buffer) pushInChunks(term uint64, g Grant) bool {
 	for g.Count > 0 {
 		chunk := g.Split(min(ChunkKeys, g.Count))

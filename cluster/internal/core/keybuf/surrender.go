@@ -2,16 +2,17 @@ package keybuf
 
 import "github.com/kgs-cluster/kgs/fsm/pb"
 
-// A buffer can give its keys back to the log while it stays open: before some of them are
-// excluded or become aliases, or because an oversize lease needs the last keys of the key space.
-// Callers that want keys wait meanwhile. Unlike Drain, this needs no pause of the leader.
+// Sometimes the leader must release buffered keys to unused_keys in the middle of a term: before a key is
+// excluded or becomes an alias, or when a large request needs the last keys of the key space. The buffer
+// then surrenders the keys. Unlike Drain, a surrender leaves the buffer open, and the leader need not
+// pause. Requests that find too few keys wait for the next refill.
 
-// Surrender empties the buffer but leaves it open, and returns the keys for the caller to release
-// through the log.
+// Surrender empties the buffer but leaves it open. It returns the keys, which the caller then releases
+// through the log. The caller must hold the Leasing lock until it has called EndSurrender.
 //
-// The buffer keeps the keys aside until EndSurrender, because Holds must still report them and the
-// release may fail. It will not take back the keys that are lent now, because one of them may be
-// about to be excluded. The caller holds the Leasing lock until it has called EndSurrender.
+// Until EndSurrender, the buffer remembers the keys, because Holds must still report them and because the
+// release may fail. Keys that are currently lent to new links will not be taken back, because the caller
+// may be about to exclude one of them.
 func (b *Buffer) Surrender() []*pb.Grant {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -36,8 +37,8 @@ type Place struct {
 	Position uint64
 }
 
-// SurrenderKeys is Surrender for those of the places that callers could take now. The other keys
-// stay available, and loans are not affected. If it returns no grants, it needs no EndSurrender.
+// SurrenderKeys is Surrender for only the given keys, as far as they are available now. The other keys stay
+// available, and loans are not affected. If it returns no grants, it needs no EndSurrender.
 func (b *Buffer) SurrenderKeys(places []Place) (grants []*pb.Grant) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -55,9 +56,9 @@ func (b *Buffer) SurrenderKeys(places []Place) (grants []*pb.Grant) {
 	return grants
 }
 
-// EndSurrender is called after the attempt to release the keys that a surrender has set aside. It
-// forgets them, or with takeBack makes them available again. Set takeBack only if the release has
-// certainly failed: otherwise another lease could grant them too, and they would be issued twice.
+// EndSurrender ends a surrender, after the caller tried to release the keys. Normally the buffer forgets
+// the keys. With takeBack, it makes them available again. Set takeBack only if the release definitely
+// failed. Otherwise a later lease could grant the same keys, and they would be issued twice.
 func (b *Buffer) EndSurrender(takeBack bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

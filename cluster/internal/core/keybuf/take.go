@@ -2,9 +2,10 @@ package keybuf
 
 import "context"
 
-// There is a Pop method for each kind of recipient. They all take n keys of one length, and never
-// wait. If the buffer has too few, they take none, and return a channel that is closed when it is
-// worth trying again. Await does the waiting.
+// There is one Pop method for each kind of recipient: a client, another node, or new links. Each method
+// takes n keys of one tier (key length), and never blocks. If the buffer has too few keys, the method takes
+// none, and returns a channel that is closed when the caller should try again. Await wraps a Pop method in
+// that retry loop.
 
 // MaxRequest returns how many keys a caller may take from the buffer. A larger request needs an
 // oversize lease.
@@ -24,9 +25,9 @@ func (b *Buffer) PopForClient(dst []Grant, n int) (grants []Grant, retry <-chan 
 	return b.handOut(dst, start, n), nil, nil
 }
 
-// PopForPeer is PopForClient for keys that go to another node. If this leader is deposed, its
-// answer may be lost, and that node asks the next leader. So the keys are unconfirmed: if Close
-// comes before the leader's next report to the log, they count as lost.
+// PopForPeer is PopForClient for keys that go to another node. If this node loses leadership, its response
+// may never arrive, and the other node asks the next leader instead. So the keys count as unconfirmed: if
+// the buffer closes before the next report to the log, the statistics show them as lost, not as issued.
 func (b *Buffer) PopForPeer(n int) (grants []Grant, retry <-chan struct{}, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -58,9 +59,9 @@ func (b *Buffer) PopForLoan(loan *Loan, n int) (grants []Grant, retry <-chan str
 	return grants, nil, nil
 }
 
-// LendRemaining lends the keys of the shortest length that the buffer has, but at most limit. It
-// is for the last keys of a key space, so it requests no refill. It may lend fewer keys than the
-// buffer has, because a caller gets keys of one length.
+// LendRemaining lends up to limit keys to new links, when the key space has too few keys left to serve them
+// all. It requests no refill. The keys of a loan must be equally long, so LendRemaining uses only the
+// buffer's shortest keys, even if the buffer has longer ones too.
 func (b *Buffer) LendRemaining(loan *Loan, limit int) []Grant {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -95,9 +96,9 @@ func Await(ctx context.Context, pop func() ([]Grant, <-chan struct{}, error)) ([
 
 // The caller of the following methods holds the lock.
 
-// findKeys returns the index of the first chunk of a key length that has n keys. ok is false if
-// there is none, or the buffer is closed. It requests a refill if taking the keys leaves the buffer
-// less than half full.
+// findKeys finds a tier that has at least n keys in the buffer, and returns the index of the tier's first
+// chunk. ok is false if no tier has enough keys, or if the buffer is closed. findKeys also requests a
+// refill if taking n keys would leave the buffer below half its target.
 func (b *Buffer) findKeys(n int) (start int, ok bool) {
 	if b.term == 0 {
 		return 0, false
@@ -142,8 +143,8 @@ func (b *Buffer) handOut(dst []Grant, start, n int) []Grant {
 	return dst
 }
 
-// cut moves n keys to dst, beginning with the chunk at start. That chunk and those after it must
-// have n keys of one length.
+// cut moves n keys to dst, beginning with the chunk at start. That chunk and the following ones must have n
+// keys of one tier.
 func (b *Buffer) cut(dst []Grant, start, n int) []Grant {
 	b.available -= n
 	return b.chunks.cut(dst, start, n)

@@ -15,7 +15,7 @@ const maxKeyText = 256
 
 // ExcludeOptions are the choices of an exclusion.
 type ExcludeOptions struct {
-	// RevokeIssued revokes the keys that are issued codes, instead of leaving them alone.
+	// RevokeIssued revokes the keys that are issued voucher codes, instead of leaving them alone.
 	RevokeIssued bool
 	// DryRun only reports what the exclusion would do.
 	DryRun bool
@@ -28,7 +28,8 @@ func (h *Handler) Exclude(ctx context.Context, space string, keys []string, o Ex
 		return propose.Answer{Err: err}
 	}
 
-	// An older command set would revoke the issued codes unasked, so their key spaces must wait.
+	// An older command set would revoke issued voucher codes without being asked, so refuse until the
+	// cluster is upgraded.
 	space = issuer.SpaceName(space)
 	hasCodes := h.Machine.IsRedeemable(space)
 	if hasCodes {
@@ -44,9 +45,9 @@ func (h *Handler) Exclude(ctx context.Context, space string, keys []string, o Ex
 		DryRun:       o.DryRun,
 	}
 	for i, text := range keys {
-		// Text that is too long or not UTF-8 cannot be a key. Its entry stays empty, which the
-		// state machine counts as invalid. It is not dropped, because the result refers to keys
-		// by their index.
+		// Text that is too long or not UTF-8 cannot be a key, so leave its slot empty. The state machine
+		// counts an empty string as an invalid key. The slot must stay, because the result refers to keys
+		// by index.
 		if len(text) <= maxKeyText && utf8.ValidString(text) {
 			op.Keys[i] = h.Machine.RespellKey(op.Keyspace, text)
 		}

@@ -22,9 +22,9 @@ type Returned struct {
 	Last  *pb.Result // the result of the last command; nil if it is unknown
 }
 
-// Return takes back issued keys that their owner has not used, so that they can be issued again
-// after a quarantine. It splits a large request into several commands (parts) with a log entry
-// each, so that others can write in between.
+// Return takes back keys that a client received but did not use, so that they can be issued again after a
+// quarantine. A large request is split into parts, each with its own log entry, so that it does not hold up
+// other writes.
 func (h *Handler) Return(ctx context.Context, op *pb.ReturnKeys, idem *pb.IdempotencyKey) Returned {
 	if !h.needsParts(op) {
 		return h.returnPart(ctx, op, idem)
@@ -39,8 +39,8 @@ func (h *Handler) Return(ctx context.Context, op *pb.ReturnKeys, idem *pb.Idempo
 		return Returned{Err: err}
 	}
 
-	// The first answer may already cover all keys. There may be only one part. Or this is a retry,
-	// and gets the stored answer to a request that an older version did not split.
+	// The first answer may already cover all keys: there may be only one part, or this is a retry that gets
+	// the stored answer to a request that an older release did not split.
 	total := len(op.Keys)
 	first := h.returnPart(ctx, parts[0], idem)
 	if first.Err != nil || first.Count >= total {
@@ -74,10 +74,12 @@ func (h *Handler) needsParts(op *pb.ReturnKeys) bool {
 	return tooLarge && h.Machine.Version() >= cmdset.PartialReturns
 }
 
-// returnOtherParts writes the parts after the first one, and returns the outcome of all parts
-// together. total is the number of their keys. These parts skip keys that can no longer be
-// returned, instead of failing. If one fails all the same, the outcome counts as unknown, because
-// the request has taken effect in part.
+// returnOtherParts writes parts[1:] after the first part succeeded, and returns the combined outcome. total
+// is the number of keys in all parts.
+//
+// Unlike the first part, a later part skips keys that can no longer be returned, instead of failing. If a
+// later part fails for another reason, the request has partly taken effect, so the error is
+// fsm.ErrOutcomeUnknown.
 func (h *Handler) returnOtherParts(ctx context.Context, first Returned, total int, parts []*pb.ReturnKeys, idem *pb.IdempotencyKey) Returned {
 	all := first
 	whyLeftOut := ""

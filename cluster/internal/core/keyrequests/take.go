@@ -1,16 +1,19 @@
-// Package keyrequests serves a client's requests for keys on the node that the client has
-// reached: it takes keys, signs their receipts, and returns and excludes keys. It holds no keys
-// itself. They come from the leader's issuer, or from the log.
+// Package keyrequests handles a client's requests for keys, on the node that the client connected to. It
+// takes keys, signs receipts for them, and returns and excludes keys. It holds no keys itself.
 //
-// Most takes are served from the leader's buffer. Those with an idempotency key go through the
-// log, which stores the answer under that key, so that a retry gets the same keys. So do codes,
-// because the log records each batch. Either way the caller, whom its token names as the owner,
-// gets a receipt, which it needs to return keys; see
-// [github.com/kgs-cluster/kgs/fsm/internal/core/receipts].
+// Most key requests are served from the leader's in-memory buffer. Two kinds get a log entry of their own:
 //
-// One command does a limited amount of work, so a large request is split into parts.
+//   - A request with an idempotency key, because the state machine must store the answer so that a retry
+//     gets the same keys.
+//   - A request for voucher codes, because the state machine records each batch of codes.
 //
-// [Usage] says how much of a key space is used, and when it runs out.
+// In every case the client gets a receipt, which it needs to return keys later. The client's access token
+// determines who owns the keys. See [github.com/kgs-cluster/kgs/fsm/internal/core/receipts].
+//
+// One command does a limited amount of work, so a large request is split into several commands, called
+// parts.
+//
+// [Usage] reports how much of a key space is used, and when it will run out.
 package keyrequests
 
 import (
@@ -40,13 +43,13 @@ type Handler struct {
 	Spawn   func(func(context.Context)) // runs a task that the node awaits when it closes
 }
 
-// SpaceID returns the id of a key space, which Receipt needs. Each key length has an id, and that
-// of the first length also stands for the key space.
+// SpaceID returns the id of a key space, which Receipt needs. A key space has one tier for each key length,
+// and each tier has an id. The first tier's id also identifies the key space.
 //
-// If this node does not know the key space, it catches up with the log and looks again, because the
-// key space may just have been created through another node.
+// The key space may just have been created through another node. So if this node does not know it, SpaceID
+// catches up with the leader and looks again.
 func (h *Handler) SpaceID(ctx context.Context, space string) (uint32, error) {
-	// The 0 selects the first length.
+	// The 0 selects the first tier.
 	_, id, err := h.Machine.GrantSpace(space, 0)
 	if err == nil {
 		return id, nil
@@ -74,12 +77,12 @@ func (h *Handler) TakeFromBuffer(ctx context.Context, space string, count int) (
 	return grants, err
 }
 
-// TakeOnce takes keys with an idempotency key. It leases them directly from the log, which
-// records the positions, so that a retry gets the same keys.
+// TakeOnce takes keys for a request with an idempotency key. It bypasses the buffer and leases the keys
+// with a log entry of their own. The state machine stores the result, so a retry gets the same keys.
 //
-// One lease may bring too few keys, because it has reached a limit or contains reserved words,
-// which are never issued (cluster.Config.Reserved). Then TakeOnce leases again. The result is that
-// of the last lease, so its log index covers all the keys.
+// One lease may yield too few keys, because a command does a limited amount of work, and because reserved
+// words (cluster.Config.Reserved) are dropped. TakeOnce then leases the rest. It returns the result of the
+// last lease, whose log index therefore covers all the keys.
 func (h *Handler) TakeOnce(ctx context.Context, space string, count uint64, owner string, idem *pb.IdempotencyKey) ([]keybuf.Grant, *pb.Result, error) {
 	var grants []keybuf.Grant
 	var last *pb.Result
@@ -94,9 +97,12 @@ func (h *Handler) TakeOnce(ctx context.Context, space string, count uint64, owne
 		}
 		last = result
 
-		// SameTier appends the new keys, and drops the earlier ones if the key space has grown.
-		// keybuf.First cuts off surplus keys, which only a retry can bring: an earlier part leases
-		// anew if its stored answer has expired, but a later part still repeats its old count.
+		// SameTier appends the new keys, or replaces the earlier keys if the key space grew to a new
+		// length.
+		//
+		// First cuts off surplus keys, which only a retry can produce. For example, a request for 100 keys
+		// got 90 in part 0 and 10 in part 1. At the retry, the stored answer of part 0 has expired, and a
+		// new lease yields 95. Part 1 still replays its 10 keys, which is 5 too many.
 		grants = keybuf.SameTier(grants, leased)
 		grants = keybuf.First(grants, count)
 		missing = count - keybuf.CountKeys(grants)
@@ -104,7 +110,7 @@ func (h *Handler) TakeOnce(ctx context.Context, space string, count uint64, owne
 	return grants, last, nil
 }
 
-// TakeCodes issues the codes of a redeemable key space through the log.
+// TakeCodes issues a batch of voucher codes from a redeemable key space, through the log.
 func (h *Handler) TakeCodes(ctx context.Context, op *pb.TakeCodes, idem *pb.IdempotencyKey) ([]keybuf.Grant, *pb.Result, error) {
 	cmd := &pb.Command{Idempotency: idem, Op: &pb.Command_TakeCodes{TakeCodes: op}}
 	return h.lease(ctx, op.Keyspace, cmd)
@@ -131,8 +137,8 @@ func (h *Handler) write(ctx context.Context, cmd *pb.Command) propose.Answer {
 
 // Receipt returns the signed proof that owner has taken the grants from the key space with this id.
 func (h *Handler) Receipt(spaceID uint32, grants []keybuf.Grant, owner string) []byte {
-	// A receipt names the id of its key length. A grant has that id in Space, except that it has 0
-	// for the first length, whose id is spaceID. Most receipts list only one run.
+	// A receipt names the id of its tier. A grant has that id in Space, except that it has 0 for the first
+	// tier, whose id is spaceID. Most receipts list only one run.
 	receipt := fsm.Receipt{
 		Space:  cmp.Or(grants[0].Space, spaceID),
 		Grants: make([]fsm.Grant, 0, 1),
@@ -146,9 +152,9 @@ func (h *Handler) Receipt(spaceID uint32, grants []keybuf.Grant, owner string) [
 		receipt.Grants = append(receipt.Grants, fsm.Grant{Lease: g.Lease, From: g.From, Count: g.Count})
 	}
 
-	// Both methods sign a receipt with which only the owner can return keys. With SealOwned,
-	// anybody who has the receipt can create links under them. SealFor is the format of older
-	// command sets, in which only the owner can.
+	// Both methods sign the receipt so that only the owner can return the keys. They differ in who can
+	// create links under the keys: with SealOwned, anybody who has the receipt; with SealFor, only the
+	// owner. Older command sets do not support SealOwned.
 	sign := receipt.SealOwned
 	if h.Machine.Version() < cmdset.OwnedReceipts {
 		sign = receipt.SealFor
@@ -161,9 +167,9 @@ func continues(run fsm.Grant, next keybuf.Grant) bool {
 	return run.Lease == next.Lease && run.From+run.Count == next.From
 }
 
-// partKey returns the idempotency key for one of the commands of a request that needs several. They
-// are counted from 0, and the first one has the key of the request. Each needs its own, or the log
-// would take it for a retry of the first.
+// partKey returns the idempotency key for one part of a request that needs several commands. Part 0 uses
+// the request's key, and later parts append their number to it. If the parts shared a key, the state
+// machine would mistake every later part for a retry of part 0.
 func partKey(idem *pb.IdempotencyKey, part int) *pb.IdempotencyKey {
 	if idem == nil || part == 0 {
 		return idem

@@ -64,7 +64,8 @@ type KeyspaceStats struct {
 	RequireReceipt  bool // as in KeyspaceRequest
 	NoLeadingZero   bool // as in keyspace.Space
 	Retired         bool // as in KeyspaceChange
-	// Lengths lists the key lengths, shortest first. All but the last are fully generated.
+	// Lengths lists the tiers, one for each key length, shortest first. All but the last are fully
+	// generated.
 	Lengths []LengthStats
 	Grows   bool // whether it continues with longer keys when it runs out
 	// GrowthBlocked is the reason why a key space that is set to grow cannot, or "".
@@ -73,7 +74,7 @@ type KeyspaceStats struct {
 	Codes *pb.CodeSpace
 }
 
-// LengthStats is the usage of one key length of a key space.
+// LengthStats is the usage of one tier of a key space, that is, of all its keys of one length.
 type LengthStats struct {
 	Length int
 	Size   uint64
@@ -81,8 +82,8 @@ type LengthStats struct {
 	Used   uint64
 }
 
-// Usages returns the statistics of the key spaces with these rows, in the order of their first
-// rows. A key space has one row for each of its key lengths.
+// Usages returns the statistics of the key spaces with these rows, in the order of their first rows. A key
+// space has one row for each tier.
 func Usages(m *fsm.Machine, rows []*pb.Keyspace, buffers map[string]keybuf.Stats, now time.Time) []KeyspaceStats {
 	byName := map[string][]*pb.Keyspace{}
 	for _, row := range rows {
@@ -99,9 +100,9 @@ func Usages(m *fsm.Machine, rows []*pb.Keyspace, buffers map[string]keybuf.Stats
 	return stats
 }
 
-// Usage returns the statistics of a key space, given the rows of its lengths, shortest first.
-// buffer describes the leader's buffer. The caller must fetch buffer first and the rows second, so
-// that the rows include every lease that has reached the buffer.
+// Usage returns the statistics of a key space. tiers has the key space's rows, one for each key length,
+// shortest first. buffer describes the leader's buffer. Fetch buffer before tiers, so that the rows include
+// every lease that the buffer has seen.
 func Usage(m *fsm.Machine, tiers []*pb.Keyspace, buffer keybuf.Stats, now time.Time) KeyspaceStats {
 	newest := tiers[len(tiers)-1]
 	s := KeyspaceStats{
@@ -139,7 +140,7 @@ func Usage(m *fsm.Machine, tiers []*pb.Keyspace, buffer keybuf.Stats, now time.T
 	return s
 }
 
-// addTier adds the row of one key length to the statistics.
+// addTier adds the row of one tier to the statistics.
 func (s *KeyspaceStats) addTier(row *pb.Keyspace) {
 	size := fsm.SpaceOf(row).Size()
 	s.Lengths = append(s.Lengths, LengthStats{
@@ -154,8 +155,8 @@ func (s *KeyspaceStats) addTier(row *pb.Keyspace) {
 	s.Regained += row.Regained
 }
 
-// growth reports whether a key space will continue with longer keys after its newest length. If
-// it is set to do so but cannot, obstacle says why.
+// growth reports whether a key space will continue with longer keys after its newest tier. If it is set to
+// do so but cannot, obstacle says why.
 func growth(m *fsm.Machine, newest *pb.Keyspace) (grows bool, obstacle string) {
 	err := cmp.Or(m.Growth(newest), propose.CheckSupported(m, issuer.GrowCommand(newest)))
 	switch {
@@ -169,10 +170,12 @@ func growth(m *fsm.Machine, newest *pb.Keyspace) (grows bool, obstacle string) {
 	}
 }
 
-// withoutOldBuffer returns rows in which the keys that were buffered in an earlier term count as
-// lost. For an idle key space, the state machine makes that correction a second or more after the
-// election (Issuer.CountLost). Until then the keys would count as left, even those that callers
-// have received. The first row has the buffer's counts for all lengths.
+// withoutOldBuffer returns the rows, adjusted so that keys in an earlier leader's buffer count as lost. The
+// state machine makes the same adjustment, but for an idle key space only a second or more after the
+// election (Issuer.CountLost). In the meantime, the statistics would show all these keys as still
+// available, even the ones that clients received.
+//
+// Only the first row changes, because it holds the buffer's counts for all tiers.
 func withoutOldBuffer(tiers []*pb.Keyspace, term uint64) []*pb.Keyspace {
 	if tiers[0].Buffered == 0 || tiers[0].BufferTerm >= term {
 		return tiers
@@ -184,18 +187,22 @@ func withoutOldBuffer(tiers []*pb.Keyspace, term uint64) []*pb.Keyspace {
 	return append([]*pb.Keyspace{first}, tiers[1:]...)
 }
 
-// unreported returns how many keys the leader has handed out but not yet reported to the log. A
-// second can pass between two reports. The log still counts these keys as buffered. Usage counts
-// them as issued, so that the statistics do not lag. first is the row of the first length, which
-// has the buffer's counts for the whole key space.
+// unreported returns how many keys the leader has handed out since its last report to the log, which may be
+// a second old. The state machine still counts these keys as buffered. Usage counts them as issued, so that
+// the statistics do not lag. first is the row of the first tier, which holds the buffer's counts for the
+// whole key space.
 func unreported(first *pb.Keyspace, buffer keybuf.Stats) uint64 {
 	if buffer.Term != first.BufferTerm {
 		return 0
 	}
 
-	// Both estimates can only be too high, so the smaller one is better. sinceReport is too high if
-	// the row began to sum up the reports (in Tally) in the middle of the term. gone is too high
-	// while a lease is on its way into the buffer.
+	// There are two ways to estimate the number. Each can be too high but never too low, so use the
+	// smaller:
+	//
+	//   - sinceReport is what the buffer handed out in this term, minus what it reported. It is too high if
+	//     the row started to add up the reports (in Tally) in the middle of the term.
+	//   - gone is what the row counts as buffered, minus what the buffer really holds. It is too high while
+	//     the keys of a new lease are still on their way into the buffer.
 	sinceReport := buffer.HandedOut - min(buffer.HandedOut, first.Tally.GetHandedOut())
 	gone := first.Buffered - min(first.Buffered, uint64(buffer.Available))
 	return min(sinceReport, gone)
@@ -203,9 +210,9 @@ func unreported(first *pb.Keyspace, buffer keybuf.Stats) uint64 {
 
 // setCounts sets the counts that add up to the size, and the forecast.
 func (s *KeyspaceStats) setCounts(counts fsm.KeyCounts) {
-	// A key space with codes also counts the codes that it has issued. That count is exact: every
-	// version of kgs has kept it, and it includes codes that a restore has brought back. So it
-	// decides how many keys were issued, and how many were burned instead.
+	// A key space of voucher codes has a separate count of issued codes, which is exact: every release of
+	// kgs has maintained it, and it includes codes that a restore brought back. So use that count for
+	// Issued, and treat the difference as burned (withdrawn for good without being issued).
 	if s.Codes != nil {
 		issuedOrBurned := counts.Issued + counts.Burned
 		counts.Issued = min(s.Codes.Counts.GetIssued(), issuedOrBurned)
@@ -227,9 +234,8 @@ func (s *KeyspaceStats) setCounts(counts fsm.KeyCounts) {
 	s.Exhausted = forecast(counts.Left, counts.Rate)
 }
 
-// forecast returns the time until left keys are used up at rate keys per second. It returns 0 if
-// that takes maxForecast or longer. Any other result is at least a nanosecond, even if no key is
-// left.
+// forecast returns how long the remaining keys will last at rate keys per second. It returns 0 for
+// "maxForecast or longer". Because 0 has that meaning, a key space with no keys left gets one nanosecond.
 func forecast(left uint64, rate float64) time.Duration {
 	switch {
 	case left == 0:
@@ -245,9 +251,9 @@ func forecast(left uint64, rate float64) time.Duration {
 // maxForecast limits how far ahead KeyspaceStats.Exhausted looks.
 const maxForecast = 100 * 365 * 24 * time.Hour
 
-// LeaderBuffers returns the statistics of the leader's buffers, or none if the leader is
-// unreachable. Usage needs them, because the log does not know which leased keys are still in
-// memory.
+// LeaderBuffers asks the leader for the statistics of its buffers, by key space. The result is empty if the
+// leader is unreachable. Usage needs these statistics, because only the leader knows how many leased keys
+// it has not handed out yet.
 func LeaderBuffers(ctx context.Context, leader forward.Ref, poller *peers.Poller) map[string]keybuf.Stats {
 	if leader.ID == "" {
 		return nil

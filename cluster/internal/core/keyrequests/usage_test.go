@@ -45,7 +45,7 @@ func TestTiersAddUp(t *testing.T) {
 	}
 }
 
-// A new leader takes a moment until it has the log count the old buffer.
+// A new leader takes a moment until it has the log count the previous leader's buffer.
 func TestP14_AnOldBufferCountsAsLost(t *testing.T) {
 	log := parttest.NewLog(t)
 	log.SetTerm(2)

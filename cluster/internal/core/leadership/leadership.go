@@ -1,18 +1,21 @@
-// Package leadership decides when this node serves as the leader, and starts and stops the
-// leader's work. It owns the term in which the node serves, and the pause. It writes nothing to
-// the log but barriers.
+// Package leadership decides when this node acts as the leader, and starts and stops the leader's work.
 //
-// A node is elected when raft says that it leads. It serves when it also answers requests as
-// the leader. The two differ, because raft reports a new leader before that node has applied
-// the entries of earlier terms, so it might answer from an old state. The node serves only
-// after a barrier in its own term: an empty log entry that is applied after all earlier ones.
-// At the end of the term, it stops serving and closes its key buffers before anything else.
+// Being elected and serving are two different states. A node is elected as soon as raft says that it leads.
+// At that point it may not have applied the entries of earlier terms, so it could answer from outdated
+// state. It therefore appends a barrier first: an empty log entry, which is applied after all earlier
+// entries. Once the barrier is applied, the node serves, which means that it answers requests as the
+// leader. Barriers are the only entries that this package writes.
 //
-// A serving leader can be paused: it issues no keys and accepts no writes while it transfers
-// leadership to another node, restores a backup, raises a floor or retires a key space. It resigns
-// if it is too unhealthy to serve, and it is deposed when raft no longer leads, for whatever
-// reason. The term is retired once the leader's [Work] has cleaned up, which includes returning
-// the buffered keys through the new leader.
+// A serving leader can be:
+//
+//   - Paused. It issues no keys and accepts no writes while it transfers leadership, restores a backup,
+//     raises a key space's floor (the position below which no key is issued), or retires a key space.
+//   - Resigned. It stopped serving on its own, because it is unhealthy.
+//   - Deposed. Raft says that the node no longer leads, for whatever reason.
+//
+// When a term ends, the node first stops serving and closes its key buffers. Then [Work] cleans up, which
+// includes returning the buffered keys through the new leader. After the cleanup, the term is called
+// retired.
 package leadership
 
 import (
@@ -109,9 +112,9 @@ func (l *Leadership) IsElected(term uint64) bool {
 	return l.raft.State() == raft.Leader && l.raft.CurrentTerm() == term
 }
 
-// Pause stops new keys and new entries, for a transfer or a restore. It reports false if
-// another caller has paused the leader. The pause ends with Unpause, or when the leader next
-// begins to serve.
+// Pause makes the leader stop issuing keys and accepting writes, for example during a leadership transfer
+// or a restore. It reports false if the leader is already paused. The pause lasts until Unpause, or until
+// this node next starts serving.
 func (l *Leadership) Pause() bool { return l.paused.CompareAndSwap(false, true) }
 
 // Unpause ends the pause.
@@ -120,10 +123,12 @@ func (l *Leadership) Unpause() { l.paused.Store(false) }
 // Paused reports whether the leader is paused.
 func (l *Leadership) Paused() bool { return l.paused.Load() }
 
-// Restart makes the leader stop its work and begin again in the same term, as after an election:
-// it closes its key buffers, passes a barrier, and ends any pause. So the outcome of every
-// earlier proposal is known before it issues keys again. In another term Restart does nothing. It
-// does not wait for these steps.
+// Restart makes the leader stop its work and start again in the same term, as if it had just been elected.
+// The leader closes its key buffers, waits for a new barrier, and ends any pause. The barrier ensures that
+// every earlier proposal has been applied or has failed before the leader issues keys again.
+//
+// Restart returns without waiting for these steps. It does nothing unless the node serves in the given
+// term.
 func (l *Leadership) Restart(term uint64) {
 	select {
 	case l.restart <- term:
@@ -131,9 +136,9 @@ func (l *Leadership) Restart(term uint64) {
 	}
 }
 
-// Resign stops serving without waiting for raft, which may hang. The node appends no further
-// barrier in the term. That could make its log the longest, and raft might then have to elect this
-// unhealthy node again.
+// Resign makes an unhealthy leader stop serving right away, without waiting for raft, which may hang. The
+// node does not serve again in this term, and appends no more barriers. A barrier could give this node the
+// longest log, and raft might then have to elect the unhealthy node again.
 func (l *Leadership) Resign(term uint64, why *Reason) {
 	l.log.Error("this leader cannot serve, and resigns", "term", term, "reason", why.detail)
 	l.resignedTerm.Store(term)
@@ -145,9 +150,9 @@ func (l *Leadership) Resign(term uint64, why *Reason) {
 // HasResigned reports whether Resign was called for the term.
 func (l *Leadership) HasResigned(term uint64) bool { return l.resignedTerm.Load() == term }
 
-// Await waits until this node serves requests as the leader. It returns a context that ends when
-// the node stops serving: at the end of the term, or at Leadership.Restart. It is for work outside
-// this package that only the leader may do, such as sending webhooks.
+// Await waits until this node serves as the leader. The returned context ends when the node stops serving:
+// at the end of the term, or at Restart. Other packages use Await for work that only the leader may do,
+// such as sending webhooks.
 func (l *Leadership) Await(ctx context.Context) (context.Context, error) {
 	select {
 	case termCtx := <-l.termContexts:
@@ -159,9 +164,11 @@ func (l *Leadership) Await(ctx context.Context) (context.Context, error) {
 	}
 }
 
-// AwaitEnd waits until this node has stopped serving in the term. A transfer calls it after raft
-// has stepped down, because the node notices that later, and would still report that it leads. It
-// returns immediately unless the term is the last one that the node has served.
+// AwaitEnd waits until this node has stopped serving in the given term. It returns immediately if that is
+// not the node's most recent term as leader.
+//
+// Leadership learns with a short delay that raft has stepped down. So a transfer calls AwaitEnd before it
+// reports success; otherwise the node could still claim to lead afterwards.
 func (l *Leadership) AwaitEnd(term uint64) {
 	served := l.lastServed.Load()
 	if served != nil && served.number == term {
@@ -169,9 +176,9 @@ func (l *Leadership) AwaitEnd(term uint64) {
 	}
 }
 
-// AwaitRetired waits until Work.Deposed is done with the last term that this node has served, or
-// ctx ends. A resigned leader that is closing waits for this, so that it first returns its
-// buffered keys through the new leader.
+// AwaitRetired waits until the cleanup (Work.Deposed) after this node's most recent term as leader has
+// finished, or until ctx ends. A node that resigned calls it before shutting down, so that it has time to
+// return its buffered keys through the new leader.
 func (l *Leadership) AwaitRetired(ctx context.Context) {
 	served := l.lastServed.Load()
 	for l.lastRetired.Load() != served && ctx.Err() == nil {
@@ -179,18 +186,19 @@ func (l *Leadership) AwaitRetired(ctx context.Context) {
 	}
 }
 
-// StuckAfter is how long raft may refuse entries after a failed transfer. A transfer ends within
-// raft's timeout and two elections. But raft's flag "transfer in progress" can stay set after the
-// transfer and even after the term. Then only a restart clears it (hashicorp/raft#696).
+// StuckAfter is how long raft may answer "leadership transfer in progress" before the node considers raft
+// stuck. A real transfer ends sooner: within raft's timeout plus two elections. But a bug can leave raft's
+// transfer flag set, even into later terms, and only a restart of the process clears it
+// (hashicorp/raft#696).
 const StuckAfter = 15 * time.Second
 
 // ErrStuck means that raft has refused entries for StuckAfter, so the node cannot continue.
 var ErrStuck = errors.New("raft is stuck in a leadership transfer that has ended; the node must be restarted")
 
-// AwaitCommit checks that raft accepts entries again after a failed leadership transfer. It appends
-// a barrier, and returns nil once that is applied. If raft keeps answering that a transfer is in
-// progress, AwaitCommit stops the node with ErrStuck, because only a restart of the process helps.
-// passBarrier makes the same check at the start of a term.
+// AwaitCommit checks that raft accepts entries again after a failed leadership transfer. It appends a
+// barrier, and returns nil once the barrier is applied. If raft still answers that a transfer is in
+// progress after StuckAfter, AwaitCommit stops the node with ErrStuck, because only a restart of the
+// process helps. passBarrier makes the same check at the start of a term.
 func (l *Leadership) AwaitCommit(ctx context.Context) error {
 	deadline := time.Now().Add(StuckAfter)
 	ctx, cancel := context.WithTimeout(ctx, StuckAfter+barrierTimeout)

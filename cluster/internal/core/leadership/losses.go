@@ -47,9 +47,9 @@ var (
 	}
 )
 
-// losses counts and explains each loss of leadership, even if the same node wins the next
-// election. Raft reports a loss without its reason, so a caller that foresees one stores the reason
-// in advance.
+// losses counts and logs every loss of leadership with its reason, even if this node wins the next
+// election. Raft's notification carries no reason. So code that sees a loss coming, such as a transfer,
+// stores the reason in nextReason beforehand.
 type losses struct {
 	log        hclog.Logger
 	counts     *prometheus.CounterVec
@@ -120,7 +120,8 @@ func (l raftLogger) logMissedLeader(args []any) {
 		return
 	}
 
-	// A node that has just started has no leader to miss. One that stops may lose it because all do.
+	// Do not warn on a node that has just started and never had a leader, or on a node that is stopping:
+	// the whole cluster may be stopping.
 	leader := args[len(args)-1]
 	if leader != raft.ServerID("") && !l.losses.isStopping.Load() {
 		l.losses.log.Warn("no heartbeat from the leader: starting an election", "leader", leader)

@@ -27,9 +27,9 @@ type Work struct {
 	StepDown func(term uint64)
 	// Close undoes Open. It may be called without Open, and several times.
 	Close func()
-	// Deposed is called once all tasks have ended, if the node has lost leadership. It must not
-	// block. Its context ends with the node, and stop is called at the next change of
-	// leadership. It calls done when its work has ended.
+	// Deposed cleans up after the node lost leadership. It is called once all tasks have ended. It must not
+	// block: it starts the cleanup in the background, and calls done when the cleanup has finished. Run
+	// calls the returned stop function at the next change of leadership. ctx ends when the node closes.
 	Deposed func(ctx context.Context, done func()) (stop func())
 }
 
@@ -38,9 +38,9 @@ const (
 	barrierRetry   = 50 * time.Millisecond // the pause between two attempts
 )
 
-// Run starts the leader's work when raft reports that this node is elected, and stops it when raft
-// reports the loss of leadership. It returns when ctx ends. It never waits for the work to begin,
-// because raft blocks when nobody reads its reports.
+// Run starts the leader's work whenever raft reports that this node was elected, and stops the work when
+// raft reports that leadership was lost. It returns when ctx ends. The work starts in the background,
+// because Run must keep reading raft's notifications, or raft would block.
 func (l *Leadership) Run(ctx context.Context, work Work) {
 	elected := false
 
@@ -109,9 +109,9 @@ func (l *Leadership) stopServing(work Work) {
 	work.Close()
 }
 
-// serve opens the node to requests once a barrier in the node's own term has been applied. From
-// then on, the state contains everything that was ever acknowledged. serve returns when ctx
-// ends, or as soon as it is clear that the node cannot serve in this term.
+// serve runs one term as the leader. It first waits until a barrier in this term is applied, so that the
+// state machine contains every acknowledged write. Then it opens the node to requests and starts the
+// leader's tasks. serve returns when ctx ends, or earlier if the node cannot serve in this term.
 func (l *Leadership) serve(ctx context.Context, work Work, tasks *sync.WaitGroup) {
 	electedAt := time.Now()
 	term := l.raft.CurrentTerm()
@@ -143,10 +143,12 @@ func (l *Leadership) serve(ctx context.Context, work Work, tasks *sync.WaitGroup
 	}
 }
 
-// passBarrier appends barriers until one is applied, and reports whether raft then still leads
-// in the term. It gives up if the node resigns or loses leadership. The caller need not report
-// that, because Run gets a notification from raft. A new leader must pass it before it serves, or
-// it might answer from a state that lacks entries of earlier terms.
+// passBarrier appends a barrier (an empty log entry) and waits until it is applied, retrying on errors. It
+// reports whether the node then still leads in the term. A new leader must pass a barrier before it serves,
+// or it could answer from a state that lacks entries of earlier terms.
+//
+// passBarrier gives up and reports false if the node resigns or loses leadership. The caller can then
+// simply return, because raft notifies Run of the loss.
 func (l *Leadership) passBarrier(ctx context.Context, term uint64) bool {
 	start := time.Now()
 	for !l.HasResigned(term) {

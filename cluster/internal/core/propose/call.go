@@ -30,9 +30,9 @@ func (a Answer) Get() (*pb.Result, error) {
 	return a.Result, fsm.ResultError(a.Result)
 }
 
-// Call is a group of commands that one request waits for. It is queued for a log entry, or for
-// an RPC to the leader. The code that dequeues it must claim it (ClaimWaiting), and then
-// answer it once, with Finish or Fail.
+// Call is a group of commands that one request is waiting for. A call waits in a queue, either for the next
+// log entry or for the next RPC to the leader. Whoever dequeues a call must first pass it to ClaimWaiting,
+// in case the request has given up, and then answer it exactly once with Finish or Fail.
 type Call struct {
 	Commands []*pb.Command
 	Deadline time.Time         // when the caller gives up
@@ -75,9 +75,9 @@ func FailAll(n int, err error) []Answer {
 	return answers
 }
 
-// Size returns how many commands and bytes the call counts for in a batch. A command that needs
-// its own log entry counts as a full batch, so that no other call joins it. Such a command must be
-// the only one of its call.
+// Size returns how many commands and bytes the call adds to a batch. Some commands need a log entry to
+// themselves, and must be alone in their call. For such a call, Size returns the maximum count, so that no
+// other call fits into the batch.
 func (c *Call) Size() (count, bytes int) {
 	if len(c.Commands) == 1 && needsOwnEntry(c.Commands[0]) {
 		return MaxEntryCommands, c.bytes
@@ -95,7 +95,8 @@ func (c *Call) AbortsRestore() bool {
 	return len(c.Commands) == 1 && c.Commands[0].GetAbortRestore() != nil
 }
 
-// DropsRecords reports whether the call only drops all idempotency records, if all are due.
+// DropsRecords reports whether the call is the command that drops all idempotency records at once, provided
+// that all have expired.
 func (c *Call) DropsRecords() bool {
 	if len(c.Commands) != 1 {
 		return false
@@ -104,9 +105,9 @@ func (c *Call) DropsRecords() bool {
 	return op != nil && op.Limit == 0
 }
 
-// DropUnencodable fails the calls with a command that protobuf cannot encode because of invalid
-// UTF-8, and returns the others. It is used after an entry or an RPC has failed to encode, so that
-// one bad command does not fail the calls that share it.
+// DropUnencodable fails every call that has a command that protobuf cannot encode (invalid UTF-8), and
+// returns the remaining calls. Use it after a log entry or an RPC failed to encode, so that one bad command
+// does not fail the other calls in the batch.
 func DropUnencodable(calls []*Call) []*Call {
 	return slices.DeleteFunc(calls, func(c *Call) bool {
 		for _, cmd := range c.Commands {
@@ -119,9 +120,10 @@ func DropUnencodable(calls []*Call) []*Call {
 	})
 }
 
-// Wait returns the answers to the call. If ctx ends while the call is still queued, they are
-// failure.ErrQueueTimeout, and the call will never be sent. If it was already sent, they are
-// fsm.ErrOutcomeUnknown, because the commands may be in the log.
+// Wait waits for the call's answers, one for each command. If ctx ends first, every answer is an error:
+//
+//   - failure.ErrQueueTimeout if the call was still queued. It will never be sent.
+//   - fsm.ErrOutcomeUnknown if the call was already sent, because the commands may be in the log.
 func (c *Call) Wait(ctx context.Context, timer *await.SharedTimer) []Answer {
 	if timer.Await(ctx, c.done) {
 		return c.answers
@@ -144,9 +146,9 @@ func (c *Call) Wait(ctx context.Context, timer *await.SharedTimer) []Answer {
 	return FailAll(len(c.Commands), fsm.ErrOutcomeUnknown)
 }
 
-// ClaimWaiting returns the calls that are worth sending, and claims them so that their callers
-// can no longer withdraw them. It drops the calls that were withdrawn, and fails those whose
-// deadline has passed.
+// ClaimWaiting returns the calls that should still be sent. It drops calls whose callers have given up, and
+// fails calls whose deadline has passed. It claims the remaining calls, which means that their callers can
+// no longer withdraw them.
 func ClaimWaiting(calls []*Call) []*Call {
 	now := time.Now()
 	return slices.DeleteFunc(calls, func(c *Call) bool {

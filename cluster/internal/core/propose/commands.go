@@ -10,14 +10,13 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// CheckSupported returns failure.ErrUpgrade if cmd needs a newer version of the command set than
-// the cluster uses. A member that runs an older release could not apply such a command.
+// CheckSupported returns failure.ErrUpgrade if cmd needs a newer command set than the cluster uses. A
+// member that runs an older release could not apply such a command.
 func CheckSupported(m *fsm.Machine, cmd *pb.Command) error {
 	return CheckVersion(m, fsm.Needs(cmd))
 }
 
-// CheckVersion returns failure.ErrUpgrade unless the cluster uses at least this version of the
-// command set.
+// CheckVersion returns failure.ErrUpgrade unless the cluster uses the needed command set or a newer one.
 func CheckVersion(m *fsm.Machine, needed uint32) error {
 	if needed <= m.Version() {
 		return nil
@@ -27,10 +26,12 @@ func CheckVersion(m *fsm.Machine, needed uint32) error {
 		failure.ErrUpgrade, needed, m.Version())
 }
 
-// needsOwnEntry reports whether the command must not share a call or a log entry with others. The
-// state machine refuses a restore or a RaiseVersion that shares its entry. Before a floor, a
-// retirement, a loser's report or an exclusion, the leader must take the affected keys out of its
-// buffers, and it only does so for a command that is alone in its call.
+// needsOwnEntry reports whether cmd must be alone in its call and in its log entry. There are two reasons:
+//
+//   - The state machine refuses some commands if they share an entry, such as a restore or a RaiseVersion.
+//   - Some commands forbid keys that may be in the leader's buffers, such as an exclusion, a floor, a
+//     BurnKeys or the retirement of a key space. The leader must remove these keys from its buffers first,
+//     and it does so only for a command that is alone in its call.
 func needsOwnEntry(cmd *pb.Command) bool {
 	return IsRestore(cmd) ||
 		HasFloor(cmd) ||

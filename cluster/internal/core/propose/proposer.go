@@ -1,24 +1,29 @@
-// Package propose puts commands into raft's log and returns their results. It owns the queue in
-// front of the log, and only reads the state machine.
+// Package propose appends commands to raft's log and returns their results. It owns the queue in front of
+// the log, and only reads the state machine.
 //
-// A command is one change of the state, such as a new link. A [Call] holds the commands that one
-// request waits for. An entry is one record of raft's log, and holds the commands of many calls.
-// An entry costs two disk syncs, however many commands it has. So the leader's [Proposer]
-// combines all calls that wait into one entry (group commit).
+// A command is one change of the state, such as a new link. A [Call] holds the commands of one request. An
+// entry is one record in raft's log. An entry costs two disk syncs, no matter how many commands it holds.
+// So the leader's [Proposer] combines all waiting calls into one entry (group commit).
 //
-// A caller learns one of three things about each command: its result, that it certainly was not
-// proposed, or that its outcome is unknown. In the last case the caller may retry it:
-// [RequestIDs] gives each command an id, by which the state machine executes it only once.
+// For each command, the caller gets one of three answers: the result, "definitely not proposed", or
+// "outcome unknown". A command with an unknown outcome is safe to retry, because [RequestIDs] gives each
+// command an id, and the state machine executes each id only once.
 //
 // # Order
 //
-// Entries keep the order in which the proposer claims their calls, because one goroutine claims
-// them and passes them to raft, and nothing else in a node appends commands. So once Submit has
-// returned, even with an unknown outcome, a later call cannot overtake its commands. The leader's
-// buffers depend on that. An alias or an exclusion that times out drops its lock while its entry is
-// in flight, and the next lease must follow that entry, or it could grant the same key. A release
-// in the term of its lease does not look for links, so it must follow every link that was proposed
-// with a key of the buffer. TestACallCannotOvertakeOneThatTimedOut checks the order.
+// Calls enter the log in the order in which the proposer dequeues them. A single goroutine dequeues calls
+// and passes them to raft, and nothing else in a node appends commands. So once Submit has returned, no
+// later call can overtake its commands, even if their outcome is unknown.
+// TestACallCannotOvertakeOneThatTimedOut checks this.
+//
+// The leader's key buffers rely on the order in two places:
+//
+//   - A request that creates an alias or excludes a key blocks refills of the buffer. If the request times
+//     out, refills resume while its entry is still in flight. The next lease must come after that entry, or
+//     it could grant the same key.
+//   - When the leader releases keys that it leased in the same term, the state machine does not check
+//     whether links use them. So the release must come after every link that was proposed with a buffered
+//     key.
 package propose
 
 import (
@@ -109,10 +114,10 @@ func New(ctx context.Context, cfg Config) *Proposer {
 		Help:      "From the proposal of a log entry by this node to its application.",
 	})
 
-	// While an entry is in flight, the next one waits unless it is full (OnlyFull). Raft's main
-	// loop does nothing else while it writes an entry. If a second one were queued, the loop would
-	// write it before it noticed that the first is committed. The callers of the first would then
-	// wait for another disk sync.
+	// While an entry is in flight, hold the next entry back unless it is full (OnlyFull). Raft's main loop
+	// does nothing else while it writes an entry. If a second entry were queued, the loop would write it
+	// before noticing that the first is committed. The callers of the first entry would then wait for an
+	// extra disk sync.
 	limits := await.Limits{
 		Queued:   MaxQueuedCalls,
 		InFlight: maxEntriesInFlight,
@@ -136,9 +141,9 @@ func (p *Proposer) gap() time.Duration {
 	return pace.Gap(p.cfg.Network.Distance(), time.Duration(p.workTime.Load()))
 }
 
-// recordLatency records how long an entry took from its proposal until it was applied. It also
-// updates workTime, the moving average of that latency without the network's round trip.
-// Proposer.gap uses it to decide how soon the next entry may follow one that is in flight.
+// recordLatency records how long an entry took from being proposed to being applied. It also updates
+// workTime, the moving average of this latency minus the network round trip. Proposer.gap uses workTime to
+// decide how soon a new entry may follow an entry that is still in flight.
 func (p *Proposer) recordLatency(latency time.Duration) {
 	p.entryDuration.Observe(latency.Seconds())
 	if p.cfg.Network == nil {
@@ -161,9 +166,9 @@ func (p *Proposer) Queued() int { return p.batcher.Queued() }
 // calls that still wait.
 func (p *Proposer) Submissions() uint64 { return p.submissions.Load() }
 
-// SubmitOwn proposes commands of the leader itself, and returns the result of the first. They
-// share one log entry unless they exceed MaxEntryBytes. The commands need no request ids, because
-// they are never retried.
+// SubmitOwn proposes commands that come from the leader itself rather than from a client, and returns the
+// result of the first command. The commands share one log entry unless they exceed MaxEntryBytes. They need
+// no request ids, because they are never resent.
 func (p *Proposer) SubmitOwn(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, ownTimeout)
 	defer cancel()
@@ -174,16 +179,19 @@ func (p *Proposer) SubmitOwn(ctx context.Context, cmd *pb.Command, others ...*pb
 
 type termKey struct{}
 
-// InTerm returns a context whose calls fail with failure.ErrNotLeader if the proposer claims them
-// after this term. Such a call may still enter the log in a later term of this node, but only ahead
-// of all that the node proposes in that term.
+// InTerm returns a context that ties calls to a raft term. If the term has ended when the proposer dequeues
+// such a call, the call fails with failure.ErrNotLeader.
+//
+// The term can still end just after that check, and the call can then enter the log in a later term in
+// which this node leads again. Even so, the call comes before everything else that the node proposes in the
+// later term.
 func InTerm(ctx context.Context, term uint64) context.Context {
 	return context.WithValue(ctx, termKey{}, term)
 }
 
-// Submit queues the commands for the next log entry, and returns an answer for each. bytes is
-// how much of an entry they count for, which is usually their [Size]. If they do not fit into
-// one entry, Submit uses several, in order.
+// Submit queues the commands for the next log entry, waits, and returns an answer for each command. bytes
+// is how much room the commands take up in an entry, usually their [Size]. Commands that do not fit into
+// one entry are spread over several entries, in order.
 func (p *Proposer) Submit(ctx context.Context, commands []*pb.Command, bytes int) []Answer {
 	if len(commands) == 0 {
 		return nil
@@ -227,9 +235,9 @@ func (p *Proposer) enqueue(ctx context.Context, commands []*pb.Command, bytes in
 	return c
 }
 
-// appendEntry appends the commands of the calls as one log entry, in their order. Once it is
-// committed, raft passes it to [fsm.Raft.ApplyBatch] on every node. appendEntry does not wait
-// for that. It calls done when all calls are answered.
+// appendEntry appends the commands of all calls to raft's log as one entry, in order. It returns without
+// waiting for the commit. Once the entry is committed, raft passes it to [fsm.Raft.ApplyBatch] on every
+// node. A goroutine then answers the calls, and calls done.
 func (p *Proposer) appendEntry(calls []*Call, done func()) {
 	now, clockRefusal := p.cfg.Time()
 	calls = p.admit(calls, clockRefusal)
@@ -268,9 +276,10 @@ func (p *Proposer) appendEntry(calls []*Call, done func()) {
 	}()
 }
 
-// admit fails the calls that must not go into the log now, and returns the others. clockRefusal
-// is the error of Config.Time, which is nil unless the leader's clock may be wrong. That error
-// does not fail calls that return buffered keys, because those keys would be lost.
+// admit fails the calls that must not go into the log now, and returns the remaining calls.
+//
+// clockRefusal is the error from Config.Time, which is non-nil if the leader's clock may be wrong. It fails
+// every call except releases of buffered keys, because the keys of a refused release would be lost.
 func (p *Proposer) admit(calls []*Call, clockRefusal error) []*Call {
 	return slices.DeleteFunc(calls, func(c *Call) bool {
 		err := p.cfg.Admit(c)
@@ -291,17 +300,17 @@ func (p *Proposer) admit(calls []*Call, clockRefusal error) []*Call {
 func (p *Proposer) newEntry(calls []*Call, now int64) *pb.Entry {
 	entry := &pb.Entry{Version: p.cfg.Machine.Version(), Time: now, Node: p.cfg.Node}
 
-	// The entry carries this node's last applied index, and a running hash of the changes to its
-	// state up to that index (the hash chain). The other nodes compare this hash with their own,
-	// and so notice if their state differs.
+	// The entry carries this node's last applied index, and a running hash of all state changes up to that
+	// index. Every other node compares the hash with its own hash for that index, and so detects if its
+	// state has diverged.
 	entry.CheckIndex, entry.CheckChain = p.cfg.Machine.Position()
 
 	for _, c := range calls {
 		entry.Commands = append(entry.Commands, c.Commands...)
 	}
 
-	// The command that raises the version of the command set is alone in its entry. That entry must
-	// already carry the new version.
+	// The command that switches to a newer command set is alone in its entry. That entry must already carry
+	// the new command set.
 	if len(entry.Commands) == 1 {
 		entry.Version = max(entry.Version, fsm.Needs(entry.Commands[0]))
 	}

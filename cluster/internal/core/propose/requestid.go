@@ -16,15 +16,17 @@ const (
 	maxOldSessions = 64
 )
 
-// RequestIDs numbers the commands of this process. It is safe for concurrent use.
+// RequestIDs gives each command of this process a unique id, so that retries are safe. The state machine
+// stores the result for each id, and answers a retry with the stored result. RequestIDs is safe for
+// concurrent use.
 //
-// A request id consists of a session, which is a random number, and a sequence number within
-// that session. The state machine stores the result of each id, and answers a retry with it.
-// Each id also says up to which number the session is finished, so that the state machine can
-// forget those results.
+// An id consists of a session, which is a random number, and a sequence number. It also carries the
+// session's oldest unfinished sequence number, so that the state machine can forget all results below that
+// number.
 //
-// One slow command holds back the results of all later ones in its session: the state machine
-// cannot forget them. When they become too many, further commands get a new session.
+// One slow command therefore holds back the cleanup. For example, while command 5 is unfinished, the state
+// machine must keep the results of 6, 7, 8 and so on. Once maxHeldBack results have piled up, new commands
+// get a new session.
 type RequestIDs struct {
 	heldBack int // maxHeldBack, except in tests
 
@@ -112,9 +114,9 @@ func (r *RequestIDs) session(id uint64) *idSession {
 	return nil
 }
 
-// finish marks a sequence number as finished, and advances oldestOpen to the oldest command that
-// is still in progress. Later ids carry oldestOpen, which lets the state machine forget the results
-// below it.
+// finish marks a sequence number as finished, and advances oldestOpen to the oldest unfinished number. For
+// example, if 5 and 7 are open and 6 is finished, finish(5) advances oldestOpen to 7. Later ids carry
+// oldestOpen to the state machine, which then forgets the results below 7.
 func (s *idSession) finish(seq uint64) {
 	s.finished[seq] = struct{}{}
 	for {

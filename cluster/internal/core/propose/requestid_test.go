@@ -13,7 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// appliedLog is a machine to which commands with effects that count are applied.
+// appliedLog is a state machine to which commands with effects that count are applied.
 type appliedLog struct {
 	t       *rapid.T
 	db      *store.DB
@@ -71,7 +71,7 @@ func (l *appliedLog) executed() int {
 	return int(row.HighWaterMark)
 }
 
-// remembered are the answers that the machine keeps for retries.
+// remembered are the answers that the state machine keeps for retries.
 func (l *appliedLog) remembered() (n int) {
 	err := l.db.Scan(store.Requests, nil, nil, func(_, value []byte) bool {
 		row := &pb.Answers{}
@@ -87,9 +87,9 @@ func (l *appliedLog) remembered() (n int) {
 	return n
 }
 
-// However long some commands take, and in whatever order they end: one in flight may
-// be retried and is executed once, one that is finished never again, and the machine
-// forgets what is finished, up to a bound for each that takes long.
+// Commands may take any time, and finish in any order. A command in flight can be retried, and is executed
+// once. A finished command is never executed again. The state machine forgets the results of finished
+// commands, except for a bounded number that each slow command holds back.
 func TestRequestIDsWithAMachine(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		const heldBack, most, mostOpen = 5, 4, 10

@@ -10,20 +10,22 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
 )
 
-// The age of a follower's state is the time since it was last known to contain every committed
-// entry. The last contact with the leader is no measure of that: heartbeats carry no commit
-// index, and committed entries may not be applied yet. A read index would be exact, but costs a
-// round trip.
+// The age of a follower's state is the time since the state was last known to contain every committed
+// entry. The time since the last contact with the leader would be too optimistic: heartbeats carry no
+// commit index, and committed entries may not be applied yet. Asking the leader for a read index would be
+// exact, but costs a round trip.
 //
-// So a follower uses the commit index in appends (raft's AppendEntries requests), which the
-// leader sends regularly even without writes. The leader marks an append as partial if its index
-// may not cover all committed entries.
+// Instead, a follower uses the commit index in appends (raft's AppendEntries requests), which the leader
+// sends regularly even without writes. If more entries may be committed than an append says, the leader
+// flags the append as partial, and the follower ignores it for this purpose.
 //
-// Take two consecutive appends A and B that are not partial. The leader reads the
-// commit index for B after the follower has received A. Once the follower has applied that
-// index, it has everything that was committed when A arrived. Neither a slow network nor a
-// paused process can make the age too low. Nor can a leader that was deposed without knowing
-// it: B is partial unless a majority has followed the leader since A arrived.
+// For example, append A arrives at 10.0 s, and the next append B arrives at 10.1 s with commit index 42.
+// Neither is partial. The leader read the index for B after the follower received A. So once the follower
+// has applied entry 42, it has everything that was committed at 10.0 s, and its age counts from then.
+//
+// A slow network or a paused process can only make the age too high. A leader that was deposed without
+// knowing it cannot make the age too low either: it flags B as partial unless a majority has followed it
+// since A arrived.
 
 // freshness tracks the age of a follower's state.
 type freshness struct {
@@ -57,11 +59,11 @@ func (f *freshness) age() time.Duration {
 	return time.Since(f.start) - time.Duration(f.currentAt.Load())
 }
 
-// observe updates the age of a follower's state when an append (raft's AppendEntries) arrives at
-// now. isApplied reports whether the state includes a log index.
+// observe updates the age of a follower's state when an append (raft's AppendEntries) arrives at time now.
+// isApplied reports whether this node has applied a log index.
 //
-// Once the commit index of this append is applied, the state is current as of the last append
-// before it that was not partial. The comment at the top of this file explains why.
+// Once this append's commit index is applied, the age counts from the arrival of the previous append,
+// ignoring partial ones. The comment at the top of this file has an example.
 func (f *freshness) observe(req *raft.AppendEntriesRequest, now time.Time, isApplied func(index uint64) bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -103,9 +105,9 @@ func (f *freshness) observe(req *raft.AppendEntriesRequest, now time.Time, isApp
 	f.pendingAt = previousAppend
 }
 
-// ObserveAppend keeps Age up to date. The transport must call it with each append from the
-// leader, before raft receives the append. It ignores appends of earlier terms, which raft will
-// refuse.
+// ObserveAppend updates Age from an append (raft's AppendEntries request). The transport must call it for
+// every append before passing the append to raft. Appends from earlier terms are ignored, because raft will
+// reject them.
 func (r *Reader) ObserveAppend(req *raft.AppendEntriesRequest) {
 	if req.Term >= r.cfg.Raft.CurrentTerm() {
 		r.fresh.observe(req, time.Now(), r.hasApplied)
@@ -123,10 +125,11 @@ func (r *Reader) hasApplied(index uint64) bool {
 	return err == nil && r.cfg.Machine.Applied() >= commandIndex
 }
 
-// StepDown sets the age when this node stops serving as the leader of a term. Its state was
-// current for as long as a majority followed it. That may have ended more than raft's lease ago: a
-// leader notices the end of its term late if its disk hangs, its process is paused, or old
-// answers arrive.
+// StepDown sets the age of the state when this node stops serving as the leader. The state was current for
+// as long as a majority followed this node, so the age counts from the last time a majority did.
+//
+// That time can be longer ago than raft's leader lease. A leader notices late that it was replaced if its
+// disk hangs, its process is paused, or delayed responses arrive.
 func (r *Reader) StepDown(term uint64) {
 	servers := r.cfg.Raft.GetConfiguration().Configuration().Servers
 	followedUntil, known := r.cfg.Transport.FollowedUntil(raft.ServerID(r.cfg.Node), servers, term)
@@ -135,9 +138,9 @@ func (r *Reader) StepDown(term uint64) {
 	}
 }
 
-// Age returns how far this node's state may lag: it has every change that was acknowledged more
-// than age ago. leading reports whether this node is the leader. Age does not allocate, because
-// every redirect calls it.
+// Age returns how far this node's state may lag behind. For example, an age of 2 s means that the node has
+// every change that was acknowledged more than 2 s ago. leading reports whether this node is the leader.
+// Age does not allocate, because every redirect calls it.
 func (r *Reader) Age() (age time.Duration, leading bool) {
 	if r.cfg.Leadership.Serves() {
 		return 0, true
@@ -145,9 +148,9 @@ func (r *Reader) Age() (age time.Duration, leading bool) {
 	return r.fresh.age(), false
 }
 
-// Silence returns the time since this node last heard from the leader, or 0 if it leads. If it has
-// heard from none yet, the time counts from its start. The health checks use it to tell a brief
-// election from a lasting loss of the leader.
+// Silence returns the time since this node last heard from a leader, or 0 if this node leads. If the node
+// has never heard from a leader, Silence returns the time since the node started. The health checks use it
+// to distinguish a brief election from a lasting outage.
 func (r *Reader) Silence() time.Duration {
 	if r.cfg.Leadership.Serves() {
 		return 0

@@ -52,9 +52,10 @@ func (r *Reader) confirmedIndex() (uint64, error) {
 	return index, nil
 }
 
-// lastCommand returns the index that the state machine will have reached once it has applied
-// the log up to index. That is the newest entry with commands: the state machine does not count
-// raft's own entries, such as barriers, so a reader would wait forever for one of those.
+// lastCommand returns the index that the state machine will report once it has applied the log up to index.
+// The state machine counts only entries with commands, not raft's own entries such as barriers. For
+// example, if entry 41 has commands and entry 42 is a barrier, lastCommand(42) returns 41. A reader that
+// waited for 42 could wait forever.
 func (r *Reader) lastCommand(index uint64) (uint64, error) {
 	// The search stops at a snapshot, because the log may lack the entries in it.
 	for ; index > r.cfg.Machine.Applied() && !r.cfg.Transport.InSnapshot(index); index-- {
@@ -69,10 +70,12 @@ func (r *Reader) lastCommand(index uint64) (uint64, error) {
 	return r.cfg.Machine.Applied(), nil
 }
 
-// majorityConfirms waits until a majority has answered, in the term, a message that was sent after
-// BeginRound returned round. That proves that no other node had become the leader when the read
-// index was chosen, so the index misses no acknowledged write. It reports false after a heartbeat
-// timeout, because a leader steps down if no majority answers for that long.
+// majorityConfirms waits until a majority of the voters has answered, in this term, a message that was sent
+// after BeginRound returned round. These answers prove that no other node was the leader when the read
+// index was chosen, so the index covers every acknowledged write.
+//
+// majorityConfirms reports false after one heartbeat timeout, because a leader steps down if no majority
+// answers for that long.
 func (r *Reader) majorityConfirms(term, round uint64) bool {
 	servers, err := r.cfg.Peers.Servers(peers.All)
 	if err != nil {

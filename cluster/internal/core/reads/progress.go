@@ -20,28 +20,29 @@ const (
 	catchUpRetry = 20 * time.Millisecond
 )
 
-// Progress tracks whether a node has caught up since its start. Create it with NewProgress.
+// Progress tracks whether a node has caught up with the leader since the node started. Create it with
+// NewProgress.
 //
-// The state on disk is that of the last flush. Before there is a leader, raft does not know
-// which of the later log entries are committed. So a node that has just started may know less
-// than it has acknowledged. It has caught up once it has applied a read index that it requested
-// after its start. Until then:
+// A node that has just started may know less than it acknowledged before the restart. Its state on disk is
+// only as new as the last flush, and until there is a leader, raft does not know which of the later log
+// entries are committed. The node has caught up once it has asked the leader for a read index (the index of
+// the last committed command) and has applied the log that far. Until then:
 //
-//   - It checks peers against its whole log, and believes a peer that has more of the log
-//     (package identity).
-//   - Local reads wait, but only briefly after the start, so that redirects work without a
+//   - The node does not report itself as ready.
+//   - Local reads wait, but only for startTimeout after the start, so that redirects work even without a
 //     majority (AwaitStart).
-//   - Checks of tokens wait in the same way. For changes, and on a new node, they wait until
-//     their deadline.
-//   - It does not refuse a command because of the version of the command set.
-//   - It does not check its own row in the table of nodes.
-//   - It is not ready.
+//   - Token checks for reads wait in the same way. Token checks for writes, and all token checks on a new
+//     node, wait until the request's deadline.
+//   - The node checks its peers against its whole log, and trusts a peer that has more of the log (package
+//     identity).
+//   - The node does not refuse a command for needing a newer command set.
+//   - The node does not check its own row in the table of nodes.
 //
-// Before it reports a link as missing or deleted, a node always asks the leader.
+// Caught up or not, a node always asks the leader before it reports a link as missing or deleted.
 //
-// To shorten the gap, a starting node first applies all entries that it knows to be committed.
-// Each entry names an earlier one that is committed, and package datadir records the commit
-// index for the last ones.
+// To catch up sooner, a starting node first applies all entries that it knows to be committed. Each log
+// entry names an earlier entry that is committed, and package datadir records the commit index for the
+// newest entries.
 type Progress struct {
 	caughtUp     atomic.Bool
 	everCaughtUp atomic.Bool
@@ -73,10 +74,12 @@ func (p *Progress) FallBehind() {
 	pace.Wake(p.fellBehind)
 }
 
-// AwaitStart waits until the node has caught up with the leader, or has been running for
-// startTimeout. Reads that do not ask the leader call it, because a node that has just started may
-// know less than it has acknowledged. The wait is limited because redirects must also work without
-// a majority. It fails only if ctx ends first.
+// AwaitStart waits until the node has caught up with the leader, or has been running for startTimeout. It
+// returns an error only if ctx ends first.
+//
+// Reads that do not ask the leader call AwaitStart, because a node that has just started may lack writes
+// that it acknowledged before the restart. The wait is limited because redirects must work even without a
+// majority.
 func (p *Progress) AwaitStart(ctx context.Context) error {
 	if p.waitEnded.Load() {
 		return nil
@@ -127,18 +130,20 @@ func (r *Reader) Run(ctx context.Context, onCaughtUp func()) {
 	}
 }
 
-// tryCatchUp is CatchUp with the timeout of one request to a peer. Run repeats it, so that a
-// request that hangs does not keep the node from catching up.
+// tryCatchUp is CatchUp with the timeout of one request to a peer. Run retries it, so that a request that
+// hangs does not keep the node from catching up.
 func (r *Reader) tryCatchUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
 	defer cancel()
 	return r.CatchUp(ctx)
 }
 
-// CatchUpIfBehind waits until this node has applied the entries that it knows to be committed. It
-// asks the leader only if this node may be behind: if it has not caught up, or has not heard from
-// the leader for a heartbeat timeout. That makes it cheaper than CatchUp, but not linearizable. A
-// node calls it before it checks the token of a write.
+// CatchUpIfBehind is a cheaper CatchUp that is not linearizable. A node calls it before checking the access
+// token of a write.
+//
+// Normally CatchUpIfBehind only waits until this node has applied the entries that it knows to be
+// committed. It asks the leader, as CatchUp does, if this node may have missed entries: the node has not
+// caught up (see Progress), or has been out of contact for a heartbeat timeout.
 func (r *Reader) CatchUpIfBehind(ctx context.Context) error {
 	if !r.cfg.Progress.CaughtUp() || !r.InContact() {
 		return r.CatchUpAfterStart(ctx)
@@ -157,9 +162,9 @@ func (r *Reader) CatchUpIfBehind(ctx context.Context) error {
 	return r.awaitApplied(ctx, index)
 }
 
-// CatchUpAfterStart is CatchUp for a request that may arrive before Run has caught up for the
-// first time. A success counts as that first time: afterwards EverCaughtUp is true, so later
-// checks of tokens need not ask the leader for that reason.
+// CatchUpAfterStart is CatchUp for a request that may arrive just after the node started, before Run has
+// caught up. On success it also sets EverCaughtUp, so that later token checks know that the node has caught
+// up once, and need not ask the leader again.
 func (r *Reader) CatchUpAfterStart(ctx context.Context) error {
 	err := r.CatchUp(ctx)
 	if err == nil {
@@ -168,9 +173,9 @@ func (r *Reader) CatchUpAfterStart(ctx context.Context) error {
 	return err
 }
 
-// InContact reports whether this node leads or has just heard from the leader, and its process
-// has not been paused since. If not, the node may lack recent changes without knowing it, so
-// CatchUpIfBehind asks the leader.
+// InContact reports whether this node leads, or was up to date with the leader within the last heartbeat
+// timeout. It reports false just after the process was suspended, even on a leader. A node that is not in
+// contact may have missed recent changes, so CatchUpIfBehind asks the leader.
 func (r *Reader) InContact() bool {
 	// A leader's age is always 0, even just after a pause. The router refreshes several times in
 	// a heartbeat timeout, so an older refresh reveals the pause.

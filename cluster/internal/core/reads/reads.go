@@ -1,15 +1,15 @@
-// Package reads knows how fresh this node's state is, and makes it fresh enough for a read. It
-// only reads the log and the state machine. Every node answers reads from its own state.
+// Package reads tracks how fresh this node's state is, and waits until the state is fresh enough for a
+// read. Every node answers reads from its own state. This package never writes to the log or the state
+// machine.
 //
-// A linearizable read sees every write that was acknowledged before it began. It first asks the
-// leader for a read index, which is the log index of the last committed command. Then it
-// catches up: it waits until this node has applied that index (CatchUp). The leader answers
-// only after a round of heartbeats, in which a majority confirms that it still leads
-// (ReadIndex). All waiting reads share one round. No clock is involved.
+// A linearizable read sees every write that was acknowledged before the read began. The node first asks the
+// leader for a read index: the log index of the last committed command. Then the node waits until it has
+// applied that index (CatchUp). Before the leader answers, it sends a round of heartbeats, so that a
+// majority confirms that it still leads (ReadIndex). All waiting reads share one round. No clock is
+// involved.
 //
-// A local read does not wait for the leader. The age of the state bounds how old its answer may
-// be: it is the time since the state was last known to contain every committed entry
-// ([Reader.Age]). [Progress] tracks whether a node has caught up since its start.
+// A local read does not ask the leader, so its answer may be out of date. [Reader.Age] says by how much at
+// most. [Progress] tracks whether a node has caught up since it started.
 package reads
 
 import (

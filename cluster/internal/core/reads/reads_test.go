@@ -22,7 +22,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// node leads. Its raft does not apply entries to its machine, so the test decides how far that lags.
+// node leads. Its raft does not apply entries to its state machine, so the test decides how far that lags.
 type node struct {
 	*Reader
 	raft  *parttest.Raft
@@ -93,7 +93,7 @@ func withNode(t *testing.T, test func(*testing.T, *node)) {
 	})
 }
 
-// applyNext makes the machine apply one more entry.
+// applyNext makes the state machine apply one more entry.
 func (n *node) applyNext() {
 	n.log.Must(&pb.Command{Op: &pb.Command_Generate{Generate: &pb.Generate{Count: 1}}})
 }

@@ -27,7 +27,7 @@ func TestAnUpgradeDuringAdmissionLetsNoCommandThrough(t *testing.T) {
 		cluster := parttest.FormedCluster(t, 1)
 		leader := &Leader{Machine: cluster.Machine, Now: time.Now}
 
-		// The leader formats ErrUpgrade right after it has compared the versions, so that is where
+		// The leader formats ErrUpgrade right after it has compared the command sets, so that is where
 		// the test upgrades the cluster. It replaces a global, and must not run in parallel.
 		original := failure.ErrUpgrade
 		defer func() { failure.ErrUpgrade = original }()

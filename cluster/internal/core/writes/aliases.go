@@ -7,11 +7,15 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 )
 
-// releaseAliases takes the aliases of the new links out of the buffers, so that the log can accept
-// them. If that fails, it keeps these links out of the log, which would store their refusal for all
-// retries. The caller must call done after it has proposed the commands.
+// releaseAliases handles new links whose alias happens to be a key in a buffer. It moves these keys back to
+// unused_keys, so that the state machine can accept the aliases. The caller must call done after proposing
+// the commands.
 //
-// It must follow prepare, which may wait for a refill.
+// If the release fails, no link with an alias is proposed. The state machine could refuse the alias, and
+// would then repeat that stored refusal for every retry.
+//
+// Call releaseAliases after prepare: prepare may wait for a refill, and releaseAliases blocks refills until
+// done.
 func (l *Leader) releaseAliases(ctx context.Context, p *prepared, wait issuer.WaitMode) (done func()) {
 	var aliases []string
 	var indexes []int

@@ -12,11 +12,15 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// burnsKeys reports whether cmd may burn keys that are in the leader's buffers. To burn a key is
-// to block it for good, because somebody may already have it. A restore does that, the report of a
-// split brain's loser, and a floor (a position below which no key is issued) for a key space that
-// already exists. Such a command must go through ProposePaused, or the leader would still issue the
-// burned keys from its buffers.
+// burnsKeys reports whether cmd may burn keys that are in the leader's buffers. A burned key is never
+// issued, because somebody may already have it. Three commands burn keys:
+//
+//   - A restore.
+//   - BurnKeys, which reports the keys that the losing side of a split brain may have issued.
+//   - A floor for an existing key space. No key below the floor's position is issued.
+//
+// These commands must go through ProposePaused, or the leader would still hand out burned keys from its
+// buffers.
 func (l *Leader) burnsKeys(cmd *pb.Command) bool {
 	if propose.IsRestore(cmd) || cmd.GetBurnKeys() != nil {
 		return true
@@ -36,12 +40,14 @@ func (l *Leader) burnsKeys(cmd *pb.Command) bool {
 	return true
 }
 
-// ProposePaused proposes a command that burns keys (see burnsKeys) or retires a key space. After
-// the command, the leader issues keys only from new leases, whatever the outcome of the proposal.
+// ProposePaused proposes a command that burns keys (see burnsKeys) or retires a key space. It ensures that
+// no key that was buffered before the command is issued after it, even if the command's outcome is unknown:
 //
-// The leader pauses, so it issues no keys and accepts no other commands. It returns all buffered
-// keys through the log, and only then proposes the command. Afterwards it starts over as after an
-// election: it passes a barrier (package leadership), and fills new buffers.
+//  1. The leader pauses: it issues no keys and accepts no other commands.
+//  2. It releases all buffered keys to unused_keys.
+//  3. It proposes the command.
+//  4. It starts over as if newly elected: it waits until all proposed entries are applied, and fills new
+//     buffers.
 func (l *Leader) ProposePaused(ctx context.Context, cmd *pb.Command) propose.Answer {
 	if !l.Leadership.Pause() {
 		// Another caller has paused the leader, to hand over leadership or to burn keys.
@@ -65,18 +71,21 @@ func (l *Leader) ProposePaused(ctx context.Context, cmd *pb.Command) propose.Ans
 		return propose.Answer{Err: failure.ErrNotLeader}
 	}
 
-	// Unpause would come too early, because the command may still be on its way through the log.
-	// Restart ends the pause after a barrier. If the term is over, Restart does nothing, and the
-	// pause ends when this node next leads.
+	// Do not simply unpause: if the proposal times out, the command may still commit later. Restart ends
+	// the pause only after a barrier, when all earlier entries are applied. If the term is already over,
+	// Restart does nothing, and the pause ends when this node next becomes the leader.
 	defer l.Leadership.Restart(term)
 	return l.submitInTerm(ctx, cmd, term)
 }
 
-// submitInTerm proposes the command of ProposePaused, once the buffers of the term are empty. It
-// writes the term into a restore or a report, because the leader of another term may have keys in
-// its buffers. In another term, the state machine refuses the command with NOT_STOPPED. A floor and
-// a retirement name no term, so the proposer checks it. Otherwise this goroutine could stall until
-// the node is elected again, and its new buffer would keep keys below the floor.
+// submitInTerm proposes the command for ProposePaused, after the buffers were emptied in the given term.
+// The command must not take effect in a later term, whose leader has filled new buffers. For example, this
+// goroutine could stall until the node is elected again, and then set a floor above keys that are in the
+// new buffer.
+//
+// A restore and a BurnKeys carry the term, and the state machine refuses them with NOT_STOPPED in any other
+// term. A floor and a retirement have no such field, so the proposer checks the term instead
+// (propose.InTerm).
 func (l *Leader) submitInTerm(ctx context.Context, cmd *pb.Command, term uint64) propose.Answer {
 	// Change a copy, because an earlier attempt may still be sending the original to another node.
 	// The token has been checked, and the log does not need it.

@@ -9,10 +9,10 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// proposeExclusion proposes an ExcludeKeys, which names keys that must never be issued. WithoutKeys
-// first empties the buffer if it holds one of them, and allows no refill during the proposal. So
-// every later lease follows the exclusion in the log and passes over its keys, even if the leader
-// does not learn the outcome of the proposal.
+// proposeExclusion proposes an ExcludeKeys command, which lists keys that must never be issued. WithoutKeys
+// first empties the buffer if it holds one of these keys, and blocks refills during the proposal. So the
+// next lease comes after the exclusion in the log, and skips the excluded keys. That holds even if the
+// leader never learns the outcome of the proposal.
 func (l *Leader) proposeExclusion(ctx context.Context, cmd *pb.Command) propose.Answer {
 	op := cmd.GetExcludeKeys()
 
@@ -33,9 +33,9 @@ func (l *Leader) proposeExclusion(ctx context.Context, cmd *pb.Command) propose.
 	return answer
 }
 
-// exclusionInTerm returns a copy of an ExcludeKeys that is valid only in this term. It must be a
-// copy, because an earlier attempt may still be sending the original. The term matters because the
-// keys were removed only from this leader's buffer, and the next leader's may hold them.
+// exclusionInTerm returns a copy of an ExcludeKeys command that is valid only in the given term. The keys
+// were removed only from this leader's buffer, and the next leader's buffer may hold them. The original
+// command is not modified, because an earlier attempt may still be sending it.
 func exclusionInTerm(cmd *pb.Command, term uint64) *pb.Command {
 	op := cmd.GetExcludeKeys()
 	return &pb.Command{

@@ -12,10 +12,13 @@ import (
 // fewLinks is how many links two requests can add to the URL index; see maxSearches.
 const fewLinks = 100_000
 
-// forwardUnlessIndexing is forwardInParts, but refuses the commands that would wait in vain for the
-// URL index. In the log, each would index thousands of links, delay all other writes, and might
-// end with an unknown outcome. The leader cannot refuse them, because it does not know whether an
-// earlier attempt is still under way.
+// forwardUnlessIndexing is forwardInParts, except while the leader is building a large index of URLs.
+// During that time, it refuses commands that need the index (find a link by its URL) without sending them.
+// Each such command would index thousands of links in the log, delay all other writes, and might still end
+// with an unknown outcome.
+//
+// This check cannot be left to the leader. A refusal promises that the command had no effect, and the
+// leader does not know whether an earlier attempt is still in flight.
 func (w *Writer) forwardUnlessIndexing(ctx context.Context, commands []*pb.Command) []propose.Answer {
 	if !slices.ContainsFunc(commands, needsURLIndex) || !w.isIndexingManyURLs() {
 		return w.forwardInParts(ctx, commands)

@@ -44,9 +44,9 @@ func (l *Leader) proposeAll(ctx context.Context, commands []*pb.Command, wait is
 		return []propose.Answer{l.ProposePaused(ctx, commands[0])}
 	}
 
-	// Enter fails while the leader is paused (see ProposePaused). If a pause begins after Enter,
-	// the leader waits a short time for Leave before it empties the buffers. So this call can still
-	// put back the keys that it has not used.
+	// Enter fails while the leader is paused (see ProposePaused). If a pause begins after Enter, the leader
+	// waits briefly for Leave before it empties the buffers. That gives this call time to put back the keys
+	// that it borrowed but did not use.
 	if !l.Issuer.Enter() {
 		return propose.FailAll(len(commands), failure.ErrNotLeader)
 	}

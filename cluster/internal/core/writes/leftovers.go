@@ -15,10 +15,10 @@ const (
 	leftoversPerEntry = 4                // this many commands fit into one log entry
 )
 
-// ReleaseLeftovers gives back the keys that were left in this node's buffers when it lost
-// leadership. It waits until a node other than self leads, and then writes the commands, which
-// release those keys. count is the number of keys that the cluster has taken back, even after an
-// error.
+// ReleaseLeftovers gives back the keys that were still in this node's buffers when it lost leadership.
+// commands are the releases from Issuer.Leftovers, and self is this node's id. ReleaseLeftovers waits until
+// another node leads, and then sends the commands to that node. count is the number of keys that the
+// cluster took back, and is valid even with an error.
 func (w *Writer) ReleaseLeftovers(ctx context.Context, self string, commands []*pb.Command) (count uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, leftoversTimeout)
 	defer cancel()

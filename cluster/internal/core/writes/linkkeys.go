@@ -25,10 +25,12 @@ const (
 	keyAlways
 )
 
-// searchesURL reports whether the state machine will probably search the links with op's URL, for
-// one that it can return instead of a new link. op may be nil. keyAlways means a retry, for which
-// it assumes a search. prepare uses it to count the search towards the size of the log entry, and
-// to avoid borrowing a key that the link probably does not need.
+// searchesURL predicts whether the state machine will search the existing links for op's URL, in order to
+// return an existing link instead of creating one. op may be nil. On a retry (keyAlways), searchesURL
+// assumes a search whenever op asks for one.
+//
+// prepare uses the prediction twice: a search takes up more of a log entry, and a link that probably exists
+// already needs no key.
 func (l *Leader) searchesURL(op *pb.CreateLink, policy keyPolicy) bool {
 	if !op.GetFindIfExists() || op.Alias != "" || op.TakenKey != "" {
 		return false
@@ -43,9 +45,9 @@ func (l *Leader) mayExist(url string) bool {
 	return err == nil && found
 }
 
-// usesKey reports whether op creates a link with a taken or a generated key. op may be nil. It
-// reports false for a key space that allows no links, because the state machine refuses those. Only
-// for such links must the leader check or borrow a key.
+// usesKey reports whether op creates a link under a key rather than an alias, so that the leader must
+// either check the client's key or supply one from the buffer. op may be nil. usesKey reports false for a
+// key space that allows no links, because the state machine refuses the link anyway.
 func (l *Leader) usesKey(op *pb.CreateLink) bool {
 	if op == nil || op.Alias != "" {
 		return false
@@ -53,15 +55,17 @@ func (l *Leader) usesKey(op *pb.CreateLink) bool {
 	return op.Keyspace == "" || l.Machine.HasLinks(op.Keyspace)
 }
 
-// prepareTakenKey prepares command i, a new link with a key that its client claims to have taken.
-// The state machine counts the keys in the leader's buffer as used, so only the leader can tell
-// that such a key was never issued, and that the client has guessed it.
+// prepareTakenKey checks command i, which creates a link under a key that the client claims to have taken
+// earlier. The client may have guessed a key that is still in the leader's buffer. Only the leader can
+// detect that, because the state machine counts buffered keys as used, just like issued keys.
 func (l *Leader) prepareTakenKey(p *prepared, i int) {
 	cmd := p.original[i]
 	op := cmd.GetCreateLink()
-	// A held key is still in the buffer, and a blocked one is never issued. Holds only knows the
-	// leases up to the log index bufferedTo. The keys of later leases for the buffer have not been
-	// issued yet either, so the command carries that index and the state machine refuses them.
+	// held means that the key is still in the buffer, and blocked means that the key is never issued.
+	//
+	// Holds knows only the leases up to the log index bufferedTo. A later lease may be on its way to the
+	// buffer, and none of its keys was issued yet. So the command carries bufferedTo, and the state machine
+	// refuses such keys.
 	held, blocked, bufferedTo, err := l.Issuer.Holds(op.Keyspace, op.TakenKey)
 	if err != nil {
 		p.refuse(i, propose.Answer{Err: err})
@@ -73,22 +77,22 @@ func (l *Leader) prepareTakenKey(p *prepared, i int) {
 		return
 	}
 
-	// With an idempotency key, the state machine must refuse a held key itself, so that it stores
-	// the refusal. Otherwise a retry could succeed, once the leader has issued the key to somebody
-	// else. A BufferedTo of 0 makes the state machine refuse every key that was leased for the
-	// buffer in the term of the entry.
+	// The key is held, but the request has an idempotency key. So let the state machine refuse the link,
+	// because it stores the refusal for retries. Otherwise a retry could succeed after the leader issued
+	// the key to somebody else. With BufferedTo 0, the state machine refuses every key that was leased for
+	// the buffer in this term.
 	if held {
 		bufferedTo = 0
 	}
 	p.addKey(i, &keyedLink{create: pb.CreateLink{TakenKey: op.TakenKey, BufferedTo: bufferedTo}})
 }
 
-// addGeneratedKeys gives a key to each of the new links with these indexes. It takes the keys from
-// the buffers as loans: repayLoans later puts back those that no link has used.
+// addGeneratedKeys gives a key to each new link at the given indexes. It borrows the keys from the buffers,
+// and repayLoans later puts back any key that its link did not use.
 //
-// It borrows from the key spaces in the order of their names, as one takes locks. A call keeps its
-// loans while it waits for more keys, and a refill may wait for loans to end. Without a fixed
-// order, two calls could block each other.
+// It borrows from the key spaces in the order of their names, to avoid a deadlock. A call keeps its loans
+// while it waits for more keys, and a refill may wait for loans to end. So a call that borrowed from A and
+// waits for B could block another call that borrowed from B and waits for A.
 func (l *Leader) addGeneratedKeys(ctx context.Context, p *prepared, indexes []int, wait issuer.WaitMode) {
 	spaceAt := func(i int) string { return issuer.SpaceName(p.original[i].GetCreateLink().Keyspace) }
 	slices.SortStableFunc(indexes, func(a, b int) int { return cmp.Compare(spaceAt(a), spaceAt(b)) })
@@ -191,9 +195,10 @@ func appendKey(grants []keybuf.Grant, key *pb.GeneratedKey, loan *keybuf.Loan) [
 	})
 }
 
-// keyUnused reports whether the key of a new link was certainly not used: the command was not
-// proposed, found another link, or was refused before the key mattered. Only then may the key go
-// back into the buffer: if a link might have it, it would be issued twice.
+// keyUnused reports whether the answer proves that a new link did not use its borrowed key. That is the
+// case if the command was never proposed, returned an existing link, or was refused before the state
+// machine looked at the key. Only then may the key go back into the buffer; otherwise it could be issued
+// twice.
 func keyUnused(answer propose.Answer, key string) bool {
 	if answer.Err != nil {
 		return !errors.Is(answer.Err, fsm.ErrOutcomeUnknown)
@@ -201,9 +206,9 @@ func keyUnused(answer propose.Answer, key string) bool {
 
 	switch answer.Result.Code {
 	case pb.Code_OK:
-		// The result names the link by its id, which may include a domain. The link has another key
-		// than the borrowed one if the command found an existing link for its URL, or if an earlier
-		// attempt had created the link.
+		// The command succeeded, but the link may have a different key than the borrowed one: the command
+		// may have found an existing link for its URL, or an earlier attempt may have created the link.
+		// Result.Key is the link's id, which may include a domain, so compare only the key part.
 		_, linked := fsm.SplitID(answer.Result.Key)
 		return linked != "" && linked != key
 	case pb.Code_TOO_MANY_LINKS,

@@ -11,10 +11,12 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// prepare turns the commands of a call into those for the log. It refuses commands that are not
-// admissible, adds what only the leader knows to the others, and removes their access tokens,
-// which the log does not need. policy decides whether a link gets a key although its URL may have
-// a link already. The caller must call repayLoans on the result.
+// prepare gets the commands of a call ready for the log. It refuses commands that fail admit. To the rest
+// it adds what only the leader knows, such as keys for new links, and it removes their access tokens, which
+// the log does not need.
+//
+// policy decides whether a link gets a key even though a link with its URL may exist. Once the commands are
+// answered, the caller must call repayLoans on the result.
 func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, policy keyPolicy, wait issuer.WaitMode) *prepared {
 	commands = l.resolveKeyspaces(commands)
 	p := &prepared{original: commands, commands: commands}
@@ -38,8 +40,8 @@ func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, policy key
 			continue
 		}
 
-		// Only the leader knows which keys are in the buffers. And only it knows the jump number, a
-		// random number of its term that decides how far leases and batches of codes jump.
+		// Only the leader knows which keys are in the buffers. And only the leader knows its jump number,
+		// which decides how many positions a lease or a batch of voucher codes skips.
 		switch {
 		case cmd.GetLease() != nil && l.Issuer.Jump() != 0:
 			p.addLeaseJump(i, l.Issuer.Jump())
@@ -64,9 +66,9 @@ func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, policy key
 	return p
 }
 
-// resolveKeyspaces returns the commands, in which each new link names the key space of its
-// domain. It replaces a command by a copy if that changes it. The leader decides the key space,
-// because a front end may not have applied the last change of the domain yet.
+// resolveKeyspaces fills in the key space of each new link, based on the link's domain. It returns the
+// commands, with a copy in place of each command that changed. The leader does this rather than the
+// client's node, because that node may not have applied the latest change to the domain yet.
 func (l *Leader) resolveKeyspaces(commands []*pb.Command) []*pb.Command {
 	resolved := prepared{original: commands, commands: commands}
 	for i, cmd := range commands {

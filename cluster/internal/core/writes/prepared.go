@@ -10,11 +10,11 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// prepared holds the commands of a call as they go into the log: with a key for each new link
-// that needs one, and without tokens. Its methods identify a command by its index.
+// prepared holds the commands of a call in the form in which they go into the log: new links have their
+// keys, and access tokens are removed. Its methods identify a command by its index.
 //
-// The original commands are never modified, because an earlier attempt may still be sending
-// them. A command that must change is replaced by a copy.
+// The original commands are never modified, because an earlier attempt may still be sending them. A command
+// that must change is replaced by a copy.
 type prepared struct {
 	original []*pb.Command
 	commands []*pb.Command    // the same slice as original, until the first command is replaced
@@ -26,9 +26,9 @@ type prepared struct {
 const (
 	// keyBytes is about how much longer a command gets with a key.
 	keyBytes = 32
-	// workBytes converts fsm.Work to bytes. A short command that is slow to apply counts as a
-	// large one, because it delays later entries. An entry still has room for MaxEntryCommands
-	// new links with keys.
+	// workBytes is how many bytes of a log entry one unit of fsm.Work counts for. A short command that is
+	// slow to apply delays later entries, so it counts as a large command. A plain new link is one unit,
+	// and the value is chosen so that MaxEntryCommands such links, with their keys, exactly fill an entry.
 	workBytes = propose.MaxEntryBytes/propose.MaxEntryCommands - keyBytes
 )
 
@@ -40,10 +40,11 @@ type keyedLink struct {
 	key     pb.GeneratedKey
 }
 
-// copyFrom copies a command that creates a link, except for its token and the fields that give its
-// key (Alias, TakenKey, BufferedTo and Generated). Links with an alias are never copied, and the
-// leader sets the other fields itself. The leader needs a copy for that, because an earlier attempt
-// may still be sending the original.
+// copyFrom copies a command that creates a link into l, so that the leader can add a key. The original must
+// not change, because an earlier attempt may still be sending it.
+//
+// The copy omits the access token and the fields that determine the key. The caller sets TakenKey,
+// BufferedTo or Generated itself. Alias is not needed, because links with an alias are never copied.
 func (l *keyedLink) copyFrom(from *pb.Command) {
 	op := from.GetCreateLink()
 	l.create.Keyspace = op.Keyspace
@@ -142,11 +143,11 @@ func (p *prepared) mergeAnswers(accepted []propose.Answer) []propose.Answer {
 	return answers
 }
 
-// addLeaseJump replaces command i by a copy with the leader's jump number and without the token.
-// The number decides how far the lease skips ahead in its key space; see package jump in fsm.
+// addLeaseJump replaces command i, a lease, by a copy that has the leader's jump number and no access
+// token. The jump number decides how many positions a new leader skips (fsm/internal/core/jump).
 //
-// The command is a direct lease: a front end has sent it for one client, and its keys bypass the
-// buffer. The copy omits the fields that only the leader's own leases set.
+// The command is always a direct lease, which serves one client and bypasses the buffer. So the copy omits
+// the fields that only leases for the buffer use.
 func (p *prepared) addLeaseJump(i int, jump uint64) {
 	cmd := p.original[i]
 	lease := cmd.GetLease()
@@ -163,7 +164,7 @@ func (p *prepared) addLeaseJump(i int, jump uint64) {
 	})
 }
 
-// addCodeJump replaces command i, which takes a batch of codes, by a copy with the leader's jump
+// addCodeJump replaces command i, which takes a batch of voucher codes, by a copy with the leader's jump
 // number and without the token; see addLeaseJump.
 func (p *prepared) addCodeJump(i int, jump uint64) {
 	cmd := proto.CloneOf(p.original[i])

@@ -12,14 +12,17 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// A leader refuses some commands without the log, for example because no key is left. But the
-// command may be a retry of one that the log has answered, and a retry must get the same answer
-// (promise P5). So the front end recalls the answer: it looks for a stored one before it passes
-// such a refusal on. This needs no log entry, so it also works while the leader accepts none.
+// The leader refuses some commands before they reach the log, for example because no key is left. But the
+// refused command may be a retry of a command that succeeded, and a retry must get the same answer (promise
+// P5 in docs/testing). For example, a client creates a link with the last key, misses the response, and
+// retries.
+//
+// So before the client's node passes such a refusal on, it looks for a stored answer in its own state
+// machine. The lookup needs no log entry, so it works even while the leader accepts no writes.
 
-// recallAnswers gives a retry the same answer as the attempt that reached the log. If a command was
-// refused without reaching the log, or its outcome is unknown, the state machine may have stored
-// the answer to an earlier attempt. That one then replaces the command's entry in answers.
+// recallAnswers makes sure that a retry gets the same answer as an earlier attempt that reached the log. It
+// checks each command that was refused before reaching the log, or whose outcome is unknown. If the state
+// machine has stored an answer for the command, that stored answer replaces the one in answers.
 func (w *Writer) recallAnswers(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
 	var candidates []*pb.Command
 	var indexes []int
@@ -53,9 +56,9 @@ func (w *Writer) recallAnswers(ctx context.Context, commands []*pb.Command, answ
 	}
 }
 
-// storedResults catches up with the leader, and returns for each command the result that the
-// state machine has stored for it, or nil. It must catch up, because an earlier attempt may have
-// gone through another node.
+// storedResults returns the result that the state machine has stored for each command, or nil if there is
+// none. It catches up with the leader first, because an earlier attempt may have gone through another node,
+// and this node may not have applied it yet.
 func (w *Writer) storedResults(ctx context.Context, commands []*pb.Command) ([]*pb.Result, error) {
 	if err := w.cfg.Reads.CatchUp(ctx); err != nil {
 		return nil, err
@@ -63,9 +66,9 @@ func (w *Writer) storedResults(ctx context.Context, commands []*pb.Command) ([]*
 	return w.cfg.Machine.Answered(commands, w.cfg.Now().UnixMilli())
 }
 
-// mayHaveStoredAnswer reports whether it is worth looking for a stored answer to cmd, given the
-// answer to its latest attempt. A command that the leader refuses now may be the retry of one that
-// has succeeded, and must then get that answer.
+// mayHaveStoredAnswer reports whether recallAnswers should look for a stored answer to cmd, given the
+// answer to the latest attempt. A lookup is worthwhile if the latest attempt failed in a way that could
+// hide the success of an earlier attempt.
 func mayHaveStoredAnswer(ctx context.Context, cmd *pb.Command, answer propose.Answer) bool {
 	switch {
 	case answer.Err == nil:
@@ -74,9 +77,9 @@ func mayHaveStoredAnswer(ctx context.Context, cmd *pb.Command, answer propose.An
 		return hasIdempotencyKey(cmd) && refusedByNode
 
 	case errors.Is(answer.Err, fsm.ErrOutcomeUnknown):
-		// Perhaps the first attempt succeeded, and only the retry after an election was refused.
-		// The request id finds that answer even without an idempotency key. The lookup must catch
-		// up with the leader, so it needs a ctx that has not ended.
+		// The first attempt may have succeeded even though the retry after an election failed. The
+		// command's request id finds the stored answer, so no idempotency key is needed. But the lookup
+		// must catch up with the leader, which is possible only if ctx has not ended.
 		return ctx.Err() == nil
 
 	case errors.Is(answer.Err, failure.ErrRevoked):
@@ -95,10 +98,13 @@ func hasIdempotencyKey(cmd *pb.Command) bool { return cmd.Idempotency != nil }
 // recallTimeout limits how long a node that refuses writes tries to catch up.
 const recallTimeout = 200 * time.Millisecond
 
-// recallOrRefuse answers commands on a node that cannot apply them, as on a completely full disk.
-// A retry gets its stored answer, and any other command gets the refusal. An old state is good
-// enough to find an answer, but not to accept a token, which may have been revoked since, or to
-// replay keys, which may have been returned.
+// recallOrRefuse answers commands on a node that cannot apply new entries, for example because its disk is
+// completely full. A retry of an earlier command gets its stored answer. Every other command gets refusal.
+//
+// If the node cannot catch up with the leader, its state may be outdated. It can still serve stored
+// answers, with two exceptions. A request with an access token is refused, because the token may have been
+// revoked. And an answer that contains keys must come from the leader, because the client may have returned
+// the keys since.
 func (w *Writer) recallOrRefuse(ctx context.Context, commands []*pb.Command, refusal error) []propose.Answer {
 	answers := propose.FailAll(len(commands), refusal)
 	if !slices.ContainsFunc(commands, hasIdempotencyKey) {

@@ -16,9 +16,11 @@ const longReceipt = 2 * fsm.ReceiptSize
 // it with the same error, and remembers that for an idempotency key.
 var invalidReceipt = []byte{0}
 
-// shortenReceipts replaces the long receipt of each new link with one that covers only its key. A
-// receipt for many keys would otherwise go into the log once for each of their links. It sets
-// cmd.Op to a changed copy, because the caller may still use the original CreateLink.
+// shortenReceipts replaces each long receipt in a new link by a short receipt for the link's key alone. A
+// receipt proves that the client took the key, and may cover thousands of keys. Without this step, the
+// whole receipt would go into the log once for every link.
+//
+// shortenReceipts sets cmd.Op to a modified copy, because the caller may still use the original CreateLink.
 func (w *Writer) shortenReceipts(ctx context.Context, commands []*pb.Command) error {
 	proofs := proofCache{machine: w.cfg.Machine}
 	caughtUp := false

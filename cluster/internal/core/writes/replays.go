@@ -9,7 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// checkReplays replaces each answer that replays returned keys or revoked codes by a refusal. The
+// checkReplays replaces each answer that replays returned keys or revoked voucher codes by a refusal. The
 // state machine must have applied all entries that were committed before the commands arrived.
 func checkReplays(machine *fsm.Machine, commands []*pb.Command, answers []propose.Answer) {
 	for i, answer := range answers {
@@ -31,10 +31,11 @@ func checkedAnswer(machine *fsm.Machine, cmd *pb.Command, result *pb.Result) pro
 // replayTimeout limits how long a node that refuses writes waits for the leader to replay keys.
 const replayTimeout = 2 * time.Second
 
-// replayAtLeader answers a retried request for keys on a node that has its stored answer, but
-// cannot catch up. The keys may have been returned since, which only the leader can tell. The
-// leader's answer has the log index of the first attempt, so this node need not apply anything. If
-// the leader does not answer, the command gets the node's own refusal.
+// replayAtLeader forwards a retried key request to the leader. This node has the stored answer but cannot
+// catch up, so it cannot tell whether the client has returned the keys since. The leader can.
+//
+// The leader's answer carries the log index of the first attempt, which this node has already applied, so
+// there is normally nothing to wait for. If the leader does not answer, the command fails with refusal.
 func (w *Writer) replayAtLeader(ctx context.Context, cmd *pb.Command, refusal error) propose.Answer {
 	ctx, cancel := context.WithTimeout(ctx, replayTimeout)
 	defer cancel()

@@ -8,7 +8,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// A front end of an older release knows no new code, checks no replay, and replaces a refusal without
+// A front end of an older release knows no new error code, checks no replay, and replaces a refusal without
 // a log index by the stored answer.
 func TestTheLeaderRefusesReturnedKeysSoThatEveryReleaseUnderstands(t *testing.T) {
 	withNode(t, func(t *testing.T, n *node) {

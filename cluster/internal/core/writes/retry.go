@@ -13,9 +13,9 @@ const (
 	// maxKeyRetries limits how often a link gets another generated key because the previous one was
 	// bound in the meantime.
 	maxKeyRetries = 3
-	// maxSearches limits the retries of a command that searches the links: for a URL while URLs
-	// are being indexed, or for an alias while older ones are being claimed. Each retry
-	// continues the search, and delays the other requests in its RPC.
+	// maxSearches limits the retries of a command that needs a scan of all links. A command can need one
+	// while the URL index is being built, or while a key space is still claiming existing aliases. Each
+	// attempt scans another part of the links, and delays the other requests in the same RPC.
 	maxSearches = 10
 )
 
@@ -25,13 +25,14 @@ type retryCounts struct {
 	keys     int // all other retries, which were for lack of a usable key
 }
 
-// retryTransient proposes the commands with a transient refusal again, and replaces their answers,
-// until all answers are final. Three refusals are transient:
+// retryTransient retries the commands that the state machine refused for a temporary reason, and updates
+// answers, until every answer is final. There are three such reasons:
 //
-//   - The generated key already had a link. The leader retries up to maxKeyRetries times.
-//   - The command has searched only a part of the existing links for a URL or for aliases. The
-//     leader retries up to maxSearches times.
-//   - Too few keys were unused. The leader generates more before it retries.
+//   - The key that the leader gave a new link already has a link. The leader retries with another key, up
+//     to maxKeyRetries times.
+//   - The command needs a scan of all links, for a URL or for aliases, and the scan is not finished. Each
+//     retry continues the scan, up to maxSearches times.
+//   - unused_keys has too few keys. The leader generates more, and then retries.
 func (l *Leader) retryTransient(ctx context.Context, commands []*pb.Command, answers []propose.Answer, wait issuer.WaitMode) {
 	var counts retryCounts
 	for {
@@ -126,10 +127,10 @@ func (l *Leader) prepareRetry(
 	}
 }
 
-// demandOf returns the keys that the leader must generate before it retries a command that was
-// refused with NOT_ENOUGH_UNUSED. ok is false unless the command leases keys or takes codes.
-// refusal.Count is the number of free positions that no lease can grant, because their keys are
-// blocked or excluded.
+// demandOf returns how many keys the leader must generate before it retries a command that was refused with
+// NOT_ENOUGH_UNUSED. ok is false unless the command is a lease or takes voucher codes. In such a refusal,
+// Count is the number of unused keys that cannot be issued, because they are excluded or contain a blocked
+// word.
 func demandOf(cmd *pb.Command, refusal *pb.Result) (demand issuer.Demand, ok bool) {
 	if op := cmd.GetLease(); op != nil {
 		return issuer.Demand{Keyspace: op.Keyspace, Count: op.Count, Unusable: refusal.Count}, true

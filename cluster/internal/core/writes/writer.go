@@ -1,45 +1,45 @@
-// Package writes carries a command from a front end into the log, and its answer back. It owns
-// the request ids of this process. It reads the state machine, and changes it only through the
-// log.
+// Package writes carries a command from the client's node into the log, and carries the answer back. It
+// owns the request ids of this process. It reads the state machine, and changes it only through the log.
 //
-// The front end is the node that the client has reached, and the [Writer] runs there. It numbers
-// the commands, so that a retry has no second effect, and sends them to the leader (package
-// forward). It answers only after this node has applied them too, so a client that stays on one
+// The node that the client connected to is called the front end. The [Writer] runs there. It gives each
+// command a request id, so that a retry has no second effect, and sends the commands to the leader (package
+// forward). It answers only after the front end has applied the commands too, so a client that stays on one
 // node sees its own writes.
 //
-// The [Leader] checks the commands (admit.go), adds a key to each new link (linkkeys.go), and
-// proposes them (package propose). It puts unused keys back, and retries commands whose refusal
-// is transient (retry.go).
+// On the leader, [Leader] checks the commands (admit.go), adds a key to each new link (linkkeys.go), and
+// proposes the commands (package propose). It retries commands that were refused for a temporary reason
+// (retry.go).
 //
 // A new link gets its key in one of three ways:
 //
-//   - The client chooses an alias. If that is a key in a buffer, the leader releases it (aliases.go).
-//   - The client names a taken key, which it got from an earlier request for keys. A receipt
-//     from that request can prove this.
-//   - The leader adds a generated key. It borrows the key from its buffer (package issuer), and
-//     repays the loan with the keys that no link has used.
+//   - The leader borrows a key from its buffer (package issuer), and puts the key back if the link does not
+//     use it.
+//   - The client names a key that it took earlier. The receipt from that key request can serve as proof.
+//   - The client chooses an alias. If the alias happens to be a buffered key, the leader first releases
+//     that key (aliases.go).
 //
-// A command may carry the id of the client's access token, which the leader checks, and an
-// idempotency key. The state machine stores its answer under that key, and gives the same
-// answer to a client that retries.
+// A command may carry the id of the client's access token, which the leader checks. It may also carry an
+// idempotency key. The state machine stores its answer under that key, and replays the answer if the client
+// retries.
 //
-// Every command ends in a result, a refusal or an unknown outcome. A client takes a refusal to mean
-// that the command had no effect. So before a front end passes one on, it looks for the stored
-// answer to an earlier attempt (recall.go).
+// Every command ends in a result, a refusal or an unknown outcome. A refusal tells the client that the
+// command had no effect. So before the front end passes a refusal on, it checks whether an earlier attempt
+// succeeded (recall.go).
 //
 // # Invariants
 //
-// A key in a successful answer, also in a replayed one, goes to nobody else unless its caller returns
-// it afterwards. The stored answer outlives a return: a job takes keys, fails, returns them, and runs
-// again with the same idempotency key. So a replay is refused once one of its keys was returned, or
-// all of its codes are revoked (replays.go). The leader decides that, because a follower may lack the
-// return, and a retry must not wait for a follower that lags. A front end decides only after it has
-// caught up. See TestP1_ReturnedKeysAreNotReplayed, and the tests beside it.
+// A key in a successful answer goes to nobody else, unless the client returns the key afterwards. Replays
+// could break this rule. For example, a job takes keys, fails, returns the keys, and runs again with the
+// same idempotency key. The stored answer now lists keys that other clients can get. So a replay is refused
+// if any of its keys was returned, or if all its voucher codes were revoked (replays.go). The leader makes
+// this check, because a follower may not have applied the return yet, and a retry must not wait for a
+// lagging follower. A front end makes the check only after it has caught up. See
+// TestP1_ReturnedKeysAreNotReplayed and the tests next to it.
 //
-// No buffer outlives a burn or an exclusion, or the leader would still issue those keys from
-// memory. So the leader first takes the keys out of its buffers, and binds the command to its term
-// (burn.go, exclude.go). TestAFloorIsNotProposedInALaterTerm checks the latter for floors. For what
-// these commands do to the keys, see [github.com/kgs-cluster/kgs/fsm/internal/core/keytable].
+// Once a key is burned or excluded, and so must never be issued, no buffer holds it. The leader first
+// removes the keys from its buffers, and makes the command valid only in the current term (burn.go,
+// exclude.go). TestAFloorIsNotProposedInALaterTerm checks the second step for floors. For what these
+// commands do to the keys, see [github.com/kgs-cluster/kgs/fsm/internal/core/keytable].
 package writes
 
 import (
@@ -154,10 +154,10 @@ func (w *Writer) WriteOne(ctx context.Context, cmd *pb.Command) (*pb.Result, err
 	return w.Write(ctx, []*pb.Command{cmd})[0].Get()
 }
 
-// Send is WriteOne for a command whose effect no client expects to read on this node. It does not
-// wait for this node to apply the command, so it also works while the node lags or its disk is
-// completely full. It leaves the check of the command set to the leader. Nodes record visits with
-// it.
+// Send commits one command through the leader, like WriteOne, but does not wait until this node has applied
+// it. So Send works even while this node lags or its disk is completely full. Use it when no client expects
+// to read the effect on this node, as when a node records visits. Send leaves it to the leader to check
+// that the cluster's command set supports cmd.
 func (w *Writer) Send(ctx context.Context, cmd *pb.Command) error {
 	commands := []*pb.Command{cmd}
 	w.requests.Assign(commands)
@@ -169,9 +169,9 @@ func (w *Writer) Send(ctx context.Context, cmd *pb.Command) error {
 	return err
 }
 
-// awaitApplied waits until this node has applied what it is about to acknowledge, so that a
-// client that stays on this node sees its own writes. If ctx ends first, it replaces the answers
-// that this node has not applied with an unknown outcome.
+// awaitApplied waits until this node has applied the commands that it is about to acknowledge, so that a
+// client that stays on this node sees its own writes. If ctx ends first, each command that this node has
+// not applied yet gets "outcome unknown" as its answer.
 func (w *Writer) awaitApplied(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
 	var lastIndex uint64
 	for _, answer := range answers {
@@ -206,8 +206,8 @@ func (w *Writer) checkSupported(ctx context.Context, commands []*pb.Command) err
 	return firstUnsupported(w.cfg.Machine, commands)
 }
 
-// firstUnsupported returns the error for the first command that needs a newer command set than the
-// one in the machine's state, or nil.
+// firstUnsupported returns the error for the first command that needs a newer command set than the state
+// machine uses, or nil.
 func firstUnsupported(machine *fsm.Machine, commands []*pb.Command) error {
 	for _, cmd := range commands {
 		if err := propose.CheckSupported(machine, cmd); err != nil {
@@ -217,9 +217,10 @@ func firstUnsupported(machine *fsm.Machine, commands []*pb.Command) error {
 	return nil
 }
 
-// writeOnlySupported handles a batch that checkSupported has refused. It writes the commands
-// that all members support, and answers the others with the refusal. So a batch does not fail
-// because of one link. If the check itself has failed, all commands get its error.
+// writeOnlySupported handles a batch for which checkSupported returned the error refusal. Usually some of
+// the commands need a newer command set than the cluster uses. These commands fail with refusal, and the
+// rest are written, so that one link does not fail the whole batch. If refusal is any other error, such as
+// a timeout, all commands fail with it.
 func (w *Writer) writeOnlySupported(ctx context.Context, commands []*pb.Command, refusal error) []propose.Answer {
 	answers := propose.FailAll(len(commands), refusal)
 

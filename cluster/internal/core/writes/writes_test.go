@@ -214,7 +214,7 @@ func TestARefusedRepeatGetsItsStoredAnswer(t *testing.T) {
 }
 
 // A node that cannot catch up does not know whether a token was revoked.
-func TestRepeatsOnACompletelyFullDisk(t *testing.T) {
+func TestRetriesOnACompletelyFullDisk(t *testing.T) {
 	withNode(t, func(t *testing.T, n *node) {
 		anybody, bearer := t.Context(), n.withToken(t.Context())
 		first, err := n.WriteOne(bearer, create("a"))
