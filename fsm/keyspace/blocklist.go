@@ -12,9 +12,9 @@ const (
 	MaxBlocklist = 1000
 	// minWord is the minimum number of characters in a word.
 	minWord = 3
-	// A blocklist may block at most one key in maxBlockedOneIn. Blocked keys are leased but
-	// never issued, so they cost log entries, and they split a lease into many runs, which
-	// makes receipts long.
+	// A blocklist may block at most one key in maxBlockedOneIn. Blocked keys are leased but never issued, so
+	// they cost extra log entries. Each blocked key also splits the range of a lease, and many ranges make a
+	// receipt long.
 	maxBlockedOneIn = 10
 )
 

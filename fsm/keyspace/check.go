@@ -1,12 +1,12 @@
 package keyspace
 
-// checkDigit returns the numeral of the check character, which is its index in the alphabet. It
-// uses Luhn mod N: it doubles every second numeral of body, starting with the last, and adds up the
-// digits of all results. The check character makes that sum a multiple of the radix, which is the
-// size of the alphabet.
+// checkDigit returns the index in the alphabet of the check character for body. It uses the Luhn mod N
+// algorithm, where N is the size of the alphabet. Each character stands for its index. Every second index is
+// doubled, starting with the last, and the base-N digits of all results are added up. The check character
+// makes that sum a multiple of N.
 //
-// With an even radix, this detects every single wrong character. It also detects every swap of
-// neighbours, unless they are the first and the last character of the alphabet.
+// If N is even, the check detects every single wrong character. It also detects every swap of two adjacent
+// characters, unless they are the first and the last character of the alphabet, such as 0 and 9.
 func (p *Permutation) checkDigit(body string) uint64 {
 	var sum uint64
 	for i := range len(body) {

@@ -1,16 +1,15 @@
 // Package keyspace does the arithmetic of key spaces: it maps numbers to keys and back, and
 // stores sets of numbers as runs.
 //
-// The package is pure: no I/O, no clock, no randomness and no logging. The same calls return
-// the same results on every replica. The replicated state machine in package fsm depends on
-// this. It also puts the texts of errors and of [Permutation.Fault] into replicated results, so
-// these texts must not change.
+// The package is pure: no I/O, no clock, no randomness and no logging. The replicated state machine in
+// package fsm depends on getting the same results on every replica. The state machine also stores the texts
+// of errors and of [Permutation.Fault] in its results, so these texts must not change.
 //
 // # Keys are positions
 //
-// The space of 6-character base62 keys has 56.8 billion keys. As strings they would take about
-// 400 GB on every replica, so kgs never stores them. It numbers them 0, 1, 2, ..., and calls the
-// number of a key its position. It stores positions, and computes the key at each:
+// There are 56.8 billion 6-character base62 keys. As strings they would take about 400 GB on every replica,
+// so kgs never stores them. Instead, kgs numbers the keys 0, 1, 2, ..., and calls a key's number its
+// position. kgs stores positions, and encrypts a position i with a secret K to get its key:
 //
 //	key(i) = FF1_K(i)
 //
@@ -39,9 +38,9 @@
 // reports it. The check character is Luhn mod N: it works with any alphabet of an even number
 // of characters and, unlike ISO 7064, needs no characters outside the alphabet.
 //
-// A space may leave out the keys with a leading zero. It then has fewer positions, which still
-// count from 0, so callers need not know. FF1 still works on all strings of the length, and is
-// applied again until the result has no leading zero.
+// A space may leave out the keys with a leading zero. The space then has fewer positions, which still count
+// from 0 without gaps. If FF1 produces a string with a leading zero, the permutation encrypts that string
+// again, until the result has no leading zero.
 //
 // In a case-insensitive space, the letters of a key may be written in either case. Position
 // accepts every spelling, and [Permutation.Canonical] returns the key itself.
@@ -51,14 +50,14 @@
 //
 // # Long forms
 //
-// A space with 2^63 strings or more, such as 16 characters of base 32, is a long form. FF1 permutes
-// all its strings, but only the first 9 * 10^15 plaintexts are positions. Their keys are scattered
-// over the whole form, so a guess is as hard as the length suggests ([Space.Combinations]).
+// A space with 2^63 strings or more, such as 16 characters of base 32, is called a long form. It has too many
+// strings to number, so it has only 9 * 10^15 positions. FF1 scatters their keys over all strings of the
+// space, so a key is as hard to guess as its length suggests ([Space.Combinations]).
 //
-// The other strings are unnumbered ([Permutation.IsUnnumbered]): they are well-formed, but have no
-// position. They are never issued, so an alias or an exclusion needs no row to protect one. A caller
-// who presents one must get the same answer as for any key that was not issued. Calling it malformed
-// would tell a guesser which strings have positions.
+// The other strings of a long form are unnumbered ([Permutation.IsUnnumbered]): they are well-formed, but
+// have no position. kgs never issues an unnumbered string, so it need not record that the string is an alias
+// or is excluded. A caller who presents an unnumbered string must get the same answer as for any key that was
+// not issued. A different answer would tell a guesser which strings have positions.
 //
 // # Tables are runs
 //
@@ -66,16 +65,14 @@
 // [Run], the half-open range [From, To). Leasing a million keys changes one or two rows instead
 // of a million.
 //
-//   - [Set] is `unused_keys`: runs without values. Adjacent runs are merged, so a set of
-//     positions has exactly one representation.
-//   - [Table] is `used_keys`: runs that each have a value, their lease. They are never merged,
-//     because each keeps its own lease. Removing the middle of a run splits it, and both parts
-//     keep the value.
+//   - [Set] implements `unused_keys`. Its runs have no values, and adjacent runs are merged.
+//   - [Table] implements `used_keys`. Each run has a value, its lease, so runs are never merged. Removing the
+//     middle of a run splits the run, and both parts keep the value.
 //
-// Set and Table hold no data. They implement the rules on top of [Rows], an ordered map from a
-// run's From to the run, which the caller supplies: the state machine wraps the batch of its
-// store, the tests use a B-tree. The number of Rows calls depends only on the number of rows
-// that are added, changed or removed, not on the length of the runs:
+// Set and Table hold no data themselves. They work on [Rows], an ordered map from the start of a run to the
+// run, which the caller supplies. The state machine implements Rows with its store, and the tests use a
+// B-tree. The number of calls to Rows depends only on the number of rows involved, not on the length of the
+// runs:
 //
 //	Set.Contains, Table.Find      1 call
 //	Set.Add, Table.Insert         at most 4 calls
@@ -95,14 +92,13 @@
 //
 // # Design decisions
 //
-// One implementation of FF1 serves every valid Space. A Space has at most 2^112 strings, so each
-// half of the Feistel network fits in a machine word, its round input in one AES block, and its
-// round output in two words. The tests contain the general FF1 (any radix, tweak and length,
-// with math/big). It is checked against NIST's nine published samples, and this implementation
-// is checked against it.
+// This package's FF1 is specialized for speed. A Space has at most 2^112 strings, so each half of a string
+// fits in a machine word, and the input of a round fits in one AES block. The tests compare this
+// implementation with a general FF1 (any radix, tweak and length, with math/big), and check the general FF1
+// against NIST's nine published samples.
 //
-// FF1's optional tweak is empty. It separates different uses of one secret. Here, each key
-// space has its own secret instead, and a growing key space has one for each length.
+// FF1 has an optional input, the tweak, which separates different uses of one secret. kgs leaves the tweak
+// empty, because each key space has its own secret for each key length.
 //
 // FF1 requires at least a million strings (SP 800-38G Revision 1, which raised the earlier
 // minimum of 100 after attacks on small domains), and [Space.Validate] checks this. The

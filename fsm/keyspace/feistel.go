@@ -11,15 +11,16 @@ import (
 // rounds is the number of Feistel rounds of FF1 (algorithm 7, step 6).
 const rounds = 10
 
-// feistel is FF1 with an empty tweak, for the spaces that Validate accepts. The halves are
-// numbers, not numeral strings: A is below radix^u and B below radix^v, where u =
-// floor(length/2) and v = length-u. Step numbers refer to NIST SP 800-38G, algorithms 7
-// (encrypt) and 8 (decrypt).
+// feistel implements FF1 with an empty tweak, for the spaces that Validate accepts. The step numbers and the
+// letters in this file come from NIST SP 800-38G, algorithms 7 (encrypt) and 8 (decrypt).
 //
-// A half is below maxHalf, so b, its length in bytes, is at most 7. Together with the number of the
-// round, it fits in one word. Therefore Q (step 6i) is one AES block, and PRF(P || Q), a CBC-MAC
-// (algorithm 6), is AES(AES(P) xor Q). AES(P) does not depend on the position and is computed
-// once. S (step 6iii) is the start of that single block, because d is at most 12.
+// FF1 splits a string into the halves A and B, with u = floor(length/2) and v = length-u characters. feistel
+// keeps each half as a number: A is below radix^u, and B is below radix^v.
+//
+// In the standard, each round computes a CBC-MAC over a fixed header P and a string Q, which holds the round
+// number and one half. Here a half has at most 7 bytes (see maxHalf), so Q is a single AES block, and the MAC
+// is AES(AES(P) xor Q). AES(P) is computed once, so a round costs one AES call. The round needs at most 12
+// bytes of output (step 6iii), which that one block supplies.
 type feistel struct {
 	aes cipher.Block
 
@@ -74,9 +75,9 @@ func encryptedHeader(block cipher.Block, radix uint64, u, length int) (high, low
 	return binary.BigEndian.Uint64(p[:8]), binary.BigEndian.Uint64(p[8:])
 }
 
-// lanes is the number of keys that are encrypted side by side. The ten rounds of one key depend
-// on each other, but the rounds of different keys do not, so the processor overlaps their AES
-// blocks. More lanes are hardly faster.
+// lanes is the number of keys that are encrypted side by side. The ten rounds of one key must run in
+// sequence, but different keys are independent, so the processor can overlap their AES calls. More than 64
+// lanes are hardly faster.
 const lanes = 64
 
 // scratch is the working memory of one call. It is pooled because arguments of cipher.Block, an

@@ -16,13 +16,14 @@ const CipherKeySize = 32
 // ErrCipherKey is returned by [NewPermutation] for a secret of the wrong length.
 var ErrCipherKey = errors.New("invalid cipher key")
 
-// Permutation is a bijection between the positions 0 to Size()-1 and the keys of a space:
-// key(i) = FF1_K(i), NIST SP 800-38G, AES-256, empty tweak. The position is the number
-// represented by the plaintext numeral string, most significant numeral first. A space without
-// leading zeros counts its positions from the first string that has none, and encrypts again
-// while the result has one.
+// Permutation maps the positions 0 to Size()-1 to the keys of a space, one to one. To compute a key, it
+// writes the position as a string over the alphabet, and encrypts that string with FF1 (NIST SP 800-38G,
+// AES-256, empty tweak). For example, with six digits, the key at position 42 is the encryption of "000042".
 //
-// It is immutable and safe for concurrent use.
+// In a space without leading zeros, position 0 is "100000" instead, and a result with a leading zero is
+// encrypted again (see walkPastZeros).
+//
+// A Permutation is immutable and safe for concurrent use.
 type Permutation struct {
 	space     Space
 	size      uint64
@@ -141,11 +142,13 @@ func (p *Permutation) encryptKeys(out []byte, from uint64) {
 	scratchPool.Put(work)
 }
 
-// walkPastZeros encrypts a string with a leading zero again and again, and returns the first result
-// without one. This is cycle walking (Black and Rogaway, "Ciphers with Arbitrary Finite Domains").
+// walkPastZeros takes an encrypted string with a leading zero, as its halves a and b. It encrypts the string
+// repeatedly, and returns the first result without a leading zero. This is cycle walking (Black and Rogaway,
+// "Ciphers with Arbitrary Finite Domains").
 //
-// Repeated encryption goes round a cycle, so it ends at the latest at the plaintext, which has no
-// leading zero. And each such string has one successor in its cycle, so no two get the same key.
+// The loop ends because repeated encryption eventually returns to the original plaintext, which has no
+// leading zero. Two positions never get the same key, because decrypting repeatedly leads from a key back to
+// exactly one plaintext.
 func (p *Permutation) walkPastZeros(a, b uint64) (uint64, uint64) {
 	work := scratchPool.Get().(*scratch)
 	defer scratchPool.Put(work)
@@ -157,9 +160,9 @@ func (p *Permutation) walkPastZeros(a, b uint64) (uint64, uint64) {
 	return work.a[0], work.b[0]
 }
 
-// Position returns the position of key; it is the inverse of AppendKey. In a case-insensitive
-// space it accepts letters of either case. ok is false if key is not in the space, or is
-// unnumbered. Either way, AppendKey never returns it. Position does not allocate.
+// Position returns the position of key; it is the inverse of AppendKey. In a case-insensitive space, it
+// accepts letters of either case. ok is false if no position has this key, because the key is malformed or
+// unnumbered (see [Permutation.IsUnnumbered]). Position does not allocate.
 func (p *Permutation) Position(key string) (pos uint64, ok bool) {
 	a, b, ok := p.halves(key)
 	if !ok {
@@ -168,9 +171,9 @@ func (p *Permutation) Position(key string) (pos uint64, ok bool) {
 	return p.positionOf(a, b)
 }
 
-// IsUnnumbered reports whether key is well-formed, but has no position and so is never issued. That
-// is true of most strings of a long form, and of none of another form. Canonical and Fault accept
-// such a key like any other.
+// IsUnnumbered reports whether key is well-formed but has no position, and so is never issued. Such keys
+// exist only in a space with 2^63 strings or more ([Space.IsLong]), where most strings are unnumbered.
+// Canonical and Fault treat an unnumbered key as valid.
 func (p *Permutation) IsUnnumbered(key string) bool {
 	a, b, ok := p.halves(key)
 	if !ok {

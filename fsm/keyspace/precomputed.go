@@ -9,9 +9,9 @@ import (
 // maxTableRows limits the tables of one permutation to 11 MiB. Six characters of base 62 fit.
 const maxTableRows = 1 << 18
 
-// PrecomputedBatch is the number of keys per call at which a precomputed permutation is
-// fastest. They go through each round together, so that the round's table is read from main
-// memory only once.
+// PrecomputedBatch is the number of keys per call of AppendKeys at which a [Permutation.Precomputed]
+// permutation is fastest. All keys of such a batch go through each round of FF1 together, so the round's
+// lookup table is read from main memory only once.
 const PrecomputedBatch = 1 << 17
 
 // tableScratch holds the halves A and B of a batch of keys.
@@ -64,11 +64,11 @@ func (f *feistel) roundTable(round int) []uint32 {
 	return table
 }
 
-// spellHalves returns a table with the characters of each value of B, the longer half. An entry
-// holds up to four characters, the first one in its lowest byte.
+// spellHalves returns a lookup table from each value of the half B to its characters, so that spellAll can
+// build a key from two lookups. An entry packs up to four characters, the first in the lowest byte. The table
+// also serves the half A, which is never longer than B.
 //
-// spellAll builds a whole key from two entries. That is impossible if keys have a prefix, a check
-// character, or more than eight characters, and then spellHalves returns nil.
+// spellHalves returns nil if keys have a prefix, a check character, or more than eight characters.
 func (p *Permutation) spellHalves() []uint32 {
 	if p.keyLength != p.space.Length || p.keyLength > 8 {
 		return nil
@@ -140,9 +140,10 @@ func (p *Permutation) walkBatch(a, b []uint32) {
 	}
 }
 
-// addRound applies one round of FF1 to all keys: it adds to each half in a the number that the
-// round's table has for the other half, in b. Memory latency limits its speed, and a short loop
-// lets more lookups overlap. If it were inlined, the loop would keep its counter on the stack.
+// addRound applies one round of FF1 to a batch of keys: it adds table[b[k]] to each a[k], modulo modulus.
+//
+// Memory latency limits the speed, and a short loop lets the processor overlap more lookups. The function
+// must not be inlined, because the compiler would then keep the loop counter on the stack.
 //
 //go:noinline
 func addRound(a, b, table []uint32, modulus uint32) {

@@ -1,12 +1,14 @@
 package keyspace
 
-// Rows is the ordered storage of one table: disjoint, non-empty runs, each with a value,
-// ordered by From. The caller implements it.
+// Rows is the storage behind a [Set] or a [Table], which the caller implements. It holds disjoint, non-empty
+// runs, each with a value, ordered by From.
 //
-// Each call must cost O(log rows) and see the writes before it, so the batch of a store must be
-// readable. Calls are never concurrent. There are no error results, because a replica that
-// cannot read its own state cannot continue: if the storage fails, the implementation records
-// the first error and returns false from then on, and its owner discards the batch.
+// Each call must cost O(log rows), and must see all earlier writes, even uncommitted ones. Calls are never
+// concurrent.
+//
+// The methods return no errors, because a replica that cannot read its own state cannot continue anyway. If
+// the storage fails, the implementation must record the first error and find no rows from then on. Its owner
+// must then discard the writes.
 type Rows[V any] interface {
 	// Floor returns the row with the greatest From <= pos. ok is false if there is none, and
 	// the Run is empty.
@@ -19,10 +21,11 @@ type Rows[V any] interface {
 	Delete(from uint64)
 }
 
-// neighbours returns the row to the left of r, and the row that starts where r ends. r must not be
-// empty. A missing row is the empty Run. free is false if any row overlaps r. neighbours does not
-// search further to the right, because a store might have to step over many deleted rows before it
-// finds one.
+// neighbours looks at the rows around r, which must not be empty. free is true if no row overlaps r. left is
+// the last row that starts before r ends, and right is the row that starts exactly at r.To. A missing row is
+// returned as the empty Run.
+//
+// neighbours does not search beyond r.To, because the store might have to step over many deleted rows there.
 func neighbours[V any](rows Rows[V], r Run) (left, right Run, free bool) {
 	left, _, _ = rows.Floor(r.To)
 	if left.From == r.To {

@@ -44,9 +44,8 @@ func (s Set) Add(r Run) bool {
 	return true
 }
 
-// Take removes the lowest positions of the set: up to n positions in at most maxRuns runs. It
-// returns the runs in ascending order. They have fewer than n positions if the set or its first
-// maxRuns rows have fewer.
+// Take removes the n lowest positions from the set, and returns them as ascending runs. It takes fewer
+// positions if the set runs out, or if the result would need more than maxRuns runs.
 func (s Set) Take(n uint64, maxRuns int) []Run {
 	return s.TakeIn(Run{0, math.MaxUint64}, n, maxRuns)
 }

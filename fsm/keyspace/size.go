@@ -10,10 +10,11 @@ const (
 	sizeLimit = 1 << 63   // a form with so many strings is long
 	maxHalf   = 1 << 56   // the values of a half must fit in seven bytes, see feistel
 
-	// longSize is the number of positions of every long form. It is below 2^53, so JavaScript and
-	// Prometheus count them exactly, and the sum over a thousand key spaces fits in an int64.
+	// longSize is the number of positions of every long form (see [Space.IsLong]). It is below 2^53, so
+	// JavaScript and Prometheus count positions exactly. The sum over a thousand key spaces fits in an int64.
 	//
-	// It must never change: no table records the aliases and the excluded keys beyond it.
+	// The value must never change. No table records the aliases and excluded keys beyond this position, so a
+	// larger value would let kgs issue them.
 	longSize = 9_000_000_000_000_000
 )
 
@@ -42,9 +43,9 @@ func (s Space) Size() uint64 {
 	return all
 }
 
-// Combinations returns the number of well-formed strings, from which somebody who guesses a key has
-// to choose. It exceeds Size only in a long form. The result is rounded, perhaps differently on
-// different processors, so it must not enter the replicated state.
+// Combinations returns the number of well-formed strings, which determines how hard a key is to guess. It
+// equals Size, except in a long form, where it is larger. Different processors may round the result
+// differently, so it must not enter the replicated state.
 func (s Space) Combinations() float64 {
 	if !s.IsLong() {
 		return float64(s.Size())

@@ -18,9 +18,9 @@ const (
 // ErrInvalidSpace is wrapped by every error of [Space.Validate].
 var ErrInvalidSpace = errors.New("invalid key space")
 
-// Space defines a key space. A key consists of Prefix, Length characters of Alphabet and, if
-// Check is set, a check character. The order of the characters in Alphabet matters: it defines
-// the number that a string represents, and so its position.
+// Space defines the format of keys. A key consists of Prefix, then Length characters of Alphabet, and then a
+// check character if Check is set. The order of the characters in Alphabet matters: a different order puts
+// different keys at each position.
 type Space struct {
 	Alphabet string // 2 to 64 distinct characters of A-Z a-z 0-9 _ -
 	Length   int    // variable characters in a key, 1 to 64
@@ -83,10 +83,9 @@ func (s Space) canonicalCase(c byte) byte {
 func (s Space) hasUpper() bool { return strings.ContainsAny(s.Alphabet+s.Prefix, upperCase) }
 func (s Space) hasLower() bool { return strings.ContainsAny(s.Alphabet+s.Prefix, lowerCase) }
 
-// Meets reports whether two spaces overlap: their keys are equally long, and at each index they
-// accept a common character. It ignores check characters, so it may report an overlap although
-// no string is valid in both. Key spaces whose keys become links must not overlap, or both could
-// issue the same key.
+// Meets reports whether two spaces overlap, so that both could issue the same key. That is the case if their
+// keys are equally long, and at each index some character is valid in both spaces. Meets does not compute
+// check characters, so it may report an overlap although no string is valid in both spaces.
 func (s Space) Meets(other Space) bool {
 	if s.KeyLength() != other.KeyLength() {
 		return false

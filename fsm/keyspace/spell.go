@@ -19,10 +19,10 @@ func (p *Permutation) spell(key []byte, a, b uint64) {
 	}
 }
 
-// spellHalf fills out with the characters of a half, and returns what they add to the sum for the
-// check character. following is the number of variable characters to the right of out.
-//
-// The sum costs one lookup per character, which is much cheaper than reading the key again.
+// spellHalf writes the number half to out, as characters of the alphabet. It also returns the contribution of
+// these characters to the sum for the check character (see checkDigit), which is much cheaper to compute here
+// than in a second pass. following is the number of characters between the end of out and the check
+// character.
 func (p *Permutation) spellHalf(out []byte, half uint64, following int) (sum uint64) {
 	radix, alphabet := p.radix, p.space.Alphabet
 	for i := len(out) - 1; i >= 0; i-- {

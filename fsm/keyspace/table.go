@@ -30,10 +30,12 @@ func (t Table[V]) Insert(r Run, v V) bool {
 	return true
 }
 
-// Cut removes r, which may span several rows. Rows that extend beyond r are shortened, or split
-// in two parts that keep the value. It returns false and changes nothing if r is empty, if a
-// position of r is in no row, or if ok returns false for the value of a row. ok is called at
-// most once per row, in ascending order, before anything changes.
+// Cut removes the positions of r, which may span several rows. A row that extends beyond r keeps its
+// remaining positions and its value. For example, cutting [3, 5) from the row [0, 10) leaves [0, 3) and [5,
+// 10).
+//
+// Cut first calls ok with the value of each affected row, in ascending order. It returns false and changes
+// nothing if ok returns false, if r is empty, or if a position of r is in no row.
 func (t Table[V]) Cut(r Run, ok func(V) bool) bool {
 	rows, covered := t.covering(r, ok)
 	if !covered {

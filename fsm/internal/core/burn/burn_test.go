@@ -43,7 +43,7 @@ func TestTheBurnLimitIsTheHigherOfMarginAndFloor(t *testing.T) {
 	row := digits()
 	row.HighWaterMark = 2000
 	row.Unused = 2000
-	row.Used = 7 // seven aliases lie above the mark
+	row.Used = 7 // seven aliases lie above the high-water mark
 	rows := WithFloorAliases(row)
 	for name, c := range map[string]struct {
 		floors Floors

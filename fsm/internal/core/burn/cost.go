@@ -11,12 +11,12 @@ import (
 // Cost is what a restore or a recovery costs a key space.
 type Cost struct {
 	Keyspace string
-	Burned   uint64 // the number of keys that are burned in what has been its last length, excluded ones too
-	Left     uint64 // the number of keys that remain in that length
+	Burned   uint64 // the number of keys that are burned in what has been its last tier, excluded ones too
+	Left     uint64 // the number of keys that remain in that tier
 
 	Ends      bool   // it has keys now, but none afterwards, and cannot grow
-	GrowsTo   uint32 // the length with which it continues, if that is a new one
-	GrownLeft uint64 // the number of keys that are left in that length
+	GrowsTo   uint32 // the key length with which it continues, if it gets a new tier
+	GrownLeft uint64 // the number of keys that are left in that new tier
 }
 
 // Costs estimates what a recovery, or the restore of another cluster's backup, burns with these
@@ -37,12 +37,12 @@ func (f Floors) Costs(rows []*pb.Keyspace) []Cost {
 		}
 
 		// The estimate assumes the newest command set, in which leaders jump and key spaces grow.
-		// mark is the position below which all keys are burned.
+		// limit is the position below which all keys are burned.
 		const leasesJump = true
 		margin := GrowingMargin().WithJumps(leasesJump)
 		limit, _ := f.Limit(row, after, nil, margin, leasesJump, cmdset.Newest)
 
-		// If the mark uses up this length, the key space grows if it can.
+		// If the burn limit uses up this tier, the key space grows if it can.
 		size := spacerow.Space(row).Size()
 		next, refused := NextTier(row, after, nil)
 		if limit >= size && refused == nil {
@@ -51,15 +51,15 @@ func (f Floors) Costs(rows []*pb.Keyspace) []Cost {
 			after = append(after, next)
 		}
 
-		// All unused positions lie below the mark, so they are burned.
+		// All unused positions lie below the burn limit, so they are burned.
 		row.HighWaterMark = min(limit, size)
 		row.Unused = 0
 	}
 	return Compare(rows, after)
 }
 
-// Compare returns the cost for each key space of before. after has the same rows with their new
-// high-water marks and numbers of unused keys, and the lengths that are added.
+// Compare returns the cost of a burn for each key space. before has the rows of all tiers before the burn.
+// after has the same rows with their new high-water marks and unused counts, plus any added tiers.
 func Compare(before, after []*pb.Keyspace) (costs []Cost) {
 	for _, row := range before {
 		if _, isLast := spacerow.Offset(row, before); isLast {
@@ -69,10 +69,10 @@ func Compare(before, after []*pb.Keyspace) (costs []Cost) {
 	return costs
 }
 
-// costOf returns the cost for one key space. last is the row of its last length before the burn.
+// costOf returns the cost for one key space. last is the row of its last tier before the burn.
 // before and after have the rows of all key spaces.
 func costOf(last *pb.Keyspace, before, after []*pb.Keyspace) Cost {
-	// lengths[0] is the row of last after the burn. The others are lengths that the burn adds.
+	// tiers[0] is the row of last after the burn. The others are tiers that the burn adds.
 	tiers := slices.DeleteFunc(slices.Clone(after), func(other *pb.Keyspace) bool {
 		return other.Name != last.Name || other.Length < last.Length
 	})
@@ -98,16 +98,16 @@ func costOf(last *pb.Keyspace, before, after []*pb.Keyspace) Cost {
 	return cost
 }
 
-// keysLeft estimates how many keys of a length can still be issued: those that are unused or not
-// generated yet, without the excluded ones. It assumes that these are spread evenly over the
-// length. rows are those of all key spaces.
+// keysLeft estimates how many keys of a tier can still be issued: the free positions, minus the excluded keys
+// among them. It assumes that excluded keys are spread evenly over the tier. rows has the rows of all key
+// spaces.
 func keysLeft(row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	size := spacerow.Space(row).Size()
 	issuable := size - min(size, excludedIn(row, rows))
 	return mulDiv(freePositions(row), issuable, size)
 }
 
-// freePositions returns the number of a length's positions that are unused or not generated yet.
+// freePositions returns the number of a tier's positions that are unused or not generated yet.
 func freePositions(row *pb.Keyspace) uint64 {
 	return spacerow.Space(row).Size() - row.HighWaterMark + row.Unused
 }

@@ -16,9 +16,9 @@ import (
 // are excluded, and in command sets before PassedKeys.
 type Excluded schema.ScanFunc
 
-// pass returns where a lease would end that starts at run.From, grants run.Len() keys, and passes
-// over the excluded keys of row's tier. The result may lie beyond the end of the tier. For example,
-// if the positions 100 to 599 are excluded, the run from 50 to 150 ends at 650.
+// pass extends run by one position for each excluded key that a lease would pass over, and returns the new
+// end. For example, if the positions 100 to 599 are excluded, the run from 50 to 150 ends at 650. The result
+// may lie beyond the end of row's tier.
 func (x Excluded) pass(run keyspace.Run, row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	if x == nil || run.Len() == 0 {
 		return run.To
@@ -36,13 +36,12 @@ func (x Excluded) pass(run keyspace.Run, row *pb.Keyspace, rows []*pb.Keyspace) 
 	return run.To
 }
 
-// aboveExclusions raises mark, the position below which keys are burned, to allow for excluded
-// keys. The caller has counted one position for each key that may have been issued. But leases pass
-// over excluded keys, and so get further. The result may lie beyond the end of row's length.
+// aboveExclusions raises a burn limit by an estimate of the excluded keys that the lost leases passed over.
+// It assumes that excluded keys are spread evenly. For example, if half of all keys are excluded, it doubles
+// the distance from the high-water mark to limit. The result may lie beyond the end of row's tier.
 //
-// aboveExclusions needs only the number of excluded keys. It assumes that they are spread evenly, as
-// the keys of another system are, and so extends the distance to mark by their share. That is too
-// little for keys that this key space has issued itself, because those lie side by side.
+// The assumption holds for keys that were imported from another system. It fails for keys that this key space
+// issued itself, because their positions are adjacent. Excluded.pass covers that case.
 func aboveExclusions(limit uint64, row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	size := spacerow.Space(row).Size()
 	issuable := size - min(size, excludedIn(row, rows))
@@ -53,20 +52,20 @@ func aboveExclusions(limit uint64, row *pb.Keyspace, rows []*pb.Keyspace) uint64
 	keysToBurn := limit - row.HighWaterMark
 	ungeneratedKeys := mulDiv(size-row.HighWaterMark, issuable, size)
 	if keysToBurn >= ungeneratedKeys {
-		// The rest lies in the next length.
+		// The rest lies in the next tier.
 		return size + (keysToBurn - ungeneratedKeys)
 	}
 	return row.HighWaterMark + mulDiv(keysToBurn, size, issuable)
 }
 
-// excludedIn returns the number of excluded keys of a length. rows are those of all key spaces.
+// excludedIn returns the number of excluded keys of a tier. rows are those of all key spaces.
 func excludedIn(row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	return exclusionsIn(row, rows).GetRows()
 }
 
-// exclusionsIn returns the counts of a length's excluded keys, or nil if it has none.
+// exclusionsIn returns the counts of a tier's excluded keys, or nil if it has none.
 func exclusionsIn(row *pb.Keyspace, rows []*pb.Keyspace) *pb.Exclusions {
-	// The row of a key space's first length has the counters (Tally) for all its lengths.
+	// The row of a key space's first tier has the counters (Tally) for all its tiers.
 	first := firstTier(row, rows)
 	return tally.Exclusions(first.Tally, int(row.Length-first.Length))
 }

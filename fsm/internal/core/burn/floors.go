@@ -12,17 +12,16 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Floors are the positions below which the operator forbids new keys. Package fsm has the
-// public form of this type.
+// Floors are the floors that an admin gives to a restore or a recovery. A floor is a position below which no
+// more keys may be issued. Package fsm has the public form of this type.
 type Floors struct {
 	Others uint64 // for key spaces without a floor of their own; 0 if unset
 	Named  []*pb.Floor
 	Auto   bool // use a wide margin instead of Others
 }
 
-// Of returns the floor of a key space. named is true if the admin has given the floor for this key
-// space alone, as in --floor NAME=POSITION. Otherwise the floor is Others, which all remaining key
-// spaces share.
+// Of returns the floor of a key space. If the admin gave a floor for this key space by name (--floor
+// NAME=POSITION), named is true. Otherwise Of returns Others, the floor for all remaining key spaces.
 func (f Floors) Of(space string) (floor uint64, named bool) {
 	for _, own := range f.Named {
 		if own.Keyspace == space {
@@ -38,9 +37,9 @@ func (f Floors) IsAuto(space string) bool {
 	return f.Auto && !named
 }
 
-// Missing returns a key space for which the admin has given no floor, or nil if each has one.
-// --floor auto counts as a floor, and so does --floor NAME=0. A restore uses it when it cannot know
-// which keys were issued after the backup.
+// Missing returns the row of a key space that has no floor, or nil if every key space has a floor. Both
+// --floor auto and --floor NAME=0 count as a floor. A restore requires floors when it cannot know which keys
+// were issued after the backup.
 func (f Floors) Missing(rows []*pb.Keyspace) *pb.Keyspace {
 	for _, row := range rows {
 		floor, named := f.Of(row.Name)
@@ -66,9 +65,9 @@ func (f Floors) Unknown(rows []*pb.Keyspace) string {
 	return ""
 }
 
-// RefuseExhausting refuses a floor that leaves no keys in a key space of this size. It allows a
-// floor that equals the size if the admin has given it for this key space by name, because that is
-// deliberate.
+// RefuseExhausting refuses a floor that would burn all size positions of a key space. There is one exception:
+// an admin can burn the whole key space on purpose, with --floor NAME=POSITION and a position of exactly
+// size.
 func (f Floors) RefuseExhausting(space string, size uint64) *pb.Result {
 	floor, named := f.Of(space)
 	if floor < size || named && floor == size {
@@ -78,14 +77,14 @@ func (f Floors) RefuseExhausting(space string, size uint64) *pb.Result {
 		"the floor %d leaves nothing of key space %q, which has %d positions", floor, space, size)
 }
 
-// RefuseUnreachable refuses a key space's floor if it is higher than the key space can reach at any
-// length: it is a mistake and would burn all keys. last is the row of the key space's last
-// length.
+// RefuseUnreachable refuses a floor that lies beyond all positions that a key space could ever have, even if
+// it grew to its maximum key length. Such a floor must be a mistake, and would burn all keys. last is the row
+// of the key space's last tier, and all has the rows of all key spaces.
 func (f Floors) RefuseUnreachable(last *pb.Keyspace, all []*pb.Keyspace) *pb.Result {
 	floor, _ := f.Of(last.Name)
 	inShorterTiers, _ := spacerow.Offset(last, all)
 
-	// Add lengths until their positions reach the floor.
+	// Add tiers until their positions reach the floor.
 	positions := inShorterTiers + spacerow.Space(last).Size()
 	for longest := last; positions < floor; {
 		// Ignore the row's setting Grow, because a log entry that is lost may have turned it on.
@@ -105,10 +104,9 @@ func (f Floors) RefuseUnreachable(last *pb.Keyspace, all []*pb.Keyspace) *pb.Res
 	return nil
 }
 
-// RefuseTooHigh checks the floors of all key spaces, and refuses the first that would leave no
-// keys. version is the cluster's version of the command set.
-//
-// Burning cannot be undone, so this catches an admin's mistake beforehand.
+// RefuseTooHigh returns a refusal for the first key space whose floor would leave no keys, or nil. A burn
+// cannot be undone, so this check catches an admin's mistake beforehand. version is the cluster's command
+// set.
 func (f Floors) RefuseTooHigh(rows []*pb.Keyspace, version uint32) *pb.Result {
 	if version >= cmdset.CoveredAliases {
 		// refuseTooHighFor adds the aliases in these copies to each floor (see AboveAliases). Older
@@ -127,14 +125,14 @@ func (f Floors) RefuseTooHigh(rows []*pb.Keyspace, version uint32) *pb.Result {
 	return nil
 }
 
-// refuseTooHighFor is RefuseTooHigh for one key space. last is the row of its last length. A floor
-// that the admin has given for this key space by name may rely on growth. The shared floor, Others,
-// must leave keys in the lengths that exist.
+// refuseTooHighFor is RefuseTooHigh for the key space whose last tier has the row last. A floor that names
+// this key space may lie in a tier that does not exist yet. The shared floor, Others, must leave some keys in
+// the existing tiers.
 func (f Floors) refuseTooHighFor(last *pb.Keyspace, rows []*pb.Keyspace, version uint32) *pb.Result {
 	floor, named := f.Of(last.Name)
 	canGrow := spacerow.RefuseGrowth(last, rows) == nil
 
-	// An admin who names the key space may mean a position in a length that does not exist yet.
+	// An admin who names the key space may mean a position in a tier that does not exist yet.
 	// Command sets before FloorsBeyondGrowth accept that only if the key space can grow.
 	if named && version >= cmdset.FloorsBeyondGrowth {
 		return f.RefuseUnreachable(last, rows)
@@ -150,10 +148,9 @@ func (f Floors) refuseTooHighFor(last *pb.Keyspace, rows []*pb.Keyspace, version
 		return refused
 	}
 
-	// The floor itself leaves keys, but Mark burns more: it adds the positions that leases may have
-	// passed over because of aliases and jumps. The sum can only use up a key space that cannot
-	// grow, and only if the floor lies in its last length. Command sets before Jumps skip this
-	// check.
+	// The floor itself leaves keys, but Limit raises the floor to allow for aliases and jumps. Check that the
+	// raised floor leaves keys too. That matters only if the key space cannot grow and the floor lies in its
+	// last tier. Command sets before Jumps skip this check.
 	raised := AboveAliases(floor, last.Name, rows)
 	if canGrow || version < cmdset.Jumps || raised <= inShorterTiers {
 		return nil
@@ -177,10 +174,11 @@ func adviseOwnFloor(space string, floor, size uint64, version uint32) string {
 	return fmt.Sprintf("; give it one of its own, --floor %s=POSITION, up to %d, which burns all of it", space, size)
 }
 
-// RefuseIncomplete returns a refusal if a key space of a backup has no floor, or if a floor names
-// an unknown key space. A restore needs floors when this cluster cannot know which keys were issued
-// after the backup. isAhead says that this cluster has made the backup, but has since lost log
-// entries that the backup includes.
+// RefuseIncomplete checks the floors for a restore that cannot know which keys were issued after the backup.
+// It returns a refusal if a key space of the backup has no floor, or if a floor names an unknown key space.
+//
+// If the backup comes from another cluster, isAhead is false. If this cluster made the backup, but later lost
+// log entries that the backup includes, isAhead is true.
 func (f Floors) RefuseIncomplete(backup *pb.BackupHeader, state *pb.ClusterState, isAhead bool) *pb.Result {
 	// A backup that is ahead is of this cluster. A floor may then name a key space that was
 	// created after the backup.
@@ -232,31 +230,30 @@ func RefuseUnknown(name string) *pb.Result {
 	return refusal.New(pb.Code_RESTORE_REFUSED, "a floor is named for key space %q, which there is not", name)
 }
 
-// Limit returns the position below which a restore or recovery must burn row: its high-water mark
-// plus the margin, or its floor if that is higher. The margin is a number of extra positions, for
-// keys that may have been issued although this cluster's log does not show them. row is the last
-// length of a key space, and the position may lie beyond its end.
+// Limit returns the burn limit of a restore or a recovery: the position below which all free keys must be
+// burned. The limit is row's high-water mark plus the margin, or the admin's floor if that is higher. row
+// must be the last tier of its key space, and the limit may lie beyond the end of that tier.
 //
-// Mark also returns the margin that it has used. That can be much wider if the admin has chosen
-// --floor auto instead of a number. leasesJump says whether the lost leaders may have jumped.
+// Limit also returns the margin that it used, which is much wider than the given margin after --floor auto.
 //
-// rows are those of all key spaces. From command set CoveredAliases on, they must have their
-// [FloorAliases] set.
+// Set leasesJump if the lost leaders may have skipped positions (see package jump). rows has the rows of all
+// key spaces. From command set CoveredAliases on, their field FloorAliases must be up to date (see
+// [WithFloorAliases]).
 func (f Floors) Limit(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, margin Margin, leasesJump bool, version uint32) (uint64, Margin) {
 	isAuto := f.IsAuto(row.Name)
 	if isAuto {
 		margin = margin.Widened(isAuto).WithJumps(leasesJump)
 	}
 
-	// The margin counts from the high-water mark. Aliases can occupy positions above it, and leases
-	// that this log lacks may have passed over those, so the mark rises by their number. OwnMargin
-	// means that there are no such leases, neither in lost entries nor in another cluster.
+	// The margin counts from the high-water mark. Lost leases may have stepped over the aliases above that
+	// mark, so add one position for each alias. OwnMargin needs no addition, because it applies only if this
+	// log knows all leases.
 	limit := row.HighWaterMark + margin.For(row, version)
 	if version >= cmdset.CoveredAliases && margin != OwnMargin() {
 		limit += spacerow.ClaimedAhead(row)
 	}
 
-	// The floor counts from the start of the shortest length. The admin has only counted issued
+	// The floor counts from the start of the shortest tier. The admin has only counted issued
 	// keys, so add the positions that leases may have passed over because of aliases and jumps.
 	floor, _ := f.Of(row.Name)
 	floor = AboveAliases(floor, row.Name, rows)

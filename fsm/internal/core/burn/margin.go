@@ -1,32 +1,39 @@
 // Package burn decides how many keys a restore or a recovery burns.
 //
-// To burn a key is to block its position for good, because somebody may have the key although
-// this cluster's log does not say so. All positions below a mark are burned. The mark is the
-// highest known high-water mark plus a [Margin], or the floor that the operator has named
-// ([Floors]) if that is higher. Floors and margins count positions through all lengths of a key
-// space, so a mark can lie in a length that does not exist yet.
+// After a restore or a recovery, callers may hold keys that the cluster's log knows nothing about. So the
+// cluster burns every key that may have been issued: it marks the key's position (its number) as used, for
+// good. All free positions below a burn limit are burned. The limit is the higher of two values:
 //
-// Invariant: a floor or a margin covers everything that leases pass over. An admin counts only
-// issued keys, but the lost leases got further than that number:
+//   - The high-water mark, which is the end of the positions known to be generated, plus a safety [Margin].
+//   - The floor, a position that the admin can give ([Floors]).
 //
-//   - They stepped over aliases. Floors, and the margin for a lost log, add all aliases above the
-//     high-water mark, because aliases may be clustered: imported links lie where their old keys
-//     were issued. The addition never exhausts a length that has more free keys than the margin.
-//   - They passed over excluded keys, which may be clustered too. [Excluded] finds each one.
-//   - They passed over keys with a blocked word. [Margin.For] adds the most that there can be.
-//   - A new leader jumped. Package jump bounds the distance.
+// For example, with a high-water mark of 20 million and a margin of 10 million, the limit is 30 million. A
+// floor of 50 million raises the limit to at least 50 million.
 //
-// The admin must count the buffers that crashed leaders have lost, because nothing bounds the number of crashes.
+// A key space has one tier for each key length. Floors and margins count through the tiers as one sequence,
+// so a burn limit can lie in a tier that does not exist yet.
+//
+// Invariant: a floor or a margin also covers the positions that leases passed over. The admin counts only
+// issued keys, but the lost leases got further than that count, for four reasons:
+//
+//   - Leases step over aliases. Aliases can be clustered, because imported links lie where their keys were
+//     once issued. So floors, and margins for a lost log, add all aliases above the high-water mark. This
+//     never exhausts a tier that has more free keys than the margin.
+//   - Leases pass over excluded keys, which can be clustered too. [Excluded] finds each excluded key.
+//   - Leases pass over keys with a blocked word. [Margin.For] adds the largest possible number.
+//   - A new leader jumps over some positions. Package jump bounds the distance.
+//
+// The keys in the buffers of crashed leaders are not covered, because nothing bounds the number of crashes.
+// The admin must include those keys in the floor.
 //
 // Tests: TestP1_BurnsCoverAdjacentExclusions and TestP1_MarginsCoverBlockedWords in package fsm.
 //
-// A floor is named if it is for one key space, and automatic if the admin asks for a wide margin
-// instead of giving a number. A key space is adopted if another cluster, or entries that this log
+// A named floor applies to one key space (--floor NAME=POSITION). An automatic floor (--floor auto) is a very
+// wide margin instead of a number. A key space is called adopted if another cluster, or entries that this log
 // has lost, may have issued its keys.
 //
-// Package restore applies the marks to the restored state. The current one gets them from
-// [github.com/kgs-cluster/kgs/fsm/internal/core/keytable], which also explains lengths,
-// high-water marks and aliases.
+// This package only computes. Package restore burns the positions in a restored state, and package
+// [github.com/kgs-cluster/kgs/fsm/internal/core/keytable] burns them in the current state.
 package burn
 
 import (
@@ -65,7 +72,7 @@ type Margin struct {
 	jumps            bool // add the positions that jumps can skip
 }
 
-// Of returns the margin of a length with size positions. If lost leaders may have jumped, it
+// Of returns the margin of a tier with size positions. If lost leaders may have jumped, it
 // includes the most that their jumps can have skipped.
 func (m Margin) Of(size uint64) uint64 {
 	keys := min(m.positions, size/m.share)
@@ -89,9 +96,9 @@ func (m Margin) For(row *pb.Keyspace, version uint32) uint64 {
 // entries.
 func OwnMargin() Margin { return Margin{positions: ownKeys, share: smallShare} }
 
-// AdoptedMargin returns the margin for key spaces from which another cluster, or lost log
-// entries, may have issued more keys. mayGrow is the field Grow of the restore or recovery.
-// Without it, the margin is at most a hundredth of a key space.
+// AdoptedMargin returns the margin for a key space from which another cluster, or lost log entries, may have
+// issued more keys. The margin is 10 million positions, but at most a tenth of the tier if mayGrow is set,
+// and otherwise at most a hundredth. mayGrow is the field Grow of the restore or recovery command.
 func AdoptedMargin(mayGrow bool) Margin {
 	if mayGrow {
 		return GrowingMargin()
@@ -99,9 +106,9 @@ func AdoptedMargin(mayGrow bool) Margin {
 	return Margin{positions: AdoptedKeys, share: smallShare}
 }
 
-// GrowingMargin returns the [AdoptedMargin] for clusters whose key spaces can grow. It is up to
-// a tenth of a key space. Leaders generate a hundredth at a time, so that covers several such
-// steps and the largest request.
+// GrowingMargin returns the [AdoptedMargin] for a cluster whose key spaces can grow: 10 million positions,
+// but at most a tenth of the tier. In a small tier, a leader generates a hundredth of the positions at a
+// time. So a tenth covers several lost Generate commands and the largest request.
 func GrowingMargin() Margin { return Margin{positions: AdoptedKeys, share: largeShare} }
 
 // WithJumps returns m with or without the positions that jumps can skip.
@@ -121,21 +128,23 @@ func (m Margin) Widened(auto bool) Margin {
 }
 
 // AboveJumps adds to a floor the positions that jumps may have skipped below it, so that an
-// admin only has to count keys. The floor counts from the first position of the row's length.
+// admin only has to count keys. The floor counts from the first position of the row's tier.
 func AboveJumps(floor uint64, row *pb.Keyspace) uint64 {
 	return jump.Above(floor, spacerow.Space(row).Size(), uint64(len(row.Alphabet)))
 }
 
-// FloorAliases returns the number of aliases that a floor must add for a length. These are the
-// aliases above its high-water mark, now or before an earlier burn, whichever are more.
+// FloorAliases returns the number of aliases that a floor must add for a tier. That is the number of aliases
+// above the high-water mark now, or the number that an earlier burn recorded, whichever is larger.
 func FloorAliases(row *pb.Keyspace) uint64 {
 	return max(row.GetFloorAliases(), spacerow.ClaimedAhead(row))
 }
 
-// AboveAliases adds to a floor the aliases that each length of a key space counts in its field
-// FloorAliases. An admin counts only issued keys. But an alias that is also a key occupies a
-// position, so the leases have got one position further for each. A floor of 0 means none, and
-// stays 0. The sum stops at the largest uint64.
+// AboveAliases raises the floor of the key space named space by its number of aliases. The admin counts only
+// issued keys, but leases also stepped over the positions of aliases. For example, 1,000 issued keys with 30
+// aliases among them reach position 1,030.
+//
+// The number of aliases is the sum of the field FloorAliases in the key space's rows. A floor of 0 means no
+// floor, and stays 0. The result is capped at the largest uint64.
 func AboveAliases(floor uint64, space string, rows []*pb.Keyspace) uint64 {
 	for _, row := range rows {
 		if row.Name == space && floor > 0 {
@@ -145,9 +154,9 @@ func AboveAliases(floor uint64, space string, rows []*pb.Keyspace) uint64 {
 	return floor
 }
 
-// WithFloorAliases returns copies of rows for [AboveAliases]. In a stored row, the field
-// FloorAliases counts the aliases that lay above the high-water mark when keys were burned. In a
-// copy, it counts those that lie there at present, if they are more.
+// WithFloorAliases returns copies of rows in which the field FloorAliases is up to date, as [AboveAliases]
+// needs. A stored row has only the count from the last burn, which misses any aliases that were claimed
+// since.
 func WithFloorAliases(rows ...*pb.Keyspace) []*pb.Keyspace {
 	copies := make([]*pb.Keyspace, len(rows))
 	for i, row := range rows {
@@ -157,9 +166,11 @@ func WithFloorAliases(rows ...*pb.Keyspace) []*pb.Keyspace {
 	return copies
 }
 
-// NextTier returns the row of the length after row, or a refusal if the key space cannot
-// grow. The new row has no id and no creation time, and its first row.NextBurned positions are
-// burned, not counting excluded ones. all holds the rows of all key spaces.
+// NextTier returns the row of the tier that follows row, or a refusal if the key space cannot grow. all has
+// the rows of all key spaces. The caller must set the id and the creation time of the new row.
+//
+// An earlier burn may have reached row.NextBurned positions into the new tier. The new high-water mark then
+// starts after that many positions, not counting excluded ones.
 func NextTier(row *pb.Keyspace, all []*pb.Keyspace, excluded Excluded) (*pb.Keyspace, *pb.Result) {
 	if refused := spacerow.RefuseGrowth(row, all); refused != nil {
 		return nil, refused
@@ -171,16 +182,17 @@ func NextTier(row *pb.Keyspace, all []*pb.Keyspace, excluded Excluded) (*pb.Keys
 	}
 	spacerow.Inherit(next, row)
 
-	// NextBurned is the part of earlier floors and margins that lies in the new length. Existing
-	// aliases may be keys of that length. ClaimFrom starts the search that claims them.
+	// NextBurned is the part of earlier floors and margins that lies in the new tier. Existing
+	// aliases may be keys of that tier. ClaimFrom starts the search that claims them.
 	BeginAt(next, excluded.pass(keyspace.Run{To: row.NextBurned}, next, all))
 	next.ClaimFrom = spacerow.ClaimStart(next)
 	return next, nil
 }
 
-// BeginAt burns the positions of a new row below mark. If the mark lies beyond the row's last
-// position, the rest counts in the next length. It raises LeasedTo too, because the burned
-// positions may have been leased.
+// BeginAt makes a new tier start at limit, so that no position below limit is ever leased. It raises the
+// row's high-water mark to limit. It raises LeasedTo too, because lost entries may have leased those
+// positions. If limit lies beyond the end of the tier, the excess carries over to the next tier (see
+// SpillOver).
 func BeginAt(row *pb.Keyspace, limit uint64) {
 	if limit > 0 {
 		SpillOver(row, limit, GrowingMargin())
@@ -189,10 +201,13 @@ func BeginAt(row *pb.Keyspace, limit uint64) {
 	}
 }
 
-// SpillOver records the part of a burn that does not fit into row's length. mark is the position
-// below which keys are burned. If it reaches the end of the length, SpillOver raises
-// row.NextBurned: the number of positions that the next length burns when it is added. Each such
-// call adds at least the margin, because each loss of log entries may hide more issued keys.
+// SpillOver carries a burn over to the next tier, if the burn limit reaches the end of row's tier. The next
+// tier does not exist yet, so SpillOver raises row.NextBurned, the number of positions that the next tier
+// will burn at its start.
+//
+// Each such call adds the next tier's margin, because each loss of log entries may hide more issued keys.
+// NextBurned also covers at least the excess: a limit of 3.5 million in a tier of 1 million positions makes
+// it at least 2.5 million.
 func SpillOver(row *pb.Keyspace, limit uint64, margin Margin) {
 	size := spacerow.Space(row).Size()
 	if limit < size {

@@ -12,15 +12,16 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// A data directory that has served apart from its cluster may have redeemed or revoked codes that
-// are still valid in the cluster. Before the directory is set aside, its node reports some rows, and
-// the cluster suspends the key space if it lacks one of them. A directory that has only issued keys
-// apart therefore stops no shop.
+// A node that served requests apart from its cluster, as in a split brain, may have redeemed or revoked
+// voucher codes that are still valid in the cluster. So before the node sets its data directory aside, it
+// reports its redemptions and revocations. The cluster suspends a key space only if it lacks one of the
+// reported changes. If the node merely issued keys, redemptions continue.
 
 const (
-	// maxReportedRedemptions limits the redemptions in a report. If the cluster has one of the newest,
-	// it has all earlier ones too, because the two histories share their beginning. The order is that of
-	// the leaders' clocks, so this many redemptions under a clock that was ahead can hide a later one.
+	// maxReportedRedemptions limits a report to the newest redemptions. That is normally enough: if the
+	// cluster has one of them, the two logs had not diverged yet, so the cluster has all earlier redemptions
+	// too. But "newest" goes by the leaders' clocks. If a clock ran ahead for this many redemptions, they can
+	// push a later redemption out of the report.
 	maxReportedRedemptions = 10_000
 	// maxReportedRevocations limits the other rows in a report, to a few megabytes. They have no order
 	// in time.

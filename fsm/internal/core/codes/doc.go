@@ -1,51 +1,55 @@
-// Package codes issues, redeems and revokes the codes of redeemable key spaces, such as
-// vouchers. It owns the table codes.
+// Package codes issues, redeems and revokes voucher codes, the keys of redeemable key spaces. It owns the
+// table codes.
 //
-// A take is a batch of codes that one request has issued. They share their terms: a label, a
-// number of uses, a start and an expiry. A reference is the caller's name for a redemption, such
-// as an order id. The function validity decides whether a code can be redeemed, for both
+// A batch is the set of codes that one request issued. The API and the stored rows call it a take (pb.Take).
+// The codes of a batch share a label, a number of uses, a start and an expiry.
+//
+// Each redemption has a reference, a name that the caller chooses, such as an order id. To undo a redemption
+// is to give the use back to the code. The function validity decides whether a code can be redeemed, for both
 // [Table.Change] and [Reader.Verify].
 //
-// New codes come from the last length of a key space, which is the longest. The id of the first
-// one identifies the whole key space, and is called space here. For lengths, see
-// [github.com/kgs-cluster/kgs/fsm/internal/core/keytable].
+// # Storage
 //
-// A code is issued if its position lies in a run of a take, and it has no blocked word. Only
-// Take writes runs, so nothing that happens to used_keys, such as a floor or a restore, can
-// issue a code or make one invalid. A code has no row of its own until it is redeemed, undone
-// or revoked. An exclusion revokes an issued code only if it says so. [Reader.List] spells the
-// issued codes again from the runs.
+// The table does not store the codes themselves. It stores runs, the ranges of positions that each batch has
+// issued, and computes a code from its position. A code is issued if its position lies in a run and the code
+// has no blocked word. A code gets a row of its own only when it is redeemed, undone or revoked. The type
+// ledger reads and writes all rows.
 //
-// To undo a redemption is to give its use back to the code. The ledger reads and writes the rows,
-// and keeps those with counts in memory until it is flushed. A draft is the state that a restore
-// is building, and its pending rows are those of the backup that have yet to be merged. In a
-// merge, own is the cluster's row and theirs the backup's. A redemption is unconfirmed if a
-// recovery cannot tell whether its log entry was committed.
+// The runs are independent of the table used_keys. So burning keys, as a floor or a restore does, neither
+// issues a code nor invalidates one. Excluding an issued code revokes it only if the admin asks for that.
+//
+// A key space has one tier for each code length, and new codes come from the tier with the longest codes. In
+// this package, a variable named space is the id of the first tier, which identifies the whole key space. For
+// tiers and positions, see [github.com/kgs-cluster/kgs/fsm/internal/core/keytable].
 //
 // # A code never becomes valid again by itself
 //
-// All changes are monotonic. A revocation is permanent. A reference goes from unknown to
-// redeemed to undone, or directly to undone. A code starts and expires by the machine's clock,
-// which only an admin can turn back. Only an admin can change the start or the expiry of a take,
-// too. Each change of either has a later time than the one before, and the latest one counts.
+// Changes go in one direction only:
 //
-// Two states can therefore be merged without conflicts. A restore keeps the cluster's rows, and
-// adds what only the backup knows ([Merger]).
+//   - A revocation is permanent.
+//   - A reference goes from unknown to redeemed to undone, or directly from unknown to undone.
+//   - A code starts and expires by the replicated clock, which only an admin can turn back.
+//   - Only an admin can change the start or the expiry of a batch. Each change has a later timestamp than the
+//     previous change, and the latest change wins.
 //
-// Invariant: whenever kgs learns of lost log entries that may have redeemed or revoked codes, it
-// suspends their key space. The key space then refuses new redemptions until an admin accepts the
-// loss. Otherwise a second order could redeem a spent code. kgs learns of such entries in three ways:
+// Two states can therefore be merged without conflicts. A restore keeps the cluster's rows, and adds what
+// only the backup knows ([Merger]). In that code, own is the cluster's row and theirs is the backup's row.
 //
-//   - A recovery or a repair cannot know what is lost, so it suspends all key spaces ([Table.SuspendAll]).
-//   - So does the restore of a backup from another log ([Merger.Finish]).
-//   - A node that has served apart from the cluster reports what it has done ([Report]). The cluster
-//     suspends a key space that lacks any of that.
+// Invariant: whenever kgs learns that lost log entries may have redeemed or revoked codes, it suspends their
+// key space. A suspended key space refuses new redemptions until an admin accepts the loss. Otherwise a
+// second order could redeem a spent code. There are three cases:
 //
-// Tests: TestRecoveryConfirmsOnlyCommittedRedemptions and TestP11_AClusterSeesWhichChangesOfCodesItLacks
-// in package fsm, and TestP11_RedemptionsApartSuspendTheKeySpace in test/cluster/membership.
+//   - A recovery or a repair cannot know what is lost, so it suspends all redeemable key spaces
+//     ([Table.SuspendAll]).
+//   - Restoring a backup from another log also suspends them all ([Merger.Finish]).
+//   - A node that served requests apart from the cluster, as in a split brain, reports its redemptions and
+//     revocations ([Report]). If the cluster lacks any of them, it suspends that key space.
 //
-// # Versions
+// Tests: TestRecoveryConfirmsOnlyCommittedRedemptions and TestP11_AClusterSeesWhichChangesOfCodesItLacks in
+// package fsm, and TestP11_RedemptionsApartSuspendTheKeySpace in test/cluster/membership.
 //
-// A log entry must have the same effect in every release. So newer behaviour depends on
-// tx.Uses, which reports whether the entry's version of the command set has it (package cmdset).
+// # Command sets
+//
+// A log entry must have the same effect in every release. So newer behaviour depends on tx.Uses, which
+// reports whether the cluster's command set includes that behaviour (package cmdset).
 package codes

@@ -28,9 +28,9 @@ func (t *Table) Unrevoked(op *pb.ExcludeKeys) map[uint32]bool {
 	return unrevoked
 }
 
-// RevokeExcluded revokes the codes that report, the result of op, lists as revoked. In command
-// sets before SparedCodes, it revokes all issued codes among the keys. The other keys never become
-// codes, because later takes pass over them.
+// RevokeExcluded revokes issued voucher codes that an admin has just excluded. report is the result of the
+// exclusion op, and lists the codes to revoke. Before cmdset.SparedCodes, RevokeExcluded revokes every issued
+// code in op. Keys that are not issued need no revocation, because later batches pass over excluded keys.
 func (t *Table) RevokeExcluded(op *pb.ExcludeKeys, report *pb.Excluded) {
 	tiers, refused := t.keys.CodeTiers(op.Keyspace)
 	if refused != nil || op.DryRun {
@@ -57,10 +57,11 @@ func (t *Table) find(tiers []spacerow.Tier, text string) *issuedCode {
 	return t.ledger.code(id)
 }
 
-// RevokeExcluded revokes the codes that the cluster has issued and the backup has excluded, or
-// the other way round. In command sets before SparedCodes, a restore calls it after Finish if the
-// backup has entries that the cluster has lost. rows has one row for each length of each key space,
-// shorter lengths first.
+// RevokeExcluded revokes every code that is both issued and excluded after a merge. For example, the cluster
+// issued a code that the backup had excluded. rows has the rows of all tiers, the shorter ones first.
+//
+// Only command sets before SparedCodes use this step. A restore then calls it after Finish, if the backup has
+// entries that the cluster has lost.
 func (m *Merger) RevokeExcluded(rows []*pb.Keyspace) error {
 	for _, row := range rows {
 		if !row.Redeemable {
@@ -76,8 +77,8 @@ func (m *Merger) RevokeExcluded(rows []*pb.Keyspace) error {
 	return m.ledger.err
 }
 
-// revokeExcludedOf is RevokeExcluded for one length. first is the row of the key space's first
-// length.
+// revokeExcludedOf is RevokeExcluded for one tier. first is the row of the key space's first
+// tier.
 func (m *Merger) revokeExcludedOf(first, row *pb.Keyspace) {
 	perm, err := spacerow.Permutation(row)
 	if err != nil {
@@ -86,13 +87,13 @@ func (m *Merger) revokeExcludedOf(first, row *pb.Keyspace) {
 	}
 	blocklist := keyspace.NewBlocklist(row.Blocklist)
 
-	// Exclusions are stored under the id of the key space's first length, and nth, which numbers
-	// the lengths from 0.
+	// Exclusions are stored under the id of the key space's first tier, and nth, which numbers
+	// the tiers from 0.
 	nth := int(row.Length - first.Length)
 	generated := keyspace.Run{To: row.HighWaterMark}
 	schema.ScanExcluded(m.draft.Scan, first.Id, nth, generated, func(pos uint64) bool {
 		code := m.ledger.code(codeID{space: first.Id, tier: row.Id, pos: pos})
-		// The positions of a take can include keys with a blocked word, which were never issued.
+		// The positions of a batch can include keys with a blocked word, which were never issued.
 		if code != nil && !blocklist.Blocks(perm.AppendKey(nil, pos)) {
 			m.ledger.revoke(code)
 		}

@@ -85,7 +85,7 @@ func (l *ledger) encode(row proto.Message) []byte {
 	return l.scratch
 }
 
-// load returns the row of a key space, a label or a take, or an empty one if it does not exist.
+// load returns the row of a key space, a label or a batch, or an empty one if it does not exist.
 // These rows have the counts, which many commands change, so they stay in memory until flush.
 func load[T any, M rowOf[T]](l *ledger, id countedID) *countedRow {
 	if counted := l.loaded[id]; counted != nil {
@@ -137,12 +137,12 @@ func (l *ledger) spaceToChange(id uint32) *pb.CodeSpace {
 	return loadToChange[pb.CodeSpace](l, countedID{kind: spaceRows, space: id})
 }
 
-// batchToChange returns the row of a take, and has flush write it.
+// batchToChange returns the row of a batch, and has flush write it.
 func (l *ledger) batchToChange(space uint32, id uint64) *pb.Take {
 	return loadToChange[pb.Take](l, batchID(space, id))
 }
 
-// take returns the row of a take, or nil if there is no such take. All callers share the row until
+// batch returns the row of a batch, or nil if there is no such batch. All callers share the row until
 // flush, which writes it only if batchToChange has marked it.
 func (l *ledger) batch(space uint32, id uint64) *pb.Take {
 	batch := load[pb.Take](l, batchID(space, id)).row.(*pb.Take)
@@ -152,9 +152,9 @@ func (l *ledger) batch(space uint32, id uint64) *pb.Take {
 	return batch
 }
 
-// runBefore returns the last run that starts at or before a code, or an empty run. A run is a range
-// of positions that belongs to one take. Only runs of codes with as many characters count. The
-// result need not contain the code.
+// runBefore returns the last run in the code's tier that starts at or before the code's position, or an empty
+// run. A run is a range of positions that one batch has issued. The run may end before the code, so the
+// caller must check that it contains the code.
 func (l *ledger) runBefore(id codeID) run {
 	key, value, ok := l.rows.Floor(store.Codes, id.runPrefix(), id.key(runRows))
 	if !ok {
@@ -167,7 +167,7 @@ func (l *ledger) runBefore(id codeID) run {
 	return run{tier: id.tier, Run: keyspace.Run{From: start.pos, To: row.To}, batch: row.Take}
 }
 
-// changeCounts applies change to the counts of a take, of its label and of its key space.
+// changeCounts applies change to the counts of a batch, of its label and of its key space.
 func (l *ledger) changeCounts(space uint32, batch *pb.Take, change func(*pb.CodeCounts)) {
 	spaceRow := l.spaceToChange(space)
 	if spaceRow.Counts == nil {
@@ -175,7 +175,7 @@ func (l *ledger) changeCounts(space uint32, batch *pb.Take, change func(*pb.Code
 	}
 	change(spaceRow.Counts)
 
-	// take is the loaded row itself, so this only marks it for flush.
+	// batch is the loaded row itself, so this only marks it for flush.
 	l.batchToChange(space, batch.Id)
 	if batch.Counts == nil {
 		batch.Counts = &pb.CodeCounts{}
@@ -186,10 +186,9 @@ func (l *ledger) changeCounts(space uint32, batch *pb.Take, change func(*pb.Code
 	change(loadToChange[pb.CodeCounts](l, label))
 }
 
-// addBatch adds a take with this number of issued codes, and returns its row. It copies the id,
-// owner, label, uses, creation time, start and expiry from template. If template comes from a
-// backup, it also has counts, and perhaps a revocation or times of changes. addBatch ignores these,
-// because a Merger applies the changes behind them one by one.
+// addBatch adds a batch of issued codes, and returns its row. It copies the id, owner, label, uses, creation
+// time, start and expiry from template, and ignores the other fields. A template from a backup also has
+// counts, and may be revoked, but the Merger replays those redemptions and revocations separately.
 func (l *ledger) addBatch(space uint32, template *pb.Take, issued uint64) *pb.Take {
 	batch := l.batchToChange(space, template.Id)
 	batch.Id = template.Id
@@ -206,10 +205,10 @@ func (l *ledger) addBatch(space uint32, template *pb.Take, issued uint64) *pb.Ta
 	return batch
 }
 
-// addRun records that a take has issued the positions from first up to row.To.
+// addRun records that a batch has issued the positions from first up to row.To.
 func (l *ledger) addRun(first codeID, row *pb.CodeRun) { l.put(first.key(runRows), l.encode(row)) }
 
-// issueRun adds a run of a new take. It also caches the run, with the knowledge that none of its
+// issueRun adds a run of a new batch. It also caches the run, with the knowledge that none of its
 // codes has a row yet. That saves the first redemption of each code a lookup in the store.
 func (l *ledger) issueRun(space uint32, issued run) {
 	first := codeID{space: space, tier: issued.tier, pos: issued.From}
@@ -219,8 +218,8 @@ func (l *ledger) issueRun(space uint32, issued run) {
 	l.runs.add(issued)
 }
 
-// revokeBatch revokes all codes of a take by setting RevokedAt in its row; their own rows do not
-// change. It returns false if the take was revoked already.
+// revokeBatch revokes all codes of a batch by setting RevokedAt in its row; their own rows do not
+// change. It returns false if the batch was revoked already.
 func (l *ledger) revokeBatch(space uint32, batch *pb.Take, at int64) bool {
 	if batch.RevokedAt != 0 {
 		return false
@@ -232,7 +231,7 @@ func (l *ledger) revokeBatch(space uint32, batch *pb.Take, at int64) bool {
 	return true
 }
 
-// issuedCode is a code of a take.
+// issuedCode is a code of a batch.
 type issuedCode struct {
 	codeID
 	run    run
@@ -241,12 +240,12 @@ type issuedCode struct {
 	hasRow bool // whether use is stored; a code without that row has no redemptions
 }
 
-// isRevoked reports whether the code or its whole take is revoked.
+// isRevoked reports whether the code or its whole batch is revoked.
 func (c *issuedCode) isRevoked() bool { return c.use.Revoked || c.batch.RevokedAt != 0 }
 
-// code returns the code with this id, or nil if no take has its position. It does not check for
-// blocked words: a key with one can lie in a run although it was never issued, so the caller must
-// rule that out.
+// code returns the code with this id, or nil if no batch contains its position. The range of a batch can
+// include keys with a blocked word, which were never issued. The caller must rule those keys out first, as
+// locate does.
 func (l *ledger) code(id codeID) *issuedCode {
 	run, isCached := l.runs.find(id)
 	if !isCached {
@@ -308,15 +307,17 @@ func (l *ledger) redeem(code *issuedCode, reference string, redemption *pb.Redem
 	l.putUse(code)
 	l.add(code.redemptionKey(reference), l.encode(redemption))
 
-	// The index by time has the take and its label, so that a list can filter by the label.
+	// The index by time has the batch and its label, so that a list can filter by the label.
 	batchAndLabel := binary.BigEndian.AppendUint64(l.scratch[:0], code.batch.Id)
 	batchAndLabel = append(batchAndLabel, code.batch.Label...)
 	l.add(code.timeKey(redemption.Time, reference), batchAndLabel)
 }
 
-// undo marks a reference as undone at a time. redemption is its row, which must not be undone
-// yet, and the code gets that use back. If redemption is nil, the reference has not redeemed the
-// code, and the new row keeps it from doing so later.
+// undo marks a reference as undone at the given time, and gives the use back to the code. redemption is the
+// reference's row, and must not be undone yet.
+//
+// If the reference never redeemed the code, redemption is nil. undo then only writes a row that keeps the
+// reference from redeeming the code later.
 func (l *ledger) undo(code *issuedCode, reference string, redemption *pb.Redemption, at int64) {
 	if redemption != nil {
 		l.changeCounts(code.space, code.batch, func(counts *pb.CodeCounts) {
@@ -334,7 +335,7 @@ func (l *ledger) undo(code *issuedCode, reference string, redemption *pb.Redempt
 	l.put(code.redemptionKey(reference), l.encode(redemption))
 }
 
-// revoke revokes a code. It returns false if the code or its take was revoked already.
+// revoke revokes a code. It returns false if the code or its batch was revoked already.
 func (l *ledger) revoke(code *issuedCode) bool {
 	if code.isRevoked() {
 		return false
@@ -351,7 +352,7 @@ func (l *ledger) revoke(code *issuedCode) bool {
 const skippedBatchIDs = 1_000_000
 
 // suspend makes a key space refuse new redemptions after log entries were lost. It also skips the
-// ids that lost takes may have had.
+// ids that lost batches may have had.
 func (l *ledger) suspend(space uint32) {
 	spaceRow := l.spaceToChange(space)
 	spaceRow.RedemptionsLost = true

@@ -12,17 +12,17 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// kgs stores no codes, but the runs of positions that each batch has issued. A list walks those
-// runs in ascending order, and spells each position again. Excluded keys lie in no run, and keys
-// with a blocked word are left out, as in locate. So a code is listed if and only if Verify finds it.
+// kgs does not store voucher codes, only the ranges of positions (runs) that each batch has issued. A list
+// walks the runs in ascending order, and computes the code at each position. Excluded keys lie in no run, and
+// the list leaves out keys with a blocked word, as locate does. So a code is listed if and only if Verify
+// finds it.
 //
-// A batch issues its codes in ascending order too, so its list equals the issued file. Before
-// command set 19 there was one exception: a batch that needed several leases, and passed the end of
-// its tier. It may have issued the positions 990 to 999, and then 0 to 9. Its list has the same
-// codes, but starts at 0.
+// A batch also issues its codes in ascending order, so its list matches the original response. Before command
+// set 19, a batch that wrapped around at the end of its tier could differ in order. For example, it issued
+// positions 990 to 999 and then 0 to 9, but its list starts at 0.
 //
-// No index leads from a batch to its runs, because older releases have written none. A list
-// passes over the runs of other batches instead, which takes milliseconds for maxScanned of them.
+// There is no index from a batch to its runs, because older releases wrote none. To list one batch, List
+// scans past the runs of the other batches. Scanning maxScanned runs takes milliseconds.
 
 // listStep is the number of positions that a list spells at a time.
 const listStep = 1000
@@ -55,9 +55,9 @@ type ListPage struct {
 	StaleAt int64
 }
 
-// List returns a page of the issued codes. It looks at no more than maxScanned runs and positions,
-// so a short or even an empty page need not be the last. isUnknownBatch reports that q.Take names
-// no batch.
+// List returns a page of the issued codes. It examines at most maxScanned runs and positions, so a page can
+// be short or even empty although more pages follow. isUnknownBatch is true if q.Take names a batch that does
+// not exist.
 func (r Reader) List(q ListQuery) (_ ListPage, isUnknownBatch bool, err error) {
 	// The id of its first tier identifies the whole key space.
 	space := r.tiers[0].ID

@@ -12,19 +12,21 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// A restore keeps the cluster's rows. While it reads the backup, it sets aside as pending the
-// rows that may be newer than the cluster's. Such rows only exist if log entries were lost. The
-// entry that completes the restore merges them.
+// A restore keeps the cluster's rows for voucher codes, because going back to the backup would make spent
+// codes valid again. But if the cluster has lost log entries, the backup may know of changes that the cluster
+// lacks. So while the restore reads the backup, it sets aside every row that may be newer. The entry that
+// completes the restore merges these pending rows.
 //
-// Replicas read the backup at different times, so one may have more pending rows than another.
-// Changes are monotonic, so merging the additional rows has no effect.
+// Replicas read the backup at different times, so one replica may set aside more rows than another. The extra
+// rows hold changes that the cluster has applied by the time of the merge. Merging them has no effect, so all
+// replicas end in the same state.
 
-// PendingKey returns the key under which a restore sets a row of the backup aside in its draft, the
-// state that it is building. [Merger.Finish] later merges these pending rows. They sort after all
-// others, in the order of the backup. PendingKey returns nil if the row adds nothing to current,
-// which is the cluster's state.
+// PendingKey decides whether a restore must merge a row of the backup. If the row adds nothing to current,
+// the cluster's state, PendingKey returns nil. Otherwise it returns a temporary key, under which the restore
+// stores the row until [Merger.Finish] merges it. The temporary keys sort after all other keys, and keep the
+// order of the backup.
 func PendingKey(current schema.Reader, key, value []byte) []byte {
-	// Only takes, runs, uses and redemptions are merged. The counts and the index by time are
+	// Only batches, runs, uses and redemptions are merged. The counts and the index by time are
 	// derived from them.
 	if key[0] < batchRows || key[0] > redemptionRows {
 		return nil
@@ -35,11 +37,9 @@ func PendingKey(current schema.Reader, key, value []byte) []byte {
 	return append([]byte{pendingRows}, key...)
 }
 
-// isNewer reports whether a row of the backup has a change that the cluster's own row lacks.
-//
-// A restore merges only such rows, and those that the cluster does not have at all. Only a later
-// change of the start or the expiry, a revocation or an undo counts. Other differences, such as in
-// the counts, do not.
+// isNewer reports whether the backup's row, theirs, has a change that the cluster's row, own, lacks. Only
+// three kinds of change count: a revocation, an undo, and a later change of a batch's start or expiry.
+// isNewer ignores other differences, such as different counts.
 func isNewer(key, theirs, own []byte) bool {
 	if bytes.Equal(theirs, own) {
 		return false
@@ -50,7 +50,7 @@ func isNewer(key, theirs, own []byte) bool {
 	return isRevokedOrUndone(key, theirs) && !isRevokedOrUndone(key, own)
 }
 
-// hasLaterChange reports whether the start or the expiry of a take was changed later in the
+// hasLaterChange reports whether the start or the expiry of a batch was changed later in the
 // backup's row than in the cluster's.
 func hasLaterChange(theirRow, ownRow []byte) bool {
 	theirs, own := &pb.Take{}, &pb.Take{}
@@ -60,7 +60,7 @@ func hasLaterChange(theirRow, ownRow []byte) bool {
 	return theirs.StartUpdatedAt > own.StartUpdatedAt || theirs.UpdatedAt > own.UpdatedAt
 }
 
-// isRevokedOrUndone reports whether the row of a take or code is revoked, or that of a
+// isRevokedOrUndone reports whether the row of a batch or code is revoked, or that of a
 // redemption undone. Nothing reverses either.
 func isRevokedOrUndone(key, value []byte) bool {
 	switch key[0] {
@@ -92,12 +92,12 @@ func NewMerger(draft *store.Draft) *Merger {
 // maxLoadedRows bounds the memory of a merge.
 const maxLoadedRows = 10_000
 
-// Finish merges the rows that the restore has set aside (see PendingKey). spaces identifies the
-// redeemable key spaces of the restored state. Pending rows of any others are dropped.
+// Finish merges the rows that the restore has set aside (see PendingKey). spaces has the ids of the
+// redeemable key spaces in the restored state. Finish drops the rows of any other key space.
 //
-// If log entries were lost, they may have redeemed codes, which could be redeemed again. So Finish
-// then suspends the key spaces: they refuse new redemptions until [Table.Resume]. Entries count as
-// lost if logLost is set, or if the backup has a change that the cluster lacks.
+// If logLost is set, or if the backup has a change that the cluster lacked, then log entries were lost. Those
+// entries may have redeemed codes that still look valid. So Finish suspends all the key spaces: they refuse
+// new redemptions until [Table.Resume].
 func (m *Merger) Finish(spaces []uint32, logLost bool) error {
 	m.draft.Scan(store.Codes, []byte{pendingRows}, nil, func(pendingKey, value []byte) bool {
 		key := pendingKey[1:]
@@ -178,7 +178,7 @@ func (m *Merger) mergeRun(first codeID, theirs *pb.CodeRun) (changed bool) {
 	return true
 }
 
-// mergeBatch adds a take of the backup if the cluster lacks it, and adopts a revocation and later
+// mergeBatch adds a batch of the backup if the cluster lacks it, and adopts a revocation and later
 // changes of the start and the expiry. It reports whether any of that was new.
 func (m *Merger) mergeBatch(space uint32, theirs *pb.Take) (isNew bool) {
 	own := m.ledger.batch(space, theirs.Id)
@@ -193,9 +193,10 @@ func (m *Merger) mergeBatch(space uint32, theirs *pb.Take) (isNew bool) {
 	return isNew || startMoved || expiryMoved || revoked
 }
 
-// mergeRedemption adds a redemption of the backup if the cluster lacks it, and undoes it if the
-// backup has. It reports whether either was new. A row without a time is an undo that came before
-// any redemption of its reference.
+// mergeRedemption applies the backup's row for one reference, and reports whether anything changed. It adds
+// the redemption if the cluster lacks it. It undoes the redemption if the backup has it as undone. If
+// theirs.Time is 0, the reference was undone without ever redeeming the code, so there is only the undo to
+// apply.
 func (m *Merger) mergeRedemption(code *issuedCode, reference string, theirs *pb.Redemption) (isNew bool) {
 	own := m.ledger.redemption(code, reference)
 	if own == nil && theirs.Time != 0 {

@@ -7,8 +7,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// scanBatchesBack calls fn with the rows of a key space's takes, the newest first, until fn returns
-// false. It begins at the cursor from, or at the newest take if that is "".
+// scanBatchesBack calls fn with the rows of a key space's batches, the newest first, until fn returns
+// false. It begins at the cursor from, or at the newest batch if that is "".
 func (v *viewRows) scanBatchesBack(space uint32, from string, fn func(key, value []byte) bool) {
 	prefix := rowPrefix(batchRows, space)
 	keyOf := func(batch uint64) []byte { return binary.BigEndian.AppendUint64(rowPrefix(batchRows, space), batch) }
@@ -18,7 +18,7 @@ func (v *viewRows) scanBatchesBack(space uint32, from string, fn func(key, value
 		upTo = append(rowPrefix(batchRows, space), from...)
 	}
 
-	// The store only scans forward, so each step is a search. No take has the id 0.
+	// The store only scans forward, so each step is a search. No batch has the id 0.
 	for {
 		key, value, ok := v.Floor(store.Codes, prefix, upTo)
 		if !ok || !fn(key, value) {

@@ -26,7 +26,7 @@ type Reader struct {
 	tiers []spacerow.Tier
 }
 
-// NewReader returns the Reader of the key space with these lengths.
+// NewReader returns the Reader of the key space with these tiers.
 func NewReader(db *store.DB, tiers []spacerow.Tier) Reader {
 	return Reader{db: db, tiers: tiers}
 }
@@ -85,7 +85,7 @@ type State struct {
 	Suspended   bool
 }
 
-// Redemption is a redemption with its code and its take.
+// Redemption is a redemption with its code and its batch.
 type Redemption struct {
 	*pb.Redemption
 	Code      string
@@ -95,7 +95,7 @@ type Redemption struct {
 }
 
 // Verify returns the state of a code, given as a person typed it, without redeeming it. An invalid
-// code is no error: State.Refusal says what is wrong. Codes expire by the machine's clock.
+// code is no error: State.Refusal says what is wrong. Codes expire by the replicated clock.
 func (r Reader) Verify(text string) (State, error) {
 	// If the text is no code, Respell returns its best reading, and locate refuses that.
 	text, _ = Respell(r.tiers, text)
@@ -123,9 +123,10 @@ func (r Reader) Verify(text string) (State, error) {
 	return state, err
 }
 
-// redemptionsOf returns up to maxShown redemptions of a code that were not undone, the oldest
-// first. The rows are ordered by reference, so if there are more, these need not be the oldest. It
-// scans at most maxScanned rows, so it can miss some if very many were undone.
+// redemptionsOf returns up to maxShown redemptions of a code, sorted by time, and leaves out undone
+// redemptions. The table is ordered by reference, so if the code has more than maxShown redemptions, the
+// result need not contain the oldest. The scan stops after maxScanned rows, so it can miss redemptions if
+// very many were undone.
 func redemptionsOf(rows *viewRows, l *ledger, code *issuedCode, spelling string) (list []Redemption) {
 	wanted := min(code.use.Redemptions, maxShown)
 	if wanted == 0 {
@@ -156,9 +157,9 @@ func redemptionsOf(rows *viewRows, l *ledger, code *issuedCode, spelling string)
 	return list
 }
 
-// HasRedeemed reports whether a reference has redeemed a typed code, even if the redemption was
-// undone. The HTTP API throttles clients that guess codes. It asks this, so that such a client can
-// still retry or undo a redemption.
+// HasRedeemed reports whether a reference has redeemed the code in text, even if the redemption was undone
+// later. The HTTP API throttles clients that guess codes, and uses HasRedeemed to let a throttled client
+// still retry or undo its own redemption.
 func (r Reader) HasRedeemed(text, reference string) (bool, error) {
 	text, _ = Respell(r.tiers, text)
 	id, _, refused := locate(r.tiers, text)
@@ -171,9 +172,9 @@ func (r Reader) HasRedeemed(text, reference string) (bool, error) {
 	return row.Time != 0, err
 }
 
-// ValidShare returns an upper bound of the chance that a guessed code is valid. It counts expired
-// codes too, and assumes that all have the shortest length. The HTTP API uses it to warn of
-// guessable codes, and to limit wrong guesses.
+// ValidShare returns an upper bound for the chance that a randomly guessed code is valid. It counts expired
+// codes as valid, and assumes that all codes have the shortest length. The HTTP API uses the result to warn
+// of guessable codes, and to limit wrong guesses.
 func (r Reader) ValidShare() (float64, error) {
 	row, err := r.Space()
 	counts := row.Counts
@@ -189,14 +190,14 @@ type Query struct {
 	From  string // the end of the previous page; "" for the first one
 	Limit int
 
-	NewestFirst bool // only for takes
+	NewestFirst bool // only for batches
 }
 
-// page scans the rows of one kind from q.From on, and passes each to add. add reports whether the
-// row matches and counts towards q.Limit. page returns where the next page starts, or "". It stops
-// after maxScanned rows, so a page can be short if few rows match.
+// page scans the rows of one kind, starting at q.From, and calls add for each row. add returns true if the
+// row matches the query. page stops after q.Limit matches or maxScanned rows, so a page can be short if few
+// rows match. next is the start of the following page, or "" at the end.
 func (r Reader) page(kind byte, q Query, add func(l *ledger, key, value []byte) bool) (next string, err error) {
-	// The id of its first length identifies the whole key space.
+	// The id of its first tier identifies the whole key space.
 	space := r.tiers[0].ID
 	from := append(rowPrefix(kind, space), q.From...)
 	to := rowPrefix(kind, space+1)
@@ -226,7 +227,7 @@ func (r Reader) page(kind byte, q Query, add func(l *ledger, key, value []byte) 
 	return next, err
 }
 
-// Takes returns a page of takes, by default the oldest first, and Query.From for the next one.
+// Takes returns a page of batches, by default the oldest first, and Query.From for the next one.
 func (r Reader) Takes(q Query) (batches []*pb.Take, next string, err error) {
 	next, err = r.page(batchRows, q, func(l *ledger, _, value []byte) bool {
 		batch := &pb.Take{}
@@ -261,7 +262,7 @@ func (r Reader) Labels(q Query) (labels []Label, next string, err error) {
 // next is Query.From for the following page, or "" at the end. A short page need not be the last.
 func (r Reader) Redemptions(q Query) (list []Redemption, next string, err error) {
 	next, err = r.page(timeRows, q, func(l *ledger, key, value []byte) bool {
-		// The value has the id of the take, and then its label. Comparing the label allocates
+		// The value has the id of the batch, and then its label. Comparing the label allocates
 		// nothing, which matters if few rows match.
 		label := value[8:]
 		if q.Label != "" && string(label) != q.Label {
@@ -284,7 +285,7 @@ func (r Reader) Redemptions(q Query) (list []Redemption, next string, err error)
 	return list, next, err
 }
 
-// codeAt returns the text of a code, or "" if its length was added after the Reader was created.
+// codeAt returns the text of a code, or "" if its tier was added after the Reader was created.
 func (r Reader) codeAt(id codeID) string {
 	for _, tier := range r.tiers {
 		if tier.ID == id.tier && id.pos < tier.Perm.Size() {

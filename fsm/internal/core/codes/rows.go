@@ -10,17 +10,17 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// The kinds of rows, with the rest of their key and their value. The kind is the first byte of
-// the key. A key space is identified by the id of its first length. The order matters: a Merger
-// needs takes before runs, and runs before uses.
+// The kinds of rows in the table codes. The kind is the first byte of a row's key. The comments below show
+// the rest of the key, with sizes in bytes, and then the value. "key space" is the id of the first tier. The
+// order of the kinds matters: a Merger needs batches before runs, and runs before uses.
 const (
-	spaceRows      byte = iota // key space                                pb.CodeSpace
-	labelRows                  // key space, label                         pb.CodeCounts
-	batchRows                  // key space, take (8)                      pb.Take
-	runRows                    // key space, length, first position (8)    pb.CodeRun
-	useRows                    // key space, length, position              pb.CodeUse
-	redemptionRows             // key space, length, position, reference   pb.Redemption
-	timeRows                   // key space, time (8), length, position, reference   take (8), label
+	spaceRows      byte = iota // key space                              pb.CodeSpace
+	labelRows                  // key space, label                       pb.CodeCounts
+	batchRows                  // key space, batch (8)                    pb.Take
+	runRows                    // key space, tier, first position (8)    pb.CodeRun
+	useRows                    // key space, tier, position              pb.CodeUse
+	redemptionRows             // key space, tier, position, reference   pb.Redemption
+	timeRows                   // key space, time (8), tier, position, reference   batch (8), label
 
 	// pendingRows is the prefix of a backup's rows until the restore has merged them.
 	pendingRows byte = 0xff
@@ -29,10 +29,10 @@ const (
 // Sizes of the parts of keys, in bytes.
 const (
 	prefixSize = 1 + 4 // kind and key space
-	codeIDSize = 4 + 8 // length and position
+	codeIDSize = 4 + 8 // tier and position
 )
 
-// codeID identifies a code by the ids of its key space and its length, and by its position.
+// codeID identifies a code by the ids of its key space and its tier, and by its position.
 type codeID struct {
 	space, tier uint32
 	pos         uint64
@@ -46,7 +46,7 @@ func rowPrefix(kind byte, space uint32) []byte {
 	return binary.BigEndian.AppendUint32(key, space)
 }
 
-// appendTo appends the code's length and position to the key of a row.
+// appendTo appends the code's tier and position to the key of a row.
 func (id codeID) appendTo(key []byte) []byte {
 	key = binary.BigEndian.AppendUint32(key, id.tier)
 	return binary.BigEndian.AppendUint64(key, id.pos)
@@ -54,7 +54,7 @@ func (id codeID) appendTo(key []byte) []byte {
 
 func (id codeID) key(kind byte) []byte { return id.appendTo(rowPrefix(kind, id.space)) }
 
-// runPrefix is the common start of the keys of all runs in the code's length.
+// runPrefix is the common start of the keys of all runs in the code's tier.
 func (id codeID) runPrefix() []byte { return id.key(runRows)[:prefixSize+4] }
 
 func (id codeID) redemptionKey(reference string) []byte {
@@ -125,10 +125,11 @@ func Check(key, value []byte) error {
 
 var errMalformed = errors.New("a malformed row")
 
-// locate returns the id and the canonical spelling of a code. It refuses a text that is no key of
-// these lengths, and a key that is never issued: one that is unnumbered or has a blocked word. It
-// does not look up whether a take has the code. Its refusals do not quote the text, because codes
-// are secrets and errors end up in logs.
+// locate returns the id and the canonical spelling of a voucher code. It refuses a malformed text as
+// mistyped. It refuses a key that has no position or has a blocked word as not issued. It does not check
+// whether a batch contains the code.
+//
+// The refusals never quote the text, because codes are secrets and errors end up in logs.
 func locate(tiers []spacerow.Tier, text string) (_ codeID, code string, refused *pb.Result) {
 	tier, meant := spacerow.Locate(tiers, text)
 	code, ok := tier.Perm.Canonical(meant)
@@ -143,10 +144,12 @@ func locate(tiers []spacerow.Tier, text string) (_ codeID, code string, refused 
 	return codeID{space: tiers[0].ID, tier: tier.ID, pos: pos}, code, nil
 }
 
-// validity returns Code_OK if a code can be redeemed at the given time, and otherwise the reason
-// why not. Redeeming and verifying share these rules. The replicated clock stands still without
-// writes, so Node.VerifyCode advances it if a code has started or expired by the node's own clock.
-// A new rule that depends on the clock needs the same there.
+// validity returns Code_OK if a voucher code can be redeemed at the time clock, and otherwise the reason why
+// not. Redeeming and verifying share these rules.
+//
+// clock is the replicated clock, which advances only with writes. So if a code has started or expired by the
+// node's own clock, Node.VerifyCode first advances the replicated clock. If you add a rule that depends on
+// the clock, extend Node.VerifyCode too.
 func validity(batch *pb.Take, use *pb.CodeUse, clock int64) pb.Code {
 	switch {
 	case use.Revoked || batch.RevokedAt != 0:

@@ -7,22 +7,21 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// run is a range of positions that one take has issued. Its row never changes, so it can be cached.
+// run is a range of positions that one batch has issued. Its row never changes, so it can be cached.
 type run struct {
-	tier uint32 // the id of the length
+	tier uint32 // the id of the tier
 	keyspace.Run
 	batch uint64
 	// hasRow has one bit per position, which is set if the code has a row. It is nil unless
-	// this process has applied the take.
+	// this process has applied the batch.
 	hasRow []uint64
 }
 
 func (r run) has(id codeID) bool { return r.tier == id.tier && r.Contains(id.pos) }
 
-// mayHaveRow reports whether the code at a position of the run may have a row of its own. It
-// returns false only if the bitmap knows that it has none.
-//
-// That saves the first redemption of a code a lookup in the store.
+// mayHaveRow returns false if the run's bitmap shows that the code at pos has no row yet. The first
+// redemption of the code then needs no lookup in the store. For a run without a bitmap, mayHaveRow always
+// returns true.
 func (r run) mayHaveRow(pos uint64) bool {
 	bit := pos - r.From
 	return r.hasRow == nil || r.hasRow[bit/64]&(1<<(bit%64)) != 0
@@ -46,7 +45,7 @@ const (
 // runCache saves the two lookups that would dominate a redemption: of the code's run, and of
 // its row. It may differ between replicas.
 type runCache struct {
-	runs  []run // sorted by length and first position
+	runs  []run // sorted by tier and first position
 	words int   // the total size of their bitmaps
 }
 

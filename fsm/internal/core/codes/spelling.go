@@ -14,13 +14,13 @@ const separators = "-_"
 
 var dropSeparators = strings.NewReplacer("-", "", "_", "")
 
-// Respell returns the canonical spelling of a code that a person has typed. If the text is no code,
-// it returns false, and the text with the corrections that it could make. A refusal can then name
-// the mistake that remains. Respell never checks whether a code is issued, so one text cannot test
-// several guesses.
+// Respell corrects a voucher code that a person has typed, and returns its canonical spelling. If the
+// corrected text is still not a well-formed code, Respell returns that text and false, so that an error can
+// name the remaining mistake. Respell never checks whether a code is issued. Otherwise a guesser could test
+// several codes with one ambiguous text.
 //
-// The state machine must not call it while it applies a command. Unicode's tables differ between
-// builds, so the nodes could get different results.
+// The state machine must not call Respell while it applies a command. Unicode's tables differ between builds,
+// so the nodes could get different results.
 func Respell(tiers []spacerow.Tier, text string) (_ string, ok bool) {
 	if len(tiers) == 0 {
 		return text, false
@@ -53,7 +53,7 @@ func Respell(tiers []spacerow.Tier, text string) (_ string, ok bool) {
 }
 
 // canonical returns a text in the case in which codes are issued. ok is false if the text is a
-// key of none of the lengths.
+// key of none of the tiers.
 func canonical(tiers []spacerow.Tier, text string) (code string, ok bool) {
 	for _, tier := range tiers {
 		if code, ok := tier.Perm.Canonical(text); ok {
@@ -119,9 +119,9 @@ func cutPrefix(text, prefix string) (body string, ok bool) {
 	return text, true
 }
 
-// toAlphabet maps r to the character of the alphabet that it stands for, such as O to 0. If
-// there is none or more than one, it returns r. For a separator that is not in the alphabet it
-// returns -1, so that strings.Map drops it.
+// toAlphabet returns the character of the alphabet that a person probably meant by r, such as 0 for O. If the
+// alphabet has no such character, or several, toAlphabet returns r. For a hyphen or an underscore that is not
+// in the alphabet, it returns -1, so that strings.Map drops the character.
 func toAlphabet(alphabet string, r rune) rune {
 	if strings.ContainsRune(alphabet, r) {
 		return r

@@ -25,12 +25,12 @@ const (
 
 // Keys is what a Table needs of the key tables.
 type Keys interface {
-	// CodeTiers returns the lengths of a redeemable key space, or a refusal.
+	// CodeTiers returns the tiers of a redeemable key space, or a refusal.
 	CodeTiers(name string) ([]spacerow.Tier, *pb.Result)
-	// LeaseCodes leases up to count positions of the last length. spans are the grants together
+	// LeaseCodes leases up to count positions of the last tier. spans are the grants together
 	// with the leased positions that have a blocked word, so they are far fewer runs.
 	LeaseCodes(op *pb.TakeCodes, count uint64) (_ *pb.Result, spans []keyspace.Run)
-	// Redeemable returns the ids of the first lengths of all redeemable key spaces.
+	// Redeemable returns the ids of the first tiers of all redeemable key spaces.
 	Redeemable() []uint32
 }
 
@@ -54,7 +54,7 @@ func New(tx *txn.Txn, keys Keys, listener Listener) *Table {
 	return t
 }
 
-// Load is called when the machine loads a state. It empties the caches, which describe the
+// Load is called when the state machine loads a state. It empties the caches, which describe the
 // previous one.
 func (t *Table) Load(*store.DB) error {
 	t.ledger = ledger{put: t.ledger.put, add: t.ledger.add}
@@ -70,11 +70,11 @@ func (t *Table) EndEntry() {
 	t.tx.Fail(t.ledger.err)
 }
 
-// now returns the timestamp for rows. It uses the entry's time, because the machine's clock
+// now returns the timestamp for rows. It uses the entry's time, because the replicated clock
 // stays ahead after a leader's clock was wrong. It is never 0, which in a row means "not yet".
 func (t *Table) now() int64 { return max(t.tx.Time, 1) }
 
-// Take issues a batch of codes. It refuses with NOT_ENOUGH_UNUSED if the last length has too few
+// Take issues a batch of codes. It refuses with NOT_ENOUGH_UNUSED if the last tier has too few
 // keys. The leader then generates more keys and retries the command.
 func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	tiers, refused := t.keys.CodeTiers(op.Keyspace)
@@ -101,7 +101,7 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 		return result
 	}
 
-	// The id of its first length identifies the whole key space.
+	// The id of its first tier identifies the whole key space.
 	space := tiers[0].ID
 	terms := &pb.Take{
 		Id:        t.nextBatchID(space),
@@ -125,19 +125,19 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	return result
 }
 
-// nextBatchID returns the id of a new take. It is based on the time in microseconds, so that it is
+// nextBatchID returns the id of a new batch. It is based on the time in microseconds, so that it is
 // not reused after a rollback of the log.
 func (t *Table) nextBatchID(space uint32) uint64 {
 	return max(t.ledger.space(space).LastTake+1, uint64(t.now())*1000)
 }
 
-// lease takes the positions for op.Count codes from the unused keys of the last length. result has
-// the grants, from which the caller's codes are computed. spans has the ranges of positions to
-// store for the take. They include positions with a blocked word, so that fewer rows are needed.
+// lease reserves the positions for op.Count voucher codes in the last tier. The caller's codes are computed
+// from the grants in result. spans are the ranges to store for the batch. Unlike the grants, they always
+// include positions with a blocked word, and so need fewer rows.
 //
-// It needs a loop, because the work of one lease is limited, so it may get too few keys. In command
-// sets before Exclusions, a lease also grants keys with blocked words. These do not count, so the
-// next round replaces them.
+// One lease does a limited amount of work and may return too few keys, so the function loops. Before
+// cmdset.Exclusions, a lease also grants keys with a blocked word. The loop does not count those keys, and
+// leases replacements.
 func (t *Table) lease(op *pb.TakeCodes, last spacerow.Tier) (result *pb.Result, spans []keyspace.Run) {
 	leaseOmitsBlocked := t.tx.Uses(cmdset.Exclusions)
 	result = &pb.Result{}
@@ -172,7 +172,7 @@ func (t *Table) lease(op *pb.TakeCodes, last spacerow.Tier) (result *pb.Result, 
 
 // countAllowed returns how many keys of a grant have no blocked word.
 //
-// Only those count as codes of a take, because the others are never handed out.
+// Only those count as codes of a batch, because the others are never handed out.
 func countAllowed(tier spacerow.Tier, grant *pb.Grant) uint64 {
 	if tier.Blocklist == nil {
 		return grant.Count
@@ -237,7 +237,7 @@ func isWellFormed(op *pb.ChangeCode) bool {
 }
 
 // isDone reports whether an earlier command has made this change, so that op is a retry. Revoking a
-// code of a revoked take counts as a retry too, except in command sets before RevokeReplays.
+// code of a revoked batch counts as a retry too, except in command sets before RevokeReplays.
 func (t *Table) isDone(op *pb.ChangeCode, code *issuedCode) bool {
 	if op.Action == pb.ChangeCode_REVOKE {
 		revokedWithBatch := code.batch.RevokedAt != 0 && t.tx.Uses(cmdset.RevokeReplays)
@@ -251,9 +251,10 @@ func (t *Table) isDone(op *pb.ChangeCode, code *issuedCode) bool {
 	return earlier != nil
 }
 
-// redeem uses a code once, and fills in change. It returns Code_OK, or why it refuses. A retry
-// with the same reference uses nothing and gets the first answer again, unless the redemption was
-// undone, or a recovery has left it in doubt (see SuspendAll).
+// redeem spends one use of a code, and fills in change. It returns Code_OK, or the reason for the refusal.
+//
+// A retry with the same reference spends nothing, and gets the original answer. The retry is refused only if
+// the redemption was undone, or if a recovery left the redemption unconfirmed (see SuspendAll).
 func (t *Table) redeem(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChange) pb.Code {
 	// The reference comes first, so that a retry succeeds even if the code has expired, or been
 	// paused, revoked or used up since.
@@ -291,9 +292,10 @@ func (t *Table) redeem(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChang
 	return pb.Code_OK
 }
 
-// undo cancels a redemption, and fills in change. It also records an unknown reference as undone,
-// so that its redemption is refused if it is still in flight. It calls the listener, which queues
-// the event for webhooks, only if the code has got a use back.
+// undo cancels a redemption, and fills in change. An undo can overtake the redemption that it cancels. So
+// undo also records an unknown reference as undone, and the redemption is refused when it arrives.
+//
+// undo notifies webhooks only if it actually cancelled a redemption, not for a retry or an unknown reference.
 func (t *Table) undo(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChange) {
 	redemption := t.ledger.redemption(code, op.Reference)
 	isRetry := redemption.GetUndoneAt() != 0
@@ -308,15 +310,15 @@ func (t *Table) undo(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChange)
 	}
 }
 
-// RevokeTake revokes all codes of a take. If op.As names an owner, the take must be theirs. The
-// result's Count is the number of codes in the take, including those that were revoked before.
+// RevokeTake revokes all codes of a batch. If op.As names an owner, the batch must belong to that owner. The
+// result's Count is the number of codes in the batch, including codes that were revoked before.
 func (t *Table) RevokeTake(op *pb.RevokeTake) *pb.Result {
 	tiers, refused := t.keys.CodeTiers(op.Keyspace)
 	if refused != nil {
 		return refused
 	}
 
-	// The id of its first length identifies the whole key space.
+	// The id of its first tier identifies the whole key space.
 	batch := t.ledger.batch(tiers[0].ID, op.Take)
 	if batch == nil {
 		return refusal.New(pb.Code_TAKE_NOT_FOUND, "%d", op.Take)
@@ -330,13 +332,13 @@ func (t *Table) RevokeTake(op *pb.RevokeTake) *pb.Result {
 	return &pb.Result{Count: batch.Counts.GetIssued(), Replayed: replayed}
 }
 
-// SuspendAll makes all redeemable key spaces refuse new redemptions until [Table.Resume]. A
-// recovery calls it, because the entries that were lost with the other nodes may have redeemed codes.
+// SuspendAll makes all redeemable key spaces refuse new redemptions until [Table.Resume]. A recovery calls
+// it, because the lost log entries may have redeemed codes.
 //
-// The survivor's last entries may never have been committed, and the lost nodes may have given
-// the same uses to other references. So SuspendAll also stores the range of log indexes between
-// the last entry that is known to be committed and the recovery. Until Resume, the retry of a
-// redemption from that range is refused as unconfirmed.
+// The surviving node's last entries are in doubt too. Suppose that its log ends at index 105, but only 100 is
+// known to be committed. The redemption at 103 may never have been committed, and the lost nodes may have
+// given the same use to another order. So SuspendAll records the range from 101 up to the recovery. Until
+// Resume, a retry of a redemption in that range is refused as unconfirmed.
 func (t *Table) SuspendAll() {
 	for _, space := range t.keys.Redeemable() {
 		t.ledger.suspend(space)
@@ -364,16 +366,16 @@ func isUnconfirmed(space *pb.CodeSpace, r *pb.Redemption) bool {
 	return space.UnconfirmedAfter < r.Index && r.Index < space.UnconfirmedBefore
 }
 
-// Resume is called when an admin accepts that redemptions may be lost. It lets the key space redeem
-// again, and treats its unconfirmed redemptions as confirmed. It does nothing unless the key space
-// is suspended.
+// Resume lets a suspended key space redeem codes again, after an admin has accepted that redemptions may be
+// lost. Unconfirmed redemptions (see SuspendAll) count as confirmed from then on. Resume does nothing if the
+// key space is not suspended.
 func (t *Table) Resume(name string) {
 	tiers, refused := t.keys.CodeTiers(name)
 	if refused != nil {
 		return
 	}
 
-	// The id of its first length identifies the whole key space.
+	// The id of its first tier identifies the whole key space.
 	space := tiers[0].ID
 	if !t.ledger.space(space).RedemptionsLost {
 		return

@@ -6,18 +6,17 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// UpdateTake changes when the codes of a take start or expire. A later expiry makes expired codes
-// valid again, and a start in the future pauses the take.
+// UpdateTake changes when the codes of a batch start or expire. A later expiry makes expired codes valid
+// again, and a start in the future pauses the batch.
 //
-// It refuses a revoked take, because a success would suggest that its codes are valid until the
-// new time.
+// UpdateTake refuses a revoked batch, because a success would suggest that the codes are valid again.
 func (t *Table) UpdateTake(op *pb.UpdateTake) *pb.Result {
 	tiers, refused := t.keys.CodeTiers(op.Keyspace)
 	if refused != nil {
 		return refused
 	}
 
-	// The id of its first length identifies the whole key space.
+	// The id of its first tier identifies the whole key space.
 	space := tiers[0].ID
 	batch := t.ledger.batch(space, op.Take)
 	if batch == nil {
@@ -48,9 +47,9 @@ func (t *Table) UpdateTake(op *pb.UpdateTake) *pb.Result {
 	return &pb.Result{Count: batch.Counts.GetIssued(), NotBefore: notBefore, ExpiresAt: expiresAt}
 }
 
-// expiry returns when codes expire: ttl milliseconds from now if that is not 0, and otherwise at
-// expiresAt, where 0 means never. It refuses a time that has passed, or is not after the start
-// notBefore. The refusal is LINK_TIMES, as for a link that would never redirect.
+// expiry computes when codes expire. If ttl is set, they expire ttl milliseconds from now. Otherwise they
+// expire at expiresAt, where 0 means never. expiry refuses a time that has passed, or that is not after the
+// start, notBefore. The refusal reuses the error code for links, LINK_TIMES.
 func (t *Table) expiry(notBefore, expiresAt, ttl int64) (int64, *pb.Result) {
 	if expiresAt == 0 && ttl == 0 {
 		return 0, nil
@@ -67,7 +66,7 @@ func (t *Table) expiry(notBefore, expiresAt, ttl int64) (int64, *pb.Result) {
 	return expiresAt, nil
 }
 
-// setExpiry changes the expiry of a take. It returns false, and changes nothing, unless
+// setExpiry changes the expiry of a batch. It returns false, and changes nothing, unless
 // updatedAt is later than the expiry's last change, so a merge keeps the later of two changes.
 func (l *ledger) setExpiry(space uint32, batch *pb.Take, expiresAt, updatedAt int64) bool {
 	if updatedAt <= batch.UpdatedAt {

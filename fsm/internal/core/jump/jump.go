@@ -1,22 +1,22 @@
-// Package jump computes where the leases of a new term begin. It is pure arithmetic.
+// Package jump computes where a new leader starts to lease positions, the numbers from which kgs computes
+// keys. It is pure arithmetic.
 //
-// If all disks of a cluster are rolled back, the cluster forgets its latest leases. It would
-// continue at the same position as the lost history, and issue the same keys again. So each
-// term first skips a random number of positions. The two histories then issue different keys,
-// until one catches up with the start of the other.
+// If all nodes of a cluster are rolled back, for example to VM snapshots, the cluster forgets its latest
+// leases. It would lease the same positions again, and repeat their keys. So a new leader first jumps: it
+// skips a random number of positions. Suppose that the forgotten leader jumped to position 10,000 and issued
+// 500 keys. After the rollback, the next leader jumps to 37,000. No key repeats until the leases of one
+// leader run into the range that the other has issued.
 //
-// Jumps cannot only go forward: a lost log with enough elections could then have issued any
-// key, and no margin of a restore would be safe. So jumps wrap around in a [Ring], which
-// consists of the lowest [Range] free positions. Leases continue from where the jump lands, so
-// at most Range free positions lie below them.
+// A restore or a recovery must know how far the lost leases can have got. If jumps only went forward, enough
+// elections could reach any position. So jumps wrap around within a [Ring], which consists of the lowest
+// [Range] free positions. At most Range free positions therefore lie below the point where a jump lands.
 //
-// This gives the bound that margins rely on. A history that never has more than n additional
-// keys in use stays within n + Range positions of its start, however often it jumps, leases and
-// releases.
+// This gives the bound on which package [github.com/kgs-cluster/kgs/fsm/internal/core/burn] relies. If lost
+// entries never had more than n additional keys in use, their leases stayed within n + Range positions of
+// their start, however often leaders jumped, leased and released.
 //
-// A step is a thousandth of the positions, up to a limit, and a full ring has fifty steps. For
-// positions, see [github.com/kgs-cluster/kgs/fsm/keyspace]. For the margins, see
-// [github.com/kgs-cluster/kgs/fsm/internal/core/burn].
+// Distances are measured in steps. A step is a thousandth of the positions, but at most a billion, and a full
+// ring has 50 steps. For example, a million positions give a step of 1,000 and a ring of 50,000.
 package jump
 
 import "math"
@@ -39,26 +39,28 @@ func Range(size uint64) uint64 { return stepsPerRing * step(size) }
 // step returns the unit in which jumps and rings are measured, for a key space of this size.
 func step(size uint64) uint64 { return min(size/stepsPerSpace, maxStep) }
 
-// Distance turns a random number into the length of a jump. The jump can land anywhere in a
-// full ring, except within a hundredth of the ring from its start: a history without an
-// election issues its keys there. Jumps are shorter if the ungenerated positions contain many
-// aliases.
+// Distance turns a random number into the number of positions that a jump skips. The result lies between 1 %
+// and 99 % of a full ring, for example between 500 and 49,500 if size is a million. So the jump does not land
+// close to its start, where the previous leader may have issued more keys before a rollback.
+//
+// aliases is the number of aliases among the ungenerated positions. If there are many, the jump is shorter
+// (see limitByAliases).
 func Distance(random, size, ungenerated, aliases uint64) uint64 {
 	longest := limitByAliases(Range(size)-step(size)/2, ungenerated, aliases)
 	shortest := min(step(size), longest) / 2
 	return shortest + random%(longest-shortest+1)
 }
 
-// ShortDistance is Distance before version 12 of the command set: between half a step and a step.
+// ShortDistance is Distance before command set 12: between half a step and a step.
 func ShortDistance(random, size, ungenerated, aliases uint64) uint64 {
 	longest := limitByAliases(step(size), ungenerated, aliases)
 	return longest/2 + random%(longest-longest/2+1)
 }
 
-// limitByAliases shortens a distance that would pass too many aliases.
+// limitByAliases shortens distance so that the jump passes about maxAliases aliases at most.
 //
-// A jump generates the positions that it passes. Each alias among them splits a run of unused_keys,
-// and so costs a row. Other writes wait while the rows are written.
+// A jump adds the positions that it passes to unused_keys. Each alias among them splits that range, so the
+// jump has to write one more row, while all other writes wait.
 func limitByAliases(distance, ungenerated, aliases uint64) uint64 {
 	if aliases <= maxAliases {
 		return distance
@@ -69,11 +71,14 @@ func limitByAliases(distance, ungenerated, aliases uint64) uint64 {
 	return min(distance, positionsPerAlias*maxAliases)
 }
 
-// Above returns a floor plus the most positions that jumps can have skipped below it. That is the
-// [Range] of the key length in which the floor lies. The floor counts from the start of a length
-// with size positions. Each further length has radix times as many.
+// Above raises an admin's floor to allow for jumps. A floor is a position below which no more keys may be
+// issued. The admin derives it from the number of issued keys, but leaders also skipped positions, at most
+// [Range] of them. So Above adds Range. For example, if size is a million, a floor of 300,000 becomes
+// 350,000.
 //
-// An admin's floor counts only issued keys, so it lacks the positions that leaders have skipped.
+// size is the number of positions in the tier (the keys of one length) from whose start the floor counts. A
+// floor above size lies in a later tier. Each tier is radix times as large as the tier before it, and Above
+// adds the Range of the tier that contains the floor.
 func Above(floor, size, radix uint64) uint64 {
 	// Find the size of the length in which the floor lies. The search can stop once the step has
 	// reached maxStep, because longer keys have the same Range.

@@ -17,12 +17,13 @@ type Ring struct {
 	MaxRuns int
 }
 
-// Land returns the position that a jump reaches. The jump starts at from, passes distance positions
-// of the ring, and wraps around at its end. from must not be above Frontier. If it is above the
-// ring, the jump starts at the ring's first position.
+// Land returns the position at which a jump lands. The jump starts at from, skips distance free positions,
+// and wraps around at the end of the ring. For example, in a ring of the positions 0 to 49,999, a jump of
+// 8,000 from 45,000 lands at 3,000.
 //
-// If the ring is empty, Land returns from. If it would have to read more than MaxRuns, it
-// derives another position of the ring from distance.
+// from must not be above Frontier. If from lies above the ring, the jump starts at the ring's first position.
+// If the ring is empty, Land returns from. If the free positions are split into more than MaxRuns runs, Land
+// may use a cheaper calculation (see fallback).
 func (r Ring) Land(from, distance uint64) uint64 {
 	allFree := r.Free + (r.Size - r.Frontier)
 	ringSize := min(Range(r.Size), allFree)
@@ -72,12 +73,12 @@ func (r Ring) passFree(from, n uint64) (pos uint64, ok bool) {
 	return r.Frontier + n, true
 }
 
-// fallback returns a position within a ring of this size, and reads at most one run. It prefers a
-// position at or above Frontier, where all are free. Otherwise it adds an offset below ringSize to
-// the lowest free position. That result may be in use, but it cannot lie beyond the ring.
+// fallback picks a landing position when the free positions are too fragmented to count quickly. It reads at
+// most one run, because all writes wait for a jump.
 //
-// Land uses it if the free positions are too fragmented to count, because a jump delays all
-// writes.
+// If Frontier+distance lies within the ring, fallback returns that position, which is always free. Otherwise
+// it adds an offset below ringSize to the lowest free position. That result may be a used position, but it
+// cannot lie beyond the ring.
 func (r Ring) fallback(distance, ringSize uint64) uint64 {
 	// Frontier+distance has Free+distance free positions below it. With ringSize or more, it would
 	// lie beyond the ring.

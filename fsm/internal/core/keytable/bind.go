@@ -12,8 +12,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Assign returns the key of a new link, or a refusal. It claims an alias. For any other key, it
-// checks that the key is leased and never had a link. The caller must then create the link.
+// Assign returns the key for a new link, or a refusal. If the link has an alias (a name that a user chose),
+// Assign claims the alias, so that no lease issues it as a key. Otherwise Assign checks that the key is
+// leased and never had a link. The caller must then create the link.
 func (t *Tables) Assign(op *pb.CreateLink) (key string, refused *pb.Result) {
 	switch {
 	case op.Alias == "":
@@ -29,9 +30,9 @@ func (t *Tables) assignAlias(op *pb.CreateLink) (key string, refused *pb.Result)
 	key = t.folding.Canonical(op.Alias)
 	refused = t.claimAlias(op.Domain, op.Alias, key)
 
-	// An alias may have a link in each domain, so it usually needs no bound mark. The exception is
-	// a key of a case-insensitive key space (folding.Has). Another domain can get that alias only
-	// if the mark shows that a link has had exactly this spelling.
+	// Several domains may use the same alias, so an alias usually needs no domain row (see putDomainRow). The
+	// exception is an alias that is a key of a case-insensitive key space. canShareAlias gives that alias to
+	// a second domain only if it can see that the first link had exactly this spelling.
 	if refused == nil && t.folding.Has(key) {
 		t.recordOutsideDefault(op.Domain, key)
 	}
@@ -65,9 +66,9 @@ func (t *Tables) assignLeased(op *pb.CreateLink) (key string, refused *pb.Result
 	return key, refused
 }
 
-// recordOutsideDefault writes the bound mark of a key, unless its link is in the default domain. A
-// lookup by key finds only the links of that domain, so in any other the mark keeps a leased key
-// from getting a second link.
+// recordOutsideDefault writes a domain row for key if its link is outside the default domain. A lookup of the
+// bare key finds only links in the default domain. Without the domain row, the key would look unbound, and
+// could get a second link.
 func (t *Tables) recordOutsideDefault(domain, key string) {
 	if schema.LinkID(domain, key) != key {
 		t.bound.putDomainRow(domain, key)
@@ -141,31 +142,32 @@ func (t *Tables) bindTaken(op *pb.CreateLink, key string) *pb.Result {
 	return nil
 }
 
-// refuseNotInTier returns a refusal with this code that says why key is not one of the length.
+// refuseNotInTier returns a refusal with this error code that explains why key does not belong to the tier.
 func (tr *tier) refuseNotInTier(code pb.Code, key string) *pb.Result {
 	return refusal.New(code, "%s is not a key of %q: %s", key, tr.row.Name, tr.perm.Fault(key))
 }
 
-// issuingLease returns the id of the lease under which a caller may have received a position. ok
-// is false if nobody can have received it.
+// issuingLease returns the id of the lease from which a caller may have received the key at pos. ok is false
+// if no caller can have received the key.
 //
-// The leader has checked that the key is not in its buffer, but that check covers only the
-// leases up to the log index bufferedTo.
+// A leased key may still be in the leader's buffer, and the state machine cannot see that buffer. So the
+// leader checks its buffer before it proposes the link. bufferedTo is the log index of the last lease that
+// had reached the buffer at the time of that check.
 func (tr *tier) issuingLease(pos, bufferedTo uint64) (lease uint64, ok bool) {
 	_, row, ok := tr.used().Find(pos)
 	if !ok {
 		return 0, false
 	}
 
-	// BLOCKED means burned. A restore burns leased positions too, but their holders may still bind
-	// them. It also empties all buffers, so such a key cannot be in one.
+	// A restore burns leased positions too, but their holders may still bind the keys. The restore also
+	// empties all buffers, so such a key cannot be in a buffer.
 	if row.Purpose == schema.PurposeBurned {
 		row, ok = tr.leaseBeforeRestore(pos)
 		return row.GetLease(), ok && row.Purpose == pb.Purpose_LEASE
 	}
 
-	// If the lease reached the buffer only after the leader's check, the caller cannot have
-	// received the key from it, and has guessed the key. A direct lease never enters the buffer.
+	// If the lease reached the buffer only after the leader's check, the caller must have guessed the key. A
+	// direct lease never enters the buffer.
 	bufferedAfterCheck := !row.Direct && row.Term == tr.tx.Term && row.Index > bufferedTo
 	return row.Lease, row.Purpose == pb.Purpose_LEASE && !bufferedAfterCheck
 }
@@ -179,12 +181,12 @@ func (tr *tier) leaseBeforeRestore(pos uint64) (*pb.Used, bool) {
 	return row, ok && run.Contains(pos)
 }
 
-// checkReceipt refuses a link under a taken key if its receipt is wrong, or missing although
-// the key space requires it.
+// checkReceipt verifies the receipt with which a caller proves that it was given a key, and did not guess it.
+// A missing receipt is accepted unless the key space requires receipts.
 //
-// The receipt shows that the caller was given the key, and has not guessed it. It must name the
-// key's current lease, because a returned key may have been issued again to somebody else.
-// Behind a gap in the log, the ids of leases and tiers may have changed, so they do not count.
+// The receipt must name the key's current lease. For example, if Ann returns a key and a later lease gives
+// the key to Bob, Ann's receipt no longer works. After an unreadable log entry, the ids of leases and tiers
+// may have shifted (see gap.go), so checkReceipt then ignores the ids.
 func (t *Tables) checkReceipt(op *pb.CreateLink, tier *tier, pos, lease uint64) *pb.Result {
 	if len(op.Receipt) == 0 {
 		settings := lastOf(t.byName[tier.row.Name]).row
@@ -204,8 +206,8 @@ func (t *Tables) checkReceipt(op *pb.CreateLink, tier *tier, pos, lease uint64) 
 	return nil
 }
 
-// bindGenerated binds a key from the leader's buffer. It refuses one that is not, or no longer,
-// part of the lease that the leader named, and one that was excluded since.
+// bindGenerated binds a key that the leader took from its buffer. It refuses the key if the key is not part
+// of the lease that the leader named, has had a link, or is excluded.
 func (t *Tables) bindGenerated(space string, generated *pb.GeneratedKey) *pb.Result {
 	key, pos := generated.GetKey(), generated.GetPosition()
 	tier, refused := t.tierFor(space, key)
@@ -234,9 +236,9 @@ func (tr *tier) hasKeyAt(pos uint64, key string) bool {
 	return pos < tr.perm.Size() && string(tr.perm.AppendKey(buf[:0], pos)) == key
 }
 
-// recordLink notes that the key at a position has a link. It updates the bitmaps in memory from
-// which isBound answers without a lookup. The key may have a position in other key spaces too,
-// because [Tables.Init] does not check those of a new cluster for overlap.
+// recordLink records that key, at position pos of tier, now has a link. It updates the in-memory bitmaps that
+// let isBound answer without reading the store. It also updates the bitmaps of any other key space that
+// contains the key, because [Tables.Init] does not check a new cluster's key spaces for overlap.
 func (t *Tables) recordLink(tier *tier, pos uint64, key string) {
 	t.bound.markPosition(tier, pos)
 

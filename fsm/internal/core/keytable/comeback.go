@@ -13,17 +13,16 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Comeback says how many returned keys of a key space are in quarantine, and when they can be
-// issued again. The times can be in the past, because a quarantine ends only when a command looks
-// for keys.
+// Comeback says how many returned keys of a key space are waiting in quarantine, and when kgs can issue them
+// again. The times can be in the past, because keys stay in quarantine until a later command frees them.
 type Comeback struct {
 	Keys  uint64
 	First time.Time // the end of the earliest quarantine, rounded up to a second; zero without keys
 	Last  time.Time // the end of the latest one
 }
 
-// ReadComeback returns the Comeback of the key space with these lengths. It reads only two rows
-// for each length, because the quarantines are sorted by their end.
+// ReadComeback returns the Comeback of the key space with these tiers. It reads only two rows
+// for each tier, because the quarantines are sorted by their end.
 func ReadComeback(db *store.DB, tiers []*pb.Keyspace) (Comeback, error) {
 	var back Comeback
 	for _, tier := range tiers {
@@ -51,7 +50,7 @@ func ReadComeback(db *store.DB, tiers []*pb.Keyspace) (Comeback, error) {
 	return back, nil
 }
 
-// quarantineEnds returns when the first and the last quarantine of a length end, or zero times if
+// quarantineEnds returns when the first and the last quarantine of a tier end, or zero times if
 // it has none.
 func quarantineEnds(db *store.DB, id uint32) (first, last time.Time, err error) {
 	view, err := db.View()

@@ -25,7 +25,7 @@ func (t *Tables) refuseDifferent(tiers []*tier, wanted *pb.Keyspace) *pb.Result 
 	return refusal.New(pb.Code_KEYSPACE_EXISTS, "%q has %s", wanted.Name, strings.Join(found, "; "))
 }
 
-// differences describes the settings in which a key space, with these first and last lengths,
+// differences describes the settings in which a key space, with these first and last tiers,
 // is not the wanted one. It uses the names of the HTTP API.
 func differences(first, last, wanted *pb.Keyspace) (found []string) {
 	compare := func(setting string, has, want any) {
@@ -59,9 +59,9 @@ func differences(first, last, wanted *pb.Keyspace) (found []string) {
 	return found
 }
 
-// refuseOverlap refuses a new key space that could share a key with another one: all links are in
-// one table, so the key could be issued to two callers. Standalone key spaces have no links, and
-// never count as overlapping.
+// refuseOverlap refuses a new key space if a string could be a key of both the new key space and an existing
+// one. Two callers could then receive the same key, but only one could create its link. Standalone key spaces
+// have no links, so they may overlap with any key space.
 func (t *Tables) refuseOverlap(row *pb.Keyspace) *pb.Result {
 	for _, tier := range t.all {
 		if !spacerow.Overlap(tier.row, row) {

@@ -20,15 +20,15 @@ func (t *Tables) BeginTallies() {
 }
 
 // beginNewTallies gives a tally to the key spaces that were just created, if the cluster's
-// version has tallies.
+// command set has tallies.
 func (t *Tables) beginNewTallies() {
 	if t.tx.Uses(cmdset.Tallies) {
 		t.BeginTallies()
 	}
 }
 
-// tally returns the counts of the whole key space (package tally), for the caller to change.
-// Before version 13 there are none, and the change is discarded.
+// tally returns the counts of the whole key space (package tally), for the caller to change. Before command
+// set 13 there are no counts, and the change is discarded.
 func (tr *tier) tally() *pb.Tally {
 	if tr.first.row.Tally == nil {
 		return &pb.Tally{}
@@ -47,16 +47,16 @@ func (t *Tables) sampleTrend(tier *tier) {
 }
 
 // countHandedOut subtracts the keys that the leader has handed out from the count of keys in its
-// buffer. l must be the first length, whose row has the counts for the whole key space.
+// buffer. tr must be the first tier, whose row has the counts for the whole key space.
 func (tr *tier) countHandedOut(handedOut uint64) {
 	tr.countEarlierBufferAsLost()
 	tr.tally().HandedOut += handedOut
 	tr.row.Buffered -= min(handedOut, tr.row.Buffered)
 }
 
-// countEarlierBufferAsLost starts the count of a new leader's buffer, if the term has changed.
-// The keys that the previous leader had in its buffer count as lost. l must be the first length.
-// It marks the row dirty in any case, because its callers go on to change the counts.
+// countEarlierBufferAsLost checks whether the term has changed. If so, it counts the keys in the previous
+// leader's buffer as lost, and starts the new leader's count at 0. It always marks the row dirty, because its
+// callers go on to change the counts. tr must be the first tier.
 func (tr *tier) countEarlierBufferAsLost() {
 	tr.dirty = true
 	if tr.row.BufferTerm == tr.tx.Term {
@@ -70,7 +70,7 @@ func (tr *tier) countEarlierBufferAsLost() {
 }
 
 // countRegained corrects the count of lost keys after a deposed leader has accounted for its
-// buffer: it has freed some keys, and had handed out others. l must be the first length.
+// buffer: it has freed some keys, and had handed out others. tr must be the first tier.
 func (tr *tier) countRegained(freed, handedOut uint64) {
 	// Lost must include the deposed leader's buffer before keys are subtracted from it. It does not
 	// yet if this is the key space's first release in the new term, and no lease came before it.

@@ -87,7 +87,7 @@ func (t *Tables) createAgain(tiers []*tier, wanted *pb.Keyspace, floor uint64) *
 	}
 
 	// Command sets before RaisedFloors cannot raise a floor, so the key space must be past it
-	// already. NextBurned counts the positions that the next length will burn at its start.
+	// already. NextBurned counts the positions that the next tier will burn at its start.
 	inShorterTiers, _ := spacerow.Offset(last, rowsOf(t.all))
 	if floor > inShorterTiers+last.HighWaterMark+last.NextBurned {
 		return refusal.New(pb.Code_KEYSPACE_EXISTS,
@@ -96,9 +96,10 @@ func (t *Tables) createAgain(tiers []*tier, wanted *pb.Keyspace, floor uint64) *
 	return &pb.Result{Keyspace: spacerow.WithoutSecret(last)}
 }
 
-// guardAgainstLostTwin prepares the row of a new key space, in case lost log entries have created
-// an identical one, its twin. It gives the new one the same permutation as the twin. It also makes
-// it start above the admin's floor, and above the positions that the twin may have issued.
+// guardAgainstLostTwin keeps a new key space from repeating keys. Log entries that were lost may have created
+// an identical key space, its twin, and issued keys from it. So guardAgainstLostTwin gives row the
+// permutation that the twin had. It also makes row start above the positions that the twin may have issued,
+// and above the admin's floor.
 func (t *Tables) guardAgainstLostTwin(row *pb.Keyspace, floor uint64) *pb.Result {
 	if len(t.all) > 0 {
 		row.PermutationKey = derivePermutationKey(t.all[0].row.PermutationKey, row)
@@ -122,9 +123,9 @@ func (t *Tables) guardAgainstLostTwin(row *pb.Keyspace, floor uint64) *pb.Result
 	return nil
 }
 
-// marginForLostTwin returns how many positions a new key space must burn at its start,
-// because lost log entries may have issued them. This margin is 0 if no entries were ever lost. It
-// refuses if the margin covers the whole key space.
+// marginForLostTwin returns how many positions a new key space must burn at its start, because a lost twin
+// may have issued them (see guardAgainstLostTwin). The margin is 0 if the log never lost entries. If the
+// margin would cover the whole key space, marginForLostTwin returns a refusal.
 func (t *Tables) marginForLostTwin(row *pb.Keyspace) (uint64, *pb.Result) {
 	// A key space that was created after one recovery may have been lost in the next, so each
 	// recovery adds a margin. Command sets before MarginPerRecovery add at most one.
@@ -153,9 +154,9 @@ func (t *Tables) marginForLostTwin(row *pb.Keyspace) (uint64, *pb.Result) {
 		recoveries, recoveries*burn.AdoptedKeys)
 }
 
-// derivePermutationKey derives the permutation key of a new key space. secret is the permutation
-// key of the cluster's first key space, which every backup contains and every recovery keeps. So a
-// key space that is lost and created again has the same keys at the same positions.
+// derivePermutationKey computes the permutation key of a new key space from its key format and from secret.
+// secret is the permutation key of the cluster's first key space, which survives every restore and recovery.
+// So if a key space is lost and an admin creates it again, the same keys are at the same positions.
 func derivePermutationKey(secret []byte, row *pb.Keyspace) []byte {
 	mac := hmac.New(sha256.New, secret)
 	fmt.Fprintf(mac, "%s %s %t %t", row.Alphabet, row.Prefix, row.Check, row.CaseInsensitive)
@@ -165,8 +166,8 @@ func derivePermutationKey(secret []byte, row *pb.Keyspace) []byte {
 		fmt.Fprintf(mac, " %s", row.Name)
 	}
 
-	// Growth derives each length's permutation key from the previous one in the same way. So the
-	// result is the same whether Create makes this length, or a shorter one that grows to it.
+	// Growth derives each tier's permutation key from the previous one in the same way. So a tier gets the
+	// same permutation key whether Create makes it directly, or a shorter key space grows to it.
 	key := mac.Sum(nil)
 	for range row.Length {
 		key = spacerow.NextPermutationKey(key)
@@ -211,9 +212,9 @@ func (t *Tables) newKeyspaceRow(given *pb.Keyspace) (*pb.Keyspace, *pb.Result) {
 	return row, nil
 }
 
-// Init adds the key spaces of a new cluster, or refuses all of them. It copies only some fields of
-// each row, because a new cluster has just the default key space, with an alphabet, a length and a
-// permutation key.
+// Init adds the key spaces of a new cluster. If any row is invalid, it adds none and returns a refusal. Init
+// copies only the basic fields of each row, because a new cluster starts with just the default key space,
+// which needs no other settings.
 func (t *Tables) Init(rows []*pb.Keyspace) *pb.Result {
 	all := make([]*tier, len(rows))
 	for i, given := range rows {

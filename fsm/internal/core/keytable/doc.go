@@ -1,14 +1,22 @@
-// Package keytable moves keys between unused and used, so that no key is issued twice. Start
-// reading at [Tables.Lease].
+// Package keytable moves keys between the tables unused_keys and used_keys, so that no key is issued twice.
+// Start reading at [Tables.Lease].
 //
-// The package owns the tables keyspaces, unused_keys, used_keys, skipped_keys, excluded_keys,
-// foreign_keys and quarantine, and assigns the ids of leases and key spaces. In the table links
-// it only looks up keys, and marks those that are bound in other domains.
+// The package also owns the tables keyspaces, skipped_keys, excluded_keys, foreign_keys and quarantine, and
+// assigns the ids of leases and key spaces. In the table links, the package only looks up keys and writes
+// domain rows (see putDomainRow).
 //
-// # States of a key
+// # Positions and tiers
 //
-// The tables store runs of positions, which package [keyspace] maps to keys. A position is in
-// unused_keys, in used_keys, or not generated yet:
+// The tables do not store keys. Each key has a number, its position, from which package [keyspace] computes
+// the key. A row of a table holds a run, which is a range of positions.
+//
+// A key space has one tier for each key length. For example, the default key space starts with a tier of
+// 6-character keys, and adds a tier of 7-character keys when it runs out. Each tier has its own permutation,
+// and numbers its positions from 0.
+//
+// To generate positions is to add them to unused_keys. A tier generates its positions in ascending order, and
+// the first position that is not generated yet is its high-water mark. So a position is ungenerated, unused
+// or used:
 //
 //	ungenerated --Generate--> unused --Lease--> used(lease)
 //
@@ -16,89 +24,95 @@
 //	used(lease) --ReturnKeys--> used(returned) --25 hours--> unused  its holder gave it back
 //	ungenerated or unused --alias--> used(alias)
 //
-// The keys of a key space that have the same number of characters are one of its lengths. Each
-// length has its own permutation and its own positions from 0. They are generated in order, and
-// the first one that has not been is the length's high-water mark.
-//
 // # Leases
 //
-// A lease moves a batch of positions to used_keys, and never expires. It searches from a cursor,
-// which a new leader moves with a [jump]. It passes over the keys that an admin has excluded and
-// those with a blocked word. The remaining runs are its grants, whose keys may be issued.
+// A lease moves many positions to used_keys at once, and never expires. It takes the lowest unused positions
+// at or above the tier's cursor. A new leader moves the cursor by a random distance, in case all nodes were
+// rolled back unnoticed (package [jump]).
 //
-// Most leases fill the leader's buffer in memory. A release gives back what the leader has not
-// handed out; it is late if it comes from a deposed leader. Keys that stay in the buffer of an
-// earlier leader count as lost. A direct lease issues its keys to a single request instead: one
-// for codes, or one whose retry must get the same keys.
+// The result of a lease is a list of grants: the runs whose keys may be issued. A key that an admin has
+// excluded, or that contains a blocked word, also moves to used_keys, but is not granted. We say that the
+// lease passes over the key.
 //
-// A leader may seal a lease: it promises to hand out none of the keys until it has broken the seal
-// with a release. So a length that has had only sealed leases has issued no key, although the
-// buffer is full, and a restore may still replace its permutation.
+// Most leases fill the leader's buffer, the keys that the leader keeps in memory to answer requests. For
+// example, n1 leases positions 0 to 999 and hands out 300 keys. If n1 then stops cleanly, it releases the
+// other 700, which become unused again. If n1 crashes, the 700 stay used and count as lost. A leader that was
+// deposed but still runs can send a late release through the new leader.
+//
+// A direct lease bypasses the buffer, and gives its keys to a single request. Requests for voucher codes use
+// direct leases, and so do requests whose retry must get the same keys.
+//
+// A restore may replace the permutation of a key space only if no key was issued from it. But a leader fills
+// its buffer before anybody asks for keys. So the leader may seal a lease: it promises to hand out none of
+// the keys until it has logged a release that breaks the seal. A tier with only sealed leases is known to
+// have issued no key.
 //
 // # After a key is issued
 //
-// Its holder can bind it, which creates its link, or return it with a receipt ([receipts]). A
-// returned key waits in quarantine until it is unused again. An alias is a name that a user chose
-// for a link. If it is also a key, the entry that creates the link claims its position.
+// The holder of a key can bind the key, that is, create a link under it. Or the holder can return the key
+// with its receipt (package [receipts]). A returned key waits in quarantine before it becomes unused again.
 //
-// If the log may have lost entries ([lostlog]), package [burn] decides which positions must never
-// be issued. In used_keys they have the purpose BLOCKED, which has nothing to do with blocked
-// words. The [reported] keys, which the loser of a split brain has reported, are burned too. Package
-// [tally] counts the keys in all these states.
+// An alias is a name that a user chose for a link. If the alias happens to be a key of a key space, the entry
+// that creates the link claims the key: it moves the position to used_keys, even if the position is not
+// generated yet.
+//
+// If the log has lost entries (package [lostlog]), those entries may have issued keys that look free here.
+// Such keys are burned: they move to used_keys for good. Package [burn] decides how many. The keys that the
+// loser of a split brain reports are burned too (package [reported]). Package [tally] counts the keys in all
+// these states.
 //
 // # Types
 //
-// [Tables] applies the commands, and knows all key spaces. A tier moves the positions of
-// one length between the tables. boundKeys knows which keys have had a link. [Spaces] is the
-// copy of the key spaces that other goroutines read.
+// [Tables] applies the commands, and knows all key spaces. A tier moves its own positions between the tables.
+// boundKeys knows which keys have had a link. [Spaces] is the copy of the key spaces that other goroutines
+// read.
 //
-// A check such as tx.Uses(cmdset.Jumps) asks whether the cluster has been upgraded to that
-// version of the command set. Until then, every node must apply an entry as older ones do.
+// A check such as tx.Uses(cmdset.Jumps) asks whether the cluster has been upgraded to the command set that
+// introduced jumps. Until then, every node must apply an entry exactly as older releases do.
 //
-// # Rules
+// # Rules for links
 //
-//   - A lease takes the lowest unused positions at or above a cursor. The first lease of a new
-//     leader moves the cursor a random distance, in case all disks were rolled back unnoticed.
-//   - A deleted link leaves a tombstone. Its key or alias stays used forever: it can be neither
-//     reused for a new link nor returned.
-//   - An admin can restore a link under any key that an alias could have, and under any key that
-//     can never be issued again: it has a tombstone, is burned, or was leased before the last
-//     recovery. A lease that a restore has kept in held_keys counts as that lease, not as burned.
-//   - If an alias is also a key of some key space, the entry that creates the link marks the
-//     alias as used there, even if the key has not been generated yet.
-//   - A redeemable key space holds vouchers (package codes). They are never buffered, and
-//     aliases ignore them.
-//   - A retired key space leases no keys, and gives none to new links. The keys that it has issued
-//     can still be bound and returned, and its form stays reserved.
-//   - No string can be a key of two key spaces, because all links are in one table. A new key
-//     space that overlaps with another one is refused. A standalone key space is exempt: its
-//     keys get no links, and aliases ignore it.
-//   - A lease passes over excluded keys and those with a blocked word: it moves them to
-//     used_keys, but does not grant them. An excluded key that was never issued can still
-//     become an alias.
-//   - A new key space claims the existing aliases that are among its keys. If there are many
-//     links, Generate continues the search, and generates nothing until it is complete. Until
-//     then, a case-insensitive key space also accepts no new alias, because an older one could
-//     differ only in case. A restore repeats the search, unless both the cluster and the backup
-//     had completed it.
-//   - A key space grows by one character when all its keys have been generated. Because it
-//     never grows earlier, floors and margins can count positions through all its lengths. A
-//     lease contains keys of one length. The default key space grows unless told otherwise;
-//     others only grow if told to, because a ten-character voucher should stay that long.
-//   - Returned keys stay in quarantine for 25 hours by the replicated clock. Later commands for
-//     keys of the same key space move them to unused_keys. Lease and Generate do so even if
-//     they are refused. Apart from this and similar background work, a refused command changes
-//     nothing.
-//   - A command does a limited amount of work: a Generate or Lease that would touch too many
-//     rows or positions moves fewer keys than requested.
-//   - The permutation key of a new key space is derived from that of the first key space and
-//     from the form of its keys, and from its name if it is standalone. So if its creation is
-//     lost and repeated, the same keys are at the same positions. After a recovery, a new key
-//     space does not issue its first keys.
-//   - A malformed command is refused, not treated as fatal, because it would stop every node
-//     for good. Key tables that contradict each other stop the machine (schema.ErrDamaged),
-//     because continuing could issue a key twice.
-//   - The count of lost keys is an upper bound. When a new leader first leases keys, all keys
-//     that the old one has neither released nor reported as handed out count as lost. A deposed
-//     leader can correct the count later.
+//   - A deleted link leaves a tombstone. Its key or alias stays used forever: nobody can return the key, or
+//     use it for a new link.
+//   - Only an admin can restore a link. The key must be available as an alias, or be certain never to be
+//     issued again (see reclaim).
+//   - An excluded key that was never issued can still become an alias.
+//   - All links are in one table, so no string may be a key of two key spaces. Create refuses a key space
+//     that overlaps with another one. A standalone key space is exempt: its keys get no links, and aliases
+//     ignore it.
+//   - Existing aliases may be keys of a new key space, so the key space first searches the links and claims
+//     those aliases. If there are many links, later Generate commands continue the search, and generate
+//     nothing until it is complete. A restore repeats the search, unless both the cluster and the backup had
+//     completed it.
+//   - During that search, a case-insensitive key space accepts no new alias, because an unclaimed alias could
+//     differ from the new one only in case.
+//
+// # Rules for key spaces
+//
+//   - A redeemable key space holds voucher codes (package codes). Its keys are never buffered, and aliases
+//     ignore it.
+//   - A retired key space leases no keys, and gives none to new links. Keys that were issued earlier can
+//     still be bound and returned. New key spaces still must not overlap with it.
+//   - A key space adds a tier only when all its keys have been generated. So a restore or a recovery can
+//     number the positions of all tiers as one sequence. A lease contains keys of one tier.
+//   - The default key space grows unless an admin turns growth off. Other key spaces grow only on request,
+//     because a ten-character voucher code should keep its length.
+//   - The permutation key of a new key space is derived, not random (see derivePermutationKey). If the log
+//     loses the creation and an admin repeats it, the same keys are at the same positions. So after a
+//     recovery, a new key space burns its first positions.
+//
+// # Rules for commands
+//
+//   - Returned keys stay in quarantine for 25 hours by the replicated clock. Later commands for the same key
+//     space move them to unused_keys.
+//   - A refused command changes nothing, except for background work. For example, a refused Lease or Generate
+//     still frees keys from quarantine.
+//   - A command does a limited amount of work. A Generate or Lease that would touch too many rows or
+//     positions moves fewer keys than requested.
+//   - A malformed command is refused, because a fatal error would stop every node for good. But if the key
+//     tables contradict each other, the state machine stops with schema.ErrDamaged, because continuing could
+//     issue a key twice.
+//   - The count of lost keys is an upper bound. When a new leader first leases keys, every key that the
+//     previous leader neither released nor reported as handed out counts as lost. A late release can correct
+//     the count.
 package keytable

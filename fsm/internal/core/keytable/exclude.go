@@ -13,9 +13,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// An excluded key has a row in excluded_keys for ever, and leases pass over it (filter.go). Its
-// position stays where it is in the other tables. Moving it to used_keys, like an alias, would
-// split unused_keys into millions of runs.
+// An admin can exclude keys, so that kgs never issues them. Each excluded key gets a permanent row in
+// excluded_keys, and leases pass over it (see filter.go). The exclusion does not move the key's position to
+// used_keys, as an alias does: millions of excluded keys would split unused_keys into millions of runs.
 
 const (
 	// MaxExclude is the maximum number of keys in one ExcludeKeys.
@@ -27,16 +27,17 @@ const (
 // keyPlace is where a key of an ExcludeKeys lies.
 type keyPlace struct {
 	index uint32 // the index of the key in the command
-	nth   int    // the length, from 0; the key space may not have reached it yet
+	nth   int    // the tier, from 0; the key space may not have reached it yet
 	pos   uint64
 }
 
-// Exclude makes sure that no later lease grants the keys. The leader of op.Term has taken them out
-// of its buffer. In any other term the command is refused, because another buffer may hold them.
+// Exclude makes sure that no later lease grants op.Keys. The leader removes the keys from its buffer before
+// it proposes the command, and names its term in op.Term. Exclude refuses the command in any other term,
+// because a new leader's buffer may hold the keys.
 //
-// unrevoked has the indexes of the keys that are issued codes and not revoked. Exclude leaves those
-// alone, unless op.RevokeIssued is set. No lease can grant them anyway, because codes cannot be
-// returned.
+// unrevoked has the indexes in op.Keys of voucher codes that are issued and not revoked. Exclude skips these
+// codes unless op.RevokeIssued is set. Skipping is safe: a voucher code cannot be returned, so no lease can
+// grant it again.
 func (t *Tables) Exclude(op *pb.ExcludeKeys, unrevoked map[uint32]bool) *pb.Result {
 	tiers, refused := t.tiersOf(op.Keyspace)
 	if refused != nil {
@@ -85,7 +86,7 @@ func (t *Tables) Exclude(op *pb.ExcludeKeys, unrevoked map[uint32]bool) *pb.Resu
 	return &pb.Result{Excluded: report}
 }
 
-// reachableTiers returns the lengths of a key space, and those to which it can still grow.
+// reachableTiers returns the tiers of a key space, and those to which it can still grow.
 //
 // Exclude needs the future ones too, so that a key stays excluded when the key space grows.
 func reachableTiers(tiers []*tier) []spacerow.Tier {
@@ -96,8 +97,8 @@ func reachableTiers(tiers []*tier) []spacerow.Tier {
 	return all
 }
 
-// locateAll returns the length and the position of each key, in ascending order and without
-// duplicates. It notes in report the texts that are not keys of these lengths.
+// locateAll returns the tier and the position of each key, in ascending order and without
+// duplicates. It notes in report the texts that are not keys of these tiers.
 func locateAll(tiers []spacerow.Tier, keys []string, report *pb.Excluded) []keyPlace {
 	shortest := tiers[0].Perm.Space().Length
 	places := make([]keyPlace, 0, len(keys))
@@ -143,7 +144,7 @@ func findExclusion(tiers []*tier, place keyPlace) exclusion {
 		return exclusion{status: status}
 	}
 
-	// In a length that does not exist yet, all keys are free.
+	// In a tier that does not exist yet, all keys are free.
 	if place.nth >= len(tiers) {
 		return exclusion{status: schema.NeverIssued, isNew: true, isFree: true}
 	}
@@ -152,7 +153,7 @@ func findExclusion(tiers []*tier, place keyPlace) exclusion {
 	return exclusion{status: status, isNew: status != schema.NotExcluded, isFree: isFree}
 }
 
-// addExclusion adds a new row to excluded_keys. first is the first length of the key space.
+// addExclusion adds a new row to excluded_keys. first is the first tier of the key space.
 func addExclusion(first *tier, place keyPlace, row exclusion) {
 	key := schema.ExcludedKey(first.row.Id, place.nth, place.pos)
 	first.tx.Batch.Add(store.ExcludedKeys, key, []byte{byte(row.status)})
@@ -169,11 +170,9 @@ func addExclusion(first *tier, place keyPlace, row exclusion) {
 	first.front.close()
 }
 
-// exclusionFor returns the status that a position would get if it were excluded now, and whether it
-// is unused or ungenerated. An alias never becomes unused, so it needs no row in excluded_keys and
-// gets NotExcluded.
-//
-// The status tells the admin who excludes the key whether somebody may have it already.
+// exclusionFor returns the status that pos would get if it were excluded now. The status tells the admin
+// whether somebody may already have the key. An alias gets NotExcluded: its position never becomes unused, so
+// it needs no row in excluded_keys. isFree reports whether pos is unused or not generated yet.
 func (tr *tier) exclusionFor(pos uint64) (status schema.Exclusion, isFree bool) {
 	// Only aliases are used above the high-water mark. If there are none, this saves a lookup.
 	aboveHighWater := pos >= tr.row.HighWaterMark
@@ -197,7 +196,7 @@ func (tr *tier) exclusionFor(pos uint64) (status schema.Exclusion, isFree bool) 
 	}
 }
 
-// exclusions returns the counts of a length's excluded keys, or nil if it has none.
+// exclusions returns the counts of a tier's excluded keys, or nil if it has none.
 func (tr *tier) exclusions() *pb.Exclusions {
 	return tally.Exclusions(tr.first.row.Tally, tr.nth)
 }
@@ -229,8 +228,8 @@ func (tr *tier) countExcluded(run keyspace.Run) (n uint64) {
 	return n
 }
 
-// IsExcluded reports whether a position in the nth length of a key space is excluded. id is
-// that of its first length.
+// IsExcluded reports whether a position in the nth tier of a key space is excluded. id is
+// that of its first tier.
 func IsExcluded(rows schema.Reader, id uint32, nth int, pos uint64) bool {
 	_, ok := rows.Get(store.ExcludedKeys, schema.ExcludedKey(id, nth, pos))
 	return ok

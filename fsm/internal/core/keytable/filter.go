@@ -6,10 +6,10 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// A lease filters its positions if some must not be issued, because they are excluded or have a
-// blocked word. It moves whole runs to used_keys, but grants only the other positions. Buffers,
-// receipts, codes and replayed answers all come from the grants, so none of them has to know
-// about exclusions.
+// Some keys must never be issued, because an admin excluded them or they contain a blocked word. A lease
+// passes over these keys: it moves them to used_keys with their neighbours, but leaves them out of its
+// grants. For example, if position 5 is excluded, a lease of 9 keys moves 0 to 9, and grants 0 to 4 and 6 to
+// 9. Buffers, receipts and replayed answers are all built from the grants, so they need no filter.
 
 const (
 	// maxPassed limits the positions that one lease passes over, because it reads a row for
@@ -19,15 +19,14 @@ const (
 	filterStep = 4096
 )
 
-// mustFilter reports whether the length has keys that a lease must pass over.
+// mustFilter reports whether the tier has keys that a lease must pass over.
 func (tr *tier) mustFilter() bool {
 	return tr.tx.Uses(cmdset.Exclusions) && (tr.blocklist != nil || tr.exclusions() != nil)
 }
 
-// moveFiltered moves positions to used_keys for the lease that row describes, in a length that has
-// excluded keys or blocked words. It moves those keys too, but does not grant them. It goes on
-// until count positions are granted, the length has none left, or it reaches a limit of one
-// command.
+// moveFiltered is moveToUsed for a tier with excluded keys or blocked words. It moves positions to used_keys
+// until count of them can be granted. It stops early if the tier runs out, or if the lease reaches maxPassed
+// or MaxLeaseRuns. row describes the lease.
 func (tr *tier) moveFiltered(count uint64, row *pb.Used) leasedRuns {
 	filter := keyFilter{tier: tr, missing: count, maxPassed: maxPassed}
 	var taken, skipped []keyspace.Run
@@ -63,9 +62,9 @@ func (tr *tier) moveFiltered(count uint64, row *pb.Used) leasedRuns {
 	return leased
 }
 
-// nextUnused returns the unused run at which a lease continues. missing is the number of keys
-// that the lease still needs. nextUnused generates positions if there are none above the cursor,
-// and wraps around at the end of the length. ok is false if the length has no free position left.
+// nextUnused returns the first unused run at or above the cursor. If there is none, it generates at least
+// missing positions, as far as one command can. At the end of the tier, it moves the cursor back to 0
+// instead. ok is false if the tier has no free position left.
 func (tr *tier) nextUnused(missing uint64) (_ keyspace.Run, ok bool) {
 	// A batch with an error finds no rows, so the loop must not go on after one.
 	for tr.tx.Err() == nil {
@@ -85,11 +84,11 @@ func (tr *tier) nextUnused(missing uint64) (_ keyspace.Run, ok bool) {
 	return keyspace.Run{}, false
 }
 
-// countGrantable returns how many unused or ungenerated positions a lease could grant. The number
-// is exact if it is below enough.
+// countGrantable returns how many free positions a lease could grant, that is, how many are neither excluded
+// nor have a blocked word. A result below enough is exact. Any other result only means that there are enough.
 //
-// A lease that serves a single request is refused unless it can grant all the keys. So refuseLease
-// calls countGrantable before any key moves.
+// refuseLease calls countGrantable before any key moves, because a lease for a single request must grant all
+// its keys or none.
 func (tr *tier) countGrantable(enough uint64) uint64 {
 	size := tr.perm.Size()
 	free := size - tr.row.Used

@@ -6,17 +6,17 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Each request with an idempotency key has its own direct lease, so one entry may have hundreds.
-// They take consecutive positions from one row of unused_keys. The entry therefore reads, checks
-// and writes that row only once, and keeps it in memory in between. tier.unused and
-// Tables.EndEntry write it back first, so nobody sees a stale row.
+// Each request with an idempotency key gets a lease of its own, a direct lease, so one log entry may contain
+// hundreds of leases. They all take consecutive positions from the same row of unused_keys. To save work, the
+// entry reads that row once, keeps it in memory as the front, and writes it once. tier.unused and
+// Tables.EndEntry write the front back, so no other code sees a stale row.
 
-// front is the first unused run, from which the direct leases of the current entry take their
-// keys. Unlike a cache, it must be the same on all replicas, because it determines the order of
-// writes.
+// front is the run of unused positions from which the direct leases of the current entry take their keys. It
+// is not a mere cache: it determines the order of writes to the store, so it must be the same on all
+// replicas.
 type front struct {
 	tier   *tier  // nil if there is no front
-	cursor uint64 // the cursor of length when the front was opened
+	cursor uint64 // the cursor of tier when the front was opened
 
 	// The positions from leasedFrom up to remaining.From are leased, but still in unused_keys.
 	leasedFrom uint64
@@ -26,9 +26,9 @@ type front struct {
 // maxFront limits the size of a front, and with it the range that openFront checks in used_keys.
 const maxFront = 4096
 
-// moveFromFront is the fast path of moveToUsed for direct leases. It takes their keys from the
-// front, an unused run in memory, so that all such leases of a log entry share one write of
-// unused_keys. ok is false, and no key has moved, unless the front can supply all count keys.
+// moveFromFront is the fast path of moveToUsed for direct leases. It takes count positions from the front,
+// without reading or writing unused_keys. If the front cannot supply all count keys, no key moves and ok is
+// false.
 func (tr *tier) moveFromFront(count uint64, row *pb.Used) (_ leasedRuns, ok bool) {
 	if !row.Direct || count > maxFront || !tr.tx.Uses(cmdset.SharedFront) {
 		return leasedRuns{}, false
@@ -39,8 +39,8 @@ func (tr *tier) moveFromFront(count uint64, row *pb.Used) (_ leasedRuns, ok bool
 		return leasedRuns{}, false
 	}
 
-	// All lengths share one front. If it is that of another length, or the cursor has moved,
-	// openFront replaces it in place.
+	// All tiers share one front. If the front belongs to another tier, or the cursor has moved, openFront
+	// replaces it in place.
 	front := tr.front
 	if front.tier != tr || front.cursor != tr.row.Cursor {
 		tr.openFront()
@@ -58,9 +58,9 @@ func (tr *tier) moveFromFront(count uint64, row *pb.Used) (_ leasedRuns, ok bool
 	return grantAll([]keyspace.Run{run}, skipped), true
 }
 
-// openFront closes the current front, and makes a new one of the first unused run at the cursor.
-// The front has at most maxFront positions, and ends before the first excluded one. If there is no
-// such run, it stays empty.
+// openFront writes back the current front, and loads the first unused run at or above the cursor as the new
+// front. The new front has at most maxFront positions, and ends before the first excluded position. If no
+// unused run lies at or above the cursor, the front stays empty.
 func (tr *tier) openFront() {
 	// firstUnusedAtCursor calls l.unused, which closes the current front.
 	run, ok := tr.firstUnusedAtCursor()
@@ -95,7 +95,7 @@ func (f *front) close() {
 	tier := f.tier
 	leased := keyspace.Run{From: f.leasedFrom, To: f.remaining.From}
 
-	// length.unused calls close again, so the front must be empty by then.
+	// tier.unused calls close again, so the front must be empty by then.
 	*f = front{}
 	if leased.Len() > 0 {
 		removed := tier.unused().Remove(leased)

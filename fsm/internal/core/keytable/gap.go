@@ -7,28 +7,30 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Invariant: an entry means the same keys only if all earlier entries were applied.
+// This file handles log entries behind a gap. If a repair cannot read an entry, it flags all later entries
+// with pb.Entry.BehindGap, and ends the log with a recovery.
 //
-// A lease stores a count, not positions, and all leases take their ids from one counter. Suppose
-// that lease 7 got the positions 0 to 99, and lease 8 got 100 to 199. Without the entry of lease 7,
-// the next entry gets the id 7 and the positions 0 to 99.
+// Invariant: an entry means the same keys only if all earlier entries were applied. The reason is that a
+// lease stores a count, not positions, and all leases take their ids from one counter. Suppose that lease 7
+// got the positions 0 to 99, and lease 8 got 100 to 199. If the entry of lease 7 is lost, the next entry gets
+// the id 7 and the positions 0 to 99.
 //
-// A repair that cannot read an entry therefore marks all later entries as behind a gap
-// (pb.Entry.BehindGap), and ends the log with a recovery. Behind a gap:
+// So behind a gap, the commands work differently:
 //
-//   - A lease only counts keys, so that the recovery burns far enough. Nobody gets its grants,
-//     because the recovery deletes the stored answer. Package codes records no batch for them.
-//     A lease counts even if its key space lacks the keys, or is retired.
-//   - A new link or a release names its keys itself, so it applies whichever lease has them now.
+//   - A lease only serves to count keys, so that the final recovery burns enough positions. The lease
+//     therefore counts even if its key space is retired or lacks the keys. No caller gets the keys: the
+//     recovery deletes the stored answer, and package codes records no batch.
+//   - A new link or a release names its keys explicitly. So the command applies even if the keys now belong
+//     to a lease with another id.
 //
-// The creation of a key space or a floor cannot be guessed like this, so the state machine flushes its
-// state after those.
+// Nothing can make up for a lost entry that created a key space or set a floor. So the state machine flushes
+// its state after such entries.
 //
 // Test: TestP1_EntriesBehindAGap in package fsm.
 
-// generateBehindGap generates the keys that a lease lacks, and returns the tiers of its key space.
-// The lost entries may have generated those keys, or added their tier. If the lease were refused,
-// the recovery would not count its keys.
+// generateBehindGap generates keys, and adds tiers if necessary, until a lease of count keys can succeed. It
+// returns the tiers of the key space. The lost entries may have done the same work. Without that work the
+// lease would be refused, and the recovery would not burn the keys that the original lease issued.
 func (t *Tables) generateBehindGap(space string, op *pb.Lease, count uint64) []*tier {
 	for t.tx.Err() == nil {
 		last := lastOf(t.byName[space])

@@ -12,14 +12,16 @@ import (
 // among its positions splits a run of unused_keys.
 const maxGenerateRuns = 1024
 
-// GenerateAhead returns how many positions to generate when a key space of this size runs low.
-// A small key space generates only a hundredth at a time, because a restore burns what was
-// generated.
+// GenerateAhead returns how many positions to generate when a tier with size positions runs low: 10 million,
+// or 1 % of the tier if that is less. The share is small because a restore burns the positions that are
+// generated but unused.
 func GenerateAhead(size uint64) uint64 { return min(10_000_000, size/100) }
 
-// Generate moves positions from above the high-water mark to unused_keys. It first frees returned
-// keys whose quarantine is over, and continues the search for existing aliases. It may succeed with
-// no positions if more of that work remains.
+// Generate makes more positions available to leases: it raises the high-water mark of the last tier, and adds
+// the new positions to unused_keys.
+//
+// First it does pending background work: it frees returned keys whose quarantine is over, and continues the
+// search for existing aliases. While some of that work remains, Generate may succeed with a Count of 0.
 func (t *Tables) Generate(op *pb.Generate) *pb.Result {
 	tier, refused := t.lastTier(op.Keyspace)
 	if refused != nil {
@@ -60,7 +62,7 @@ func (tr *tier) generateSome(count uint64) (added uint64) {
 	return tr.generateUpTo(tr.row.HighWaterMark + count)
 }
 
-// generateUpTo raises the high-water mark to at least mark, and returns the number of new
+// generateUpTo raises the high-water mark to at least end, and returns the number of new
 // unused positions. It leaves out those that aliases have claimed.
 func (tr *tier) generateUpTo(end uint64) (added uint64) {
 	run := keyspace.Run{From: tr.row.HighWaterMark, To: max(end, tr.row.HighWaterMark)}

@@ -12,9 +12,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// IsHandedOut reports whether a caller may hold a key of a key space with links: the key is leased,
-// or was leased when a restore burned it. A key in the leader's buffer counts too, because only
-// the leader knows which of its leased keys have left the buffer.
+// IsHandedOut reports whether a caller may hold key. That is the case if the key is leased, or was leased
+// when a restore burned it. A key that is still in the leader's buffer counts too, because only the leader
+// knows which leased keys it has handed out. IsHandedOut ignores key spaces whose keys cannot get links.
 func (s *Spaces) IsHandedOut(db *store.DB, key string) (bool, error) {
 	view, err := db.View()
 	if err != nil {
@@ -88,16 +88,16 @@ func WasReturned(db *store.DB, firstID uint32, result *pb.Result) (bool, error) 
 	return false, nil
 }
 
-// mayHideLease reports whether the positions of a row may have been burned while the lease of the
-// entry leasedAt still had them, without a row in held_keys. row may be nil.
+// mayHideLease helps WasReturned with a key that was leased at log index leasedAt, and now has this row of
+// used_keys, which may be nil. It reports whether the key may have been burned without having been returned.
 //
-// Floors, reports and recoveries leave leases alone, so they burn a leased key only after its
-// return. Only a restore that keeps no leases burns it without one, and such a restore records a
-// break in the log (package lostlog). A recovery records one too, but its rows have the index of the
-// break, whereas those of a restore have the earlier index of its job.
+// Floors, recoveries and split-brain reports never burn a leased key, so a burned key was normally returned
+// first. The exception is a restore that does not save the leases in held_keys. Such a restore adds a break
+// to state.Recoveries (see package lostlog). A recovery adds a break too, but is easy to rule out: the rows
+// that it burns have exactly the index of the break.
 //
-// So a return goes unnoticed if, say, a floor burns the key and a recovery follows. The key is then
-// burned, and no other caller gets it.
+// The result can wrongly be true, for example if a key is returned, a floor burns the key, and a recovery
+// follows. WasReturned then misses the return. That is safe, because no other caller gets a burned key.
 func mayHideLease(row *pb.Used, leasedAt uint64, state *pb.ClusterState) bool {
 	if row.GetPurpose() != schema.PurposeBurned {
 		return false

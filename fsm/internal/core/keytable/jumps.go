@@ -10,25 +10,26 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Leases take the lowest unused positions at or above a cursor. Each lease carries a random
-// number that the leader drew for its term. A new number moves the cursor by a distance that
-// package jump derives from it. Without jumps, the cursor stays at 0.
+// A lease takes the lowest unused positions at or above the tier's cursor. A new leader moves the cursor by a
+// random distance, which is called a jump (package jump explains why). Without jumps, the cursor stays at 0.
+// Two more fields of the tier's row matter here:
 //
-// Two more fields of the row matter here. Reached is where the next jump starts: the end of what
-// leases have taken since the last jump, or the start of a buffer that was released since.
-// LeasedTo is the first position that no lease or jump has passed yet.
+//   - Reached is where the next jump starts. That is the end of the leases since the last jump, or the start
+//     of a buffer that the leader has released since.
+//   - LeasedTo is the first position that no lease or jump has passed yet.
 //
-// The positions that a jump passes stay in unused_keys. The table skipped_keys lists those that
-// were never leased. They are the only unused positions that a restore does not burn.
+// For example, leases have taken 0 to 999, and a jump lands at 5000. The positions 1000 to 4999 stay in
+// unused_keys. The table skipped_keys also lists them, to record that they were never leased. Skipped
+// positions are the only unused positions that a restore does not burn.
 
 // maxJumpRuns limits the runs that a jump reads, because it delays all writes. Each returned
 // key can add a run.
 const maxJumpRuns = 4096
 
-// jumpCursor moves the cursor by a distance that it derives from the leader's random number. All
-// leases of a term carry the same number, so only the first one jumps. 0 means no jump.
+// jumpCursor moves the cursor by a distance that it derives from random. The leader draws that number for its
+// term and sends it with every lease, so only the first lease of the term jumps. 0 means no jump.
 //
-// Without the jump, a cluster whose disks were all rolled back would issue its latest keys again.
+// Without the jump, a cluster whose nodes were all rolled back would issue its latest keys again.
 func (tr *tier) jumpCursor(random uint64) {
 	if random == 0 {
 		return
@@ -59,9 +60,9 @@ func (tr *tier) jumpCursor(random uint64) {
 	row.Reached = landing
 }
 
-// jumpDistance returns the number of free positions that the jump for a random number passes.
-// Many aliases among the ungenerated positions shorten the jump, because each one that it passes
-// costs a row.
+// jumpDistance converts the leader's random number into the number of free positions to jump over. The
+// distance is shorter if many aliases lie among the ungenerated positions, because the jump has to write a
+// row for each alias that it passes.
 func (tr *tier) jumpDistance(random uint64) uint64 {
 	size := tr.perm.Size()
 	ungenerated := size - tr.row.HighWaterMark
@@ -73,10 +74,9 @@ func (tr *tier) jumpDistance(random uint64) uint64 {
 	return jump.Distance(random, size, ungenerated, aliases)
 }
 
-// skipTo handles a jump that lands above all earlier leases and jumps, which end at LeasedTo.
-// The positions in between stay unused, so it generates them if necessary. It also lists them in
-// skipped_keys, because LeasedTo moves up to landing and no longer shows that they were never
-// leased. The caller moves the cursor.
+// skipTo advances LeasedTo to landing, without leasing the positions in between. It generates those positions
+// if necessary, and they stay unused. It also adds them to skipped_keys, because LeasedTo no longer shows
+// that they were never leased. skipTo does not move the cursor.
 func (tr *tier) skipTo(landing uint64) {
 	tr.generateUpTo(landing)
 
@@ -88,9 +88,9 @@ func (tr *tier) skipTo(landing uint64) {
 	tr.row.LeasedTo = landing
 }
 
-// ring returns the positions at which a jump can land: the lowest ones that are unused or not
-// generated yet. In command sets before JumpsAmongUnused, the ring has only positions that were
-// never leased, so each released buffer moves it up.
+// ring returns the positions at which a jump can land: the lowest positions that are unused or not generated
+// yet. Before cmdset.JumpsAmongUnused, the ring contains only positions that were never leased, so it leaves
+// out the keys that leaders have released.
 func (tr *tier) ring() jump.Ring {
 	if !tr.tx.Uses(cmdset.JumpsAmongUnused) {
 		return jump.Ring{
@@ -109,9 +109,9 @@ func (tr *tier) ring() jump.Ring {
 	}
 }
 
-// rewindJumpStart makes the next jump count from the start of a released buffer, not from its end.
-// Otherwise the jump could land in that buffer, whose keys may have been issued before a
-// rollback.
+// rewindJumpStart makes the next jump start at the beginning of a released buffer instead of its end.
+// Otherwise the jump could wrap around and land in the released range. That range is the most dangerous one
+// after a rollback, because the forgotten history may have issued its keys.
 func (tr *tier) rewindJumpStart(released keyspace.Run) {
 	if tr.tx.Uses(cmdset.JumpsAmongUnused) && released.From >= tr.row.Cursor {
 		tr.row.Reached = min(tr.row.Reached, released.From)
@@ -124,9 +124,9 @@ func (tr *tier) wrapCursor() {
 	tr.row.Reached = 0
 }
 
-// recordTaken records that a lease has taken all unused positions in a run: the next jump starts
-// behind them, and they no longer count as skipped. It returns those that a jump had skipped.
-// They were never leased, so watchLease knows without a lookup that their keys have no link.
+// recordTaken updates the state of jumps after a lease took all unused positions in run. The next jump will
+// start after run, and the positions leave skipped_keys. recordTaken returns the positions that were in
+// skipped_keys. They were never leased before, so watchLease knows that their keys have no link.
 func (tr *tier) recordTaken(run keyspace.Run) (skipped []keyspace.Run) {
 	if tr.row.Jump != 0 {
 		tr.row.Reached = max(tr.row.Reached, run.To)

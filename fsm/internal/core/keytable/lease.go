@@ -20,8 +20,8 @@ const (
 	MaxLeaseRuns = 1024
 )
 
-// Lease moves positions from unused_keys to used_keys, and returns them as grants. Only then
-// may a leader hand out their keys.
+// Lease reserves keys for the leader: it moves their positions (the numbers of the keys) from unused_keys to
+// used_keys, and returns the ranges as grants. A leader may hand out only granted keys.
 func (t *Tables) Lease(op *pb.Lease) *pb.Result {
 	tiers, refused := t.tiersOf(op.Keyspace)
 	if refused != nil {
@@ -35,9 +35,9 @@ func (t *Tables) Lease(op *pb.Lease) *pb.Result {
 	return result
 }
 
-// lease moves up to op.Count keys from unused_keys to used_keys, in one of the lengths of a key
-// space. It returns the grants or a refusal, and the runs that it has moved. LeaseCodes records
-// those runs for a batch of codes.
+// lease implements Lease and LeaseCodes. It picks one tier (the keys of one length), and moves up to op.Count
+// of its positions to used_keys. It returns the grants or a refusal. The second result has the moved ranges,
+// which LeaseCodes needs.
 func (t *Tables) lease(tiers []*tier, op *pb.Lease) (*pb.Result, leasedRuns) {
 	// The lease tries to move count keys. The uncapped op.Count only appears in refusals.
 	count := min(op.Count, MaxLease)
@@ -61,9 +61,9 @@ func (t *Tables) lease(tiers []*tier, op *pb.Lease) (*pb.Result, leasedRuns) {
 
 	result := tier.leaseResult(row.Lease, leased.granted)
 
-	// The first length counts the keys in the leader's buffer. With each lease, the leader reports
-	// how many it has handed out since its last report. With op.Direct, the log entry itself gives
-	// the keys to a request, so they never count as buffered.
+	// Update the count of the keys in the leader's buffer, which the first tier keeps for the whole key
+	// space. Subtract the keys that the leader has handed out since its last report, and add the keys of this
+	// lease. A direct lease adds none, because its keys go straight to one request.
 	tier.first.countHandedOut(op.HandedOut)
 	if !op.Direct {
 		tier.first.row.Buffered += result.Count
@@ -102,12 +102,12 @@ func (tr *tier) moveToUsed(count uint64, row *pb.Used) leasedRuns {
 	return grantAll(runs, skipped)
 }
 
-// takeUnused removes up to count positions from unused_keys, which must have that many. It
-// returns them in ascending order, and separately those that a jump had skipped. It takes fewer if
-// they lie in more than MaxLeaseRuns runs, or if one command cannot generate enough.
+// takeUnused removes count positions from unused_keys, starting at the cursor, and returns them as ascending
+// runs. unused_keys must have that many positions. The result has fewer if it would need more than
+// MaxLeaseRuns runs, or if one command cannot generate enough positions above the cursor.
 //
-// It serves the leases that have no keys to pass over. watchLease needs the skipped positions:
-// they were never leased, so they have no link.
+// skipped lists the positions in runs that an earlier jump of the cursor had skipped (see jumps.go). They
+// were never leased, so watchLease knows that their keys have no link.
 func (tr *tier) takeUnused(count uint64) (runs, skipped []keyspace.Run) {
 	taken := takenRuns{missing: count}
 	tr.takeFromCursor(&taken)
@@ -115,13 +115,13 @@ func (tr *tier) takeUnused(count uint64) (runs, skipped []keyspace.Run) {
 		return taken.runs, taken.skipped
 	}
 
-	// Too few unused positions lie above the cursor, so the lease generates more itself. The leader
-	// sees no need for a Generate command, because its count of unused positions includes those
-	// below the cursor.
+	// Too few unused positions lie above the cursor, so generate more here. The leader would not propose a
+	// Generate command: it sees only the total of unused positions, which includes the positions below the
+	// cursor.
 	tr.generateSome(max(taken.missing, GenerateAhead(tr.perm.Size())))
 	tr.takeFromCursor(&taken)
 
-	// The cursor wraps around at the end of the length, or if the lease would get nothing.
+	// The cursor wraps around at the end of the tier, or if the lease would get nothing.
 	if !taken.hasEnoughOrMaxRuns() && (tr.isAllGenerated() || len(taken.runs) == 0) {
 		tr.wrapCursor()
 		tr.takeFromCursor(&taken)
@@ -140,9 +140,8 @@ func (t *takenRuns) hasEnoughOrMaxRuns() bool {
 	return t.missing == 0 || len(t.runs) >= MaxLeaseRuns
 }
 
-// takeFromCursor removes the lowest positions at or above the cursor from unused_keys, and adds
-// them to taken. It stops when taken has enough positions or MaxLeaseRuns runs, or when none are
-// left above the cursor.
+// takeFromCursor moves the lowest unused positions at or above the cursor from unused_keys to taken. It stops
+// when taken has enough positions or MaxLeaseRuns runs, or when no unused position is left above the cursor.
 func (tr *tier) takeFromCursor(taken *takenRuns) {
 	fromCursor := keyspace.Run{From: tr.row.Cursor, To: math.MaxUint64}
 	runs := tr.unused().TakeIn(fromCursor, taken.missing, MaxLeaseRuns-len(taken.runs))
@@ -156,8 +155,8 @@ func (tr *tier) takeFromCursor(taken *takenRuns) {
 	taken.missing -= schema.CountPositions(runs)
 }
 
-// prepareLease returns the length from which a lease takes count keys, with its cursor where
-// they begin. It refuses before any key is leased, so a refusal costs none.
+// prepareLease chooses the tier for a lease of count keys, and moves its cursor to where the lease begins.
+// All refusals happen here, before any key is leased.
 func (t *Tables) prepareLease(tiers []*tier, op *pb.Lease, count uint64) (*tier, *pb.Result) {
 	for _, tier := range tiers {
 		t.freeQuarantined(tier)
@@ -174,15 +173,17 @@ func (t *Tables) prepareLease(tiers []*tier, op *pb.Lease, count uint64) (*tier,
 	return tier, nil
 }
 
-// isForOneCaller reports whether the keys of a lease go to a single request, which has no use for a
-// part of them. Direct is set for codes, and for requests whose retry must get the same keys.
-// LastLength marks an oversize lease, for any other request that is too large for the buffer. In
-// command sets before Exclusions, the leader sets it only if the key space has grown.
+// isForOneCaller reports whether a lease serves a single request instead of the leader's buffer. Such a
+// request needs all its keys or none. The leader signals this in two ways:
+//
+//   - op.Direct: the request is for voucher codes, or its retry must get the same keys.
+//   - op.LastLength: the request is too large for the buffer. Before cmdset.Exclusions, the leader sets this
+//     field only if the key space has several tiers.
 func isForOneCaller(op *pb.Lease) bool { return op.Direct || op.LastLength }
 
-// tierToLease returns the length from which a lease takes its keys. Leases for the leader's
-// buffer use up the shorter lengths first. A lease for a single request uses the last length: the
-// request may need several leases, and its keys must all have one length.
+// tierToLease returns the tier from which a lease takes its keys. A lease for the leader's buffer uses the
+// shortest tier that has count unused keys. A lease for a single request always uses the longest tier,
+// because the request may need several leases and all its keys must have the same length.
 func tierToLease(tiers []*tier, op *pb.Lease, count uint64) *tier {
 	if isForOneCaller(op) {
 		return lastOf(tiers)
@@ -196,7 +197,7 @@ func tierToLease(tiers []*tier, op *pb.Lease, count uint64) *tier {
 	return lastOf(tiers)
 }
 
-// refuseLease returns a refusal unless the length can lease count keys now.
+// refuseLease returns a refusal unless the tier can lease count keys now.
 func (tr *tier) refuseLease(op *pb.Lease, count uint64) *pb.Result {
 	// A buffer can use fewer keys than it asked for, but a single request needs all of them.
 	if isForOneCaller(op) && tr.mustFilter() {
@@ -221,10 +222,9 @@ func (tr *tier) refuseLease(op *pb.Lease, count uint64) *pb.Result {
 	return nil
 }
 
-// updateSeal records whether the length is still known to have issued no key. That holds until
-// its first lease that is not sealed.
-//
-// A restore may replace the permutation only of such a length.
+// updateSeal keeps the tier sealed as long as all its leases are sealed. With a sealed lease, the leader
+// promises not to hand out the keys yet. So a sealed tier has issued no key, and a restore may still replace
+// its permutation.
 func (tr *tier) updateSeal(op *pb.Lease) {
 	if op.Sealed && spacerow.MaySeal(tr.row) {
 		tr.row.Seal = pb.Keyspace_SEALED
@@ -246,10 +246,10 @@ func newLeaseRow(tx *txn.Txn, op *pb.Lease) *pb.Used {
 	return row
 }
 
-// countLease updates the counters of the length after a lease.
+// countLease updates the counters of the tier after a lease.
 func (tr *tier) countLease(leased leasedRuns) {
-	// refuseLease has seen in the counters that there are unused keys. If the lease has moved none,
-	// the tables are damaged, and expect stops the state machine. Command sets before Exclusions
+	// refuseLease saw from the counters that the tier has unused keys. If the lease still moved nothing, the
+	// counters and the tables disagree, and expect stops the state machine. Command sets before Exclusions
 	// lack this check.
 	if tr.tx.Uses(cmdset.Exclusions) {
 		generated := keyspace.Run{To: tr.row.HighWaterMark}
@@ -268,7 +268,7 @@ func (tr *tier) countLease(leased leasedRuns) {
 
 // leaseResult returns the result of a lease that grants these runs.
 func (tr *tier) leaseResult(lease uint64, granted []keyspace.Run) *pb.Result {
-	// A grant's Space is the id of its length, except that 0 stands for the first length.
+	// A grant's Space is the id of its tier, except that 0 stands for the first tier.
 	var tierID uint32
 	if tr != tr.first {
 		tierID = tr.row.Id

@@ -6,9 +6,13 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Preview returns what [Tables.Create] would answer in a cluster with this state and these rows of
-// key spaces. It writes nothing, so any goroutine may call it. The row of a new key space counts
-// the positions that it would burn at its start, but neither aliases nor foreign keys.
+// Preview is a dry run of [Tables.Create]: it returns the refusal, or the row of the key space. state is the
+// cluster's state, and rows are the rows of all existing key spaces. Preview writes nothing, so any goroutine
+// may call it.
+//
+// After a recovery or with a floor, a new key space burns its first positions, and the returned row counts
+// those positions as used. The real Create may use up more: it also claims the keys that are existing
+// aliases, and burns the keys that the loser of a split brain has reported. Preview counts neither.
 func Preview(state *pb.ClusterState, rows []*pb.Keyspace, op *pb.CreateKeyspace) (*pb.Result, error) {
 	t, err := readOnly(state, rows)
 	if err != nil {
@@ -47,8 +51,8 @@ func (t *Tables) previewAgain(tiers []*tier, wanted *pb.Keyspace, floor uint64) 
 	return &pb.Result{Keyspace: spacerow.WithoutSecret(last)}
 }
 
-// PreviewFloor returns what [Tables.Update] would refuse about a floor, or a result whose Count is
-// the position up to which it would burn keys. Like Preview, it writes nothing.
+// PreviewFloor is a dry run of setting a floor with [Tables.Update]. It returns the refusal, or a result
+// whose Count is the position up to which Update would burn keys.
 func PreviewFloor(state *pb.ClusterState, rows []*pb.Keyspace, op *pb.UpdateKeyspace) (*pb.Result, error) {
 	t, err := readOnly(state, rows)
 	if err != nil {

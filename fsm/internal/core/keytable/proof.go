@@ -9,9 +9,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// Proof is a verified receipt. A receipt lists every run of its keys, and can be hundreds of
-// kilobytes long. A Proof derives short receipts for some of the keys, so that commands need
-// not carry the whole one.
+// Proof is a verified receipt. A receipt lists all positions that a caller was given, and can be hundreds of
+// kilobytes long. A Proof signs short receipts for subsets of those keys, so that a command need not carry
+// the whole receipt.
 type Proof struct {
 	receipt receipts.Receipt // with its grants in ascending order
 	perm    *keyspace.Permutation
@@ -19,9 +19,9 @@ type Proof struct {
 	secret  []byte
 }
 
-// OpenProof verifies the signed receipt that owner presents to create links, using the cluster's
-// secret for receipts. It returns nil if the receipt is invalid. The receipt may be another
-// owner's, unless it has the older format (see receipts.OpenAny).
+// OpenProof verifies a receipt that owner presents to create links, and returns nil if the receipt is
+// invalid. secret is the cluster's secret for receipts. A receipt that was issued to another owner is valid
+// too, unless it was signed with [receipts.Receipt.SealFor].
 func (s *Spaces) OpenProof(owner string, secret, signed []byte) *Proof {
 	receipt, err := receipts.OpenAny(owner, secret, signed)
 	if err != nil {
@@ -42,10 +42,8 @@ func (s *Spaces) newProof(r receipts.Receipt, owner string, secret []byte) *Proo
 	return &Proof{receipt: r, perm: perm, owner: owner, secret: secret}
 }
 
-// For returns a receipt for this key only. It returns nil if p is nil or does not cover the key.
-//
-// The command that creates the key's link carries it instead of the whole receipt, which can be
-// hundreds of kilobytes long.
+// For returns a short receipt that covers only key, for the command that creates the key's link. It returns
+// nil if p is nil or does not cover the key.
 func (p *Proof) For(key string) []byte {
 	if p == nil {
 		return nil

@@ -27,9 +27,8 @@ type Spaces struct {
 	obstacles  sync.Map       // caches the results of Obstacles, by keyspace.Space
 }
 
-// Publish makes the current key spaces visible to readers, if they have changed. The machine calls
-// it after it has committed entries. Readers run in other goroutines, so they get an immutable
-// copy.
+// Publish gives other goroutines a new immutable copy of the key spaces, if the key spaces have changed (see
+// Published). The state machine calls Publish after it commits entries.
 func (t *Tables) Publish() {
 	// Every change that readers must see sets t.readers to nil.
 	if t.readers != nil {
@@ -65,7 +64,7 @@ func (t *Tables) Publish() {
 	t.published.Store(spaces)
 }
 
-// formatOf returns a copy of a row that has only its id, its length and its settings. Readers in
+// formatOf returns a copy of a row that has only its id, its key length and its settings. Readers in
 // other goroutines keep the copy while commands change the row.
 func formatOf(row *pb.Keyspace) *pb.Keyspace {
 	format := &pb.Keyspace{Id: row.Id, Length: row.Length}
@@ -76,7 +75,7 @@ func formatOf(row *pb.Keyspace) *pb.Keyspace {
 // Published returns the key spaces for readers.
 func (t *Tables) Published() *Spaces { return t.published.Load() }
 
-// Name returns the name of the key space that has a length with this id, or "".
+// Name returns the name of the key space that has a tier with this id, or "".
 func (s *Spaces) Name(id uint32) string {
 	for _, row := range s.formats {
 		if row.Id == id {
@@ -101,10 +100,10 @@ func (s *Spaces) Blocklist(perm *keyspace.Permutation) *keyspace.Blocklist {
 	return s.blocklists[perm]
 }
 
-// Obstacles returns what may keep a key space from growing: the rows of all lengths that could
-// share a key with its next length. last is the row of its last length. The result includes
-// standalone key spaces, which spacerow.RefuseGrowth then ignores. The result is cached, so the
-// caller must not modify it.
+// Obstacles returns the rows of all tiers whose keys could collide with the next tier of a key space, and so
+// may keep the key space from growing. last is the row of the key space's last tier. The result includes
+// standalone key spaces, although spacerow.RefuseGrowth ignores them. The result is cached, so the caller
+// must not modify it.
 func (s *Spaces) Obstacles(last *pb.Keyspace) (rows []*pb.Keyspace) {
 	next := spacerow.Space(last)
 	next.Length++
@@ -122,13 +121,15 @@ func (s *Spaces) Obstacles(last *pb.Keyspace) (rows []*pb.Keyspace) {
 	return rows
 }
 
-// HasLink reports whether a key has a link that is not deleted, in any domain. tierID is the
-// id of the key's length, and used is the key's row of used_keys, or nil.
+// HasLink reports whether a key has a link that is not deleted, in any domain. tierID is the id of the key's
+// tier, and used is the key's row of used_keys, or nil.
 //
-// A leased key has at most one link. If that is outside the default domain, an extra row, the bound
-// mark, names the domain (see putDomainRow). So HasLink searches all domains in only two cases.
-// Either the mark is from a command set before MarkedDomains, and names no domain. Or the key may
-// be an alias, which any number of domains can have.
+// Usually HasLink need not try every domain. A leased key has at most one link, which is either in the
+// default domain or in the domain that the key's domain row names (see putDomainRow). HasLink tries all
+// domains in two cases:
+//
+//   - The key may be an alias, which any number of domains can have.
+//   - The domain row was written before cmdset.MarkedDomains, and does not name the domain.
 func HasLink(rows schema.Reader, tierID uint32, key string, used *pb.Used, domains iter.Seq[string]) (has bool, err error) {
 	domainRow := &pb.Link{}
 	tier := &pb.Keyspace{}
@@ -147,8 +148,8 @@ func HasLink(rows schema.Reader, tierID uint32, key string, used *pb.Used, domai
 		return link.DeletedAt == 0
 	}
 
-	// A bound mark is stored as a deleted link, with the domain in the place of the title. If the
-	// key has no mark, both fields are zero.
+	// A domain row is stored as a deleted link whose title is the domain. If the key has no domain row, both
+	// fields are zero.
 	namedDomain := domainRow.Title
 	has = hasLinkIn("") || namedDomain != "" && hasLinkIn(namedDomain)
 
@@ -171,9 +172,9 @@ func mayBeAlias(used *pb.Used, tier *pb.Keyspace) bool {
 	return purpose == pb.Purpose_ALIAS || purpose == schema.PurposeBurned || tier.ClaimFrom != ""
 }
 
-// Lookup returns the row of used_keys for a position of the length with this id. If there is none,
-// it reports whether the position is unused. A position that is neither used nor unused has not
-// been generated yet.
+// Lookup returns the state of position pos in the tier with this id. For a used position, it returns the row
+// of used_keys. For an unused position, it returns nil and true. For a position that is not generated yet, it
+// returns nil and false.
 func Lookup(view *store.View, id uint32, pos uint64) (used *pb.Used, unused bool, err error) {
 	used, err = readUsedRow(view, id, pos)
 	if used != nil || err != nil {
@@ -185,7 +186,7 @@ func Lookup(view *store.View, id uint32, pos uint64) (used *pb.Used, unused bool
 	return nil, ok && run.Contains(pos), err
 }
 
-// readUsedRow returns the row of used_keys that contains a position of a length, or nil.
+// readUsedRow returns the row of used_keys that contains a position of a tier, or nil.
 func readUsedRow(view *store.View, id uint32, pos uint64) (*pb.Used, error) {
 	key, value, ok, err := view.Floor(store.UsedKeys, schema.SpaceKey(id), schema.PositionKey(id, pos))
 	run, row, ok := schema.UsedRow(key, value, ok)

@@ -10,9 +10,11 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// reclaim is Assign for a link that an admin restores. It accepts every key that an alias could
-// have, and every key that can never be issued again: one with a tombstone, and a spent one (see
-// isSpent). Only the first kind moves a position.
+// reclaim is Assign for a link that an admin restores. It accepts three kinds of keys:
+//
+//   - A key that is available as an alias. reclaim claims it like any alias.
+//   - The key of a deleted link in the same domain.
+//   - A spent key, which is used and can never be issued again (see isSpent).
 func (t *Tables) reclaim(op *pb.CreateLink) (key string, refused *pb.Result) {
 	// A link that is older than a case-insensitive key space keeps its spelling.
 	key = op.Alias
@@ -63,8 +65,8 @@ func (t *Tables) bindSpent(op *pb.CreateLink, key string) *pb.Result {
 	return nil
 }
 
-// holderAt is usedAt, but a position that a restore has burned still has its lease, because its
-// holder may have printed the key. Command sets before GuardedHeldKeys see only the burn.
+// holderAt is like usedAt, but if a restore burned a leased position, it returns the row of that lease. The
+// holder may have printed the key. Command sets before GuardedHeldKeys get the burned row.
 func (tr *tier) holderAt(pos uint64) *pb.Used {
 	row := tr.usedAt(pos)
 	if row.GetPurpose() != schema.PurposeBurned || !tr.tx.Uses(cmdset.GuardedHeldKeys) {
@@ -77,12 +79,13 @@ func (tr *tier) holderAt(pos uint64) *pb.Used {
 	return row
 }
 
-// isSpent reports whether the positions of a row of used_keys can never become unused: they are
-// burned, or were leased before the last recovery. row may be nil. A caller may still hold a key of
-// such a lease, but so may a link that the recovery has lost, and only the admin can know which.
+// isSpent reports whether the positions of a row of used_keys can never become unused again. row may be nil.
+// Burned positions are spent, and so are positions that were leased before the last recovery. A key of such a
+// lease may belong to a link that the recovery lost, or to a caller that still holds the key. Only the admin
+// can know which.
 //
-// The age of a later lease proves nothing. Its holder can return the keys at any time, and a deposed
-// leader can release them.
+// A lease from after the last recovery is never spent, however old it is. Its holder can still return the
+// keys, and a deposed leader can still release them.
 func (t *Tables) isSpent(row *pb.Used) bool {
 	switch {
 	case row == nil:
@@ -106,10 +109,10 @@ func whyNotSpent(row *pb.Used) string {
 	return "is in a leader's buffer, or was taken and has no link in this domain"
 }
 
-// mayShareSpent reports whether a spent key that has had a link may get one in another domain. As
-// with any key, both links must have aliases that people have chosen.
+// mayShareSpent reports whether a spent key that has had a link may get a second link in another domain. That
+// is allowed only if both links have aliases that people chose.
 func (t *Tables) mayShareSpent(op *pb.CreateLink, key string) bool {
-	// Without a bound mark, the other link is in the default domain.
+	// Without a domain row, the other link is in the default domain.
 	domainRow := &pb.Link{}
 	t.tx.Get(store.Links, []byte(schema.DomainRowPrefix+key), domainRow)
 

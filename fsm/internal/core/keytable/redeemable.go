@@ -9,11 +9,11 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Only LeaseCodes leases the keys of a redeemable key space, so no buffer gets them. They are
-// never returned or bound to links. Aliases ignore such a key space: a refused alias would tell
-// anybody that a code is issued.
+// A redeemable key space holds voucher codes. Only LeaseCodes leases its keys, so they never enter the
+// leader's buffer. They cannot be returned or bound to links. An alias may equal a voucher code, because
+// refusing the alias would reveal that the code was issued.
 
-// CodeTiers returns the lengths of a redeemable key space, or a refusal.
+// CodeTiers returns the tiers of a redeemable key space, or a refusal.
 func (t *Tables) CodeTiers(name string) ([]spacerow.Tier, *pb.Result) {
 	tiers, refused := t.tiersOf(name)
 	if refused != nil {
@@ -25,14 +25,15 @@ func (t *Tables) CodeTiers(name string) ([]spacerow.Tier, *pb.Result) {
 	return describeAll(tiers), nil
 }
 
-// Redeemable returns the ids of the first lengths of all redeemable key spaces.
+// Redeemable returns the ids of the first tiers of all redeemable key spaces.
 func (t *Tables) Redeemable() []uint32 { return spacerow.Redeemable(rowsOf(t.all)) }
 
-// LeaseCodes leases up to count positions for a batch of codes, and generates them first if
+// LeaseCodes leases up to count positions for a batch of voucher codes, and generates the positions first if
 // necessary. The key space must exist.
 //
-// spans are the leased runs without the excluded keys. The caller stores them for the batch. It
-// does not store the grants, because each key with a blocked word can split a grant in two.
+// spans are the ranges that the caller stores for the batch. Like the grants in the result, the spans leave
+// out excluded keys. Unlike the grants, they include keys with a blocked word, because each such key would
+// split a range in two.
 func (t *Tables) LeaseCodes(op *pb.TakeCodes, count uint64) (_ *pb.Result, spans []keyspace.Run) {
 	if refused := t.refuseRetired(op.Keyspace); refused != nil {
 		return refused, nil
@@ -40,7 +41,7 @@ func (t *Tables) LeaseCodes(op *pb.TakeCodes, count uint64) (_ *pb.Result, spans
 
 	tiers, _ := t.tiersOf(op.Keyspace)
 	last := lastOf(tiers)
-	// A restore, or a recovery that adds a length, can leave the search for aliases pending, and
+	// A restore, or a recovery that adds a tier, can leave the search for aliases pending, and
 	// then leases are refused. No alias can claim a code, so Generate ends that search at once.
 	if last.row.Unused < count || last.isClaimingAliases() {
 		// The result does not matter: if too few keys are unused afterwards, the lease is refused.

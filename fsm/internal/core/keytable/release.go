@@ -12,12 +12,13 @@ import (
 // lease: each position may need a lookup of its link.
 const MaxLate = 8192
 
-// Release moves positions that a leader has leased for its buffer, and not handed out, back to
-// unused_keys. The result lists the grants that it has freed. With op.Unseal, it also breaks the
-// seal of the key space, so that the leader may hand out keys.
+// Release gives back the keys in a leader's buffer: it moves positions that the leader leased but never
+// handed out back to unused_keys. If a grant may not be freed, Release skips that grant and continues. The
+// result lists the freed grants.
 //
-// Release skips a grant that it may not free, instead of refusing the command. op.HandedOut is the
-// number of keys that the leader has handed out since its last report. It only updates the counts.
+// op.HandedOut is the number of keys that the leader handed out since its last report, and only updates the
+// counters. op.Unseal announces that the leader will start to hand out keys of a sealed key space (see
+// updateSeal).
 func (t *Tables) Release(op *pb.Release) *pb.Result {
 	tiers, refused := t.tiersOf(op.Keyspace)
 	if refused != nil {
@@ -53,14 +54,14 @@ func (t *Tables) Release(op *pb.Release) *pb.Result {
 	return result
 }
 
-// releaseLate is Release for a deposed leader, which is still running and gives its buffer back
-// through the new leader. It frees a key only if nobody else can have it:
+// releaseLate is Release for a deposed leader that is still running, and gives its buffer back through the
+// new leader. To be sure that nobody else has the keys, releaseLate frees a grant only if all of these hold:
 //
-//   - Its row of used_keys still has the grant's lease and op.Term. A position that was freed and
-//     leased again has a new lease.
-//   - It never had a link. Somebody may have guessed the key and bound it.
-//   - It was leased after the last recovery. An older lease may have been released, and the
-//     key issued again, in the part of the log that was lost.
+//   - The rows of used_keys still have the grant's lease id and op.Term. A position that was freed and leased
+//     again has a different lease id.
+//   - None of the keys ever had a link. Somebody could have guessed a key and bound it.
+//   - The lease is newer than the last recovery. Otherwise the log entries that the recovery lost may have
+//     released the keys and issued them again.
 func (t *Tables) releaseLate(tiers []*tier, op *pb.Release) *pb.Result {
 	if op.Term >= t.tx.Term {
 		return refusal.New(pb.Code_INVALID, "term %d is not over in term %d", op.Term, t.tx.Term)
@@ -89,15 +90,15 @@ func (t *Tables) releaseLate(tiers []*tier, op *pb.Release) *pb.Result {
 	return result
 }
 
-// containsGrant reports whether all positions of a grant exist in the length.
+// containsGrant reports whether all positions of a grant exist in the tier.
 func (tr *tier) containsGrant(grant *pb.Grant) bool {
 	size := tr.perm.Size()
 	return grant.From < size && grant.Count <= size-grant.From
 }
 
-// freeGrant moves a grant from a leader's buffer back to unused_keys, if mayFree accepts all its
-// rows of used_keys. It moves the whole grant or nothing, and reports whether it has moved it. Then
-// it burns the foreign keys among them.
+// freeGrant moves all positions of a grant from used_keys back to unused_keys, and returns true. It changes
+// nothing and returns false if any position is not part of the grant's lease, or if mayFree rejects a row.
+// Freed keys that the loser of a split brain has reported are burned at once.
 func (tr *tier) freeGrant(grant *pb.Grant, mayFree func(*pb.Used) bool) bool {
 	// A key below the floor may have been issued without this log knowing, so it stays used.
 	if grant.From < tr.row.Floor {

@@ -15,16 +15,20 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// No lease grants a position in foreign_keys. Such a position is burned at the first of these:
+// The loser of a split brain reports the keys that it may have issued, and the table foreign_keys stores
+// their positions. No lease may grant a reported key. So the key is burned (marked as used for good) at the
+// first of these moments:
 //
-//   - Its report finds it free or in quarantine.
-//   - Its length completes the search for aliases. Each new length searches before its first lease,
-//     whether a creation, a growth, a recovery or a restore has added it.
-//   - A release or a return ends the lease that it had when it was reported.
+//   - When the report arrives, if the key is free or in quarantine.
+//   - When the key's tier completes its search for existing aliases. Every new tier runs that search before
+//     its first lease, so this covers tiers that did not exist at the time of the report.
+//   - When the key is released or returned, if it was leased at the time of the report.
 
-// Burn adds the keys that the loser of a split brain has reported to foreign_keys, and burns them.
-// It moves no cursor. The leader of op.Term has emptied its buffers. In any other term the command
-// is refused, because another buffer may hold the keys.
+// Burn records the keys that the loser of a split brain has reported, and makes sure that they are never
+// issued here. It moves no cursor.
+//
+// The leader empties its buffers before it proposes the command, and names its term in op.Term. Burn refuses
+// the command in any other term, because a new leader's buffer may hold the keys.
 func (t *Tables) Burn(op *pb.BurnKeys) *pb.Result {
 	if op.Term != t.tx.Term {
 		return refusal.New(pb.Code_NOT_STOPPED, "the buffers were emptied in term %d, this is term %d", op.Term, t.tx.Term)
@@ -60,8 +64,8 @@ func (tr *tier) reportedAmong(runs ...keyspace.Run) (parts []keyspace.Run) {
 	return parts
 }
 
-// burnReported burns the foreign positions that are free or in quarantine, and returns their number.
-// It waits for the search for aliases, which extends a floor at the high-water mark.
+// burnReported burns the reported positions that are free or in quarantine, and returns their number. It does
+// nothing during the search for aliases, because burnMoreForAliases needs the high-water mark unchanged.
 func (tr *tier) burnReported() uint64 {
 	runs := tr.reportedAmong(keyspace.Run{To: tr.perm.Size()})
 	if len(runs) == 0 || tr.isClaimingAliases() {

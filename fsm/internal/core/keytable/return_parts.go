@@ -10,15 +10,17 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// MaxReturn limits the keys in one ReturnKeys command, because other writes wait for it. It
-// must not change: ReturnParts has to split a retry into the same parts as the original
-// request.
+// MaxReturn is the maximum number of keys in one ReturnKeys command. There is a limit because other writes
+// wait while the command is applied. The value must not change, because ReturnParts has to split a retry into
+// the same parts as the original request.
 const MaxReturn = 1000
 
-// ReturnParts splits a ReturnKeys of many keys into several commands, so that no single one delays
-// other writes for long. If it finds a key that cannot be returned, the first command contains
-// only that key, so that the state machine refuses the whole request. secret verifies the receipt,
-// and signs those of the parts.
+// ReturnParts splits a request to return many keys into commands of at most MaxReturn keys, so that no
+// command delays other writes for long. secret verifies the request's receipt, and signs a shorter receipt
+// for each command.
+//
+// If ReturnParts finds a key that cannot be returned, the first command contains only that key. The state
+// machine refuses that command, so the request fails before any key is returned.
 func (s *Spaces) ReturnParts(db *store.DB, secret []byte, op *pb.ReturnKeys) ([]*pb.ReturnKeys, error) {
 	withOnly := func(keys ...string) *pb.ReturnKeys {
 		return &pb.ReturnKeys{As: op.As, Receipt: op.Receipt, Keys: keys}
@@ -56,9 +58,9 @@ func (s *Spaces) ReturnParts(db *store.DB, secret []byte, op *pb.ReturnKeys) ([]
 	return parts, err
 }
 
-// splitReturn returns one command for every MaxReturn keys, each with a receipt for its own
-// grants. Only the first command is all or nothing. The later ones skip keys that cannot be
-// returned, because the first has already taken effect by then.
+// splitReturn returns one command for every MaxReturn keys, each with a receipt for just those keys. The
+// first command returns all its keys or none. The later commands skip keys that cannot be returned, because
+// it is too late to refuse the request once the first command has taken effect.
 func (p *Proof) splitReturn(keys []grantedKey) (parts []*pb.ReturnKeys) {
 	for chunk := range slices.Chunk(keys, MaxReturn) {
 		part := &pb.ReturnKeys{As: p.owner, Partly: len(parts) > 0}
@@ -74,15 +76,15 @@ func (p *Proof) splitReturn(keys []grantedKey) (parts []*pb.ReturnKeys) {
 	return parts
 }
 
-// findUnreturnable looks for a key that cannot be returned, and returns the keys of a command that
-// the state machine will refuse for it. ReturnParts sends that command first, so that the request
-// fails before any key is returned. The result is:
+// findUnreturnable looks for a key that cannot be returned. Its result is a list of keys that the state
+// machine is sure to refuse:
 //
-//   - one key, if that has or had a link, or has left the lease in its receipt;
-//   - the same key twice, if the request repeats it;
-//   - nil, if there is no such key.
+//   - one key, if that key has or had a link, or is no longer part of the lease that the receipt names;
+//   - the same key twice, if the request repeats the key;
+//   - nil, if no key has these faults.
 //
-// It does not check for floors and recoveries. The keys must be sorted by position.
+// keys must be sorted by position. findUnreturnable does not detect keys that lie below a floor or were taken
+// before a recovery, although Return refuses those keys too.
 func (s *Spaces) findUnreturnable(db *store.DB, tierID uint32, keys []grantedKey) ([]string, error) {
 	view, err := db.View()
 	if err != nil {
@@ -118,8 +120,8 @@ func (s *Spaces) findUnreturnable(db *store.DB, tierID uint32, keys []grantedKey
 	return nil, nil
 }
 
-// readHadLink reports whether a key has or had a link, in the default domain or in another one (see
-// putDomainRow). Unlike boundKeys.hadLink, it reads a view, so any goroutine may call it.
+// readHadLink reports whether a key has or had a link in any domain (see putDomainRow). Unlike
+// boundKeys.hadLink, it reads a view, so any goroutine may call it.
 func readHadLink(view *store.View, key string) (had bool, err error) {
 	_, had, err = view.Get(store.Links, []byte(key))
 	if had || err != nil {

@@ -10,20 +10,20 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// unused returns the table unused_keys of the length. It closes the front first, because the
+// unused returns the table unused_keys of the tier. It closes the front first, because the
 // table still has the positions that were leased from it.
 func (tr *tier) unused() keyspace.Set {
 	tr.front.close()
 	return keyspace.NewSet(setRows{tr.tx.Batch, store.UnusedKeys, tr.row.Id})
 }
 
-// skipped returns the table skipped_keys of the length: the positions that jumps have passed
+// skipped returns the table skipped_keys of the tier: the positions that jumps have passed
 // and that were never leased. Aliases may have been claimed among them.
 func (tr *tier) skipped() keyspace.Set {
 	return keyspace.NewSet(setRows{tr.tx.Batch, store.SkippedKeys, tr.row.Id})
 }
 
-// used returns the table used_keys of the length.
+// used returns the table used_keys of the tier.
 func (tr *tier) used() keyspace.Table[*pb.Used] {
 	return keyspace.NewTable(tr.usedRows())
 }
@@ -83,7 +83,7 @@ func isLeasedAs(row *pb.Used, lease uint64) bool {
 // runAt returns the run that consists of one position.
 func runAt(pos uint64) keyspace.Run { return keyspace.Run{From: pos, To: pos + 1} }
 
-// setRows stores a keyspace.Set: the part of unused_keys or skipped_keys that belongs to a length.
+// setRows stores a keyspace.Set: the part of unused_keys or skipped_keys that belongs to a tier.
 type setRows struct {
 	batch  *store.Batch
 	table  store.Table
@@ -106,7 +106,7 @@ func (r setRows) Put(run keyspace.Run, _ struct{}) {
 
 func (r setRows) Delete(from uint64) { r.batch.Delete(r.table, r.key(from)) }
 
-// usedRows stores a keyspace.Table: the part of used_keys that belongs to a length.
+// usedRows stores a keyspace.Table: the part of used_keys that belongs to a tier.
 type usedRows struct{ tier *tier }
 
 func (r usedRows) prefix() []byte { return schema.SpaceKey(r.tier.row.Id) }

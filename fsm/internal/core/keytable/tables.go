@@ -19,8 +19,8 @@ type Tables struct {
 	tx *txn.Txn
 
 	// setTiers sets these together.
-	all     []*tier            // the lengths of all key spaces, ordered by id
-	byName  map[string][]*tier // the lengths of each key space, the shortest first
+	all     []*tier            // the tiers of all key spaces, ordered by id
+	byName  map[string][]*tier // the tiers of each key space, the shortest first
 	index   spacerow.Index     // finds the elements of all that may have a key
 	folding spacerow.Folding
 	readers *Spaces // the copy for readers; nil if Publish must make a new one
@@ -78,15 +78,15 @@ func (t *Tables) EndEntry() {
 	}
 }
 
-// Rows returns the rows of all lengths, with the changes of the current batch. They are not copies.
+// Rows returns the rows of all tiers, with the changes of the current batch. They are not copies.
 func (t *Tables) Rows() []*pb.Keyspace { return rowsOf(t.all) }
 
 // Folding returns the case-insensitive key spaces, including those that the current batch has
 // added.
 func (t *Tables) Folding() spacerow.Folding { return t.folding }
 
-// tiersOf returns the lengths of a key space, the shortest first, or a refusal if there is no
-// such key space. The name "" means the default one.
+// tiersOf returns the tiers of a key space, the shortest keys first, or a refusal if there is no such key
+// space. The name "" means the default key space.
 func (t *Tables) tiersOf(name string) ([]*tier, *pb.Result) {
 	name = cmp.Or(name, spacerow.Default)
 	if tiers := t.byName[name]; tiers != nil {
@@ -95,7 +95,7 @@ func (t *Tables) tiersOf(name string) ([]*tier, *pb.Result) {
 	return nil, refusal.New(pb.Code_KEYSPACE_NOT_FOUND, "%q", name)
 }
 
-// lastTier returns the length of a key space that has the longest keys, or a refusal.
+// lastTier returns the tier of a key space that has the longest keys, or a refusal.
 func (t *Tables) lastTier(name string) (*tier, *pb.Result) {
 	tiers, refused := t.tiersOf(name)
 	if refused != nil {
@@ -104,9 +104,9 @@ func (t *Tables) lastTier(name string) (*tier, *pb.Result) {
 	return lastOf(tiers), nil
 }
 
-// tierFor returns the length of a key space whose keys are as long as key. If there is none, it
-// returns the last length. The caller then finds that the key is not in that length, and refuses
-// it like any other foreign key.
+// tierFor returns the tier of the named key space whose keys have len(key) characters. (A key space has one
+// tier for each key length.) If no tier matches, tierFor returns the longest tier, and the caller rejects the
+// key when it finds no position for it there.
 func (t *Tables) tierFor(name, key string) (*tier, *pb.Result) {
 	tiers, refused := t.tiersOf(name)
 	if refused != nil {
@@ -142,7 +142,7 @@ func (t *Tables) refuseRetired(name string) *pb.Result {
 
 func lastOf(tiers []*tier) *tier { return tiers[len(tiers)-1] }
 
-// tierByID returns the length with this id, or nil.
+// tierByID returns the tier with this id, or nil.
 func tierByID(tiers []*tier, id uint32) *tier {
 	for _, tier := range tiers {
 		if tier.row.Id == id {
@@ -152,7 +152,7 @@ func tierByID(tiers []*tier, id uint32) *tier {
 	return nil
 }
 
-// rowsOf returns the rows that the lengths have in the table keyspaces.
+// rowsOf returns the rows that the tiers have in the table keyspaces.
 func rowsOf(tiers []*tier) []*pb.Keyspace {
 	rows := make([]*pb.Keyspace, len(tiers))
 	for i, tier := range tiers {
@@ -161,7 +161,7 @@ func rowsOf(tiers []*tier) []*pb.Keyspace {
 	return rows
 }
 
-// addTier adds the first length of a new key space, or the next length of an existing one. Its
+// addTier adds the first tier of a new key space, or the next tier of an existing one. Its
 // row must have the id NextKeyspace.
 func (t *Tables) addTier(tier *tier) {
 	t.tx.State.NextKeyspace++
@@ -171,7 +171,7 @@ func (t *Tables) addTier(tier *tier) {
 	tier.dirty = true
 }
 
-// setTiers replaces the lengths of all key spaces, and rebuilds what is derived from them.
+// setTiers replaces the tiers of all key spaces, and rebuilds what is derived from them.
 func (t *Tables) setTiers(all []*tier) {
 	t.all = all
 	t.readers = nil
@@ -196,7 +196,7 @@ func (t *Tables) setTiers(all []*tier) {
 	t.folding = spacerow.NewFolding(linkable)
 }
 
-// tierOfGrant returns the length to which a grant belongs, or nil. Grants name the first length
+// tierOfGrant returns the tier to which a grant belongs, or nil. Grants name the first tier
 // as 0.
 func tierOfGrant(tiers []*tier, grant *pb.Grant) *tier {
 	if grant.Space == 0 {

@@ -157,7 +157,7 @@ func TestTheFrontLeasesTheSameKeys(t *testing.T) {
 	}
 }
 
-// Tables that contradict each other must stop the machine before it issues a used key.
+// Tables that contradict each other must stop the state machine before it issues a used key.
 func TestTheFrontNoticesUsedKeys(t *testing.T) {
 	d := newDriver(t)
 	d.lease(&pb.Lease{Count: 1})

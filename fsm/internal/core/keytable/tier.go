@@ -11,8 +11,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// tier is one length of a key space: its row with the counters, its permutation, and its
-// part of the key tables.
+// A tier holds the keys of a key space that have the same length. It has a row with counters in the table
+// keyspaces, a permutation, and its own part of the key tables.
 type tier struct {
 	row        *pb.Keyspace
 	dirty      bool // whether the current entry has changed row
@@ -20,17 +20,17 @@ type tier struct {
 	blocklist  *keyspace.Blocklist
 	reportedID []byte // its key in foreign_keys
 
-	first *tier // the first length of the key space, which has the counts for all of them
-	nth   int   // the number of shorter lengths
+	first *tier // the first tier of the key space, which has the counts for all of them
+	nth   int   // the number of shorter tiers
 
-	// All lengths share these with Tables.
+	// All tiers share these with Tables.
 	tx       *txn.Txn
 	front    *front
 	lastUsed *cachedRow
 }
 
-// newTier returns the length that a row describes. It does not add it to t, so first and
-// nth are unset until setTiers does that.
+// newTier returns the tier that a row describes. The fields first and nth stay unset until setTiers adds the
+// tier to t.
 func (t *Tables) newTier(row *pb.Keyspace) (*tier, error) {
 	perm, err := spacerow.Permutation(row)
 	if err != nil {
@@ -48,7 +48,7 @@ func (t *Tables) newTier(row *pb.Keyspace) (*tier, error) {
 	}, nil
 }
 
-// describe returns an immutable description of the length, without its counters. Other packages
+// describe returns an immutable description of the tier, without its counters. Other packages
 // and goroutines use it instead of the row, which commands keep changing.
 func (tr *tier) describe() spacerow.Tier {
 	return spacerow.Tier{
@@ -62,7 +62,7 @@ func (tr *tier) describe() spacerow.Tier {
 	}
 }
 
-// describeAll returns the description of each length.
+// describeAll returns the description of each tier.
 func describeAll(tiers []*tier) []spacerow.Tier {
 	described := make([]spacerow.Tier, len(tiers))
 	for i, tier := range tiers {
@@ -71,15 +71,15 @@ func describeAll(tiers []*tier) []spacerow.Tier {
 	return described
 }
 
-// isAllGenerated reports whether the high-water mark has reached the end of the length.
+// isAllGenerated reports whether the high-water mark has reached the end of the tier.
 func (tr *tier) isAllGenerated() bool { return tr.row.HighWaterMark == tr.perm.Size() }
 
 // isClaimingAliases reports whether some links have yet to be searched for aliases that are keys
-// of this length. Until then, an unused key may have a link.
+// of this tier. Until then, an unused key may have a link.
 func (tr *tier) isClaimingAliases() bool { return tr.row.ClaimFrom != "" }
 
-// expect stops the machine if ok is false: the key tables contradict each other about a run, and
-// continuing could issue a key twice. found says what the positions are instead.
+// expect stops the state machine if ok is false. The key tables then contradict each other about run, and
+// continuing could issue a key twice. found completes the error "positions 5 to 9 of ... are".
 func (tr *tier) expect(ok bool, run keyspace.Run, found string) {
 	if !ok {
 		tr.tx.Fail(fmt.Errorf("%w: positions %d to %d of %q are %s",

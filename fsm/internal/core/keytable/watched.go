@@ -18,20 +18,20 @@ const (
 	maxWatchedRun = 1 << 22
 )
 
-// boundKeys knows which keys have, or had, a link. It answers from memory for the runs that it
-// watches, and otherwise from the table links.
+// boundKeys knows which keys are bound, that is, have or had a link. For some recently leased runs, it
+// answers from bitmaps in memory (see watchedRun). For all other keys, it reads the table links.
 //
-// All domains share the key tables. A leased key gets one link, in one domain. An alias takes
-// its position out of circulation for all of them, but other domains can still have the same
-// alias.
+// Links can be in different domains, but all domains share the key tables. A leased key gets at most one
+// link, in one domain. An alias uses up its position for all domains, but each domain can have a link with
+// that alias.
 type boundKeys struct {
 	tx            *txn.Txn
 	watched       []watchedRun // the oldest first
-	hasDomainRows bool         // whether the table links has any bound mark
+	hasDomainRows bool         // whether the table links has any domain row
 }
 
-// load drops the bitmaps of bound keys, because they describe the previous state. It also finds out
-// whether db has any bound mark (see putDomainRow). If not, hadLink saves a lookup for every key.
+// load drops the bitmaps, because they describe the previous state. It also checks whether db has any domain
+// row (see putDomainRow). If not, hadLink saves a lookup for every key.
 func (b *boundKeys) load(db *store.DB) error {
 	b.watched = nil
 	b.hasDomainRows = false
@@ -56,10 +56,8 @@ func (b *boundKeys) isBound(tier *tier, pos uint64, key string) bool {
 	return b.hadLink([]byte(key))
 }
 
-// hasBoundKey is isBound for a whole grant: it reports whether any of its keys has, or had, a
-// link.
-//
-// releaseLate must not free such a grant, or a key with a link would be issued again.
+// hasBoundKey reports whether any key of a grant has or had a link. releaseLate must not free such a grant,
+// because a key with a link would then be issued again.
 func (b *boundKeys) hasBoundKey(tier *tier, grant *pb.Grant) bool {
 	if tier.row.Standalone {
 		return false
@@ -87,8 +85,7 @@ func (b *boundKeys) hasBoundKey(tier *tier, grant *pb.Grant) bool {
 	return false
 }
 
-// hadLink looks up whether a key has or had a link in the default domain, or a bound mark that
-// says so for another domain.
+// hadLink looks up whether a key has or had a link in the default domain, or has a domain row.
 func (b *boundKeys) hadLink(key []byte) bool {
 	if b.tx.Batch.Has(store.Links, key) {
 		return true
@@ -96,12 +93,12 @@ func (b *boundKeys) hadLink(key []byte) bool {
 	return b.hasDomainRows && b.tx.Batch.Has(store.Links, append([]byte(schema.DomainRowPrefix), key...))
 }
 
-// putDomainRow records that a key has a link outside the default domain, so that hadLink need not
-// search all domains. This bound mark is a row of the table links. It is stored as a deleted link,
-// with the domain in the place of the title. HasLink reads the domain there to find the link.
+// putDomainRow writes the domain row of a key: an extra row in the table links, which records that the key
+// has a link outside the default domain. With this row, hadLink and HasLink need not search every domain. The
+// row is encoded as a deleted link whose title is the domain.
 func (b *boundKeys) putDomainRow(domain, key string) {
 	domainRow := &pb.Link{DeletedAt: 1}
-	// In older command sets the mark names no domain, so HasLink must search them all.
+	// In older command sets the row names no domain, so HasLink must search all domains.
 	if b.tx.Uses(cmdset.MarkedDomains) {
 		domainRow.Title = domain
 	}
@@ -110,9 +107,9 @@ func (b *boundKeys) putDomainRow(domain, key string) {
 	b.hasDomainRows = true
 }
 
-// watchLease calls watch for the positions of a lease that were never leased before, because those
-// are known to have no link yet. They are the ones that a jump had skipped, and those from LeasedTo
-// on, which no lease or jump has passed. Call it before the lease raises LeasedTo.
+// watchLease starts bitmaps for the positions of a lease that were never leased before, because only their
+// keys are known to have no link. These are the positions that a jump had skipped, and the positions from
+// LeasedTo on. Call watchLease before the lease raises LeasedTo.
 func (b *boundKeys) watchLease(tier *tier, op *pb.Lease, leased leasedRuns) {
 	for _, run := range leased.skipped {
 		b.watch(watchedRun{tier: tier, direct: op.Direct, run: run})
@@ -123,20 +120,20 @@ func (b *boundKeys) watchLease(tier *tier, op *pb.Lease, leased leasedRuns) {
 	}
 }
 
-// watch starts a bitmap that records which keys of a run get a link. isBound then answers for these
-// keys from memory, which saves a lookup for each new link.
+// watch starts a bitmap that records which keys of a run get a link. isBound then answers for these keys from
+// memory, which saves a lookup for each new link.
 //
-// If there is no room, watch drops an older run. Nodes may watch different runs: this affects only
-// their speed.
+// If too many runs are watched, watch drops an older run. Different nodes may watch different runs, which
+// affects only their speed.
 func (b *boundKeys) watch(added watchedRun) {
 	size := added.run.Len()
 	if size == 0 || size > maxWatchedRun || added.tier.row.Standalone {
 		return
 	}
 
-	// A direct lease serves one request, and a stream of them must not displace the runs of the
-	// leader's buffer. So each kind of run gets at most half of the slots. The runs of all direct
-	// leases are one kind. The other runs form a separate kind for each length.
+	// A burst of direct leases, which serve one request each, must not evict the runs of the leader's buffer.
+	// So each kind of run gets at most half of the slots. All direct leases count as one kind. The buffer's
+	// leases count as one kind per tier.
 	var sameKind, oldestOfKind int
 	for i, other := range slices.Backward(b.watched) {
 		if other.direct == added.direct && (added.direct || other.tier == added.tier) {
@@ -163,9 +160,8 @@ func (b *boundKeys) watching(tier *tier, pos uint64) *watchedRun {
 	return nil
 }
 
-// markPosition records a new link in all watched runs that contain its position.
-//
-// isBound trusts their bitmaps, so a link that they missed would let the key be bound again, or
+// markPosition records a new link in every watched run that contains pos. It must be called for every new
+// link, because isBound trusts the bitmaps. If a bitmap missed a link, its key could be bound again or
 // returned.
 func (b *boundKeys) markPosition(tier *tier, pos uint64) {
 	for i := range b.watched {
@@ -175,10 +171,9 @@ func (b *boundKeys) markPosition(tier *tier, pos uint64) {
 	}
 }
 
-// watchedRun is a bitmap of the keys in a leased run that have, or had, a link. It saves a
-// lookup in the store for each new link. The bitmap is complete: no key had a link when the run
-// was first leased, and markPosition records every link since. It stays valid if the keys are
-// released and leased again.
+// watchedRun is a leased run with a bitmap of the keys that have or had a link. The bitmap is always
+// complete: no key had a link when the run was first leased, and markPosition has recorded every link since.
+// So the bitmap stays valid even if the keys are released and leased again.
 type watchedRun struct {
 	tier   *tier
 	direct bool // whether the lease was direct

@@ -1,10 +1,12 @@
 // Package lostlog records where a cluster's log has lost entries. It owns the field Recoveries
 // of the cluster's state.
 //
-// The end of a log can be lost in two ways. A recovery continues with one node, whose log may
-// be shorter than those of the others. Or a new cluster restores the backup of a cluster that
-// kept running afterwards. The lost entries may have issued keys and created links. So the
-// state records each such break in the log, as a pb.Recovery, and backups include the breaks.
+// The end of a log can be lost in two ways. In a recovery, the cluster continues from one surviving node,
+// whose log may be shorter than the logs of the lost nodes. In a restore, a new cluster loads a backup,
+// although the original cluster kept running after the backup.
+//
+// The lost entries may have issued keys and created links. So the state records each place where entries may
+// be missing. Such a place is called a break, and is stored as a pb.Recovery. Backups include the breaks.
 package lostlog
 
 import (
@@ -16,13 +18,13 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Record notes in state that entries may have been lost before the current one. Such a place in the
-// log is called a break. inBackup holds the breaks of a restored backup, if any.
+// Record adds a break to state: entries may have been lost just before the current entry. If the caller is
+// restoring a backup, inBackup has the backup's breaks.
 //
-// The lost entries may have created a key space and issued its keys. So a key space that is created
-// later burns some of its first positions for each loss (package burn). It burns more if jumps or
-// autoFloor is set. jumps says that the lost leaders may have skipped positions (package jump).
-// autoFloor says that the admin has chosen the automatic floor.
+// The lost entries may have created a key space and issued its keys. So every key space that is created later
+// burns a margin of positions for each loss (see package burn). Two arguments widen that margin. Set jumps if
+// the lost leaders may have skipped positions (see package jump). Set autoFloor if the admin chose --floor
+// auto.
 func Record(tx *txn.Txn, state *pb.ClusterState, inBackup []*pb.Recovery, jumps, autoFloor bool) {
 	// The entry's time distinguishes two breaks at the same index. state.Clock might not, because
 	// it stands still while it is ahead of the entries' times.
@@ -47,9 +49,9 @@ func Record(tx *txn.Txn, state *pb.ClusterState, inBackup []*pb.Recovery, jumps,
 	state.Recoveries = append(state.Recoveries, recovery)
 }
 
-// RecordOther is Record for a cluster that has lost nothing itself, but merges a backup of
-// another log. Only the end of that log counts as lost, so several backups of one cluster count
-// once.
+// RecordOther is like Record, for a cluster that has lost nothing itself but restores another cluster's
+// backup. Only the entries that the other cluster wrote after the backup count as lost. So restoring several
+// backups of the same cluster counts as one loss.
 func RecordOther(tx *txn.Txn, state *pb.ClusterState, backup []*pb.Recovery, jumps, autoFloor bool) {
 	count := max(Losses(state.Recoveries).Count, Losses(backup).Count+1)
 	Record(tx, state, backup, jumps, autoFloor)
@@ -58,8 +60,8 @@ func RecordOther(tx *txn.Txn, state *pb.ClusterState, backup []*pb.Recovery, jum
 	Losses(state.Recoveries).Count = count
 }
 
-// Losses sums up the breaks of a log. The last break has the sum, unless it is from a version
-// that recorded none. Then each break counts as one loss.
+// Losses returns the summary of all breaks of a log, which the last break stores. Command sets before
+// CountedLosses store no summary, and then each break counts as one loss.
 func Losses(all []*pb.Recovery) *pb.Losses {
 	if n := len(all); n > 0 && all[n-1].Losses != nil {
 		return all[n-1].Losses
@@ -67,10 +69,10 @@ func Losses(all []*pb.Recovery) *pb.Losses {
 	return &pb.Losses{Count: uint64(len(all))}
 }
 
-// LastRecovery returns the index of the latest break in the log, or 0.
+// LastRecovery returns the log index of the latest break, or 0 if the log never lost entries.
 //
-// Keys that were leased before it must not become unused again, because a lost entry may have
-// bound or issued them.
+// Keys that were leased before that index must never become unused again, because a lost entry may have bound
+// or issued them.
 func LastRecovery(state *pb.ClusterState) uint64 {
 	if n := len(state.Recoveries); n > 0 {
 		return state.Recoveries[n-1].Index
@@ -95,9 +97,9 @@ func SharedUntil(state *pb.ClusterState, backup *pb.BackupHeader) uint64 {
 	}
 	if own != nil {
 		until = min(until, own.LastIndex)
-		// If this log had not reached the backup's term, it lacks the backup's last entry. It may
-		// still have that index: the survivor of a recovery may have had uncommitted entries that
-		// a later leader replaced.
+		// If this log had not reached the backup's term before its break, it cannot contain the backup's last
+		// entry. It may have a different entry at the same index: the survivor of a recovery can have
+		// uncommitted entries that a later leader replaced.
 		if backup.Term > own.LastTerm {
 			until = min(until, backup.Index-1)
 		}
@@ -105,9 +107,9 @@ func SharedUntil(state *pb.ClusterState, backup *pb.BackupHeader) uint64 {
 	return until
 }
 
-// firstDifferentBreaks returns the first breaks in which two logs differ. One is nil if its log
-// has no further break, and both are if the logs have the same breaks. Two logs can each have a
-// break of their own at the same index, so it also compares the times.
+// firstDifferentBreaks compares the breaks of two logs in order, and returns the first pair that differs. If
+// one log runs out of breaks first, its result is nil. If the lists are equal, both results are nil. Two
+// unrelated breaks can have the same index, so the function also compares their times.
 func firstDifferentBreaks(a, b []*pb.Recovery) (inA, inB *pb.Recovery) {
 	for i := range max(len(a), len(b)) {
 		inA, inB = recoveryAt(a, i), recoveryAt(b, i)
@@ -125,20 +127,21 @@ func recoveryAt(all []*pb.Recovery, i int) *pb.Recovery {
 	return nil
 }
 
-// IsAhead reports whether a backup of this cluster contains entries that are missing from its
-// log up to index. If so, the entries written after the backup are lost too. There are three
-// signs: the backup has a higher index, it has used more lease ids, or the logs part before its end.
+// IsAhead reports whether a backup of this cluster contains entries that the cluster's log, which ends at
+// index, has lost. In that case, any entries that were written after the backup are lost too. Each of these
+// proves the loss: the backup has a higher index, the backup has used more lease ids, or the two logs diverge
+// before the backup's last entry.
 func IsAhead(backup *pb.BackupHeader, state *pb.ClusterState, index uint64) bool {
 	return backup.Index > index ||
 		backup.NextLease > state.NextLease ||
 		SharedUntil(state, backup) < backup.Index
 }
 
-// LogID returns a hash that identifies this log. It differs between clusters, and changes with each
-// break (see Record). It is 0 before version 3 of the command set.
+// LogID returns a hash that identifies this log. The hash differs between clusters, and changes whenever the
+// log loses entries (see Record). It is 0 before command set 3.
 //
-// Package changelog puts it into the ID of each change of a link. An index alone would not do,
-// because it means another entry in another log.
+// Package changelog includes the hash in the ID of each change of a link. A log index alone would be
+// ambiguous, because after a recovery the same index can belong to a different entry.
 func LogID(state *pb.ClusterState) uint32 {
 	if cmdset.Of(state) < cmdset.Recoveries {
 		return 0
@@ -150,7 +153,7 @@ func LogID(state *pb.ClusterState) uint32 {
 		identity = binary.BigEndian.AppendUint64(identity, uint64(recovery.Time))
 	}
 
-	// 0 would mean that there is no mark.
+	// 0 is reserved for command sets without a log id.
 	sum := sha256.Sum256(identity)
 	return max(binary.BigEndian.Uint32(sum[:]), 1)
 }

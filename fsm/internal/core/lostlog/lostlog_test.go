@@ -24,7 +24,7 @@ func TestLossesAddUp(t *testing.T) {
 	txntest.Equal(t, record(10, nil, false, true), "1 false true")
 	txntest.Equal(t, record(20, nil, true, false), "2 true true")
 	txntest.Equal(t, record(30, nil, false, false), "3 true true")
-	old := []*pb.Recovery{{}, {}, {}, {}, {}} // of a version that did not count
+	old := []*pb.Recovery{{}, {}, {}, {}, {}} // of a command set that did not count
 	txntest.Equal(t, record(40, old, false, false), "6 true true")
 }
 

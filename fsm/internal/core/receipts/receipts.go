@@ -1,13 +1,13 @@
-// Package receipts signs and opens receipts, which prove which keys a caller was given. To sign
-// a receipt is to encode it and authenticate it with a MAC under the cluster's secret. To open it
-// is to verify and decode it.
+// Package receipts signs and verifies receipts. A caller gets a receipt with its keys, and later presents the
+// receipt to return the keys or to create links under them. The receipt proves that the caller did not guess
+// the keys.
 //
-// A receipt lists positions ([github.com/kgs-cluster/kgs/fsm/keyspace]), together with the leases
-// that took them from the unused keys. A caller presents it to return keys, or to create links
-// under them.
+// A receipt lists the positions of the keys (see [github.com/kgs-cluster/kgs/fsm/keyspace]), and the ids of
+// the leases that reserved them. To sign a receipt is to encode it and add a MAC under the cluster's secret.
+// To open a receipt is to verify and decode it.
 //
-// The methods that sign are called Seal, SealOwned and SealFor, because package fsm has published
-// these names. They have nothing to do with the seal of a lease (package keytable).
+// The methods that sign are called Seal, SealOwned and SealFor, because package fsm has published these
+// names. They have nothing to do with the seal of a lease (package keytable).
 package receipts
 
 import (
@@ -29,10 +29,12 @@ type Receipt struct {
 // Grant is a run [From, From+Count) of positions of one lease.
 type Grant struct{ Lease, From, Count uint64 }
 
-// The signed form of a receipt: a version byte; the first 16 bytes of an HMAC-SHA-256 of the
-// rest, keyed with the cluster's secret; then varints: the space, followed by lease, from and
-// count of each grant. In version 2, the first 8 bytes of the SHA-256 of the owner's name come
-// before the varints.
+// A signed receipt consists of:
+//
+//   - a version byte, plainVersion or ownedVersion;
+//   - the first 16 bytes of an HMAC-SHA-256 of all other bytes, keyed with the cluster's secret;
+//   - only with ownedVersion, the first 8 bytes of the SHA-256 of the owner's name;
+//   - varints: Space, and then Lease, From and Count of each grant.
 const (
 	plainVersion = 1
 	ownedVersion = 2
@@ -151,9 +153,9 @@ func LeaseOf(r Receipt, pos uint64) (uint64, bool) {
 	return 0, false
 }
 
-// SealOwned signs a receipt that names its owner; "" means no owner. Only the owner can return keys
-// with it, but everybody who has it can create links under them (compare SealFor).
-// SealOwned needs version 4 of the command set.
+// SealOwned signs a receipt that names its owner, and appends it to dst. Only the owner can return keys with
+// the receipt, but anybody who has the receipt can create links under the keys (compare SealFor). The owner
+// "" means no owner. SealOwned needs command set 4.
 func (r Receipt) SealOwned(owner string, dst, secret []byte) []byte {
 	if owner == "" {
 		return r.Seal(dst, secret)
@@ -168,9 +170,9 @@ func tagOf(owner string) [tagSize]byte {
 	return [tagSize]byte(sum[:])
 }
 
-// OpenAny opens a receipt that owner presents to create a link. Anybody who holds a receipt may
-// create links under its keys, so it accepts those of other owners too. The exception is a receipt
-// from SealFor, which only its owner's name can verify.
+// OpenAny verifies and decodes a receipt that owner presents to create a link. It also accepts a receipt that
+// was issued to somebody else, because anybody who has a receipt may create links under its keys. The
+// exception is a receipt from SealFor, which opens only for its own owner.
 func OpenAny(owner string, secret, signed []byte) (Receipt, error) {
 	if r, _, err := openOwned(secret, signed); err == nil {
 		return r, nil
@@ -197,9 +199,9 @@ func ownedSecret(secret []byte, owner string) []byte {
 	return bytes.Join([][]byte{secret, []byte(owner)}, []byte{0})
 }
 
-// SealFor signs a receipt that only its owner can use, because the owner's name is part of the
-// secret. Every command set accepts it. Callers get such receipts before version 4, and those from
-// SealOwned afterwards. Package keytable always uses SealFor for the parts of a receipt.
+// SealFor signs a receipt that only owner can use, because the owner's name becomes part of the signing
+// secret. Every command set accepts such receipts. Callers get them before command set 4, and get receipts
+// from SealOwned afterwards. Package keytable always uses SealFor when it splits a receipt into shorter ones.
 func (r Receipt) SealFor(owner string, dst, secret []byte) []byte {
 	return r.Seal(dst, ownedSecret(secret, owner))
 }

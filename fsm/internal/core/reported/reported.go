@@ -1,11 +1,13 @@
-// Package reported describes the keys that the losing side of a split brain may have issued. It is
-// pure arithmetic on the rows of the table foreign_keys.
+// Package reported describes the keys that the loser of a split brain may have issued. The loser reports
+// these keys, so that the winner never issues them too. The package is pure arithmetic on the rows of the
+// table foreign_keys ("foreign" is the stored name for reported keys).
 //
-// A row has the runs of positions that losers have reported for one permutation. Reports and
-// restores only add to it, so neither their order nor their number matters. A row does not depend
-// on a key space: it stays if the cluster has no such length yet, or no longer.
+// A row has the reported ranges of positions for one permutation, that is, for the keys of one length in one
+// key space. Reports and restores only add positions to a row, so they can arrive in any order, and more than
+// once. A row exists independently of its key space: the winner keeps the row even if it does not have those
+// keys yet.
 //
-// [github.com/kgs-cluster/kgs/fsm/internal/core/keytable] burns the positions.
+// Package [github.com/kgs-cluster/kgs/fsm/internal/core/keytable] burns the positions.
 package reported
 
 import (
@@ -20,15 +22,15 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// ID returns the key of a length's row. It is the same for two lengths if they have the same keys
-// at the same positions, whatever they are called, and whether they were created or have grown.
+// ID returns the key of a tier's row in foreign_keys. (A tier is the keys of one length in a key space.) Two
+// tiers get the same ID if they have the same keys at the same positions, even if their names differ.
 func ID(tier *pb.Keyspace) []byte {
 	mac := hmac.New(sha256.New, tier.PermutationKey)
 	fmt.Fprintf(mac, "%s %s %d %t %t", tier.Alphabet, tier.Prefix, tier.Length, tier.Check, tier.NoLeadingZero)
 	return mac.Sum(nil)[:16]
 }
 
-// New returns the row for some positions of a length. If they form more than maxRuns runs, it
+// New returns the row for some positions of a tier. If they form more than maxRuns runs, it
 // closes the narrowest gaps. runs must not be empty.
 func New(tier *pb.Keyspace, runs []keyspace.Run, maxRuns int) *pb.ForeignKeys {
 	bounds := boundsOf(runs)

@@ -7,10 +7,10 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// A key of a case-insensitive key space has several spellings. The key tables store its
-// position, the link tables its canonical form, so the key of a new link is made canonical
-// first. A lookup tries the spelling as given first, then the canonical form. This way it still
-// finds links that are older than the key space.
+// In a case-insensitive key space, a key has several spellings, such as "ab12cd" and "AB12CD". A new link is
+// stored under the canonical spelling, which has the case of the alphabet. But a link that was created before
+// the key space keeps its original spelling. So a lookup first tries the key as given, and then the canonical
+// spelling.
 
 // Folding converts keys to their canonical case. It holds the permutations of the
 // case-insensitive key spaces, and is immutable. The zero value has none.
@@ -31,10 +31,9 @@ func NewFolding(all []*keyspace.Permutation) Folding {
 // IsEmpty reports whether no key space is case-insensitive.
 func (f Folding) IsEmpty() bool { return len(f.perms) == 0 }
 
-// Canonical returns the canonical form of an ID, or the ID itself if its key belongs to no
-// case-insensitive key space.
-//
-// Links are stored under that form, so all spellings of a key find the same link.
+// Canonical returns a link ID with its key in canonical case. Links are stored under that ID, so all
+// spellings of a key find the same link. If the key belongs to no case-insensitive key space, Canonical
+// returns id unchanged.
 func (f Folding) Canonical(id string) string {
 	domain, key := schema.SplitID(id)
 	if canonical, ok := f.fold(key); ok {

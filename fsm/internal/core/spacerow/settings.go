@@ -2,11 +2,12 @@ package spacerow
 
 import "github.com/kgs-cluster/kgs/fsm/pb"
 
-// Inherit gives row the name and the settings of from: all that an admin chooses for a key space,
-// except the length. It leaves the id, the secret and the counters of row as they are.
+// Inherit copies the name and the settings of a key space from one row to another. It copies everything that
+// an admin chooses, except the key length. It leaves the id, the permutation key and the counters of row
+// unchanged.
 //
-// Every new row gets its settings here, whether it comes from a request, from growth or from a
-// backup. A setting that is missing here would be lost when the key space grows.
+// Every new row gets its settings from Inherit, whether the row comes from a request, from growth or from a
+// backup. So add each new setting here, or it will be lost when the key space grows.
 func Inherit(row, from *pb.Keyspace) {
 	// These never change.
 	row.Name = from.Name
@@ -19,7 +20,7 @@ func Inherit(row, from *pb.Keyspace) {
 	row.Redeemable = from.Redeemable
 	row.Standalone = from.Standalone
 
-	// An update changes these, but only in the row of the last length.
+	// An update changes these, but only in the row of the last tier.
 	row.Grow = from.Grow
 	row.RequireReceipt = from.RequireReceipt
 	row.Restricted = from.Restricted

@@ -11,7 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// ownFields are the fields that each length has for itself. All others are settings.
+// ownFields are the fields that each tier has for itself. All others are settings.
 var ownFields = []string{
 	"Id", "CreatedAt", "Length", "PermutationKey",
 	"HighWaterMark", "Unused", "Used", "Returned", "Buffered", "BufferTerm", "Lost", "Regained", "Tally",

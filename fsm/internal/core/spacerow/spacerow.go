@@ -1,12 +1,12 @@
 // Package spacerow interprets the rows of the table keyspaces.
 //
-// A key space has one row for each length of its keys. The rows share its name, and their ids
-// grow with the length. The first row has the counts for the whole key space, and the last one
-// its settings. For lengths, high-water marks, claims and seals, see
-// [github.com/kgs-cluster/kgs/fsm/internal/core/keytable].
+// A key space has one tier for each length of its keys, and each tier has one row. The rows share the name of
+// the key space, and a tier with longer keys has a higher id. The first row has the counts for the whole key
+// space, and the last row has the current settings. Package
+// [github.com/kgs-cluster/kgs/fsm/internal/core/keytable] explains the other fields.
 //
-// The row also says how a typed key is read. To fold a key is to give it its canonical case, and
-// to respell it is to correct look-alike characters.
+// The package also corrects keys that people have typed. [Folding] converts a key to its canonical case, and
+// [Speller] replaces look-alike characters, such as O for 0.
 package spacerow
 
 import (
@@ -37,7 +37,7 @@ func Space(row *pb.Keyspace) keyspace.Space {
 	}
 }
 
-// Validate returns the faults of the row's format under a version of the command set.
+// Validate returns the faults of the row's format under the command set version.
 func Validate(row *pb.Keyspace, version uint32) error {
 	if version < cmdset.LongForms {
 		return Space(row).ValidateShort()
@@ -70,21 +70,21 @@ func ClaimStart(row *pb.Keyspace) string {
 	return "-" // the lowest character that a key can have
 }
 
-// ClaimedAhead returns the number of used positions above the high-water mark. They are
-// aliases, which a restore may have blocked.
-//
-// Leases and jumps step over them, so margins and the limits of a command take them into account.
+// ClaimedAhead returns the number of used positions above the high-water mark, that is, among the positions
+// that are not generated yet. Aliases have claimed these positions, although a restore may since have marked
+// some as burned.
 func ClaimedAhead(row *pb.Keyspace) uint64 {
-	// Each position below the mark is unused or used, so any more must lie above it.
+	// Each position below the high-water mark is unused or used, so any more must lie above it.
 	inTables := row.GetUnused() + row.GetUsed()
 	return inTables - min(inTables, row.GetHighWaterMark())
 }
 
-// Offset returns the number of positions in the shorter lengths of the row's key space, and whether
-// the row is the last length. rows are those of all key spaces, ordered by id.
+// Offset returns the number of positions in the tiers before row, and whether row is the last tier of its key
+// space. rows has the rows of all key spaces, ordered by id.
 //
-// Each length numbers its positions from 0, but a floor counts on from one length to the next. So
-// callers subtract the offset from a floor to get a position in this length.
+// Each tier numbers its positions from 0, but an admin's floor counts through all tiers. For example, if the
+// first tier has 1,000,000 positions, the offset of the second tier is 1,000,000, and a floor of 1,200,000
+// means position 200,000 of the second tier.
 func Offset(row *pb.Keyspace, rows []*pb.Keyspace) (inShorterTiers uint64, isLast bool) {
 	for _, other := range rows {
 		if other.Name != row.Name {
@@ -101,7 +101,7 @@ func Offset(row *pb.Keyspace, rows []*pb.Keyspace) (inShorterTiers uint64, isLas
 	return inShorterTiers, true
 }
 
-// Grows reports whether a key space may grow, given the row of its last length.
+// Grows reports whether a key space may grow, given the row of its last tier.
 func Grows(row *pb.Keyspace) bool {
 	if row.Grow != nil {
 		return *row.Grow
@@ -110,7 +110,7 @@ func Grows(row *pb.Keyspace) bool {
 }
 
 // RefuseGrowth returns a refusal if a key space cannot grow, and otherwise nil. last is the row
-// of its last length, and all holds the rows of all key spaces.
+// of its last tier, and all holds the rows of all key spaces.
 func RefuseGrowth(last *pb.Keyspace, all []*pb.Keyspace) *pb.Result {
 	if !Grows(last) {
 		return refusal.New(pb.Code_KEYSPACE_EXHAUSTED, "%q does not grow", last.Name)
@@ -140,10 +140,9 @@ func Overlap(a, b *pb.Keyspace) bool {
 // key spaces.
 func HasLinks(row *pb.Keyspace) bool { return !row.Redeemable && !row.Standalone }
 
-// FuturePermutations returns the permutations of the lengths that a key space would add as it
-// grows, shortest first. It returns nil if growth is off. last is the row of the last length.
-//
-// They let an admin exclude keys of a length that does not exist yet.
+// FuturePermutations returns the permutations of the tiers that a key space would add as it grows, the
+// shortest keys first. They let an admin exclude keys that are longer than the current ones. last is the row
+// of the last tier. The result is nil if growth is off.
 func FuturePermutations(last *pb.Keyspace) (perms []*keyspace.Permutation) {
 	form, secret := Space(last), last.PermutationKey
 
@@ -153,7 +152,7 @@ func FuturePermutations(last *pb.Keyspace) (perms []*keyspace.Permutation) {
 		secret = NextPermutationKey(secret)
 		perm, err := keyspace.NewPermutation(form, secret)
 		if err != nil || form.IsLong() {
-			// The key space cannot grow to this length.
+			// The key space cannot grow to this key length.
 			break
 		}
 		perms = append(perms, perm)
@@ -161,10 +160,10 @@ func FuturePermutations(last *pb.Keyspace) (perms []*keyspace.Permutation) {
 	return perms
 }
 
-// NextPermutationKey derives the permutation key of a length from that of the previous one.
+// NextPermutationKey derives a tier's permutation key from the permutation key of the previous tier.
 //
-// A growth that is lost and repeated thus puts the same keys at the same positions, so burned keys
-// stay burned.
+// If the log loses the entry that added a tier, and the key space grows again, the same keys are therefore at
+// the same positions. So burning the first positions covers the keys that the lost tier issued.
 func NextPermutationKey(key []byte) []byte {
 	mac := hmac.New(sha256.New, key)
 	mac.Write([]byte("one character more"))
@@ -178,14 +177,14 @@ func MaySeal(row *pb.Keyspace) bool {
 	return isUntouched || row.Seal == pb.Keyspace_SEALED
 }
 
-// EndSeal breaks the seal of a length, if it has one: from now on, keys may have been issued.
+// EndSeal breaks the seal of a tier, if it has one: from now on, keys may have been issued.
 func EndSeal(row *pb.Keyspace) {
 	if row.Seal == pb.Keyspace_SEALED {
 		row.Seal = pb.Keyspace_UNSEALED
 	}
 }
 
-// Tier is one length of a key space, without its counters. It is immutable.
+// Tier describes the keys of a key space that have the same length. It has no counters, and is immutable.
 type Tier struct {
 	ID         uint32
 	Perm       *keyspace.Permutation
@@ -193,12 +192,12 @@ type Tier struct {
 	Redeemable bool
 	Standalone bool
 
-	// Only the values of the last length apply.
+	// Only the values of the last tier apply.
 	Restricted bool
 	Retired    bool
 }
 
-// Redeemable returns the ids of the first lengths of the redeemable key spaces. Package codes
+// Redeemable returns the ids of the first tiers of the redeemable key spaces. Package codes
 // identifies a key space by that id. rows must be ordered by id.
 func Redeemable(rows []*pb.Keyspace) (ids []uint32) {
 	seen := map[string]bool{}

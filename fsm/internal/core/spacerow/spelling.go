@@ -7,9 +7,10 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// Crockford's alphabet defines how to read what people type: O is 0, I and L are 1, and hyphens
-// only group the characters. Commands for links contain the key as it was issued, and an alias
-// keeps its spelling. Commands that exclude keys or change codes apply these rules through Locate.
+// Crockford's alphabet tolerates typing mistakes: O is read as 0, I and L are read as 1, and hyphens are
+// ignored. Commands that exclude keys or change voucher codes contain the typed text, and the state machine
+// corrects it with Locate. Commands for links must already contain the key as it was issued. An alias keeps
+// its spelling.
 
 // Speller corrects the spelling of typed keys. It is immutable. The zero value changes no text.
 type Speller struct {
@@ -18,9 +19,9 @@ type Speller struct {
 	crockford []*keyspace.Permutation
 }
 
-// NewSpeller returns a Speller for the lengths with the permutations all. index must be the Index
-// of that slice. The Speller corrects only keys in Crockford's alphabet, but it needs the others
-// too, so that it leaves their keys unchanged.
+// NewSpeller returns a Speller for the permutations in all. index must be NewIndex(all). The Speller corrects
+// only keys in Crockford's alphabet. It needs the other permutations so that it does not "correct" a valid
+// key of another key space.
 func NewSpeller(all []*keyspace.Permutation, index Index) Speller {
 	crockford := slices.DeleteFunc(slices.Clone(all), func(perm *keyspace.Permutation) bool {
 		return !isCrockford(perm.Space())
@@ -61,9 +62,10 @@ func (s Speller) isKey(text string) bool {
 	return false
 }
 
-// Locate returns the length of a key space that fits a typed text, and the text respelled for that
-// length. It does not check that the key is valid: the caller asks the length's permutation. If no
-// length fits, Locate returns the last one, whose permutation then rejects the text.
+// Locate finds the tier (the keys of one length) to which a typed text would belong. It also returns the
+// text, with corrections if the key space uses Crockford's alphabet. Locate does not check that the key is
+// valid: the caller must ask the tier's permutation. If no tier fits, Locate returns the last tier, whose
+// permutation then rejects the text.
 func Locate(tiers []Tier, text string) (_ Tier, key string) {
 	best := tiers[len(tiers)-1]
 	for _, tier := range tiers {
@@ -84,9 +86,9 @@ func isCrockford(s keyspace.Space) bool {
 	return strings.EqualFold(s.Alphabet, keyspace.Alphabets["crockford32"])
 }
 
-// readCrockford returns a typed text with the key space's own prefix, without other hyphens, and
-// with digits in place of the letters that look like them. It keeps the case of the other letters.
-// It returns "" if the prefix or the length does not fit the key space.
+// readCrockford corrects a typed key in Crockford's alphabet. It writes the prefix as the key space spells
+// it, drops all other hyphens, and replaces O with 0, and I and L with 1. For example, "ab-Ol-cd" becomes
+// "ab01cd". It returns "" if the prefix or the length does not fit the key space.
 func readCrockford(space keyspace.Space, text string) string {
 	body, ok := cutTypedPrefix(space, text)
 	if !ok {

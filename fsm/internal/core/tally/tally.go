@@ -1,14 +1,14 @@
-// Package tally says how many keys a key space has issued, how many are left, and how fast they
-// go. It is pure arithmetic on the rows of a key space's lengths, the first of which holds the
-// [pb.Tally].
+// Package tally computes how many keys a key space has issued, how many are left, and how fast they are used
+// up. It is pure arithmetic on the rows of the key space's tiers (one tier for each key length).
 //
-// The tally counts the used positions that nobody has received: burned ones, aliases, and those
-// that leases have passed over. The rows count buffered, lost and returned keys. All other used
-// positions are issued. So the counts add up to the size by construction, and data from before
-// the tally only makes the issued keys an upper bound.
+// Issued keys are not counted directly. The first tier's row holds a [pb.Tally], which counts the used keys
+// that nobody received: burned keys, aliases, excluded keys and keys with a blocked word. The rows also count
+// buffered, lost and returned keys. Every other used key counts as issued, so the counts always add up to the
+// size of the key space. If a key space is older than its tally, the count of issued keys is only an upper
+// bound.
 //
-// The rate comes from samples: the number of keys consumed until the start of each period of six
-// hours. For the states of a key, see [github.com/kgs-cluster/kgs/fsm/internal/core/keytable].
+// The rate of consumption comes from samples, one for every six hours. For the states of a key, see
+// [github.com/kgs-cluster/kgs/fsm/internal/core/keytable].
 package tally
 
 import (
@@ -98,9 +98,10 @@ func Begin(tiers []*pb.Keyspace, now int64) *pb.Tally {
 	return tally
 }
 
-// AfterRestore returns the tally of a key space whose lengths a restore has replaced. A restore
-// issues nothing, so the positions that it has added to used_keys are burned, and so are those
-// that were in quarantine. The caller must count the exclusions again.
+// AfterRestore returns the new tally of a key space, given the rows of its tiers before and after a restore.
+// A restore issues no keys, so every position that it added to used_keys counts as burned. The returned keys
+// that were in quarantine count as burned too. The result has no counts of excluded keys: the caller must
+// recount them.
 func AfterRestore(before, after []*pb.Keyspace, now int64) *pb.Tally {
 	tally := proto.CloneOf(before[0].Tally)
 	if tally == nil {
@@ -121,7 +122,7 @@ func AfterRestore(before, after []*pb.Keyspace, now int64) *pb.Tally {
 	return tally
 }
 
-// Exclusions returns the counts of the nth length, from 0. It returns nil if that length has no
+// Exclusions returns the counts of the nth tier, from 0. It returns nil if that tier has no
 // excluded keys.
 func Exclusions(tally *pb.Tally, nth int) *pb.Exclusions {
 	all := tally.GetExclusions()
@@ -131,9 +132,10 @@ func Exclusions(tally *pb.Tally, nth int) *pb.Exclusions {
 	return nil
 }
 
-// AddExclusions adds to the counts of the nth length. rows is the number of new rows of
-// excluded_keys. ahead is the number of excluded positions that leases now have to pass over in
-// addition: new ones that are not used, or old ones that have become unused.
+// AddExclusions updates the counts of excluded keys for the nth tier. rows is the number of new rows in
+// excluded_keys. ahead is the number of additional excluded keys that future leases must pass over. For
+// example, excluding a free key adds 1 to both counts, and releasing an already excluded key adds 1 only to
+// ahead.
 func AddExclusions(tally *pb.Tally, nth int, rows, ahead uint64) {
 	for len(tally.Exclusions) <= nth {
 		tally.Exclusions = append(tally.Exclusions, &pb.Exclusions{})

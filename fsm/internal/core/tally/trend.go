@@ -6,8 +6,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// The rate comes from samples in the replicated state, so it covers every kind of take and
-// survives elections.
+// The rate comes from samples in the replicated state, so it covers every kind of key request and survives
+// elections.
 
 // Times in milliseconds.
 const (
@@ -20,8 +20,8 @@ const (
 // of an admin, so they are not among them.
 func (c Counts) consumed() uint64 { return c.Issued + c.Lost + c.Blocked + c.Aliases }
 
-// IsSampleDue reports whether a tally lacks the sample of the current period. tally is nil before
-// version 13 of the command set, and then no sample is due.
+// IsSampleDue reports whether a tally lacks the sample of the current period. tally is nil before command set
+// 13, and then no sample is due.
 func IsSampleDue(tally *pb.Tally, now int64) bool {
 	if tally == nil {
 		return false
@@ -31,11 +31,11 @@ func IsSampleDue(tally *pb.Tally, now int64) bool {
 	return len(samples) == 0 || samples[len(samples)-1].Time != startOfPeriod(now)
 }
 
-// Sample records how many positions a key space has consumed: its issued, lost and blocked keys,
-// and its aliases. Call it once in each period of six hours, before a command consumes any. A
-// period without a sample thus had no demand.
+// Sample adds a sample to tally: the total of issued keys, lost keys, keys with a blocked word and aliases so
+// far. The rate of consumption is computed from these samples.
 //
-// The samples give the rate at which the key space uses up its keys.
+// Call Sample once in each period of six hours, before the first command that consumes keys. A period without
+// a sample then means that no keys were consumed.
 func Sample(tally *pb.Tally, tiers []*pb.Keyspace, now int64) {
 	start := startOfPeriod(now)
 
