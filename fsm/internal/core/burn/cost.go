@@ -8,6 +8,9 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
+// A tier is the keys of one length in a key space. The high-water mark is the first position that is not
+// generated yet.
+
 // Cost is what a restore or a recovery costs a key space.
 type Cost struct {
 	Keyspace string

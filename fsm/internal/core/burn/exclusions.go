@@ -12,6 +12,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
+// A tier is the keys of one length in a key space. The burn limit is the position below which all free keys
+// are burned.
+
 // Excluded scans the table excluded_keys. It is nil in an estimate, which knows only how many keys
 // are excluded, and in command sets before PassedKeys.
 type Excluded schema.ScanFunc

@@ -12,6 +12,9 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
+// A tier is the keys of one length in a key space. The high-water mark is the first position that is not
+// generated yet.
+
 // Floors are the floors that an admin gives to a restore or a recovery. A floor is a position below which no
 // more keys may be issued. Package fsm has the public form of this type.
 type Floors struct {

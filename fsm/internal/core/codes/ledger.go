@@ -13,6 +13,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
+// A batch is the voucher codes that one request issued. A tier is the keys of one length in a key space.
+
 // source is a readable state: a batch, the draft of a restore, or a view. It records errors
 // instead of returning them.
 type source interface {

@@ -12,6 +12,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
+// A batch is the voucher codes that one request issued. A run is a range of positions.
+
 // A restore keeps the cluster's rows for voucher codes, because going back to the backup would make spent
 // codes valid again. But if the cluster has lost log entries, the backup may know of changes that the cluster
 // lacks. So while the restore reads the backup, it sets aside every row that may be newer. The entry that

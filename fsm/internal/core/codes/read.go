@@ -13,6 +13,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
+// A batch is the voucher codes that one request issued. A tier is the keys of one length in a key space.
+
 const (
 	// maxShown limits the redemptions in a State.
 	maxShown = 100

@@ -16,7 +16,7 @@ import (
 const (
 	spaceRows      byte = iota // key space                              pb.CodeSpace
 	labelRows                  // key space, label                       pb.CodeCounts
-	batchRows                  // key space, batch (8)                    pb.Take
+	batchRows                  // key space, batch (8)                   pb.Take
 	runRows                    // key space, tier, first position (8)    pb.CodeRun
 	useRows                    // key space, tier, position              pb.CodeUse
 	redemptionRows             // key space, tier, position, reference   pb.Redemption

@@ -15,6 +15,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
+// A batch is the voucher codes that one request issued. A tier is the keys of one length in a key space.
+
 // Limits of commands. Texts are measured in bytes.
 const (
 	MaxTake      = 100_000

@@ -6,6 +6,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
+// A batch is the voucher codes that one request issued.
+
 // UpdateTake changes when the codes of a batch start or expire. A later expiry makes expired codes valid
 // again, and a start in the future pauses the batch.
 //

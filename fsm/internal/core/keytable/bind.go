@@ -12,6 +12,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
+// To bind a key is to create a link under it. A position is the number of a key. A tier is the keys of one
+// length in a key space. To burn a key is to mark it as used for good.
+
 // Assign returns the key for a new link, or a refusal. If the link has an alias (a name that a user chose),
 // Assign claims the alias, so that no lease issues it as a key. Otherwise Assign checks that the key is
 // leased and never had a link. The caller must then create the link.

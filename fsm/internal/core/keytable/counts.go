@@ -7,6 +7,8 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
+// A tier is the keys of one length in a key space. To burn a key is to mark it as used for good.
+
 // BeginTallies gives a tally to each key space that has none. A tally counts what has become of the
 // used positions. BeginTallies runs at the upgrade to cmdset.Tallies, and for each later key space.
 func (t *Tables) BeginTallies() {

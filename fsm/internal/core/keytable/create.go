@@ -17,6 +17,9 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
+// A tier is the keys of one length in a key space. To burn a key is to mark it as used for good. A floor is a
+// position below which no more keys may be issued.
+
 const (
 	// MaxSpaces limits the number of key spaces: every node keeps their permutations in memory.
 	MaxSpaces = 1000

@@ -13,6 +13,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
+// A tier is the keys of one length in a key space. The high-water mark is the first position that is not
+// generated yet.
+
 // An admin can exclude keys, so that kgs never issues them. Each excluded key gets a permanent row in
 // excluded_keys, and leases pass over it (see filter.go). The exclusion does not move the key's position to
 // used_keys, as an alias does: millions of excluded keys would split unused_keys into millions of runs.

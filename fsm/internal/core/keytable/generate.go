@@ -8,6 +8,9 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
+// A tier is the keys of one length in a key space. The high-water mark is the first position that is not
+// generated yet.
+
 // maxGenerateRuns limits the rows that one Generate is expected to write. Each claimed alias
 // among its positions splits a run of unused_keys.
 const maxGenerateRuns = 1024

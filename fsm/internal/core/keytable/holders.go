@@ -12,6 +12,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
+// A tier is the keys of one length in a key space. To burn a key is to mark it as used for good.
+
 // IsHandedOut reports whether a caller may hold key. That is the case if the key is leased, or was leased
 // when a restore burned it. A key that is still in the leader's buffer counts too, because only the leader
 // knows which leased keys it has handed out. IsHandedOut ignores key spaces whose keys cannot get links.

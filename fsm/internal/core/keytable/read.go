@@ -14,6 +14,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
+// A tier is the keys of one length in a key space. A position is the number of a key.
+
 // Spaces is an immutable copy of the key spaces, without their counters.
 type Spaces struct {
 	Tiers   map[string][]spacerow.Tier // by name, from the shortest keys to the longest

@@ -10,6 +10,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
+// An alias is a name that a user chose for a link. To burn a key is to mark it as used for good.
+
 // reclaim is Assign for a link that an admin restores. It accepts three kinds of keys:
 //
 //   - A key that is available as an alias. reclaim claims it like any alias.

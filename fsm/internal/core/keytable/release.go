@@ -8,6 +8,9 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
+// A position is the number of a key. A grant is a range of leased positions. A tier is the keys of one length
+// in a key space.
+
 // MaxLate is the maximum number of positions that one Release can free after the term of their
 // lease: each position may need a lookup of its link.
 const MaxLate = 8192

@@ -11,6 +11,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
+// A run is a range of positions. A grant is a range of leased positions. A tier is the keys of one length in
+// a key space.
+
 const (
 	// maxWatched limits the number of watched runs.
 	maxWatched = 32
