@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 )
@@ -64,6 +65,13 @@ var methods = map[string]func(context.Context, *client.Client) error{
 	"Self":     func(ctx context.Context, c *client.Client) error { return second(c.Self(ctx)) },
 	"CreateToken": func(ctx context.Context, c *client.Client) error {
 		return second(c.CreateToken(ctx, client.NewToken{Role: "read"}))
+	},
+	"RegisterToken": func(ctx context.Context, c *client.Client) error {
+		_, err := c.RegisterToken(ctx, fsm.NewToken(), client.NewToken{Role: "read"})
+		if !client.HasCode(err, client.CodeUpgradePending) {
+			return fmt.Errorf("want the refusal of a node without supplied tokens: %w", err)
+		}
+		return nil
 	},
 	"RevokeToken":  func(ctx context.Context, c *client.Client) error { return c.RevokeToken(ctx, fakenode.TokenID) },
 	"Backup":       func(ctx context.Context, c *client.Client) error { return c.Backup(ctx, io.Discard) },
@@ -227,6 +235,9 @@ var methods = map[string]func(context.Context, *client.Client) error{
 	},
 	"Takes": func(ctx context.Context, c *client.Client) error {
 		return firstError(c.Takes(ctx, "v", ""))
+	},
+	"Codes": func(ctx context.Context, c *client.Client) error {
+		return firstError(c.Codes(ctx, "v", client.CodeQuery{}))
 	},
 	"Labels": func(ctx context.Context, c *client.Client) error {
 		return firstError(c.Labels(ctx, "v"))
