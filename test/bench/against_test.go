@@ -120,8 +120,8 @@ func TestAgainst(t *testing.T) {
 		row.Kgs, row.Rival = c.what, "kgs "+commit
 		if result.Rows = append(result.Rows, row); row.Skipped != "" {
 			t.Errorf("%s: %s", r.id, row.Skipped)
-		} else if isAbove := row.Ratio > r.target; isAbove == r.atMost {
-			t.Errorf("%s: %s times the figure of %s", r.id, figure(row.Ratio), commit)
+		} else if isAbove := row.Judged > r.target; isAbove == r.atMost {
+			t.Errorf("%s: %s times the figure of %s", r.id, figure(row.Judged), commit)
 		}
 	}
 	result.print(os.Stdout)

@@ -19,7 +19,7 @@
 // with this many requests in flight, not that at a given rate.
 //
 // A cell is one measurement, and a row compares two of them. Each round measures all cells, in alternating
-// order. The results are the medians of the ratios of all rounds, because noise on the machine affects both
+// order. Each row shows the round with the median ratio, because noise on the machine affects both
 // sides of a ratio. A target within the range of the rounds is "undecided". CPU is the time that all servers together
 // need per key, link or redirect. A round in which the rival fails a request does not count for its row,
 // which has no result unless most rounds count.
@@ -40,7 +40,7 @@
 //     commit, and the key-value store of NATS 2.15 with sync always, whose clients share one connection. kgs
 //     and Postgres maintain indexes for three orders; the others have none. Only kgs starts with LINKS
 //     links. In batches and imports, each product starts empty, and stores FILL links.
-//   - Safe to retry. Each request has a random key, as with the Go client, and kgs keeps the answer for each
+//   - Safe to retry. Each request has a new UUIDv7, as with the Go client, and kgs keeps the answer for each
 //     link for 24 hours. Postgres stores one more row per request in the same statement, with a unique
 //     request id and the new keys. NATS gets a message id, which it remembers for two minutes. Unlike kgs,
 //     neither rival checks that a retry has the same content, and Postgres never deletes its ids.

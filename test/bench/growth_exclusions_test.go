@@ -94,26 +94,22 @@ func (g *growth) exclude(c *proc.Cluster, count int) float64 {
 
 // compareTakes adds a row with the rates at which two clusters issue keys.
 func (g *growth) compareTakes(id, what string, excluding, plain *proc.Cluster, clients, count int) {
-	var own, other, ratios []float64
-	for round := range exclusionRounds {
+	var own, other []float64
+	for range exclusionRounds {
 		own = append(own, g.at(leaderOf(excluding), clients, load.TakeKeys(count, count > 1))[items])
 		other = append(other, g.at(leaderOf(plain), clients, load.TakeKeys(count, count > 1))[items])
-		ratios = append(ratios, own[round]/other[round])
 	}
 
 	row := Row{
-		ID:          id,
-		What:        what,
-		Kgs:         "POST /v1/keys",
-		KgsFigure:   median(own),
-		Rival:       "no exclusions",
-		RivalFigure: median(other),
-		Ratio:       median(ratios),
-		Ratios:      ratios,
-		Unit:        "keys/s",
-		Rounds:      exclusionRounds,
-		Target:      0.8,
+		ID:     id,
+		What:   what,
+		Kgs:    "POST /v1/keys",
+		Rival:  "no exclusions",
+		Unit:   "keys/s",
+		Rounds: exclusionRounds,
+		Target: 0.8,
 	}
-	row.judge(ratios)
+	row.showMedianRound(own, other)
+	row.judge(row.Ratios)
 	g.result.Rows = append(g.result.Rows, row)
 }

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -45,9 +46,9 @@ type Row struct {
 	Kgs         string    `json:"kgs"`
 	Rival       string    `json:"rival,omitempty"`
 	Unit        string    `json:"unit"`
-	KgsFigure   float64   `json:"kgs_figure"`             // median of the rounds
-	RivalFigure float64   `json:"rival_figure,omitempty"` // median of the rounds
-	Ratio       float64   `json:"ratio,omitempty"`        // median of the rounds' ratios
+	KgsFigure   float64   `json:"kgs_figure"`             // of the round with the median ratio, or the median if there is no rival
+	RivalFigure float64   `json:"rival_figure,omitempty"` // of the same round
+	Ratio       float64   `json:"ratio,omitempty"`        // KgsFigure divided by RivalFigure
 	Ratios      []float64 `json:"ratios,omitempty"`
 	Rounds      int       `json:"rounds"`
 	Target      float64   `json:"target,omitempty"`   // for the ratio, or for the figure if there is no rival
@@ -69,6 +70,24 @@ type Row struct {
 
 // ByRatio reports whether the target is for the ratio, not for the figure.
 func (r Row) ByRatio() bool { return r.Rival != "" && !r.Absolute }
+
+// showMedianRound sets the ratios of all rounds, and the figures of the round with the median ratio. Of two
+// rounds in the middle, it takes the one that is worse for kgs.
+func (r *Row) showMedianRound(own, other []float64) {
+	for round := range own {
+		r.Ratios = append(r.Ratios, own[round]/other[round])
+	}
+
+	middle := (len(own) - 1) / 2
+	if r.AtMost {
+		middle = len(own) / 2
+	}
+	r.Ratio = slices.Sorted(slices.Values(r.Ratios))[middle]
+
+	round := slices.IndexFunc(r.Ratios, func(ratio float64) bool { return cmp.Compare(ratio, r.Ratio) == 0 }) // also finds NaN
+	r.KgsFigure = own[round]
+	r.RivalFigure = other[round]
+}
 
 // judge compares the values of all rounds with the target.
 func (r *Row) judge(rounds []float64) {

@@ -171,7 +171,7 @@ func TestSummary(t *testing.T) {
 }
 
 // The medians of the two cells are 200 and 400, so their quotient differs from the median of the ratios.
-func TestBothTablesShowTheMedianOfTheRatios(t *testing.T) {
+func TestBothTablesShowTheRoundWithTheMedianRatio(t *testing.T) {
 	r := rows[slices.IndexFunc(rows, func(r row) bool { return r.id == "keys-redis" })]
 	m := newTaken(nil)
 	m.samples[r.kgs] = []sample{{r.by: 100}, {r.by: 200}, {r.by: 300}}
@@ -181,7 +181,15 @@ func TestBothTablesShowTheMedianOfTheRatios(t *testing.T) {
 	var full strings.Builder
 	result.print(&full)
 	check.Contains(t, full.String(), "| 0.75 (0.4 to 0.8) |")
-	check.Contains(t, summaryTables(result.summary()), "| 0.75 (0.4–0.8) |")
+	check.Contains(t, summaryTables(result.summary()), "| 300 keys/s | Redis | 400 | 0.75 (0.4–0.8) |")
+}
+
+func TestOfTwoMiddleRoundsTheWorseIsShown(t *testing.T) {
+	for atMost, want := range map[bool]float64{false: 20, true: 30} {
+		row := Row{AtMost: atMost}
+		row.showMedianRound([]float64{40, 20, 10, 30}, []float64{10, 10, 10, 10})
+		check.Equal(t, row.KgsFigure, want)
+	}
 }
 
 func TestRowsInWhichLessIsBetterStandApart(t *testing.T) {

@@ -116,22 +116,31 @@ func (o options) run(b *bench) *Result {
 		result.save(b.t, "bench")
 	}
 	if profiling() {
-		taken.profileMisses(chosen)
+		taken.profile(chosen, o.only.String() != "")
 	}
 	taken.finish(o.rounds)
 	tabulate()
 	return result
 }
 
-// profileMisses profiles kgs for the rows that have not clearly reached their targets.
-func (m *taken) profileMisses(chosen []row) {
+// profile profiles kgs for all chosen rows if ONLY named them, and otherwise for the rows that have not clearly
+// reached their targets.
+func (m *taken) profile(chosen []row, areNamed bool) {
 	clusters := map[string]func() *proc.Cluster{"kgs": m.b.kgs, "kgs-2ms": m.b.slowKgs}
 	for _, c := range m.cells {
 		server, _, _ := strings.Cut(c.name, "/")
-		missed := func(r row) bool { return r.kgs == c.name && !r.limit && m.row(r).Verdict() != "reached" }
-		if clusters[server] == nil || m.skipped[c.name] != "" || isLast(c) || !slices.ContainsFunc(chosen, missed) {
+		isWanted := func(r row) bool {
+			isMissed := !r.limit && m.row(r).Verdict() != "reached"
+			return r.kgs == c.name && (areNamed || isMissed)
+		}
+		if m.skipped[c.name] != "" || !slices.ContainsFunc(chosen, isWanted) {
 			continue
 		}
+		if clusters[server] == nil || isLast(c) {
+			fmt.Printf("%-22s has no profile: it starts or stops nodes of its own\n", c.name)
+			continue
+		}
+
 		settle(pidsOf(clusters[server]())...)
 		m.b.profile(c.name, clusters[server](), func() {
 			if _, err := m.measure[c.name](); err != nil {
@@ -258,8 +267,8 @@ func percentile(numbers []float64, p int) float64 {
 	return slices.Sorted(slices.Values(numbers))[(len(numbers)*p+99)/100-1]
 }
 
-// row computes a row of the table. Its ratio is the median of the rounds' ratios, so only measurements made
-// within seconds of each other are compared.
+// row computes a row of the table. The row shows the round with the median ratio, so it only compares measurements
+// that were made within seconds of each other.
 func (m *taken) row(r row) Row {
 	result := Row{
 		ID:       r.id,
@@ -314,10 +323,8 @@ func (m *taken) row(r row) Row {
 		result.judge(own)
 		return result
 	}
-	for i := range own {
-		result.Ratios = append(result.Ratios, own[i]/other[i])
-	}
-	result.RivalFigure, result.RivalCPU, result.Ratio = median(other), median(m.values(r.rival, serverCPU)), median(result.Ratios)
+	result.showMedianRound(own, other)
+	result.RivalCPU = median(m.values(r.rival, serverCPU))
 	if r.absolute {
 		result.judge(own)
 	} else {
