@@ -50,7 +50,7 @@ func (c *Client) mutate(ctx context.Context, method, path string, body any, opts
 	return c.exchange(ctx, &call{
 		method:         method,
 		path:           path,
-		idempotencyKey: keyOrRandom(optionsOf(opts).idempotencyKey),
+		idempotencyKey: keyOrNew(optionsOf(opts).idempotencyKey),
 	}, body, into)
 }
 

@@ -46,7 +46,7 @@ func (c *Client) Take(ctx context.Context, keyspace string, count int, opts ...O
 
 	ordinary, _ := c.ordinary.Load(keyspace)
 	if !call.buffered || ordinary != true { // lost codes would be valid
-		call.idempotencyKey = keyOrRandom(o.idempotencyKey)
+		call.idempotencyKey = keyOrNew(o.idempotencyKey)
 	}
 
 	call.defaults = count == 1 && keyspace == ""
@@ -114,7 +114,7 @@ func (c *Client) Inspect(ctx context.Context, keyspace, key string, opts ...Opti
 // a proxy refuses the size of the request, Return sends the keys in parts, in their order, up
 // to the first part that fails.
 func (c *Client) Return(ctx context.Context, receipt string, keys []string, opts ...Option) (returned int, err error) {
-	idempotencyKey := keyOrRandom(optionsOf(opts).idempotencyKey)
+	idempotencyKey := keyOrNew(optionsOf(opts).idempotencyKey)
 	returned, err = c.returnSome(ctx, receipt, keys, idempotencyKey)
 	if e, ok := errors.AsType[*Error](err); ok &&
 		e.Status == http.StatusRequestEntityTooLarge &&

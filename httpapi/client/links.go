@@ -156,7 +156,7 @@ func (c *Client) deleteLink(ctx context.Context, key string, query url.Values, o
 		method:         http.MethodDelete,
 		path:           linkPath(key),
 		query:          query,
-		idempotencyKey: keyOrRandom(optionsOf(opts).idempotencyKey),
+		idempotencyKey: keyOrNew(optionsOf(opts).idempotencyKey),
 	})
 	return err
 }

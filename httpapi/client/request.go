@@ -75,7 +75,7 @@ type call struct {
 // run one after the other, such as a change of membership. Its idempotency key only marks it as
 // retryable.
 func idempotentCall(method, path string) *call {
-	return &call{method: method, path: path, idempotencyKey: keyOrRandom(""), alone: true}
+	return &call{method: method, path: path, idempotencyKey: keyOrNew(""), alone: true}
 }
 
 // reads reports whether the call changes nothing.

@@ -138,7 +138,7 @@ func WithAutoFloor() Option {
 // [ErrOutcomeUnknown].
 func (c *Client) Restore(ctx context.Context, file io.ReaderAt, size int64, floor uint64, opts ...Option) (Restored, error) {
 	o := optionsOf(opts)
-	key := keyOrRandom(o.idempotencyKey)
+	key := keyOrNew(o.idempotencyKey)
 	opts = append(slices.Clip(opts), WithIdempotencyKey(key))
 	for jobs := 1; ; jobs++ {
 		job, err := c.StartRestore(ctx, file, size, floor, opts...)

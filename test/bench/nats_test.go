@@ -2,7 +2,6 @@ package bench
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/kgs-cluster/kgs/httpapi/client/load"
+	"github.com/kgs-cluster/kgs/internal/uuidv7"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/ports"
 )
@@ -125,7 +125,7 @@ func createNATSOnce(b *bench) (measure, error) {
 	}
 
 	// The row is only fair if the bucket recognizes a retry.
-	id, target := rand.Text(), b.urls.Next()
+	id, target := uuidv7.New(), b.urls.Next()
 	for _, isRetry := range []bool{false, true} {
 		ack, err := publishLink(b.ctx, js, id, target)
 		if err != nil {
@@ -135,7 +135,7 @@ func createNATSOnce(b *bench) (measure, error) {
 	}
 
 	create := operation(func(ctx context.Context) (load.Done, error) {
-		_, err := publishLink(ctx, js, rand.Text(), b.urls.Next())
+		_, err := publishLink(ctx, js, uuidv7.New(), b.urls.Next())
 		return load.Done{Items: 1}, err
 	})
 	return func() (sample, error) { return b.load(64, create.connect) }, nil

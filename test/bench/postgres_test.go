@@ -2,7 +2,6 @@ package bench
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -16,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/kgs-cluster/kgs/httpapi/client/load"
+	"github.com/kgs-cluster/kgs/internal/uuidv7"
 	"github.com/kgs-cluster/kgs/test/support/ports"
 )
 
@@ -233,6 +233,6 @@ func (w pgWorker) createBatchOnce(ctx context.Context) (int, error) {
 func (w pgWorker) insertOnce(ctx context.Context, insert string, keys, targets any) (links int, err error) {
 	statement := `WITH created AS (` + insert + ` RETURNING key)
 	INSERT INTO requests (id, keys) VALUES ($3, ARRAY(SELECT key FROM created)) RETURNING cardinality(keys)`
-	err = w.db.QueryRow(ctx, statement, keys, targets, rand.Text()).Scan(&links)
+	err = w.db.QueryRow(ctx, statement, keys, targets, uuidv7.New()).Scan(&links)
 	return links, err
 }

@@ -3,7 +3,6 @@ package load
 import (
 	"bytes"
 	"context"
-	crand "crypto/rand"
 	"crypto/tls"
 	"encoding/json"
 	"fmt"
@@ -11,6 +10,8 @@ import (
 	"net/http"
 	"slices"
 	"time"
+
+	"github.com/kgs-cluster/kgs/internal/uuidv7"
 )
 
 // Target is a running kgs cluster.
@@ -89,7 +90,7 @@ func (w *worker) Do(ctx context.Context) (Done, error) {
 	r := Request{OnlyLocation: true}
 	w.operations[kind].request(&r)
 	if w.idempotency && r.Method != http.MethodGet {
-		r.IdempotencyKey = crand.Text()
+		r.IdempotencyKey = uuidv7.New()
 	}
 	if len(w.visitors) > 0 && r.Method == http.MethodGet {
 		r.Header = w.visitors[rand.IntN(len(w.visitors))]

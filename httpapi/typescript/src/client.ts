@@ -1,4 +1,4 @@
-import { createHash, randomUUID } from "node:crypto";
+import { createHash } from "node:crypto";
 import { Batch } from "./batch.js";
 import { Call, type Cluster } from "./call.js";
 import type { Code, CodeQuery, CodeTerms, Label, Redemption, Revoked, Take, Undone } from "./codes.js";
@@ -10,6 +10,7 @@ import { encode, idText, withVersion } from "./json.js";
 import { withCounts, type Keyspace, type KeyState } from "./keyspaces.js";
 import { readOptions } from "./options.js";
 import type { BatchLink, Id, Keys, Link, LinkChanges, LinkQuery, NewLink } from "./types.js";
+import { newKey } from "./uuid.js";
 
 export interface ClientOptions {
   token?: string;
@@ -27,7 +28,7 @@ export interface ReadOptions {
 }
 
 export interface ChangeOptions extends ReadOptions {
-  /** All changes with the same key within a day take effect once. Default: a random key for this call. */
+  /** All changes with the same key within a day take effect once. Default: a new UUIDv7 for this call. */
   idempotencyKey?: string;
   /** The same as `idempotencyKey`. */
   idempotency_key?: string;
@@ -74,7 +75,7 @@ export class Client {
     const { keyspace, label, uses, notBefore, expiresAt, ttl, signal, idempotencyKey: given } =
       readOptions(options, "keyspace", "label", "uses", "notBefore", "expiresAt", "ttl", ...common);
     const buffered = !given && (label ?? uses ?? notBefore ?? expiresAt ?? ttl) === undefined;
-    const idempotencyKey = buffered && this.#ordinary.get(keyspace ?? "") ? undefined : given || randomUUID(); // lost codes would be valid
+    const idempotencyKey = buffered && this.#ordinary.get(keyspace ?? "") ? undefined : given || newKey(); // lost codes would be valid
     const body = encode({ count, keyspace, label, uses, not_before: notBefore, expires_at: expiresAt, ttl });
     const request = { method: "POST", target: "/v1/keys", body, signal, idempotencyKey, buffered, takes: count, fields: ["receipt"], decode: JSON.parse };
     const taken = await new Call<Keys>(this.#cluster, request).run();
@@ -85,7 +86,7 @@ export class Client {
   /** Returns unused keys of one receipt, and resolves to their number. If the request is too large, it sends parts. */
   async returnKeys({ receipt, keys }: Pick<Keys, "receipt" | "keys">, options: ChangeOptions = {}): Promise<number> {
     const { signal, idempotencyKey } = readOptions(options, ...common);
-    const key = idempotencyKey || randomUUID();
+    const key = idempotencyKey || newKey();
     const send = async (part: string[], partKey: string): Promise<number> =>
       (await this.#change<{ returned: number }>("POST", "/v1/keys/return", { receipt, keys: part }, ["returned"], { signal, idempotencyKey: partKey })).returned;
     try {
@@ -239,7 +240,7 @@ export class Client {
     const { signal, idempotencyKey: given } = readOptions(options, ...common);
     if (links.length === 0) return [];
     if (links.length > maxBatch) throw new RangeError(`${links.length} links: at most ${maxBatch} in a batch`);
-    const idempotencyKey = given || randomUUID();
+    const idempotencyKey = given || newKey();
     const batch = new Batch(links.length);
     const call = new Call(this.#cluster, {
       method: "POST",
@@ -305,7 +306,7 @@ export class Client {
   #newChange<T>(method: string, target: string, body: object | undefined, fields: string[], options: ChangeOptions): Call<T> {
     const { signal, idempotencyKey } = readOptions(options, ...common);
     const decode = (text: string): T => JSON.parse(method === "DELETE" ? "null" : text);
-    return new Call(this.#cluster, { method, target, body: body && encode(body), signal, idempotencyKey: idempotencyKey || randomUUID(), fields, decode });
+    return new Call(this.#cluster, { method, target, body: body && encode(body), signal, idempotencyKey: idempotencyKey || newKey(), fields, decode });
   }
 
   async #changeCode<T>(action: string, body: object, field: string, options: ChangeOptions & KeyspaceOption): Promise<T> {

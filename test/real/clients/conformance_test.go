@@ -40,6 +40,7 @@ func TestConformance(t *testing.T) {
 					cases.run("frameworks", func(t *testing.T) { s.runProgram(t, in, "frameworks") })
 					if name == "python" {
 						cases.run("fork", func(t *testing.T) { s.fork(t, in) })
+						cases.run("forked keys", func(t *testing.T) { s.runProgram(t, in, "forked_keys") })
 						cases.run("one name", func(t *testing.T) { s.runProgram(t, in, "one_address") })
 						cases.run("exit", func(t *testing.T) { s.exit(t, in) })
 						cases.run("asyncio", func(t *testing.T) { s.runProgram(t, in, "event_loop") })

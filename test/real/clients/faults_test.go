@@ -3,8 +3,11 @@ package clients
 import (
 	"cmp"
 	"fmt"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kgs-cluster/kgs/test/support/ports"
 )
@@ -125,6 +128,10 @@ func (s subject) settle(t *testing.T, o order, r result) result {
 	if r.IdempotencyKey == "" {
 		t.Errorf("an unknown outcome has no idempotency key: %s", r.Message)
 	}
+	if o.IdempotencyKey == "" {
+		checkNewKey(t, r.IdempotencyKey)
+	}
+
 	o.Addrs = nil
 	o.TimeoutMS = 0
 	o.IdempotencyKey = r.IdempotencyKey
@@ -135,6 +142,21 @@ func (s subject) settle(t *testing.T, o order, r result) result {
 	}
 	t.Errorf("the repeats do not succeed: %s", r.Message)
 	return r
+}
+
+var uuidV7 = regexp.MustCompile(`^[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$`)
+
+// checkNewKey checks that an idempotency key that a client made is a UUIDv7 of today.
+func checkNewKey(t *testing.T, key string) {
+	if !uuidV7.MatchString(key) {
+		t.Errorf("the client made the idempotency key %q, want a UUIDv7", key)
+		return
+	}
+
+	milliseconds, _ := strconv.ParseInt(key[:8]+key[9:13], 16, 64) // the digits have matched
+	if made := time.UnixMilli(milliseconds); time.Since(made).Abs() > 24*time.Hour {
+		t.Errorf("the idempotency key %s begins with the time %v, want one of today", key, made)
+	}
 }
 
 // compare checks the result of an order against the stored links.
