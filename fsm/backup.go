@@ -9,7 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// ErrBackup means that the data is not a complete, undamaged backup of a known version.
+// ErrBackup means that the data is not a complete, undamaged backup of a known format.
 var ErrBackup = backup.ErrInvalid
 
 // ErrNewerBackup means that a newer release has written the backup. It is also an ErrBackup.

@@ -8,7 +8,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// If a leader's clock is a year ahead, a single entry moves the machine's clock a year ahead,
+// If a leader's clock is a year ahead, a single entry moves the replicated clock a year ahead,
 // and it stays there: links expire too early, records that should live for an hour live for a
 // year, and nothing is cleaned up any more. SetClock corrects this. It sets the clock back and
 // treats every timestamp later than the new time as if it were the new time. It needs no record
@@ -40,7 +40,7 @@ func (m *Machine) setClock(op *pb.SetClock) *pb.Result {
 
 	next := max(op.From, "\x00") // lower than the key of any link
 	// Delete the records that are due before the clock goes back, or they would be valid again.
-	// Before version 7, a retried request could then get keys that another caller has by now.
+	// Before command set 7, a retried request could then get keys that another caller has by now.
 	const most = setClockWork / linktable.RewriteCost
 	records := m.tx.State.IdempotencyRecords
 	m.dedup.SweepRecords(m.tx.SweepBy(), most)

@@ -75,8 +75,7 @@ type CodePage = codes.ListPage
 type CodeReader interface {
 	// Space returns the counts of the key space, and whether it is suspended.
 	Space() (*pb.CodeSpace, error)
-	// Verify returns the state of the code that a text means. Expiry is judged by the machine's
-	// clock.
+	// Verify returns the state of the code that a text means. Expiry is judged by the replicated clock.
 	Verify(text string) (CodeState, error)
 	// The lists return a page, and CodeQuery.From for the next one or "". With a label, a page
 	// may end before it is full.
@@ -85,8 +84,8 @@ type CodeReader interface {
 	Redemptions(q CodeQuery) (list []Redemption, next string, err error)
 }
 
-// Codes returns the reader of a redeemable key space. Do not keep it: it does not know lengths
-// that are added later.
+// Codes returns a reader for the voucher codes of a redeemable key space. Do not keep the reader: if the key
+// space grows, the reader does not know the new tier (the codes of the new length).
 func (m *Machine) Codes(space string) (CodeReader, error) {
 	reader, err := m.codeReader(space)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 // its size:
 //
 //	Issued   uint64 // received by a caller or a link, and not returned
-//	Left     uint64 // still to be issued; includes buffered keys, and blocked ones not yet reached
+//	Left     uint64 // still to be issued; includes buffered keys, and keys with a blocked word not yet reached
 //	Returned uint64 // given back, and in quarantine
 //	Lost     uint64 // were in the buffer of a crashed leader; an upper bound
 //	Burned   uint64 // marked as used by a restore, a recovery or a floor
@@ -22,9 +22,9 @@ import (
 //	Rate      float64 // the keys that leave per second, averaged over up to a week
 type KeyCounts = tally.Counts
 
-// CountKeys returns the counts of the key space with these lengths, at a time in Unix
-// milliseconds. unreported is the number of keys that the leader has handed out, but that the
-// rows still count as buffered.
+// CountKeys returns the counts of a key space at the time now, in Unix milliseconds. tiers are the key
+// space's rows, one for each key length, as [Machine.Lengths] returns them. unreported is the number of keys
+// that the leader has handed out, but that the rows still count as buffered.
 func CountKeys(tiers []*pb.Keyspace, unreported uint64, now int64) KeyCounts {
 	return tally.Count(tiers, unreported, now)
 }
@@ -37,7 +37,7 @@ func CountKeys(tiers []*pb.Keyspace, unreported uint64, now int64) KeyCounts {
 //	Last  time.Time // the end of the latest one
 type Comeback = keytable.Comeback
 
-// Comeback returns the Comeback of the key space with these lengths.
+// Comeback returns the Comeback of the key space with these tiers.
 func (m *Machine) Comeback(tiers []*pb.Keyspace) (Comeback, error) {
 	return keytable.ReadComeback(m.db, tiers)
 }
@@ -45,11 +45,11 @@ func (m *Machine) Comeback(tiers []*pb.Keyspace) (Comeback, error) {
 // KeyPeriod is the use of a key space in six hours. Its fields are:
 //
 //	Start int64  // in Unix milliseconds
-//	Keys  uint64 // issued, lost, blocked or claimed as aliases, less the returned ones
+//	Keys  uint64 // issued, lost, skipped for a blocked word or claimed as aliases, less the returned ones
 type KeyPeriod = tally.Period
 
 // KeyHistory returns the periods of the week that counts.Rate covers, the oldest first. counts is
-// the result of CountKeys for the same lengths and time.
+// the result of CountKeys for the same tiers and time.
 func KeyHistory(tiers []*pb.Keyspace, counts KeyCounts, now int64) []KeyPeriod {
 	return tally.History(tiers[0].Tally, counts, now)
 }

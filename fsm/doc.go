@@ -9,9 +9,9 @@
 // A raft log entry contains a pb.Entry: the commands that arrived while the previous entry was
 // being committed. For each entry, [Machine.Apply]
 //
-//  1. stops the machine if the entry has an unknown version of the command set, or if this
+//  1. stops the state machine if the entry has an unknown command set, or if this
 //     replica's hash chain differs from the proposer's;
-//  2. advances the machine's clock to the entry's time;
+//  2. advances the replicated clock (the latest time of any entry) to the entry's time;
 //  3. applies each command, unless it is a retry of one that has been applied before;
 //  4. deletes some rows that have expired;
 //  5. writes the rows that nearly every command changes, once per entry, and ends the entry in
@@ -22,7 +22,7 @@
 //
 // A malformed command is refused, because a fatal error would stop every node for good. Apart
 // from background work, a refused command changes nothing. Tables that contradict each other
-// stop the machine ([ErrDamaged]).
+// stop the state machine ([ErrDamaged]).
 //
 // # Parts
 //
@@ -30,14 +30,14 @@
 // several packages. The rest is in the folder internal, where the comment of each package names
 // the tables that it owns:
 //
-//	core/        the key service: the key tables, receipts and codes. Start with package keytable.
+//	core/        the key service: the key tables, receipts and voucher codes. Start with package keytable.
 //	shortener/   links, with their indexes, visits, domains and webhooks
 //	admin/       members, tokens, certificates, backups and restores
 //
 // The packages beside these folders serve all commands: they decode an entry, recognize
 // retries, and encode rows and refusals.
 //
-// The module's internal/cmdset names the versions of the command set.
+// The module's internal/cmdset names the command sets: the numbered versions of the commands and their effects.
 //
 // Package keyspace has the arithmetic of keys, and package refmodel a second, plain
 // implementation of all commands against which the tests compare this one. [Raft] is the only

@@ -45,7 +45,7 @@ var (
 )
 
 // ErrKeysReturned refuses the retry of a request for keys, because some of its keys were returned
-// and may go to another caller. It has no code of its own in a result: see [Machine.CheckReplay].
+// and may go to another caller. It has no error code of its own in a result: see [Machine.CheckReplay].
 var ErrKeysReturned = errors.New("keys of the first answer were returned")
 
 // The refusals that concern codes.
@@ -132,7 +132,7 @@ var ErrOutcomeUnknown = newRefusal(pb.Code_OUTCOME_UNKNOWN, "outcome unknown")
 // ErrDiverged means that this replica's state differs from the leader's at the same index.
 var ErrDiverged = errors.New("this node's state differs from the leader's")
 
-// ErrUnknownCommand means that the log contains a command that this version cannot apply.
+// ErrUnknownCommand means that the log contains a command that this release cannot apply.
 var ErrUnknownCommand = newRefusal(pb.Code_UNKNOWN_COMMAND, "the log contains a command of a newer version: upgrade this node")
 
 // codeErrors maps the code of a result to its error. The declarations above fill it.

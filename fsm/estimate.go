@@ -65,9 +65,11 @@ func (m *Machine) KeyspacesAfter(entries iter.Seq[LogEntry]) (rows []*pb.Keyspac
 	return m.tryEntries(batch, entries, nil)
 }
 
-// UsedKeysAfter is like KeyspacesAfter, but also calls visit for each row of used_keys, with the
-// row of its length. An error of visit ends the call. It ignores the entries from one whose hash
-// differs, because a node stops there.
+// UsedKeysAfter is like KeyspacesAfter, but also calls visit for each row of used_keys. visit also gets the
+// row of the tier (the keys of one length) that the used keys belong to. An error from visit ends the call.
+//
+// If an entry's hash differs from this state's, UsedKeysAfter ignores that entry and all later ones, because
+// a node would stop there.
 func (m *Machine) UsedKeysAfter(entries iter.Seq[LogEntry], visit func(tier *pb.Keyspace, row KeyRow) error) ([]*pb.Keyspace, error) {
 	batch := m.db.NewBatch() // it is never committed
 	defer batch.Close()
@@ -123,7 +125,7 @@ func (m *Machine) ResultsAfter(entries iter.Seq[LogEntry], visit func(index uint
 	return err
 }
 
-// tryEntries applies entries to a batch, on a machine of its own. It stops before a restore. It
+// tryEntries applies entries to a batch, on a state machine of its own. It stops before a restore. It
 // returns the key spaces that it has reached, also with a DivergedError. visit may be nil.
 func (m *Machine) tryEntries(batch *store.Batch, entries iter.Seq[LogEntry], visit func(uint64, *pb.Entry, []*pb.Result)) ([]*pb.Keyspace, error) {
 	trial, err := New(m.db)

@@ -44,8 +44,8 @@ func GenerateAhead(size uint64) uint64 { return keytable.GenerateAhead(size) }
 // lease is sealed if the leader hands out none of its keys until it has said so in the log.
 func MaySeal(row *pb.Keyspace) bool { return spacerow.MaySeal(row) }
 
-// Space returns the permutation and the id of the last length of a key space; "" is the default
-// key space.
+// Space returns the permutation and the id of the last tier of a key space; "" is the default key space. A
+// key space has one tier for each key length, and the last tier has the longest keys.
 func (m *Machine) Space(name string) (perm *keyspace.Permutation, id uint32, err error) {
 	tiers, err := m.publishedTiers(name)
 	if err != nil {
@@ -63,8 +63,8 @@ func (m *Machine) publishedTiers(name string) ([]spacerow.Tier, error) {
 	return nil, fmt.Errorf("%w: %q", ErrKeyspaceNotFound, name)
 }
 
-// GrantSpace returns the permutation and the id of one length of a key space. space is the
-// Space field of a grant: the id of the length, or 0 for the first one.
+// GrantSpace returns the permutation and the id of one tier of a key space. space is the
+// Space field of a grant: the id of the tier, or 0 for the first one.
 func (m *Machine) GrantSpace(name string, space uint32) (perm *keyspace.Permutation, id uint32, err error) {
 	tiers, err := m.publishedTiers(name)
 	if err != nil {
@@ -78,8 +78,8 @@ func (m *Machine) GrantSpace(name string, space uint32) (perm *keyspace.Permutat
 	return nil, 0, fmt.Errorf("%w: %q, of another length", ErrKeyspaceNotFound, name)
 }
 
-// Locate returns the position of a key, and the length to which it belongs. space identifies
-// the length like the Space field of a grant. ok is false if the string is not a key of the key
+// Locate returns the position of a key, and the tier to which it belongs. space identifies
+// the tier like the Space field of a grant. ok is false if the string is not a key of the key
 // space, or is unnumbered.
 func (m *Machine) Locate(name, key string) (perm *keyspace.Permutation, space uint32, pos uint64, ok bool, err error) {
 	tiers, err := m.publishedTiers(name)
@@ -270,8 +270,8 @@ func (m *Machine) Keyspaces() ([]*pb.Keyspace, error) {
 	return rows, err
 }
 
-// Lengths returns the rows of one key space, one for each of its lengths; "" is the default key
-// space.
+// Lengths returns the rows of one key space, one for each tier (the keys of one length), shortest keys first.
+// "" is the default key space.
 func (m *Machine) Lengths(name string) ([]*pb.Keyspace, error) {
 	tiers, err := m.publishedTiers(name)
 	if err != nil {
@@ -296,7 +296,7 @@ func (m *Machine) Lengths(name string) ([]*pb.Keyspace, error) {
 	return rows, nil
 }
 
-// Keyspace returns the row of the last length of a key space; "" is the default one.
+// Keyspace returns the row of the last tier of a key space; "" is the default one.
 func (m *Machine) Keyspace(name string) (*pb.Keyspace, error) {
 	rows, err := m.Lengths(name)
 	if err != nil {
@@ -306,7 +306,7 @@ func (m *Machine) Keyspace(name string) (*pb.Keyspace, error) {
 }
 
 // Growth returns the reason why a key space cannot grow when all its keys have been generated,
-// or nil if it can. last is the row of its last length, all is the result of Keyspaces.
+// or nil if it can. last is the row of its last tier, all is the result of Keyspaces.
 func Growth(last *pb.Keyspace, all []*pb.Keyspace) error {
 	return refusalError(spacerow.RefuseGrowth(last, all))
 }
@@ -387,7 +387,7 @@ func (m *Machine) KeyspaceOfReceipt(owner string, signed []byte) string {
 
 // Receipt proves which keys a caller was given, and under which leases. Its fields are:
 //
-//	Space  uint32  // the id of the length of a key space in which the grants lie
+//	Space  uint32  // the id of the tier of a key space in which the grants lie
 //	Grants []Grant // the positions of the keys
 //
 // Its methods sign it: they append it to dst, with a MAC under the cluster's secret. Despite their

@@ -58,14 +58,17 @@ func (m *Machine) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 	return result
 }
 
-// ForeignKeysOf returns what the loser of a split brain reports for some positions of a length. The
-// row must have its secret, and runs must not be empty. They may overlap. If more than maxRuns are
-// left after joining them, it closes the narrowest gaps.
+// ForeignKeysOf returns the reported keys for some runs of positions in one tier (the keys of one length).
+// The loser of a split brain reports the keys that it may have issued, so that the winner can burn them. The
+// name has nothing to do with SQL's foreign keys.
+//
+// The row tier must include its secret, and runs must not be empty. The runs may overlap. If more than maxRuns
+// remain after merging the overlaps, ForeignKeysOf also merges the runs with the narrowest gaps between them.
 func ForeignKeysOf(tier *pb.Keyspace, runs []keyspace.Run, maxRuns int) *pb.ForeignKeys {
 	return reported.New(tier, runs, maxRuns)
 }
 
-// ForeignKeys returns all that the losers of split brains have reported to this cluster.
+// ForeignKeys returns all keys that the losers of split brains have reported to this cluster.
 func (m *Machine) ForeignKeys() (rows []*pb.ForeignKeys, err error) {
 	err = schema.ScanRows(m.db, store.ForeignKeys, func(_ []byte, row *pb.ForeignKeys) error {
 		rows = append(rows, row)

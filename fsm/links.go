@@ -33,9 +33,9 @@ func MeasureRules(rules []*pb.Rule) (values, bytes int) { return linktable.Measu
 // SameRules reports whether two links have the same rules in the same order.
 func SameRules(a, b *pb.Link) bool { return schema.SameRules(a, b) }
 
-// Retention is how long a link is kept after it has expired, in milliseconds by the machine's
-// clock. Until then its expiry can still be extended. Afterwards a tombstone replaces it. It is an
-// int64 with these methods, whose times are in Unix milliseconds:
+// Retention is how long a link is kept after it has expired, in milliseconds by the replicated clock. Until
+// then its expiry can still be extended. Afterwards a tombstone replaces it. It is an int64 with these
+// methods, whose times are in Unix milliseconds:
 //
 //	IsValid() bool                 // whether a cluster can use this period
 //	Cutoff(now int64) int64        // the latest expiry of the links that are no longer kept at now

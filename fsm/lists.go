@@ -187,7 +187,7 @@ func (m *Machine) TagCounts(q TagQuery) (page []NamedCount, next string, err err
 }
 
 // CountTags returns the number of tags in a domain, as in TagQuery. known is false until a
-// cluster of version 9 has counted them.
+// cluster of command set 9 has counted them.
 func (m *Machine) CountTags(domain string) (count uint64, known bool, err error) {
 	return lists.CountTags(m.db, domain)
 }

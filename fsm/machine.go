@@ -30,15 +30,15 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Machine applies committed entries to a store. Only raft's FSM goroutine may call Apply and
-// Restore. Any goroutine may call the other methods.
+// Machine is the replicated state machine: it applies committed log entries to a store. Only raft's FSM
+// goroutine may call Apply and Restore. Any goroutine may call the other methods.
 type Machine struct {
 	db *store.DB
 
 	// Owned by the applying goroutine.
 	tx     txn.Txn
 	chains chainRing
-	failed error // sticky: after an error, the machine applies nothing
+	failed error // sticky: after an error, the state machine applies nothing
 
 	isReshaped bool // see flushIfReshaped
 
@@ -77,7 +77,7 @@ type published struct {
 	retention   retention.Period
 }
 
-// New returns the machine over the state in db.
+// New returns the state machine over the state in db.
 func New(db *store.DB) (*Machine, error) { return newMachine(db, NewChangeLog()) }
 
 func newMachine(db *store.DB, changes *ChangeLog) (*Machine, error) {
@@ -110,7 +110,7 @@ func newMachine(db *store.DB, changes *ChangeLog) (*Machine, error) {
 	return m, nil
 }
 
-// load reads the state that the machine keeps in memory.
+// load reads the state that the state machine keeps in memory.
 func (m *Machine) load() error {
 	m.tx = txn.Txn{State: &pb.ClusterState{NextLease: 1, NextKeyspace: 1}, Batch: m.tx.Batch}
 	if value, ok, err := m.db.Get(store.Meta, schema.StateKey); err != nil {
@@ -170,9 +170,9 @@ func (m *Machine) publish() {
 // is replaced. It also changes on some other, rare occasions.
 func (m *Machine) Revision() uint64 { return m.revision.Load() }
 
-// Restore replaces the state with the one in the stream. A machine that had failed continues
-// from there. If the stream cannot be read, the old state remains, in the store and in the
-// machine. If the restored state cannot be loaded, the machine fails.
+// Restore replaces the state with the raft snapshot in the stream. That also revives a state machine that had
+// failed. If the stream cannot be read, the previous state remains, both in the store and in memory. If the
+// restored state cannot be loaded, the state machine fails.
 func (m *Machine) Restore(stream io.Reader) error {
 	m.cache.ForgetAll()
 	defer m.cache.Settle()
@@ -186,5 +186,5 @@ func (m *Machine) Restore(stream io.Reader) error {
 // Applied returns the index of the last entry that readers can see.
 func (m *Machine) Applied() uint64 { return m.applied.Load() }
 
-// AppliedTerm returns the term of the last entry that the machine has applied.
+// AppliedTerm returns the term of the last entry that the state machine has applied.
 func (m *Machine) AppliedTerm() uint64 { return m.db.Applied().Term }

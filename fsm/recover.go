@@ -15,7 +15,7 @@ import (
 // recoverCluster continues the cluster with a single node. The last entries that the other
 // nodes acknowledged may be missing on it, and keys may have been issued in them. So all keys
 // that are unused here, or may have been generated since, are burned, as after restoring
-// another cluster's backup. Old receipts become invalid, because their keys may have been
+// another cluster's backup. Receipts from before the recovery become invalid, because their keys may have been
 // returned and issued to another caller.
 //
 // After the first check nothing can be refused: no caller waits for the result.
@@ -29,7 +29,7 @@ func (m *Machine) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 		m.upgradeTo(cmdset.Growth)
 	}
 
-	m.upgradeTo(op.Version) // the only member knows this version
+	m.upgradeTo(op.Version) // the only member knows this command set
 	if m.tx.Uses(cmdset.Recoveries) {
 		lostlog.Record(&m.tx, m.tx.State, nil, op.Jumps, op.AutoFloor)
 		m.dedup.ForgetKeyRequests(m.tx.Committed)

@@ -13,13 +13,13 @@ func ReplaysKeys(result *pb.Result) bool {
 	return result.GetReplayed() && len(result.Grants) > 0
 }
 
-// CheckReplay returns what the caller of cmd may get for a result. That is the result itself, unless
-// it replays keys of which some were returned since, or codes that are all revoked. Then it is a
-// refusal with the log index of the result. The state must be at least as new as the caller's
-// request.
+// CheckReplay returns the result that the caller of cmd may get. Normally that is the given result. But a
+// retry gets a stored result, whose keys may no longer belong to the caller: some were returned since, or
+// they are voucher codes that were all revoked. In these cases CheckReplay returns a refusal with the log
+// index of the result. This node's state must be at least as new as the caller's request.
 //
-// The refusal of returned keys has the code NOT_RETURNABLE, which no lease gets otherwise, and which
-// means [ErrKeysReturned] here. A front end of an older release would report a new code as an
+// The refusal for returned keys reuses the error code NOT_RETURNABLE, which a lease never gets otherwise.
+// Here it means [ErrKeysReturned]. With a new error code, a front end of an older release would report an
 // internal error, and its clients would retry.
 func (m *Machine) CheckReplay(cmd *pb.Command, result *pb.Result) (*pb.Result, error) {
 	if !ReplaysKeys(result) {

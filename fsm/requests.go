@@ -5,7 +5,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// How long results are kept, by the machine's clock, and how many.
+// How long results are kept, by the replicated clock, and how many.
 const (
 	// SessionIdle is how long the session of a front end is kept after its last command. It
 	// must be much longer than the deadline of any request.
@@ -14,8 +14,8 @@ const (
 	MaxSessionResults = dedup.MaxSessionResults
 	// IdempotencyKept is the minimum time for which a client's idempotency key is kept.
 	IdempotencyKept = dedup.RecordKept
-	// MaxIdempotencyRecords limits the number of stored idempotency keys up to version 16 of the
-	// command set. Later versions have no limit.
+	// MaxIdempotencyRecords limits the number of stored idempotency keys up to command set 16. Later command sets
+	// have no limit.
 	MaxIdempotencyRecords = dedup.MaxRecords
 )
 

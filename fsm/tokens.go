@@ -15,7 +15,7 @@ const (
 	MaxTokenTTL = tokens.MaxTTL
 )
 
-// NewToken returns a new random token. The machine itself never calls it.
+// NewToken returns a new random token. The state machine itself never calls it.
 func NewToken() (text string) { return tokens.Generate() }
 
 // ParseToken returns the id of a token and the hash of its secret. ok is false if text is not a

@@ -11,7 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// VisitsForVersion returns op, or a copy without the fields that a version of the command set
+// VisitsForVersion returns op, or a copy without the fields that a command set
 // lacks.
 func VisitsForVersion(op *pb.AddVisits, version uint32) *pb.AddVisits {
 	if version >= cmdset.VisitDetails || !hasDetails(op) {
@@ -82,7 +82,7 @@ func (m *Machine) SumVisits(domain, tag string) (sum *pb.Visits, err error) {
 	return lists.SumVisits(m.db, domain, tag)
 }
 
-// Misses is like SumVisits for the visits to keys without a link. It needs version 6, but no index.
+// Misses is like SumVisits for the visits to keys without a link. It needs command set 6, but no index.
 func (m *Machine) Misses(domain string) (*pb.Visits, error) { return visittable.Misses(m.db, domain) }
 
 // VisitRange is a sequence of periods. Its fields and its method are:
@@ -108,7 +108,7 @@ type VisitCount = visittable.Count
 //
 //	AllTime     *pb.Visits   // the visits of all time, without their timeline
 //	Periods     []VisitCount // the visits in each period of the range
-//	Approximate uint64       // the visits from before version 11 that are too coarse for the range
+//	Approximate uint64       // the visits from before command set 11 that are too coarse for the range
 //	Details     VisitDetails // who came on the days of the range
 type VisitReport = visittable.Report
 
@@ -121,7 +121,7 @@ type VisitReport = visittable.Report
 //	Referrers   map[string]uint64 // by referrer
 //	Browsers    map[string]uint64 // by browser
 //	Systems     map[string]uint64 // by operating system
-//	Undescribed uint64            // the visits from before version 11, including bots
+//	Undescribed uint64            // the visits from before command set 11, including bots
 type VisitDetails = visittable.Details
 
 // VisitQuery selects the visits of a link, those to keys without a link, or those of many links

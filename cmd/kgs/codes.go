@@ -110,7 +110,7 @@ func noteTerms(s *remote.Session, codes client.Keys, terms client.CodeTerms) {
 
 // issueInGroups issues codes, and prints each in groups of size characters.
 func issueInGroups(ctx context.Context, s *remote.Session, take *takeCommand, keyspace string, size int) error {
-	// The form comes first, because a failure after the take would lose valid codes.
+	// Read the form of the codes first. If that failed after the key request, valid voucher codes would be lost.
 	form, err := s.Keyspace(ctx, keyspace)
 	if err != nil {
 		return err

@@ -134,7 +134,7 @@ func addFilterFlags(f *remote.Flags, cmd *cobra.Command, into *client.LinkFilter
 	cli.CompleteFlag(cmd, "tag", f.Complete(completeTags))
 }
 
-// noOrderCodes are the errors after which a list by key may still work. An older node refuses
+// noOrderCodes are the error codes after which a list by key may still work. A node of an older release refuses
 // the order as invalid, and every node refuses a cursor of a list by key.
 var noOrderCodes = []string{client.CodeUpgradePending, client.CodeIndexBuilding, client.CodeDiskFull, client.CodeWrongClock, client.CodeInvalidRequest}
 

@@ -33,7 +33,7 @@ type visitsShow struct {
 
 	selected client.VisitQuery
 	// plain is selected with the defaults of the API, UTC and bots. Scripts rely on them, and
-	// older nodes have no others.
+	// older releases have no others.
 	plain   client.VisitQuery
 	allTime bool // countries without a range
 }

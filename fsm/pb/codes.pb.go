@@ -72,8 +72,8 @@ func (ChangeCode_Action) EnumDescriptor() ([]byte, []int) {
 	return file_fsm_pb_codes_proto_rawDescGZIP(), []int{1, 0}
 }
 
-// TakeCodes issues keys of a redeemable key space. Before version 13, Result.grants also covers the keys with blocked
-// words, which are not issued.
+// TakeCodes issues keys of a redeemable key space. Before command set 13, Result.grants also covers the keys
+// with blocked words, which are not issued.
 type TakeCodes struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Keyspace string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
@@ -257,12 +257,12 @@ func (x *ChangeCode) GetReference() string {
 	return ""
 }
 
-// RevokeTake revokes all codes of a take. Result.count is their number.
+// RevokeTake revokes all codes of a batch. Result.count is their number.
 type RevokeTake struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Keyspace string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
 	Take     uint64                 `protobuf:"varint,2,opt,name=take,proto3" json:"take,omitempty"`
-	// The command is refused if the take has another owner; "" may revoke any.
+	// The command is refused if the batch has another owner; "" may revoke any.
 	As            string `protobuf:"bytes,3,opt,name=as,proto3" json:"as,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -319,7 +319,7 @@ func (x *RevokeTake) GetAs() string {
 	return ""
 }
 
-// UpdateTake changes when the codes of a take start or expire. Result.count is their number.
+// UpdateTake changes when the codes of a batch start or expire. Result.count is their number.
 type UpdateTake struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Keyspace string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
@@ -575,11 +575,11 @@ func (x *CodeCounts) GetRevoked() uint64 {
 	return 0
 }
 
-// CodeSpace is a row of codes, for all lengths of a key space.
+// CodeSpace is a row of codes, for all tiers (key lengths) of a key space.
 type CodeSpace struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Counts *CodeCounts            `protobuf:"bytes,1,opt,name=counts,proto3" json:"counts,omitempty"`
-	// No take has a higher id.
+	// No batch has a higher id.
 	LastTake uint64 `protobuf:"varint,2,opt,name=last_take,json=lastTake,proto3" json:"last_take,omitempty"`
 	// Redemptions may have been lost, so there are no new ones until an admin accepts that.
 	RedemptionsLost bool `protobuf:"varint,3,opt,name=redemptions_lost,json=redemptionsLost,proto3" json:"redemptions_lost,omitempty"`
@@ -666,13 +666,13 @@ type Take struct {
 	// How often each code can be redeemed.
 	Uses      uint64 `protobuf:"varint,4,opt,name=uses,proto3" json:"uses,omitempty"`
 	CreatedAt int64  `protobuf:"varint,5,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
-	// By the machine's clock; 0 means never.
+	// By the replicated clock; 0 means never.
 	ExpiresAt int64       `protobuf:"varint,6,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
 	RevokedAt int64       `protobuf:"varint,7,opt,name=revoked_at,json=revokedAt,proto3" json:"revoked_at,omitempty"`
 	Counts    *CodeCounts `protobuf:"bytes,8,opt,name=counts,proto3" json:"counts,omitempty"`
 	// Time of the last change of expires_at; 0 if there was none.
 	UpdatedAt int64 `protobuf:"varint,9,opt,name=updated_at,json=updatedAt,proto3" json:"updated_at,omitempty"`
-	// The start, by the machine's clock; 0 means that there is none.
+	// The start, by the replicated clock; 0 means that there is none.
 	NotBefore int64 `protobuf:"varint,10,opt,name=not_before,json=notBefore,proto3" json:"not_before,omitempty"`
 	// Time of the last change of not_before; 0 if there was none.
 	StartUpdatedAt int64 `protobuf:"varint,11,opt,name=start_updated_at,json=startUpdatedAt,proto3" json:"start_updated_at,omitempty"`
@@ -787,7 +787,7 @@ func (x *Take) GetStartUpdatedAt() int64 {
 	return 0
 }
 
-// CodeRun is a row of codes: positions of one take. The row's key contains the first one.
+// CodeRun is a row of codes: positions of one batch. The row's key contains the first one.
 type CodeRun struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The first position after the run.
@@ -903,7 +903,7 @@ type Redemption struct {
 	// Right after the redemption.
 	UsesLeft uint64 `protobuf:"varint,2,opt,name=uses_left,json=usesLeft,proto3" json:"uses_left,omitempty"`
 	UndoneAt int64  `protobuf:"varint,3,opt,name=undone_at,json=undoneAt,proto3" json:"undone_at,omitempty"`
-	// Of the log entry that redeemed the code; 0 before version 12, and if a restore has merged the row.
+	// Of the log entry that redeemed the code; 0 before command set 12, and if a restore has merged the row.
 	Index         uint64 `protobuf:"varint,4,opt,name=index,proto3" json:"index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -46,7 +46,7 @@ const (
 	Code_OUTCOME_UNKNOWN Code = 16
 	// The generated key already has a link. The leader retries with another key.
 	Code_GENERATED_KEY_BOUND Code = 17
-	// The command is malformed. No leader of this version proposes it.
+	// The command is malformed. No leader of this release proposes it.
 	Code_INVALID Code = 18
 	// The backup to restore is not, or not completely, staged.
 	Code_NOT_STAGED Code = 19
@@ -364,10 +364,10 @@ func (RestoreJob_Failure) EnumDescriptor() ([]byte, []int) {
 // being committed (group commit).
 type Entry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Version of the command set that the cluster uses, see RaiseVersion. A machine that does not support it
-	// stops: skipping the entry would make its state differ from that of the other replicas.
+	// The command set that the cluster uses, see RaiseVersion. A state machine that does not support this
+	// command set stops: skipping the entry would make its state differ from that of the other replicas.
 	Version uint32 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
-	// The leader's clock when it proposed the entry, in Unix milliseconds. The machine's clock is the latest
+	// The leader's clock when it proposed the entry, in Unix milliseconds. The replicated clock is the latest
 	// time of any entry since the last SetClock.
 	Time int64 `protobuf:"varint,2,opt,name=time,proto3" json:"time,omitempty"`
 	// Id of the node that proposed the entry.
@@ -377,8 +377,9 @@ type Entry struct {
 	// index, and stop if it differs.
 	CheckIndex uint64 `protobuf:"fixed64,5,opt,name=check_index,json=checkIndex,proto3" json:"check_index,omitempty"`
 	CheckChain uint64 `protobuf:"fixed64,6,opt,name=check_chain,json=checkChain,proto3" json:"check_chain,omitempty"`
-	// A repair has kept this entry although it cannot read an earlier one, and ends the log with a RecoverCluster. The
-	// entry issues no codes, and its links need no lease. Its version is 19 or later, whichever the cluster uses.
+	// A repair has kept this entry although it cannot read an earlier one, and ends the log with a
+	// RecoverCluster. The entry issues no codes, and its links need no lease. Its command set is 19 or later,
+	// whichever one the cluster uses.
 	BehindGap     bool `protobuf:"varint,7,opt,name=behind_gap,json=behindGap,proto3" json:"behind_gap,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1261,7 +1262,7 @@ func (*Command_RecordDelivery) isCommand_Op() {}
 
 func (*Command_SweepWebhook) isCommand_Op() {}
 
-// RequestID makes retries by a front end safe. A front end numbers its commands. The machine keeps each
+// RequestID makes retries by a front end safe. A front end numbers its commands. The state machine keeps each
 // result until the front end acknowledges it with answered.
 type RequestID struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1633,7 +1634,7 @@ func (x *ReadmitNode) GetId() string {
 }
 
 // Generate adds up to count positions above the high-water mark to unused_keys. It adds fewer at the
-// end of the key space or if it reaches a limit of the machine, and none while there are aliases to
+// end of the key space or if it reaches a limit of the state machine, and none while there are aliases to
 // claim (Keyspace.claim_from).
 type Generate struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1687,11 +1688,12 @@ func (x *Generate) GetCount() uint64 {
 	return 0
 }
 
-// Lease moves count positions from unused_keys to used_keys. It moves fewer only if it reaches the machine's
-// limit of positions or runs.
+// Lease moves count positions from unused_keys to used_keys. It moves fewer only if it reaches the state
+// machine's limit of positions or runs.
 //
-// From version 13 on, it also moves the excluded and blocked positions in between, but neither counts nor grants
-// them. At the end of a length, a lease for the buffer then gets the keys that are left, which may be none.
+// From command set 13 on, it also moves the positions in between that are excluded or have a blocked word,
+// but neither counts nor grants them. At the end of a tier (the keys of one length), a lease for the buffer
+// then gets the keys that are left, which may be none.
 type Lease struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Keyspace string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
@@ -1702,10 +1704,10 @@ type Lease struct {
 	HandedOut uint64 `protobuf:"varint,4,opt,name=handed_out,json=handedOut,proto3" json:"handed_out,omitempty"`
 	// Owner of the keys of a direct lease.
 	Owner string `protobuf:"bytes,5,opt,name=owner,proto3" json:"owner,omitempty"`
-	// Take the keys from the last length, as a direct lease does, because a caller gets keys of one length.
-	// Otherwise the first length with enough unused keys is used.
+	// Take the keys from the last tier, as a direct lease does, because a caller gets keys of one length.
+	// Otherwise the first tier with enough unused keys is used.
 	LastLength bool `protobuf:"varint,6,opt,name=last_length,json=lastLength,proto3" json:"last_length,omitempty"`
-	// A random number of the leader, the same in all its leases. A length that sees another number than before
+	// A random number of the leader, the same in all its leases. A tier that sees another number than before
 	// moves its cursor ahead first. 0 moves nothing.
 	Jump uint64 `protobuf:"fixed64,7,opt,name=jump,proto3" json:"jump,omitempty"`
 	// The leader hands out none of the keys before Release.unseal.
@@ -1819,7 +1821,8 @@ type Release struct {
 	HandedOut uint64 `protobuf:"varint,3,opt,name=handed_out,json=handedOut,proto3" json:"handed_out,omitempty"`
 	// Term of the leases if their leader has been deposed since, or 0 if it is the term of the entry.
 	Term uint64 `protobuf:"varint,4,opt,name=term,proto3" json:"term,omitempty"`
-	// Keys of sealed leases may be handed out from now on.
+	// Keys of sealed leases may be handed out from now on. The leader holds back the keys of a sealed lease
+	// until it has logged this.
 	Unseal        bool `protobuf:"varint,5,opt,name=unseal,proto3" json:"unseal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1970,7 +1973,8 @@ type ExcludeKeys struct {
 	// Term in which the leader has made sure that its buffer has none of the keys. In any other term the command is
 	// refused.
 	Term uint64 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
-	// Revoke the keys that are issued codes, instead of leaving them alone. Before version 14, every exclusion does so.
+	// Revoke the keys that are issued codes, instead of leaving them alone. Before command set 14, every
+	// exclusion does so.
 	RevokeIssued bool `protobuf:"varint,4,opt,name=revoke_issued,json=revokeIssued,proto3" json:"revoke_issued,omitempty"`
 	// Only report what the command would do.
 	DryRun        bool `protobuf:"varint,5,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
@@ -2054,8 +2058,8 @@ type Excluded struct {
 	// issued before they were excluded.
 	FirstInvalid []uint32 `protobuf:"varint,4,rep,packed,name=first_invalid,json=firstInvalid,proto3" json:"first_invalid,omitempty"`
 	MaybeIssued  []uint32 `protobuf:"varint,5,rep,packed,name=maybe_issued,json=maybeIssued,proto3" json:"maybe_issued,omitempty"`
-	// The part of maybe_issued that are issued codes, and were not revoked before. revoke_issued decides which of the
-	// two lists has them. Both are empty before version 14.
+	// The part of maybe_issued that are issued codes, and were not revoked before. revoke_issued decides which
+	// of the two lists has them. Both are empty before command set 14.
 	LeftAlone     []uint32 `protobuf:"varint,6,rep,packed,name=left_alone,json=leftAlone,proto3" json:"left_alone,omitempty"`
 	Revoked       []uint32 `protobuf:"varint,7,rep,packed,name=revoked,proto3" json:"revoked,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2711,8 +2715,8 @@ func (x *VisitLink) GetPasswordHash() string {
 	return ""
 }
 
-// AddVisits adds visits directly to the rows of their links. Visits of links that no longer exist are ignored. From
-// version 9 on, front ends send RecordVisits instead.
+// AddVisits adds visits directly to the rows of their links. Visits of links that no longer exist are
+// ignored. From command set 9 on, front ends send RecordVisits instead.
 type AddVisits struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Links []*LinkVisits          `protobuf:"bytes,1,rep,name=links,proto3" json:"links,omitempty"`
@@ -3249,7 +3253,7 @@ type BeginRestore struct {
 	// As in RestoreBackup.
 	Jumps     bool `protobuf:"varint,20,opt,name=jumps,proto3" json:"jumps,omitempty"`
 	AutoFloor bool `protobuf:"varint,21,opt,name=auto_floor,json=autoFloor,proto3" json:"auto_floor,omitempty"`
-	// Disk space that a node needs for the new state, in bytes; 0 before version 18. Release 0.10.0 sends
+	// Disk space that a node needs for the new state, in bytes; 0 before command set 18. Release 0.10.0 sends
 	// the size of the backup's rows without compression, which is more.
 	StateSize     uint64 `protobuf:"varint,22,opt,name=state_size,json=stateSize,proto3" json:"state_size,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3481,7 +3485,7 @@ type RestoreJob struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Request     *BeginRestore          `protobuf:"bytes,1,opt,name=request,proto3" json:"request,omitempty"`
 	Idempotency *IdempotencyKey        `protobuf:"bytes,2,opt,name=idempotency,proto3" json:"idempotency,omitempty"`
-	// The entry that started the job: its proposer, its position, and the machine's clock in Unix milliseconds.
+	// The entry that started the job: its proposer, its position, and the replicated clock in Unix milliseconds.
 	Leader string `protobuf:"bytes,3,opt,name=leader,proto3" json:"leader,omitempty"`
 	Index  uint64 `protobuf:"varint,4,opt,name=index,proto3" json:"index,omitempty"`
 	Term   uint64 `protobuf:"varint,5,opt,name=term,proto3" json:"term,omitempty"`
@@ -3493,7 +3497,7 @@ type RestoreJob struct {
 	Failure  RestoreJob_Failure `protobuf:"varint,10,opt,name=failure,proto3,enum=kgs.fsm.v1.RestoreJob_Failure" json:"failure,omitempty"`
 	// Explanation of the failure for people.
 	Detail string `protobuf:"bytes,11,opt,name=detail,proto3" json:"detail,omitempty"`
-	// ClusterState.next_lease when the job started; 0 before version 7.
+	// ClusterState.next_lease when the job started; 0 before command set 7.
 	NextLease     uint64 `protobuf:"varint,12,opt,name=next_lease,json=nextLease,proto3" json:"next_lease,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3626,7 +3630,7 @@ type RestoreBackup struct {
 	// the leader's buffer may contain keys again.
 	Term   uint64   `protobuf:"varint,4,opt,name=term,proto3" json:"term,omitempty"`
 	Floors []*Floor `protobuf:"bytes,5,rep,name=floors,proto3" json:"floors,omitempty"`
-	// If the positions to burn exceed a key space that can grow, it grows and they continue in its next length.
+	// If the positions to burn exceed a key space that can grow, it grows and they continue in its next tier.
 	Grow bool `protobuf:"varint,6,opt,name=grow,proto3" json:"grow,omitempty"`
 	// Leases jump, see Lease.jump. So floors, and margins for a lost log, also cover what jumps can skip. If no log
 	// was lost, a job keeps the skipped keys.
@@ -3724,7 +3728,7 @@ func (x *RestoreBackup) GetAutoFloor() bool {
 }
 
 // Floor is a position below which no key of a key space is issued again. Positions are counted through all
-// lengths: those of the second length follow those of the first, and so on.
+// tiers: the positions of the second tier follow the positions of the first, and so on.
 type Floor struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Keyspace      string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
@@ -3963,7 +3967,7 @@ type RecoverCluster struct {
 	Floor  uint64   `protobuf:"varint,2,opt,name=floor,proto3" json:"floor,omitempty"`
 	Floors []*Floor `protobuf:"bytes,3,rep,name=floors,proto3" json:"floors,omitempty"`
 	Grow   bool     `protobuf:"varint,4,opt,name=grow,proto3" json:"grow,omitempty"`
-	// Version of the command set that the cluster uses from now on; 0 means 2 if grow is set, else no change.
+	// The command set that the cluster uses from now on; 0 means 2 if grow is set, else no change.
 	Version uint32 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"`
 	// As in RestoreBackup.
 	Jumps     bool `protobuf:"varint,20,opt,name=jumps,proto3" json:"jumps,omitempty"`
@@ -4065,8 +4069,8 @@ func (x *RecoverCluster) GetClusterId() string {
 type CreateKeyspace struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Keyspace *Keyspace              `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
-	// No position below this one is issued: a lost key space with the same keys may have issued them. From version
-	// 7 on, it is UpdateKeyspace.floor for a key space that exists.
+	// No position below this one is issued: a lost key space with the same keys may have issued them. From
+	// command set 7 on, it is UpdateKeyspace.floor for a key space that exists.
 	Floor         uint64 `protobuf:"varint,2,opt,name=floor,proto3" json:"floor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4116,8 +4120,8 @@ func (x *CreateKeyspace) GetFloor() uint64 {
 	return 0
 }
 
-// RaiseVersion allows commands of this version of the command set, because all members support it. It must be
-// the only command of an entry with this version.
+// RaiseVersion switches the cluster to a newer command set, once all members support it. It must be the only
+// command of its entry, and the entry must have the new command set.
 type RaiseVersion struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Version       uint32                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
@@ -4207,7 +4211,7 @@ func (x *RequireTokens) GetRequired() bool {
 	return false
 }
 
-// SetClock moves the machine's clock back to the entry's time, after a leader with a fast clock had
+// SetClock moves the replicated clock back to the entry's time, after a leader with a fast clock had
 // moved it ahead. It also corrects timestamps that were written in the meantime. If there are many,
 // several commands share the work.
 type SetClock struct {
@@ -4265,8 +4269,9 @@ func (x *SetClock) GetFrom() string {
 	return ""
 }
 
-// GrowKeyspace adds the next length to a key space whose keys have all been generated. If its last length is
-// no longer from_length, another command has already done it and this one succeeds.
+// GrowKeyspace adds the next tier to a key space whose keys have all been generated. If the key length of the
+// last tier is no longer from_length, another command already added the tier, and this command succeeds
+// without effect.
 type GrowKeyspace struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Keyspace      string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
@@ -4433,7 +4438,8 @@ func (x *UpdateKeyspace) GetExactFloor() bool {
 	return false
 }
 
-// BurnKeys adds to foreign_keys, and burns the positions that are free or in quarantine.
+// BurnKeys adds reported keys (see ForeignKeys) to the table foreign_keys, and burns those of their positions
+// that are free or in quarantine.
 type BurnKeys struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Lengths []*ForeignKeys         `protobuf:"bytes,1,rep,name=lengths,proto3" json:"lengths,omitempty"`
@@ -4493,7 +4499,7 @@ type Grant struct {
 	Lease uint64                 `protobuf:"varint,1,opt,name=lease,proto3" json:"lease,omitempty"`
 	From  uint64                 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`
 	Count uint64                 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
-	// Id of the length's row; 0 is the first length.
+	// Id of the tier's row; 0 is the first tier.
 	Space         uint32 `protobuf:"varint,4,opt,name=space,proto3" json:"space,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4574,7 +4580,7 @@ type Result struct {
 	Link *Link  `protobuf:"bytes,7,opt,name=link,proto3" json:"link,omitempty"`
 	// Lease: the leased positions. Release, ReturnKeys: count is the number of positions. CreateKeyspace,
 	// GrowKeyspace: count is 1 if the command added a row. NOT_ENOUGH_UNUSED: count is the number of free positions
-	// that are excluded or blocked, if the last length has too few others.
+	// that are excluded or have a blocked word, if the last tier has too few others.
 	Grants []*Grant `protobuf:"bytes,8,rep,name=grants,proto3" json:"grants,omitempty"`
 	Count  uint64   `protobuf:"varint,9,opt,name=count,proto3" json:"count,omitempty"`
 	// RestoreBackup, RecoverCluster: what changed.
@@ -4587,14 +4593,14 @@ type Result struct {
 	Domain *Domain `protobuf:"bytes,80,opt,name=domain,proto3" json:"domain,omitempty"`
 	// CreateKeyspace, GrowKeyspace, UpdateKeyspace: the row without its permutation key.
 	Keyspace *Keyspace `protobuf:"bytes,40,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
-	// TakeCodes: the id of the take.
+	// TakeCodes: the id of the batch.
 	Take       uint64      `protobuf:"varint,120,opt,name=take,proto3" json:"take,omitempty"`
 	CodeChange *CodeChange `protobuf:"bytes,121,opt,name=code_change,json=codeChange,proto3" json:"code_change,omitempty"`
-	// TakeCodes from version 13 on, and UpdateTake: as in Take.
+	// TakeCodes from command set 13 on, and UpdateTake: as in Take.
 	ExpiresAt int64     `protobuf:"varint,122,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
 	NotBefore int64     `protobuf:"varint,123,opt,name=not_before,json=notBefore,proto3" json:"not_before,omitempty"`
 	Excluded  *Excluded `protobuf:"bytes,41,opt,name=excluded,proto3" json:"excluded,omitempty"`
-	// BurnKeys: the number of keys that it has burned, and of those that wait for their length, by key space.
+	// BurnKeys: the number of keys that it has burned, and of those that wait for their tier, by key space.
 	Burned  map[string]uint64 `protobuf:"bytes,44,rep,name=burned,proto3" json:"burned,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	Waiting map[string]uint64 `protobuf:"bytes,45,rep,name=waiting,proto3" json:"waiting,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// CreateLink, CreateToken: the link or token already existed.

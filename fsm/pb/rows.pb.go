@@ -139,7 +139,7 @@ type Keyspace_Seal int32
 
 const (
 	Keyspace_NO_SEAL Keyspace_Seal = 0
-	// All leases so far were sealed, so no key has been issued.
+	// All leases so far were sealed (the leader held back their keys), so no key has been issued.
 	Keyspace_SEALED   Keyspace_Seal = 1
 	Keyspace_UNSEALED Keyspace_Seal = 2
 )
@@ -185,8 +185,8 @@ func (Keyspace_Seal) EnumDescriptor() ([]byte, []int) {
 	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{0, 0}
 }
 
-// Keyspace is a row of keyspaces: one length of a key space. A key space that has grown has several rows with
-// the same name, ordered by id.
+// Keyspace is a row of keyspaces. It describes one tier of a key space: all its keys of one length. A key
+// space that has grown has several rows with the same name, ordered by id.
 type Keyspace struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Name     string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -222,26 +222,26 @@ type Keyspace struct {
 	// keys are generated before all have been claimed; then this is "".
 	ClaimFrom string `protobuf:"bytes,18,opt,name=claim_from,json=claimFrom,proto3" json:"claim_from,omitempty"`
 	// Whether the key space continues with longer keys when all its keys have been generated. If unset, only
-	// the default key space does. The row of the last length decides.
+	// the default key space does. The row of the last tier decides.
 	Grow *bool `protobuf:"varint,19,opt,name=grow,proto3,oneof" json:"grow,omitempty"`
 	// The letters of a key may be written in either case. Alphabet and prefix contain letters of one case only,
 	// and all tables store keys in that case.
 	CaseInsensitive bool `protobuf:"varint,20,opt,name=case_insensitive,json=caseInsensitive,proto3" json:"case_insensitive,omitempty"`
-	// Number of positions of the next length, from its first one, that may have been issued in a lost part of
+	// Number of positions of the next tier, from its first one, that may have been issued in a lost part of
 	// the log. If the key space grows, they are not issued.
 	NextBurned uint64 `protobuf:"varint,21,opt,name=next_burned,json=nextBurned,proto3" json:"next_burned,omitempty"`
 	// Keys that are no longer counted in lost: their leader was still running and has returned them, or
 	// reported that it had handed them out.
 	Regained uint64 `protobuf:"varint,22,opt,name=regained,proto3" json:"regained,omitempty"`
-	// Creating a link under a key that was taken needs the receipt. The row of the last length decides.
+	// Creating a link under a key that was taken needs the receipt. The row of the last tier decides.
 	RequireReceipt bool `protobuf:"varint,23,opt,name=require_receipt,json=requireReceipt,proto3" json:"require_receipt,omitempty"`
 	// Leases take the lowest unused positions from this one on.
 	Cursor uint64 `protobuf:"varint,24,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// Lease.jump of the latest lease that had one, and its term.
 	Jump     uint64 `protobuf:"fixed64,25,opt,name=jump,proto3" json:"jump,omitempty"`
 	JumpTerm uint64 `protobuf:"varint,26,opt,name=jump_term,json=jumpTerm,proto3" json:"jump_term,omitempty"`
-	// The end of the highest lease since the cursor last moved, or from version 8 on the start of the keys that a
-	// leader has returned since. The next jump starts here. Unset while jump is.
+	// The end of the highest lease since the cursor last moved, or from command set 8 on the start of the keys
+	// that a leader has returned since. The next jump starts here. Unset while jump is.
 	Reached uint64 `protobuf:"varint,27,opt,name=reached,proto3" json:"reached,omitempty"`
 	// Number of positions in skipped_keys.
 	Skipped uint64 `protobuf:"varint,28,opt,name=skipped,proto3" json:"skipped,omitempty"`
@@ -252,15 +252,15 @@ type Keyspace struct {
 	FloorAliases uint64 `protobuf:"varint,31,opt,name=floor_aliases,json=floorAliases,proto3" json:"floor_aliases,omitempty"`
 	// The keys are codes: only TakeCodes issues them, and they have nothing to do with links and aliases.
 	Redeemable bool `protobuf:"varint,120,opt,name=redeemable,proto3" json:"redeemable,omitempty"`
-	// Front ends admit only admins, and tokens that are limited to the key space. The row of the last length decides.
+	// Front ends admit only admins, and tokens that are limited to the key space. The row of the last tier decides.
 	Restricted bool `protobuf:"varint,121,opt,name=restricted,proto3" json:"restricted,omitempty"`
 	// The keys never become links, and are unique only within the key space.
 	Standalone bool `protobuf:"varint,32,opt,name=standalone,proto3" json:"standalone,omitempty"`
-	// The row of the first length has it for all lengths, from version 13 on.
+	// The row of the first tier has it for all tiers, from command set 13 on.
 	Tally *Tally `protobuf:"bytes,33,opt,name=tally,proto3" json:"tally,omitempty"`
 	// No key has 0 as its first character after the prefix.
 	NoLeadingZero bool `protobuf:"varint,34,opt,name=no_leading_zero,json=noLeadingZero,proto3" json:"no_leading_zero,omitempty"`
-	// The key space issues no keys. The row of the last length decides.
+	// The key space issues no keys. The row of the last tier decides.
 	Retired       bool `protobuf:"varint,35,opt,name=retired,proto3" json:"retired,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -564,12 +564,12 @@ type Tally struct {
 	// Positions that leases have passed over, because the key has a blocked word or is excluded.
 	Blocked  uint64 `protobuf:"varint,3,opt,name=blocked,proto3" json:"blocked,omitempty"`
 	Excluded uint64 `protobuf:"varint,4,opt,name=excluded,proto3" json:"excluded,omitempty"`
-	// Positions that counted as issued when the tally began. They include those that were burned, blocked or claimed
-	// before.
+	// Positions that counted as issued when the tally began. They include those that were burned, skipped for a
+	// blocked word or claimed before.
 	Uncertain uint64 `protobuf:"varint,5,opt,name=uncertain,proto3" json:"uncertain,omitempty"`
 	// Keys that the leader of Keyspace.buffer_term has reported as handed out.
 	HandedOut uint64 `protobuf:"varint,6,opt,name=handed_out,json=handedOut,proto3" json:"handed_out,omitempty"`
-	// By length, from the first one. It may have lengths that the key space has not reached yet.
+	// By tier, from the first one. It may have tiers that the key space has not reached yet.
 	Exclusions []*Exclusions `protobuf:"bytes,7,rep,name=exclusions,proto3" json:"exclusions,omitempty"`
 	// Time at which the tally began, in Unix milliseconds.
 	Since int64 `protobuf:"varint,8,opt,name=since,proto3" json:"since,omitempty"`
@@ -672,7 +672,7 @@ func (x *Tally) GetSamples() []*Sample {
 	return nil
 }
 
-// Exclusions counts the rows of excluded_keys for one length.
+// Exclusions counts the rows of excluded_keys for one tier.
 type Exclusions struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Rows  uint64                 `protobuf:"varint,1,opt,name=rows,proto3" json:"rows,omitempty"`
@@ -790,7 +790,7 @@ type Used struct {
 	Node    string  `protobuf:"bytes,4,opt,name=node,proto3" json:"node,omitempty"`
 	Term    uint64  `protobuf:"varint,5,opt,name=term,proto3" json:"term,omitempty"`
 	Index   uint64  `protobuf:"varint,6,opt,name=index,proto3" json:"index,omitempty"`
-	// The machine's clock in Unix milliseconds.
+	// The replicated clock in Unix milliseconds.
 	Time int64 `protobuf:"varint,7,opt,name=time,proto3" json:"time,omitempty"`
 	// Leased directly to a caller and not into a buffer.
 	Direct bool `protobuf:"varint,8,opt,name=direct,proto3" json:"direct,omitempty"`
@@ -893,10 +893,11 @@ func (x *Used) GetOwner() string {
 	return ""
 }
 
-// ForeignKeys is a row of foreign_keys: positions that the losing side of a split brain may have issued.
+// ForeignKeys is a row of foreign_keys. It holds reported keys: positions that the loser of a split brain may
+// have issued. The name has nothing to do with SQL's foreign keys.
 type ForeignKeys struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Identifies one length of a key space, and is the key of the row. See package reported.
+	// Identifies one tier of a key space, and is the key of the row. See package reported.
 	Permutation []byte `protobuf:"bytes,1,opt,name=permutation,proto3" json:"permutation,omitempty"`
 	// The loser's name for the key space. Only messages use it.
 	Keyspace string `protobuf:"bytes,2,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
@@ -988,7 +989,7 @@ type Link struct {
 	ForwardQuery bool `protobuf:"varint,14,opt,name=forward_query,json=forwardQuery,proto3" json:"forward_query,omitempty"`
 	// The link does not redirect until it is resumed.
 	Paused bool `protobuf:"varint,160,opt,name=paused,proto3" json:"paused,omitempty"`
-	// The number of edits since the cluster uses version 5 of the command set.
+	// The number of edits since the cluster uses command set 5.
 	Version uint64 `protobuf:"varint,70,opt,name=version,proto3" json:"version,omitempty"`
 	// The first rule that applies to a visitor replaces url.
 	Rules []*Rule `protobuf:"bytes,90,rep,name=rules,proto3" json:"rules,omitempty"`
@@ -1765,7 +1766,7 @@ type Token struct {
 	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
 	// Set if the token is a session: the display name of the person who has signed in. It grants nothing.
 	Person string `protobuf:"bytes,140,opt,name=person,proto3" json:"person,omitempty"`
-	// The machine's clock in Unix milliseconds.
+	// The replicated clock in Unix milliseconds.
 	CreatedAt int64 `protobuf:"varint,4,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
 	// In the same unit; 0 means never.
 	ExpiresAt int64 `protobuf:"varint,5,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
@@ -1890,12 +1891,12 @@ func (x *Token) GetSupplied() bool {
 	return false
 }
 
-// ClusterState is the row with the machine's own state in the table meta.
+// ClusterState is the row with the state machine's own state in the table meta.
 type ClusterState struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId     string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	ReceiptSecret []byte                 `protobuf:"bytes,2,opt,name=receipt_secret,json=receiptSecret,proto3" json:"receipt_secret,omitempty"`
-	// The machine's clock in Unix milliseconds: the latest time of any entry since the last SetClock.
+	// The replicated clock in Unix milliseconds: the latest time of any entry since the last SetClock.
 	Clock        int64  `protobuf:"varint,3,opt,name=clock,proto3" json:"clock,omitempty"`
 	NextLease    uint64 `protobuf:"varint,4,opt,name=next_lease,json=nextLease,proto3" json:"next_lease,omitempty"`
 	NextKeyspace uint32 `protobuf:"varint,5,opt,name=next_keyspace,json=nextKeyspace,proto3" json:"next_keyspace,omitempty"`
@@ -1905,16 +1906,16 @@ type ClusterState struct {
 	IdempotencyRecords uint64 `protobuf:"varint,7,opt,name=idempotency_records,json=idempotencyRecords,proto3" json:"idempotency_records,omitempty"`
 	// Requests for keys without a link.
 	Misses uint64 `protobuf:"varint,8,opt,name=misses,proto3" json:"misses,omitempty"`
-	// Version of the command set, see RaiseVersion; 0 means 1.
+	// The command set in use, see RaiseVersion; 0 means 1.
 	Version uint32 `protobuf:"varint,9,opt,name=version,proto3" json:"version,omitempty"`
 	// Whether links are added to link_urls. This starts with the first search for a link by its URL, and is
-	// always the case in version 1.
+	// always the case in command set 1.
 	UrlsIndexed bool `protobuf:"varint,10,opt,name=urls_indexed,json=urlsIndexed,proto3" json:"urls_indexed,omitempty"`
 	// Links from this key on may be missing in link_urls, because they are older; "" if none are.
 	IndexUrlsFrom string `protobuf:"bytes,11,opt,name=index_urls_from,json=indexUrlsFrom,proto3" json:"index_urls_from,omitempty"`
 	// The places at which a part of the log was lost, oldest first.
 	Recoveries []*Recovery `protobuf:"bytes,12,rep,name=recoveries,proto3" json:"recoveries,omitempty"`
-	// Both are times of the machine's clock in Unix milliseconds. Links are deleted if they were due at due_by.
+	// Both are times of the replicated clock in Unix milliseconds. Links are deleted if they were due at due_by.
 	// due_next becomes due_by when the clock is an hour past it, see Txn.DueBy in package txn.
 	DueBy   int64 `protobuf:"varint,13,opt,name=due_by,json=dueBy,proto3" json:"due_by,omitempty"`
 	DueNext int64 `protobuf:"varint,14,opt,name=due_next,json=dueNext,proto3" json:"due_next,omitempty"`
@@ -1923,10 +1924,10 @@ type ClusterState struct {
 	// As in SetRetention; 0 means 30 days.
 	ExpiredKept int64 `protobuf:"varint,160,opt,name=expired_kept,json=expiredKept,proto3" json:"expired_kept,omitempty"`
 	// Keys that were taken up to this log index may have been returned and issued again, so no repeated request
-	// gets them. From version 7 on.
+	// gets them. From command set 7 on.
 	ReissuedTo uint64 `protobuf:"varint,20,opt,name=reissued_to,json=reissuedTo,proto3" json:"reissued_to,omitempty"`
-	// The last log entry with a change for a client (fsm.IsChange). From version 12 on; at first, the entry before
-	// the switch to that version.
+	// The last log entry with a change for a client (fsm.IsChange). From command set 12 on; at first, the entry
+	// before the switch to that command set.
 	ChangeIndex   uint64 `protobuf:"varint,21,opt,name=change_index,json=changeIndex,proto3" json:"change_index,omitempty"`
 	ChangeTerm    uint64 `protobuf:"varint,22,opt,name=change_term,json=changeTerm,proto3" json:"change_term,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2111,11 +2112,11 @@ type Recovery struct {
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	// Time of the entry in Unix milliseconds. It distinguishes two recoveries at the same index.
 	Time int64 `protobuf:"varint,2,opt,name=time,proto3" json:"time,omitempty"`
-	// Position of the machine's last entry before it. A log that continued elsewhere may have entries of later
-	// terms at the same indexes.
+	// Position of the state machine's last entry before it. A log that continued elsewhere may have entries of
+	// later terms at the same indexes.
 	LastIndex uint64 `protobuf:"varint,3,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
 	LastTerm  uint64 `protobuf:"varint,4,opt,name=last_term,json=lastTerm,proto3" json:"last_term,omitempty"`
-	// Unset before version 7.
+	// Unset before command set 7.
 	Losses        *Losses `protobuf:"bytes,20,opt,name=losses,proto3" json:"losses,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2253,7 +2254,7 @@ type Session struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// All requests below this seq are acknowledged, and their results are deleted.
 	Answered uint64 `protobuf:"varint,1,opt,name=answered,proto3" json:"answered,omitempty"`
-	// The machine's clock in Unix milliseconds, rounded down to the minute.
+	// The replicated clock in Unix milliseconds, rounded down to the minute.
 	LastSeen int64 `protobuf:"varint,2,opt,name=last_seen,json=lastSeen,proto3" json:"last_seen,omitempty"`
 	// Time at which a sweep first found the session idle. Only a later sweep removes it, so a single jump of
 	// the clock does not delete any session.
@@ -2318,7 +2319,7 @@ func (x *Session) GetIdleSince() int64 {
 type Answers struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Term  uint64                 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
-	// The machine's clock in Unix milliseconds.
+	// The replicated clock in Unix milliseconds.
 	Time          int64     `protobuf:"varint,2,opt,name=time,proto3" json:"time,omitempty"`
 	Answers       []*Answer `protobuf:"bytes,3,rep,name=answers,proto3" json:"answers,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2524,7 +2525,7 @@ type Staged struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Restore string                 `protobuf:"bytes,1,opt,name=restore,proto3" json:"restore,omitempty"`
 	Parts   uint64                 `protobuf:"varint,2,opt,name=parts,proto3" json:"parts,omitempty"`
-	// Time at which the last part arrived, by the machine's clock, in Unix milliseconds.
+	// Time at which the last part arrived, by the replicated clock, in Unix milliseconds.
 	Time          int64 `protobuf:"varint,3,opt,name=time,proto3" json:"time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2595,7 +2596,7 @@ type BackupHeader struct {
 	NextKeyspace uint32 `protobuf:"varint,7,opt,name=next_keyspace,json=nextKeyspace,proto3" json:"next_keyspace,omitempty"`
 	// Links that are not deleted.
 	Links uint64 `protobuf:"varint,8,opt,name=links,proto3" json:"links,omitempty"`
-	// The rows without the permutation keys, and from version 3 on without the blocklists.
+	// The rows without the permutation keys, and from command set 3 on without the blocklists.
 	Keyspaces []*Keyspace `protobuf:"bytes,9,rep,name=keyspaces,proto3" json:"keyspaces,omitempty"`
 	// As in ClusterState.
 	Version       uint32      `protobuf:"varint,10,opt,name=version,proto3" json:"version,omitempty"`

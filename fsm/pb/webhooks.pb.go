@@ -693,7 +693,7 @@ type WebhookEvent struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Type     WebhookEvent_Type      `protobuf:"varint,1,opt,name=type,proto3,enum=kgs.fsm.v1.WebhookEvent_Type" json:"type,omitempty"`
 	Sequence uint64                 `protobuf:"varint,2,opt,name=sequence,proto3" json:"sequence,omitempty"`
-	// The entry that queued the event, and the machine's clock.
+	// The entry that queued the event, and the replicated clock.
 	Index uint64 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"`
 	Time  int64  `protobuf:"varint,4,opt,name=time,proto3" json:"time,omitempty"`
 	// A link, and its encoded row after the change.

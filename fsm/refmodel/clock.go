@@ -150,7 +150,7 @@ func stampedAt(link *pb.Link, now int64) *pb.Link {
 	return to
 }
 
-// dueBy returns the time up to which expired links are deleted. Since version 3, the clock must
+// dueBy returns the time up to which expired links are deleted. Since command set 3, the clock must
 // have been past it for an hour.
 func (m *Model) dueBy() int64 {
 	s := m.State

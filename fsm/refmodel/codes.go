@@ -26,7 +26,7 @@ type Codes struct {
 	LastTake    uint64
 	Suspended   bool
 	Takes       map[uint64]*pb.Take // without counts
-	Issued      map[string]uint64   // the take of each code
+	Issued      map[string]uint64   // the batch of each code
 	Revoked     map[string]bool     // one by one
 	Redemptions map[string]map[string]*pb.Redemption
 
@@ -139,7 +139,7 @@ func (m *Model) takeCodes(op *pb.TakeCodes) *pb.Result {
 
 var lookAlikes = strings.NewReplacer("-", "", "O", "0", "o", "0", "I", "1", "i", "1", "L", "1", "l", "1")
 
-// meant returns the key that a typed text means in one length, or "".
+// meant returns the key that a typed text means in one tier (the keys of one length), or "".
 func (s *Space) meant(text string) string {
 	if row := s.Row; strings.EqualFold(row.Alphabet, keyspace.Alphabets["crockford32"]) {
 		prefix, typed := lookAlikes.Replace(row.Prefix), lookAlikes.Replace(text)
@@ -208,7 +208,7 @@ func (m *Model) changeCode(op *pb.ChangeCode) *pb.Result {
 
 	key := ""
 	for _, s := range m.Lengths(op.Keyspace) {
-		key += s.meant(op.Code) // one length at most
+		key += s.meant(op.Code) // one tier at most
 	}
 	if key == "" {
 		return code(pb.Code_CODE_MISTYPED)

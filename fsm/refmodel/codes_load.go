@@ -167,7 +167,7 @@ func (l *loader) codeRun(c *Codes, key []byte, run *pb.CodeRun) error {
 	return nil
 }
 
-// placeOfCode decodes the length and the position at the start of a row's key.
+// placeOfCode decodes the tier and the position at the start of a row's key.
 func (l *loader) placeOfCode(key []byte) (*Space, uint64) {
 	return l.spaceOf(uint64(binary.BigEndian.Uint32(key))), binary.BigEndian.Uint64(key[4:])
 }

@@ -44,12 +44,12 @@ func (m *Model) updateBatch(op *pb.UpdateTake) *pb.Result {
 	return &pb.Result{Count: c.sizeOf(batch), NotBefore: changed.NotBefore, ExpiresAt: changed.ExpiresAt}
 }
 
-// isNeverValid reports whether a take that has an expiry has expired, or will before it starts.
+// isNeverValid reports whether a batch that has an expiry has expired, or will before it starts.
 func (m *Model) isNeverValid(batch *pb.Take) bool {
 	return batch.ExpiresAt <= m.State.Clock || batch.ExpiresAt <= batch.NotBefore
 }
 
-// sizeOf returns how many codes a take has issued.
+// sizeOf returns how many codes a batch has.
 func (c *Codes) sizeOf(batch *pb.Take) (n uint64) {
 	for _, id := range c.Issued {
 		if id == batch.Id {

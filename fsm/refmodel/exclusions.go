@@ -20,7 +20,8 @@ const (
 	maxPassed  = 100_000 // positions that one lease passes over
 )
 
-// excludedKey is a position in one length of a key space, which need not have reached that length.
+// excludedKey is a position in one tier (the keys of one length). The key space need not have grown to that
+// tier yet.
 type excludedKey struct {
 	space  string
 	length uint32
@@ -43,7 +44,7 @@ func (m *Model) isWithheld(s *Space, pos uint64) bool {
 	return excluded && !issued
 }
 
-// count returns the number of excluded keys of a length.
+// count returns the number of excluded keys of a tier.
 func (x exclusions) count(s *Space) (n uint64) {
 	for key := range x {
 		if key.space == s.Row.Name && key.length == s.Row.Length {
@@ -87,7 +88,7 @@ func (m *Model) excludeKeys(op *pb.ExcludeKeys) *pb.Result {
 			m.excludeCode(op, s, key, uint32(i), report)
 		case m.excludeKey(op, s, key, report):
 			report.MaybeIssued = append(report.MaybeIssued, uint32(i))
-			if m.isUnrevokedCode(s, key) { // before version 14
+			if m.isUnrevokedCode(s, key) { // before command set 14
 				m.Codes[s.Row.Name].Revoked[key] = true
 			}
 		}
@@ -97,7 +98,7 @@ func (m *Model) excludeKeys(op *pb.ExcludeKeys) *pb.Result {
 	return &pb.Result{Excluded: report}
 }
 
-// tierOfText returns the length of which a typed text is a key, and that key. It returns nil
+// tierOfText returns the tier of which a typed text is a key, and that key. It returns nil
 // if there is none.
 func tierOfText(tiers []*Space, text string) (*Space, string) {
 	for _, s := range tiers {
@@ -149,7 +150,7 @@ func (m *Model) excludeKey(op *pb.ExcludeKeys, s *Space, key string, report *pb.
 	return issued
 }
 
-// sifts reports whether leases of a length pass over some positions.
+// sifts reports whether leases of a tier pass over some positions.
 func (m *Model) sifts(s *Space) bool {
 	return m.since(13) && (len(s.Row.Blocklist) > 0 || m.excluded.count(s) > 0)
 }
@@ -170,7 +171,7 @@ func (m *Model) keysLeft(s *Space, enough uint64) (n uint64) {
 	return n
 }
 
-// takeSifted is Space.take for a length that sifts. It returns only the positions that may be
+// takeSifted is Space.take for a tier that sifts. It returns only the positions that may be
 // granted.
 func (m *Model) takeSifted(s *Space, count uint64) (granted []uint64) {
 	row, t := s.Row, m.tallyOf(s)
@@ -212,7 +213,7 @@ func (m *Model) takeSifted(s *Space, count uint64) (granted []uint64) {
 }
 
 // nextUnused returns the first unused position from pos on. It generates positions, and starts
-// over at the end of the length. If there is none, it returns the size of the length.
+// over at the end of the tier. If there is none, it returns the size of the tier.
 func (s *Space) nextUnused(pos, missing uint64) uint64 {
 	row, size := s.Row, s.Perm.Size()
 	for !s.Unused(pos) {
@@ -233,8 +234,8 @@ func (s *Space) nextUnused(pos, missing uint64) uint64 {
 	return pos
 }
 
-// aboveExclusions returns the mark below which as many keys may be granted, from known on, as
-// lie between known and mark. It assumes that the excluded keys of a length are spread evenly.
+// aboveExclusions returns the burn limit below which as many keys may be granted, from known on, as
+// lie between known and mark. It assumes that the excluded keys of a tier are spread evenly.
 func aboveExclusions(mark, known, size, excluded uint64) uint64 {
 	if excluded == 0 {
 		return mark

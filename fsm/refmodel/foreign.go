@@ -12,7 +12,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// permutationID returns the name under which losers report the keys of a length.
+// permutationID returns the name under which the loser of a split brain reports the keys of a tier (the keys
+// of one length).
 func (s *Space) permutationID() string {
 	row := s.Row
 	mac := hmac.New(sha256.New, row.PermutationKey)
@@ -77,7 +78,7 @@ func hasPosition(keys *pb.ForeignKeys, pos uint64) bool {
 	return false
 }
 
-// reportedAmong returns the foreign positions from one up to another, in ascending order.
+// reportedAmong returns the reported positions from one up to another, in ascending order.
 func (m *Model) reportedAmong(s *Space, from, to uint64) (positions []uint64) {
 	for pair := range slices.Chunk(m.reported[s.permutationID()].GetBounds(), 2) {
 		for pos := max(from, pair[0]); pos < min(to, pair[1]); pos++ {
@@ -87,7 +88,7 @@ func (m *Model) reportedAmong(s *Space, from, to uint64) (positions []uint64) {
 	return positions
 }
 
-// burnReported burns the foreign positions that are free or returned, and returns their number.
+// burnReported burns the reported positions that are free or returned, and returns their number.
 func (m *Model) burnReported(s *Space) (count uint64) {
 	positions := m.reportedAmong(s, 0, s.Perm.Size())
 	if len(positions) == 0 {
@@ -144,8 +145,8 @@ func (s *Space) leaveQuarantine(pos uint64) {
 	}
 }
 
-// restoreReported keeps the foreign keys of both sides. An adopted length that has some of the
-// cluster's searches for aliases again.
+// restoreReported keeps the reported keys of both the cluster and the backup. If the cluster has reported
+// keys for a tier that it adopts from the backup, that tier searches for aliases again.
 func (m *Model) restoreReported(b *backup, adopts bool) {
 	for _, s := range m.Spaces {
 		if adopts && m.reported[s.permutationID()] != nil {

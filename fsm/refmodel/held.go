@@ -8,7 +8,7 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// heldRun is a run of positions that were leased when a restore blocked them.
+// heldRun is a run of positions that were leased when a restore burned them.
 type heldRun struct{ from, to, lease, index uint64 }
 
 // hold adds a run above all others.

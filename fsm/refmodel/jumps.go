@@ -92,7 +92,7 @@ func (s *Space) fewRuns(from, count uint64) bool {
 }
 
 // ring returns the positions at which a jump can land: the lowest ones that are unused or not
-// generated yet. In version 7 they are the lowest ones that were never leased.
+// generated yet. In command set 7 they are the lowest ones that were never leased.
 func (s *Space) ring(version uint32) []uint64 {
 	size, most := s.Perm.Size(), int(jumpRange(s.Perm.Size()))
 	ring, pos := make([]uint64, 0, most), s.first
@@ -166,7 +166,7 @@ func (s *Space) take(count uint64) (taken []uint64) {
 	return taken
 }
 
-// aboveJumps returns a floor, counted from the start of s, plus the range of the length in
+// aboveJumps returns a floor, counted from the start of s, plus the range of the tier in
 // which it lies.
 func (s *Space) aboveJumps(floor uint64) uint64 {
 	form := described(s.Row)
@@ -184,7 +184,7 @@ func (m *Model) aliasesAhead(row *pb.Keyspace) uint64 {
 	return row.Unused + row.Used - row.HighWaterMark
 }
 
-// floorAliases returns the number of aliases that floors add for these lengths.
+// floorAliases returns the number of aliases that floors add for these tiers.
 func floorAliases(all []*Space) (n uint64) {
 	for _, s := range all {
 		n += s.Row.FloorAliases
@@ -192,7 +192,7 @@ func floorAliases(all []*Space) (n uint64) {
 	return n
 }
 
-// burnOneMore blocks the first free position above the mark, which may be in the next length.
+// burnOneMore burns the first free position above the burn limit, which may be in the next tier.
 func (m *Model) burnOneMore(s *Space) {
 	for row := s.Row; row.HighWaterMark < s.Perm.Size(); {
 		pos := row.HighWaterMark
@@ -251,7 +251,7 @@ func (m *Model) burnBelow(all []*Space, floor uint64) uint64 {
 	return kept(all) + last.NextBurned - before
 }
 
-// block blocks the unused and the returned positions below mark. Before version 15, it blocks all
+// block burns the unused and the returned positions below mark. Before command set 15, it burns all
 // returned ones.
 func (m *Model) block(s *Space, mark uint64) {
 	before := kept([]*Space{s})

@@ -19,12 +19,12 @@ const (
 	maxGenerateRuns          = 1024
 	maxLeaseRuns             = 1024
 	maxQuarantineRows        = 512 // per entry
-	quarantineRowsBeforeSet3 = 64  // per command, before version 3
+	quarantineRowsBeforeSet3 = 64  // per command, before command set 3
 	maxLate                  = 8192
 )
 
-// Space is one length of a key space. A position below the high-water mark is either used or
-// unused. Above it, only claimed aliases are used.
+// Space is one tier of a key space: all its keys of one length. A position below the high-water mark is
+// either used or unused. Above it, only claimed aliases are used.
 type Space struct {
 	Row  *pb.Keyspace
 	Perm *keyspace.Permutation
@@ -62,7 +62,7 @@ func (s *Space) Unused(pos uint64) bool { return pos < s.Row.HighWaterMark && s.
 // hasLinks reports whether the keys can become links. Aliases ignore all other key spaces.
 func (s *Space) hasLinks() bool { return !s.Row.Redeemable && !s.Row.Standalone }
 
-// Space returns the last length of a key space; "" is the default one.
+// Space returns the last tier of a key space; "" is the default one.
 func (m *Model) Space(name string) *Space {
 	all := m.Lengths(name)
 	if len(all) == 0 {
@@ -71,7 +71,7 @@ func (m *Model) Space(name string) *Space {
 	return all[len(all)-1]
 }
 
-// Lengths returns all lengths of a key space in order.
+// Lengths returns all tiers of a key space in order.
 func (m *Model) Lengths(name string) (all []*Space) {
 	if name == "" {
 		name = defaultKeyspace
@@ -84,7 +84,7 @@ func (m *Model) Lengths(name string) (all []*Space) {
 	return all
 }
 
-// spaceOfKey returns the length to which the key can belong, or the last one if there is none.
+// spaceOfKey returns the tier to which the key can belong, or the last one if there is none.
 func (m *Model) spaceOfKey(name, key string) *Space {
 	for _, s := range m.Lengths(name) {
 		if len(patterns(s.Row)) == len(key) {
@@ -228,7 +228,7 @@ func (m *Model) lease(op *pb.Lease) *pb.Result {
 	return r
 }
 
-// tierToLease returns the shortest length that has count unused keys, or a refusal.
+// tierToLease returns the shortest tier that has count unused keys, or a refusal.
 func (m *Model) tierToLease(all []*Space, count uint64, onlyLast bool) (*Space, *pb.Result) {
 	last := all[len(all)-1]
 	if onlyLast && m.sifts(last) {
@@ -496,7 +496,7 @@ func (m *Model) openReceiptOf(owner string, signed []byte) (space uint64, grants
 }
 
 // openReceipt decodes a receipt: the version, sixteen bytes of an HMAC-SHA-256 over the version
-// and the rest, in version 2 eight bytes of the SHA-256 of the owner, and the rest: the id of
+// and the rest, in version 2 of the receipt eight bytes of the SHA-256 of the owner, and the rest: the id of
 // the key space, then lease, from and count of each grant.
 func (m *Model) openReceipt(version byte, signed, secret []byte) (space uint64, grants []*pb.Grant, tag string, ok bool) {
 	if len(signed) < 18 || signed[0] != version || m.State.ClusterId == "" {

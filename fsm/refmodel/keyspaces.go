@@ -146,7 +146,7 @@ func (m *Model) newKeyspaceRow(given *pb.Keyspace) *pb.Keyspace {
 }
 
 // createAgain accepts the creation of a key space that exists with the wanted settings. Since
-// version 7, it raises the floor.
+// command set 7, it raises the floor.
 func (m *Model) createAgain(all []*Space, want *pb.Keyspace, floor uint64) *pb.Result {
 	last := all[len(all)-1].Row
 	if !hasSettings(all[0].Row, last, want) {
@@ -168,8 +168,8 @@ func (m *Model) createAgain(all []*Space, want *pb.Keyspace, floor uint64) *pb.R
 	return &pb.Result{Keyspace: m.told(last)}
 }
 
-// hasSettings reports whether a key space is as wanted. Its first length has the settings that
-// never change, and its last length the others.
+// hasSettings reports whether a key space is as wanted. Its first tier has the settings that
+// never change, and its last tier the others.
 func hasSettings(first, last, want *pb.Keyspace) bool {
 	hasKeys := described(first) == described(want) && slices.Equal(first.Blocklist, want.Blocklist)
 	hasKind := first.Redeemable == want.Redeemable && first.Standalone == want.Standalone
@@ -233,7 +233,7 @@ func (m *Model) growKeyspace(op *pb.GrowKeyspace) *pb.Result {
 	return &pb.Result{Keyspace: m.told(next.Row), Count: 1}
 }
 
-// nextOf returns the next length of a key space, without id and time, or the reason why there
+// nextOf returns the next tier of a key space, without id and time, or the reason why there
 // is none.
 func nextOf(s *Space, all []*Space) (*Space, pb.Code) {
 	if !mayGrow(s.Row) {
@@ -363,7 +363,7 @@ func claimStart(row *pb.Keyspace) string {
 }
 
 // claim searches the next links, and marks those that are keys of the space as used. After the
-// last link, it burns the foreign keys.
+// last link, it burns the reported keys.
 func (m *Model) claim(s *Space) {
 	if s.Row.ClaimFrom == "" {
 		return
@@ -433,7 +433,7 @@ func (m *Model) claimPosition(s *Space, pos uint64) {
 }
 
 // coverAliases makes up for the aliases that a key space with a floor has found. burned of them
-// were below its mark.
+// were below its burn limit.
 func (m *Model) coverAliases(s *Space, aliases, burned uint64) {
 	if !m.since(8) || s.Row.Jump != 0 || s.Row.HighWaterMark == 0 {
 		return

@@ -207,7 +207,7 @@ func (m *Model) neverRedirects(link *pb.Link) bool {
 }
 
 // urlsIndexed reports whether links can be found by their URL. The model has no index. It only
-// simulates the progress of the machine's index, which grows once per entry.
+// simulates the progress of the state machine's index, which grows once per entry.
 func (m *Model) urlsIndexed() bool {
 	s := m.State
 	if max(s.Version, 1) < 2 || s.UrlsIndexed && s.IndexUrlsFrom == "" {
@@ -229,7 +229,7 @@ func (m *Model) urlsIndexed() bool {
 }
 
 // find returns the first key, in order, of a link that is equivalent to the wanted one, or "".
-// Since version 3, links without additional tags come first. Unlike the machine, which stops
+// Since command set 3, links without additional tags come first. Unlike the state machine, which stops
 // after a hundred links, it compares all.
 func (m *Model) find(op *pb.CreateLink, want *pb.Link) (key string) {
 	if m.State.Version >= 3 {
@@ -515,8 +515,8 @@ func (m *Model) addVisits(op *pb.AddVisits) *pb.Result {
 	return code(pb.Code_OK)
 }
 
-// addNames returns the trimmed sum of the counts. "" counts the rest. Before version 3, that is
-// all names that came after the first 64. From version 12 on, only the past of a link is
+// addNames returns the trimmed sum of the counts. "" counts the rest. Before command set 3, that is
+// all names that came after the first 64. From command set 12 on, only the past of a link is
 // trimmed.
 func (m *Model) addNames(key string, has, add map[string]uint64) map[string]uint64 {
 	if len(add) == 0 {

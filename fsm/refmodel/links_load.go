@@ -87,7 +87,7 @@ func (l *loader) urls() error {
 			return nil
 		}
 
-		either := []string{string(hash[:8]) + key} // the form of version 2, that of version 3, or both
+		either := []string{string(hash[:8]) + key} // the form of command set 2, that of command set 3, or both
 		if s.Version >= 3 {
 			either = append(either, string(hash[:8])+likeness(key, link)+key)
 		}

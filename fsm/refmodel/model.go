@@ -1,8 +1,8 @@
 // Package refmodel is a reference model of the state machine in package fsm, written as simply
 // as possible: an array stores what each position of a key space is used for, and a map stores
 // the links. There are no runs and there is no store. The model shares only the permutation
-// with the machine and defines its own constants, so a mistake in one of the two becomes a
-// difference. Tests use it to check the machine, and to replay the log of a whole cluster.
+// with the state machine and defines its own constants, so a mistake in one of the two becomes a
+// difference. Tests use it to check the state machine, and to replay the log of a whole cluster.
 package refmodel
 
 import (
@@ -80,7 +80,7 @@ func New() *Model {
 }
 
 // Apply applies an entry. It returns a result without text for each command, or nil for a
-// command that no version supports. The model keeps parts of e, so the caller must not modify
+// command that no command set supports. The model keeps parts of e, so the caller must not modify
 // it.
 func (m *Model) Apply(index, term uint64, e *pb.Entry) []*pb.Result {
 	m.lastIndex = m.index
@@ -306,7 +306,7 @@ func (m *Model) use(version uint32) {
 
 	for _, s := range m.Spaces {
 		if version >= 3 && !m.since(3) && m.Space(s.Row.Name) == s {
-			s.burnNext(s.Row.HighWaterMark, margin{adoptMargin, widened(true), false}) // recoveries before version 3 did not record this
+			s.burnNext(s.Row.HighWaterMark, margin{adoptMargin, widened(true), false}) // recoveries before command set 3 did not record this
 		}
 	}
 

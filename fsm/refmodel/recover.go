@@ -11,7 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// recoverCluster removes all nodes but one and burns all keys below the mark that are not used.
+// recoverCluster removes all nodes but one and burns all keys below the burn limit that are not used.
 func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 	if op.Node.GetId() == "" {
 		return code(pb.Code_INVALID)
@@ -95,8 +95,8 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 	return &pb.Result{Restored: told}
 }
 
-// floor returns the position in the last length of a key space for a floor that counts through
-// all lengths. If that is beyond its end, the next length is burned, too.
+// floor returns the position in the last tier of a key space for a floor that counts through
+// all tiers. If that is beyond its end, the next tier is burned, too.
 func (s *Space) floor(all []*Space, floor uint64) uint64 {
 	for _, older := range all {
 		if older != s {

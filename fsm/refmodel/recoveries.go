@@ -12,7 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// since reports whether the cluster uses this version of the command set, or a newer one.
+// since reports whether the cluster uses this command set, or a newer one.
 func (m *Model) since(version uint32) bool { return m.State.Version >= version }
 
 // noteRecovery records that the log may lack entries from here on that another one has.
@@ -38,7 +38,7 @@ func losses(all []*pb.Recovery) *pb.Losses {
 	return sum
 }
 
-// margin is how much is burned above what is known: keys, but at most 1/share of a length, and
+// margin is how much is burned above what is known: keys, but at most 1/share of a tier, and
 // with jumps what they can skip.
 type margin struct {
 	keys, share uint64
@@ -83,7 +83,7 @@ func (m *Model) isAhead(h *pb.BackupHeader) bool {
 	return m.since(3) && (m.common(h) < h.Index || h.Index > index || h.NextLease > lease)
 }
 
-// burnNext records how much of the next length is burned when this one is burned up to mark.
+// burnNext records how much of the next tier is burned when this one is burned up to mark.
 func (s *Space) burnNext(mark uint64, g margin) {
 	if size := s.Perm.Size(); mark >= size {
 		longer := described(s.Row)
@@ -108,7 +108,7 @@ func (m *Model) begin(s *Space, mark uint64) {
 	s.setUnused(s.Row.HighWaterMark)
 }
 
-// beyondAll reports whether the floor is higher than the key space can reach at any length.
+// beyondAll reports whether the floor is higher than the key space can reach in any tier.
 func beyondAll(floor uint64, tiers, all []*Space) bool {
 	last := tiers[len(tiers)-1]
 	for _, s := range tiers {

@@ -16,7 +16,7 @@ const (
 	idempotencyKept   = 24 * hour
 	maxRecords        = 11_000_000
 	maxCreations      = 10_000_000
-	maxRecords2       = 4_000_000 // before version 3
+	maxRecords2       = 4_000_000 // before command set 3
 	maxSessionResults = 200_000
 )
 
@@ -163,7 +163,7 @@ func (m *Model) idempotent(c *pb.Command) *pb.Result {
 	return r
 }
 
-// recordKey returns the key of a command's record. Since version 12, different changes of codes
+// recordKey returns the key of a command's record. Since command set 12, different changes of codes
 // can share an idempotency key.
 func (m *Model) recordKey(c *pb.Command) string {
 	key, fingerprint := c.Idempotency.Key, c.Idempotency.Fingerprint

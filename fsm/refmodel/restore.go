@@ -215,7 +215,7 @@ func (m *Model) continues(b *backup) bool {
 	})
 }
 
-// inherit gives a length of the backup the settings of the one before it. It returns how many
+// inherit gives a tier of the backup the settings of the one before it. It returns how many
 // of its positions that one has burned in advance.
 func (s *Space) inherit(previous *Space) (burned uint64) {
 	copySettings(s.Row, previous.Row)
@@ -223,7 +223,7 @@ func (s *Space) inherit(previous *Space) (burned uint64) {
 	return min(previous.Row.NextBurned, s.Perm.Size())
 }
 
-// reached returns how many positions of a length, and of the one after it, the backup has
+// reached returns how many positions of a tier, and of the one after it, the backup has
 // generated or burned.
 func (b *backup) reached(s *Space, spaces []*Space) (here, next uint64) {
 	for _, tier := range (&Model{Spaces: spaces}).Lengths(s.Row.Name) {

@@ -20,7 +20,7 @@ type restorePlan struct {
 	merges bool // both sides have continued the same key spaces; this implies ahead
 
 	margin margin   // what is burned above the known keys
-	spaces []*Space // all lengths before they are burned; the list grows with the key spaces
+	spaces []*Space // all tiers before they are burned; the list grows with the key spaces
 	nextID uint32
 
 	burnt []*Space
@@ -28,16 +28,16 @@ type restorePlan struct {
 	told  *pb.Restored
 }
 
-// restoredTier is one length of a key space on both sides of a restore.
+// restoredTier is one tier of a key space (its keys of one length) on both sides of a restore.
 type restoredTier struct {
-	ours, theirs *Space // the same if the length is taken from the backup
+	ours, theirs *Space // the same if the tier is taken from the backup
 	autoFloor    bool
 
-	known   uint64 // the higher mark of the two sides
+	known   uint64 // the higher of the two sides' high-water marks
 	reached uint64 // no side can have issued a key from this position on
 	mark    uint64 // the positions below it are burned
 
-	// In a merge, the other side was at these positions of this length and of the next one.
+	// In a merge, the other side was at these positions of this tier and of the next one.
 	theirMark, theirNext uint64
 }
 
@@ -117,7 +117,7 @@ func (p *restorePlan) isAllowed() bool {
 	return true
 }
 
-// isLast reports whether s is the last length of its key space so far.
+// isLast reports whether s is the last tier of its key space so far.
 func (p *restorePlan) isLast(s *Space) bool {
 	return (&Model{Spaces: p.spaces}).Space(s.Row.Name) == s
 }
@@ -157,8 +157,8 @@ func (p *restorePlan) tierAt(i int) *restoredTier {
 	return l
 }
 
-// raiseBurnLimit moves the mark of a last length above the margin and the floor, which may reach into
-// the next length. It returns false if the floor is refused.
+// raiseBurnLimit moves the burn limit of a last tier above the margin and the floor, which may reach into
+// the next tier. It returns false if the floor is refused.
 func (p *restorePlan) raiseBurnLimit(l *restoredTier) bool {
 	s, size := l.ours, l.ours.Perm.Size()
 	tiers := (&Model{Spaces: p.spaces}).Lengths(s.Row.Name)
@@ -195,7 +195,7 @@ func (p *restorePlan) raiseBurnLimit(l *restoredTier) bool {
 	return true
 }
 
-// reach returns how far lost entries may have got in a last length. That can be beyond its end.
+// reach returns how far lost entries may have got in a last tier. That can be beyond its end.
 func (p *restorePlan) reach(l *restoredTier, tiers []*Space, above margin) uint64 {
 	m, s, theirs := p.m, l.ours, l.theirs
 	from, withAliases := l.known, l.known
@@ -217,8 +217,8 @@ func (p *restorePlan) reach(l *restoredTier, tiers []*Space, above margin) uint6
 
 func (p *restorePlan) floor(s *Space) uint64 { return floorOf(s, p.op.Floor, p.op.Floors) }
 
-// floorFits reports whether the floor for a last length is acceptable. Only a floor that names
-// the key space may use up that length.
+// floorFits reports whether the floor for a last tier is acceptable. Only a floor that names
+// the key space may use up that tier.
 func (p *restorePlan) floorFits(s *Space, tiers []*Space, grows bool) bool {
 	isNamed := named(s, p.op.Floors)
 	if isNamed && p.m.since(3) {
@@ -229,7 +229,7 @@ func (p *restorePlan) floorFits(s *Space, tiers []*Space, grows bool) bool {
 	return position < size || isNamed && (position == size || grows)
 }
 
-// burn adds the length to the plan, with the keys below its mark burned.
+// burn adds the tier to the plan, with the keys below its burn limit burned.
 func (p *restorePlan) burn(l *restoredTier) {
 	s := l.ours
 	burnt := p.m.burn(s, l.theirs, l.mark)

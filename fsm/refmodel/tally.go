@@ -13,7 +13,7 @@ const (
 	sampledTime  = 7 * 24 * hour
 )
 
-// tallyOf returns the tally of a length's key space. Before version 13 there is none, and
+// tallyOf returns the tally of a tier's key space. Before command set 13 there is none, and
 // changes have no effect.
 func (m *Model) tallyOf(s *Space) *pb.Tally {
 	if t := m.Lengths(s.Row.Name)[0].Row.Tally; t != nil {

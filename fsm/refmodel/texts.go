@@ -13,13 +13,13 @@ type Texts struct{ told map[string]string }
 
 const maxText = 1000 // bytes
 
-// Judge returns what is wrong with the text of an answer at a log index, or "". Since version 3
-// of the command set, the text has a maximum length, and a retried request gets the same text.
+// Judge returns what is wrong with the text of an answer at a log index, or "". Since command set 3, the text
+// has a maximum length, and a retried request gets the same text.
 func (t *Texts) Judge(index uint64, version uint32, c *pb.Command, r *pb.Result) string {
 	if r.GetCode() == pb.Code_OK || r.Index == 0 || version < 3 { // without an index it is not kept
 		return ""
 	}
-	if r.Index == index && (len(r.Detail) > maxText || !utf8.ValidString(r.Detail)) { // others may be older than version 3
+	if r.Index == index && (len(r.Detail) > maxText || !utf8.ValidString(r.Detail)) { // others may be older than command set 3
 		return fmt.Sprintf("a text of %d bytes: %.100q", len(r.Detail), r.Detail)
 	}
 

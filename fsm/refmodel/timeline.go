@@ -41,7 +41,7 @@ func addCells(to *pb.Visits, add map[string]uint64) {
 
 // trim keeps at most 128 of the names, and returns the visits that they lose. If there are
 // more, all but the first 64 lose the count of the most frequent name without room. Before
-// version 12, the room is smaller and all names lose.
+// command set 12, the room is smaller and all names lose.
 func (m *Model) trim(counts map[string]uint64, names []string, olderRoom int) (lost uint64, trimmed bool) {
 	room, leading := olderRoom, 0
 	if m.since(12) {

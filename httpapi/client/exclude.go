@@ -77,8 +77,8 @@ func (c *Client) ExcludeWith(ctx context.Context, keyspace string, keys []string
 	return total, nil
 }
 
-// excludePart sends the options even if they are zero, so that an older node refuses the request
-// instead of revoking issued codes. In a key space without codes, it then leaves them out.
+// excludePart sends the options even if they are zero, so that a node of an older release refuses the request
+// instead of revoking issued voucher codes. In a key space without codes, excludePart then leaves the options out.
 func (c *Client) excludePart(ctx context.Context, keyspace string, keys []string, o ExcludeOptions) (Exclusion, error) {
 	part, err := c.postExclusion(ctx, keyspace, keys, &o)
 	if !HasCode(err, CodeUpgradePending) || o != (ExcludeOptions{}) {
@@ -103,7 +103,7 @@ func (c *Client) postExclusion(ctx context.Context, keyspace string, keys []stri
 	if refusal, ok := errors.AsType[*Error](err); ok {
 		refusal.explainOlderRelease()
 		if refusal.Code == CodeMethodNotAllowed {
-			// An old node takes the path for that of the key "exclude".
+			// A node of an older release reads the path as a request about the key "exclude".
 			refusal.needUpgrade("This node cannot exclude keys")
 		}
 	}

@@ -39,7 +39,7 @@ type LinkHistory struct {
 	Restore bool `json:"restore,omitempty"`
 }
 
-// laterFields are the fields of requests that older nodes lack, with what that means.
+// laterFields are the fields of requests that older releases lack, with what that means.
 var laterFields = map[string]string{
 	"history":         "This node cannot keep the history of a link",
 	"restore":         "This node cannot restore links",
@@ -57,8 +57,8 @@ var laterFields = map[string]string{
 	"revoke_issued":   "This node can neither preview an exclusion nor leave issued codes alone",
 }
 
-// explainOlderRelease turns the refusal of a node that is too old to know a field or a form into the
-// one that the upgraded nodes of its cluster give.
+// explainOlderRelease rewrites the refusal of a node whose release does not know a field or a form of the
+// request. The error then matches the one that the upgraded nodes of the same cluster send.
 func (e *Error) explainOlderRelease() {
 	for field, title := range laterFields {
 		if e.Status == http.StatusBadRequest && strings.Contains(e.Detail, `unknown field "`+field+`"`) {
@@ -71,7 +71,7 @@ func (e *Error) explainOlderRelease() {
 	}
 }
 
-// needUpgrade makes the error say that the node is too old for the request.
+// needUpgrade makes the error say that the node's release is too old for the request.
 func (e *Error) needUpgrade(title string) {
 	e.Status, e.Code = http.StatusConflict, CodeUpgradePending
 	e.Title, e.Detail = title, "upgrade all nodes first"

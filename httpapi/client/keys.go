@@ -16,7 +16,7 @@ type Keys struct {
 	Keyspace string   `json:"keyspace"`
 	Keys     []string `json:"keys"`
 	Receipt  string   `json:"receipt"`           // for Return
-	Take     string   `json:"take,omitempty"`    // the id of the take, in a redeemable key space
+	Take     string   `json:"take,omitempty"`    // the id of the batch, if the keys are voucher codes
 	Warning  string   `json:"warning,omitempty"` // set if the codes can be guessed
 	// ExpiresAt is when the codes expire. It is zero if they never do, and until the cluster
 	// uses command set 13.
@@ -79,7 +79,7 @@ type KeyState struct {
 	Key      string `json:"key"`
 	Keyspace string `json:"keyspace"`
 	State    string `json:"state"`              // unused, used or ungenerated
-	Purpose  string `json:"purpose"`            // for used keys: lease, alias, blocked or returned
+	Purpose  string `json:"purpose"`            // for used keys: lease, alias, blocked (which means burned) or returned
 	Lease    *Lease `json:"lease"`              // for used keys
 	Link     bool   `json:"link"`               // whether the key has a link now
 	Excluded bool   `json:"excluded,omitempty"` // see Client.Exclude
@@ -110,7 +110,7 @@ func (c *Client) Inspect(ctx context.Context, keyspace, key string, opts ...Opti
 // is an error; with ErrOutcomeUnknown, more may have.
 //
 // If a key cannot be returned, none is, with two exceptions. A node takes back more than 1,000
-// keys in steps, and skips those that are bound or returned meanwhile. And if an older node or
+// keys in steps, and skips those that are bound or returned meanwhile. And if a node of an older release or
 // a proxy refuses the size of the request, Return sends the keys in parts, in their order, up
 // to the first part that fails.
 func (c *Client) Return(ctx context.Context, receipt string, keys []string, opts ...Option) (returned int, err error) {
@@ -125,7 +125,7 @@ func (c *Client) Return(ctx context.Context, receipt string, keys []string, opts
 	return returned, err
 }
 
-// smallReturn is the largest body of a return that all versions of kgs accept, in bytes. It is
+// smallReturn is the largest body of a return that all releases of kgs accept, in bytes. It is
 // also nginx's default limit.
 const smallReturn = 1 << 20
 

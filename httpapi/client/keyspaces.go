@@ -10,9 +10,8 @@ import (
 
 // Keyspace is the state of a key space. Counts are numbers of keys.
 //
-// Issued, Left, Returned, Lost, Burned, Excluded, BlockedKeys and Aliases add up to Size. If a
-// node is too old to send Issued and Left, the client derives them, and all of Issued is
-// uncertain.
+// Issued, Left, Returned, Lost, Burned, Excluded, BlockedKeys and Aliases add up to Size. If a node's release
+// is too old to send Issued and Left, the client derives them, and all of Issued is uncertain.
 type Keyspace struct {
 	Name     string `json:"name"`
 	Alphabet string `json:"alphabet"`
@@ -26,7 +25,7 @@ type Keyspace struct {
 	// Issued counts the keys that callers and links have received, and have not returned.
 	Issued uint64 `json:"issued"`
 	// IssuedUncertain is the part of Issued that was used before the cluster began to count. It
-	// may include keys that were burned, blocked or claimed as aliases.
+	// may include keys that were burned, skipped for a blocked word or claimed as aliases.
 	IssuedUncertain uint64 `json:"issued_uncertain,omitempty"`
 	// Left counts the keys that can still be issued without growing, including Buffered. With
 	// blocked words it is an upper bound, because kgs finds such keys only when it reaches
@@ -76,8 +75,8 @@ type Keyspace struct {
 	Exists   bool     `json:"exists,omitempty"`
 }
 
-// deriveCounts sets Issued and Left if the node was too old to send them. A newer node has only
-// zeros in these counts if all keys are lost or returned, and then this changes nothing.
+// deriveCounts sets Issued and Left if the node's release is too old to send them. A newer release can send
+// zeros too, if all keys are lost or returned; deriveCounts then changes nothing.
 func (k *Keyspace) deriveCounts() {
 	if k.Size == 0 || k.Issued+k.Left+k.Burned+k.Excluded+k.BlockedKeys+k.Aliases > 0 {
 		return
@@ -99,7 +98,7 @@ func withCounts(k Keyspace, err error) (Keyspace, error) {
 	return k, err
 }
 
-// Length is the state of the keys of one length.
+// Length is the state of one tier of a key space: all its keys of one length.
 type Length struct {
 	Length int    `json:"length"`
 	Size   uint64 `json:"size"`
@@ -116,7 +115,7 @@ func (c *Client) Keyspaces(ctx context.Context, opts ...Option) ([]Keyspace, err
 func (c *Client) AllKeyspaces(ctx context.Context, opts ...Option) ([]Keyspace, error) {
 	spaces, err := c.listKeyspaces(ctx, url.Values{"all": {"true"}}, opts)
 	if HasCode(err, CodeInvalidRequest) {
-		// An older node refuses the parameter. Its cluster cannot have retired key spaces.
+		// A node of an older release refuses the parameter. Its cluster cannot have retired key spaces.
 		return c.Keyspaces(ctx, opts...)
 	}
 	return spaces, err

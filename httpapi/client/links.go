@@ -98,7 +98,7 @@ type Link struct {
 	ForwardQuery bool      `json:"forward_query,omitempty"`
 	Owner        string    `json:"owner,omitempty"`         // at first the name or id of the token that created the link
 	Visits       int       `json:"visits,omitempty"`        // towards MaxVisits: those made while the link had a limit
-	VisitsLeft   *int      `json:"visits_left,omitempty"`   // nil without MaxVisits, and from older nodes
+	VisitsLeft   *int      `json:"visits_left,omitempty"`   // nil without MaxVisits, and from older releases
 	Version      uint64    `json:"version,omitempty"`       // each edit adds 1
 	CreatedBy    string    `json:"created_by,omitempty"`    // the owner of the token that created the link
 	UpdatedBy    string    `json:"updated_by,omitempty"`    // the owner of the token that changed it last, if that is known

@@ -243,7 +243,7 @@ func (p *Pool) refill(request *poolRequest, count int) {
 	}
 }
 
-// refuse revokes the codes of the first request, and returns the error for all takes.
+// refuse revokes the voucher codes of the first request, and returns the error that all calls of Take get.
 func (p *Pool) refuse(codes Keys) error {
 	detail := fmt.Sprintf("a pool cannot hold the codes of %s: use Client.Take", codes.Keyspace)
 	if _, err := p.client.RevokeTake(context.Background(), codes.Keyspace, codes.Take); err != nil {

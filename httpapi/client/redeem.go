@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// CodeTerms are what the codes of one take from a redeemable key space have in common.
+// CodeTerms are what the voucher codes of one batch have in common. A batch, or "take" in the API, is the
+// codes that one request issued from a redeemable key space.
 type CodeTerms struct {
 	Label     string        // groups takes for counts and lists
 	Uses      uint64        // how often each code can be redeemed; 0: once
@@ -126,7 +127,7 @@ func (c *Client) RevokeCode(ctx context.Context, keyspace, code string, opts ...
 	return c.revoke(ctx, codeRequest{Keyspace: keyspace, Code: code}, opts)
 }
 
-// RevokeTake revokes all codes of a take. Only the owner of the take and admins may do that.
+// RevokeTake revokes all codes of the batch whose id is take. Only the owner of the batch and admins may do that.
 func (c *Client) RevokeTake(ctx context.Context, keyspace, take string, opts ...Option) (Revoked, error) {
 	return c.revoke(ctx, struct {
 		Keyspace string `json:"keyspace,omitempty"`

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// CodeCounts counts the codes of a key space, a label or a take.
+// CodeCounts counts the voucher codes of a key space, a label or a batch.
 type CodeCounts struct {
 	Issued      uint64 `json:"issued"`
 	Redeemed    uint64 `json:"redeemed"`    // codes without a use left
@@ -30,20 +30,20 @@ type Take struct {
 	Codes     CodeCounts `json:"codes"`
 }
 
-// Label counts the codes of all takes with one label. Takes without a label count under "".
+// Label counts the codes of all batches with one label. Batches without a label count under "".
 type Label struct {
 	Label string     `json:"label"`
 	Codes CodeCounts `json:"codes"`
 }
 
-// TakeChanges is the new expiry of a take, its new start, or both. Set at most one field for
+// TakeChanges is the new expiry of a batch, its new start, or both. Set at most one field for
 // each. A time for which no field is set stays as it is.
 type TakeChanges struct {
 	ExpiresAt time.Time
 	TTL       time.Duration // from now on
 	NoExpiry  bool
 
-	NotBefore time.Time // a time in the future pauses the take
+	NotBefore time.Time // a time in the future pauses the batch
 	NoStart   bool
 }
 
@@ -75,8 +75,8 @@ type UpdatedTake struct {
 	Meta      Meta      `json:"-"`
 }
 
-// UpdateTake changes when the codes of a take start or expire. Expired codes become valid again,
-// unless they are redeemed or revoked. It needs the role admin. If the whole take was revoked, the
+// UpdateTake changes when the codes of a batch start or expire. Expired codes become valid again,
+// unless they are redeemed or revoked. It needs the role admin. If the whole batch was revoked, the
 // error has CodeCodeRevoked.
 func (c *Client) UpdateTake(ctx context.Context, keyspace, take string, changes TakeChanges, opts ...Option) (u UpdatedTake, err error) {
 	if changes.NoExpiry && (!changes.ExpiresAt.IsZero() || changes.TTL != 0) {
@@ -94,8 +94,8 @@ func (c *Client) UpdateTake(ctx context.Context, keyspace, take string, changes 
 	return u, err
 }
 
-// Takes returns the takes of a redeemable key space, the oldest first. Unless label is "", it
-// returns only those with that label. It reads pages as the loop needs them. An error ends the
+// Takes returns the batches of a redeemable key space, the oldest first. Unless label is "", it
+// returns only the batches with that label. It reads pages as the loop needs them. An error ends the
 // sequence.
 func (c *Client) Takes(ctx context.Context, keyspace, label string, opts ...Option) iter.Seq2[Take, error] {
 	return codeList(ctx, c, keyspace, "takes", label, opts, func(p codePage) []Take { return p.Takes })

@@ -45,7 +45,7 @@ type VisitReport struct {
 	Periods  []PeriodVisits `json:"periods"` // oldest first, without gaps
 	AllTime  VisitTotals    `json:"all_time"`
 
-	// Since and Before are the range that Visits belongs to. Older nodes leave out these fields
+	// Since and Before are the range that Visits belongs to. Older releases leave out these fields
 	// and the following ones.
 	Since       time.Time `json:"since,omitzero"`
 	Before      time.Time `json:"before,omitzero"`

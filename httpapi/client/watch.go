@@ -227,7 +227,7 @@ func (w *watching) take(event Event, data string, nodes int) error {
 			return gone
 		}
 	default:
-		return nil // from a newer version
+		return nil // from a newer release
 	}
 
 	if err != nil {

@@ -47,9 +47,8 @@ func FromInertSemicolons(cell string) string {
 	return inertAfterSemicolon.ReplaceAllString(cell, ";$1")
 }
 
-// urlEscape replaces a semicolon that could start a formula in a URL. No valid URL contains a
-// space. So an import never mistakes a part of a URL for the mark, and versions that do not
-// know it refuse the row.
+// urlEscape replaces a semicolon that could start a formula in a URL. No valid URL contains a space. So an import
+// never mistakes a part of a URL for this escape, and releases that do not know the escape refuse the row.
 const urlEscape = "; '"
 
 var formulaInURL = regexp.MustCompile(`;("*[-=+@＝＋－＠])`)

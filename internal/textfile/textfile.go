@@ -72,7 +72,7 @@ func Decode(data []byte) []byte {
 
 	decoded := make([]byte, 0, len(text))
 	for line := range bytes.Lines(text) {
-		// Concatenated files, such as a chain of certificates, have a mark at the start of each
+		// Concatenated files, such as a chain of certificates, have a byte-order mark at the start of each
 		// part.
 		line, ended := bytes.CutSuffix(bytes.TrimPrefix(line, []byte(ByteOrderMark)), []byte("\n"))
 		decoded = append(decoded, bytes.TrimRight(line, "\r")...)

@@ -28,7 +28,7 @@ const (
 	// maxCreations is the limit above which no link can be created with another idempotency
 	// key. The difference to MaxRecords is reserved for other changes during an import.
 	maxCreations = 10_000_000
-	// maxRecordsInSet2 is the limit in version 2 of the command set.
+	// maxRecordsInSet2 is the limit in command set 2.
 	maxRecordsInSet2 = 4_000_000
 	// sweepForRoom is the number of expired records that a command removes if the limit has
 	// been reached.
@@ -135,7 +135,7 @@ func isExpired(record *pb.IdempotencyRecord, state *pb.ClusterState, now int64) 
 	return proto.Unmarshal(record.Result, result) == nil && len(result.Grants) > 0 && result.Index <= state.ReissuedTo
 }
 
-// EstimateReissued sets ReissuedTo, which versions before 7 did not keep. It covers the records
+// EstimateReissued sets ReissuedTo, which command sets before 7 did not keep. It covers the records
 // that are still stored although a quarantine of their keys can have ended: if the clock is
 // wrong, they become valid again.
 func (f *Filter) EstimateReissued(quarantine time.Duration) {

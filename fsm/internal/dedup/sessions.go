@@ -15,7 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// How long results are kept, by the machine's clock, and how many.
+// How long results are kept, by the replicated clock, and how many.
 const (
 	// SessionIdle is how long the session of a front end is kept after its last command. It
 	// must be much longer than the deadline of any request.
@@ -255,7 +255,7 @@ func (f *Filter) forget(s *session, seq uint64) {
 	}
 }
 
-// sweepSessions removes idle sessions, once a minute by the machine's clock. A session is first
+// sweepSessions removes idle sessions, once a minute by the replicated clock. A session is first
 // marked as idle, and removed if it is still idle SessionIdle later.
 func (f *Filter) sweepSessions() {
 	now := f.minute()
@@ -284,8 +284,8 @@ func requestKey(session, index uint64) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, session), index)
 }
 
-// RestampSessions is the part of SetClock that moves sessions from the future to the machine's
-// clock. It asks spend before it changes a row.
+// RestampSessions is the part of SetClock that moves sessions from the future to the replicated clock. It
+// asks spend before it changes a row.
 func (f *Filter) RestampSessions(spend func() bool) {
 	minute := f.minute()
 	for _, id := range slices.Sorted(maps.Keys(f.sessions)) {

@@ -1,7 +1,7 @@
 // Package refusal builds the results of refused commands.
 //
-// A refusal is stored for retries, so its text enters the hash chain. Changing a text needs a
-// new version of the command set. testdata/texts.txt pins the texts.
+// A refusal is stored for retries, so its text enters the hash chain. Changing a text needs a new command
+// set. testdata/texts.txt pins the texts.
 package refusal
 
 import (

@@ -10,11 +10,11 @@
 //	staging             part (8 bytes)                                   a part of a backup
 //	keyspaces           id (4)                                           pb.Keyspace
 //	unused_keys         id, first position (8)                           end of the run (8)
-//	held_keys           id, first position                               pb.Used: a lease that a restore has blocked
+//	held_keys           id, first position                               pb.Used: a lease that a restore has burned
 //	skipped_keys        id, first position                               end of the run
 //	used_keys           id, first position                               pb.Used
-//	excluded_keys       id of the first length, length (1), position     an Exclusion (1)
-//	foreign_keys        id of the permutation (16)                       pb.ForeignKeys
+//	excluded_keys       id of the first tier, tier number (1), position  an Exclusion (1)
+//	foreign_keys        id of the permutation (16)                       pb.ForeignKeys: reported keys
 //	quarantine          id, end of the quarantine (8), first position    end of the run
 //	codes               see package codes
 //	links               key                                              pb.Link
@@ -25,8 +25,8 @@
 //	link_visits         0, domain                                        pb.Visits to unknown keys
 //	visit_archive       key of link_visits, 0xff, first day (4)          16 days of a timeline
 //	visit_archive       key, 0xfe                                        pb.Visits: the past of a link
-//	visit_sums          0                                                oldest slot of the ring (1), before version 9
-//	visit_sums          1, slot (1)                                      changes of sums, before version 9
+//	visit_sums          0                                                oldest slot of the ring (1), before command set 9
+//	visit_sums          1, slot (1)                                      changes of sums, before command set 9
 //	visit_sums          2, length, tag, domain                           a tally, and the head of a timeline
 //	visit_sums          3, length, tag, domain, 0xff, first day (4)      16 days of a timeline
 //	visit_sums          4, length, tag, domain                           the size of a backlog

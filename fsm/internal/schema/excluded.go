@@ -19,13 +19,13 @@ const (
 	MaybeIssued
 )
 
-// ExcludedPrefixSize is the number of bytes that the keys of a length's rows in excluded_keys
-// have in common.
+// ExcludedPrefixSize is the number of bytes that the keys of a tier's rows in excluded_keys have in common. A
+// key space has one tier for each key length.
 const ExcludedPrefixSize = 4 + 1
 
-// ExcludedKey returns the key of a row of excluded_keys. id is that of the key space's first
-// length, and nth counts its lengths from 0, because one that the key space has yet to reach
-// has no id.
+// ExcludedKey returns the key of a row of excluded_keys. id is the id of the key space's first tier, and nth
+// is the number of the excluded key's tier, counted from 0. That tier's own id cannot be used, because a tier
+// has no id until the key space grows to it.
 func ExcludedKey(id uint32, nth int, pos uint64) []byte {
 	key := binary.BigEndian.AppendUint32(make([]byte, 0, ExcludedPrefixSize+8), id)
 	return binary.BigEndian.AppendUint64(append(key, byte(nth)), pos)

@@ -1,7 +1,7 @@
 // Package txn holds what all commands of a log entry share: its position and time, the store's
-// batch, and the row of the cluster's state with its clock and version.
+// batch, and the row of the cluster's state with the replicated clock and the command set.
 //
-// The machine has one Txn and reuses it for every entry. Each part of the machine keeps a
+// The state machine has one Txn and reuses it for every entry. Each part of the state machine keeps a
 // pointer to it, and only the applying goroutine may use it. The order of writes enters the
 // hash chain, so it must be the same on every replica.
 package txn
@@ -36,7 +36,7 @@ type Txn struct {
 	Entry
 	Batch *store.Batch
 	State *pb.ClusterState // written at the end of each entry
-	// Unpublished means that the copies for readers are older than the state. The machine
+	// Unpublished means that the copies for readers are older than the state. The state machine
 	// publishes them after the commit.
 	Unpublished bool
 
@@ -44,10 +44,10 @@ type Txn struct {
 	scratch []byte
 }
 
-// Uses reports whether the cluster uses this version of the command set, or a newer one.
+// Uses reports whether the cluster uses this command set, or a newer one.
 func (tx *Txn) Uses(version uint32) bool { return cmdset.Of(tx.State) >= version }
 
-// Fail stops the machine, unless err is nil. It is mostly for damaged tables. The current
+// Fail stops the state machine, unless err is nil. It is mostly for damaged tables. The current
 // command goes on, as it does after an error of the batch, but nothing of its entry is
 // committed.
 func (tx *Txn) Fail(err error) { tx.failed = cmp.Or(tx.failed, err) }
@@ -56,8 +56,8 @@ func (tx *Txn) Fail(err error) { tx.failed = cmp.Or(tx.failed, err) }
 // with an error finds no rows, which looks like damage.
 func (tx *Txn) Err() error { return cmp.Or(tx.Batch.Err(), tx.failed) }
 
-// Get decodes a row, or returns false if there is none. A row that cannot be decoded stops the
-// machine, see Fail.
+// Get decodes a row, or returns false if there is none. A row that cannot be decoded stops the state machine,
+// see Fail.
 func (tx *Txn) Get(t store.Table, key []byte, row proto.Message) bool {
 	value, ok := tx.Batch.Get(t, key)
 	if !ok {
@@ -96,8 +96,8 @@ func (tx *Txn) Add(t store.Table, key []byte, row proto.Message) []byte {
 	return tx.write(tx.Batch.Add, t, key, row)
 }
 
-// AddIndexRow writes a new row without a value. The hash chain tells Add from Put, so older
-// versions keep using Put.
+// AddIndexRow writes a new row without a value. Add and Put give different hashes, so earlier command sets
+// keep using Put.
 func (tx *Txn) AddIndexRow(t store.Table, key []byte) {
 	if tx.Uses(cmdset.KeptIndexes) {
 		tx.Batch.Add(t, key, nil)

@@ -11,7 +11,7 @@ import (
 // NotIssued is the only code that no key space has issued.
 const NotIssued = "V-GUESSED"
 
-// codes is a key space with one take, whose codes are all redeemed.
+// codes is a key space with one batch, whose voucher codes are all redeemed.
 type codes struct{}
 
 func batch() *pb.Take { return &pb.Take{Id: 1, Uses: 1, Label: "spring", CreatedAt: Now.UnixMilli()} }

@@ -48,7 +48,7 @@ func (r *Rejects) Extension() string {
 // inertRow keeps a spreadsheet from evaluating the cells of a rejected row, as Inert does.
 // People correct that file in a spreadsheet, although the original may have been a list or a
 // workbook, in which the same cell was text. If marked is true, a cell that starts with '
-// already has its mark.
+// is already escaped.
 func inertRow(record []byte, comma byte, marked bool) []byte {
 	var row []byte
 	for len(record) > 0 {

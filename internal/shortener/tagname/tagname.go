@@ -1,7 +1,7 @@
 // Package tagname gives tags that look the same one spelling.
 //
 // Front ends clean a tag before it enters the log. The state machine stores tags as they come,
-// because Unicode tables differ between Go releases. So links from earlier versions may have
+// because Unicode tables differ between Go releases. So links from older releases may have
 // tags that are not clean, and a filter names both the tag as typed and its clean form.
 package tagname
 

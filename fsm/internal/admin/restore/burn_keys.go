@@ -15,7 +15,7 @@ import (
 // burnedSpace describes the rows of a key space in used_keys.
 type burnedSpace struct {
 	mark uint64 // all positions below this one are used
-	gap  uint64 // end of the backup's last row below mark; one blocked row reaches from here to mark
+	gap  uint64 // end of the backup's last row below burnLimit; one burned row reaches from here to burnLimit
 	used uint64 // number of positions in the rows
 }
 
@@ -34,8 +34,8 @@ func (f *filler) fillUsed(t store.Table) error {
 	})
 }
 
-// burn raises the mark of a key space. Below it, there are only the backup's rows and blocked
-// rows between them.
+// burn raises the burn limit of a key space. Below the limit, used_keys has only the backup's rows, and
+// burned rows that fill the gaps between them.
 func (e *edit) burn(planned *plannedSpace) {
 	id, mark := planned.row.Id, planned.row.HighWaterMark
 	if e.burned[id] == nil {
@@ -78,12 +78,12 @@ func (e *edit) followUsed(t store.Table, key []byte) {
 	e.holdLease(key, value, ok)
 }
 
-// mergeUsed merges a current row of used_keys. Above the mark, a position that only this
-// cluster uses is blocked.
+// mergeUsed merges a current row of used_keys into the draft. Above the burn limit, it burns each position
+// that only this cluster uses.
 func (e *edit) mergeUsed(key, value []byte, exists bool) {
-	// If the key spaces are adopted, the row is of another permutation: a sealed lease, or the
-	// restore will be refused. A restore without a job has always merged it anyway, and must
-	// keep its hash.
+	// If the restore adopts the backup's key spaces, this row belongs to another permutation. Either it is a
+	// sealed lease (none of its keys was issued), or the restore will be refused. A restore without a job
+	// must merge the row all the same, as older releases did, or the hash of the state would differ.
 	if e.undone.adopted && e.now.job != nil {
 		return
 	}

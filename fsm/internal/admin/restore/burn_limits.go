@@ -13,7 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// plannedSpace is one length of a key space in its state after the restore.
+// plannedSpace is one tier of a key space (its keys of one length) as it will be after the restore.
 type plannedSpace struct {
 	row    *pb.Keyspace
 	report *pb.RestoredKeyspace
@@ -32,7 +32,7 @@ func (p *plan) continueSpace(own, backed *pb.Keyspace) *pb.Keyspace {
 	row := proto.CloneOf(own)
 	row.HighWaterMark = max(own.HighWaterMark, backed.GetHighWaterMark())
 	if p.now.uses(cmdset.CoveredAliases) {
-		// Neither number falls while the cluster goes on. A mark that fell would discard the draft.
+		// Neither number falls while the cluster goes on. A burn limit that fell would discard the draft.
 		row.Unused, row.Used = 0, max(own.Unused+own.Used, backed.GetUnused()+backed.GetUsed())
 		row.FloorAliases = max(own.FloorAliases, burn.FloorAliases(backed))
 	}
@@ -56,14 +56,14 @@ func (p *plan) adoptSpace(backed *pb.Keyspace) *pb.Keyspace {
 	row.Lost += row.Buffered
 	row.Buffered, row.BufferTerm = 0, 0
 	if _, isReported := p.now.rows.Get(store.ForeignKeys, reported.ID(row)); isReported {
-		row.ClaimFrom = spacerow.ClaimStart(row) // the search ends by burning the foreign keys
+		row.ClaimFrom = spacerow.ClaimStart(row) // the search ends by burning the reported keys
 	}
 	return row
 }
 
-// setBurnLimits adds the key spaces to the plan. It burns each up to its known high-water mark plus
-// margin, or up to its floor if that is higher. If that uses up a key space, it adds its next
-// length.
+// setBurnLimits adds the tiers in rows to the plan, and decides below which position each one is burned. For
+// the last tier of a key space, that is its known high-water mark plus a safety margin, or the admin's floor
+// if that is higher. If this uses up the tier, setBurnLimits adds the next tier.
 func (p *plan) setBurnLimits(rows []*pb.Keyspace, above burn.Margin) {
 	p.nextKeyspace = max(p.now.state.NextKeyspace, p.backup.Header.NextKeyspace)
 	for i := 0; i < len(rows) && p.refused == nil; i++ {
@@ -97,7 +97,7 @@ func (p *plan) setBurnLimits(rows []*pb.Keyspace, above burn.Margin) {
 	}
 }
 
-// growTo adds the row of the next length to rows, if the key space can grow.
+// growTo adds the row of the next tier to rows, if the key space can grow.
 func (p *plan) growTo(row *pb.Keyspace, rows *[]*pb.Keyspace) bool {
 	if !p.grow {
 		return false
@@ -112,7 +112,7 @@ func (p *plan) growTo(row *pb.Keyspace, rows *[]*pb.Keyspace) bool {
 	return true
 }
 
-// addSpace adds a key space that is burned up to mark.
+// addSpace adds a tier that is burned up to limit.
 func (p *plan) addSpace(row *pb.Keyspace, limit, known, size uint64) *plannedSpace {
 	row.HighWaterMark = limit
 	row.Unused = 0
@@ -141,7 +141,7 @@ func (s *plannedSpace) count(used uint64) {
 	s.report.Burned = s.row.Used - s.backed
 	s.report.Left = spacerow.Space(s.row).Size() - s.row.HighWaterMark + s.row.Unused
 
-	// The admin compares the reported mark with how far the other history got, so no new key
+	// The admin compares the reported high-water mark with how far the other history got, so no new key
 	// may lie below it.
 	s.report.HighWaterMark = s.row.HighWaterMark
 	if s.reached > 0 && len(s.spared) > 0 {

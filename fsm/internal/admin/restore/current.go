@@ -49,8 +49,8 @@ func (c current) burnedRow(end uint64) *pb.Used {
 	}
 }
 
-// tombstone returns the row for a link that the restore removes. It has the time of the same
-// entry as blocked.
+// tombstone returns the row for a link that the restore removes. Its time comes from the same log entry that
+// burnedRow names.
 func (c current) tombstone(link *pb.Link) *pb.Link {
 	at := c.state.Clock
 	if c.job != nil {

@@ -23,32 +23,31 @@
 // the current rows that change afterwards. And it finishes the table in the entry of
 // RestoreBackup.
 //
-// From version 5 on, BeginRestore precedes the parts and records a job, which later holds the
+// From command set 5 on, BeginRestore precedes the parts and records a job, which later holds the
 // outcome. Each replica can then fill the draft and follow the changes in the background
 // ([Restorer.Prepare]), so that writes only wait for the last changes and the small tables.
 //
 // The preparation is local, and the log does not depend on it. A replica that has none, after a
 // restart for example, takes all three steps when it applies RestoreBackup. So does a restore
 // without a job. The rows are the same, because no large table depends on that entry:
-// tombstones and blocked positions get the time and index of BeginRestore. The hash chain
+// tombstones and burned positions get the time and index of BeginRestore. The hash chain
 // covers all rows, so a replica whose preparation went wrong stops. The entry still makes every
 // decision, including the new high-water marks.
 //
 // # Burning keys
 //
-// No key below the new high-water mark is unused. The mark lies above those of the backup and
-// of this cluster, if necessary in the next length; package burn says how far. All leased,
-// returned and unused positions become blocked: their keys cannot be issued or returned, and
-// get a link only if held_keys keeps their lease, or if an admin puts one back. Aliases above
-// the mark stay used. A link that only this cluster has leaves a tombstone, so its key or alias
-// is burned too. As the only exception, a job spares the positions that jumps have skipped,
-// unless another history may have issued them.
+// No key below the new high-water mark is unused. It lies above the high-water marks of the backup and of
+// this cluster, if necessary in the next tier (the keys of the next length); package burn says how far. All
+// leased, returned and unused positions are burned: their keys cannot be issued or returned, and get a link
+// only if held_keys keeps their lease, or if an admin puts one back. Aliases above the high-water mark stay
+// used. A link that only this cluster has leaves a tombstone, so its key or alias is burned too. As the only
+// exception, a job spares the positions that jumps have skipped, unless another history may have issued them.
 //
-// No key is issued twice: every issued key was leased by a log entry. This cluster's high-water
-// mark covers all entries before the restore, and all keys leased after it lie above the new
-// mark or were never leased before. So the state at the restore's entry is sufficient, and no
-// mark has to be stored elsewhere. The margin on top covers what this argument does not: a
-// cluster whose data directories were all reset to an older state from outside.
+// No key is issued twice: every issued key was leased by a log entry. This cluster's high-water mark covers
+// all entries before the restore, and all keys leased after it lie above the new high-water mark or were
+// never leased before. So the state at the restore's entry is sufficient, and no high-water mark has to be
+// stored elsewhere. The margin on top covers what this argument does not: a cluster whose data directories
+// were all rolled back from outside.
 //
 // A backup of another cluster, or one with other key spaces, brings its own permutations. This
 // cluster's keys have other positions there, so the backup is refused if this cluster has ever
@@ -59,9 +58,9 @@
 // would be a guess. The same rules apply to a backup of this cluster that is ahead of its log,
 // see package lostlog.
 //
-// A cluster that has adopted one backup has the permutations of all others of that cluster. So
-// it can merge such a related backup at any time, with floors as before. It keeps its key
-// spaces, codes and high-water marks, and adds the key spaces and lengths that only the backup
-// has. The margin then lies above the backup's high-water mark alone. The restore is refused if
-// each side has added a key space or a length that the other lacks.
+// A cluster that has adopted one backup has the permutations of all others of that cluster. So it can merge
+// such a related backup at any time, with floors as before. It keeps its key spaces, voucher codes and
+// high-water marks, and adds the key spaces and tiers that only the backup has. The margin then lies above
+// the backup's high-water mark alone. The restore is refused if each side has added a key space or a tier
+// that the other lacks.
 package restore

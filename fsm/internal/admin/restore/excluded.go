@@ -18,13 +18,13 @@ import (
 // cluster's row wins. A cluster that adopts a backup has no exclusions, because their positions
 // would be those of other permutations.
 
-// tierID names a length as the rows of excluded_keys do.
+// tierID identifies a tier (the keys of one length) as the rows of excluded_keys do.
 type tierID struct {
 	first uint32
 	nth   int
 }
 
-// maxTiers is more than the number of lengths that a key space can have.
+// maxTiers is more than the number of tiers that a key space can have.
 const maxTiers = 64
 
 // countExclusion counts a new row of excluded_keys.

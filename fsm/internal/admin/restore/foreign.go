@@ -9,9 +9,12 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// A restore keeps the foreign keys of both the cluster and the backup. Those that a side has burned
-// lie below the new mark. The others belong to a length that one side lacks, or in which it still
-// searches for aliases. Such a length searches again after the restore, and then burns them.
+// After a split brain, the loser reports the keys that it may have issued, and the winner burns them. A
+// restore keeps the reported keys of both the cluster and the backup.
+//
+// Reported keys that the cluster or the backup already burned lie below the new high-water mark. The others
+// are still waiting: their tier (the keys of one length) did not exist there yet, or its search for aliases
+// had not finished. After the restore, such a tier repeats the search, and then burns the reported keys.
 
 // finishReportedKeys adds the current rows to those of the backup.
 func (e *edit) finishReportedKeys(t store.Table) {

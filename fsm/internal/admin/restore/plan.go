@@ -187,7 +187,7 @@ func RefuseEarly(h *pb.BackupHeader, floors burn.Floors, state *pb.ClusterState,
 	return floors.RefuseTooHigh(h.Keyspaces, version)
 }
 
-// refuseTooNew refuses a backup that uses a newer version of the command set than this cluster.
+// refuseTooNew refuses a backup that uses a newer command set than this cluster.
 func refuseTooNew(h *pb.BackupHeader, used uint32) *pb.Result {
 	return refusal.New(pb.Code_RESTORE_REFUSED, "its cluster used commands of version %d, this one uses version %d until all its nodes have been upgraded", h.Version, used)
 }

@@ -59,9 +59,9 @@ func (p *plan) mergeRelated(backed []*pb.Keyspace) {
 	p.setBurnLimits(rows, burn.AdoptedMargin(true).WithJumps(p.jumps))
 }
 
-// continueTier gives a length that only the backup has what it would have inherited if this
-// cluster had grown: the settings, and the positions that earlier floors have burned in
-// advance.
+// continueTier completes the row of a tier (the keys of one length) that only the backup has. The row gets
+// what it would have inherited if this cluster had grown: the settings, and the positions that earlier floors
+// burned in advance.
 func continueTier(row, previous *pb.Keyspace) {
 	spacerow.Inherit(row, previous)
 
@@ -70,7 +70,7 @@ func continueTier(row, previous *pb.Keyspace) {
 	row.NextBurned = max(row.NextBurned, previous.NextBurned-burned)
 }
 
-// lastTier returns the row of a key space's last length, or nil.
+// lastTier returns the row of a key space's last tier, or nil.
 func lastTier(rows []*pb.Keyspace, name string) *pb.Keyspace {
 	for _, row := range slices.Backward(rows) {
 		if row.Name == name {
@@ -87,7 +87,7 @@ func (c current) refuseDiverged(backed []*pb.Keyspace) *pb.Result {
 	for i := range min(len(backed), len(c.spaces)) {
 		own, theirs := c.spaces[i], backed[i]
 
-		// The blocked words decide which positions of a take are codes.
+		// The blocked words decide which positions of a batch are voucher codes.
 		if own.Id == theirs.Id && c.hasSpaces(backed[i:i+1]) && slices.Equal(own.Blocklist, theirs.Blocklist) {
 			continue
 		}
@@ -108,10 +108,10 @@ func withoutOwnFloors(floors burn.Floors, own, backed []*pb.Keyspace) burn.Floor
 	return floors
 }
 
-// marginBase returns the row above whose high-water mark the margin of a length lies. For a
-// related backup, that is the length as the backup has it: the margin covers what the other
-// side has issued since, and this cluster's log covers the rest. So the margins of several
-// backups overlap, and do not add up.
+// marginBase returns the row whose high-water mark is the starting point for a tier's safety margin. For a
+// related backup, that is the backup's row. The margin only has to cover the keys that the backup's cluster
+// issued after the backup, because this cluster's log records its own keys. So if an admin restores several
+// related backups, their margins overlap instead of adding up.
 func (p *plan) marginBase(row *pb.Keyspace, rows []*pb.Keyspace) *pb.Keyspace {
 	if !p.related {
 		return row
@@ -121,7 +121,7 @@ func (p *plan) marginBase(row *pb.Keyspace, rows []*pb.Keyspace) *pb.Keyspace {
 		return proto.CloneOf(theirs)
 	}
 
-	// The other side may have added this length later, after positions that it had burned in
+	// The other side may have added this tier later, after positions that it had burned in
 	// advance.
 	var reached uint64
 	for _, theirs := range backed {

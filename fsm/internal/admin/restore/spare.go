@@ -21,7 +21,8 @@ import (
 // split the skipped positions into runs. Further ones are burned.
 const maxSpared = 8192
 
-// maySpare reports whether nothing suggests that another history has issued keys of a length.
+// maySpare reports whether nothing suggests that another history has issued keys of a tier (the keys of one
+// length).
 func (p *plan) maySpare(own, backed *pb.Keyspace) bool {
 	floor, _ := p.floors.Of(own.Name)
 	return p.now.job != nil &&
@@ -32,7 +33,7 @@ func (p *plan) maySpare(own, backed *pb.Keyspace) bool {
 		backed.GetLeasedTo() <= own.LeasedTo
 }
 
-// findSpared sets the runs that each length keeps.
+// findSpared sets the runs that each tier keeps.
 func (e *edit) findSpared() {
 	room := maxSpared
 	for i, s := range e.spaces {
@@ -40,7 +41,7 @@ func (e *edit) findSpared() {
 			return next.row.Name == s.row.Name
 		})
 		s.spared = nil
-		if s.spares && (!older || s.row.ClaimFrom == "") { // only the last length looks for aliases
+		if s.spares && (!older || s.row.ClaimFrom == "") { // only the last tier looks for aliases
 			s.spared = e.sparedOf(s.row.Id, s.reached, room)
 			room -= len(s.spared)
 		}
@@ -78,7 +79,7 @@ func (e *edit) sparedOf(id uint32, from uint64, most int) (spared []keyspace.Run
 	return spared
 }
 
-// rowAt returns the draft's row of used_keys for a position below the mark.
+// rowAt returns the draft's row of used_keys for a position below the burn limit.
 func (e *edit) rowAt(id uint32, pos uint64) (key []byte, row *pb.Used) {
 	key, value, _ := e.rows.Floor(store.UsedKeys, schema.SpaceKey(id), schema.PositionKey(id, pos))
 	row = &pb.Used{}
@@ -95,7 +96,7 @@ func (e *edit) finishSpared(t store.Table) {
 	}
 }
 
-// unburnSpared cuts the spared runs out of the blocked rows of used_keys.
+// unburnSpared cuts the spared runs out of the burned rows of used_keys.
 func (e *edit) unburnSpared(store.Table) {
 	for _, s := range e.spaces {
 		id := s.row.Id

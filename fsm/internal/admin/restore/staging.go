@@ -13,8 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// stagedKept is how long a staged backup waits for its next part or for the restore, by the
-// machine's clock.
+// stagedKept is how long a staged backup waits for its next part or for the restore, by the replicated clock.
 const stagedKept = 10 * time.Minute
 
 var stagedKey = []byte("staged")

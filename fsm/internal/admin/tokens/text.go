@@ -19,7 +19,7 @@ const (
 	textLength = len(prefix) + idLength + 1 + (secretSize*8+5)/6
 )
 
-// Generate returns a new random token. The machine itself never calls it.
+// Generate returns a new random token. The state machine itself never calls it.
 func Generate() (text string) {
 	var secret [secretSize]byte
 	rand.Read(secret[:])

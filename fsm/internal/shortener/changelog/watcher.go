@@ -78,7 +78,7 @@ func (w *Watcher) take() (data []byte, more <-chan struct{}, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	if w.after.Log == 0 { // the cluster has switched to version 3 since the watch started
+	if w.after.Log == 0 { // the cluster has switched to command set 3 since the watch started
 		w.after.Log = c.logID
 	}
 

@@ -32,7 +32,7 @@ func (t *Table) deleteExpiry(key string, link *pb.Link) {
 	}
 }
 
-// changeIndexes replaces the index rows of a changed link. Before version 9, it also rewrites
+// changeIndexes replaces the index rows of a changed link. Before command set 9, it also rewrites
 // those that stay.
 func (t *Table) changeIndexes(key string, old, link *pb.Link) {
 	if !t.tx.Uses(cmdset.KeptIndexes) {
@@ -43,7 +43,7 @@ func (t *Table) changeIndexes(key string, old, link *pb.Link) {
 		return
 	}
 
-	t.urls.Delete(key, old) // version 2 may have written the row in another form
+	t.urls.Delete(key, old) // command set 2 may have written the row in another form
 	t.urls.Put(key, link)
 	t.deleteTags(key, without(old.Tags, link.Tags))
 	t.putTags(key, without(link.Tags, old.Tags))

@@ -1,5 +1,5 @@
 // Package linktable applies the commands that create, change, visit and delete links. It keeps
-// the tables links, link_tags, link_expiry and owners, and tells the other parts of the machine
+// the tables links, link_tags, link_expiry and owners, and tells the other parts of the state machine
 // about each change that concerns them.
 //
 // A deleted link leaves a tombstone, so its key gets no new link unless an admin restores one.
@@ -20,7 +20,7 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Parts are the other parts of the machine that a change of a link affects.
+// Parts are the other parts of the state machine that a change of a link affects.
 type Parts struct {
 	Keys     *keytable.Tables
 	Domains  *domains.Table

@@ -14,7 +14,7 @@ import (
 // A build goes through the links in key order. Changes update an index if its build has passed
 // their link. The table also holds the progress of the builds: a restore replaces both together.
 //
-// From version 9 on, every cluster has the indexes in kept. Any other index exists only once
+// From command set 9 on, every cluster has the indexes in kept. Any other index exists only once
 // BuildIndex has named it.
 
 // Order is the order of a list. Links of equal rank are ordered by key. The values are stored.
@@ -70,7 +70,7 @@ const (
 	visitSums index = 0xa0 // the table visit_sums
 
 	perDomain index = 0x40 // flag: each domain has its own lists or counts
-	// revised is the flag of the indexes that replace those without it in version 9. A revised
+	// revised is the flag of the indexes that replace those without it in command set 9. A revised
 	// list has only the links that have been edited, or visited. The others are in the same
 	// order as in another list, see rest. Revised tagCounts also count the tags, and the links
 	// by their number of tags.
@@ -103,7 +103,7 @@ func (x index) exists() bool {
 	return x.isReplaced() || x == visitSums || x == ofOwner || x.scope() < tagCounts && x&0xf == newest
 }
 
-// isReplaced reports whether version 9 has a revised index in the place of x.
+// isReplaced reports whether command set 9 has a revised index in the place of x.
 func (x index) isReplaced() bool {
 	return x&^perDomain == tagCounts || x.scope() < tagCounts && (x&0xf == index(ByUpdated) || x&0xf == index(ByVisits))
 }
@@ -119,7 +119,7 @@ func (x index) rest() index {
 	return x.scope() // by key
 }
 
-// since returns the first version of the command set that has the index.
+// since returns the first command set that has the index.
 func (x index) since() uint32 {
 	switch {
 	case x&revised != 0 && x.order() == ByPeople:
@@ -259,5 +259,5 @@ func (x index) mostWrites(cmd *pb.Command, mostTags int) int {
 	return 0
 }
 
-// Since returns the first version of the command set that has the index with this number.
+// Since returns the first command set that has the index with this number.
 func Since(number uint32) uint32 { return index(number).since() }

@@ -2,7 +2,7 @@
 // link_lists. It reads the tables of links, visits, owners and domains.
 //
 // [Indexes] follows the changes of links on the applying goroutine. The functions that take a
-// store.DB read one snapshot, on any goroutine, and their work is bounded however many links
+// store.DB read one consistent view of the store, on any goroutine, and their work is bounded however many links
 // there are.
 package lists
 

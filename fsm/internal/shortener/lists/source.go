@@ -17,7 +17,7 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// reader reads one snapshot. It bypasses the cache, so that a long list does not evict the
+// reader reads one consistent view of the store. It bypasses the cache, so that a long list does not evict the
 // links that redirects need.
 type reader struct {
 	*store.Reader
@@ -79,7 +79,7 @@ type source struct {
 // all links.
 func (l *listing) chooseSource() (source, error) {
 	s := source{index: index(l.Order)}
-	if l.Order == ByPeople { // it came after version 9
+	if l.Order == ByPeople { // it came after command set 9
 		s.index |= revised
 	}
 
@@ -321,7 +321,7 @@ type idRange struct{ from, to string }
 
 // idRanges returns the IDs of a domain in order, or those of all links for "".
 func idRanges(domain string) []idRange {
-	beyond := idRange{"\x7f", "\xff"} // the HTTP API refuses such aliases, but the machine accepts them
+	beyond := idRange{"\x7f", "\xff"} // the HTTP API refuses such aliases, but the state machine accepts them
 	switch domain {
 	case "":
 		return []idRange{{"", schema.DomainRowPrefix}, beyond}

@@ -89,7 +89,7 @@ func (r reader) spellings(typed string) (used []string, err error) {
 }
 
 // CountTags returns the number of tags in a domain, as in TagQuery. known is false until a
-// cluster of version 9 has counted them.
+// cluster of command set 9 has counted them.
 func CountTags(db *store.DB, domain string) (count uint64, known bool, err error) {
 	r, err := newReader(db)
 	if err != nil {

@@ -51,7 +51,7 @@ func (h Head) Valid() bool {
 // start of another one once 0xff follows it.
 type Archive struct {
 	Table           store.Table
-	Room, OlderRoom Room // for the names of a day: from version 12 on, and before
+	Room, OlderRoom Room // for the names of a day: from command set 12 on, and before
 }
 
 func rowKey(owner string, day uint32) []byte {

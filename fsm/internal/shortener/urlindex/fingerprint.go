@@ -24,7 +24,7 @@ const urlHashSize = 8 // bytes
 
 // fingerprintKey is urlKey with a fingerprint between the URL's hash and the link's key, so
 // that Find can skip links that differ. The fingerprint consists of two hashes: one of the
-// fields that isEquivalent compares for equality, and one of the tags. Rows of version 2 have
+// fields that isEquivalent compares for equality, and one of the tags. Rows of command set 2 have
 // no fingerprint until a command looks for their URL. The first bit tells the two apart: it is
 // set in a fingerprint, but never in a key, which is ASCII.
 func fingerprintKey(link *pb.Link, key string) []byte {

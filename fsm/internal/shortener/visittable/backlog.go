@@ -13,7 +13,7 @@ import (
 )
 
 // A sum can have a megabyte of history, and a link with a dozen visits touches most of its
-// rows. So from version 12 on, an entry only appends its change to the backlog of the sum, as a
+// rows. So from command set 12 on, an entry only appends its change to the backlog of the sum, as a
 // tally and a timeline. Readers add the backlog. When it is full, all its changes share one
 // write of the sum.
 
@@ -88,7 +88,7 @@ func (l *Ledger) putBacklog(sum string, b backlog) {
 	l.backlogs[sum] = b
 }
 
-// addToBacklog is addToSum from version 12 on.
+// addToBacklog is addToSum from command set 12 on.
 func (l *Ledger) addToBacklog(sum string, tallies []byte, days timeline.Timeline) {
 	b, tally := l.backlogOf(sum), l.zero()
 	l.tx.Fail(addEncoded(tally, tallies))

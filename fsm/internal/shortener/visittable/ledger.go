@@ -3,7 +3,7 @@
 // domain. Visits reach both through the [Journal].
 //
 // These rows are bounded: they keep the latest days and hours, and the most frequent referrers,
-// browsers and systems. From version 11 on, each also has a timeline, from which a [Report]
+// browsers and systems. From command set 11 on, each also has a timeline, from which a [Report]
 // gets its periods and details.
 //
 // The leader adds the journal to the links once a minute, so that the visits of a link share one write. It
@@ -63,7 +63,7 @@ func (l *Ledger) AddToRow(key string, value []byte, add *pb.Visits) (_ []byte, b
 	return l.addToOlderRow(value, add)
 }
 
-// addToOlderRow is addToRow before version 6.
+// addToOlderRow is addToRow before command set 6.
 func (l *Ledger) addToOlderRow(value []byte, add *pb.Visits) (_ []byte, before Count) {
 	row := &pb.Visits{}
 	if err := proto.Unmarshal(value, row); err != nil {
@@ -164,7 +164,7 @@ func scanRow(row []byte) (total Count, head timeline.Head, err error) {
 	return total, head, err
 }
 
-// Check checks a row of link_visits in a backup of a version of the command set.
+// Check checks a row of link_visits in a backup of a command set.
 func Check(value []byte, version uint32) error {
 	row := &pb.Visits{}
 	if err := proto.Unmarshal(value, row); err != nil {
@@ -187,7 +187,7 @@ func Check(value []byte, version uint32) error {
 
 var errTimeline = errors.New("a malformed timeline of visits")
 
-// CheckArchive checks a row of visit_archive in a backup of a version of the command set.
+// CheckArchive checks a row of visit_archive in a backup of a command set.
 func CheckArchive(key, value []byte, version uint32) error {
 	if version >= cmdset.ClosedDays && len(key) > 1 && key[len(key)-1] == pastSuffix {
 		return Check(value, version)

@@ -16,7 +16,7 @@ import (
 )
 
 // Misses are visits to keys without a link. Each domain counts them in a row of link_visits,
-// under a key that no link has. Before version 6 there was only ClusterState.Misses, which no
+// under a key that no link has. Before command set 6 there was only ClusterState.Misses, which no
 // backup contains.
 
 const missPrefix = "\x00"
@@ -26,7 +26,7 @@ func missKey(domain string) []byte { return []byte(missPrefix + domain) }
 // IsMissKey reports whether a key of link_visits is that of a domain's misses.
 func IsMissKey(key string) bool { return strings.HasPrefix(key, missPrefix) }
 
-// AdoptMisses gives the default domain the misses from before version 6.
+// AdoptMisses gives the default domain the misses from before command set 6.
 func (l *Ledger) AdoptMisses() {
 	if l.tx.State.Misses > 0 {
 		l.tx.Put(store.LinkVisits, missKey(schema.DefaultDomain), &pb.Visits{Visits: l.tx.State.Misses})

@@ -10,7 +10,7 @@ import (
 
 const maxName = 100 // bytes
 
-// The room of a link for each of referrers, browsers and systems: from version 12 on, and before.
+// The room of a link for each of referrers, browsers and systems: from command set 12 on, and before.
 var (
 	roomForNames = timeline.Room{Names: 128, Leading: 64}
 	olderRoom    = timeline.Room{Names: 64}
@@ -65,7 +65,7 @@ func keepFrequent(counts map[string]uint64, room timeline.Room) {
 	}
 }
 
-// addFirstNames is addNames before version 3: the names that came first stay. The order is
+// addFirstNames is addNames before command set 3: the names that came first stay. The order is
 // alphabetical, so that the same ones are left out on every replica.
 func addFirstNames(to *map[string]uint64, add map[string]uint64) {
 	for _, name := range slices.Sorted(maps.Keys(add)) {

@@ -8,7 +8,7 @@ import (
 )
 
 // The days, hours, countries and names of a link grow to several kilobytes, which a visit
-// should not rewrite. So from version 12 on, they move to the link's past from time to time: a
+// should not rewrite. So from command set 12 on, they move to the link's past from time to time: a
 // pb.Visits in visit_archive. Readers add the two. The link's own row keeps the totals, the
 // timeline and the latest days. All its days are later than those of the past.
 

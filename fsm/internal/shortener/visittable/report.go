@@ -33,7 +33,7 @@ type Range struct {
 
 // Report has the visits in a Range.
 //
-// Visits from before version 11 are only known by day or hour in UTC, and the bots among them
+// Visits from before command set 11 are only known by day or hour in UTC, and the bots among them
 // not at all. They count in the period that has at least half of their day or hour.
 type Report struct {
 	AllTime *pb.Visits // without its timeline
@@ -52,7 +52,7 @@ type Details struct {
 	Since, Before                           int64 // Unix seconds
 	People                                  uint64
 	Countries, Referrers, Browsers, Systems map[string]uint64
-	// Undescribed is the number of visits on these days that are from before version 11,
+	// Undescribed is the number of visits on these days that are from before command set 11,
 	// including bots.
 	Undescribed uint64
 }
@@ -63,7 +63,7 @@ type reporter struct {
 	report      Report
 	first, last uint32 // days
 	firstHour   uint32 // that rows still have
-	// The visits in the timelines. A row has these too, and those from before version 11.
+	// The visits in the timelines. A row has these too, and those from before command set 11.
 	days, hours map[uint32]uint64
 	bytes       int // of the timelines
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Before version 9 there was no journal of visits that could merge their changes of sums.
+// Before command set 9 there was no journal of visits that could merge their changes of sums.
 // Instead, an entry wrote all these changes as one row of a ring in visit_sums. A change of a
 // sum with no pending changes is marked as the first. When that one is overwritten, all pending
 // changes of the sum are settled: added to its row.
@@ -109,7 +109,7 @@ func (l *Ledger) settle(slot int) {
 	l.tx.Fail(err)
 }
 
-// RemoveRing settles all changes and deletes the ring, at the upgrade to version 9.
+// RemoveRing settles all changes and deletes the ring, at the upgrade to command set 9.
 func (l *Ledger) RemoveRing() {
 	if !l.tx.Batch.Has(store.VisitSums, ringHead) {
 		return

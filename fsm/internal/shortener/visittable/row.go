@@ -101,7 +101,7 @@ func (r *visitRow) decode(value []byte) error {
 	}
 
 	for _, h := range [...]histogram{hoursOf(&r.counts), countriesOf(&r.counts)} {
-		if !h.valid() { // backups before version 6 are not checked for this
+		if !h.valid() { // backups before command set 6 are not checked for this
 			*h.keys, *h.counts = nil, nil
 		}
 	}

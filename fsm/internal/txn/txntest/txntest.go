@@ -1,4 +1,4 @@
-// Package txntest lets the tests of one part of the machine apply log entries without the other
+// Package txntest lets the tests of one part of the state machine apply log entries without the other
 // parts.
 package txntest
 
@@ -15,7 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Log applies entries to a store in memory. The cluster uses the newest version of the command set.
+// Log applies entries to a store in memory. The cluster uses the newest command set.
 type Log struct {
 	DB *store.DB
 	Tx txn.Txn

@@ -207,7 +207,7 @@ func newRestoredJSON(r cluster.RestoreResult) restoredJSON {
 		Keyspaces: []client.RestoredKeyspace{},
 	}
 
-	last := map[string]*pb.RestoredKeyspace{} // the last length of each key space
+	last := map[string]*pb.RestoredKeyspace{} // the last tier of each key space
 	for _, k := range r.Restored.Keyspaces {
 		last[k.Name] = k
 	}

@@ -120,7 +120,7 @@ type statusJSON struct {
 	ClusterID string        `json:"cluster_id"`
 	Leader    string        `json:"leader"` // "" when there is none
 	Term      uint64        `json:"term"`
-	Commands  uint32        `json:"commands,omitempty"` // version of the command set in use
+	Commands  uint32        `json:"commands,omitempty"` // the command set in use
 	Nodes     []client.Node `json:"nodes"`
 	Digest    client.Digest `json:"digest"`
 	Clock     *clockJSON    `json:"clock,omitempty"`

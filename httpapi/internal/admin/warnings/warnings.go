@@ -138,7 +138,7 @@ func (l *List) add(source source, w client.Warning) {
 }
 
 // isIncomplete reports whether facts are missing. That is so if a member has sent no report, or if
-// the answering node is not healthy, because its state may then be old.
+// the answering node is not healthy, because its state may then be stale.
 func isIncomplete(f Facts) bool {
 	isCurrent := false
 	for _, n := range f.Status.Nodes {

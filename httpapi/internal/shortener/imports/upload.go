@@ -20,7 +20,7 @@ import (
 type upload struct {
 	file     []byte
 	options  linkfile.Options
-	commands uint32         // the version of the command set; 0: unknown
+	commands uint32         // the cluster's command set; 0: unknown
 	salt     string         // of the idempotency keys
 	refused  map[int]string // reasons by the index of the row
 }

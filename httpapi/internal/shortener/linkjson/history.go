@@ -70,7 +70,7 @@ func (by Creator) decodeHistory(raw json.RawMessage) (*history, error) {
 }
 
 // addHistory gives a new link its history. If that has nothing but an owner, the command gets no
-// history, so that every version of the command set accepts it.
+// history, so that every command set accepts it.
 func (by Creator) addHistory(create *pb.CreateLink, h *history) error {
 	if h.CreatedAt|h.UpdatedAt != 0 || h.Visits|h.TotalVisits != 0 || h.Generated || h.Restore {
 		create.History = &h.LinkHistory

@@ -20,7 +20,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/weburl"
 )
 
-// isResolving reports whether a request comes from client.Resolve, of any version.
+// isResolving reports whether a request comes from client.Resolve, of any release.
 func isResolving(r *http.Request) bool {
 	return (r.Method == http.MethodHead || strings.HasSuffix(r.URL.Path, "+")) && r.Header["X-Kgs-Timeout"] != nil
 }
@@ -39,7 +39,7 @@ func (h *Handler) visitedDomain(ctx context.Context, c echo.Context, set *fsm.Do
 		respond.KeepPrivate(c)
 	}
 	if named := r.Header.Get("X-Kgs-Domain"); named != "" {
-		c.Response().Header().Set("X-Kgs-Domain", named) // older nodes ignore the header
+		c.Response().Header().Set("X-Kgs-Domain", named) // older releases ignore the header
 		return h.Site.DomainName(r, named)
 	}
 	if token := access.Token(r.Header); token != "" && set != nil {

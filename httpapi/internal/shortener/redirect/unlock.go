@@ -207,7 +207,7 @@ func newGuesses() guesses {
 
 var errWrongPassword = problem.WrongPassword.Errorf("upper and lower case matter")
 
-// verifyPassword returns nil if text is the password with this hash. While a budget is spent,
+// verifyPassword returns nil if text is the password with this hash. While a budget is used up,
 // it refuses the right password too; otherwise guessing could go on.
 func (h *Handler) verifyPassword(ctx context.Context, r *http.Request, hash, text string) error {
 	client := limits.ClientAt(h.Site.ClientAddress(r))
@@ -218,7 +218,7 @@ func (h *Handler) verifyPassword(ctx context.Context, r *http.Request, hash, tex
 	}
 
 	err := h.Hashing.Run(ctx, client, func() {
-		// The guesses that were ahead in the queue may have spent the budget.
+		// The guesses that were ahead in the queue may have used up the budget.
 		refusal = h.limitGuesses(visitor, link)
 		if refusal == nil && !password.Matches(hash, text) {
 			h.guesses.ofAddress.Charge(visitor, time.Now())

@@ -118,7 +118,7 @@ func parseForm(form string, known ...string) (url.Values, error) {
 }
 
 func formMembers(form string, fields []strictjson.Field) (map[string]json.RawMessage, error) {
-	known := []string{"validateUrl", "deviceLongUrls"} // of earlier versions
+	known := []string{"validateUrl", "deviceLongUrls"} // from earlier releases of Shlink
 	for _, f := range fields {
 		if f.Name != "longUrl" {
 			known = append(known, f.Name)

@@ -122,8 +122,8 @@ func (g *Gate) Fresh(cost Cost) Cost {
 	}
 }
 
-// Transfer returns the cost of a route that holds a whole file or snapshot while it responds. The
-// slots limit the number of those, so a request keeps its slot to the end. The handler must cut off
+// Transfer returns the cost of a route that holds a whole file or backup while it responds. The
+// slots limit the number of such responses, so a request keeps its slot to the end. The handler must cut off
 // a client that stalls.
 func (g *Gate) Transfer(slots *limits.Slots) Cost {
 	return func(handler Handler) Handler {

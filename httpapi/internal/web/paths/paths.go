@@ -16,7 +16,7 @@ var apiSegments = map[string]bool{"v1": true, "rest": true, "livez": true, "read
 // key of a link.
 func IsAPI(path string) bool {
 	segment, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
-	return apiSegments[segment] && (segment != "rest" || IsShlink(path)) // "rest" may be an alias from an earlier version
+	return apiSegments[segment] && (segment != "rest" || IsShlink(path)) // "rest" may be an alias from an older release
 }
 
 // IsShlink reports whether a path is below /rest, and is not where a link with the key "rest"

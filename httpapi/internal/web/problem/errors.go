@@ -14,7 +14,7 @@ import (
 )
 
 // errorTable maps errors of the node to problems: first those that kinds.go declares with kindOf,
-// then otherErrors. The first row that matches by errors.Is wins. That matters for a take from an
+// then otherErrors. The first row that matches by errors.Is wins. That matters for a request for keys from an
 // exhausted key space, whose error may also be fsm.ErrNotEnoughUnused.
 //
 // Errors that are not in the table are bugs: they are logged and shown without their text.

@@ -12,12 +12,13 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// useCounters replaces the figures of a restore with the counters of its key spaces. The result of
-// a restore counts positions, so it calls the keys that were issued since the backup burned, and
-// excluded keys left. The counters cover all lengths, so only the last one of a key space is printed.
+// useCounters replaces the figures in the result of a restore with the current counters of the key spaces.
+// The result counts positions, which would mislead the admin: keys that were issued since the backup count as
+// burned, and excluded keys count as left. The result has one entry for each tier (the keys of one length),
+// but the counters cover a whole key space, so only its last tier is printed.
 //
-// It leaves JSON alone, which is always the answer of the API. The restore has succeeded even if
-// the counters cannot be read, so that is only a warning.
+// JSON output stays as the API sent it. If the counters cannot be read, useCounters only warns, because the
+// restore itself succeeded.
 func useCounters(ctx context.Context, s *remote.Session, done *client.Restored) {
 	if s.Out.JSON || len(done.Keyspaces) == 0 {
 		return
@@ -42,7 +43,7 @@ func useCounters(ctx context.Context, s *remote.Session, done *client.Restored) 
 	}
 }
 
-// isLastTier reports whether all[i] is the last length of its key space.
+// isLastTier reports whether all[i] is the last tier of its key space.
 func isLastTier(all []client.RestoredKeyspace, i int) bool {
 	return !slices.ContainsFunc(all[i+1:], func(k client.RestoredKeyspace) bool { return k.Name == all[i].Name })
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 )
 
-// Opener lets a command outside this package read a file from the same places as the snapshot
-// commands: a path, a bucket, or standard input.
+// Opener lets a command outside this package read a file from the same places as 'kgs snapshot': a path, a
+// bucket, or standard input.
 type Opener struct{ s3 s3Flags }
 
 // Register adds the flags for buckets.

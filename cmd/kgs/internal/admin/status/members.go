@@ -17,10 +17,10 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// An address that does not work may be stale, or lead to another cluster, or be that of a member.
-// In the last case, clients depend on fewer nodes than the status shows. The repair is a firewall
-// rule or a certificate, so the error must not sound like that of separate clusters, for which the
-// manual empties nodes.
+// An address that does not work may be stale, lead to another cluster, or belong to a member. If it belongs
+// to a member, clients depend on fewer nodes than the status shows. The admin then only has to fix a firewall
+// rule or a certificate. So the error must not read like the error about separate clusters, because the
+// manual's cure for that is to wipe nodes.
 
 // unusable returns the error for a member's address at which requests fail. id is "" if it is not
 // known which member that is.

@@ -75,7 +75,7 @@ func (im *importer) checkAll(ctx context.Context, rows []linkfile.Row, answers [
 }
 
 // keyToFetch returns the key of the link to fetch if the answer is ambiguous, or "". A node of
-// an older version replays an answer without saying whether the link was changed or deleted
+// an older release replays an answer without saying whether the link was changed or deleted
 // since.
 func (im *importer) keyToFetch(want client.NewLink, a client.BatchResult) string {
 	switch {

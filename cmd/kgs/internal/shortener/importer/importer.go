@@ -41,7 +41,7 @@ type options struct {
 	rejects  string // path; "": none
 	anew     bool
 	salt     string // mixed into the rows' idempotency keys, so that they differ from those of other imports
-	commands uint32 // the version of the cluster's command set; 0: unknown
+	commands uint32 // the cluster's command set; 0: unknown
 	timeout  time.Duration
 
 	codesChosen bool // the user has said whether to keep short codes

@@ -12,7 +12,7 @@ import (
 var likeKey = regexp.MustCompile(`^[\w.-]+$`)
 
 // Exact returns the links of a list whose key is the text that it searches for. Each domain can have
-// one. It takes one quick request, and returns nothing for later pages or from an older node.
+// one. It takes one quick request, and returns nothing for later pages or from a node of an older release.
 func Exact(ctx context.Context, lister Lister, q client.LinkQuery) ([]client.Link, error) {
 	q.Key = cmp.Or(strings.TrimSpace(q.Search), q.Text)
 	if !likeKey.MatchString(q.Key) || q.Cursor != "" {

@@ -70,7 +70,7 @@ func Collect(ctx context.Context, lister Lister, q client.LinkQuery, report func
 			if !client.HasCode(err, client.CodeInvalidRequest) {
 				return s.result, err
 			}
-			mayScan = false // the request has reached an older node
+			mayScan = false // the request has reached a node of an older release
 		}
 	}
 }

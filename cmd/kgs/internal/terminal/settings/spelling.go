@@ -165,8 +165,8 @@ func readSwitch(text string) (string, error) {
 	return text, nil
 }
 
-// readDuration and readTime write a value in the form that pflag and older nodes understand.
-// They leave an invalid one to be refused there.
+// readDuration and readTime write a value in the form that pflag and older releases understand.
+// They leave an invalid value unchanged, for pflag or the node to refuse.
 func readDuration(text string) (string, error) {
 	if d, err := timetext.ParseDuration(text); err == nil {
 		return d.String(), nil
@@ -184,7 +184,7 @@ func readTime(text string) (string, error) {
 var variable = regexp.MustCompile(`(^|/)\$`)
 
 // readPath expands ~, which no shell does in a file or after --flag=. A path that exists as
-// written takes precedence, because earlier versions created a directory named ~.
+// written takes precedence, because older releases created a directory named ~.
 func readPath(text string) (string, error) {
 	if _, err := os.Lstat(text); err == nil {
 		return text, nil
