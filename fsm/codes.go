@@ -8,7 +8,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Limits of redeemable codes.
+// Limits of voucher codes.
 const (
 	MaxTake      = codes.MaxTake      // codes of one TakeCodes
 	MaxUses      = codes.MaxUses      // of one code

@@ -125,7 +125,7 @@ func (m *Machine) Respell(text string) string {
 }
 
 // RespellKey is Respell for a text that is meant as a key of one key space, which may be
-// standalone. It also reads codes as RespellCode does. If there is no such key space, it
+// standalone. It also reads voucher codes as RespellCode does. If there is no such key space, it
 // returns Respell(text).
 func (m *Machine) RespellKey(space, text string) string {
 	if m == nil {

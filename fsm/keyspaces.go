@@ -40,7 +40,7 @@ func (m *Machine) PreviewKeyspace(op *pb.CreateKeyspace) (*pb.Result, error) {
 	return result, ResultError(result)
 }
 
-// updateKeyspace applies an update, which concerns the domains and the codes of a key space too.
+// updateKeyspace applies an update, which concerns the domains and the voucher codes of a key space too.
 func (m *Machine) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 	if op.GetRetired() {
 		if refused := m.domains.RefuseRetirement(op.Keyspace); refused != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// ReplaysKeys reports whether a result repeats the keys or codes that an earlier request has got.
+// ReplaysKeys reports whether a result repeats the keys or voucher codes that an earlier request has got.
 func ReplaysKeys(result *pb.Result) bool {
 	return result.GetReplayed() && len(result.Grants) > 0
 }

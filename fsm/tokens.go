@@ -37,7 +37,7 @@ func (m *Machine) WasTokenRevoked(text string) (bool, error) { return tokens.Was
 //	MaxLinks uint64  // the most links that the owner may have; 0 means no limit
 //	Domain   string  // the only domain that the client may use; "" means all
 //	Keyspace string  // the only key space that the client may use; "" means all
-//	Checkout bool    // whether the client may only verify, redeem and undo codes
+//	Checkout bool    // whether the client may only verify, redeem and undo voucher codes
 type Bearer = tokens.Bearer
 
 // Authenticate returns the bearer of a token at a time in Unix milliseconds, or the zero Bearer

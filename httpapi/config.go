@@ -62,7 +62,7 @@ type Config struct {
 	// The limit does not apply to /v1, so it protects keys only if Auth is on. 0: no limit.
 	MissLimit float64
 
-	// GuessLimit is the number of codes per second that a client may try although they were not
+	// GuessLimit is the number of voucher codes per second that a client may try although they were not
 	// issued, with bursts of ten times that number. A client without budget can only retry and
 	// undo redemptions. 0: DefaultGuessLimit in each key space, and more where few codes are
 	// valid.

@@ -117,7 +117,7 @@ func (c Config) ownHostFaults() (faults []error) {
 }
 
 // limitFaults reports the limits that are out of range. RateLimit counts API requests, MissLimit
-// requests for keys without a link, and GuessLimit attempts with codes that were not issued.
+// requests for keys without a link, and GuessLimit attempts with voucher codes that were not issued.
 func (c Config) limitFaults() (faults []error) {
 	if c.MaxConns < 0 || c.MaxBatches < 0 || c.DrainTimeout < 0 {
 		faults = append(faults, errors.New("a limit is negative"))

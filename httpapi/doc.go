@@ -12,7 +12,7 @@
 // Package router takes each request to its handler. The handlers, and what they share, are in
 // four folders:
 //
-//	core/        the key service: keys, key spaces and codes. Start with package keys.
+//	core/        the key service: keys, key spaces and voucher codes. Start with package keys.
 //	shortener/   links, redirects, visits, domains, imports, webhooks and Shlink's API
 //	admin/       members, backups, tokens and sign-in
 //	web/         what all routes need: connections, access checks, limits, JSON, errors and metrics

@@ -201,7 +201,7 @@ func (s *Server) routes() []router.Route {
 		route("GET /v1/keyspaces/:name/takes", read, closed, catalogs, s.codes.Takes, "limit", "cursor", "label", "order"),
 		route("PATCH /v1/keyspaces/:name/takes/:id", admin, closed, cheap, s.codes.UpdateTake),
 		route("GET /v1/keyspaces/:name/labels", read, closed, catalogs, s.codes.Labels, "limit", "cursor"),
-		// These lists reveal codes, which are secrets. Only admins see the unused ones, which they can
+		// These lists reveal voucher codes, which are secrets. Only admins see the unused ones, which they can
 		// also get from a backup.
 		route("GET /v1/keyspaces/:name/codes", admin, closed, catalogs, s.codes.List, "limit", "cursor", "take", "label", "state"),
 		route("GET /v1/keyspaces/:name/redemptions", keyRole, closed, catalogs, s.codes.Redemptions, "limit", "cursor", "label", "format"),

@@ -171,7 +171,7 @@ func (s *Server) buildShared(n node) (shared, error) {
 	}, nil
 }
 
-// buildKeyService sets the handlers of keys, key spaces and codes.
+// buildKeyService sets the handlers of keys, key spaces and voucher codes.
 func (s *Server) buildKeyService(parts shared) {
 	s.keys = &keys.Handler{
 		Node:    parts.node,

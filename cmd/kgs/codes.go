@@ -25,7 +25,7 @@ func newCodes() *cobra.Command {
 	return group
 }
 
-// codesAction is the action of a command for the codes of one key space.
+// codesAction is the action of a command for the voucher codes of one key space.
 type codesAction func(ctx context.Context, s *remote.Session, keyspace string, args []string) error
 
 // inKeyspace adds --keyspace to a command, and returns its RunE.

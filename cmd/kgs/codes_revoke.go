@@ -80,7 +80,7 @@ func revokeBatch(ctx context.Context, s *remote.Session, question *cli.Question,
 	return s.RevokeTake(ctx, keyspace, id)
 }
 
-// confirmRevokeCode asks, unless the code was not issued or is revoked already.
+// confirmRevokeCode asks, unless the voucher code was not issued or is revoked already.
 func confirmRevokeCode(ctx context.Context, s *remote.Session, question *cli.Question, keyspace, text string) error {
 	code, err := s.Verify(ctx, keyspace, text)
 	if err != nil || code.Take == "" || code.State == client.StateRevoked {

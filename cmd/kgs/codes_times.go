@@ -90,7 +90,7 @@ func parseTimeChange(cmd *cobra.Command, name, word string) (at time.Time, remov
 	return at, false, nil
 }
 
-// noteTimes says when the codes of a new batch start and expire, because a date is easily meant as
+// noteTimes says when the voucher codes of a new batch start and expire, because a date is easily meant as
 // local time, and a ttl of 6m as six months.
 func noteTimes(s *remote.Session, codes client.Keys, terms client.CodeTerms) {
 	if !codes.NotBefore.IsZero() {

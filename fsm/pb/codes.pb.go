@@ -4,7 +4,7 @@
 // 	protoc        (unknown)
 // source: fsm/pb/codes.proto
 
-// The commands and rows of redeemable codes. Times are in Unix milliseconds.
+// The commands and rows of voucher codes. Times are in Unix milliseconds.
 
 package pb
 
@@ -72,8 +72,8 @@ func (ChangeCode_Action) EnumDescriptor() ([]byte, []int) {
 	return file_fsm_pb_codes_proto_rawDescGZIP(), []int{1, 0}
 }
 
-// TakeCodes issues keys of a redeemable key space. Before command set 13, Result.grants also covers the keys
-// with blocked words, which are not issued.
+// TakeCodes issues a batch of voucher codes, which are the keys of a redeemable key space. Before command set
+// 13, Result.grants also covers the keys with blocked words, which are not issued.
 type TakeCodes struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Keyspace string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
@@ -656,7 +656,7 @@ func (x *CodeSpace) GetUnconfirmedBefore() uint64 {
 	return 0
 }
 
-// Take is a row of codes: what the codes of one TakeCodes have in common.
+// Take is a row of codes. It describes a batch: the codes that one TakeCodes issued.
 type Take struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`

@@ -378,8 +378,8 @@ type Entry struct {
 	CheckIndex uint64 `protobuf:"fixed64,5,opt,name=check_index,json=checkIndex,proto3" json:"check_index,omitempty"`
 	CheckChain uint64 `protobuf:"fixed64,6,opt,name=check_chain,json=checkChain,proto3" json:"check_chain,omitempty"`
 	// A repair has kept this entry although it cannot read an earlier one, and ends the log with a
-	// RecoverCluster. The entry issues no codes, and its links need no lease. Its command set is 19 or later,
-	// whichever one the cluster uses.
+	// RecoverCluster. The entry issues no voucher codes, and its links need no lease. Its command set is 19 or
+	// later, whichever one the cluster uses.
 	BehindGap     bool `protobuf:"varint,7,opt,name=behind_gap,json=behindGap,proto3" json:"behind_gap,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

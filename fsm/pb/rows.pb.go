@@ -26,8 +26,9 @@ const (
 type Purpose int32
 
 const (
-	Purpose_LEASE    Purpose = 0
-	Purpose_ALIAS    Purpose = 1
+	Purpose_LEASE Purpose = 0
+	Purpose_ALIAS Purpose = 1
+	// Burned: never to be issued, because somebody may have the key already. Not about blocked words.
 	Purpose_BLOCKED  Purpose = 2
 	Purpose_RETURNED Purpose = 3
 )
@@ -250,7 +251,7 @@ type Keyspace struct {
 	Seal  Keyspace_Seal `protobuf:"varint,30,opt,name=seal,proto3,enum=kgs.fsm.v1.Keyspace_Seal" json:"seal,omitempty"`
 	// Number of aliases that floors add: the most that lay above the high-water mark when keys were burned.
 	FloorAliases uint64 `protobuf:"varint,31,opt,name=floor_aliases,json=floorAliases,proto3" json:"floor_aliases,omitempty"`
-	// The keys are codes: only TakeCodes issues them, and they have nothing to do with links and aliases.
+	// The keys are voucher codes: only TakeCodes issues them, and they have nothing to do with links and aliases.
 	Redeemable bool `protobuf:"varint,120,opt,name=redeemable,proto3" json:"redeemable,omitempty"`
 	// Front ends admit only admins, and tokens that are limited to the key space. The row of the last tier decides.
 	Restricted bool `protobuf:"varint,121,opt,name=restricted,proto3" json:"restricted,omitempty"`

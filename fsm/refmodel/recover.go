@@ -106,7 +106,7 @@ func (s *Space) floor(all []*Space, floor uint64) uint64 {
 	return floor
 }
 
-// mark is like floor, but adds aliases and jumps.
+// mark returns the burn limit for a floor. It is like floor, but adds aliases and jumps.
 func (s *Space) mark(all []*Space, floor uint64, jumps bool) uint64 {
 	if floor > 0 {
 		floor += min(floorAliases(all), math.MaxUint64-floor)

@@ -102,9 +102,9 @@ func (c *Client) ClusterStatus(ctx context.Context) (ClusterStatus, error) {
 // NewNode describes a node that joins the cluster.
 type NewNode struct {
 	ID       string `json:"id"`
-	DiskID   string `json:"disk_id,omitempty"`
-	HTTP     string `json:"http,omitempty"` // URL
-	Cluster  string `json:"cluster"`        // host:port
+	DiskID   string `json:"disk_id,omitempty"` // the random id of the node's data directory
+	HTTP     string `json:"http,omitempty"`    // URL
+	Cluster  string `json:"cluster"`           // host:port
 	NonVoter bool   `json:"non_voter,omitempty"`
 }
 

@@ -63,7 +63,7 @@ func (e *Error) Error() string {
 	return text
 }
 
-// needsTitle reports whether the title says anything that the code and the detail do not.
+// needsTitle reports whether the title says anything that the error code and the detail do not.
 func (e *Error) needsTitle() bool {
 	title := strings.ToLower(e.Title)
 	switch {

@@ -27,7 +27,7 @@ type Exclusion struct {
 	// cut-off former leader that holds one can still hand it out. A repeated call lists them again.
 	MaybeIssued []string `json:"maybe_issued"`
 
-	// LeftAlone is the part of MaybeIssued that are issued codes, and stay as they are.
+	// LeftAlone is the part of MaybeIssued that are issued voucher codes, and stay as they are.
 	LeftAlone []string `json:"left_alone"`
 	// Revoked is the number of issued codes that ExcludeOptions.RevokeIssued has revoked instead.
 	Revoked int `json:"revoked"`

@@ -55,7 +55,7 @@ type Keyspace struct {
 	ExhaustedInSeconds *float64    `json:"exhausted_in_seconds"`
 	Grows              bool        `json:"grows,omitempty"`           // continues with longer keys instead of running out
 	GrowthBlocked      string      `json:"growth_blocked,omitempty"`  // why it cannot grow although Grows is set
-	Lengths            []Length    `json:"lengths,omitempty"`         // if it has grown
+	Lengths            []Length    `json:"lengths,omitempty"`         // one entry for each tier, if it has grown
 	Restricted         bool        `json:"restricted,omitempty"`      // as in NewKeyspace
 	RequireReceipt     bool        `json:"require_receipt,omitempty"` // as in NewKeyspace
 	Redeemable         bool        `json:"redeemable,omitempty"`      // as in NewKeyspace
@@ -157,7 +157,7 @@ type NewKeyspace struct {
 	Restricted bool `json:"restricted,omitempty"`
 	// RequireReceipt makes NewLink.Receipt mandatory for links with a taken key.
 	RequireReceipt bool `json:"require_receipt,omitempty"`
-	// Redeemable makes the keys codes for Verify and Redeem. They cannot be returned, and get
+	// Redeemable makes the keys voucher codes for Verify and Redeem. They cannot be returned, and get
 	// no links.
 	Redeemable bool `json:"redeemable,omitempty"`
 	// Standalone allows keys of any form, even that of another key space. They get no links,

@@ -53,7 +53,7 @@ var errOverdue = fmt.Errorf("%w: the pool's request timed out: %w", ErrOutcomeUn
 // transport that ignores the context. If its keys still arrive, the pool uses them, or returns
 // them if it is closed.
 //
-// A pool refuses a redeemable key space with CodeKeyspaceRedeemable, because the codes in it
+// A pool refuses a redeemable key space with CodeKeyspaceRedeemable, because the voucher codes in the pool
 // would be valid already.
 type Pool struct {
 	client  *Client

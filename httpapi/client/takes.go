@@ -17,7 +17,7 @@ type CodeCounts struct {
 	Revoked     uint64 `json:"revoked"`     // codes, including redeemed ones
 }
 
-// Take describes the codes that one call of Client.Take has issued.
+// Take describes a batch: the voucher codes that one call of Client.Take issued.
 type Take struct {
 	ID        string     `json:"id"`
 	Label     string     `json:"label,omitempty"`

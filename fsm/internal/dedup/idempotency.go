@@ -66,7 +66,7 @@ func (f *Filter) applyIdempotent(cmd *pb.Command, execute func(*pb.Command) *pb.
 		return result
 	}
 
-	// The table of codes answers the retry of a success. A refusal is stored, or a delayed copy
+	// The table of voucher codes answers the retry of a success. A refusal is stored, or a delayed copy
 	// could still succeed.
 	if result.CodeChange != nil {
 		return result

@@ -13,8 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// New returns a refusal. Its detail follows the text of the error to which package fsm maps the
-// code.
+// New returns a refusal. Its detail follows the text of the error to which package fsm maps the error code.
 func New(code pb.Code, format string, args ...any) *pb.Result {
 	return &pb.Result{Code: code, Detail: fmt.Sprintf(format, args...)}
 }

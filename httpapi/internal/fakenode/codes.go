@@ -8,7 +8,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// NotIssued is the only code that no key space has issued.
+// NotIssued is the only voucher code that no key space has issued.
 const NotIssued = "V-GUESSED"
 
 // codes is a key space with one batch, whose voucher codes are all redeemed.

@@ -42,7 +42,7 @@ func NewHandler(routes func() []router.Route, version, prefix string) router.Han
 }
 
 // document is the OpenAPI document as it is maintained. It leaves out what the route table and
-// package problem define; build adds it: the role for each operation, the codes that every
+// package problem define; build adds it: the role for each operation, the error codes that every
 // operation may return, and the responses for these codes.
 //
 //go:embed openapi.yaml

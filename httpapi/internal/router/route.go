@@ -42,7 +42,7 @@ func (r Route) IsLimited() bool {
 func (r Route) isTraced() bool { return r.IsLimited() || r.Path == "/:key" }
 
 // isAudited reports whether calls of the route are logged: changes by admins, and the reads that
-// reveal secrets, which are backups and lists of codes. Each page of a list is logged, because a
+// reveal secrets, which are backups and lists of voucher codes. Each page of a list is logged, because a
 // caller can begin at any cursor.
 func (r Route) isAudited() bool {
 	revealsSecrets := r.Path == "/v1/cluster/snapshot" || r.Path == "/v1/keyspaces/:name/codes"

@@ -70,7 +70,7 @@ func (d *draft) checkPlace(p *place) error {
 	return nil
 }
 
-// shortURLOf returns the host and the code that the row shows for one of its links. Either may be "".
+// shortURLOf returns the host and the short code that the row shows for one of its links. Either may be "".
 func (s *codes) shortURLOf(alias string) (host, code string) {
 	short, _, _ := strings.Cut(s.short, "?")
 	host, code = s.split(short)

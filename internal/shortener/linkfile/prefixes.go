@@ -8,7 +8,7 @@ import (
 )
 
 // prefix is what a short URL has before its first slash. A cell alone cannot tell the host of
-// go/wiki from the start of the code team/faq. So such a word counts as a host only if all short
+// go/wiki from the start of the short code team/faq. So such a word counts as a host only if all short
 // URLs of the file have it, apart from those that have a sure host or cannot be a code.
 type prefix struct {
 	cell       string

@@ -18,7 +18,7 @@ type product struct {
 	redirects []string
 	// separators are the characters that can separate the tags in a cell. Default: anySeparator.
 	separators string
-	bareCodes  bool     // its column of short URLs has only codes
+	bareCodes  bool     // its column of short URLs has only short codes
 	forwards   bool     // links forward queries unless a row says otherwise
 	inert      bool     // its tables guard against formulas, as Inert does
 	headless   []string // the columns of a table without a header row

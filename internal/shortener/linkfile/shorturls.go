@@ -39,7 +39,7 @@ const rootCode = "_root"
 // placeholders are what people and programs write for a short URL that is missing, besides blankWords.
 var placeholders = wordSet("none na n.a. <na> (null) tbd tba todo")
 
-// likelyCodes are the spellings of placeholders that people also choose as codes, such as go/todo. To
+// likelyCodes are the spellings of placeholders that people also choose as short codes, such as go/todo. To
 // lose a short link is worse than to create a needless one.
 var likelyCodes = wordSet("none na tba tbd todo")
 

@@ -14,9 +14,9 @@ import (
 
 // burnedSpace describes the rows of a key space in used_keys.
 type burnedSpace struct {
-	mark uint64 // all positions below this one are used
-	gap  uint64 // end of the backup's last row below burnLimit; one burned row reaches from here to burnLimit
-	used uint64 // number of positions in the rows
+	burnLimit uint64 // all positions below this one are used
+	gap       uint64 // end of the backup's last row below burnLimit; one burned row reaches from here to burnLimit
+	used      uint64 // number of positions in the rows
 }
 
 // fillUsed writes the backup's rows of used_keys, and blocks their positions unless they are
@@ -37,26 +37,26 @@ func (f *filler) fillUsed(t store.Table) error {
 // burn raises the burn limit of a key space. Below the limit, used_keys has only the backup's rows, and
 // burned rows that fill the gaps between them.
 func (e *edit) burn(planned *plannedSpace) {
-	id, mark := planned.row.Id, planned.row.HighWaterMark
+	id, burnLimit := planned.row.Id, planned.row.HighWaterMark
 	if e.burned[id] == nil {
 		e.burned[id] = &burnedSpace{used: planned.backed}
 	}
 
 	s := e.burned[id]
-	if mark == s.mark {
+	if burnLimit == s.burnLimit {
 		return
 	}
 
-	blockUpTo := func(to uint64) {
+	burnUpTo := func(to uint64) {
 		if to > s.gap {
 			e.setUsed(schema.PositionKey(id, s.gap), e.now.burnedRow(to))
 		}
 	}
 
-	e.rows.Scan(store.UsedKeys, schema.PositionKey(id, s.mark), schema.PositionKey(id, mark), func(key, value []byte) bool {
+	e.rows.Scan(store.UsedKeys, schema.PositionKey(id, s.burnLimit), schema.PositionKey(id, burnLimit), func(key, value []byte) bool {
 		if _, backed := e.base.Get(store.UsedKeys, key); backed {
 			run := e.runOf(key, value)
-			blockUpTo(run.From)
+			burnUpTo(run.From)
 			s.gap = run.To
 		} else {
 			e.setUsed(key, nil)
@@ -64,8 +64,8 @@ func (e *edit) burn(planned *plannedSpace) {
 		return e.ok() && e.now.step()
 	})
 
-	blockUpTo(mark)
-	s.mark = mark
+	burnUpTo(burnLimit)
+	s.burnLimit = burnLimit
 }
 
 // followUsed merges a changed row of used_keys.
@@ -94,7 +94,7 @@ func (e *edit) mergeUsed(key, value []byte, exists bool) {
 		e.note(fmt.Errorf("%w: used keys of key space %d, which does not exist", schema.ErrDamaged, id))
 		return
 	}
-	if binary.BigEndian.Uint64(key[4:]) < s.mark {
+	if binary.BigEndian.Uint64(key[4:]) < s.burnLimit {
 		return
 	}
 	if _, backed := e.base.Get(store.UsedKeys, key); backed {

@@ -43,7 +43,7 @@ func TestALeaseIsHeldAlthoughTheStoreReusesItsMemory(t *testing.T) {
 		t.Fatal(err)
 	}
 	e := &edit{
-		draft: &draft{rows: rows, holds: true, burned: map[uint32]*burnedSpace{1: {mark: 100}}},
+		draft: &draft{rows: rows, holds: true, burned: map[uint32]*burnedSpace{1: {burnLimit: 100}}},
 		plan:  &plan{now: current{rows: &reusingReader{used: lease}}},
 	}
 	e.followUsed(store.UsedKeys, key)

@@ -9,7 +9,7 @@ import (
 )
 
 // fillCodes writes the current rows, and sets aside those of the backup that tell more. A
-// cluster that adopts a backup has issued no codes, so it takes the backup's rows as they are.
+// cluster that adopts a backup has issued no voucher codes, so it takes the backup's rows as they are.
 func (f *filler) fillCodes(t store.Table) error {
 	if f.undone.adopted {
 		return f.copyBackup(t)

@@ -141,7 +141,7 @@ func (d *draft) update(p *plan, before schema.Reader, changes store.Changes) err
 func (d *draft) fits(p *plan) bool {
 	for id, has := range d.burned {
 		if !slices.ContainsFunc(p.spaces, func(s *plannedSpace) bool {
-			return s.row.Id == id && s.row.HighWaterMark >= has.mark
+			return s.row.Id == id && s.row.HighWaterMark >= has.burnLimit
 		}) {
 			return false
 		}

@@ -82,7 +82,7 @@ const (
 )
 
 // kept are the indexes that every cluster has. They serve all lists. The remaining ones only
-// speed up the lists of a domain, and those of an owner by key, or order by people. They would
+// speed up the lists of a domain, and those of an owner by key, or order by visits without bots. They would
 // double the rows of a link.
 var kept = []index{
 	ofAll | newest, ofAll | edited, ofAll | visited,

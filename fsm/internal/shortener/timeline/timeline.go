@@ -1,7 +1,6 @@
-// Package timeline stores when visits happened and where they came from: people and bots by
-// quarter of an hour, and the countries, referrers, browsers and systems of people by day in
-// UTC. Every time zone is a whole number of quarters away from UTC, so a timeline serves the
-// days of each.
+// Package timeline stores when visits happened and where they came from: people (visits without bots) and
+// bots by quarter of an hour, and the countries, referrers, browsers and systems of people by day in UTC.
+// Every time zone is a whole number of quarters away from UTC, so a timeline serves the days of each.
 //
 // A [Timeline] stays encoded while it is added to others. An [Archive] keeps the latest days in
 // the row of their owner, so a link with few visits needs no other row, and a fold never

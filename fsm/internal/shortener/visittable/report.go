@@ -45,9 +45,8 @@ type Report struct {
 	Details     Details
 }
 
-// Details describe the people who came in the days of UTC that overlap with a range. The name
-// "" is unknown, or for referrers a direct visit. People whose name had no room are missing in
-// the map of its kind.
+// Details describe the visits without bots on the UTC days that overlap a range. The name "" means unknown, or for
+// referrers a direct visit. If there was no room to store a name, its visits are missing from the map of that kind.
 type Details struct {
 	Since, Before                           int64 // Unix seconds
 	People                                  uint64

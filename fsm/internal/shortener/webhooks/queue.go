@@ -61,7 +61,7 @@ func (t *Table) QueueChange(kind changelog.Kind, key string, row []byte) {
 	}
 }
 
-// QueueCode queues a redemption or its undo for the webhooks that want it. Codes belong to no
+// QueueCode queues a redemption or its undo for the webhooks that want it. Voucher codes belong to no
 // domain.
 func (t *Table) QueueCode(kind pb.WebhookEvent_Type, op *pb.ChangeCode, change *pb.CodeChange) {
 	for _, h := range t.all {

@@ -48,7 +48,7 @@ func (l *Log) Apply(commands func()) {
 	l.Check(errors.Join(tx.Err(), tx.Batch.Commit()))
 }
 
-// Expect applies one command as the next entry, and ends the test unless its result has this code.
+// Expect applies one command as the next entry, and ends the test unless its result has this result code.
 func (l *Log) Expect(code pb.Code, command func() *pb.Result) (result *pb.Result) {
 	l.t.Helper()
 	l.Apply(func() { result = command() })

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/oauth2"
 )
 
-// errStale means that a code cannot be redeemed, or not with this verifier.
+// errStale means that an authorization code cannot be redeemed, or not with this verifier.
 var errStale = errors.New("the code has expired, was used, or belongs to another sign-in")
 
 // exchange redeems a code. Until one way to send the client secret has worked, it tries both.

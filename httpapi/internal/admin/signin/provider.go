@@ -119,7 +119,7 @@ func (p *provider) discover(ctx context.Context) (*discovery, error) {
 	return d, nil
 }
 
-// nonceOf derives the nonce from the verifier. So a stolen code is useless even if the provider
+// nonceOf derives the nonce from the verifier. So a stolen authorization code is useless even if the provider
 // ignores PKCE.
 func nonceOf(verifier string) string {
 	sum := sha256.Sum256([]byte("nonce\x00" + verifier))

@@ -25,7 +25,7 @@ const (
 
 func (l *List) checkKeyspaces(f Facts) {
 	for _, space := range f.Keyspaces {
-		// This holds for a retired key space too, because customers still have its codes.
+		// This holds for a retired key space too, because customers still have its voucher codes.
 		if space.Codes.GetRedemptionsLost() {
 			l.add(inKeyspaces, client.Warning{
 				Name: redemptionsLost,

@@ -108,7 +108,7 @@ func (q visitQuery) reportJSON(counts fsm.VisitReport) client.VisitReport {
 	return r
 }
 
-// inexactKinds returns the kinds of details in which some people have lost their name.
+// inexactKinds returns the kinds of details in which some visits are counted without their name.
 func inexactKinds(d fsm.VisitDetails) (kinds []string) {
 	for i, counts := range []map[string]uint64{d.Countries, d.Referrers, d.Browsers, d.Systems} {
 		var named uint64
@@ -125,7 +125,7 @@ func inexactKinds(d fsm.VisitDetails) (kinds []string) {
 // maxDetails limits the names of one kind in a response. All countries fit.
 const maxDetails = 256
 
-// detailsJSON returns a list that adds up to the number of people, or an empty one for nil.
+// detailsJSON returns a list that adds up to the number of visits without bots, or an empty one for nil.
 // empty replaces the name "".
 func detailsJSON(counts map[string]uint64, empty string, people uint64) []client.NamedVisits {
 	listed := map[string]uint64{}
@@ -141,7 +141,7 @@ func detailsJSON(counts map[string]uint64, empty string, people uint64) []client
 	return namesJSON(listed)
 }
 
-// countriesJSON returns the visits of people by country. It is empty unless some country is known.
+// countriesJSON returns the visits without bots, by country. It is empty unless some country is known.
 func countriesJSON(v *pb.Visits) []client.NamedVisits {
 	counts, unknown := map[string]uint64{}, int(v.GetVisits()-v.GetBots())
 	for i := range min(len(v.GetCountries()), len(v.GetCountryCounts())) {

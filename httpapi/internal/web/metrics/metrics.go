@@ -28,7 +28,7 @@ type Set struct {
 	Connections, MaxConnections prometheus.Gauge
 	Evicted                     prometheus.Counter // connections
 
-	Problems *prometheus.CounterVec // by a kind's code
+	Problems *prometheus.CounterVec // by a kind's error code
 
 	LimitedRequests, LimitedMisses, LimitedStreams, LimitedGuesses, LimitedCodes prometheus.Counter
 

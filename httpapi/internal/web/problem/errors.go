@@ -78,7 +78,7 @@ func (r errorRow) detail(err error) string {
 
 // problem returns the problem for an error that matches the row.
 //
-// A refusal of the state machine has only a code and a text, so its facts must come from the text.
+// A refusal of the state machine has only an error code and a text, so its facts must come from the text.
 // That text is replicated, and unlike the sentences of handlers, it cannot be reworded freely.
 func (r errorRow) problem(err error) *Error {
 	p := &Error{Kind: r.kind, Detail: r.detail(err)}

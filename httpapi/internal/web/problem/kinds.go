@@ -7,7 +7,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 )
 
-// Kind is a type of problem that clients can tell apart. Codes are part of the API and never
+// Kind is a type of problem that clients can tell apart. Error codes are part of the API and never
 // change their meaning.
 type Kind struct {
 	Status           int

@@ -1,6 +1,6 @@
 // Package problem defines the errors that clients see (RFC 9457).
 //
-// A [Kind] has the status and the code that clients rely on. Handlers refuse a request with
+// A [Kind] has the status and the error code that clients rely on. Handlers refuse a request with
 // [Kind.Errorf], and return the errors of the node as they are; [From] finds the kind of those
 // in one table. A problem with one field begins with [Field]. docs/CONTRIBUTING.md has the steps
 // for a new kind.

@@ -36,7 +36,7 @@ func ParseTime(name string, text *string) (*int64, error) {
 
 const maxTTL = 100 * 365 * 24 * time.Hour
 
-// ParseTTL parses the member ttl, the lifetime of a link or a code: 0 if absent.
+// ParseTTL parses the member ttl, the lifetime of a link or a voucher code: 0 if absent.
 func ParseTTL(text *string) (time.Duration, error) {
 	if text == nil {
 		return 0, nil

@@ -219,7 +219,7 @@ func (u *Upload) Abort() {
 	<-u.ended
 }
 
-// advice is what users can do about an error, by its S3 code.
+// advice is what users can do about an error, by its S3 error code.
 var advice = map[string]string{
 	"NoSuchBucket":                 "create the bucket first",
 	"NoSuchKey":                    "'kgs snapshot list' shows the backups",

@@ -13,7 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/internal/tempfile"
 )
 
-// excludeIfConfirmed asks before it excludes a file that has issued codes. It works on a copy,
+// excludeIfConfirmed asks before it excludes a file that has issued voucher codes. It works on a copy,
 // because a pipe can be read only once, and a file can change while the question waits.
 func excludeIfConfirmed(ctx context.Context, s *remote.Session, space client.Keyspace, file io.Reader, o options) error {
 	kept, err := tempfile.New("kgs-exclude-")

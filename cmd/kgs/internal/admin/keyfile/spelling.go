@@ -8,7 +8,7 @@ import (
 )
 
 // mayForgive reports whether the cluster may read a text as a key although it does not fit,
-// such as a code that is printed in groups. The cluster does so for codes and for Crockford's
+// such as a voucher code that is printed in groups. The cluster does so for codes and for Crockford's
 // alphabet. Its exact rules are stricter.
 func (f Form) mayForgive(text string) bool {
 	if !f.redeemable && !strings.EqualFold(f.space.Alphabet, keyspace.Alphabets["crockford32"]) {

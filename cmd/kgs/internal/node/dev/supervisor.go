@@ -16,7 +16,7 @@ import (
 // process is a running or ended node.
 type process interface {
 	pid() int
-	exited() <-chan struct{} // closed when the process ends
+	exited() <-chan struct{} // closed when the process exits
 	exitReason() string      // valid after the end
 	killed() bool            // whether it was killed by a signal
 	lastLines() []string     // of its log
@@ -178,7 +178,7 @@ func (s *supervisor) supervise(ctx context.Context, i int, started chan<- error)
 	}
 }
 
-// awaitEnd waits until a node ends, and reports it. It returns false if the node is not to be
+// awaitEnd waits until a node exits, and reports it. It returns false if the node is not to be
 // restarted or ctx has ended.
 func (s *supervisor) awaitEnd(ctx context.Context, i int) bool {
 	p := s.process(i)
@@ -202,7 +202,7 @@ func (s *supervisor) awaitEnd(ctx context.Context, i int) bool {
 	return s.restartAfter > 0
 }
 
-// wasRemoved reports whether a node has ended because it is no longer a member. Only its last
+// wasRemoved reports whether a node exited because it is no longer a member. Only its last
 // line says so: the exit code is 1 for every failure.
 func (s *supervisor) wasRemoved(i int) bool {
 	p := s.process(i)

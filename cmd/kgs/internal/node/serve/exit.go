@@ -17,7 +17,7 @@ import (
 // and a missing one an outage. So a fault counts as permanent only if it is known to be.
 
 // permanentExitVariable holds the exit code for permanent faults. A supervisor has to ask for one,
-// because scripts rely on the code 1.
+// because scripts rely on the exit code 1.
 const permanentExitVariable = "KGS_PERMANENT_EXIT_CODE"
 
 // permanentError is a fault that comes again at each start, until a person acts on this machine.

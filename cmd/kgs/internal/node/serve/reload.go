@@ -17,7 +17,7 @@ import (
 )
 
 // catchHangups receives SIGHUP from now on. Signals that arrive while one is pending are
-// merged. The signal remains caught until the process ends, so that it cannot interrupt a
+// merged. The signal remains caught until the process exits, so that it cannot interrupt a
 // shutdown.
 func catchHangups() <-chan os.Signal {
 	hangups := make(chan os.Signal, 1)

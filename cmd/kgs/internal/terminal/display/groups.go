@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Grouped returns a code in groups of size characters, such as G-7K2M-9QX4. size must be positive.
+// Grouped returns a voucher code in groups of size characters, such as G-7K2M-9QX4. size must be positive.
 // prefix and alphabet are those of the code's key space, which also accepts the result. The web UI
 // has the same rules in code-groups.js.
 func Grouped(code, prefix, alphabet string, size int) string {

@@ -48,7 +48,7 @@ func Reason(err error) string {
 	return netPrefixes.ReplaceAllString(display.OneLine(err), "")
 }
 
-// advice is what users can do about an error, by its code.
+// advice is what users can do about an error, by its error code.
 var advice = map[string]string{
 	"unauthorized":       "set a valid token with --token or KGS_TOKEN",
 	"forbidden":          "set a token that may do this with --token or KGS_TOKEN",

@@ -6,7 +6,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// LostRedemptions says why a key space redeems no code, and how to change that.
+// LostRedemptions says why a key space redeems no voucher code, and how to change that.
 func LostRedemptions(keyspace string) string {
 	return fmt.Sprintf("redemptions may have been lost, so no code of %s is redeemed until an admin follows the steps in 'kgs help keyspace update'", keyspace)
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// The codes of problems that no node has sent.
+// The error codes of problems that no node has sent.
 const (
 	codeUnreachable = "unreachable"
 	codeFailed      = "failed"
