@@ -1663,7 +1663,7 @@ func (x *Visits) GetTimeline() []byte {
 type Node struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// Identity of the data directory. A node whose directory was emptied gets a new one.
+	// The disk id: the random id of the node's data directory. A node whose directory was emptied gets a new one.
 	DiskId  string `protobuf:"bytes,2,opt,name=disk_id,json=diskId,proto3" json:"disk_id,omitempty"`
 	Http    string `protobuf:"bytes,3,opt,name=http,proto3" json:"http,omitempty"`
 	Cluster string `protobuf:"bytes,4,opt,name=cluster,proto3" json:"cluster,omitempty"`

@@ -80,9 +80,8 @@ func lastTier(rows []*pb.Keyspace, name string) *pb.Keyspace {
 	return nil
 }
 
-// refuseDiverged refuses a related backup unless the key spaces of one side continue those of
-// the other. Rows of keys and codes name their key space by its id, so an id cannot stand for
-// two.
+// refuseDiverged refuses a related backup unless the key spaces of the cluster extend the backup's, or the other
+// way round. Rows of keys and voucher codes name their key space by its id, so an id cannot stand for two.
 func (c current) refuseDiverged(backed []*pb.Keyspace) *pb.Result {
 	for i := range min(len(backed), len(c.spaces)) {
 		own, theirs := c.spaces[i], backed[i]

@@ -131,7 +131,7 @@ func (s *Spaces) Obstacles(last *pb.Keyspace) (rows []*pb.Keyspace) {
 // domains in two cases:
 //
 //   - The key may be an alias, which any number of domains can have.
-//   - The domain row was written before cmdset.MarkedDomains, and does not name the domain.
+//   - The domain row was written before cmdset.NamedDomainRows, and does not name the domain.
 func HasLink(rows schema.Reader, tierID uint32, key string, used *pb.Used, domains iter.Seq[string]) (has bool, err error) {
 	domainRow := &pb.Link{}
 	tier := &pb.Keyspace{}

@@ -102,7 +102,7 @@ func (b *boundKeys) hadLink(key []byte) bool {
 func (b *boundKeys) putDomainRow(domain, key string) {
 	domainRow := &pb.Link{DeletedAt: 1}
 	// In older command sets the row names no domain, so HasLink must search all domains.
-	if b.tx.Uses(cmdset.MarkedDomains) {
+	if b.tx.Uses(cmdset.NamedDomainRows) {
 		domainRow.Title = domain
 	}
 

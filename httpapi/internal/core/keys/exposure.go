@@ -16,7 +16,7 @@ const guessableWarning = "these codes can be guessed, because the key space is t
 // safeShare. For example, 5,000 valid codes among 10^12 possible ones have an exposure of 5.
 //
 // If m is nil or the chance is unknown, Exposure returns exactly 1. That value is high enough to get the
-// strictest limit on wrong guesses (see package codes), but too low to make Take warn the client.
+// strictest adaptive limit on wrong guesses (see package codes), but too low to make Take warn the client.
 func Exposure(m *fsm.Machine, space string) float64 {
 	if m == nil {
 		return 1

@@ -125,7 +125,7 @@ func (h *Handler) asRead(r *http.Request, key string, link *pb.Link) linkjson.Li
 }
 
 // Find returns the link whose key is in the path. It forgives the typing errors that the key space allows,
-// such as the wrong case. Requests that change a link need the exact key.
+// such as the letter O for a zero. Requests that change a link need the exact key.
 func (h *Handler) Find(ctx context.Context, c echo.Context) (key string, link *pb.Link, err error) {
 	level, err := request.ParseLevel(c.Request())
 	if err != nil {
