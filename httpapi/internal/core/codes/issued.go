@@ -99,6 +99,6 @@ func parseState(name string) (*pb.Code, error) {
 	return nil, problem.Field("state").Value("%.40q", name).Invalidf("want valid, redeemed, expired, not_yet or revoked")
 }
 
-// isCode reports whether a cursor has the form of a code's place: the id of its tier, which is too
-// small to need its first byte, and its position.
+// isCode reports whether a cursor has the right form for the list of codes. It holds the id of a code's tier
+// (the codes of one length) in 4 bytes, of which the first is always 0, and the code's position in 8 bytes.
 func isCode(position string) bool { return len(position) == 4+8 && position[0] == 0 }
