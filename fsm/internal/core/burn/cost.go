@@ -14,7 +14,7 @@ import (
 // Cost is what a restore or a recovery costs a key space.
 type Cost struct {
 	Keyspace string
-	Burned   uint64 // the number of keys that are burned in what has been its last tier, excluded ones too
+	Burned   uint64 // the number of keys burned in the tier that was the last one, including excluded keys
 	Left     uint64 // the number of keys that remain in that tier
 
 	Ends      bool   // it has keys now, but none afterwards, and cannot grow

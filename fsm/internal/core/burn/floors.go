@@ -183,8 +183,8 @@ func adviseOwnFloor(space string, floor, size uint64, version uint32) string {
 // If the backup comes from another cluster, isAhead is false. If this cluster made the backup, but later lost
 // log entries that the backup includes, isAhead is true.
 func (f Floors) RefuseIncomplete(backup *pb.BackupHeader, state *pb.ClusterState, isAhead bool) *pb.Result {
-	// A backup that is ahead is of this cluster. A floor may then name a key space that was
-	// created after the backup.
+	// If isAhead is set, this cluster made the backup. A floor may then name a key space that was created
+	// after the backup.
 	unknown := f.Unknown(backup.Keyspaces)
 	if unknown != "" && !isAhead {
 		return RefuseUnknown(unknown)
@@ -237,7 +237,8 @@ func RefuseUnknown(name string) *pb.Result {
 // burned. The limit is row's high-water mark plus the margin, or the admin's floor if that is higher. row
 // must be the last tier of its key space, and the limit may lie beyond the end of that tier.
 //
-// Limit also returns the margin that it used, which is much wider than the given margin after --floor auto.
+// Limit also returns the margin that it used. That is the given margin, or a much wider one if the admin
+// chose --floor auto.
 //
 // Set leasesJump if the lost leaders may have skipped positions (see package jump). rows has the rows of all
 // key spaces. From command set CoveredAliases on, their field FloorAliases must be up to date (see
@@ -248,9 +249,9 @@ func (f Floors) Limit(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, 
 		margin = margin.Widened(isAuto).WithJumps(leasesJump)
 	}
 
-	// The margin counts from the high-water mark. Lost leases may have stepped over the aliases above that
-	// mark, so add one position for each alias. OwnMargin needs no addition, because it applies only if this
-	// log knows all leases.
+	// The margin counts from the high-water mark. Lost leases may have stepped over the aliases above it, so
+	// add one position for each alias. OwnMargin needs no addition, because it applies only if this log knows
+	// all leases.
 	limit := row.HighWaterMark + margin.For(row, version)
 	if version >= cmdset.CoveredAliases && margin != OwnMargin() {
 		limit += spacerow.ClaimedAhead(row)
@@ -269,7 +270,8 @@ func (f Floors) Limit(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, 
 		limit = max(limit, floorInRow)
 	}
 
-	// An admin has accepted the estimate, so the exact count of excluded keys only raises it.
+	// Lost leases also passed over excluded keys. Use the higher of the estimated and the exact allowance,
+	// because the admin has accepted the estimate.
 	estimate := aboveExclusions(limit, row, rows)
 	exact := excluded.pass(keyspace.Run{From: row.HighWaterMark, To: limit}, row, rows)
 	return max(estimate, exact), margin

@@ -2,7 +2,10 @@
 //
 // After a restore or a recovery, callers may hold keys that the cluster's log knows nothing about. So the
 // cluster burns every key that may have been issued: it marks the key's position (its number) as used, for
-// good. All free positions below a burn limit are burned. The limit is the higher of two values:
+// good.
+//
+// The cluster burns the free positions below a burn limit. (A restore may spare the positions that are known
+// never to have been leased.) The limit is the higher of two values:
 //
 //   - The high-water mark, which is the end of the positions known to be generated, plus a safety [Margin].
 //   - The floor, a position that the admin can give ([Floors]).
@@ -14,11 +17,11 @@
 // so a burn limit can lie in a tier that does not exist yet.
 //
 // Invariant: a floor or a margin also covers the positions that leases passed over. The admin counts only
-// issued keys, but the lost leases got further than that count, for four reasons:
+// issued keys, but the lost leases reached higher positions than that count, for four reasons:
 //
 //   - Leases step over aliases. Aliases can be clustered, because imported links lie where their keys were
-//     once issued. So floors, and margins for a lost log, add all aliases above the high-water mark. This
-//     never exhausts a tier that has more free keys than the margin.
+//     once issued. So floors, and margins for a lost log, add all aliases above the high-water mark. The
+//     addition never exhausts a tier that has more free keys than the margin.
 //   - Leases pass over excluded keys, which can be clustered too. [Excluded] finds each excluded key.
 //   - Leases pass over keys with a blocked word. [Margin.For] adds the largest possible number.
 //   - A new leader jumps over some positions. Package jump bounds the distance.
@@ -59,7 +62,7 @@ const (
 	autoKeys = 1_000_000_000
 )
 
-// In a small key space, a margin is at most one position in so many.
+// In a small key space, a margin is capped at 1/smallShare or 1/largeShare of the positions.
 const (
 	smallShare = 100
 	largeShare = 10
@@ -82,8 +85,8 @@ func (m Margin) Of(size uint64) uint64 {
 	return keys
 }
 
-// For is [Margin.Of] for a tier, with the keys that leases pass over because of a blocked word. Up
-// to a tenth of all keys have one, so 90,000 issued keys can need 100,000 positions.
+// For returns [Margin.Of] for row's tier, plus an allowance for the keys with a blocked word, which leases
+// pass over. Up to a tenth of all keys have such a word, so 90,000 issued keys can need 100,000 positions.
 func (m Margin) For(row *pb.Keyspace, version uint32) uint64 {
 	size := spacerow.Space(row).Size()
 	if len(row.Blocklist) == 0 || m == OwnMargin() || version < cmdset.PassedKeys {
@@ -139,9 +142,9 @@ func FloorAliases(row *pb.Keyspace) uint64 {
 	return max(row.GetFloorAliases(), spacerow.ClaimedAhead(row))
 }
 
-// AboveAliases raises the floor of the key space named space by its number of aliases. The admin counts only
-// issued keys, but leases also stepped over the positions of aliases. For example, 1,000 issued keys with 30
-// aliases among them reach position 1,030.
+// AboveAliases adds the number of a key space's aliases to its floor. The admin counts only issued keys, but
+// leases also stepped over the positions of aliases. For example, 1,000 issued keys with 30 aliases among
+// them reach position 1,030.
 //
 // The number of aliases is the sum of the field FloorAliases in the key space's rows. A floor of 0 means no
 // floor, and stays 0. The result is capped at the largest uint64.
@@ -169,8 +172,8 @@ func WithFloorAliases(rows ...*pb.Keyspace) []*pb.Keyspace {
 // NextTier returns the row of the tier that follows row, or a refusal if the key space cannot grow. all has
 // the rows of all key spaces. The caller must set the id and the creation time of the new row.
 //
-// An earlier burn may have reached row.NextBurned positions into the new tier. The new high-water mark then
-// starts after that many positions, not counting excluded ones.
+// An earlier burn may have reached beyond row's tier, by row.NextBurned positions (see SpillOver). The new
+// tier then starts after that many positions, plus the excluded keys among them.
 func NextTier(row *pb.Keyspace, all []*pb.Keyspace, excluded Excluded) (*pb.Keyspace, *pb.Result) {
 	if refused := spacerow.RefuseGrowth(row, all); refused != nil {
 		return nil, refused
@@ -205,9 +208,9 @@ func BeginAt(row *pb.Keyspace, limit uint64) {
 // tier does not exist yet, so SpillOver raises row.NextBurned, the number of positions that the next tier
 // will burn at its start.
 //
-// Each such call adds the next tier's margin, because each loss of log entries may hide more issued keys.
-// NextBurned also covers at least the excess: a limit of 3.5 million in a tier of 1 million positions makes
-// it at least 2.5 million.
+// SpillOver first adds the next tier's margin to NextBurned, because each loss of log entries may hide more
+// issued keys. Then it makes sure that NextBurned covers the part of limit beyond this tier. For example, a
+// limit of 3.5 million in a tier of 1 million positions makes NextBurned at least 2.5 million.
 func SpillOver(row *pb.Keyspace, limit uint64, margin Margin) {
 	size := spacerow.Space(row).Size()
 	if limit < size {

@@ -3,17 +3,21 @@
 //
 // If all nodes of a cluster are rolled back, for example to VM snapshots, the cluster forgets its latest
 // leases. It would lease the same positions again, and repeat their keys. So a new leader first jumps: it
-// skips a random number of positions. Suppose that the forgotten leader jumped to position 10,000 and issued
-// 500 keys. After the rollback, the next leader jumps to 37,000. No key repeats until the leases of one
-// leader run into the range that the other has issued.
+// skips a random number of positions.
 //
-// A restore or a recovery must know how far the lost leases can have got. If jumps only went forward, enough
-// elections could reach any position. So jumps wrap around within a [Ring], which consists of the lowest
-// [Range] free positions. At most Range free positions therefore lie below the point where a jump lands.
+// For example, a leader jumps to position 10,000 and issues 500 keys. Then the cluster is rolled back to
+// before that jump, and the next leader jumps to 37,000. The 500 keys repeat only if a later lease reaches
+// the positions 10,000 to 10,499, as it could after an unlucky jump.
 //
-// This gives the bound on which package [github.com/kgs-cluster/kgs/fsm/internal/core/burn] relies. If lost
-// entries never had more than n additional keys in use, their leases stayed within n + Range positions of
-// their start, however often leaders jumped, leased and released.
+// A restore or a recovery needs an upper bound for the positions that lost log entries may have leased. If
+// jumps only went forward, enough elections could reach any position. So jumps wrap around within a [Ring],
+// which consists of the lowest [Range] free positions. At most Range free positions therefore lie below the
+// point where a jump lands.
+//
+// Package [github.com/kgs-cluster/kgs/fsm/internal/core/burn] relies on the resulting bound. Suppose that the
+// lost entries never had more than n additional keys in use. Then their leases reached at most n + Range free
+// positions beyond the last position that the cluster knows to be generated. The bound holds however often
+// the lost leaders jumped, leased and released.
 //
 // Distances are measured in steps. A step is a thousandth of the positions, but at most a billion, and a full
 // ring has 50 steps. For example, a million positions give a step of 1,000 and a ring of 50,000.
@@ -22,14 +26,14 @@ package jump
 import "math"
 
 const (
-	// A step is 1/stepsPerSpace of the positions, and at most maxStep, so that recoveries cost
-	// a large key space next to nothing.
+	// A step is 1/stepsPerSpace of the positions, and at most maxStep. A recovery burns a whole ring, and
+	// maxStep keeps that loss negligible in a large key space.
 	stepsPerSpace = 1000
 	maxStep       = 1_000_000_000
 	// stepsPerRing is the number of steps in a full ring.
 	stepsPerRing = 50
-	// maxAliases limits the expected number of aliases that one jump passes, because each costs
-	// a row.
+	// maxAliases limits the expected number of aliases that one jump passes, because the jump has to write a
+	// row for each alias.
 	maxAliases = 2048
 )
 
@@ -43,8 +47,8 @@ func step(size uint64) uint64 { return min(size/stepsPerSpace, maxStep) }
 // and 99 % of a full ring, for example between 500 and 49,500 if size is a million. So the jump does not land
 // close to its start, where the previous leader may have issued more keys before a rollback.
 //
-// aliases is the number of aliases among the ungenerated positions. If there are many, the jump is shorter
-// (see limitByAliases).
+// ungenerated is the number of positions that are not generated yet, and aliases is the number of aliases
+// among them. If there are many aliases, the jump is shorter (see limitByAliases).
 func Distance(random, size, ungenerated, aliases uint64) uint64 {
 	longest := limitByAliases(Range(size)-step(size)/2, ungenerated, aliases)
 	shortest := min(step(size), longest) / 2
@@ -80,8 +84,8 @@ func limitByAliases(distance, ungenerated, aliases uint64) uint64 {
 // floor above size lies in a later tier. Each tier is radix times as large as the tier before it, and Above
 // adds the Range of the tier that contains the floor.
 func Above(floor, size, radix uint64) uint64 {
-	// Find the size of the length in which the floor lies. The search can stop once the step has
-	// reached maxStep, because longer keys have the same Range.
+	// Find the size of the tier in which the floor lies. The search can stop once the step has reached
+	// maxStep, because longer keys have the same Range.
 	rest := floor
 	for rest > size && step(size) < maxStep {
 		rest -= size

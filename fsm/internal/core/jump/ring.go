@@ -22,8 +22,8 @@ type Ring struct {
 // 8,000 from 45,000 lands at 3,000.
 //
 // from must not be above Frontier. If from lies above the ring, the jump starts at the ring's first position.
-// If the ring is empty, Land returns from. If the free positions are split into more than MaxRuns runs, Land
-// may use a cheaper calculation (see fallback).
+// If the ring is empty, Land returns from. If counting the free positions would read more than MaxRuns runs
+// (ranges of positions), Land picks the position with a cheaper calculation (see fallback).
 func (r Ring) Land(from, distance uint64) uint64 {
 	allFree := r.Free + (r.Size - r.Frontier)
 	ringSize := min(Range(r.Size), allFree)
