@@ -33,9 +33,10 @@ func (t *Tables) assignAlias(op *pb.CreateLink) (key string, refused *pb.Result)
 	key = t.folding.Canonical(op.Alias)
 	refused = t.claimAlias(op.Domain, op.Alias, key)
 
-	// Several domains may use the same alias, so an alias usually needs no domain row (see putDomainRow). The
-	// exception is an alias that is a key of a case-insensitive key space. canShareAlias gives that alias to
-	// a second domain only if it can see that the first link had exactly this spelling.
+	// A domain row records that a key has a link outside the default domain (see putDomainRow). An alias
+	// usually needs no such row, because several domains may use the same alias. The exception is an alias
+	// that is a key of a case-insensitive key space: canShareAlias gives that alias to a second domain only
+	// if it can see that the first link had exactly this spelling.
 	if refused == nil && t.folding.Has(key) {
 		t.recordOutsideDefault(op.Domain, key)
 	}
@@ -128,8 +129,8 @@ func (t *Tables) bindTaken(op *pb.CreateLink, key string) *pb.Result {
 		return tier.refuseNotInTier(pb.Code_NOT_IN_KEYSPACE, key)
 	}
 
-	// A lease also moves the excluded keys that it passes over to used_keys. Only the exclusion
-	// tells that nobody has received such a key.
+	// A lease also moves the excluded keys that it passes over to used_keys. So such a key looks leased, and
+	// only excluded_keys shows that nobody received it.
 	lease, ok := tier.issuingLease(pos, op.BufferedTo)
 	if !ok || tier.exclusionAt(pos) == schema.NeverIssued {
 		return refusal.New(pb.Code_KEY_NOT_TAKEN, "%s", key)

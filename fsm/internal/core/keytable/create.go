@@ -158,8 +158,9 @@ func (t *Tables) marginForLostTwin(row *pb.Keyspace) (uint64, *pb.Result) {
 }
 
 // derivePermutationKey computes the permutation key of a new key space from its key format and from secret.
-// secret is the permutation key of the cluster's first key space, which survives every restore and recovery.
-// So if a key space is lost and an admin creates it again, the same keys are at the same positions.
+// secret is the permutation key of the cluster's first key space, which every backup contains and every
+// recovery keeps. So if a key space is lost and an admin creates it again, the same keys are at the same
+// positions.
 func derivePermutationKey(secret []byte, row *pb.Keyspace) []byte {
 	mac := hmac.New(sha256.New, secret)
 	fmt.Fprintf(mac, "%s %s %t %t", row.Alphabet, row.Prefix, row.Check, row.CaseInsensitive)

@@ -36,16 +36,17 @@
 //
 // Most leases fill the leader's buffer, the keys that the leader keeps in memory to answer requests. For
 // example, n1 leases positions 0 to 999 and hands out 300 keys. If n1 then stops cleanly, it releases the
-// other 700, which become unused again. If n1 crashes, the 700 stay used and count as lost. A leader that was
-// deposed but still runs can send a late release through the new leader.
+// other 700, which become unused again. If n1 crashes, the 700 keys are lost: they stay used, and nobody gets
+// them. If n1 loses the leadership but keeps running, it can send the release through the new leader. That is
+// called a late release.
 //
 // A direct lease bypasses the buffer, and gives its keys to a single request. Requests for voucher codes use
 // direct leases, and so do requests whose retry must get the same keys.
 //
 // A restore may replace the permutation of a key space only if no key was issued from it. But a leader fills
 // its buffer before anybody asks for keys. So the leader may seal a lease: it promises to hand out none of
-// the keys until it has logged a release that breaks the seal. A tier with only sealed leases is known to
-// have issued no key.
+// the keys until it has broken the seal with another log entry (Release with Unseal). A tier with only sealed
+// leases is known to have issued no key.
 //
 // # After a key is issued
 //
@@ -63,9 +64,9 @@
 //
 // # Types
 //
-// [Tables] applies the commands, and knows all key spaces. A tier moves its own positions between the tables.
-// boundKeys knows which keys have had a link. [Spaces] is the copy of the key spaces that other goroutines
-// read.
+// [Tables] applies the commands, and knows all key spaces. The type tier moves the positions of one tier
+// between the tables. boundKeys knows which keys have had a link. [Spaces] is the copy of the key spaces that
+// other goroutines read.
 //
 // A check such as tx.Uses(cmdset.Jumps) asks whether the cluster has been upgraded to the command set that
 // introduced jumps. Until then, every node must apply an entry exactly as older releases do.
@@ -74,8 +75,8 @@
 //
 //   - A deleted link leaves a tombstone. Its key or alias stays used forever: nobody can return the key, or
 //     use it for a new link.
-//   - Only an admin can restore a link. The key must be available as an alias, or be certain never to be
-//     issued again (see reclaim).
+//   - Only an admin can restore a link, that is, create it again under its old key. The key must either be
+//     available as an alias, or be a key that kgs can never issue again (see reclaim).
 //   - An excluded key that was never issued can still become an alias.
 //   - All links are in one table, so no string may be a key of two key spaces. Create refuses a key space
 //     that overlaps with another one. A standalone key space is exempt: its keys get no links, and aliases
@@ -93,13 +94,14 @@
 //     ignore it.
 //   - A retired key space leases no keys, and gives none to new links. Keys that were issued earlier can
 //     still be bound and returned. New key spaces still must not overlap with it.
-//   - A key space adds a tier only when all its keys have been generated. So a restore or a recovery can
-//     number the positions of all tiers as one sequence. A lease contains keys of one tier.
+//   - A key space adds a tier only when all keys of its last tier have been generated. So a restore or a
+//     recovery can number the positions of all tiers as one sequence. A lease contains keys of one tier.
 //   - The default key space grows unless an admin turns growth off. Other key spaces grow only on request,
 //     because a ten-character voucher code should keep its length.
 //   - The permutation key of a new key space is derived, not random (see derivePermutationKey). If the log
-//     loses the creation and an admin repeats it, the same keys are at the same positions. So after a
-//     recovery, a new key space burns its first positions.
+//     loses the creation and an admin repeats it, the same keys are at the same positions. After a recovery,
+//     a new key space therefore burns its first positions, which covers the keys that the lost key space
+//     issued.
 //
 // # Rules for commands
 //

@@ -72,7 +72,8 @@ func (t *Tables) Exclude(op *pb.ExcludeKeys, unrevoked map[uint32]bool) *pb.Resu
 			addExclusion(tiers[0], place, found)
 		}
 
-		// The row of a code says NeverIssued if a restore has brought the code after the row.
+		// An issued voucher code can have the status NeverIssued, if it was excluded here before a restore
+		// added it.
 		if found.status == schema.MaybeIssued || isCode {
 			report.MaybeIssued = append(report.MaybeIssued, place.index)
 		}
@@ -138,7 +139,8 @@ type exclusion struct {
 	isFree bool             // the key of a new row is unused or ungenerated
 }
 
-// findExclusion returns what excluding a key comes to. It only reads the tables.
+// findExclusion returns the row that a key has in excluded_keys, or would get there. It only reads the
+// tables.
 func findExclusion(tiers []*tier, place keyPlace) exclusion {
 	first := tiers[0]
 	key := schema.ExcludedKey(first.row.Id, place.nth, place.pos)
@@ -231,8 +233,8 @@ func (tr *tier) countExcluded(run keyspace.Run) (n uint64) {
 	return n
 }
 
-// IsExcluded reports whether a position in the nth tier of a key space is excluded. id is
-// that of its first tier.
+// IsExcluded reports whether a position in the nth tier of a key space is excluded. id is the id of the key
+// space's first tier.
 func IsExcluded(rows schema.Reader, id uint32, nth int, pos uint64) bool {
 	_, ok := rows.Get(store.ExcludedKeys, schema.ExcludedKey(id, nth, pos))
 	return ok

@@ -6,9 +6,9 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Each request with an idempotency key gets a lease of its own, a direct lease, so one log entry may contain
-// hundreds of leases. They all take consecutive positions from the same row of unused_keys. To save work, the
-// entry reads that row once, keeps it in memory as the front, and writes it once. tier.unused and
+// Each key request with an idempotency key gets a lease of its own, a direct lease, so one log entry may
+// contain hundreds of leases. They all take consecutive positions from the same row of unused_keys. To save
+// work, the entry reads that row once, keeps it in memory as the front, and writes it once. tier.unused and
 // Tables.EndEntry write the front back, so no other code sees a stale row.
 
 // front is the run of unused positions from which the direct leases of the current entry take their keys. It
@@ -62,7 +62,7 @@ func (tr *tier) moveFromFront(count uint64, row *pb.Used) (_ leasedRuns, ok bool
 // front. The new front has at most maxFront positions, and ends before the first excluded position. If no
 // unused run lies at or above the cursor, the front stays empty.
 func (tr *tier) openFront() {
-	// firstUnusedAtCursor calls l.unused, which closes the current front.
+	// firstUnusedAtCursor calls tr.unused, which closes the current front.
 	run, ok := tr.firstUnusedAtCursor()
 	if !ok {
 		return

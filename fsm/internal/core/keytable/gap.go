@@ -7,13 +7,13 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// This file handles log entries behind a gap. If a repair cannot read an entry, it flags all later entries
-// with pb.Entry.BehindGap, and ends the log with a recovery.
+// A gap is a place in a damaged log where a repair cannot read one or more entries. The repair skips those
+// entries, flags all later entries with pb.Entry.BehindGap, and ends the log with a recovery.
 //
 // Invariant: an entry means the same keys only if all earlier entries were applied. The reason is that a
-// lease stores a count, not positions, and all leases take their ids from one counter. Suppose that lease 7
-// got the positions 0 to 99, and lease 8 got 100 to 199. If the entry of lease 7 is lost, the next entry gets
-// the id 7 and the positions 0 to 99.
+// Lease command contains only a count, not positions, and all leases take their ids from one counter. Suppose
+// that lease 7 got the positions 0 to 99, and lease 8 got 100 to 199. If the entry of lease 7 is lost, the
+// former lease 8 gets the id 7 and the positions 0 to 99.
 //
 // So behind a gap, the commands work differently:
 //
@@ -29,8 +29,10 @@ import (
 // Test: TestP1_EntriesBehindAGap in package fsm.
 
 // generateBehindGap generates keys, and adds tiers if necessary, until a lease of count keys can succeed. It
-// returns the tiers of the key space. The lost entries may have done the same work. Without that work the
-// lease would be refused, and the recovery would not burn the keys that the original lease issued.
+// returns the tiers of the key space.
+//
+// The lost entries may have generated the keys that the lease originally got. If the lease were now refused
+// for lack of keys, the recovery would not burn the keys that it issued.
 func (t *Tables) generateBehindGap(space string, op *pb.Lease, count uint64) []*tier {
 	for t.tx.Err() == nil {
 		last := lastOf(t.byName[space])

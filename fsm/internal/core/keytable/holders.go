@@ -59,8 +59,8 @@ func (s *Spaces) isPassedOver(view *store.View, format *pb.Keyspace, key string,
 	return schema.ExcludedRow(value, found) == schema.NeverIssued, err
 }
 
-// WasReturned reports whether a caller has returned any key that a direct lease has granted. result
-// is that of the lease, and firstID the id of the first tier of its key space.
+// WasReturned reports whether a caller has returned any key of a direct lease (a lease for a single request).
+// result is the result of the lease, and firstID is the id of the key space's first tier.
 func WasReturned(db *store.DB, firstID uint32, result *pb.Result) (bool, error) {
 	view, err := db.View()
 	if err != nil {
@@ -90,13 +90,18 @@ func WasReturned(db *store.DB, firstID uint32, result *pb.Result) (bool, error) 
 	return false, nil
 }
 
-// mayHideLease helps WasReturned with a key that was leased at log index leasedAt, and now has this row of
-// used_keys, which may be nil. It reports whether the key may have been burned without having been returned.
+// mayHideLease reports whether a key may have been burned while a caller still held it. WasReturned must not
+// count such a key as returned. leasedAt is the log index of the key's lease, and row is the key's current
+// row of used_keys, or nil.
 //
 // Floors, recoveries and split-brain reports never burn a leased key, so a burned key was normally returned
-// first. The exception is a restore that does not save the leases in held_keys. Such a restore adds a break
-// to state.Recoveries (see package lostlog). A recovery adds a break too, but is easy to rule out: the rows
-// that it burns have exactly the index of the break.
+// first. Only a restore burns leased keys. It normally saves their leases in held_keys, where readHolderRow
+// finds them.
+//
+// Before cmdset.HeldKeys, no restore saved leases. Since then, a restore that saves none records a break in
+// state.Recoveries (see package lostlog), so mayHideLease looks for a break after the lease. A recovery
+// records a break too. But the rows that a recovery burns have the log index of its break, whereas a
+// restore's rows have an earlier index.
 //
 // The result can wrongly be true, for example if a key is returned, a floor burns the key, and a recovery
 // follows. WasReturned then misses the return. That is safe, because no other caller gets a burned key.

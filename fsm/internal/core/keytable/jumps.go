@@ -19,8 +19,8 @@ import (
 //   - LeasedTo is the first position that no lease or jump has passed yet.
 //
 // For example, leases have taken 0 to 999, and a jump lands at 5000. The positions 1000 to 4999 stay in
-// unused_keys. The table skipped_keys also lists them, to record that they were never leased. Skipped
-// positions are the only unused positions that a restore does not burn.
+// unused_keys. The table skipped_keys also lists them, to record that they were never leased. A restore may
+// spare these positions, whereas it burns all other unused positions.
 
 // maxJumpRuns limits the runs that a jump reads, because it delays all writes. Each returned
 // key can add a run.
@@ -89,8 +89,8 @@ func (tr *tier) skipTo(landing uint64) {
 }
 
 // ring returns the positions at which a jump can land: the lowest positions that are unused or not generated
-// yet. Before cmdset.JumpsAmongUnused, the ring contains only positions that were never leased, so it leaves
-// out the keys that leaders have released.
+// yet. Before cmdset.JumpsAmongUnused, the ring contains only positions that were never leased, so the ring
+// moves up with every buffer that a leader leases and releases.
 func (tr *tier) ring() jump.Ring {
 	if !tr.tx.Uses(cmdset.JumpsAmongUnused) {
 		return jump.Ring{
@@ -110,8 +110,8 @@ func (tr *tier) ring() jump.Ring {
 }
 
 // rewindJumpStart makes the next jump start at the beginning of a released buffer instead of its end.
-// Otherwise the jump could wrap around and land in the released range. That range is the most dangerous one
-// after a rollback, because the forgotten history may have issued its keys.
+// Otherwise the jump could wrap around and land in the released range. After a rollback, those keys are the
+// most likely to repeat, because the leader may have issued them in the part of the log that was forgotten.
 func (tr *tier) rewindJumpStart(released keyspace.Run) {
 	if tr.tx.Uses(cmdset.JumpsAmongUnused) && released.From >= tr.row.Cursor {
 		tr.row.Reached = min(tr.row.Reached, released.From)
@@ -126,7 +126,7 @@ func (tr *tier) wrapCursor() {
 
 // recordTaken updates the state of jumps after a lease took all unused positions in run. The next jump will
 // start after run, and the positions leave skipped_keys. recordTaken returns the positions that were in
-// skipped_keys. They were never leased before, so watchLease knows that their keys have no link.
+// skipped_keys. Those positions were never leased before, so watchLease knows that their keys have no link.
 func (tr *tier) recordTaken(run keyspace.Run) (skipped []keyspace.Run) {
 	if tr.row.Jump != 0 {
 		tr.row.Reached = max(tr.row.Reached, run.To)

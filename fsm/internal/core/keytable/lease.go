@@ -182,8 +182,9 @@ func (t *Tables) prepareLease(tiers []*tier, op *pb.Lease, count uint64) (*tier,
 func isForOneCaller(op *pb.Lease) bool { return op.Direct || op.LastLength }
 
 // tierToLease returns the tier from which a lease takes its keys. A lease for the leader's buffer uses the
-// shortest tier that has count unused keys. A lease for a single request always uses the longest tier,
-// because the request may need several leases and all its keys must have the same length.
+// shortest tier that has count unused keys, or else the longest tier. A lease for a single request always
+// uses the longest tier, because the request may need several leases and all its keys must have the same
+// length.
 func tierToLease(tiers []*tier, op *pb.Lease, count uint64) *tier {
 	if isForOneCaller(op) {
 		return lastOf(tiers)

@@ -68,7 +68,8 @@ func (t *Tables) bindSpent(op *pb.CreateLink, key string) *pb.Result {
 }
 
 // holderAt is like usedAt, but if a restore burned a leased position, it returns the row of that lease. The
-// holder may have printed the key. Command sets before GuardedHeldKeys get the burned row.
+// caller that took the key may have printed it, and can still create its link. Command sets before
+// GuardedHeldKeys get the burned row.
 func (tr *tier) holderAt(pos uint64) *pb.Used {
 	row := tr.usedAt(pos)
 	if row.GetPurpose() != schema.PurposeBurned || !tr.tx.Uses(cmdset.GuardedHeldKeys) {

@@ -32,8 +32,8 @@ func (t *Tables) Redeemable() []uint32 { return spacerow.Redeemable(rowsOf(t.all
 // necessary. The key space must exist.
 //
 // spans are the ranges that the caller stores for the batch. Like the grants in the result, the spans leave
-// out excluded keys. Unlike the grants, they include keys with a blocked word, because each such key would
-// split a range in two.
+// out excluded keys. Unlike the grants, they include keys with a blocked word, because leaving out each such
+// key would split a range in two.
 func (t *Tables) LeaseCodes(op *pb.TakeCodes, count uint64) (_ *pb.Result, spans []keyspace.Run) {
 	if refused := t.refuseRetired(op.Keyspace); refused != nil {
 		return refused, nil

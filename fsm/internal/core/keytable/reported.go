@@ -72,8 +72,8 @@ func (tr *tier) burnReported() uint64 {
 		return 0
 	}
 
-	// A restore expects only aliases above the high-water mark. So the mark rises, and the positions
-	// between the runs stay unused, as after a jump.
+	// A restore expects that only aliases are used above the high-water mark. So first generate all positions
+	// up to the last reported one. The positions between the reported runs stay unused, as after a jump.
 	if end := runs[len(runs)-1].To; end > tr.row.LeasedTo {
 		tr.skipTo(end)
 	}

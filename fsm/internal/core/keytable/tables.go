@@ -196,8 +196,7 @@ func (t *Tables) setTiers(all []*tier) {
 	t.folding = spacerow.NewFolding(linkable)
 }
 
-// tierOfGrant returns the tier to which a grant belongs, or nil. Grants name the first tier
-// as 0.
+// tierOfGrant returns the tier to which a grant belongs, or nil. In a grant, Space 0 means the first tier.
 func tierOfGrant(tiers []*tier, grant *pb.Grant) *tier {
 	if grant.Space == 0 {
 		return tiers[0]

@@ -79,7 +79,8 @@ func (tr *tier) isAllGenerated() bool { return tr.row.HighWaterMark == tr.perm.S
 func (tr *tier) isClaimingAliases() bool { return tr.row.ClaimFrom != "" }
 
 // expect stops the state machine if ok is false. The key tables then contradict each other about run, and
-// continuing could issue a key twice. found completes the error "positions 5 to 9 of ... are".
+// continuing could issue a key twice. found describes the positions in the error, for example "unused, and
+// used too".
 func (tr *tier) expect(ok bool, run keyspace.Run, found string) {
 	if !ok {
 		tr.tx.Fail(fmt.Errorf("%w: positions %d to %d of %q are %s",

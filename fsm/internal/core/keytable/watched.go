@@ -25,8 +25,8 @@ const (
 // answers from bitmaps in memory (see watchedRun). For all other keys, it reads the table links.
 //
 // Links can be in different domains, but all domains share the key tables. A leased key gets at most one
-// link, in one domain. An alias uses up its position for all domains, but each domain can have a link with
-// that alias.
+// link, in one domain. An alias that is also a key keeps kgs from issuing that key in any domain, but each
+// domain can have a link with that alias.
 type boundKeys struct {
 	tx            *txn.Txn
 	watched       []watchedRun // the oldest first
@@ -88,7 +88,8 @@ func (b *boundKeys) hasBoundKey(tier *tier, grant *pb.Grant) bool {
 	return false
 }
 
-// hadLink looks up whether a key has or had a link in the default domain, or has a domain row.
+// hadLink looks up whether a key has or had a link in any domain. A link outside the default domain leaves a
+// domain row (see putDomainRow).
 func (b *boundKeys) hadLink(key []byte) bool {
 	if b.tx.Batch.Has(store.Links, key) {
 		return true
