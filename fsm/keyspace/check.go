@@ -6,7 +6,8 @@ package keyspace
 // makes that sum a multiple of N.
 //
 // If N is even, the check detects every single wrong character. It also detects every swap of two adjacent
-// characters, unless they are the first and the last character of the alphabet, such as 0 and 9.
+// characters, unless they are the first and the last character of the alphabet, such as 0 and 9 in an
+// alphabet of digits.
 func (p *Permutation) checkDigit(body string) uint64 {
 	var sum uint64
 	for i := range len(body) {

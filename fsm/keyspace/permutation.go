@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// CipherKeySize is the length of a permutation's secret in bytes: that of an AES-256 key.
+// CipherKeySize is the length of a permutation's secret in bytes. The secret is an AES-256 key.
 const CipherKeySize = 32
 
 // ErrCipherKey is returned by [NewPermutation] for a secret of the wrong length.
@@ -20,8 +20,8 @@ var ErrCipherKey = errors.New("invalid cipher key")
 // writes the position as a string over the alphabet, and encrypts that string with FF1 (NIST SP 800-38G,
 // AES-256, empty tweak). For example, with six digits, the key at position 42 is the encryption of "000042".
 //
-// In a space without leading zeros, position 0 is "100000" instead, and a result with a leading zero is
-// encrypted again (see walkPastZeros).
+// In a space without leading zeros, position 0 is written as "100000" instead of "000000", and a result with
+// a leading zero is encrypted again (see walkPastZeros).
 //
 // A Permutation is immutable and safe for concurrent use.
 type Permutation struct {

@@ -31,8 +31,8 @@ func (t Table[V]) Insert(r Run, v V) bool {
 }
 
 // Cut removes the positions of r, which may span several rows. A row that extends beyond r keeps its
-// remaining positions and its value. For example, cutting [3, 5) from the row [0, 10) leaves [0, 3) and [5,
-// 10).
+// remaining positions and its value. For example, cutting [3, 5) from the row [0, 10) leaves [0, 3) and
+// [5, 10).
 //
 // Cut first calls ok with the value of each affected row, in ascending order. It returns false and changes
 // nothing if ok returns false, if r is empty, or if a position of r is in no row.

@@ -20,8 +20,8 @@ import (
 const (
 	// maxReportedRedemptions limits a report to the newest redemptions. That is normally enough: if the
 	// cluster has one of them, the two logs had not diverged yet, so the cluster has all earlier redemptions
-	// too. But "newest" goes by the leaders' clocks. If a clock ran ahead for this many redemptions, they can
-	// push a later redemption out of the report.
+	// too. But "newest" goes by the leaders' clocks. If 10,000 redemptions were stamped by a clock that ran
+	// ahead, they can push a later redemption out of the report.
 	maxReportedRedemptions = 10_000
 	// maxReportedRevocations limits the other rows in a report, to a few megabytes. They have no order
 	// in time.
@@ -79,8 +79,8 @@ func (r Reader) Lacks(report *pb.CodeReport) (lacks bool, err error) {
 	return lacks, err
 }
 
-// hasRedemption reports whether a reported row is a redemption from the common past of both histories.
-// A shop may have repeated a later one in this history, but then the times differ.
+// hasRedemption reports whether the cluster has a reported redemption from before the two logs diverged. A
+// shop may have repeated a later redemption in the cluster, but then the two timestamps differ.
 func (l *ledger) hasRedemption(row *pb.CodeRow) bool {
 	own, theirs := &pb.Redemption{}, &pb.Redemption{}
 	return row.Key[0] == redemptionRows && l.read(row.Key, own) && proto.Unmarshal(row.Value, theirs) == nil && own.Time == theirs.Time

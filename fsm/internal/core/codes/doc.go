@@ -22,7 +22,7 @@
 // this package, a variable named space is the id of the first tier, which identifies the whole key space. For
 // tiers and positions, see [github.com/kgs-cluster/kgs/fsm/internal/core/keytable].
 //
-// # A code never becomes valid again by itself
+// # Restores and lost log entries
 //
 // Changes go in one direction only:
 //
@@ -32,8 +32,9 @@
 //   - Only an admin can change the start or the expiry of a batch. Each change has a later timestamp than the
 //     previous change, and the latest change wins.
 //
-// Two states can therefore be merged without conflicts. A restore keeps the cluster's rows, and adds what
-// only the backup knows ([Merger]). In that code, own is the cluster's row and theirs is the backup's row.
+// The cluster's state and a backup can therefore be merged without conflicts. A restore keeps the cluster's
+// rows, and adds what only the backup knows ([Merger]). In merge.go, own is the cluster's row and theirs is
+// the backup's row.
 //
 // Invariant: whenever kgs learns that lost log entries may have redeemed or revoked codes, it suspends their
 // key space. A suspended key space refuses new redemptions until an admin accepts the loss. Otherwise a

@@ -15,8 +15,8 @@ import (
 
 // A batch is the voucher codes that one request issued. A tier is the keys of one length in a key space.
 
-// source is a readable state: a batch, the draft of a restore, or a view. It records errors
-// instead of returning them.
+// source is a readable state: a store.Batch, a store.View, or the store.Draft that a restore is building. It
+// records errors instead of returning them.
 type source interface {
 	Get(t store.Table, key []byte) ([]byte, bool)
 	Floor(t store.Table, prefix, key []byte) (k, value []byte, ok bool)
@@ -349,8 +349,8 @@ func (l *ledger) revoke(code *issuedCode) bool {
 	return true
 }
 
-// skippedBatchIDs is the number of ids that a key space skips after log entries were lost. Ids
-// are timestamps, so this only matters if a wrong clock has moved them ahead.
+// skippedBatchIDs is the number of batch ids that a key space skips after log entries were lost. Ids are
+// timestamps, so this only matters if a wrong clock has moved them ahead.
 const skippedBatchIDs = 1_000_000
 
 // suspend makes a key space refuse new redemptions after log entries were lost. It also skips the

@@ -18,8 +18,8 @@ import (
 // finds it.
 //
 // A batch also issues its codes in ascending order, so its list matches the original response. Before command
-// set 19, a batch that wrapped around at the end of its tier could differ in order. For example, it issued
-// positions 990 to 999 and then 0 to 9, but its list starts at 0.
+// set 19, a batch that wrapped around at the end of its tier could issue its codes in another order than its
+// list. For example, the batch issued positions 990 to 999 and then 0 to 9, but its list starts at 0.
 //
 // There is no index from a batch to its runs, because older releases wrote none. To list one batch, List
 // scans past the runs of the other batches. Scanning maxScanned runs takes milliseconds.

@@ -47,8 +47,8 @@ type Table struct {
 	ledger   ledger
 }
 
-// New returns a Table that writes to the current batch of tx. It reports each redemption and each
-// undo to listener, which queues the events for webhooks.
+// New returns a Table that writes to tx.Batch. It reports each redemption and each undo to listener, which
+// queues the events for webhooks.
 func New(tx *txn.Txn, keys Keys, listener Listener) *Table {
 	t := &Table{tx: tx, keys: keys, listener: listener}
 	t.ledger.put = func(key, value []byte) { tx.Batch.Put(store.Codes, key, value) }
@@ -97,8 +97,9 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 		return result
 	}
 
-	// Behind a gap in the log, the lease may have got the codes of another batch. Recording this
-	// batch could then give a spent single-use code 500 uses. So its codes stay invalid.
+	// After an unreadable log entry, the lease may have got the codes of another batch (see gap.go in package
+	// keytable). If this batch has 500 uses per code, recording it could revive a spent single-use code. So
+	// the batch is not recorded, and its codes stay invalid.
 	if t.tx.BehindGap {
 		return result
 	}
@@ -174,7 +175,7 @@ func (t *Table) lease(op *pb.TakeCodes, last spacerow.Tier) (result *pb.Result, 
 
 // countAllowed returns how many keys of a grant have no blocked word.
 //
-// Only those count as codes of a batch, because the others are never handed out.
+// Only these keys count as codes of a batch, because kgs never hands out the others.
 func countAllowed(tier spacerow.Tier, grant *pb.Grant) uint64 {
 	if tier.Blocklist == nil {
 		return grant.Count
@@ -339,13 +340,13 @@ func (t *Table) RevokeTake(op *pb.RevokeTake) *pb.Result {
 //
 // The surviving node's last entries are in doubt too. Suppose that its log ends at index 105, but only 100 is
 // known to be committed. The redemption at 103 may never have been committed, and the lost nodes may have
-// given the same use to another order. So SuspendAll records the range from 101 up to the recovery. Until
-// Resume, a retry of a redemption in that range is refused as unconfirmed.
+// given the same use to another order. So SuspendAll records the indexes from 101 up to the recovery's own
+// entry. Until Resume, a retry of a redemption in that range is refused as unconfirmed.
 func (t *Table) SuspendAll() {
 	for _, space := range t.keys.Redeemable() {
 		t.ledger.suspend(space)
 
-		// The range of an earlier recovery stays, because nothing was redeemed since.
+		// If an earlier recovery recorded a range, keep it: the key space has redeemed nothing since.
 		row := t.ledger.spaceToChange(space)
 		if row.UnconfirmedBefore == 0 && t.tx.Uses(cmdset.UnconfirmedRedemptions) {
 			row.UnconfirmedAfter = t.tx.Committed
@@ -354,8 +355,8 @@ func (t *Table) SuspendAll() {
 	}
 }
 
-// Suspend makes one key space refuse new redemptions until [Table.Resume], because another history
-// has redeemed or revoked its codes.
+// Suspend makes one key space refuse new redemptions until [Table.Resume], because a node redeemed or revoked
+// some of its codes while it was apart from the cluster (see Report).
 func (t *Table) Suspend(name string) {
 	if tiers, refused := t.keys.CodeTiers(name); refused == nil {
 		t.ledger.suspend(tiers[0].ID)

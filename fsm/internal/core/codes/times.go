@@ -60,8 +60,8 @@ func (t *Table) expiry(notBefore, expiresAt, ttl int64) (int64, *pb.Result) {
 	if ttl != 0 {
 		expiresAt = t.now() + ttl
 	}
-	// Codes expire by the replicated clock. It can be later than t.now(), the time of this entry:
-	// if a leader's clock was ahead, the replicated one stays ahead until an admin turns it back.
+	// Codes expire by the replicated clock. That clock can be later than t.now(), the time of this entry: if
+	// a leader's clock ran ahead, the replicated clock stays ahead until an admin turns it back.
 	if expiresAt <= max(t.tx.State.Clock, notBefore) {
 		return 0, &pb.Result{Code: pb.Code_LINK_TIMES}
 	}

@@ -49,8 +49,8 @@ func Record(tx *txn.Txn, state *pb.ClusterState, inBackup []*pb.Recovery, jumps,
 	state.Recoveries = append(state.Recoveries, recovery)
 }
 
-// RecordOther is like Record, for a cluster that has lost nothing itself but restores another cluster's
-// backup. Only the entries that the other cluster wrote after the backup count as lost. So restoring several
+// RecordOther is like Record, for a cluster that has lost nothing itself but merges a backup of another log
+// into its state. Only the entries that followed the backup in that log count as lost. So restoring several
 // backups of the same cluster counts as one loss.
 func RecordOther(tx *txn.Txn, state *pb.ClusterState, backup []*pb.Recovery, jumps, autoFloor bool) {
 	count := max(Losses(state.Recoveries).Count, Losses(backup).Count+1)
@@ -137,8 +137,8 @@ func IsAhead(backup *pb.BackupHeader, state *pb.ClusterState, index uint64) bool
 		SharedUntil(state, backup) < backup.Index
 }
 
-// LogID returns a hash that identifies this log. The hash differs between clusters, and changes whenever the
-// log loses entries (see Record). It is 0 before command set 3.
+// LogID returns a hash that identifies this log. The hash differs between clusters, and changes whenever
+// Record notes that entries may have been lost. It is 0 before command set 3.
 //
 // Package changelog includes the hash in the ID of each change of a link. A log index alone would be
 // ambiguous, because after a recovery the same index can belong to a different entry.

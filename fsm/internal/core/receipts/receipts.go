@@ -22,7 +22,7 @@ import (
 
 // Receipt proves which keys a caller was given, and under which leases.
 type Receipt struct {
-	Space  uint32 // the id of the length in which the grants lie
+	Space  uint32 // the id of the tier (the keys of one length) in which the grants lie
 	Grants []Grant
 }
 

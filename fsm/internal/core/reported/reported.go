@@ -4,8 +4,8 @@
 //
 // A row has the reported ranges of positions for one permutation, that is, for the keys of one length in one
 // key space. Reports and restores only add positions to a row, so they can arrive in any order, and more than
-// once. A row exists independently of its key space: the winner keeps the row even if it does not have those
-// keys yet.
+// once. A row exists independently of its key space: the winner keeps the row even if it does not have that
+// key space or key length, which it may add later.
 //
 // Package [github.com/kgs-cluster/kgs/fsm/internal/core/keytable] burns the positions.
 package reported
@@ -23,7 +23,8 @@ import (
 )
 
 // ID returns the key of a tier's row in foreign_keys. (A tier is the keys of one length in a key space.) Two
-// tiers get the same ID if they have the same keys at the same positions, even if their names differ.
+// tiers get the same ID if they have the same keys at the same positions, even if their names differ, or if
+// one was created directly and the other by growth.
 func ID(tier *pb.Keyspace) []byte {
 	mac := hmac.New(sha256.New, tier.PermutationKey)
 	fmt.Fprintf(mac, "%s %s %d %t %t", tier.Alphabet, tier.Prefix, tier.Length, tier.Check, tier.NoLeadingZero)

@@ -6,7 +6,7 @@
 // [github.com/kgs-cluster/kgs/fsm/internal/core/keytable] explains the other fields.
 //
 // The package also corrects keys that people have typed. [Folding] converts a key to its canonical case, and
-// [Speller] replaces look-alike characters, such as O for 0.
+// [Speller] corrects look-alike characters, such as an O that was typed for a 0.
 package spacerow
 
 import (
@@ -37,7 +37,7 @@ func Space(row *pb.Keyspace) keyspace.Space {
 	}
 }
 
-// Validate returns the faults of the row's format under the command set version.
+// Validate returns the faults of the row's format. version is the cluster's command set.
 func Validate(row *pb.Keyspace, version uint32) error {
 	if version < cmdset.LongForms {
 		return Space(row).ValidateShort()
@@ -72,7 +72,8 @@ func ClaimStart(row *pb.Keyspace) string {
 
 // ClaimedAhead returns the number of used positions above the high-water mark, that is, among the positions
 // that are not generated yet. Aliases have claimed these positions, although a restore may since have marked
-// some as burned.
+// some as burned. Leases and jumps step over these positions, so margins and the work limits of commands must
+// allow for them.
 func ClaimedAhead(row *pb.Keyspace) uint64 {
 	// Each position below the high-water mark is unused or used, so any more must lie above it.
 	inTables := row.GetUnused() + row.GetUsed()

@@ -5,7 +5,7 @@ import "github.com/kgs-cluster/kgs/fsm/pb"
 // Period is the use of a key space in six hours.
 type Period struct {
 	Start int64  // in Unix milliseconds
-	Keys  uint64 // issued, lost, blocked or claimed as aliases, less the returned ones
+	Keys  uint64 // issued, lost, with a blocked word or claimed as aliases, minus returned keys
 }
 
 // History returns the periods of the week that the rate covers, the oldest first. The last one
