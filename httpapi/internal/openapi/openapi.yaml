@@ -16,19 +16,19 @@ info:
   summary: Short, unique, random-looking keys, and a link shortener built on them.
   license: {name: Apache 2.0, identifier: Apache-2.0}
   description: |
-    Every route works on every node, and every `GET` route also accepts `HEAD`. Bodies are JSON in UTF-8. Unknown and repeated
-    fields are refused, and so are such parameters under `/v1`. Except in a `PATCH` or a bulk action, `null` means absent. An
-    absent field leaves the value as it is in a `PATCH`. Elsewhere, an absent boolean is false unless its description says otherwise.
+    Every route works on every node, and every `GET` route also accepts `HEAD`. Bodies are JSON in UTF-8. kgs refuses unknown and
+    duplicate fields, and under `/v1` also unknown and duplicate parameters. In a `PATCH`, an absent field keeps its value. Elsewhere, an
+    absent boolean is false unless its description says otherwise. `null` is the same as an absent field, except in a `PATCH` or a bulk action.
 
-    Errors (status 400 and above) are `application/problem+json` (RFC 9457). Programs should use the `code`, whose meaning never
+    Errors (status 400 and above) are `application/problem+json` (RFC 9457). Programs should use the error code in `code`, whose meaning never
     changes; titles and details are for people. An unknown path returns 404 `not_found`, an unsupported method 405
     `method_not_allowed` with an `Allow` header. If a link cannot be followed, clients that name `text/html` in `Accept` get a page
     with the same status.
 
     Send an `Idempotency-Key` with a change to retry it safely: it takes effect once, and the retry gets the same response.
     504 `outcome_unknown` means that the change may or may not have taken effect: retry it with the same key.
-    A client that retries can send `Prefer: require-leader` with any request. A node that has had no leader for longer than an
-    election takes then answers 503 `no_leader` at once, and closes the connection.
+    A client that retries can send `Prefer: require-leader` with any request. If the node has been without a leader for longer than an
+    election normally lasts, it then answers 503 `no_leader` at once, and closes the connection.
 
     With `--auth on`, an operation requires a token with the role shown, or a higher one: `read` < `keys` < `write` < `editor` < `admin`.
     With the default, `--auth off`, tokens are ignored.
@@ -67,11 +67,13 @@ paths:
       summary: Take keys
       description: |
         No key is ever issued twice. Without a body, this returns one key of the key space `default`. With `Accept: text/plain`, the
-        response has one key per line, and the receipt is in `X-Kgs-Receipt`. Each gap between the keys makes the receipt longer, and
-        many clients refuse long headers. A receipt of more than 12,000 characters is therefore left out, with an `X-Kgs-Warning`, and
-        the keys cannot be returned. If the key space has blocked words, a text request for more than 10,000 keys is `not_acceptable`. Take many keys as JSON.
+        response has one key per line, and the receipt is in `X-Kgs-Receipt`. The receipt grows if the keys' positions in the key space
+        are not consecutive, and many clients refuse long headers. So kgs leaves out a receipt of more than 12,000 characters, and sends an
+        `X-Kgs-Warning`; you then cannot return the keys. If the key space has blocked words, a text request for more than 10,000 keys is
+        `not_acceptable`. Take many keys as JSON.
 
-        The keys of a redeemable key space are codes. Send an `Idempotency-Key` for them: if the response is lost, they are issued anyway.
+        The keys of a redeemable key space are voucher codes. Send an `Idempotency-Key` when you take codes, because they stay valid even if
+        the response is lost, and only a retry with that key gets the same codes.
 
         A retry with the same `Idempotency-Key` is refused once any of its keys was returned (`keys_returned`), or all of its codes are revoked (`code_revoked`).
       parameters: [Idempotency-Key, PreferBuffered]
@@ -95,11 +97,13 @@ paths:
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Return keys
       description: |
-        The receipt proves that the keys were taken. Each key can be returned once. If one cannot be returned, none is, except as below. After
-        25 hours the keys are unused again. A key that is bound to a link, was returned before, or has been leased again since is
-        `not_returnable`. The body can have 16 MiB, enough to return the keys of any one request. More than 1,000 keys are returned in
-        parts: if another request binds or returns one of them meanwhile, `not_returnable` names that key, and the others are returned.
-        An error after which some keys are returned has their number in `returned`.
+        The receipt proves that the keys were taken. kgs can issue returned keys again after 25 hours. The body can have 16 MiB, enough to
+        return the keys of any one request.
+
+        A key is `not_returnable` if it has a link, was returned before, or has been leased again since. Normally, one such key fails the whole
+        request, and no key is returned. But kgs returns more than 1,000 keys in several parts. If another request binds or returns one of
+        the keys meanwhile, `not_returnable` names that key, and the other keys are returned. If a request fails after it has returned some
+        keys, the error has their number in `returned`.
       parameters: [Idempotency-Key]
       x-codes: [invalid_receipt, not_returnable, idempotency_mismatch, too_many_records]
       requestBody:
@@ -118,11 +122,12 @@ paths:
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Exclude keys that exist elsewhere
       description: |
-        Once this has succeeded, kgs never issues the keys. It cannot be undone, and it is safe to repeat. Texts that cannot be keys of the
-        key space are counted, and do not fail the request. If the key space grows, longer keys stay excluded when their length is reached.
+        Once this has succeeded, kgs never issues the keys. It cannot be undone, and it is safe to retry. Texts that cannot be keys of the
+        key space are counted, and do not fail the request. You can also exclude keys that are longer than the current ones: kgs skips them
+        if the key space later grows to their length.
 
-        Codes that kgs has issued stay valid, unless the request has `revoke_issued`. During an upgrade from a release that revoked them
-        unasked, a redeemable key space answers `upgrade_pending`.
+        Voucher codes that kgs has issued stay valid, unless the request has `revoke_issued`. During an upgrade, a redeemable key space
+        can answer `upgrade_pending`.
       parameters: [Idempotency-Key]
       x-codes: [keyspace_not_found, idempotency_mismatch, too_many_records]
       requestBody:
@@ -142,7 +147,7 @@ paths:
       tags: [keys]
       operationId: inspectKey
       summary: Get the state of a key
-      description: '`used` is no proof that anybody has received the key: it may wait in a buffer. To tell that, use a redeemable key space.'
+      description: '`used` is no proof that anybody has received the key: it may still be in the memory of the leader. If you need that proof, use a redeemable key space.'
       parameters: [TakenKey, InKeyspace, Consistency]
       x-codes: [not_in_keyspace, keyspace_not_found, keyspace_redeemable]
       responses:
@@ -185,8 +190,9 @@ paths:
       summary: Redeem a code
       description: |
         Of any number of concurrent requests, as many succeed as the code has uses. A retry with the same `reference` gets the same
-        success at any later time, unless it was undone. After `outcome_unknown`, retry the request or undo it. Only refusals are stored
-        under an `Idempotency-Key`: it keeps a delayed copy of a refused request from succeeding. Other requests may use the same key.
+        success at any later time, unless it was undone. After `outcome_unknown`, retry the request or undo it. kgs stores only refusals
+        under an `Idempotency-Key`, so that a delayed copy of a refused request cannot succeed later. Requests for other voucher codes or
+        references may use the same idempotency key.
       parameters: [Idempotency-Key]
       x-codes: [keyspace_not_found, not_redeemable, too_many_guesses, code_mistyped, code_not_issued, idempotency_mismatch, too_many_records,
         code_redeemed, code_expired, code_not_yet, code_revoked, redemption_undone, redemptions_lost]
@@ -206,7 +212,7 @@ paths:
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Undo a redemption
       description: |
-        The code gets its use back. The `reference` can never redeem it again, even if its redemption is still on its way. The request may be retried.
+        The code gets its use back. The `reference` can never redeem it again, even if the request to redeem is still in flight. The request may be retried.
       parameters: [Idempotency-Key]
       x-codes: [keyspace_not_found, not_redeemable, too_many_guesses, code_mistyped, code_not_issued, idempotency_mismatch, too_many_records]
       requestBody:
@@ -225,7 +231,7 @@ paths:
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Revoke a code or a batch of codes
       description: |
-        This is final. Earlier redemptions stay. Only its owner and admins can revoke a batch (`take`). The request may be retried.
+        This is final. Earlier redemptions stay. A whole batch (`take`) can be revoked only by its owner or an admin. The request may be retried.
       parameters: [Idempotency-Key]
       x-codes: [keyspace_not_found, not_redeemable, too_many_guesses, code_mistyped, code_not_issued, idempotency_mismatch, too_many_records, take_not_found]
       requestBody:
@@ -391,8 +397,8 @@ paths:
       operationId: previewLinks
       summary: Compare a batch with the links that exist
       description: |
-        Answers like `POST /v1/links/batch`, but creates nothing. Each line needs an `alias`. If that has a link, the line gets `alias_taken`,
-        with the member `link` if that is exactly the requested one. The preview does not check whether an alias without a link is free.
+        Answers like `POST /v1/links/batch`, but creates nothing. Each line needs an `alias`. If the alias already has a link, the line gets `alias_taken`.
+        If that link is exactly what the line asks for, the error also has the member `link`. The preview does not check whether an alias without a link is free.
       requestBody:
         content:
           application/x-ndjson: {schema: {type: string, description: 'One NewLink per line.'}, example: "{\"url\":\"https://go.dev/\",\"alias\":\"go\"}\n"}
@@ -414,7 +420,7 @@ paths:
         Each request is one step: it works for about a second and deletes at most 10,000 links, in the order of their keys. Repeat it with
         `next_cursor` as `cursor`, at any node, until that is null. Links of other owners are skipped, unless the token is an editor's or an admin's.
 
-        The deletion is not atomic: a link that is edited during its step is matched again. After an error, retry the request. A retry
+        The deletion is not atomic: if a link is edited during its step, kgs checks again whether it matches. After an error, retry the request. A retry
         deletes the links that match then, so an `Idempotency-Key` is validated but not used. Set `created_before` to spare new links.
       parameters: [Idempotency-Key]
       requestBody:
@@ -450,7 +456,7 @@ paths:
         Replaces `from` with `to` in the URLs of links and of their rules. It works in steps, like `POST /v1/links/bulk/delete`, but needs no filter.
         `from` matches only a whole host and whole path segments: `https://old.example` does not match `https://old.example.org`.
 
-        Each new URL is checked like that of a new link. Concurrent edits are kept, and a retry changes no link twice.
+        Each new URL is checked like the URL of a new link. Concurrent edits are kept, and a retry changes no link twice.
       parameters: [Idempotency-Key]
       x-codes: [invalid_url]
       requestBody:
@@ -471,7 +477,7 @@ paths:
       summary: Read a file of links
       description: |
         Reads a file as `kgs links import` does, and creates nothing. To import the file, send the `link` of each row as a line of
-        `POST /v1/links/batch`. It has the idempotency key that the command would give it, so a retry creates no second link.
+        `POST /v1/links/batch`. Each `link` has the idempotency key that the command would give it, so a retry creates no second link.
 
         A file has at most 32 MiB, also after gunzip, and 250,000 rows. A workbook unpacks to at most 64 MiB. Reading may take 20 seconds.
         Other files are `body_too_large`, and damaged ones `invalid_request`. A node reads one file per core at a time.
@@ -965,7 +971,7 @@ paths:
 
         A node keeps the latest 8 MiB of changes since its start. If some of the requested changes are older, or precede a restore or a
         recovery, the response is 410 `watch_gone`. Then try another node, or list all links, replace your copy, and watch from the
-        `X-Kgs-Index` of the first page. Events can repeat changes that the list already includes: always store the link from the event.
+        `X-Kgs-Index` of the first page. An event can describe a change that the list already includes, so always store the link from the event.
 
         A node serves 64 streams, including those of `GET /v1/cluster/watch`; further ones get 503 `busy`. A client (a token, or an address
         without one) can have 32 of them; further ones get 429 `too_many_requests`.
@@ -987,7 +993,7 @@ paths:
       description: |
         Rarely needed: a node that is started with `--join` adds itself, and a member that moves reports its new address. The node must
         be running and answer at `cluster`. A new member becomes a voter once it has caught up. The request can safely
-        be repeated, so an `Idempotency-Key` is validated but not used.
+        be retried, so an `Idempotency-Key` is validated but not used.
       parameters: [Idempotency-Key]
       x-codes: [node_conflict, wrong_cluster, refused]
       requestBody:
@@ -1016,7 +1022,7 @@ paths:
       summary: Let a removed node join again
       description: |
         Where tokens are required, a node that was removed with `DELETE /v1/cluster/nodes/{id}` cannot join until it is readmitted.
-        It may already be running at that time. An `Idempotency-Key` is validated but not used.
+        You can start the node before you readmit it. An `Idempotency-Key` is validated but not used.
       parameters: [MemberID, Idempotency-Key]
       x-codes: [node_not_found]
       responses:
@@ -1026,7 +1032,7 @@ paths:
       tags: [cluster]
       operationId: transferLeader
       summary: Transfer leadership
-      description: The leader returns its buffered keys first. An `Idempotency-Key` is validated but not used.
+      description: The leader first gives back the keys that it holds in memory, so that they are not lost. An `Idempotency-Key` is validated but not used.
       parameters: [Idempotency-Key]
       x-codes: [node_not_found, refused]
       requestBody:
@@ -1044,8 +1050,8 @@ paths:
       x-headers: [X-Kgs-Index]
       summary: Set the cluster's clock
       description: |
-        A leader with a wrong clock can move the cluster's clock into the future. This request sets it back. `GET /v1/cluster`
-        shows the clock. Times stored meanwhile, such as those of links with a `ttl`, are counted from now on; deleted links stay deleted.
+        A leader with a wrong clock can move the cluster's replicated clock into the future. This request sets that clock back. `GET /v1/cluster`
+        shows the clock. Times that kgs stored while the clock was ahead, such as the expiry of a link with a `ttl`, are counted from now on. Deleted links stay deleted.
         `time` is the caller's time. The request is `refused` if the leader's clock differs from it by more than two minutes. An
         `Idempotency-Key` is validated but not used.
       parameters: [Idempotency-Key]
@@ -1076,7 +1082,7 @@ paths:
       operationId: setRetention
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Set how long expired links are kept
-      description: The time also applies to the links that have already expired. If a shorter one would delete some at once, it needs `force`.
+      description: The time also applies to the links that have already expired. If a shorter time would delete some links at once, the request needs `force`.
       parameters: [Idempotency-Key]
       x-codes: [links_due, idempotency_mismatch, too_many_records]
       requestBody:
@@ -1106,7 +1112,7 @@ paths:
       summary: Restore a backup
       description: |
         Replaces all links with those of the backup. Keys are not restored: every key issued so far is burned and never issued again.
-        The restore runs as a job and ends any other one. The response waits for its result, unless the request has
+        The restore runs as a job and aborts any other restore job. The response waits for its result, unless the request has
         `Prefer: respond-async`. `X-Kgs-Timeout` does not limit the wait; if the client stops waiting, the job fails.
         A retry with the same `Idempotency-Key` joins the
         running job, or gets its result.
@@ -1130,7 +1136,7 @@ paths:
                 links_lost: 1
                 keyspaces: [{name: default, burned: 10090000, high_water_mark: 10100000, left: 56790135584}]
         '202':
-          description: 'The job, with `Prefer: respond-async`. Until all nodes support jobs, and for a retry whose job is done, the status is 200.'
+          description: 'The job, with `Prefer: respond-async`. The status is 200 instead if the request is a retry and its job is done, or if not all nodes support jobs yet.'
           content:
             application/json:
               schema: RestoreJob
@@ -1318,7 +1324,7 @@ paths:
         Only this response contains the token itself; the cluster stores a hash. `Idempotency-Key` is therefore not accepted: a retry
         could not return the token again. If the response is lost, revoke the token.
 
-        A request that supplies `token` can be repeated instead, and no response contains that token.
+        A request that supplies `token` can be retried instead, and no response contains that token.
       x-codes: [idempotency_unsupported, domain_not_found, keyspace_not_found, too_many_tokens, token_exists, token_revoked, token_expired]
       requestBody:
         required: true
@@ -1397,7 +1403,7 @@ paths:
       operationId: createSession
       x-headers: [X-Kgs-Index]
       summary: Finish a sign-in
-      description: A session is a token that expires soon. A code works once, so start again after an error.
+      description: A session is a token that expires soon. An authorization code works once, so start again after an error.
       x-codes: [not_found, sign_in_refused, provider_failed, domain_not_found, too_many_tokens, upgrade_pending, body_too_slow, body_too_large,
         unsupported_media_type, no_leader, busy, stopped, disk_full, wrong_clock, outcome_unknown, internal]
       requestBody:
@@ -1736,11 +1742,11 @@ paths:
       description: |
         The node answers from its own state, even without a leader. It asks the leader before it returns 404. If no key matches exactly,
         characters that other programs attach to a link, such as a full stop, are ignored. A domain with `try_lower_case` then also tries the alias in lower case.
-        The host of the request selects the domain. If that has an `unknown_key_url`, a 302 to it replaces `link_not_found`.
+        The host of the request selects the domain. If the domain has an `unknown_key_url`, a 302 to it replaces `link_not_found`.
         Likewise, `expired_url` replaces `link_expired` and `link_used_up`, and `paused_url` replaces `link_paused`.
 
         Each visit of a link with `max_visits` is a log entry. Link previews, crawlers and other bots that follow links on their own use
-        up none: they get the preview. A browser that prefetches gets `prefetch_refused`.
+        up no visit: they get the preview. A browser that prefetches gets `prefetch_refused`.
 
         The first of the link's `rules` that applies decides the target. A link with a password returns `password_required`, as a form for browsers.
       parameters: [LinkKey]
@@ -1827,7 +1833,7 @@ paths:
                 referrer: {type: [string, 'null'], description: 'The site that the visitor came from, for the statistics.'}
             example: {password: open sesame}
       responses:
-        '303': {description: 'The redirect to the target, or to the short link if that has no password.', headers: [Location, Cache-Control]}
+        '303': {description: 'The redirect to the target, or to the short link if the link has no password.', headers: [Location, Cache-Control]}
     get:
       tags: [redirects]
       operationId: backToLink
@@ -2001,7 +2007,7 @@ components:
         `linearizable` reads see every change that was acknowledged before. `local` reads return the state of this node, which can lag,
         and work without a leader.
       schema: {type: string, enum: [linearizable, local], default: linearizable}
-    WithLabel: {name: label, in: query, description: 'Only those with this label. A page can then be short or empty, and still have a `next_cursor`.', schema: {type: string}}
+    WithLabel: {name: label, in: query, description: 'Only items with this label. A page can then be short or empty, and still have a `next_cursor`.', schema: {type: string}}
     OfTake: {name: take, in: query, description: Only the codes of the batch with this id., schema: {type: string, minLength: 1}}
     InState: {name: state, in: query, description: Only codes in this state., schema: {type: string, enum: &listedStates [revoked, redeemed, expired, not_yet, valid]}}
     CodeLimit: {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 10000, default: 100}}
@@ -2036,18 +2042,20 @@ components:
     Last-Event-ID: {name: Last-Event-ID, in: header, description: Like `after`. Browsers send it automatically., schema: {type: string}}
     Force: {name: force, in: query, description: 'Remove the node even if the remaining nodes have no healthy majority.', schema: {type: string, enum: ['true', 'false'], default: 'false'}}
     Prefer: {name: Prefer, in: header, description: 'With `respond-async`, the response is the job and does not wait for its end.', schema: {type: string}, example: respond-async}
-    PreferBuffered: {name: Prefer, in: header, description: 'With `buffered`, the `Idempotency-Key` only applies to codes. Ordinary keys then come from the memory of the leader, which is faster, and a repeat gets other keys.', schema: {type: string}, example: buffered}
+    PreferBuffered: {name: Prefer, in: header, description: 'With `buffered`, the `Idempotency-Key` only applies to voucher codes. Ordinary keys then come from the memory of the leader, which is faster, but a retry gets other keys.', schema: {type: string}, example: buffered}
     RestoreID: {name: id, in: path, required: true, description: The id of the restore job., schema: {type: string}, example: 5f0c2a9be1d47308}
-    Only: {name: only, in: query, description: 'Sends only the header, which `kgs snapshot inspect` can read. It has no secrets, and is no backup.', schema: {type: string, enum: [header]}}
+    Only: {name: only, in: query, description: 'Sends only the header of the backup, which `kgs snapshot inspect` can read. The header has no secrets, and cannot be restored.', schema: {type: string, enum: [header]}}
     Floor:
       name: floor
       in: query
       description: |
-        Required for a backup of another cluster, or one that includes log entries which this cluster has lost. Keys below this position
-        are never issued. `NAME=NUMBER` applies to one key space; a plain number applies to all others and must leave keys in each of
-        them. In a key space that has grown, the positions of longer keys follow those of shorter ones. `auto` instead of a plain number
-        assumes that at most a billion keys were issued after the backup, or a tenth of a smaller key space. The cluster adds the positions
-        that new terms may have skipped.
+        A floor is a position (the number of a key in its key space) below which kgs never issues keys. It is required for a backup of another
+        cluster, and for a backup that includes log entries which this cluster has lost.
+
+        `NAME=NUMBER` applies to one key space. A plain number applies to all other key spaces, and must leave keys in each of them. `auto`
+        instead of a plain number assumes that at most a billion keys were issued after the backup, or a tenth of a smaller key space.
+        In a key space that has grown, the positions of longer keys follow the positions of shorter keys. The cluster raises the floor by the
+        positions that new leaders may have skipped.
       schema: {type: array, items: {type: string, pattern: '^(auto|([A-Za-z0-9_-]+=)?[0-9]+)$'}}
       example: ['12000000', 'vouchers=40000']
     Page: {name: page, in: query, schema: {type: integer, format: int64, minimum: 1, default: 1}}
@@ -2070,7 +2078,7 @@ components:
     InDomain: {name: domain, in: query, description: 'A domain, or `default`. Without it: the domain of the token, or else the default domain.', schema: {type: string}}
     InDomains: {name: domain, in: query, description: 'A domain, `default`, or `*` for all. Without it: the domain of the token, or else the default domain.', schema: {type: string}}
     ShlinkDomains: {name: domain, in: query, description: 'A domain, or `DEFAULT`. Without it: all domains that the token may use.', schema: {type: string}}
-    QRDomain: {name: domain, in: query, description: 'The domain of the link, if it is not that of the request.', schema: {type: string}}
+    QRDomain: {name: domain, in: query, description: 'The domain of the link, if it is not the domain of the request.', schema: {type: string}}
     AskedDomain: {name: domain, in: query, required: true, description: A host name., schema: {type: string}, example: go.example.com}
     HostName: {name: name, in: path, required: true, description: 'A domain, or `default`.', schema: {type: string}, example: go.example.com}
     TagName: {name: tag, in: path, required: true, schema: {type: string}, example: go}
@@ -2087,7 +2095,7 @@ components:
     X-Kgs-Timeout:
       name: X-Kgs-Timeout
       in: header
-      description: How long the request may wait after its body has arrived, through an election if necessary. A duration such as `750ms`, or a number of seconds. At most 30 s. An expensive request waits for its turn for half of this time at most, or for a further 5 s without this header.
+      description: How long the request may wait after its body has arrived, through an election if necessary. A duration such as `750ms`, or a number of seconds. At most 30 s. An expensive request may have to wait for a free slot, for at most half of this time. Without this header, it waits up to 5 s for a slot, in addition to the default time.
       schema: {type: string, default: 5s}
       example: 10s
     If-None-Match: {name: If-None-Match, in: header, schema: {type: string}}
@@ -2097,7 +2105,7 @@ components:
     X-Kgs-Cluster: {description: 'The id of the cluster, once the node has one.', schema: {type: string}, example: c65064f829aa5668}
     X-Kgs-Other-Side: {description: 'Present if the node has no leader, and knows that another side of a split brain runs. Start no further node then.', schema: {type: string}, example: 'true'}
     X-Kgs-Catch-Up: {description: '`running` while the node is being sent the whole state, or `retrying` if an attempt at that has failed. Otherwise absent.', schema: {type: string}, example: running}
-    X-Kgs-Closed-Ports: {description: 'The members that the node reaches only over old connections, each with its cluster port. Absent if there are none.', schema: {type: string}, example: 'n2=9080,n3=9080'}
+    X-Kgs-Closed-Ports: {description: 'The members that the node reaches over existing connections, but to which it cannot open new ones. Each comes with its cluster port. Absent if there are none.', schema: {type: string}, example: 'n2=9080,n3=9080'}
     X-Kgs-Voters: {description: 'The ids of the voters that the node knows, separated by commas.', schema: {type: string}, example: 'n1,n2,n3'}
     X-Kgs-Index: {description: 'The log index of the change or of its refusal. For a list, the log index up to which it is complete.', schema: {type: integer, format: int64}, example: 12}
     X-Kgs-Age: {description: 'Sent by nodes that are not the leader: how old their state can be, in milliseconds.', schema: {type: integer, format: int64}, example: 42}
@@ -2147,7 +2155,7 @@ components:
         request: {type: string, description: 'The request id, if the outcome of a change is unknown.'}
         line: {type: integer, format: int64, minimum: 1, description: 'In a batch, the number of the line.'}
         progress: {type: integer, format: int64, minimum: 0, maximum: 99, description: 'With `index_building`, how much is done, in percent.'}
-        returned: {type: integer, format: int64, minimum: 1, description: 'How many keys a return has taken back despite the error. With `outcome_unknown`, at least so many.'}
+        returned: {type: integer, format: int64, minimum: 1, description: 'How many keys were returned despite the error. With `outcome_unknown`, more may have been returned.'}
         field: {type: string, description: 'The member or parameter that is refused, if the problem is about one.'}
         hint: {type: string, description: 'What is wrong with `field`, without its name, for a form to show beside it. Its wording can change.'}
         rule: {type: integer, format: int64, minimum: 1, description: 'The number of the redirect rule that is refused. `field` is then a member of that rule.'}
@@ -2168,7 +2176,7 @@ components:
       properties:
         count: {type: integer, format: int64, minimum: 1, maximum: 100000, description: 'By default, 1.'}
         keyspace: {type: string, description: 'By default, that of the token, or else `default`.'}
-        label: {type: string, maxLength: 128, description: 'Groups takes for counts and lists. At most 128 bytes. This field and the following ones need a redeemable key space.'}
+        label: {type: string, maxLength: 128, description: 'Groups batches of voucher codes for counts and lists. At most 128 bytes. This field and the following ones need a redeemable key space.'}
         uses: {type: integer, format: int64, minimum: 1, maximum: 1000000000, description: 'How often each code can be redeemed. By default, once.'}
         not_before: {$ref: '#/components/schemas/OptionalTime', description: 'Until this time, redeeming returns 409 `code_not_yet`.'}
         expires_at: {$ref: '#/components/schemas/OptionalTime'}
@@ -2182,7 +2190,7 @@ components:
         receipt: {type: string, description: An opaque text that proves which keys were taken.}
         take: {type: string, description: 'The id of the batch of codes, in a redeemable key space.'}
         not_before: {$ref: '#/components/schemas/Time', description: When the codes become valid. Absent if they have no start.}
-        expires_at: {$ref: '#/components/schemas/Time', description: 'When the codes expire. Absent if they never do, and during an upgrade from a release that did not report it.'}
+        expires_at: {$ref: '#/components/schemas/Time', description: 'When the codes expire. Absent if they never do. It can also be absent during an upgrade.'}
         warning: {type: string, description: 'Present if the key space has so many valid codes that they can be guessed.'}
     VerifyCode:
       type: object
@@ -2190,7 +2198,7 @@ components:
       required: [code]
       properties:
         keyspace: &codeSpace {type: string, description: 'Required, unless the token is limited to a key space.'}
-        code: &typedCode {type: string, description: 'As it was typed. A text that can mean only one code is that code.'}
+        code: &typedCode {type: string, description: 'The voucher code as the customer typed it. kgs accepts another spelling if that can mean only one code.'}
     UseCode:
       type: object
       additionalProperties: false
@@ -2220,7 +2228,7 @@ components:
         uses: {type: integer, format: int64}
         uses_left: {type: integer, format: int64}
         redemptions: {type: array, items: CodeUse, maxItems: 100, description: Up to 100 of those that were not undone.}
-        redemptions_lost: &redemptionsLost {type: boolean, description: 'The key space refuses to redeem, because a recovery, a restore or the rejoin of a node that has served apart may have lost redemptions.'}
+        redemptions_lost: &redemptionsLost {type: boolean, description: 'The key space refuses to redeem, because redemptions may have been lost: in a recovery, in a restore, or when a node rejoined after it had served requests apart from the cluster.'}
     CodeUse:
       type: object
       required: [reference, time]
@@ -2263,6 +2271,7 @@ components:
         revoked: {type: integer, format: int64, description: 'Codes, including redeemed ones.'}
     Take:
       type: object
+      description: A batch of voucher codes that one request has issued. The API calls a batch a take.
       required: [id, uses, created_at, codes]
       properties:
         id: {type: string}
@@ -2356,8 +2365,8 @@ components:
         known: {type: integer, format: int64, description: 'Keys that were excluded before, are named twice, are in use as aliases, or are left alone. In a long form, also the `unnumbered` keys, which are never issued anyway.'}
         invalid: {type: integer, format: int64, description: Texts that cannot be keys of the key space.}
         invalid_examples: {type: array, items: InvalidKey, description: The first ten invalid texts.}
-        maybe_issued: {type: array, items: {type: string}, description: 'The keys that kgs may have issued before they were excluded. A pool or a cut-off former leader that holds one can still hand it out. A repeated request lists them again.'}
-        left_alone: {type: array, items: {type: string}, description: 'The part of `maybe_issued` that are issued codes, and stay as they are because the request lacks `revoke_issued`.'}
+        maybe_issued: {type: array, items: {type: string}, description: 'The keys that kgs may have issued before they were excluded. A pool or a cut-off former leader that holds one can still hand it out. A retry lists them again.'}
+        left_alone: {type: array, items: {type: string}, description: 'The keys in `maybe_issued` that are issued voucher codes. They stay as they are, because the request lacks `revoke_issued`.'}
         revoked: {type: integer, format: int64, description: The number of issued codes that this request has revoked.}
     InvalidKey:
       type: object
@@ -2377,8 +2386,8 @@ components:
         lease: {$ref: '#/components/schemas/Lease'}
         link: {type: boolean, description: Whether the key has a link.}
         excluded: {type: boolean, description: Whether an admin has excluded the key.}
-        unnumbered: {type: boolean, description: 'Whether the key stays `ungenerated` for ever. That is true of most strings of a long form, which has far more than its `size`. Excluding such a key stores nothing.'}
-    Purpose: {type: string, enum: [lease, alias, blocked, returned], description: Why a key is used.}
+        unnumbered: {type: boolean, description: 'Whether the key stays `ungenerated` for ever. A key space with 2^63 or more possible strings (a long form) uses only `size` of them, so this is true of most of its strings. Excluding such a key stores nothing.'}
+    Purpose: {type: string, enum: [lease, alias, blocked, returned], description: 'Why a key is used. `blocked` means burned by a restore, a recovery or a floor, and has nothing to do with blocked words.'}
     Lease:
       type: object
       required: [id, node, term, index, time]
@@ -2398,7 +2407,7 @@ components:
         alias: {type: string, pattern: '^[0-9A-Za-z_-]([0-9A-Za-z_.-]{0,62}[0-9A-Za-z_-])?$', description: 'A key of your choice. These words are reserved in any case: `ads.txt`, `apple-touch-icon-precomposed.png`, `apple-touch-icon.png`, `docs`, `favicon.ico`, `health`, `healthz`, `index.html`, `livez`, `metrics`, `openapi.json`, `readyz`, `rest`, `robots.txt`, `sitemap.xml`, `ui`, `v1`.'}
         domain: {type: string, description: 'The domain of the link. It takes precedence over the parameter `domain`.'}
         key: {type: string, description: 'A key that was taken before. Not with `alias`.'}
-        keyspace: {type: string, description: 'The key space of `key`, or of the generated key. By default, a generated key comes from the `keyspace` of the domain, and otherwise this is `default`.'}
+        keyspace: {type: string, description: 'The key space of `key`, or of the generated key. Without it, a generated key comes from the `keyspace` of the domain, and `key` belongs to `default`.'}
         receipt: {type: string, description: 'The receipt that came with `key`. It is required if the key space has `require_receipt`, and a wrong one is always refused.'}
         redirect: &redirectStatus {type: integer, format: int64, enum: [301, 302, 307, 308], description: 'The status of the redirect. A new link has 302 by default.'}
         title: &title {type: string, maxLength: 512}
@@ -2408,7 +2417,7 @@ components:
         not_before: &starts {$ref: '#/components/schemas/OptionalTime', description: 'Until this time, the link returns 404 `link_not_yet`.'}
         max_visits: &maxVisits {type: integer, format: int64, minimum: 0, maximum: 1000000000, description: 'After exactly this number of redirects, the link returns 410 `link_used_up`. Redirects while the link had no limit do not count. 0 means no limit.'}
         paused: &paused {type: boolean, description: 'A paused link returns 404 `link_paused`, but keeps its key and its statistics. false resumes it.'}
-        forward_query: &forwardQuery {type: boolean, description: 'Redirects append the query of the request to that of the URL. Parameters present in both appear twice.'}
+        forward_query: &forwardQuery {type: boolean, description: 'Redirects append the query of the request to the query of the URL. Parameters present in both appear twice.'}
         rules: &rules {type: array, maxItems: 32, items: Rule, description: 'The first rule that applies to a visitor replaces `url`. Together at most 6,144 bytes, and 256 languages, countries and query parameters. In a change, the list replaces all rules.'}
         password: &password {type: string, format: password, maxLength: 128, description: 'Visitors must enter it. An empty one means none. At most 16 links of a batch can have one.'}
         password_hash: &passwordHash {type: string, description: 'Instead of `password`: a hash from an export, or a bcrypt hash with a cost of at most 12.'}
@@ -2422,9 +2431,9 @@ components:
         created_at: {$ref: '#/components/schemas/OptionalTime', description: 'Not in the future, and not with `ttl`. With it, `expires_at` can be in the past, as far as the cluster keeps expired links.'}
         updated_at: {$ref: '#/components/schemas/OptionalTime', description: 'The last edit, from `created_at` until now. It needs `created_at`.'}
         owner: {type: string, maxLength: 64, description: 'The name of a token, which need not exist. An empty one means nobody. By default, the owner of the token of the request.'}
-        created_by: {type: string, maxLength: 64, description: 'Only for an admin. By default, the editor who sends the link, or for an admin its owner.'}
+        created_by: {type: string, maxLength: 64, description: 'Only for an admin. If an editor sends the link, the editor is its creator. If an admin sends it, the default is the owner of the link.'}
         updated_by: {type: string, maxLength: 64, description: 'Only for an admin. It needs `updated_at`.'}
-        visits: {type: integer, format: int64, minimum: 0, maximum: 1000000000, description: 'The used part of `max_visits`, which it needs. The link can be used up.'}
+        visits: {type: integer, format: int64, minimum: 0, maximum: 1000000000, description: 'How much of `max_visits` is used. It needs `max_visits`, and may use it up.'}
         total_visits: {type: integer, format: int64, minimum: 0, maximum: 1000000000000, description: 'All visits so far. They count in totals, but for no day or country.'}
         generated: {type: boolean, description: 'The `alias` was a generated key, so responses have `"alias": false`.'}
         restore: {type: boolean, description: 'Only for an admin. The `alias` can also be a key that kgs never issues again: a deleted or burned one, or one that was issued before the last recovery. Other keys in use get `alias_taken`, with the reason.'}
@@ -2466,7 +2475,7 @@ components:
         keep_history: {type: boolean, description: 'Keep dates, owners and visit totals. True by default. It takes effect only for an editor or an admin, once all nodes are upgraded.'}
         owner: {type: string, description: 'The owner of all links. Only for an editor or an admin.'}
         idempotency_key: {type: string, description: 'With another value, rows without an alias get new links although they were imported before.'}
-        map: {type: object, maxProperties: 1000, additionalProperties: {type: string}, description: 'By the name of a column, the name of its field.'}
+        map: {type: object, maxProperties: 1000, additionalProperties: {type: string}, description: 'Maps the name of a column to the name of its field.'}
         ignore: {type: array, maxItems: 1000, items: {type: string}, description: Columns whose values are dropped.}
         refused: {type: object, additionalProperties: {type: string}, description: 'Only for `/v1/imports/rejects`: reasons by the index in `rows`, from 0.'}
     ImportFile:
@@ -2479,7 +2488,7 @@ components:
         notes: {type: array, items: {type: string}, description: What is not imported or was changed. For people.}
         note_kinds: {type: array, items: {type: string}, description: 'For each of `notes`, its kind for programs: `ignored_columns`, `new_keys`, `no_history`, `no_authors` or `other`. More may be added.'}
         guessed: {type: boolean, description: 'No known product defines the columns, so a person should check them before the import.'}
-        fault: {type: string, description: 'Set if the column with the URLs is not known, or with `keep_codes` that with the short codes. There are no rows until `map` names it.'}
+        fault: {type: string, description: 'Set if kgs cannot tell which column has the URLs, or, with `keep_codes`, which has the short codes. There are no rows until `map` names that column.'}
         missing: {type: string, enum: [url, code], description: 'With `fault`: the field that needs a column.'}
         rows: {type: array, items: ImportRow}
     ImportColumn:
@@ -2504,7 +2513,7 @@ components:
       properties:
         line: {type: integer, format: int64, description: 'The line of the file on which it begins. Rows of JSON can share a line.'}
         link: {type: object, additionalProperties: true, description: 'A line for a batch: a NewLink, with an `idempotency_key` unless it has an alias.'}
-        problem: {$ref: '#/components/schemas/Problem', description: 'With which a batch is expected to refuse `link`. Only the batch finds aliases that are in use.'}
+        problem: {$ref: '#/components/schemas/Problem', description: 'The problem with which a batch is expected to refuse `link`. Only the batch finds aliases that are in use.'}
         reason: {type: string, description: Why the row cannot become a link.}
         stops: {type: array, items: ImportStop, description: 'The columns that `reason` names, if the row is refused until `map` or `ignore` names them.'}
     ImportStop:
@@ -2525,9 +2534,9 @@ components:
           type: integer
           format: int64
           description: |
-            Only for a deleted link. To create it again and still be safe to retry, send the line with the idempotency key `K@KEY`, where `K` is its
-            former one and `KEY` the link's key. If that link is deleted too, use `K@KEY@2`, and so on. This is the number of those keys
-            that the node knows to be in use, so a later run can begin with the last one.
+            Only for a deleted link: how often it has been created again, as far as the node knows. To create the link again and still be safe to
+            retry, send the line with the idempotency key `K@KEY`, where `K` is the line's original idempotency key and `KEY` is the link's key.
+            If that link is deleted too, use `K@KEY@2`, and so on. For example, if this field is 2, a later run can begin with `K@KEY@2`.
     LinkChanges:
       type: object
       additionalProperties: false
@@ -2536,7 +2545,7 @@ components:
         owner: &new_owner {type: string, maxLength: 64, description: 'The new owner: the name of a token, or the e-mail address of a person. An empty one means nobody. It needs the role `editor`.'},
         if_version: {type: integer, format: int64, minimum: 0, description: *ifVersion},
         allow_expired: {type: boolean, description: '`expires_at` can be in the past, as far as the cluster keeps expired links.'},
-        restore: {type: boolean, description: 'Only for an admin. The link has had these values before, so they can be such as a new link cannot have, like a target at the address of a node. A target can never be the short URL of the link itself.'}}
+        restore: {type: boolean, description: 'Only for an admin. It says that the link had these values before, so kgs accepts values that it refuses for a new link, such as a target at the address of a node. A target can never be the short URL of the link itself.'}}
     Link:
       type: object
       required: [key, short_url, url, created_at, redirect, alias]
@@ -2702,12 +2711,12 @@ components:
         next_cursor: {$ref: '#/components/schemas/Cursor'}
     ListProgress:
       type: object
-      description: The work for a page that has skipped links. The last page lacks it, and so does a full one without `after`.
+      description: How much work a page took, if it skipped links that did not match. The last page lacks it, and so does a full page without `after`.
       required: [read, candidates]
       properties:
         read: {type: integer, format: int64, description: The links that the node has read for this page.}
         candidates: {type: integer, format: int64, description: About how many links all pages together read.}
-        scan_after: {type: integer, format: int64, description: 'Once your pages have read so many links, it is faster to list the rest in the order `key`, with `next_cursor` as `after`, and to sort it.'}
+        scan_after: {type: integer, format: int64, description: 'Once your pages have read this many links, it is faster to list the rest in the order `key`, with `next_cursor` as `after`, and to sort it.'}
     Stats:
       type: object
       required: [key, visits, bots, days, referrers, browsers, systems]
@@ -2735,7 +2744,7 @@ components:
         tz: {type: string}
         bots: &visitBots {type: integer, format: int64, description: 'The bots in the range. `visits` includes them unless `without_bots` is true.'}
         without_bots: {type: boolean}
-        approximate: &approximateVisits {type: integer, format: int64, description: 'Visits that an earlier release has counted, and that may belong to another period or range, or may be bots despite `without_bots`.'}
+        approximate: &approximateVisits {type: integer, format: int64, description: 'Visits that an older release counted, and that may belong to another period or range, or may be bots despite `without_bots`.'}
         details: {$ref: '#/components/schemas/VisitDetails'}
     VisitDetails:
       type: object
@@ -2749,11 +2758,11 @@ components:
         referrers: {type: array, items: Name, description: 'Hosts, and `direct` for visits without a referrer.'}
         browsers: {type: array, items: Name}
         systems: {type: array, items: Name}
-        undescribed: {type: integer, format: int64, description: 'Further visits on these days. An earlier release has counted them without details, and they include bots.'}
+        undescribed: {type: integer, format: int64, description: 'Further visits on these days. An older release counted them without details, and they include bots.'}
         inexact:
           type: array
           items: {type: string, enum: [referrer, browser, system]}
-          description: The kinds of which not all names had room. Their counts can be too low, together by at most that of `other`.
+          description: The lists that had too many names to count each exactly. The counts in such a list can be too low, together by at most the count of `other`.
     VisitedLinks:
       type: object
       required: [links, since, before, tz]
@@ -2943,7 +2952,7 @@ components:
         unknown_path_url: &unknownPathURL {type: string, maxLength: 2048, description: The target for all other paths. Empty for none.}
         expired_url: &expiredURL {type: string, maxLength: 2048, description: The target for links that have expired or are used up. Empty for none.}
         paused_url: &pausedURL {type: string, maxLength: 2048, description: The target for paused links. Empty for none.}
-        try_lower_case: &tryLowerCase {type: boolean, description: 'Visitors of a key that has never had a link get the alias in lower case, so `/Menu` leads to `menu`. Absent means false.'}
+        try_lower_case: &tryLowerCase {type: boolean, description: 'If the requested key has never had a link, kgs tries it as an alias in lower case, so `/Menu` leads to `menu`. Absent means false.'}
         keyspace: &domainKeyspace {type: string, maxLength: 64, description: 'The key space of new links that name none, even if it is restricted. It cannot be standalone or redeemable. Empty means `default`, which responses leave out.'}
     DomainChanges:
       type: object
@@ -2997,8 +3006,8 @@ components:
         grow: {type: boolean, description: 'Whether keys get one character longer when all are used. The default is true for the key space `default` and false for others.'}
         require_receipt: &requireReceipt {type: boolean, description: 'Whether each request that creates a link with a taken `key` needs the `receipt` that came with the key.'}
         restricted: &restricted {type: boolean, description: 'Whether only admins, and tokens that are limited to the key space, can use it. Others still see its definition and totals.'}
-        redeemable: {type: boolean, description: 'Whether the keys are codes, which are verified and redeemed. They get no links, and cannot be returned.'}
-        standalone: &standalone {type: boolean, description: 'Whether the keys get no links, and are unique only within this key space. They may then have the form of another key space, and keep none from growing.'}
+        redeemable: {type: boolean, description: 'Whether the keys are voucher codes, which are verified and redeemed. They get no links, and cannot be returned.'}
+        standalone: &standalone {type: boolean, description: 'Whether the keys get no links, and are unique only within this key space. They may then look like the keys of another key space, and other key spaces can grow into their form.'}
         floor: {type: integer, format: int64, minimum: 0, description: 'Keys below this position are never issued. To recreate a key space that was lost in a recovery or a restore, set it above all keys issued so far.'}
         dry_run: {type: boolean, description: 'True creates nothing. The response is the key space as it would be, with `examples`, or the error that the creation would get.'}
     KeyspaceChanges:
@@ -3033,8 +3042,8 @@ components:
         examples: {type: array, items: {type: string}, description: 'A few keys of this form, which are not issued. Only in the response to a dry run.'}
         exists: {type: boolean, description: Whether the key space exists already. Only in the response to a dry run.}
         size: {type: integer, format: int64}
-        issued: {type: integer, format: int64, description: 'Keys that callers and links have received, and have not returned. Those of the last second before a leader crashed count as `lost`.'}
-        issued_uncertain: {type: integer, format: int64, description: 'The part of `issued` that an earlier release has used. It may include burned and blocked keys, and aliases.'}
+        issued: {type: integer, format: int64, description: 'Keys that callers and links have received, and have not returned. Keys that a leader issued in the last second before it crashed count as `lost` instead.'}
+        issued_uncertain: {type: integer, format: int64, description: 'The part of `issued` that an older release used. It may include burned keys, keys with blocked words, and aliases.'}
         left: {type: integer, format: int64, description: 'Keys that can still be issued without growing, including `buffered`. With blocked words, this is an upper bound.'}
         burned: {type: integer, format: int64, description: 'Keys that a restore, a recovery or a floor has made unusable.'}
         excluded: {type: integer, format: int64, description: 'Excluded keys that are not issued, lost or burned.'}
@@ -3054,14 +3063,14 @@ components:
         growth_blocked: {type: string, description: 'Why the key space cannot continue with longer keys, although `grow` is set.'}
         require_receipt: *requireReceipt
         restricted: *restricted
-        lengths: {type: array, items: Length, description: 'The counts per key length, if the key space has grown. The remaining shorter keys are issued first.'}
+        lengths: {type: array, items: Length, description: 'The counts for each tier (all keys of one length), if the key space has grown. The remaining shorter keys are issued first.'}
     KeyHistory: {type: object, required: [periods], properties: {periods: {type: array, items: KeyPeriod}}}
     KeyPeriod:
       type: object
       required: [start, keys]
       properties:
         start: {$ref: '#/components/schemas/Time'}
-        keys: {type: integer, format: int64, description: 'Keys that were issued, lost, blocked or claimed as aliases, less the returned ones.'}
+        keys: {type: integer, format: int64, description: 'Keys that were issued, lost, skipped for a blocked word or claimed as aliases, minus the returned ones.'}
     Length:
       type: object
       required: [length, size, unused, used]
@@ -3072,7 +3081,7 @@ components:
       description: A run of positions. Only the cluster can compute the keys at these positions.
       required: [from_position, to_position, count]
       properties:
-        length: {type: integer, format: int64, description: 'The length of the keys. The positions of each length start at 0.'}
+        length: {type: integer, format: int64, description: 'The length of the keys. The keys of one length are a tier, and the positions of each tier start at 0.'}
         from_position: {type: integer, format: int64}
         to_position: {type: integer, format: int64, description: The first position after the run.}
         count: {type: integer, format: int64}
@@ -3093,7 +3102,7 @@ components:
         cluster_id: {type: string}
         leader: {type: string, description: 'The id of the leader, or `""` if there is none.'}
         term: {type: integer, format: int64}
-        commands: {type: integer, format: int64, description: The version of the commands in the cluster's log. It increases when all nodes have been upgraded to a newer one.}
+        commands: {type: integer, format: int64, description: The command set (the version of the commands in the log) that the cluster uses. It increases when all nodes support a newer one.}
         nodes: {type: array, items: Node}
         digest: {$ref: '#/components/schemas/Digest'}
         clock: {$ref: '#/components/schemas/Clock'}
@@ -3149,9 +3158,9 @@ components:
         applied_index: {type: integer, format: int64}
         last_contact_ms: {type: integer, format: int64}
         version: {type: string}
-        commands: {type: integer, format: int64, description: The newest version of the commands in the log that the node supports.}
+        commands: {type: integer, format: int64, description: The newest command set (the version of the commands in the log) that the node supports.}
         clock_ahead_ms: {type: integer, format: int64, description: 'How far the node''s clock is ahead of `clock.nodes`. Negative if it is behind.'}
-        other_side: {type: string, description: 'A running node from which a recovery has parted this one, as `ID at HOST:PORT`. One of the two sides must be stopped.'}
+        other_side: {type: string, description: 'A running node on the other side of a split brain that a recovery caused, as `ID at HOST:PORT`. One of the two sides must be stopped.'}
         catch_up: {type: string, description: '`running` while the node is being sent the whole state, or `retrying` if an attempt at that has failed. Otherwise absent.'}
         slow_write_ms: {type: integer, format: int64, description: How long the node's latest write to its log took. Only present while its disk is slow.}
         disk_free_bytes: {type: integer, format: int64, description: 'The free space on the disk of its data directory. This field and the next three are absent if they are unknown, and for a token that is limited to a domain or a key space.'}
@@ -3211,7 +3220,7 @@ components:
       properties: {cluster_id: {type: string}, index: {type: integer, format: int64}, term: {type: integer, format: int64}, time: {$ref: '#/components/schemas/Time'}}
     RestoredKeyspace:
       type: object
-      description: '`burned` counts the positions that are used now but were not in the backup, and `left` those that remain, excluded or not. The key space itself has the counters.'
+      description: '`burned` counts the positions that are used now but were not in the backup, and `left` counts the remaining positions, including excluded ones. For the exact counters, get the key space.'
       required: [name, burned, high_water_mark, left]
       properties: {name: {type: string}, length: {type: integer, format: int64}, burned: {type: integer, format: int64}, high_water_mark: {type: integer, format: int64, description: New keys are generated from this position on.}, left: {type: integer, format: int64}}
 
@@ -3227,9 +3236,9 @@ components:
         domain: &webhookDomain {type: string, description: 'Only links of this domain cause events. `*` means all, the default for a new webhook.'}
         visits_interval: &webhookInterval {$ref: '#/components/schemas/Duration', description: 'How often visit counts are sent, `10s` to `24h`. The default for a new webhook is `1m`.'}
         batch_size: &webhookBatch {type: integer, format: int64, minimum: 1, maximum: 1000,
-          description: 'The most events in one request. Above 1, the default for a new webhook, every request is a `webhook.batch`.'}
+          description: 'The most events in one request. The default for a new webhook is 1. With a higher value, every request is a `webhook.batch`.'}
         headers: &webhookHeaders {type: object, maxProperties: 4, additionalProperties: {type: string},
-          description: 'Sent with every request, such as `Authorization`. The values are never shown. A change replaces all headers, and must have this field if the webhook has headers and `url` gets another scheme, host or port.'}
+          description: 'Sent with every request, such as `Authorization`. The values are never shown. In a change, this field replaces all headers. If the webhook has headers and you change the scheme, host or port of `url`, you must send this field too.'}
         paused: &webhookPaused {type: boolean, description: The events of a paused webhook wait in its backlog.}
         secret: &webhookSecret {type: string, description: '`whsec_` and 24 to 64 bytes in base64. By default, a random secret.'}
         if_not_exists: {type: boolean, description: 'Create none if a webhook has the URL or the name. The request succeeds if that webhook has all given settings; `paused` does not count.'}
