@@ -16,8 +16,9 @@ var errDeposed = errors.New("this node no longer leads in the term of the entrie
 //
 // AppendEntries sends entries only if this node still leads in the request's term. Raft reads the previous
 // entry and the new entries in separate steps, possibly long after this node was deposed. For example, raft
-// reads entry 10, a new leader overwrites entries 10 and 11, and raft reads the new entry 11. The peer would
-// store the new 11 after the old 10. A node that still leads is safe, because its log only grows.
+// reads entry 10, a new leader overwrites entries 10 and 11, and raft reads the new entry 11. A peer that has
+// the old entry 10 would store the new 11 after it. A node that still leads is safe, because its log only
+// grows.
 func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if IsHeartbeat(args) {
 		return t.heartbeat(id, target, args, resp)
@@ -42,8 +43,8 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	return err
 }
 
-// appendNext uses the pipeline's answer if that has sent the next entry, and otherwise sends
-// the request.
+// appendNext sends the request, unless the pipeline already sent its first entry. In that case, appendNext
+// returns the peer's answer to the pipeline.
 func (t *Transport) appendNext(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	return skipStale(func() error {
 		acked, err := t.pipelines.awaitAck(id, args.Term, args.PrevLogEntry)
@@ -89,10 +90,12 @@ type attempt struct {
 //
 // beginAppend caps the commit index at the last entry sent. In the raft paper (figure 2), a follower commits
 // only entries that it has compared with the leader's. A follower of hashicorp/raft commits up to the end of
-// its own log instead. For example, an append carries entries up to 10 and the commit index 12. A deposed
-// leader that still has its own uncommitted entry 11 would apply that entry
-// (TestRaftFollowerCommitsOnlyWhatItWasSent). Such appends occur because raft chooses the entries before it
-// backs off, and reads the commit index seconds later.
+// its own log instead. For example, a follower still has an uncommitted entry 11 from an earlier term. It
+// receives the entries up to 10 with the commit index 12, and would apply its wrong entry 11
+// (TestRaftFollowerCommitsOnlyWhatItWasSent).
+//
+// Raft sends such appends after a failure: it picks the last index to send, sleeps for its backoff, and only
+// then reads the commit index.
 func (t *Transport) beginAppend(id raft.ServerID, args *raft.AppendEntriesRequest) (*attempt, error) {
 	if t.isMuted(args.Term) {
 		return nil, errDeposed
@@ -134,8 +137,8 @@ func (t *Transport) endAppend(a *attempt, resp *raft.AppendEntriesResponse, err 
 	}
 }
 
-// commitIn returns the commit index, or 0 unless this node leads in the term: entries that
-// another leader has committed may differ from those that a follower has from this one.
+// commitIn returns the commit index, or 0 if this node does not lead in the term. A later leader's commit
+// index must not be sent, because the follower may still have this node's entries at those indexes.
 func (t *Transport) commitIn(term uint64) uint64 {
 	if commit := t.commit.Load(); commit != nil {
 		return (*commit)(term)

@@ -85,7 +85,8 @@ func (n node) entry(index uint64) *raft.Log {
 }
 
 // committedUpTo returns the index up to which this node knows its log to be committed. Raft forgets that
-// index at a restart, so the state's position counts too, provided that the log has the same entry there.
+// index at a restart. So the last entry that the state machine applied counts too, provided that the log has
+// that same entry. The state may have come from another node.
 func (n node) committedUpTo(state raftlog.Position) uint64 {
 	known := n.raft.AppliedIndex()
 	if last := n.entry(state.Index); last != nil && last.Term == state.Term {

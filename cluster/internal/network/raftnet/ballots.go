@@ -46,8 +46,8 @@ func (s watchedStable) SetUint64(key []byte, value uint64) error {
 // Raft stores a vote as the candidate's Addr. It then grants every request with the same term and Addr,
 // without comparing logs. For example, n3 votes for n1, n1 crashes, and n2 restarts at the address of n1. n3
 // would vote for n2 in the same term. The id alone is not enough either, because a new data directory can
-// reuse an id. But two directories never campaign with the same id and the same log, because the log says
-// which directory has the id (joiners.go).
+// reuse an id. The id and the end of the log together are enough: a log gives each id to one directory, and
+// only that directory may campaign with this log (joiners.go).
 //
 // A node's vote for itself is stored as a plain address, and so are the votes of older releases. A plain
 // address never equals the extended Addr, so raft never grants those votes again.
@@ -56,15 +56,16 @@ func nameCandidacy(r *raft.RequestVoteRequest) {
 	r.Addr = []byte(mux.At(candidacy, string(r.Addr)))
 }
 
-// DecodePeer implements raft.Transport. It returns the address in the name of a candidacy, so that raft
-// still recognizes its former leader, and votes for it at once.
+// DecodePeer implements raft.Transport. It removes what nameCandidacy added to an address. Raft normally
+// refuses to vote while it has a leader, except for that leader itself, which it recognizes by the plain
+// address.
 func (t *Transport) DecodePeer(name []byte) raft.ServerAddress {
 	_, addr := mux.Split(string(name))
 	return raft.ServerAddress(addr)
 }
 
-// RequestVote implements raft.Transport. It asks again if the voter takes longer than Timeout: by
-// then the voter may have stored its vote, and repeats it without a write.
+// RequestVote implements raft.Transport. It retries if the voter takes longer than Timeout. A voter with a
+// slow disk may have stored its vote by then, and answers the retry without another write.
 func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	// No pre-vote precedes an election that a TimeoutNow has started.
 	if !t.MayCampaign() || t.hasForfeited(args.Term) {

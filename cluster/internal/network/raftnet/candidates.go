@@ -7,9 +7,9 @@ import (
 )
 
 // A raft node refuses to vote for a candidate that is not a voter in the node's own member list (requestVote
-// in raft.go). But that list may be outdated. For example, the leader n1 promotes n3 to voter, and dies
-// before n2 gets that entry. n2 refuses n3 as a non-voter, and n3 refuses n2 because n2's log is shorter. No
-// leader is ever elected.
+// in raft.go). But that list may be outdated. For example, n1 and n2 are the voters. The leader n1 promotes
+// n3, and dies when n3 has that entry but n2 does not. n3 needs the vote of n2, which refuses n3 as a
+// non-voter. n2 needs the vote of the dead n1. So there is no leader, although two of three voters run.
 //
 // A candidate with a longer log has the newer member list, so a node may vote for it (Raft dissertation,
 // 4.1). The transport therefore shows such a candidate to raft under the id of a known voter. Raft still

@@ -7,9 +7,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A follower computes the age of its state, which local reads report, from the commit index in appends. So
-// the leader puts its latest commit index into each append. If more entries may be committed than the append
-// says, the leader marks the append as partial.
+// Local reads report the age of a follower's state. The follower computes that age from the commit index in
+// appends (package reads has an example). So the leader puts its latest commit index into each append. If
+// more entries may be committed than the append says, the leader marks the append as partial.
 //
 // A follower relies on getting the unmarked appends in order, so only one unmarked append per follower is in
 // flight at a time. An append that timed out may still arrive. After a timeout, the leader therefore marks
@@ -57,8 +57,9 @@ func (t *Transport) endClaim(id raft.ServerID, marked bool) {
 }
 
 // followedSinceUnmarked reports whether a majority has confirmed this leader since the last unmarked append
-// to the peer ended. If not, a newer leader may have committed entries by that time, so the next append must
-// be partial.
+// to the peer ended. The follower will conclude from the next unmarked append that its state was current at
+// that time. Without the confirmation, a newer leader may have committed more by then, so the next append
+// must be partial.
 //
 // The peer counts toward the majority, because it ignores the append if it knows a later term. So with three
 // voters, the leader and a voting peer are always enough.

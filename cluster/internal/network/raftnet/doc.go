@@ -56,7 +56,7 @@
 //	A follower compares no previous     Entries that follow a snapshot      TestRaftComparesNoPreviousEntryAtIndexZero
 //	entry if its index is 0.            must be accepted (truncate.go).
 //
-//	A follower replaces its entries     A placeholder ends its belief in    TestP8_AStartAppliesNoEntryOfADeposedLeader
+//	A follower replaces its entries     A placeholder makes it forget       TestP8_AStartAppliesNoEntryOfADeposedLeader
 //	from the first of another term on.  deleted entries (truncate.go).      in package cluster
 //
 //	Raft releases its snapshot only     A received snapshot waits for that  TestRaftReleasesASnapshotLast

@@ -65,8 +65,11 @@ func (t *Transport) HandOver(to raft.Server) error {
 // HandedOver reports whether a leader has asked this node to succeed it since the last call.
 func (t *Transport) HandedOver() bool { return t.handedOver.Swap(false) }
 
-// MayCampaign reports whether this node may ask for votes. It may not if it is no voter (forfeit.go),
-// while raft believes in entries that a snapshot has replaced (truncate.go), or if it would not vote for itself.
+// MayCampaign reports whether this node may ask for votes. It may not in three cases:
+//
+//   - The node is not a voter (forfeit.go).
+//   - Raft still remembers entries that were deleted after a snapshot, so it overstates its log (truncate.go).
+//   - The node would not vote for itself (joiners.go).
 func (t *Transport) MayCampaign() bool {
 	if !t.isVoter() {
 		return false
@@ -92,8 +95,8 @@ func (t *Transport) ElectNow(ctx context.Context, term uint64) bool {
 		}
 
 		// Raft may be storing another candidate's term right now, and a new election would depose that
-		// winner. So wait for the write: raft ignores a heartbeat of term 0, but accepts it only after the
-		// write.
+		// candidate if it wins. So wait for raft's main loop before checking the term. A heartbeat of term 0
+		// does that: the main loop receives it only after the write, and then ignores it.
 		if !t.inject(ctx, &raft.AppendEntriesRequest{RPCHeader: anonymous}) || r.CurrentTerm() != term {
 			return false
 		}

@@ -9,8 +9,10 @@ import (
 // Raft takes its own snapshots on one goroutine, and installs received snapshots on another. It treats
 // whichever finishes last as the newest (setLastSnapshot). For example, a node begins a snapshot at index
 // 100, installs the leader's snapshot at index 900, and then finishes its own. Raft now believes that its
-// snapshot ends at 100. It rejects entry 901, and every snapshot between the two indexes. So the transport
-// never lets a node take and install a snapshot at the same time.
+// snapshot ends at 100. So it rejects entry 901, because it cannot find entry 900. The leader falls back to a
+// snapshot, but the snapshot store refuses any that ends before 900.
+//
+// To prevent this, the transport never lets a node take and install a snapshot at the same time.
 
 var errInstalling = errors.New("a snapshot from another node is being installed")
 
@@ -25,8 +27,8 @@ type exclusiveFSM struct {
 	snapshotting chan struct{}
 }
 
-// Snapshot cannot wait for an installation, which needs raft's FSM goroutine too. Raft tries
-// again at its next interval.
+// Snapshot fails during an installation, and raft retries at its next interval. Waiting would deadlock,
+// because the installation also needs raft's FSM goroutine.
 func (f exclusiveFSM) Snapshot() (raft.FSMSnapshot, error) {
 	snapshot, err := f.BatchingFSM.Snapshot()
 	if err != nil {

@@ -10,8 +10,9 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
-// failedAppends tells appends that keep failing from those that a restart breaks. An append to a
-// peer that is away waits for a heartbeat (see unreachablePeers), so a restart causes few failures.
+// failedAppends distinguishes appends that keep failing from the few that fail when a peer restarts. An
+// append to a peer that is away waits for a heartbeat (see unreachablePeers), so a restart causes few
+// failures.
 type failedAppends struct {
 	mu      sync.Mutex
 	streaks map[raft.ServerID]streak

@@ -17,12 +17,12 @@ import (
 // both such cases are safe:
 //
 //   - The candidate is that voter. Then no other node can lead and send it a new list.
-//   - Another node is that voter. Raft obeys a TimeoutNow even on a non-voter, but the transport sends no
-//     requests for a non-voter, so the pre-vote never succeeds.
+//   - Another node is that voter. Then the candidate is a non-voter, which a TimeoutNow made campaign. The
+//     transport sends neither vote nor pre-vote requests for a non-voter, so the candidate gets no vote.
 //
-// The forfeit remains if the node becomes a follower again. If the node is then the first to campaign in the
-// next term, the cluster needs a second election. That is rare, because candidates rarely store a member
-// list.
+// The forfeit remains if the node becomes a follower again. If the node later campaigns in the forfeited
+// term, that election fails, and the cluster needs a second one. That is rare, because candidates rarely
+// store a member list.
 
 // forfeitIfCandidate must be called when the member list changes. Raft's main loop waits for the call, so
 // the role and the term are settled.

@@ -39,8 +39,8 @@ type parkedAppend struct {
 	overdue *time.Timer // ends the call unless heartbeats are answered
 }
 
-// limit returns how long a call stays parked without an answered heartbeat. Then it reaches the
-// peer on another connection, before the peer starts an election.
+// limit returns how long a call stays parked without an answered heartbeat. After that time, the call sends
+// its append on the pipeline's connection, early enough to keep the peer from starting an election.
 func (i *idlePeers) limit() time.Duration { return min(time.Duration(i.timeout.Load())/3, parkLimit) }
 
 // stateTimeout adds this node's heartbeat timeout to the answer to an empty append. It takes

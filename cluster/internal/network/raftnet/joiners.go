@@ -10,8 +10,8 @@ import (
 )
 
 // Raft uses the latest member list in its log, and knows members only by id. A new node that reuses an id
-// replays old lists while it catches up, and those lists give it the vote of the earlier member. So the
-// transport keeps such a node from voting and from asking for votes.
+// replays old lists while it catches up, and those lists name it as a voter, although they mean the earlier
+// member with that id. So the transport keeps such a node from voting and from asking for votes.
 //
 // That is not enough if an old list has the id as its only voter, because an only voter elects itself without
 // any message. For example, n1 founded the cluster alone, and a new n1 has received only the first entry. In
@@ -51,8 +51,9 @@ func (t *Transport) withoutSoleVote(list []byte) []byte {
 	return raft.EncodeConfiguration(members)
 }
 
-// HideSoleVote returns the log for a raft whose log or snapshot ends at last. Stored
-// entries stay as they are. Call started once raft has read its member lists.
+// HideSoleVote wraps the log so that raft sees member lists through withoutSoleVote. Stored entries stay as
+// they are. last is where the node's log or snapshot ends. Call started once raft has read its member lists
+// at startup.
 func (t *Transport) HideSoleVote(log raft.LogStore, last raftlog.Position) (_ raft.LogStore, started func()) {
 	l := &joinerLog{LogStore: log, transport: t}
 	l.hidesOnRead.Store(!t.supports(last.Index, last.Term))
@@ -73,8 +74,9 @@ func (l *joinerLog) GetLog(index uint64, entry *raft.Log) error {
 	return err
 }
 
-// StoreLogs stores member lists unchanged, but applies withoutSoleVote to the entries that raft holds. A
-// follower adopts those entries afterwards (appendEntries in raft.go). A leader never reads them again.
+// StoreLogs stores member lists unchanged, but applies withoutSoleVote to raft's in-memory copies. A follower
+// adopts a list from that copy after storing it (appendEntries in raft.go). A leader does not read the list
+// from the copy, so it is not affected.
 func (l *joinerLog) StoreLogs(entries []*raft.Log) error {
 	stored := entries
 	for i, entry := range entries {

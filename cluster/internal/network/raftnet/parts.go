@@ -31,8 +31,8 @@ const entryOverhead = 512
 // sizeOf returns how many bytes an entry counts for.
 func sizeOf(e *raft.Log) int { return len(e.Data) + entryOverhead }
 
-// extend adds the next entries of the log to a full request of raft, up to one part. Raft reads
-// from the request how far the peer has come, so it continues after them.
+// extend adds further log entries to a request that has raftBatch entries, up to partBytes. After the call,
+// raft reads from the request which entries were sent, so it continues after the added ones.
 func (t *Transport) extend(id raft.ServerID, args *raft.AppendEntriesRequest) {
 	read := t.entry.Load()
 	if read == nil || len(args.Entries) < raftBatch {

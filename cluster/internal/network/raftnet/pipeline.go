@@ -17,8 +17,9 @@ import (
 // pipeline sends new entries at once instead (Raft dissertation, 10.2.1 and 10.2.2).
 //
 // Raft does not know about the pipeline. When raft later asks to send the same entries, the transport returns
-// the follower's answer without another round trip. So raft counts its majority as usual: the leader counts
-// once it has written the entry, and a follower counts once raft has asked for its answer.
+// the follower's answer without another round trip. So raft decides as usual when an entry is committed. The
+// leader counts toward the majority only after it has written the entry, and a follower only after raft has
+// seen its answer.
 //
 // Sending early is safe, because a pipeline sends only what raft would send anyway: entries that this node
 // created as the leader of their term, in order. Suppose that the leader sends entry 10 of term 3, and then
@@ -138,9 +139,10 @@ func (ps *pipelines) batchAfter(id raft.ServerID, term, index uint64) int {
 	return p.batch
 }
 
-// windows returns how many appends may be in flight to the peer: loaded counts appends with entries, and
-// empty counts appends without. The peer syncs its log once per loaded append. So loaded depends on how many
-// syncs fit into a round trip; more appends would only queue up at the peer.
+// windows returns how many appends may be in flight to the peer: loaded is the limit for appends with
+// entries, and empty is the limit for appends without. The peer syncs its log once for each append with
+// entries. So loaded depends on how many syncs fit into a round trip; more appends would only queue up at the
+// peer.
 func (ps *pipelines) windows(p *pipeline) (loaded, empty int) {
 	roundTrip := ps.t.RoundTrips.To(p.id)
 	loaded, empty = 1, 1
@@ -248,8 +250,9 @@ func (ps *pipelines) isLate(p *pipeline, c *appendCall) bool {
 	return time.Since(c.queued) >= 2*ps.t.RoundTrips.To(p.id)
 }
 
-// merge sends the entries in flight again, as one append. A peer whose disk has turned slow
-// then syncs once instead of once for each call, and answers the calls from its log.
+// merge resends the entries in flight as one append, on another connection. That helps a peer whose disk has
+// become slow: the peer syncs once for all these entries, and needs no sync for the appends that are still
+// queued.
 func (ps *pipelines) merge(p *pipeline, acked raftlog.Position) {
 	entries := ps.after(p.term, acked.Index, int(p.sent.Index-acked.Index))
 	p.merged = p.sent.Index

@@ -11,9 +11,10 @@ import (
 )
 
 // AppendEntriesPipeline always fails, which turns off raft's own pipelining. Raft's pipeline would bypass the
-// checks in AppendEntries. It can also deadlock when a follower rejects an append: pipelineDecode returns,
-// decodeResponses waits for somebody to take the next answer, and pipelineSend waits for decodeResponses. The
-// follower then never gets entries again (raft#612, raft#614, pyroscope#5518; TestRaftFollowerDiskFails).
+// checks in AppendEntries. It can also deadlock when a follower rejects an append: raft stops reading answers
+// (pipelineDecode returns), so the connection's reader blocks (decodeResponses), and that blocks the sender
+// (pipelineSend). The follower then never gets entries again (raft#612, raft#614, pyroscope#5518;
+// TestRaftFollowerDiskFails).
 //
 // The pipelines of this package use the same kind of connection, but keep reading answers until they close
 // it.

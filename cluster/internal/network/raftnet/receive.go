@@ -211,11 +211,11 @@ func (l patientLayer) Accept() (net.Conn, error) {
 const rpcInstallSnapshot = 2
 
 // requestConn is an incoming connection that fails for good if the sender pauses for Timeout in the middle of
-// a request. Between requests there is no limit. requestConn assumes that a request begins with the first
-// read after an answer. A pipelined request may begin earlier, but snapshots are never pipelined.
+// a request. Between requests there is no limit.
 //
 // A snapshot may pause for the longer stallTimeout, because the sender reads the snapshot from a busy disk,
-// and may have to skip millions of deleted rows.
+// and may have to skip millions of deleted rows. requestConn recognizes a snapshot by the first byte that it
+// reads after an answer. That byte need not begin a request in a pipeline, but snapshots are never pipelined.
 type requestConn struct {
 	net.Conn
 	limit  time.Duration // for a pause in the current request

@@ -81,8 +81,8 @@ func (t *Transport) SendSnapshots(bytesPerSecond int64, room func(bytes int64) e
 	t.retention.room = room
 }
 
-// InstallSnapshot sends a snapshot to a lagging node. Raft has only just chosen it, because
-// opening one takes no time. All that is slow happens here, while the log is retained.
+// InstallSnapshot sends a snapshot to a lagging node. Opening a snapshot takes no time, so raft chose this
+// one a moment ago. All slow work happens here, while the log after the snapshot is retained.
 func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	retained, err := t.retention.begin(id, args.Term, args.LastLogIndex)
 	if err != nil {
@@ -109,9 +109,10 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 // askForSnapshot asks the peer, with an empty append, whether it already has the snapshot's last entry. If
 // so, askForSnapshot sets resp.Success, and the snapshot need not be sent.
 //
-// Raft can choose a snapshot needlessly. It does not know what the pipeline has sent, and it steps back one
-// entry for each append that a peer with a full disk refuses. The peer would refuse such a snapshot, but only
-// after the whole transfer (redundant.go).
+// Raft sends a snapshot when it thinks that the peer needs compacted entries, and it can be wrong in two
+// ways. It does not know what the pipeline has sent. And it steps back one entry for each refused append,
+// even if the peer refused only because its disk was full. The peer would refuse a needless snapshot, but
+// only after the whole transfer (redundant.go).
 //
 // The question has two more benefits. A negative answer stops the pipeline to the peer. And if the peer is
 // down, the leader finds out before it prepares the stream.

@@ -9,8 +9,9 @@ import (
 const stallTimeout = time.Minute
 
 // dialedConn is an outgoing connection whose writes fail if the peer stops reading a snapshot for
-// stallTimeout. Raft itself sets one deadline for the whole snapshot, which can be hours away. Until that
-// deadline, raft would send the peer no entries, even if the peer came back at a new address.
+// stallTimeout. Raft itself sets only one deadline for the whole snapshot, and that deadline can be hours
+// away. Until that deadline, raft would send the peer no entries, even if the peer came back at a new
+// address.
 type dialedConn struct {
 	net.Conn
 	distant time.Time // the deadline, if it was more than stallTimeout away when it was set

@@ -25,10 +25,11 @@ const Timeout = 5 * time.Second
 // Transport is raft's network transport, with the fast path for heartbeats turned off.
 //
 // On the fast path, raft.NetworkTransport handles a heartbeat on the connection's goroutine, concurrently
-// with raft's main loop. A new leader's heartbeat can then change the term while the deposed leader is in the
-// middle of dispatchLogs. The deposed leader writes its entry with the new term, so two logs have different
-// entries with the same index and term (hashicorp/raft#695, open; reproduced with v1.7.3). Transport sends
-// heartbeats through the Consumer channel like any other RPC, so only the main loop handles them.
+// with raft's main loop. A new leader's heartbeat can then change the term after the deposed leader has
+// accepted a command, but before dispatchLogs reads the term for its entry. The deposed leader writes its
+// entry with the new term, so two logs have different entries with the same index and term
+// (hashicorp/raft#695, open; reproduced with v1.7.3). Transport sends heartbeats through the Consumer channel
+// like any other RPC, so only the main loop handles them.
 //
 // Transport embeds *raft.NetworkTransport to keep the optional interfaces that raft looks for (WithPreVote in
 // NewRaft and preElectSelf, WithClose in Shutdown). NetworkTransport does not implement WithPeers, which only

@@ -11,14 +11,16 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// A node that installs a snapshot may still have uncommitted entries from a deposed leader. Raft deletes only
-// the oldest entries of the log. kgs deletes the whole log once the state machine has restored the snapshot
-// (Raft, figure 13). Otherwise the node could later replicate those entries as a leader, adopt a member list
-// from them at its next start, or commit them in a recovery.
+// A node installs a snapshot only if its log lacks the snapshot's last entry (redundant.go). That log may
+// still have uncommitted entries from a deposed leader, and raft deletes only its oldest entries. So kgs
+// deletes the whole log once the state machine has restored the snapshot (Raft, figure 13). Otherwise the
+// node could later replicate those entries as a leader, adopt a member list from them at its next start, or
+// commit them in a recovery.
 //
-// But raft still remembers the last entry that it stored. For example, the log ended at 120, and the snapshot
-// ends at 100. When entry 101 arrives, raft looks for entry 100 in the emptied log and rejects the append.
-// The leader sends the snapshot again, forever (raft#697). Two corrections prevent that:
+// But raft still remembers the last entry that it stored. For example, the deposed leader's entries went up
+// to 120, and the snapshot ends at 100. When entry 101 arrives, raft looks for entry 100 in the emptied log
+// and rejects the append. The leader sends the snapshot again, forever (raft#697). Two corrections prevent
+// that:
 //
 //   - If an append's previous entry lies within the snapshot, Transport.adjust drops the entries that the
 //     snapshot covers, and tells raft not to compare the previous entry. That is safe, because the snapshot
@@ -54,8 +56,9 @@ func (t *Transport) Restored(snapshot raft.SnapshotMeta) {
 	t.listChanged()
 }
 
-// emptiedLog shows raft an entry of term 0 after the snapshot while the log is empty. Raft only asks
-// for that if it believes in deleted entries, and then replaces them like any that conflict.
+// emptiedLog returns a placeholder of term 0 for the entry after the snapshot, while the log is empty. Raft
+// asks for that entry only if it still remembers deleted entries. It then sees a conflict, and replaces them
+// with the leader's.
 type emptiedLog struct {
 	raft.LogStore
 	snapshot *atomic.Pointer[raftlog.Position]
