@@ -137,12 +137,14 @@ func (a admission) isKnownDirectory() bool   { return a.hasListedDiskID() || a.w
 func (a admission) isRemovedDirectory() bool { return !a.isIDInUse() && a.isKnownDirectory() }
 func (a admission) isForRaft() bool          { return a.Raft }
 
-// wasMemberEarlier reports whether the peer's data directory was a member before this node's record of the
-// id.
+// wasMemberEarlier reports whether the peer's data directory was once a member, at a log position that this
+// node's record of the id already covers.
 func (a admission) wasMemberEarlier() bool { return a.Peer.MemberAt > 0 && !a.peerIsAhead() }
 
-// isBarred reports whether the peer's id is barred. A follower lets a peer pass that is ahead, because the
-// follower may have missed a readmission. The leader would know of a readmission, so it believes no peer.
+// isBarred reports whether the peer's id is barred: it may not join again until an admin readmits it. A
+// follower makes an exception for a peer whose state is newer, because the follower may have missed the
+// readmission. The leader makes no exception: it would know of a readmission, and a stolen node can claim
+// anything.
 func (a admission) isBarred() bool {
 	return a.view.Record.Barred && (a.view.Leads || !a.peerIsAhead())
 }
@@ -159,7 +161,8 @@ func (a admission) peerIsAhead() bool {
 		return false
 	}
 
-	// The peer has a later term. If its index is not higher, the peer is ahead only while this node's record
-	// is uncommitted, and so can be replaced. If the record is committed, the peer's log is a fork.
+	// A peer with a higher index is ahead. A peer that only has a later term is ahead if this node's record
+	// is uncommitted, because a later leader may have overwritten the record. If the record is committed, the
+	// peer's log is a fork.
 	return a.Peer.MemberAt > record.At.Index || !record.Applied
 }

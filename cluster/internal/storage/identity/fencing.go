@@ -61,9 +61,12 @@ func (f fencing) isRemoved() bool { return f.PeerRefusal.Has(Removed) && f.PeerR
 // isReplacedOnlyMember recognizes a data directory from the time when its node was the only member.
 //
 // For example, n1 founded the cluster alone, n2 and n3 joined, and n1 was replaced. Then somebody starts n1
-// on a copy from the first day. That n1 elects itself, so it seems to be ahead of n2, which says that the id
-// n1 belongs to another directory. But an n1 that really was ahead would know n2, and would refuse n2 as
-// removed.
+// on a copy from the first day. The copy elects itself and writes entries, so its log can look newer than the
+// log of n2. So when n2 dials the copy, n2 cannot tell that the copy was removed, and only says that the id
+// n1 is in use.
+//
+// The copy can tell. If its log really were newer, that log would record that n2 joined and was removed, and
+// the copy would have refused n2. So an only member that accepts the peer and gets this refusal was replaced.
 func (f fencing) isReplacedOnlyMember() bool {
 	isOnlyMember := len(f.members) == 1 && f.members[f.self.NodeID] != "" && f.self.MemberAt > 0
 	acceptsPeer := f.OwnRefusal == nil && f.IsInbound() && !f.Peer.PredatesCommandSet7()

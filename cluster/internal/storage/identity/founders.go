@@ -12,8 +12,9 @@ import (
 // its data. n3 would accept the empty n2 as a founder, win its vote, and form the cluster a second time.
 //
 // So the first entry also carries the founders' disk ids, which the bootstrapping node collected beforehand.
-// They are in the entry's Extensions, which every release stores and replicates. They are encoded as one
-// PutNode command per founder, and the roster reads them like the commands of any other entry.
+// They are in the entry's Extensions, which every release stores and replicates, so no node has the entry
+// without them. They are encoded as one PutNode command per founder, and the roster reads them like the
+// commands of any other entry.
 
 // SetFounders sets the members that the first entry will name. Call it before raft's bootstrap.
 func (r *Roster) SetFounders(founders []*pb.Node) error {

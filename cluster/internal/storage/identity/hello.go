@@ -47,8 +47,8 @@ type Hello struct {
 	Yielded bool
 	// HasOlderRule is set for a release before command set 13, which resolves a split brain differently.
 	HasOlderRule bool
-	// SparesOlderReleases keeps releases before command set 12 running. Without the flag, they stop for every
-	// recovered node, even if they have a leader.
+	// SparesOlderReleases keeps peers that run a release before command set 12 from stopping. Without the
+	// flag, such a peer stops when it meets any recovered node, even if its own side has a leader.
 	SparesOlderReleases bool
 
 	// Address is the one that the node advertises.

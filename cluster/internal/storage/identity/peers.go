@@ -83,9 +83,11 @@ const maxHelloAge = 5 * time.Second
 // Progress returns the progress that the sender of a hello must show, or else it is a stale copy.
 //
 // The result is zero if the same process advanced its progress within the last maxHelloAge. For example, n2
-// builds a hello at index 100, and acknowledges index 105 before this node checks the hello. After
-// maxHelloAge the progress counts even for the same process, because a virtual machine can be rolled back
-// together with its processes.
+// builds a hello at index 100, and acknowledges index 105 before this node checks the hello. That hello must
+// not count as stale.
+//
+// After maxHelloAge the progress counts even for the same process, because a virtual machine can be rolled
+// back together with its processes.
 func (f *File) Progress(of Hello) Progress {
 	f.mu.Lock()
 	defer f.mu.Unlock()

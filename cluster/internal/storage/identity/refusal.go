@@ -190,8 +190,8 @@ func Namesake(member Hello, addr string) *Refusal {
 		member.NodeID, addr, member.ClusterID)
 }
 
-// staleCopy returns the refusal of a node that lacks progress that it has made. One peer is enough
-// to prove that, even against a majority that was rolled back together and has served since.
+// staleCopy returns the refusal for a node that has lost progress that a peer saw earlier. One peer's word is
+// enough, even against a majority that was rolled back together and has served since.
 func staleCopy(id string, lacked Progress) *Refusal {
 	refusal := refuse(StaleCopy, "%s has an old copy of its data directory, which lacks its later votes and log entries. "+
 		"If a majority was rolled back, it may have the only copy of changes since then, which kgs cluster recover --data-dir DIR --floor auto keeps. "+

@@ -122,8 +122,8 @@ func (f *File) moveAside(next Name) error {
 		return err
 	}
 
-	// The history stays here for its addresses. Its copy keeps the old data from ever passing for a
-	// member.
+	// historyFile stays here, because the node needs the peers' addresses. The old data gets a copy, so that
+	// it can never be mistaken for a member.
 	old, err := readJSON[history](f.fs, f.dir, historyFile)
 	if err == nil {
 		err = f.write(filepath.Join(next.Aside, historyFile), old)

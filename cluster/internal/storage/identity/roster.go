@@ -66,9 +66,9 @@ func NewRoster(db *store.DB, machine *fsm.Machine, log raft.LogStore) *Roster {
 }
 
 // stateRow returns the row of a node id in the state, or nil, and the log position of that state. It reads
-// both from one view of the store. Otherwise a node that joins at index 100 could pair its new row with
-// position 99. It would claim to have been a member before it joined, and its peers would refuse it as
-// removed.
+// both from one view of the store. Otherwise a node that reuses an id and joins at index 100 could pair its
+// new row with index 99. A peer whose log ends at 99 would then mistake the node for the earlier member with
+// that id, and refuse it as removed.
 func (r *Roster) stateRow(id string) (row *pb.Node, at raftlog.Position, err error) {
 	view, err := r.db.View()
 	if err != nil {
@@ -133,9 +133,9 @@ func (r *Roster) Supports(f *File, joins bool, last raftlog.Position) bool {
 		return false
 	}
 
-	// A joining node becomes a voter only after it has caught up. So if its log has no disk id for its node
-	// id yet, the candidate means an earlier member. Candidates of older releases do not check that
-	// themselves.
+	// A joining node becomes a voter only after it has caught up. If its log has no disk id for its node id
+	// yet, it has not caught up, so the candidate must be asking for an earlier member's vote. A candidate of
+	// an older release does not check whose vote it counts.
 	if joins && !r.hasRecord(name.Node) {
 		return false
 	}
@@ -162,8 +162,9 @@ func (r *Roster) Lists(id, disk string) bool {
 	return err == nil && (record.Disk == "" || record.Disk == disk)
 }
 
-// Changed returns the last entry with a change for a client, in the log and in the state. In doubt, stored is
-// too late and applied too early.
+// Changed returns the last entry with a change for a client (fsm.IsChange): stored is the last one in the
+// log, and applied is the last one in the state. If either cannot be read, Changed returns UnknownChange and
+// zero, so that neither side of a split brain yields because of the error.
 func (r *Roster) Changed() (stored, applied raftlog.Position) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -15,10 +15,11 @@ import (
 // stored 10 entries since the fork. It loses to a peer that has applied 12, but not to a peer that has stored
 // 12 and applied 8.
 //
-// This is why one side always keeps its majority. Suppose that a majority of side A yielded. A's last
-// committed change is stored on a majority too, so one of the nodes that yielded had that change. Side B
-// therefore committed more than A. If a majority of B also yielded, A committed more than B, which is a
-// contradiction. (A tie always goes to the same side.)
+// This comparison ensures that the two sides never both lose their majority. Suppose that a majority of side
+// A yielded. A's last committed change is stored on a majority too, so one of the nodes that yielded had
+// stored that change. That node lost to what a peer had applied, so side B committed more than A. If a
+// majority of B also yielded, the same argument shows that A committed more than B. Both cannot be true. Ties
+// do not break the argument, because they always go to the same side.
 
 // splitBrainRules decide whether this node's side loses.
 var splitBrainRules = table[sides, bool]{
@@ -64,8 +65,8 @@ func loses(self, peer Hello, peerChange raftlog.Position) bool {
 //
 // The peer's side must win by splitBrainRules. If the peer has the earlier lineage, it must also have a
 // leader. Otherwise a single node that was left behind with a few more entries than the survivor, which is
-// normal, would stop the recovered cluster. A peer with Hello.HasOlderRule always needs a leader, or the two
-// nodes could stop for each other at the same time.
+// normal, would stop the recovered cluster. A peer of an older release (Hello.HasOlderRule) always needs a
+// leader. It decides by another rule, so the two nodes could otherwise stop for each other at the same time.
 func mustYield(self, peer Hello) bool {
 	winsWithoutLeader := peer.Lineage.after(self.Lineage) && !peer.HasOlderRule
 	return loses(self, peer, peer.Applied) && (peer.Serves || winsWithoutLeader)
