@@ -77,8 +77,8 @@ func (h *Handler) guessPrice(space string) int {
 	return int(fullPrice * min(1, exposure))
 }
 
-// chargeGuess takes the price of a wrong guess from a budget. Mistyped codes are not charged,
-// because anybody can recognize them offline.
+// chargeGuess takes the price of a wrong guess from a budget. Callers do not charge for a mistyped code,
+// because anybody can recognize one without asking kgs.
 func (h *Handler) chargeGuess(budget limits.Client, space string) {
 	h.guesses.budgets.ChargeN(budget, time.Now(), h.guessPrice(space))
 }

@@ -100,5 +100,6 @@ func parseState(name string) (*pb.Code, error) {
 }
 
 // isCode reports whether a cursor has the right form for the list of codes. It holds the id of a code's tier
-// (the codes of one length) in 4 bytes, of which the first is always 0, and the code's position in 8 bytes.
+// (the codes of one length) in 4 bytes, of which the first is always 0, and the code's position (its number
+// in the tier) in 8 bytes.
 func isCode(position string) bool { return len(position) == 4+8 && position[0] == 0 }

@@ -40,8 +40,8 @@ func parseBlocklist(space keyspace.Space, grows bool, list []string, spell spell
 		})
 	}
 
-	// If the list is still too long, drop look-alike spellings such as "b00t". kgs added these itself, so
-	// they must not make the admin's list fail.
+	// If the list is still too long, drop look-alike spellings, such as "b00t" for "boot". kgs added these
+	// itself, so they must not make the admin's list fail.
 	if excess := len(words) - keyspace.MaxBlocklist; excess > 0 {
 		written, _, _ := usableWords(fullyGrown(space), list, asWritten)
 		words, skipped.surplus = dropLookAlikes(words, written, excess)
@@ -50,8 +50,9 @@ func parseBlocklist(space keyspace.Space, grows bool, list []string, spell spell
 	return words, skipped.note()
 }
 
-// dropLookAlikes drops up to n words that are not in written, the sorted words as the admin wrote them. It
-// drops the longest first, because the fewest keys contain them. kept is sorted.
+// dropLookAlikes drops up to n look-alike spellings from words. written has the admin's own words, sorted,
+// which are never dropped. The longest spellings go first, because the fewest keys contain them. kept is
+// sorted.
 func dropLookAlikes(words, written []string, n int) (kept, dropped []string) {
 	kept, respelled := partition(words, func(word string) bool {
 		_, found := slices.BinarySearch(written, word)

@@ -15,8 +15,8 @@ const guessableWarning = "these codes can be guessed, because the key space is t
 // guessable. The result is an upper bound on the chance that one guess hits a valid code, divided by
 // safeShare. For example, 5,000 valid codes among 10^12 possible ones have an exposure of 5.
 //
-// If m is nil or the chance is unknown, Exposure returns exactly 1. That value is high enough to get the
-// strictest adaptive limit on wrong guesses (see package codes), but too low to make Take warn the client.
+// If m is nil or the chance is unknown, Exposure returns exactly 1. At that value, clients get the strictest
+// limit on wrong guesses (codes.NewGuesses), but Take does not warn them that the codes are guessable.
 func Exposure(m *fsm.Machine, space string) float64 {
 	if m == nil {
 		return 1

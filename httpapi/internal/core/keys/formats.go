@@ -27,7 +27,8 @@ const (
 	maxReceipt = 12_000
 
 	// maxTextKeys is the number of keys whose receipt fits into that header, even if a tenth of all keys
-	// contain a blocked word. A receipt lists ranges of positions, and each skipped key splits a range.
+	// contain a blocked word. A receipt lists ranges of positions (key numbers), and each key that is skipped
+	// for a blocked word splits a range.
 	maxTextKeys = 10_000
 )
 
@@ -56,8 +57,8 @@ func prefersText(header http.Header) bool {
 	return false
 }
 
-// checkReceiptFitsHeader returns an error if the key space has blocked words and issues receipts. A text
-// response carries the receipt in a header, and every key that is skipped for a blocked word makes the
+// checkReceiptFitsHeader returns an error if the key space has blocked words, and its keys need a receipt. A
+// text response carries the receipt in a header, and every key that is skipped for a blocked word makes the
 // receipt longer. With more than maxTextKeys keys, the receipt might not fit.
 //
 // Take calls this function only for text requests of that size, and before it takes any keys, so that a

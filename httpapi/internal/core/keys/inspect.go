@@ -76,8 +76,8 @@ func newKeyJSON(state fsm.KeyState, askedSpace string) keyJSON {
 	return answer
 }
 
-// leaseJSON is the lease of a used key. The id is a string because it may exceed the integers
-// that JavaScript represents exactly.
+// leaseJSON is the lease of a used key: the log entry with which a leader reserved it. The id is a string
+// because it may exceed the integers that JavaScript represents exactly.
 type leaseJSON struct {
 	ID    uint64 `json:"id,string"`
 	Node  string `json:"node"`
