@@ -72,9 +72,10 @@
 //   - A node that has lost its data directory does not vote in place of its former self: see
 //     internal/storage/identity.
 //
-// A network partition cannot split a cluster, but a recovery can. A recovery makes one node the only member.
-// If the nodes that it left behind run again, both sides serve until they reach each other. Then one side
-// stops, and reports its keys so that the other side does not issue them. See docs/recovery.md.
+// A network partition cannot turn a cluster into two, but a recovery can. A recovery makes one node the only
+// member. If the nodes that it left behind run again and are a majority, both sides can serve until they
+// reach each other. Then one side stops, and reports its keys so that the other side does not issue them. See
+// docs/recovery.md.
 //
 // Nodes trust each other: they forward what a front end has authorized. For each change, the leader only
 // checks the token again.

@@ -54,8 +54,8 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 }
 
 // takeGrants gets the keys for a request, in one of three ways. The keys come in grants. A grant is a part of
-// one lease, and a lease is a batch of keys that one log entry reserved. logged is the result of the command
-// that recorded the request, or nil if the keys came from the leader's buffer.
+// one lease, and a lease is the keys that one log entry reserved. logged is the result of the command that
+// recorded the request, or nil if the keys came from the leader's buffer.
 func (n *Node) takeGrants(ctx context.Context, r *TakeRequest) (grants []keybuf.Grant, logged *pb.Result, err error) {
 	switch {
 	case r.hasCodeTerms() || n.machine.IsRedeemable(r.Keyspace):

@@ -22,9 +22,10 @@
 //
 // # Probes
 //
-// Raft never contacts a node that was removed, or that a recovery left behind. So the loop probes: it dials a
-// node, makes the handshake, and closes the connection. A member probes all other members before it votes. It
-// probes them again whenever the log has grown, the leader is missing, or a handshake shows something new.
+// Raft stops contacting a node once the node is removed, or a recovery leaves it behind. So the loop probes:
+// it dials a node, makes the handshake, and closes the connection. A member probes all other members before
+// it votes. It probes them again whenever the log has grown, the leader is missing, or a handshake shows
+// something new.
 //
 // # Goroutines
 //

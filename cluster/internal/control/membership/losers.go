@@ -138,8 +138,9 @@ func (c *Client) isCopyOfMember(ctx context.Context, loser mux.Identity) bool {
 	return member.Fault() == nil && member.Status.Disk == loser.DiskID
 }
 
-// answerFloors burns by floors, if one side runs a release that cannot report runs of positions. It describes
-// each floor that it does not apply, such as those of a copy, and goes on with the others.
+// answerFloors burns by floors, if the loser reported no runs of positions, or this cluster's command set
+// cannot burn runs. It describes each floor that it does not apply, such as those of a copy, and goes on with
+// the others.
 func (c *Client) answerFloors(ctx context.Context, loser mux.Identity, floors []*pb.Floor, isCopy bool) (*clusterpb.BurnResponse, error) {
 	response := &clusterpb.BurnResponse{Burned: map[string]uint64{}, Counted: true}
 	for _, floor := range floors {

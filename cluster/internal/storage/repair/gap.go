@@ -40,7 +40,7 @@ type tailEntry struct {
 	index uint64
 }
 
-// markBehindGap marks the entries from the first gap on. The state machine has the state before p.Log.
+// markBehindGap marks the entries from the first gap on. machine has the state from before p.Log.
 func (p *Plan) markBehindGap(machine *fsm.Machine) error {
 	if len(p.Gaps) == 0 {
 		return nil
