@@ -6,15 +6,16 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// A permutation encodes many consecutive positions faster than the same number in short runs. But excluded
-// keys cut a lease into short runs. So runs that lie close together are encoded as one batch, including the
-// gaps between them, and the keys in the gaps are dropped afterwards.
+// To encode a position (the number of a key) is to compute its key. Encoding one long run of consecutive
+// positions is faster than encoding many short runs. But keys that an admin excluded cut a lease into short
+// runs. So the encoder treats runs that lie close together as one batch: it encodes the gaps between them
+// too, and then drops the keys in the gaps.
 
 // cutBatch splits runs into the next batch for encodeBatch and the rest. It may modify runs in place.
 //
 // A batch spans at most size positions. It also ends at any gap that is longer than the run before the gap,
-// so that gaps at most double the work. For example, the runs [0,10) and [12,20) share a batch, but [50,60)
-// starts a new one.
+// so that gaps at most double the work. For example, the runs [0,10) and [12,20) share a batch, but a third
+// run [50,60) starts a new batch.
 func cutBatch(runs []keyspace.Run, size uint64) (batch, rest []keyspace.Run) {
 	end := runs[0].From + size
 
@@ -35,7 +36,7 @@ func cutBatch(runs []keyspace.Run, size uint64) (batch, rest []keyspace.Run) {
 	return batch, runs
 }
 
-// isCloseAfter reports whether run follows before, with a gap that is no longer than before.
+// isCloseAfter reports whether run follows the run before, and the gap between them is at most before.Len().
 func isCloseAfter(before, run keyspace.Run) bool {
 	return before.To <= run.From && run.From-before.To <= before.Len()
 }

@@ -21,8 +21,8 @@ var (
 // keys in the buffer.
 const MaxShare = 100
 
-// Buffer holds the leased keys of one key space in memory, ready to be handed out. It follows five rules,
-// which prevent bugs that other systems have had:
+// Buffer holds the keys of one key space that the leader has leased, that is, reserved with a log entry. The
+// leader hands these keys out from memory. Five rules prevent bugs that other systems have had:
 //
 //  1. The buffer accepts keys only from a lease that this node proposed and applied in the current term. If
 //     the outcome of a lease is unknown, nobody gets its keys.
@@ -117,8 +117,9 @@ func New(encoder Encoder, initial, minKeys, maxKeys int) *Buffer {
 // Inherit copies state from old, the buffer that b replaces. old may be nil. The issuer replaces a buffer
 // after its key space grew or was restored, which can happen in the middle of a term.
 //
-// Inherit copies the statistics and the log index of the newest lease, but no keys. Holds needs that index:
-// without it, clients could not create links under keys that they took earlier in the term.
+// Inherit copies no keys, only the statistics and the log index of the newest lease. The state machine
+// refuses links under keys that were leased after that index (see Holds). So without the index, clients could
+// not create links under keys that they took earlier in the term.
 func (b *Buffer) Inherit(old *Buffer) {
 	if old == nil {
 		return
@@ -134,7 +135,7 @@ func (b *Buffer) Inherit(old *Buffer) {
 	b.inTerm = old.inTerm
 }
 
-// Open makes the buffer ready for the leases of a term. It begins empty. Call it after a barrier in
+// Open makes the buffer ready for the leases of a term. The buffer begins empty. Call Open after a barrier in
 // that term (rules 1 and 2 of [Buffer]).
 func (b *Buffer) Open(term uint64, now time.Time) {
 	b.mu.Lock()
@@ -157,8 +158,9 @@ func (b *Buffer) begin(term uint64, now time.Time) {
 	}
 }
 
-// Reopen makes the buffer serve requests again when a paused leader resumes, for example after a failed
-// leadership transfer. A buffer that Drain closed starts empty. A buffer that is still open keeps its keys.
+// Reopen makes the buffer serve requests again after the leader paused, for example for a leadership transfer
+// that then failed. If Drain closed the buffer during the pause, the buffer starts empty. Otherwise it keeps
+// its keys.
 func (b *Buffer) Reopen(term uint64, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -170,9 +172,9 @@ func (b *Buffer) Reopen(term uint64, now time.Time) {
 	b.requestRefill()
 }
 
-// StopWaits makes requests fail with ErrNotLeader instead of waiting for a refill. A paused leader calls
-// StopWaits, because it does not refill. Requests that find enough keys in the buffer still get them. Open
-// and Reopen allow waiting again.
+// StopWaits makes requests fail with ErrNotLeader instead of waiting for a refill. The leader calls StopWaits
+// when it pauses, for example to transfer leadership, because no refill will come. Requests that find enough
+// keys in the buffer still get them. Open and Reopen allow waiting again.
 func (b *Buffer) StopWaits() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -187,17 +189,18 @@ func (b *Buffer) Close() {
 	defer b.mu.Unlock()
 
 	if b.term != 0 {
-		// The leftover tells the log how many keys were handed out. It omits those that may not
-		// have reached a client, so the log counts them as lost.
+		// Report only the keys that definitely reached a client as handed out. The state machine counts the
+		// unconfirmed keys as lost.
 		confirmed := b.handedOut - min(b.unconfirmed, b.handedOut)
 		b.leftover = &pb.Release{Term: b.term, Grants: b.grants(), HandedOut: confirmed}
 	}
 	b.reset()
 }
 
-// Leftover returns a release for the keys that the buffer held when Close was called. A node that lost
-// leadership sends the release to the next leader, so that the keys are not wasted (see Issuer.Leftovers).
-// Leftover returns nil if it was called before, or if the buffer has reopened since.
+// Leftover returns a release command for the keys that the buffer held when Close was called. A node that
+// lost leadership sends this command to the next leader, so that the keys go back to unused_keys instead of
+// being wasted (see Issuer.Leftovers). Leftover returns nil at a second call, or if the buffer has reopened
+// since Close.
 func (b *Buffer) Leftover() *pb.Release {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -214,9 +217,10 @@ type drained struct {
 }
 
 // Drain closes and empties the buffer while the node still leads, for example before a leadership transfer.
-// left are the keys that were in the buffer. handedOut is the number of keys handed out since the last
-// report to the log. The caller proposes both in a release command. Drain keeps a copy of the keys for
-// Undrain, in case the release fails.
+// It returns the keys that were left, and the number of keys handed out since the leader last reported that
+// number to the log. The caller proposes both in a release command, which moves the keys back to unused_keys.
+//
+// Drain keeps a copy of the keys, so that Undrain can put them back if the release fails.
 func (b *Buffer) Drain() (left []*pb.Grant, handedOut uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -228,9 +232,10 @@ func (b *Buffer) Drain() (left []*pb.Grant, handedOut uint64) {
 	return left, b.handedOut
 }
 
-// Undrain reopens the buffer with the keys that Drain removed. Call it only if the release of these keys
-// definitely never reached the log; otherwise they could be issued twice. If the node lost leadership after
-// Drain, the keys are gone, and Undrain reports false.
+// Undrain reopens the buffer with the keys that Drain removed. Call Undrain only if the command that releases
+// these keys definitely never reached the log. Otherwise a later lease could grant the same keys, and they
+// would be issued twice. If the node lost leadership after Drain, the keys are gone, and Undrain reports
+// false.
 func (b *Buffer) Undrain() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

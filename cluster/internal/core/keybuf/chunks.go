@@ -6,9 +6,9 @@ import (
 	"sort"
 )
 
-// chunks holds the keys of a buffer. Each chunk is a run of consecutive positions with their keys. The
-// chunks are sorted by tier (key length), then by lease, then by position, which is also the order in which
-// keys arrive and are issued.
+// chunks holds the keys of a buffer. Each chunk is a run of consecutive positions (key numbers) with their
+// keys. The chunks are sorted by tier (key length), then by lease, then by position. Keys normally arrive and
+// are issued in this order.
 //
 // There may be a million chunks: if clients returned scattered keys, each of these keys is a chunk of its
 // own when it is leased again. So no method that serves a request scans all chunks.
@@ -77,8 +77,8 @@ func (cs chunks) ofTier(tierID uint32) chunks {
 	return cs[start:end]
 }
 
-// findTier finds the first tier that has at least n keys in the chunks. A request cannot mix tiers, because
-// all its keys must be equally long.
+// findTier finds the first tier (the shortest key length) that has at least n keys in the chunks. A request
+// cannot mix tiers, because all its keys must be equally long.
 //
 // On success, start is the index of the tier's first chunk, and most is n. If no tier has enough keys,
 // start is -1, and most is the largest number of keys that any tier has.
@@ -107,9 +107,11 @@ const (
 )
 
 // findConsecutive looks for n keys at consecutive positions, and returns the index of the chunk where they
-// begin. It searches a limited number of chunks from start on, within one tier, and returns start if it
-// finds nothing. Consecutive keys keep the client's receipt short, because a receipt lists every run of
-// positions.
+// begin. It searches a limited number of chunks, beginning at start and staying within one tier. If it finds
+// no such keys, it returns start.
+//
+// Consecutive keys keep the client's receipt short. The receipt proves which keys the client took, and lists
+// every run of positions.
 func (cs chunks) findConsecutive(start, n int) int {
 	end := min(len(cs), start+searchChunks+searchPerKey*n)
 
@@ -145,8 +147,8 @@ func (cs *chunks) cut(dst []Grant, start, n int) []Grant {
 		}
 	}
 
-	// Close the gap by moving the chunks before it. The caller has just searched these, so they
-	// are few, while far more may follow.
+	// Remove the emptied chunks by shifting the chunks before them. There are few of those, because the
+	// caller has just searched them, but far more may follow.
 	if emptied > 0 {
 		copy(all[emptied:], all[:start])
 		clear(all[:emptied])
@@ -156,9 +158,9 @@ func (cs *chunks) cut(dst []Grant, start, n int) []Grant {
 }
 
 const (
-	// maxRestoredChunks is the number of chunks at which restore drops keys instead of inserting another
-	// chunk, because an insertion shifts the whole slice. The limit is above 10,000 because a small key
-	// space buffers that many keys, and exclusions can make each key a separate chunk.
+	// Once the buffer has maxRestoredChunks chunks, restore drops keys instead of inserting another chunk,
+	// because an insertion shifts the whole slice. A small key space buffers up to 10,000 keys, and excluded
+	// keys in between can make each of them a separate chunk. So the limit is above 10,000.
 	maxRestoredChunks = 1 << 14
 	// restore joins chunks up to maxJoinedKeys keys.
 	maxJoinedKeys = 1000

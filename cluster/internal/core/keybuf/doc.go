@@ -2,22 +2,23 @@
 // proposes the log entries, and tells the [Buffer] their results.
 //
 // A Buffer is open for one raft term in which its node leads. Its keys come from leases: log entries that
-// mark many keys as used at once. A lease grants runs of positions, and an [Encoder] computes the key for
-// each position. The buffer stores each run with its keys as a [Grant].
+// mark many keys as used at once. A lease grants runs of positions (key numbers), and an [Encoder] computes
+// the key for each position. The buffer stores each run with its keys as a [Grant].
 //
 // For positions, see [github.com/kgs-cluster/kgs/fsm/keyspace]. For leases, grants and releases, see
 // [github.com/kgs-cluster/kgs/fsm/internal/core/keytable].
 //
 // # How keys enter
 //
-// A buffer tries to hold a target number of keys, which follows demand. It asks for a refill when it runs
-// low (refill.go). If the key space is exhausted, the buffer asks again after a delay, or when the key
-// space's [Supply] changes. A request for more than [Buffer.MaxRequest] keys bypasses the buffer with an
-// [OversizeLease].
+// A buffer tries to hold a target number of keys, which follows demand. It asks for a refill when it runs low
+// (refill.go). If the key space is exhausted, refills stop. A later key request restarts them if
+// [ExhaustedRetry] has passed, or if the key space's [Supply] has changed.
+//
+// A request for more than [Buffer.MaxRequest] keys bypasses the buffer with an [OversizeLease].
 //
 // # How keys leave
 //
-// A key leaves the buffer in one of three ways:
+// The buffer never holds the same key twice. A key leaves the buffer in one of three ways:
 //
 //   - The key is handed out for good (take.go). The leader regularly reports the number of these keys to
 //     the log, because after a crash all unreported keys count as lost. A key is called unconfirmed if it

@@ -27,15 +27,16 @@ type Supply struct {
 	OwnGrow bool   // whether the key space has that setting at all
 }
 
-// ExhaustedRetry is the interval between leases from an exhausted key space whose supply has
-// not changed. They are needed because keys leave quarantine only when a lease looks for them.
+// ExhaustedRetry is how long the leader waits before it tries again to lease from an exhausted key space
+// whose Supply has not changed. It must try again, because keys that clients returned wait in a quarantine,
+// and only a lease frees them afterwards.
 const ExhaustedRetry = 10 * time.Second
 
 // Exhaust records that a refill failed because the key space has no keys left. From now on, a request that
 // finds too few keys fails with err instead of waiting. Refills stop until RetryExhausted allows another.
 //
-// Pass the supply as it was before the failed refill, so that RetryExhausted also notices a change that
-// happened during the refill.
+// RetryExhausted compares supply with the key space's later state. Pass the supply from before the failed
+// refill, so that a change during the refill is noticed too.
 func (b *Buffer) Exhaust(err error, supply Supply, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

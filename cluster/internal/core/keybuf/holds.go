@@ -2,21 +2,23 @@ package keybuf
 
 import "github.com/kgs-cluster/kgs/fsm/keyspace"
 
-// A client may only create a link under a key that it has taken. The log knows which keys are
-// leased, but not which of them are still in the buffer. The leader learns that from Holds.
+// A client may create a link only under a key that it has taken. The state machine knows which keys are
+// leased, but not which leased keys are still in the buffer. The leader learns that from Holds.
 
-// knownLease is the newest lease that the buffer has been told about, by term and log index. For the keys
-// that the buffer got in that term, up to that index, Holds knows whether they were handed out.
+// knownLease is the term and log index of the newest lease that was passed to RecordLease. Holds returns the
+// index as knownTo, and clients can create links only under keys that were leased up to that index.
 //
-// The value survives when a failed leadership transfer closes and reopens the buffer. The term is still the
-// same, and clients must be able to create links under the keys that they took before the transfer.
+// Closing the buffer does not reset the value. For example, a leadership transfer closes the buffer, fails,
+// and reopens the buffer in the same term. Clients must still be able to create links under the keys that
+// they took before the transfer.
 type knownLease struct{ term, index uint64 }
 
 // RecordLease tells the buffer that a lease was applied at the given log index. Holds then returns that
 // index as knownTo. Call RecordLease before any key of the lease is handed out.
 //
-// incoming lists the positions that the caller will pass to Add next. Holds reports these positions as held
-// while Add is still encoding them. The buffer keeps the slice and modifies it.
+// incoming lists the positions (key numbers) that the caller will pass to Add next. Add needs time to compute
+// their keys, and Holds reports these positions as held in the meantime. The buffer keeps the slice and
+// modifies it.
 func (b *Buffer) RecordLease(term, index uint64, tierID uint32, incoming []keyspace.Run) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -33,7 +35,7 @@ func (b *Buffer) RecordLease(term, index uint64, tierID uint32, incoming []keysp
 
 // trimIncoming removes the positions [from, to) from b.incoming when their keys enter the buffer. Otherwise
 // Holds would still report these keys after they were handed out. Earlier positions go too, because the
-// encoder dropped their keys. For example, if incoming is [100,200) and 100 is a reserved word,
+// encoder dropped their keys. For example, if incoming is [100,200) and the key at 100 is a reserved word,
 // trimIncoming(101, 150) leaves [150,200). The caller holds the lock.
 func (b *Buffer) trimIncoming(from, to uint64) {
 	for len(b.incoming) > 0 && !b.incoming[0].Contains(from) {
@@ -57,8 +59,8 @@ func (b *Buffer) trimIncoming(from, to uint64) {
 // still held, the client guessed it. The link must be refused, or the key would later be issued to somebody
 // else.
 //
-// knownTo is the log index of the newest lease that the buffer has seen in this term, or 0. For a key of a
-// later lease, held is false although the key was not issued.
+// knownTo is the log index of the newest lease that the buffer has seen in this term, or 0. If a later lease
+// is still on its way to the buffer, held is false for its keys, although they were not issued.
 func (b *Buffer) Holds(tierID uint32, pos uint64) (held bool, knownTo uint64, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	// keysPerTurn is how many keys a worker encodes at a time. After each turn, the worker yields its core
-	// to requests. If it does not get the core back soon, the other workers take over its share of the
-	// batch.
+	// keysPerTurn is how many keys a worker goroutine computes at a time. After each turn, the worker yields
+	// its CPU core, so that requests can run. If the worker does not get the core back soon, the other
+	// workers compute the rest of the batch.
 	keysPerTurn = 1024
 	// turnsPerWorker makes a batch last about 20 ms. At the end of a batch the workers wait for each other,
 	// so shorter batches leave cores idle. Longer batches make callers wait at an empty buffer.
@@ -25,9 +25,9 @@ type encoding struct {
 	workers   uint64 // the most goroutines that share a batch
 }
 
-// chooseEncoding decides how to compute keys, based on current demand. Under high demand it chooses lookup
-// tables, or several cores if the keys are too long for tables. Otherwise it chooses one core and no
-// tables, which leaves the memory and the other cores to requests.
+// chooseEncoding decides how to compute keys. Normally it chooses one CPU core, which leaves the other cores
+// to requests. When keys are in high demand, it speeds up the permutation with lookup tables, which cost
+// memory. If the keys are too long for such tables, it uses several cores instead.
 func (b *Buffer) chooseEncoding(perm *keyspace.Permutation) encoding {
 	// One of Go's threads stays free. While all are busy, Go polls the network only every 10 ms.
 	workers := uint64(min(cores.Threads()-1, cores.OfMachine()))

@@ -6,11 +6,12 @@ import "slices"
 // key is only lent: if the link is refused, the key goes back into the buffer. Otherwise a client that is
 // over its limit of links could exhaust a key space with refused requests.
 //
-// Reusing the key is safe, because nobody has it and no link can be created under it:
+// Reusing the key is safe, because no client or link can have it:
 //
 //   - The key was in at most one log entry, and the outcome of that entry is known.
 //   - No client saw the key, because a refusal does not contain it.
-//   - Holds reports the key during the loan, so a client that guesses the key cannot use it.
+//   - During the loan, Holds reports that the leader still has the key, so a client that guesses the key
+//     cannot create a link under it.
 //   - If the buffer was closed, drained or emptied by Surrender during the loan, it does not take the key
 //     back.
 
@@ -62,8 +63,8 @@ func (b *Buffer) repay(loan *Loan, unused []Grant) {
 	delete(b.loans, loan)
 	b.onLoan -= loan.count
 
-	// missingKeys limits leases while keys are lent, so a caller may be waiting for this loan to
-	// end.
+	// While keys are lent, missingKeys limits the size of a refill. So a request may be waiting for this loan
+	// to end.
 	if b.unmetRequest > 0 {
 		b.requestRefill()
 	}

@@ -78,9 +78,9 @@ func (b *Buffer) measureDemand(now time.Time) {
 	wanted := max(int(b.rate*targetSeconds), b.target*3/4)
 	b.target = min(max(wanted, b.minTarget), b.maxTarget)
 
-	// burst counts the keys handed out since demand last fell below hotRate. After a long burst,
-	// Buffer.fastest builds lookup tables and keeps them in b.hot. Free the tables once demand has dropped
-	// to a tenth of hotRate.
+	// burst counts the keys handed out since demand was last below hotRate. After a long burst,
+	// Buffer.fastest builds lookup tables and keeps them in b.hot. Free the tables once demand is below a
+	// tenth of hotRate.
 	b.burst += b.taken
 	if float64(b.taken) < hotRate*elapsed {
 		b.burst = 0
@@ -111,8 +111,8 @@ func (b *Buffer) missingKeys() (count int, hasEnough bool) {
 		// Lease enough for two requests of that size, so that the next one need not wait.
 		missing := 2*b.unmetRequest - mostOfOneTier
 		if b.onLoan > 0 {
-			// A crash must not lose more than maxTarget keys, so the rest is leased after the
-			// loans have ended.
+			// A crash must not lose more than maxTarget keys, including the lent keys. So lease the rest
+			// after the loans have ended.
 			missing = min(missing, b.maxTarget-b.available-b.onLoan)
 		}
 		return max(belowTarget, missing), false
@@ -124,16 +124,16 @@ func (b *Buffer) missingKeys() (count int, hasEnough bool) {
 	return belowTarget, false
 }
 
-// ReportSoon makes the next call of NextRefill return the keys that were handed out, however few.
-// The issuer calls it once a second, so that the log shows that this leader is issuing keys.
+// ReportSoon makes the next call of NextRefill return the number of keys handed out, however small. The
+// issuer calls ReportSoon once a second, so that the log shows that this leader is issuing keys.
 func (b *Buffer) ReportSoon() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.reportDue = true
 }
 
-// Unreport undoes the report of NextRefill, which did not reach the log. Otherwise these keys would
-// count as lost.
+// Unreport adds a number from NextRefill back to the counter of handed-out keys, after the report failed to
+// reach the log. Otherwise these keys would count as lost.
 func (b *Buffer) Unreport(handedOut uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -146,8 +146,9 @@ func (b *Buffer) Unreport(handedOut uint64) {
 // requestRefill signals that a refill may be due.
 func (b *Buffer) requestRefill() { pace.Wake(b.RefillDue) }
 
-// Add computes the keys for the runs of a lease, and adds them to the buffer. encoder must belong to the
-// lease's tier (key length). Keys that are reserved words or contain a blocked word are dropped.
+// Add computes the keys for a lease's runs of positions (key numbers), and adds them to the buffer. encoder
+// must belong to the lease's tier (key length). Keys that are reserved words or contain a blocked word are
+// dropped.
 //
 // Add works in batches, and requests can take the keys of each batch as soon as it is done. If the term
 // ends first, Add abandons the remaining keys and reports false.
@@ -180,9 +181,9 @@ func (b *Buffer) Add(term uint64, encoder Encoder, lease uint64, runs ...keyspac
 	return true
 }
 
-// pushInChunks adds a grant to the buffer in chunks of at most ChunkKeys keys, and reports false if the
-// term has ended. The size limit matters when the node loses leadership: it then releases its keys in
-// commands of limited size, and each chunk must fit into one command.
+// pushInChunks adds a grant to the buffer in chunks of at most ChunkKeys keys, and reports false if the term
+// has ended. The size limit matters when the node loses leadership: the node then sends its buffered keys to
+// the next leader in commands of limited size, and each chunk must fit into one command.
 func (b *Buffer) pushInChunks(term uint64, g Grant) bool {
 	for g.Count > 0 {
 		chunk := g.Split(min(ChunkKeys, g.Count))
@@ -202,8 +203,8 @@ func (b *Buffer) push(term uint64, chunk Grant) bool {
 		return false
 	}
 
-	// Holds counts incoming positions as buffered, so these must not stay there once callers can
-	// take their keys.
+	// Holds treats the positions in b.incoming as not issued, so remove the chunk's positions before callers
+	// can take its keys.
 	b.trimIncoming(chunk.From, chunk.From+chunk.Count)
 	b.chunks.add(chunk)
 	b.available += int(chunk.Count)

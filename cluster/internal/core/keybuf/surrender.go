@@ -3,16 +3,18 @@ package keybuf
 import "github.com/kgs-cluster/kgs/fsm/pb"
 
 // Sometimes the leader must release buffered keys to unused_keys in the middle of a term: before a key is
-// excluded or becomes an alias, or when a large request needs the last keys of the key space. The buffer
-// then surrenders the keys. Unlike Drain, a surrender leaves the buffer open, and the leader need not
-// pause. Requests that find too few keys wait for the next refill.
+// excluded or becomes an alias, or when a large request needs the last keys of the key space. Taking the keys
+// out of the buffer for that purpose is called a surrender. Unlike Drain, a surrender leaves the buffer open,
+// so the leader keeps serving. Requests that find too few keys wait for the next refill.
 
 // Surrender empties the buffer but leaves it open. It returns the keys, which the caller then releases
 // through the log. The caller must hold the Leasing lock until it has called EndSurrender.
 //
 // Until EndSurrender, the buffer remembers the keys, because Holds must still report them and because the
-// release may fail. Keys that are currently lent to new links will not be taken back, because the caller
-// may be about to exclude one of them.
+// release may fail.
+//
+// Some keys may be lent to new links at the moment. The buffer will not take these keys back, even if the
+// links do not use them, because the caller may be about to exclude one of them.
 func (b *Buffer) Surrender() []*pb.Grant {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -37,8 +39,8 @@ type Place struct {
 	Position uint64
 }
 
-// SurrenderKeys is Surrender for only the given keys, as far as they are available now. The other keys stay
-// available, and loans are not affected. If it returns no grants, it needs no EndSurrender.
+// SurrenderKeys is like Surrender, but removes only the given keys, and ignores any that are not in the
+// buffer. It does not affect loans. If it returns no grants, the caller need not call EndSurrender.
 func (b *Buffer) SurrenderKeys(places []Place) (grants []*pb.Grant) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -2,10 +2,9 @@ package keybuf
 
 import "context"
 
-// There is one Pop method for each kind of recipient: a client, another node, or new links. Each method
-// takes n keys of one tier (key length), and never blocks. If the buffer has too few keys, the method takes
-// none, and returns a channel that is closed when the caller should try again. Await wraps a Pop method in
-// that retry loop.
+// There is one Pop method for each kind of recipient: a client, another node, or new links. Each method takes
+// n keys of one tier (key length), and never blocks. If the buffer has too few keys, the method takes none,
+// and returns a channel that is closed when the caller should try again. Await implements that retry loop.
 
 // MaxRequest returns how many keys a caller may take from the buffer. A larger request needs an
 // oversize lease.
@@ -42,8 +41,8 @@ func (b *Buffer) PopForPeer(n int) (grants []Grant, retry <-chan struct{}, err e
 	return b.handOut(nil, start, n), nil, nil
 }
 
-// PopForLoan is PopForClient for the keys of new links. The keys are only lent, because the log may
-// refuse a link. A caller that gets keys must call loan.Repay with those that no link got.
+// PopForLoan is PopForClient for the keys of new links. The keys are only lent, because the state machine may
+// refuse a link. A caller that gets keys must pass the unused keys to loan.Repay.
 func (b *Buffer) PopForLoan(loan *Loan, n int) (grants []Grant, retry <-chan struct{}, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -59,9 +58,9 @@ func (b *Buffer) PopForLoan(loan *Loan, n int) (grants []Grant, retry <-chan str
 	return grants, nil, nil
 }
 
-// LendRemaining lends up to limit keys to new links, when the key space has too few keys left to serve them
-// all. It requests no refill. The keys of a loan must be equally long, so LendRemaining uses only the
-// buffer's shortest keys, even if the buffer has longer ones too.
+// LendRemaining lends up to limit keys to new links. It is for a key space that has too few keys left for all
+// the links, so it requests no refill. All keys of a loan must have the same length. If the buffer has keys
+// of several lengths, LendRemaining lends only the shortest.
 func (b *Buffer) LendRemaining(loan *Loan, limit int) []Grant {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -96,9 +95,9 @@ func Await(ctx context.Context, pop func() ([]Grant, <-chan struct{}, error)) ([
 
 // The caller of the following methods holds the lock.
 
-// findKeys finds a tier that has at least n keys in the buffer, and returns the index of the tier's first
-// chunk. ok is false if no tier has enough keys, or if the buffer is closed. findKeys also requests a
-// refill if taking n keys would leave the buffer below half its target.
+// findKeys finds a tier (key length) that has at least n keys in the buffer, and returns the index of the
+// tier's first chunk. ok is false if no tier has enough keys, or if the buffer is closed. findKeys also
+// requests a refill if taking n keys would leave the buffer below half its target.
 func (b *Buffer) findKeys(n int) (start int, ok bool) {
 	if b.term == 0 {
 		return 0, false
