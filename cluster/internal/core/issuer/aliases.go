@@ -10,17 +10,17 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
 )
 
-// A client may choose an alias that happens to be a key in the leader's buffer. That key is leased, so the
-// state machine counts it as used and would refuse the alias. Later the buffer would give the key to
-// somebody else. The leader therefore releases the key first: it moves the key back to unused_keys with a
-// log entry.
+// An alias is a name that a client chooses for its link. It may happen to be a key that waits in the leader's
+// buffer. The state machine counts buffered keys as used, so it would refuse the alias, although nobody has
+// the key yet. The leader therefore releases the key first: it moves the key back to unused_keys with a log
+// entry.
 //
 // Four rules ensure that the key is not issued twice (promises P1 and P4 in docs/testing):
 //
 //   - The key leaves the buffer under the mutex that every key request needs. If a request got the key
 //     first, the state machine refuses the alias. Otherwise no request gets the key from this lease.
-//   - Holds reports the key as buffered until the release is answered. So a client that guesses the key
-//     cannot create a link under it, which the release would overlook.
+//   - Until the release is answered, Holds reports the key as buffered, so a client that guesses the key
+//     cannot create a link under it. That matters because the release does not check for links.
 //   - The buffer takes the key back only if the release definitely failed.
 //   - The state machine has the last word. It accepts the alias only if the key is unused, and it frees the
 //     key only if the release matches the key's lease and term.
@@ -28,8 +28,8 @@ import (
 // At worst, bad timing gets the alias refused. That happens if the key is lent to another new link, if a
 // new lease reaches the log ahead of the alias, or if the next leader leases the key.
 
-// leaseWait limits how long an alias waits for a lease that might contain its key. A key space that
-// grows has no lease for as long as it searches the links.
+// leaseWait limits how long an alias waits for a lease that might contain its key. A lease can take long,
+// because a key space that has just grown must first search all links for aliases.
 const leaseWait = time.Second
 
 // ReleaseAliases looks for aliases that are also keys in a buffer, and moves these keys back to
@@ -101,14 +101,15 @@ func (is *Issuer) bufferIfOpen(term uint64, space string) *keybuf.Buffer {
 	return is.open.buffers[space]
 }
 
-// awaitLease takes the Leasing lock of a buffer, so that the keys of a lease in progress have
-// arrived. It may return without the lock if the buffer holds none of the places.
+// awaitLease takes the Leasing lock of a buffer, which waits until the keys of a lease in flight are in the
+// buffer. It may return without the lock if the buffer holds none of the keys at places.
 func (is *Issuer) awaitLease(ctx context.Context, space string, b *keybuf.Buffer, places []keybuf.Place, wait WaitMode) (isLocked bool, err error) {
 	if b.Leasing.TryLock() {
 		return true, nil
 	}
 
-	// Most aliases are far above all leases, and must not wait for them.
+	// The positions of most aliases are far above all leased positions. These aliases need not wait for the
+	// lease.
 	if !is.anyGenerated(space, places) {
 		return false, nil
 	}
@@ -135,8 +136,8 @@ func (is *Issuer) awaitLease(ctx context.Context, space string, b *keybuf.Buffer
 	return true, nil
 }
 
-// anyGenerated reports whether one of the places may be below the high-water mark of its tier (key length).
-// No other position can be leased.
+// anyGenerated reports whether any of the places may have been generated, that is, lies below the high-water
+// mark of its tier (key length). Only generated positions can be leased.
 func (is *Issuer) anyGenerated(space string, places []keybuf.Place) bool {
 	rows, err := is.cfg.Machine.Lengths(space)
 	if err != nil {

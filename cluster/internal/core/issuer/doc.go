@@ -27,11 +27,11 @@
 //     cannot create a link under it (Holds). An issued key is reused only if its holder returns it, and
 //     then only after a quarantine.
 //  4. When in doubt, the leader abandons keys. If the outcome of a lease or release is unknown, or the
-//     process dies, this leader never hands out the keys involved. At worst they stay in used_keys forever.
-//     The size of the buffers limits this loss.
-//  5. A restore burns the keys that lost log entries may have issued, so that they are never issued again
-//     (fsm/internal/core/burn). Buffered keys may be among them. So the leader releases all buffers first,
-//     and leases again only after it has applied the restore.
+//     process dies, the keys involved are not handed out under that lease. At worst they stay in used_keys
+//     forever. The size of the buffers limits this loss.
+//  5. Restoring a backup burns all keys that may have been issued since the backup: it marks them as used for
+//     good (fsm/internal/core/burn). Buffered keys may be among them. So the leader releases all buffers
+//     first, and leases again only after it has applied the restore.
 //  6. Leases skip the keys that an admin has excluded. If the buffer holds one of the keys of a new
 //     exclusion, the leader empties the buffer first. It leases no keys until the exclusion is in the log
 //     (WithoutKeys).

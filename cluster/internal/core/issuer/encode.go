@@ -6,11 +6,12 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// encoder returns the encoder that turns positions into keys for one tier (key length) of a key space.
-// tierID is the id of the tier, or 0 for the first tier. perm is the tier's permutation.
+// encoder returns the encoder that turns positions (key numbers) into keys for one tier (key length) of a key
+// space. tierID is the id of the tier, or 0 for the first tier. perm is the tier's permutation.
 //
-// The most recent encoder is cached. Creating an encoder is slow, because it decrypts every reserved word.
-// And every request with an idempotency key needs an encoder, because these requests bypass the buffer.
+// Creating an encoder is slow, because it decrypts every reserved word to find the word's position. Every key
+// request with an idempotency key needs an encoder, because it does not get its keys from the buffer. So the
+// most recent encoder is cached.
 func (is *Issuer) encoder(space string, tierID uint32, perm *keyspace.Permutation) keybuf.Encoder {
 	cached := is.cachedEncoder.Load()
 	if cached != nil && cached.Perm == perm && cached.Space == tierID {

@@ -10,13 +10,13 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Demand is what a lease has asked for and not got.
+// Demand describes a lease that the state machine refused because it found too few unused keys.
 type Demand struct {
 	Keyspace string
 	Count    uint64
-	// Unusable is the number of unused positions in the newest tier (key length) that the lease would skip,
-	// because their keys contain a blocked word or are excluded. The state machine reports this number when
-	// it refuses the lease.
+	// Unusable is the number of free keys that no lease can grant, because they contain a blocked word or an
+	// admin has excluded them. It covers only the newest tier (key length), including keys that are not
+	// generated yet. The state machine reports this number when it refuses the lease.
 	Unusable uint64
 }
 
@@ -25,12 +25,12 @@ func (d Demand) usable(newest *pb.Keyspace) uint64 {
 	return newest.Unused - min(newest.Unused, d.Unusable)
 }
 
-// Generate adds keys to unused_keys, so that a request that found too few can be retried. It is for
-// requests that bypass the buffer: direct leases (pb.Lease.Direct) and batches of voucher codes. The retry
-// finds enough keys, unless other requests take them first.
+// Generate adds keys to unused_keys, so that a request that found too few can be retried. It is for requests
+// that bypass the leader's buffer: key requests with an idempotency key (pb.Lease.Direct) and batches of
+// voucher codes. The retry finds enough keys, unless other requests take them first.
 //
-// If the key space has run out and cannot grow, Generate moves the buffered keys back to unused_keys. If
-// even the buffered keys would not be enough, it returns fsm.ErrKeyspaceExhausted.
+// If the key space cannot generate enough keys and cannot grow, Generate moves the buffered keys back to
+// unused_keys. If even the buffered keys would not be enough, it returns fsm.ErrKeyspaceExhausted.
 func (is *Issuer) Generate(ctx context.Context, demand Demand) error {
 	_, err := is.generateFor(ctx, demand, needAll)
 	// Only the leader's own entry is in doubt. The caller's request had no effect.
@@ -61,8 +61,8 @@ func (is *Issuer) Generate(ctx context.Context, demand Demand) error {
 // keys are wanted and 30 are left. With acceptFewer, generateFor returns 30; it grows the key space only
 // when none are left. With needAll, it grows the key space right away.
 //
-// generateFor may need many log entries, because each entry does a limited amount of work. It checks for a
-// pause between entries, so a leadership transfer waits for one entry at most.
+// generateFor may need many log entries, because each entry does a limited amount of work. It stops early if
+// the leader is paused, so that a leadership transfer need not wait for all of these entries.
 func (is *Issuer) generateFor(ctx context.Context, demand Demand, mode leaseMode) (usable uint64, err error) {
 	for !is.cfg.Leadership.Paused() {
 		newest, allGenerated, err := is.generateOnce(ctx, demand)

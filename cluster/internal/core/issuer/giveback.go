@@ -8,9 +8,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// WithoutKeys makes sure that the buffer holds none of the given keys, and then calls propose, which
-// proposes to exclude them. If the buffer holds any of the keys, WithoutKeys first releases the whole
-// buffer to unused_keys. Otherwise the buffer keeps serving requests. In both cases, the buffer is not
+// WithoutKeys runs an exclusion, with which an admin keeps the given keys from being issued. If the buffer
+// holds any of the keys, WithoutKeys first moves all buffered keys back to unused_keys. Otherwise the buffer
+// keeps serving requests. WithoutKeys then calls propose, which proposes the exclusion. The buffer is not
 // refilled until propose returns.
 //
 // propose receives the current term. The exclusion must take effect only in that term, because the next
@@ -85,8 +85,8 @@ func (is *Issuer) holdsAny(b *keybuf.Buffer, space string, keys []string) bool {
 // releaseOpenBuffer empties a buffer and moves its keys back to unused_keys, without pausing the leader.
 // The caller holds the Leasing lock, which prevents refills.
 //
-// It is called before a buffered key is excluded, and when a large request needs the last keys of the key
-// space. If two large requests race for the last keys, the request that loses can waste some of them.
+// The issuer calls releaseOpenBuffer before an admin excludes a buffered key, and when a request that
+// bypasses the buffer needs the last keys of the key space.
 func (is *Issuer) releaseOpenBuffer(ctx context.Context, space string, b *keybuf.Buffer) error {
 	grants := b.Surrender()
 	// An empty buffer has set no keys aside, so it needs neither a release nor EndSurrender.

@@ -100,9 +100,10 @@ func (is *Issuer) dropUnknownBuffers() {
 
 // Prefill opens the buffer of the default key space, so that the first request need not wait for a lease.
 //
-// Prefill does nothing in a new cluster whose command set does not support sealed leases yet (see seal.go).
-// An unsealed lease would destroy the proof that the cluster has never issued a key. Call Prefill again
-// once the cluster has switched to a newer command set.
+// As long as the log proves that a new cluster has issued no key, that cluster can still adopt another
+// cluster's backup. A lease destroys that proof unless the lease is sealed (see seal.go). So in a new
+// cluster, Prefill does nothing until the command set supports sealed leases. Call Prefill again after the
+// cluster has switched to a newer command set.
 func (is *Issuer) Prefill() {
 	// The other nodes may be stopping too, and then nobody would take the keys back.
 	if is.cfg.Stopping() {
@@ -197,16 +198,18 @@ func (is *Issuer) openBuffer(space string) (*keybuf.Buffer, error) {
 	return b, nil
 }
 
-// These constants size the buffer of every key space except the default one. The buffer starts with
-// spaceBufferInitial keys, and grows with demand up to its share of Config.BufferMax. The share is
-// BufferMax divided by the number of key spaces, but at least spaceBufferMinShare.
+// These constants size the buffer of every key space except the default one. The buffer's first lease is for
+// at least spaceBufferInitial keys. The buffer then grows with demand, at most to its share of
+// Config.BufferMax. The share is BufferMax divided by the number of key spaces, but at least
+// spaceBufferMinShare.
 const (
 	spaceBufferInitial  = 100
 	spaceBufferMinShare = 1000
 )
 
-// affordableBuffer returns the largest buffer for a key space of this size. A crash loses the buffered
-// keys, but a larger buffer is faster, because each refill waits for the log.
+// affordableBuffer returns how many keys a key space of this size may buffer: a 100,000th of the size, but at
+// least 10,000. A larger buffer would be faster, because each refill waits for the log. But a crash loses all
+// buffered keys.
 func affordableBuffer(size uint64) int {
 	const (
 		always    = 10_000

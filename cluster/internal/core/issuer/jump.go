@@ -10,14 +10,15 @@ import (
 
 // If all nodes are rolled back to stale copies of their data, the cluster forgets its latest leases, and
 // would issue the same keys again. To make that unlikely, a new leader jumps: it skips a random number of
-// positions.
+// positions (key numbers).
 //
-// Every lease carries the leader's jump number. When a key space sees a different number than in its
-// previous lease, the state machine jumps (fsm/internal/core/jump). A newly elected leader draws its number
-// at random, so a cluster that was rolled back does not repeat the jump that it forgot.
+// Every lease carries the leader's jump number, from which the state machine derives the distance
+// (fsm/internal/core/jump). A key space jumps when a lease carries a different number than its previous lease
+// did. A newly elected leader draws its number at random, so after a rollback the cluster is unlikely to jump
+// to the same position again.
 
-// DrawJump chooses the jump number that all leases of a term carry. After an ordinary election the number
-// is new, so each key space jumps at its first lease in the term.
+// DrawJump chooses the jump number that all leases of a term carry. After an ordinary election, it draws a
+// new random number. That makes each key space skip some keys at its first lease in the term.
 //
 // Set handedOver if the previous leader asked this node to take over, in a transfer or a resignation. No
 // log entry is lost in a handover, so the new leader reuses its predecessor's number (see jumpOfTerm). Then
@@ -49,9 +50,9 @@ func (is *Issuer) nextJump(term uint64, handedOver bool) uint64 {
 	return max(binary.BigEndian.Uint64(random[:]), 1)
 }
 
-// jumpOfTerm returns the jump number that the leader of the given term used. It reads the number from the
-// row of the default key space, and returns 0 if the row has no number for that term. After a handover, the
-// next leader reuses the number, so that it skips no keys.
+// jumpOfTerm returns the jump number that the leader of the given term used, so that its successor can reuse
+// the number after a handover. It reads the number from the row of the default key space, and returns 0 if
+// the row has no number for that term.
 func (is *Issuer) jumpOfTerm(term uint64) uint64 {
 	row, err := is.cfg.Machine.Keyspace(fsm.DefaultKeyspace)
 	if err != nil || row.JumpTerm != term {

@@ -42,8 +42,8 @@ func (is *Issuer) fill(ctx context.Context, term uint64, space string, b *keybuf
 		select {
 		case <-b.RefillDue:
 		case <-tick.C:
-			// Report even a few keys. In a split brain, the side with more writes wins, and only
-			// these reports show in the log that this side issues keys.
+			// Report even a few handed-out keys. After a split brain, the side with more writes wins, and
+			// only these reports show in the log that this side issued keys.
 			b.ReportSoon()
 		case <-ctx.Done():
 			return
@@ -200,7 +200,8 @@ func (is *Issuer) supply(space string) keybuf.Supply {
 }
 
 // limitToOlderTier returns count, or fewer if an older tier (a shorter key length) still has unused keys. A
-// lease comes from the first tier that has enough keys, so a larger lease would skip the older tier.
+// lease comes from the first tier that has enough keys, so a larger lease would skip the older tier. For
+// example, if 30 short keys are left and count is 1,000, the result is 30.
 func (is *Issuer) limitToOlderTier(space string, count uint64) uint64 {
 	rows, err := is.cfg.Machine.Lengths(space)
 	if err != nil {
@@ -224,14 +225,14 @@ type leaseMode int
 const (
 	// acceptFewer takes the remaining keys. It is for a refill.
 	acceptFewer leaseMode = iota
-	// needAll takes none of them. It is for an oversize lease, whose caller could not use a part,
-	// so those keys would be lost.
+	// needAll takes none of the remaining keys. It is for an oversize lease, whose client cannot use fewer
+	// keys than it asked for.
 	needAll
 )
 
 // leaseKeys proposes a lease. If unused_keys has too few keys, leaseKeys generates more and retries. If the
-// whole key space has fewer keys left than op asks for, mode decides whether the lease takes the remaining
-// keys or fails. The caller holds b.Leasing.
+// key space has fewer keys left than op asks for and cannot grow, mode decides whether the lease takes the
+// remaining keys or fails. The caller holds b.Leasing.
 func (is *Issuer) leaseKeys(ctx context.Context, b *keybuf.Buffer, op *pb.Lease, mode leaseMode) (*pb.Result, error) {
 	cmd := &pb.Command{Op: &pb.Command_Lease{Lease: op}}
 	for {
@@ -241,7 +242,7 @@ func (is *Issuer) leaseKeys(ctx context.Context, b *keybuf.Buffer, op *pb.Lease,
 			return result, err
 		}
 
-		// If it refuses an oversize lease, the log sets result.Count to the number of remaining
+		// When it refuses an oversize lease, the state machine sets result.Count to the number of remaining
 		// keys that are blocked or excluded. For a refill, result.Count is 0.
 		demand := Demand{Keyspace: op.Keyspace, Count: op.Count, Unusable: result.Count}
 		usable, err := is.generateFor(ctx, demand, mode)

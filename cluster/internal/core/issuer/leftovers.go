@@ -15,8 +15,8 @@ const _ = uint(fsm.MaxLate - keybuf.ChunkKeys)
 //
 // Releasing these keys is safe, because this node never issued them and never will. Keys that were handed
 // out, or lent to a new link, had left the buffer before Close. A closed buffer takes no keys back, and is
-// empty when it reopens. The commands may arrive late or twice, because the state machine checks what
-// happened to each key in the meantime.
+// empty when it reopens. A command that arrives late or twice does no harm, because the state machine frees
+// only keys that still belong to the same lease and never had a link.
 func (is *Issuer) Leftovers() (commands []*pb.Command) {
 	is.mu.Lock()
 	defer is.mu.Unlock()

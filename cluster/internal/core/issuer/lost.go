@@ -14,8 +14,9 @@ import (
 const lostDelay = time.Second
 
 // CountLost updates the count of lost keys after a change of leader. Keys are lost if they were still in an
-// earlier leader's buffer when its term ended. The state machine counts them at the key space's first lease
-// or release in the new term. An idle key space has neither, so CountLost proposes an empty release for it.
+// earlier leader's buffer when its term ended. The state machine counts these keys when the new leader first
+// leases or releases keys of the key space. In an idle key space that never happens, so CountLost proposes a
+// release of zero keys.
 //
 // Every new leader runs CountLost. It returns when all key spaces are up to date, or when ctx ends.
 func (is *Issuer) CountLost(ctx context.Context) {

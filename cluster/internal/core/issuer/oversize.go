@@ -16,8 +16,9 @@ import (
 // oversize lease. A lease cannot be withdrawn once it is proposed. So if the client gives up, the leader
 // still waits for the lease, and then releases the keys.
 //
-// The leader holds Buffer.Leasing the whole time. So a key space has at most one such lease in flight when
-// a term ends, and a leadership transfer can wait for that lease instead of losing its keys.
+// The leader holds the lock Buffer.Leasing the whole time. So if the term ends suddenly, each key space loses
+// the keys of at most one oversize lease in flight. A planned leadership transfer waits for the lock, so that
+// these keys are not lost.
 
 // takeOversize gets keys with an oversize lease. The log counts them as buffered until the leader
 // reports that they were issued. If the leader crashes before that, they count as lost.
@@ -149,9 +150,9 @@ func (is *Issuer) leaseOversize(ctx context.Context, call *oversizeCall) (oversi
 	return lease, nil
 }
 
-// leaseOversizeOnce proposes one lease of count positions. If the outcome is unknown, or the lease was
-// applied in another term, nobody gets its keys. leaseOversizeOnce then returns ErrNotLeader, which makes
-// the client's node retry the request.
+// leaseOversizeOnce leases up to count keys. If the outcome is unknown, or the lease was applied in another
+// term, nobody gets its keys. leaseOversizeOnce then returns ErrNotLeader, which makes the client's node
+// retry the request.
 func (is *Issuer) leaseOversizeOnce(ctx context.Context, call *oversizeCall, count uint64) (*pb.Result, error) {
 	// Lease.LastLength takes the keys from the newest tier (key length), because all keys of a request must
 	// be equally long. The flag has a second effect: the state machine refuses the lease if too few keys
@@ -172,11 +173,13 @@ func (is *Issuer) leaseOversizeOnce(ctx context.Context, call *oversizeCall, cou
 	return result, nil
 }
 
-// releaseUnissued moves the keys of an oversize lease that nobody received back to unused_keys. It retries
-// until the term ends.
+// releaseUnissued moves the keys of an oversize lease that nobody received back to unused_keys. If the
+// release definitely failed, releaseUnissued retries until the term ends.
 //
-// The caller must hold Buffer.Leasing. The lock keeps the buffer from recording a later lease, and so keeps
-// clients from creating links under these keys in the meantime (see Holds).
+// The release does not check whether a client guessed one of the keys and created a link under it. That
+// cannot have happened: such a link needs a key of a lease up to the newest one that the buffer has recorded
+// (see Holds), and this lease is newer. The caller must hold Buffer.Leasing, so that the buffer records no
+// further lease in the meantime.
 //
 // If the disk is completely full, releaseUnissued abandons the keys, because the release could fail for
 // hours. All that time, the lock would block a leadership transfer, and requests would time out instead of

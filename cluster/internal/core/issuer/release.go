@@ -66,11 +66,11 @@ const stoppingTimeout = 2 * time.Second
 type ReleaseMode int
 
 const (
-	// MayResume is for a leader that goes on serving if the release fails. Release then empties
-	// no buffer.
+	// MayResume is for a leader that keeps serving if the release fails. If a lease takes too long, Release
+	// fails without emptying any buffer.
 	MayResume ReleaseMode = iota
-	// WillStop is for a node that is closing, and would lose the keys that it keeps. Release waits
-	// less long, and skips only the buffer of that lease.
+	// WillStop is for a node that is closing, and would lose any keys that it keeps. Release uses a shorter
+	// timeout. If a lease takes too long, Release skips its buffer and empties the others.
 	WillStop
 )
 
@@ -215,8 +215,9 @@ func releaseCommand(op *pb.Release) *pb.Command {
 // Quiesce waits for the leases in flight and for the keys on loan to new links. The caller must have paused
 // the leader.
 //
-// A leadership transfer calls Quiesce first, because a leader with a slow disk then resigns without calling
-// Release. After Quiesce, every unissued key is in a buffer, where Leftovers finds it.
+// A leadership transfer calls Quiesce before Release, because the leader skips Release and resigns if its
+// disk turns out to be slow. After Quiesce, every unissued key is in a buffer. So Leftovers can still return
+// all of these keys through the next leader.
 func (is *Issuer) Quiesce(ctx context.Context, term uint64) error {
 	is.awaitBorrowers(ctx, term)
 

@@ -13,9 +13,9 @@ import (
 // leader fills its buffer before the first request arrives, and after a crash nobody knows whether any
 // buffered keys were issued.
 //
-// Seals solve this. The leaders of a new cluster mark their leases for the default key space as sealed.
-// That is a promise to hand out none of the keys before writing a log entry that breaks the seal. So as
-// long as the seal is intact, the log proves that no key was issued.
+// So the leaders of a new cluster mark the leases for the default key space's buffer as sealed. With a sealed
+// lease, the leader promises to write another log entry, which breaks the seal, before it hands out the first
+// key. As long as the seal is intact, the log proves that no key was issued.
 
 // The states of Issuer.seal.
 const (
@@ -24,9 +24,9 @@ const (
 	sealBreaking               // new leases are not sealed, but earlier ones may be
 )
 
-// startSeal decides whether the leases of a new term are sealed. They are sealed if the log still proves
-// that the default key space has never issued a key. The leader can then fill its buffer without destroying
-// that proof.
+// startSeal decides whether the leader of a new term seals its leases, that is, promises to tell the log
+// before it hands out the first key. The leader seals them if the log still proves that the default key space
+// has never issued a key. It can then fill its buffer without destroying that proof.
 func (is *Issuer) startSeal() {
 	state := sealBroken
 	row, err := is.cfg.Machine.Keyspace(fsm.DefaultKeyspace)

@@ -61,8 +61,8 @@ func (is *Issuer) lendLastKeys(ctx context.Context, loan *keybuf.Loan, count int
 		return nil
 	}
 
-	// A request this large has bypassed the buffer, so the last keys may not be leased yet. Ask for
-	// a number that the buffer serves, which makes it lease them.
+	// A request this large bypassed the buffer, so the last keys may not be leased yet. Ask for the most keys
+	// that the buffer serves at once, so that a refill leases the last keys.
 	if count > b.MaxRequest() {
 		grants, err := is.take(ctx, loan.Keyspace, b.MaxRequest(), toLoan(loan), wait)
 		if err == nil {
@@ -169,8 +169,8 @@ func (is *Issuer) reportIssued(space string, grants []keybuf.Grant, to recipient
 // for the buffer may already be in the log, but none of its keys was issued yet. So the caller passes
 // knownTo to the state machine, which refuses the keys of such leases.
 //
-// For an unknown key space or an invalid key, Holds returns no error; the state machine refuses those
-// links.
+// For an unknown key space or an invalid key, Holds returns no error, because the state machine will refuse
+// the link.
 func (is *Issuer) Holds(space, key string) (held, blocked bool, knownTo uint64, err error) {
 	b, err := is.bufferOf(space)
 	if errors.Is(err, fsm.ErrKeyspaceNotFound) {
