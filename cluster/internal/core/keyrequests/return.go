@@ -11,8 +11,8 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// maxWholeReceipt is the size in bytes of the largest receipt that goes into the log as it is. A
-// larger one is cut down to the grants of the keys that are returned.
+// maxWholeReceipt is the size in bytes of the largest receipt that goes into the log unchanged. A larger
+// receipt is replaced by one that covers only the keys that are being returned.
 const maxWholeReceipt = 8 << 10
 
 // Returned is the outcome of Return.

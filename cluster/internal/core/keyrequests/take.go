@@ -77,12 +77,15 @@ func (h *Handler) TakeFromBuffer(ctx context.Context, space string, count int) (
 	return grants, err
 }
 
-// TakeOnce takes keys for a request with an idempotency key. It bypasses the buffer and leases the keys
-// with a log entry of their own. The state machine stores the result, so a retry gets the same keys.
+// TakeOnce takes keys for a request with an idempotency key. It bypasses the buffer and leases (reserves) the
+// keys with a log entry of their own. The state machine stores the result, so a retry gets the same keys.
 //
 // One lease may yield too few keys, because a command does a limited amount of work, and because reserved
 // words (cluster.Config.Reserved) are dropped. TakeOnce then leases the rest. It returns the result of the
 // last lease, whose log index therefore covers all the keys.
+//
+// If a later lease fails, the client gets only the error, and the keys of the earlier leases stay used. So if
+// two large requests race for the last keys of a key space, the request that is refused can waste some keys.
 func (h *Handler) TakeOnce(ctx context.Context, space string, count uint64, owner string, idem *pb.IdempotencyKey) ([]keybuf.Grant, *pb.Result, error) {
 	var grants []keybuf.Grant
 	var last *pb.Result

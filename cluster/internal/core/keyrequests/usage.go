@@ -52,9 +52,9 @@ type KeyspaceStats struct {
 	// Exhausted is the time until Left is 0 at that rate, and at least a nanosecond; 0 if it is
 	// over 100 years.
 	Exhausted time.Duration
-	// Comeback says when the returned keys are left again.
+	// Comeback says when the returned keys can be issued again.
 	Comeback fsm.Comeback
-	// History is the use that Rate is the average of.
+	// History is the past usage from which Rate is computed.
 	History []fsm.KeyPeriod
 
 	Standalone bool // as in KeyspaceRequest
@@ -170,10 +170,10 @@ func growth(m *fsm.Machine, newest *pb.Keyspace) (grows bool, obstacle string) {
 	}
 }
 
-// withoutOldBuffer returns the rows, adjusted so that keys in an earlier leader's buffer count as lost. The
-// state machine makes the same adjustment, but for an idle key space only a second or more after the
-// election (Issuer.CountLost). In the meantime, the statistics would show all these keys as still
-// available, even the ones that clients received.
+// withoutOldBuffer returns the rows of a key space's tiers, adjusted so that keys in an earlier leader's
+// buffer count as lost. The state machine makes the same adjustment, but for an idle key space only a second
+// or more after the election (Issuer.CountLost). In the meantime, the statistics would show all these keys as
+// still available, even the ones that clients received.
 //
 // Only the first row changes, because it holds the buffer's counts for all tiers.
 func withoutOldBuffer(tiers []*pb.Keyspace, term uint64) []*pb.Keyspace {
@@ -199,8 +199,8 @@ func unreported(first *pb.Keyspace, buffer keybuf.Stats) uint64 {
 	// There are two ways to estimate the number. Each can be too high but never too low, so use the
 	// smaller:
 	//
-	//   - sinceReport is what the buffer handed out in this term, minus what it reported. It is too high if
-	//     the row started to add up the reports (in Tally) in the middle of the term.
+	//   - sinceReport is what the buffer handed out in this term, minus the sum of the leader's reports in
+	//     first.Tally. It is too high if Tally began to add up the reports only in the middle of the term.
 	//   - gone is what the row counts as buffered, minus what the buffer really holds. It is too high while
 	//     the keys of a new lease are still on their way into the buffer.
 	sinceReport := buffer.HandedOut - min(buffer.HandedOut, first.Tally.GetHandedOut())
@@ -210,9 +210,10 @@ func unreported(first *pb.Keyspace, buffer keybuf.Stats) uint64 {
 
 // setCounts sets the counts that add up to the size, and the forecast.
 func (s *KeyspaceStats) setCounts(counts fsm.KeyCounts) {
-	// A key space of voucher codes has a separate count of issued codes, which is exact: every release of
-	// kgs has maintained it, and it includes codes that a restore brought back. So use that count for
-	// Issued, and treat the difference as burned (withdrawn for good without being issued).
+	// A key space of voucher codes has a separate count of issued codes, which is exact: every release of kgs
+	// has maintained it, and it includes codes that a restore brought back. So use that count for Issued.
+	// Issued plus Burned must stay the same, so adjust Burned (keys that were withdrawn for good) by the
+	// difference.
 	if s.Codes != nil {
 		issuedOrBurned := counts.Issued + counts.Burned
 		counts.Issued = min(s.Codes.Counts.GetIssued(), issuedOrBurned)
