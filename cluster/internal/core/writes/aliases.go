@@ -7,12 +7,13 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 )
 
-// releaseAliases handles new links whose alias happens to be a key in a buffer. It moves these keys back to
-// unused_keys, so that the state machine can accept the aliases. The caller must call done after proposing
-// the commands.
+// releaseAliases handles new links whose alias (a name that the client chose) happens to be a key in the
+// leader's buffer. It moves these keys back to unused_keys, so that the state machine can accept the aliases.
+// The caller must call done after proposing the commands.
 //
-// If the release fails, no link with an alias is proposed. The state machine could refuse the alias, and
-// would then repeat that stored refusal for every retry.
+// If the release fails, releaseAliases keeps all links with an alias out of the log. Otherwise the state
+// machine might refuse an alias because its key is still buffered, and would replay that refusal to every
+// retry.
 //
 // Call releaseAliases after prepare: prepare may wait for a refill, and releaseAliases blocks refills until
 // done.

@@ -12,12 +12,12 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// burnsKeys reports whether cmd may burn keys that are in the leader's buffers. A burned key is never
-// issued, because somebody may already have it. Three commands burn keys:
+// burnsKeys reports whether cmd may burn keys that are in the leader's buffers. To burn a key is to mark it
+// as used for good, because somebody may already have it. Three commands burn keys:
 //
 //   - A restore.
 //   - BurnKeys, which reports the keys that the losing side of a split brain may have issued.
-//   - A floor for an existing key space. No key below the floor's position is issued.
+//   - A floor for an existing key space. Keys are numbered, and a floor burns all free keys below a number.
 //
 // These commands must go through ProposePaused, or the leader would still hand out burned keys from its
 // buffers.
@@ -40,10 +40,11 @@ func (l *Leader) burnsKeys(cmd *pb.Command) bool {
 	return true
 }
 
-// ProposePaused proposes a command that burns keys (see burnsKeys) or retires a key space. It ensures that
-// no key that was buffered before the command is issued after it, even if the command's outcome is unknown:
+// ProposePaused proposes a command that burns keys (see burnsKeys) or retires a key space. The leader's
+// buffers may hold keys that the command forbids. So ProposePaused ensures that the leader afterwards issues
+// keys only from new leases, even if the command's outcome is unknown:
 //
-//  1. The leader pauses: it issues no keys and accepts no other commands.
+//  1. The leader pauses: it leases no keys and accepts no other commands.
 //  2. It releases all buffered keys to unused_keys.
 //  3. It proposes the command.
 //  4. It starts over as if newly elected: it waits until all proposed entries are applied, and fills new
@@ -78,14 +79,13 @@ func (l *Leader) ProposePaused(ctx context.Context, cmd *pb.Command) propose.Ans
 	return l.submitInTerm(ctx, cmd, term)
 }
 
-// submitInTerm proposes the command for ProposePaused, after the buffers were emptied in the given term.
-// The command must not take effect in a later term, whose leader has filled new buffers. For example, this
-// goroutine could stall until the node is elected again, and then set a floor above keys that are in the
-// new buffer.
+// submitInTerm proposes the command for ProposePaused, after the buffers were emptied in the given term. The
+// command must not take effect in a later term, whose leader has filled new buffers. For example, this
+// goroutine could stall until the node is elected again, and then burn keys that are in the new buffer.
 //
 // A restore and a BurnKeys carry the term, and the state machine refuses them with NOT_STOPPED in any other
-// term. A floor and a retirement have no such field, so the proposer checks the term instead
-// (propose.InTerm).
+// term. The commands that set a floor or retire a key space have no such field, so the proposer checks the
+// term instead (propose.InTerm).
 func (l *Leader) submitInTerm(ctx context.Context, cmd *pb.Command, term uint64) propose.Answer {
 	// Change a copy, because an earlier attempt may still be sending the original to another node.
 	// The token has been checked, and the log does not need it.

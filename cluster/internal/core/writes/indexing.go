@@ -12,10 +12,10 @@ import (
 // fewLinks is how many links two requests can add to the URL index; see maxSearches.
 const fewLinks = 100_000
 
-// forwardUnlessIndexing is forwardInParts, except while the leader is building a large index of URLs.
-// During that time, it refuses commands that need the index (find a link by its URL) without sending them.
-// Each such command would index thousands of links in the log, delay all other writes, and might still end
-// with an unknown outcome.
+// forwardUnlessIndexing sends the commands to the leader, like forwardInParts. But while the leader is
+// building a large index of URLs, it refuses the commands that look for an existing link by URL, without
+// sending them. To apply such a command, the state machine would first index thousands more links. That would
+// delay all other writes, and the command might still time out with an unknown outcome.
 //
 // This check cannot be left to the leader. A refusal promises that the command had no effect, and the
 // leader does not know whether an earlier attempt is still in flight.

@@ -34,8 +34,8 @@ func (l *Leader) ProposeNoWait(ctx context.Context, commands []*pb.Command) []pr
 	return l.proposeAll(ctx, commands, issuer.NoWait)
 }
 
-// proposeAll implements Propose and ProposeNoWait. Commands that may invalidate buffered keys
-// arrive alone in their call, and go through ProposePaused or proposeExclusion.
+// proposeAll implements Propose and ProposeNoWait. Commands that may forbid buffered keys arrive alone in
+// their call, and go through ProposePaused or proposeExclusion.
 func (l *Leader) proposeAll(ctx context.Context, commands []*pb.Command, wait issuer.WaitMode) []propose.Answer {
 	if _, err := l.Leadership.Leading(); err != nil {
 		return propose.FailAll(len(commands), err)

@@ -26,11 +26,11 @@ const (
 )
 
 // searchesURL predicts whether the state machine will search the existing links for op's URL, in order to
-// return an existing link instead of creating one. op may be nil. On a retry (keyAlways), searchesURL
-// assumes a search whenever op asks for one.
+// return an existing link instead of creating one. op may be nil. On a retry (keyAlways), searchesURL assumes
+// a search whenever op asks for one, without looking up the URL.
 //
-// prepare uses the prediction twice: a search takes up more of a log entry, and a link that probably exists
-// already needs no key.
+// prepare uses the prediction twice. A search is slow, so the command counts for more bytes of its log entry.
+// And if the search will probably find a link, the command gets no key from the buffer.
 func (l *Leader) searchesURL(op *pb.CreateLink, policy keyPolicy) bool {
 	if !op.GetFindIfExists() || op.Alias != "" || op.TakenKey != "" {
 		return false
@@ -61,7 +61,8 @@ func (l *Leader) usesKey(op *pb.CreateLink) bool {
 func (l *Leader) prepareTakenKey(p *prepared, i int) {
 	cmd := p.original[i]
 	op := cmd.GetCreateLink()
-	// held means that the key is still in the buffer, and blocked means that the key is never issued.
+	// held means that the key is still in the buffer. blocked means that the key is a reserved word or
+	// contains a blocked word, and so is never issued.
 	//
 	// Holds knows only the leases up to the log index bufferedTo. A later lease may be on its way to the
 	// buffer, and none of its keys was issued yet. So the command carries bufferedTo, and the state machine
@@ -77,10 +78,10 @@ func (l *Leader) prepareTakenKey(p *prepared, i int) {
 		return
 	}
 
-	// The key is held, but the request has an idempotency key. So let the state machine refuse the link,
-	// because it stores the refusal for retries. Otherwise a retry could succeed after the leader issued
-	// the key to somebody else. With BufferedTo 0, the state machine refuses every key that was leased for
-	// the buffer in this term.
+	// If the key is still in the buffer at this point, the request has an idempotency key. Let the state
+	// machine refuse the link, because it stores the refusal for retries. Otherwise a retry could succeed
+	// after the leader issued the key to somebody else. With BufferedTo 0, the state machine refuses every
+	// key that was leased for the buffer in this term.
 	if held {
 		bufferedTo = 0
 	}
@@ -91,8 +92,8 @@ func (l *Leader) prepareTakenKey(p *prepared, i int) {
 // and repayLoans later puts back any key that its link did not use.
 //
 // It borrows from the key spaces in the order of their names, to avoid a deadlock. A call keeps its loans
-// while it waits for more keys, and a refill may wait for loans to end. So a call that borrowed from A and
-// waits for B could block another call that borrowed from B and waits for A.
+// while it waits for more keys, and a refill may wait for loans to end. Without a fixed order, one call could
+// borrow from key space A and wait for B, while another call borrows from B and waits for A.
 func (l *Leader) addGeneratedKeys(ctx context.Context, p *prepared, indexes []int, wait issuer.WaitMode) {
 	spaceAt := func(i int) string { return issuer.SpaceName(p.original[i].GetCreateLink().Keyspace) }
 	slices.SortStableFunc(indexes, func(a, b int) int { return cmp.Compare(spaceAt(a), spaceAt(b)) })

@@ -11,9 +11,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// prepare gets the commands of a call ready for the log. It refuses commands that fail admit. To the rest
-// it adds what only the leader knows, such as keys for new links, and it removes their access tokens, which
-// the log does not need.
+// prepare gets the commands of a call ready for the log. It refuses the commands for which admit returns an
+// error. In the other commands, it fills in what only the leader knows, such as keys for new links. It also
+// removes their access tokens, which the log does not need.
 //
 // policy decides whether a link gets a key even though a link with its URL may exist. Once the commands are
 // answered, the caller must call repayLoans on the result.
@@ -41,7 +41,7 @@ func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, policy key
 		}
 
 		// Only the leader knows which keys are in the buffers. And only the leader knows its jump number,
-		// which decides how many positions a lease or a batch of voucher codes skips.
+		// which makes a key space skip some keys after an election (see issuer.Issuer.DrawJump).
 		switch {
 		case cmd.GetLease() != nil && l.Issuer.Jump() != 0:
 			p.addLeaseJump(i, l.Issuer.Jump())
@@ -66,9 +66,10 @@ func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, policy key
 	return p
 }
 
-// resolveKeyspaces fills in the key space of each new link, based on the link's domain. It returns the
-// commands, with a copy in place of each command that changed. The leader does this rather than the
-// client's node, because that node may not have applied the latest change to the domain yet.
+// resolveKeyspaces handles new links that need a generated key but name no key space: it fills in the key
+// space of the link's domain. It returns the commands, with a copy in place of each command that changed. The
+// leader does this rather than the client's node, because that node may not have applied the latest change to
+// the domain yet.
 func (l *Leader) resolveKeyspaces(commands []*pb.Command) []*pb.Command {
 	resolved := prepared{original: commands, commands: commands}
 	for i, cmd := range commands {

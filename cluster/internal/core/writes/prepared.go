@@ -40,8 +40,8 @@ type keyedLink struct {
 	key     pb.GeneratedKey
 }
 
-// copyFrom copies a command that creates a link into l, so that the leader can add a key. The original must
-// not change, because an earlier attempt may still be sending it.
+// copyFrom copies a command that creates a link into l, so that the leader can add a key or a key space. The
+// original must not change, because an earlier attempt may still be sending it.
 //
 // The copy omits the access token and the fields that determine the key. The caller sets TakenKey,
 // BufferedTo or Generated itself. Alias is not needed, because links with an alias are never copied.
@@ -143,11 +143,12 @@ func (p *prepared) mergeAnswers(accepted []propose.Answer) []propose.Answer {
 	return answers
 }
 
-// addLeaseJump replaces command i, a lease, by a copy that has the leader's jump number and no access
-// token. The jump number decides how many positions a new leader skips (fsm/internal/core/jump).
+// addLeaseJump replaces command i, a lease, by a copy that has the leader's jump number and no access token.
+// The jump number is random, and decides how many keys the key space skips after an election
+// (fsm/internal/core/jump).
 //
-// The command is always a direct lease, which serves one client and bypasses the buffer. So the copy omits
-// the fields that only leases for the buffer use.
+// The command is always a direct lease, which reserves keys for one client and bypasses the buffer. So the
+// copy omits the fields that only the leader's own leases use.
 func (p *prepared) addLeaseJump(i int, jump uint64) {
 	cmd := p.original[i]
 	lease := cmd.GetLease()

@@ -14,8 +14,8 @@ import (
 
 // The leader refuses some commands before they reach the log, for example because no key is left. But the
 // refused command may be a retry of a command that succeeded, and a retry must get the same answer (promise
-// P5 in docs/testing). For example, a client creates a link with the last key, misses the response, and
-// retries.
+// P5 in docs/testing). For example, a client creates a link that gets the key space's last key, misses the
+// response, and retries with the same idempotency key.
 //
 // So before the client's node passes such a refusal on, it looks for a stored answer in its own state
 // machine. The lookup needs no log entry, so it works even while the leader accepts no writes.
@@ -99,7 +99,8 @@ func hasIdempotencyKey(cmd *pb.Command) bool { return cmd.Idempotency != nil }
 const recallTimeout = 200 * time.Millisecond
 
 // recallOrRefuse answers commands on a node that cannot apply new entries, for example because its disk is
-// completely full. A retry of an earlier command gets its stored answer. Every other command gets refusal.
+// completely full. A retry of an earlier command gets its stored answer. Every other command fails with the
+// error in refusal.
 //
 // If the node cannot catch up with the leader, its state may be outdated. It can still serve stored
 // answers, with two exceptions. A request with an access token is refused, because the token may have been

@@ -9,8 +9,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// checkReplays replaces each answer that replays returned keys or revoked voucher codes by a refusal. The
-// state machine must have applied all entries that were committed before the commands arrived.
+// checkReplays refuses the replay of a stored answer if any of its keys was returned since, or if all its
+// voucher codes were revoked. The state machine must have applied all entries that were committed before the
+// commands arrived.
 func checkReplays(machine *fsm.Machine, commands []*pb.Command, answers []propose.Answer) {
 	for i, answer := range answers {
 		if fsm.ReplaysKeys(answer.Result) {
@@ -35,7 +36,8 @@ const replayTimeout = 2 * time.Second
 // catch up, so it cannot tell whether the client has returned the keys since. The leader can.
 //
 // The leader's answer carries the log index of the first attempt, which this node has already applied, so
-// there is normally nothing to wait for. If the leader does not answer, the command fails with refusal.
+// there is normally nothing to wait for. If the leader does not answer, the command fails with the error in
+// refusal.
 func (w *Writer) replayAtLeader(ctx context.Context, cmd *pb.Command, refusal error) propose.Answer {
 	ctx, cancel := context.WithTimeout(ctx, replayTimeout)
 	defer cancel()

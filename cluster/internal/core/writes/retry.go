@@ -14,8 +14,9 @@ const (
 	// bound in the meantime.
 	maxKeyRetries = 3
 	// maxSearches limits the retries of a command that needs a scan of all links. A command can need one
-	// while the URL index is being built, or while a key space is still claiming existing aliases. Each
-	// attempt scans another part of the links, and delays the other requests in the same RPC.
+	// while the URL index is being built, or while a new key space is still checking which of its keys are in
+	// use as aliases. Each attempt scans another part of the links, and delays the other requests in the same
+	// RPC.
 	maxSearches = 10
 )
 
@@ -127,10 +128,12 @@ func (l *Leader) prepareRetry(
 	}
 }
 
-// demandOf returns how many keys the leader must generate before it retries a command that was refused with
-// NOT_ENOUGH_UNUSED. ok is false unless the command is a lease or takes voucher codes. In such a refusal,
-// Count is the number of unused keys that cannot be issued, because they are excluded or contain a blocked
-// word.
+// demandOf describes the keys that a command needs, after the state machine refused it with
+// NOT_ENOUGH_UNUSED. The leader generates keys for that demand, and then retries. ok is false unless the
+// command is a lease or takes voucher codes.
+//
+// refusal.Count is the number of free keys that cannot be issued, because they are excluded or contain a
+// blocked word.
 func demandOf(cmd *pb.Command, refusal *pb.Result) (demand issuer.Demand, ok bool) {
 	if op := cmd.GetLease(); op != nil {
 		return issuer.Demand{Keyspace: op.Keyspace, Count: op.Count, Unusable: refusal.Count}, true

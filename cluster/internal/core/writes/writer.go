@@ -217,10 +217,10 @@ func firstUnsupported(machine *fsm.Machine, commands []*pb.Command) error {
 	return nil
 }
 
-// writeOnlySupported handles a batch for which checkSupported returned the error refusal. Usually some of
-// the commands need a newer command set than the cluster uses. These commands fail with refusal, and the
-// rest are written, so that one link does not fail the whole batch. If refusal is any other error, such as
-// a timeout, all commands fail with it.
+// writeOnlySupported handles a batch for which checkSupported returned an error, which is passed as refusal.
+// Usually some of the commands need a newer command set than the cluster uses. These commands fail with that
+// error. The other commands are written, so that one link does not fail the whole batch. After any other
+// error, such as a timeout, all commands fail.
 func (w *Writer) writeOnlySupported(ctx context.Context, commands []*pb.Command, refusal error) []propose.Answer {
 	answers := propose.FailAll(len(commands), refusal)
 
