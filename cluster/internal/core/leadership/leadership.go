@@ -6,10 +6,11 @@
 // entries. Once the barrier is applied, the node serves, which means that it answers requests as the
 // leader. Barriers are the only entries that this package writes.
 //
-// A serving leader can be:
+// Three things interrupt or end serving. The leader can be:
 //
-//   - Paused. It issues no keys and accepts no writes while it transfers leadership, restores a backup,
-//     raises a key space's floor (the position below which no key is issued), or retires a key space.
+//   - Paused. It leases no keys and accepts no writes, so that the issuer can empty the key buffers. The
+//     leader pauses to transfer leadership, and for commands that forbid keys, such as restoring a backup or
+//     retiring a key space (see ProposePaused in package writes).
 //   - Resigned. It stopped serving on its own, because it is unhealthy.
 //   - Deposed. Raft says that the node no longer leads, for whatever reason.
 //
@@ -112,9 +113,11 @@ func (l *Leadership) IsElected(term uint64) bool {
 	return l.raft.State() == raft.Leader && l.raft.CurrentTerm() == term
 }
 
-// Pause makes the leader stop issuing keys and accepting writes, for example during a leadership transfer
-// or a restore. It reports false if the leader is already paused. The pause lasts until Unpause, or until
-// this node next starts serving.
+// Pause makes the leader stop leasing keys and accepting writes, for example during a leadership transfer or
+// a restore. Keys that are already buffered are still handed out, until Issuer.Release empties the buffers.
+//
+// Pause reports false if the leader is already paused. The pause lasts until Unpause, or until this node next
+// starts serving.
 func (l *Leadership) Pause() bool { return l.paused.CompareAndSwap(false, true) }
 
 // Unpause ends the pause.
@@ -124,8 +127,8 @@ func (l *Leadership) Unpause() { l.paused.Store(false) }
 func (l *Leadership) Paused() bool { return l.paused.Load() }
 
 // Restart makes the leader stop its work and start again in the same term, as if it had just been elected.
-// The leader closes its key buffers, waits for a new barrier, and ends any pause. The barrier ensures that
-// every earlier proposal has been applied or has failed before the leader issues keys again.
+// The leader closes its key buffers, waits until a new barrier (an empty log entry) is applied, and ends any
+// pause. So the leader issues keys again only after every earlier proposal has been applied or has failed.
 //
 // Restart returns without waiting for these steps. It does nothing unless the node serves in the given
 // term.
@@ -137,8 +140,8 @@ func (l *Leadership) Restart(term uint64) {
 }
 
 // Resign makes an unhealthy leader stop serving right away, without waiting for raft, which may hang. The
-// node does not serve again in this term, and appends no more barriers. A barrier could give this node the
-// longest log, and raft might then have to elect the unhealthy node again.
+// node does not serve again in this term, and appends no more barriers (empty log entries). A barrier could
+// give this node the longest log, and raft might then have to elect the unhealthy node again.
 func (l *Leadership) Resign(term uint64, why *Reason) {
 	l.log.Error("this leader cannot serve, and resigns", "term", term, "reason", why.detail)
 	l.resignedTerm.Store(term)
@@ -167,8 +170,9 @@ func (l *Leadership) Await(ctx context.Context) (context.Context, error) {
 // AwaitEnd waits until this node has stopped serving in the given term. It returns immediately if that is
 // not the node's most recent term as leader.
 //
-// Leadership learns with a short delay that raft has stepped down. So a transfer calls AwaitEnd before it
-// reports success; otherwise the node could still claim to lead afterwards.
+// After raft has stepped down, the node keeps serving for a moment, until Run gets raft's notification. A
+// leadership transfer calls AwaitEnd before it reports success, so that the node no longer claims to lead
+// afterwards.
 func (l *Leadership) AwaitEnd(term uint64) {
 	served := l.lastServed.Load()
 	if served != nil && served.number == term {
@@ -195,9 +199,9 @@ const StuckAfter = 15 * time.Second
 // ErrStuck means that raft has refused entries for StuckAfter, so the node cannot continue.
 var ErrStuck = errors.New("raft is stuck in a leadership transfer that has ended; the node must be restarted")
 
-// AwaitCommit checks that raft accepts entries again after a failed leadership transfer. It appends a
-// barrier, and returns nil once the barrier is applied. If raft still answers that a transfer is in
-// progress after StuckAfter, AwaitCommit stops the node with ErrStuck, because only a restart of the
+// AwaitCommit checks that raft accepts entries again after a failed leadership transfer. It appends a barrier
+// (an empty log entry), and returns nil once the barrier is applied. If raft still answers that a transfer is
+// in progress after StuckAfter, AwaitCommit stops the node with ErrStuck, because only a restart of the
 // process helps. passBarrier makes the same check at the start of a term.
 func (l *Leadership) AwaitCommit(ctx context.Context) error {
 	deadline := time.Now().Add(StuckAfter)

@@ -109,9 +109,10 @@ func (l *Leadership) stopServing(work Work) {
 	work.Close()
 }
 
-// serve runs one term as the leader. It first waits until a barrier in this term is applied, so that the
-// state machine contains every acknowledged write. Then it opens the node to requests and starts the
-// leader's tasks. serve returns when ctx ends, or earlier if the node cannot serve in this term.
+// serve runs one term as the leader. It first appends a barrier (an empty log entry) and waits until the
+// barrier is applied, so that the state machine contains every acknowledged write. Then it opens the node to
+// requests and starts the leader's tasks. serve returns when ctx ends, or earlier if the node cannot serve in
+// this term.
 func (l *Leadership) serve(ctx context.Context, work Work, tasks *sync.WaitGroup) {
 	electedAt := time.Now()
 	term := l.raft.CurrentTerm()
