@@ -32,7 +32,8 @@ func (a Answer) Get() (*pb.Result, error) {
 
 // Call is a group of commands that one request is waiting for. A call waits in a queue, either for the next
 // log entry or for the next RPC to the leader. Whoever dequeues a call must first pass it to ClaimWaiting,
-// in case the request has given up, and then answer it exactly once with Finish or Fail.
+// which drops the call if the request has given up. A call that remains must be answered exactly once, with
+// Finish or Fail.
 type Call struct {
 	Commands []*pb.Command
 	Deadline time.Time         // when the caller gives up
@@ -95,8 +96,8 @@ func (c *Call) AbortsRestore() bool {
 	return len(c.Commands) == 1 && c.Commands[0].GetAbortRestore() != nil
 }
 
-// DropsRecords reports whether the call is the command that drops all idempotency records at once, provided
-// that all have expired.
+// DropsRecords reports whether the call is a single ExpireRecords command with limit 0. That command drops
+// all idempotency records if all have expired, and otherwise drops none.
 func (c *Call) DropsRecords() bool {
 	if len(c.Commands) != 1 {
 		return false

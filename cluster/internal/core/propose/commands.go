@@ -26,12 +26,14 @@ func CheckVersion(m *fsm.Machine, needed uint32) error {
 		failure.ErrUpgrade, needed, m.Version())
 }
 
-// needsOwnEntry reports whether cmd must be alone in its call and in its log entry. There are two reasons:
+// needsOwnEntry reports whether cmd must be alone in its call and in its log entry:
 //
-//   - The state machine refuses some commands if they share an entry, such as a restore or a RaiseVersion.
-//   - Some commands forbid keys that may be in the leader's buffers, such as an exclusion, a floor, a
-//     BurnKeys or the retirement of a key space. The leader must remove these keys from its buffers first,
-//     and it does so only for a command that is alone in its call.
+//   - The state machine refuses a restore or a RaiseVersion that shares its entry.
+//   - Some commands forbid keys that may be in the leader's buffers: a restore, ExcludeKeys, BurnKeys, a
+//     floor (see HasFloor), and the retirement of a key space. The leader must remove these keys from its
+//     buffers first, and it does so only for a command that is alone in its call.
+//   - SetClock would work in a shared entry. But it can rewrite a thousand rows, which fsm.Work does not
+//     count toward the size of the entry.
 func needsOwnEntry(cmd *pb.Command) bool {
 	return IsRestore(cmd) ||
 		HasFloor(cmd) ||

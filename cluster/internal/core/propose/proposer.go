@@ -5,9 +5,9 @@
 // entry is one record in raft's log. An entry costs two disk syncs, no matter how many commands it holds.
 // So the leader's [Proposer] combines all waiting calls into one entry (group commit).
 //
-// For each command, the caller gets one of three answers: the result, "definitely not proposed", or
-// "outcome unknown". A command with an unknown outcome is safe to retry, because [RequestIDs] gives each
-// command an id, and the state machine executes each id only once.
+// For each command, the caller gets one of three answers: the result, "definitely not proposed", or "outcome
+// unknown". A command with an unknown outcome is safe to retry if it has an id from [RequestIDs], because the
+// state machine executes each id only once.
 //
 // # Order
 //
@@ -18,9 +18,9 @@
 //
 // The leader's key buffers rely on the order in two places:
 //
-//   - A request that creates an alias or excludes a key blocks refills of the buffer. If the request times
-//     out, refills resume while its entry is still in flight. The next lease must come after that entry, or
-//     it could grant the same key.
+//   - A request that excludes keys, or that wants a buffered key as an alias, blocks refills of the buffer.
+//     If the request times out, refills resume while its entry is still in flight. The refill's lease must
+//     come after that entry, or the lease could grant one of the request's keys.
 //   - When the leader releases keys that it leased in the same term, the state machine does not check
 //     whether links use them. So the release must come after every link that was proposed with a buffered
 //     key.
@@ -182,9 +182,9 @@ type termKey struct{}
 // InTerm returns a context that ties calls to a raft term. If the term has ended when the proposer dequeues
 // such a call, the call fails with failure.ErrNotLeader.
 //
-// The term can still end just after that check, and the call can then enter the log in a later term in
-// which this node leads again. Even so, the call comes before everything else that the node proposes in the
-// later term.
+// The term can still end just after that check. For example, the proposer checks a call in term 5 and stalls,
+// and the node is elected again in term 7. The call then enters the log in term 7, but ahead of every other
+// call in that term, and so ahead of any new lease.
 func InTerm(ctx context.Context, term uint64) context.Context {
 	return context.WithValue(ctx, termKey{}, term)
 }
@@ -309,8 +309,8 @@ func (p *Proposer) newEntry(calls []*Call, now int64) *pb.Entry {
 		entry.Commands = append(entry.Commands, c.Commands...)
 	}
 
-	// The command that switches to a newer command set is alone in its entry. That entry must already carry
-	// the new command set.
+	// The command that switches to a newer command set is alone in its entry. That entry's Version must
+	// already be the new command set.
 	if len(entry.Commands) == 1 {
 		entry.Version = max(entry.Version, fsm.Needs(entry.Commands[0]))
 	}

@@ -16,7 +16,7 @@ const (
 	maxOldSessions = 64
 )
 
-// RequestIDs gives each command of this process a unique id, so that retries are safe. The state machine
+// RequestIDs gives commands unique ids, so that this process can safely retry a command. The state machine
 // stores the result for each id, and answers a retry with the stored result. RequestIDs is safe for
 // concurrent use.
 //
@@ -115,8 +115,8 @@ func (r *RequestIDs) session(id uint64) *idSession {
 }
 
 // finish marks a sequence number as finished, and advances oldestOpen to the oldest unfinished number. For
-// example, if 5 and 7 are open and 6 is finished, finish(5) advances oldestOpen to 7. Later ids carry
-// oldestOpen to the state machine, which then forgets the results below 7.
+// example, if oldestOpen is 5, 6 is finished and 7 is not, finish(5) advances oldestOpen to 7. Later ids
+// carry oldestOpen to the state machine, which then forgets the results below 7.
 func (s *idSession) finish(seq uint64) {
 	s.finished[seq] = struct{}{}
 	for {
