@@ -8,9 +8,9 @@
 //     round.
 //   - A [SharedTimer] gives all waiting requests one timer.
 //
-// A new batch or round normally waits until earlier ones are answered. If the nodes are far apart, that
-// wait would add up to one round trip to every request. In that case batches and rounds may overlap: each
-// starts a short time after the previous one, without waiting for its answer. That time is called the gap.
+// A new batch or round normally waits until earlier ones are answered. If the nodes are far apart, that wait
+// could delay every request by an extra round trip. In that case batches and rounds may overlap: each starts
+// a short time after the previous one, without waiting for its answer. That time is called the gap.
 //
 // A [Claim] tells a caller that gives up whether its request may have had an effect. [Futures] makes sure
 // that nobody waits forever for a raft instance that has shut down.

@@ -12,9 +12,9 @@ const sharedTick = 50 * time.Millisecond
 // SharedTimer lets many callers wait for an answer without each setting up a timer. It runs only while
 // callers wait. The zero value is ready to use.
 //
-// Waiting on a request's context costs a timer and a registration with each parent context. That adds up to
-// a tenth of the leader's work for a new link. But nearly all answers arrive quickly. So a caller first
-// waits for its answer or the next shared tick, and only after the tick does it wait on its context.
+// Waiting on a request's context costs a timer and a registration with each parent context. That is a tenth
+// of the leader's work for a new link. But nearly all answers arrive quickly. So a caller first waits for its
+// answer or the next shared tick, and only after the tick does it wait on its context.
 type SharedTimer struct {
 	next atomic.Pointer[chan struct{}] // nil if no tick is scheduled
 }
