@@ -16,8 +16,8 @@ import (
 // exact, but costs a round trip.
 //
 // Instead, a follower uses the commit index in appends (raft's AppendEntries requests), which the leader
-// sends regularly even without writes. If more entries may be committed than an append says, the leader
-// flags the append as partial, and the follower ignores it for this purpose.
+// sends regularly even without writes. If more entries may be committed than an append says, the leader flags
+// the append as partial. The follower does not use a partial append to compute its age.
 //
 // For example, append A arrives at 10.0 s, and the next append B arrives at 10.1 s with commit index 42.
 // Neither is partial. The leader read the index for B after the follower received A. So once the follower
@@ -128,8 +128,8 @@ func (r *Reader) hasApplied(index uint64) bool {
 // StepDown sets the age of the state when this node stops serving as the leader. The state was current for
 // as long as a majority followed this node, so the age counts from the last time a majority did.
 //
-// That time can be longer ago than raft's leader lease. A leader notices late that it was replaced if its
-// disk hangs, its process is paused, or delayed responses arrive.
+// Raft normally steps down within one heartbeat timeout of that time. But a leader can notice much later that
+// it was replaced: if its disk hangs, its process is suspended, or delayed responses arrive.
 func (r *Reader) StepDown(term uint64) {
 	servers := r.cfg.Raft.GetConfiguration().Configuration().Servers
 	followedUntil, known := r.cfg.Transport.FollowedUntil(raft.ServerID(r.cfg.Node), servers, term)

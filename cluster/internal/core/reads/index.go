@@ -18,13 +18,13 @@ func (r *Reader) ReadIndex(ctx context.Context) (uint64, error) {
 // confirmedIndex returns the read index: the log index that a node must apply before it answers a
 // linearizable read. It runs on the leader, and the order of its two steps makes it safe:
 //
-// First it reads the commit index. What this node has applied is not enough, because a follower may
-// have applied more and answered from it. Then a majority confirms that this node still leads, in
-// the same term. Only answers to messages that were sent after BeginRound count.
+// First it reads the commit index. The leader's applied index would not do, because a follower may have
+// applied more, and may have answered a read from that state. Then a majority confirms that this node still
+// leads, in the same term. Only answers to messages that were sent after BeginRound count.
 //
-// Raft's VerifyLeader is no such confirmation. It also counts answers to heartbeats that were sent
-// before the call, so a process that was paused, or whose answers took long, would confirm itself.
-// confirmedIndex calls it only because it sends a heartbeat to every peer.
+// Raft's VerifyLeader cannot serve as that confirmation, because it also counts answers to heartbeats that
+// were sent before the call. A leader whose process was suspended could be confirmed by such old answers
+// after it was replaced. confirmedIndex calls VerifyLeader only to send a heartbeat to every peer.
 func (r *Reader) confirmedIndex() (uint64, error) {
 	term, err := r.cfg.Leadership.Leading()
 	if err != nil {
@@ -71,7 +71,7 @@ func (r *Reader) lastCommand(index uint64) (uint64, error) {
 }
 
 // majorityConfirms waits until a majority of the voters has answered, in this term, a message that was sent
-// after BeginRound returned round. These answers prove that no other node was the leader when the read
+// after BeginRound returned round. These answers prove that no newer leader had been elected when the read
 // index was chosen, so the index covers every acknowledged write.
 //
 // majorityConfirms reports false after one heartbeat timeout, because a leader steps down if no majority

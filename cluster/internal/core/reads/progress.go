@@ -31,14 +31,14 @@ const (
 //   - The node does not report itself as ready.
 //   - Local reads wait, but only for startTimeout after the start, so that redirects work even without a
 //     majority (AwaitStart).
-//   - Token checks for reads wait in the same way. Token checks for writes, and all token checks on a new
-//     node, wait until the request's deadline.
-//   - The node checks its peers against its whole log, and trusts a peer that has more of the log (package
-//     identity).
-//   - The node does not refuse a command for needing a newer command set.
+//   - Access token checks for reads wait in the same way. Token checks for writes, and all token checks on a
+//     new node, wait until the request's deadline.
+//   - The node believes a peer that claims to have joined the cluster more recently than the node's own
+//     records show, because the node may have missed that log entry (package identity).
 //   - The node does not check its own row in the table of nodes.
 //
-// Caught up or not, a node always asks the leader before it reports a link as missing or deleted.
+// Caught up or not, a node always asks the leader before it reports a link as missing or deleted, and before
+// it refuses a command that needs a newer command set.
 //
 // To catch up sooner, a starting node first applies all entries that it knows to be committed. Each log
 // entry names an earlier entry that is committed, and package datadir records the commit index for the
@@ -163,8 +163,8 @@ func (r *Reader) CatchUpIfBehind(ctx context.Context) error {
 }
 
 // CatchUpAfterStart is CatchUp for a request that may arrive just after the node started, before Run has
-// caught up. On success it also sets EverCaughtUp, so that later token checks know that the node has caught
-// up once, and need not ask the leader again.
+// caught up. On success it also sets EverCaughtUp. Some checks, such as whether the cluster requires access
+// tokens, ask the leader only until EverCaughtUp is set.
 func (r *Reader) CatchUpAfterStart(ctx context.Context) error {
 	err := r.CatchUp(ctx)
 	if err == nil {
