@@ -99,7 +99,8 @@ type rpcQueue[T any] struct {
 //
 // size returns how much a call adds to an RPC, and limits.Count and limits.Bytes limit the totals. For key
 // requests, "bytes" means the number of keys. send makes one RPC, and returns once its calls are answered.
-// While isQuick reports true, the queue sends one shared RPC at a time instead of several in parallel.
+// Normally several shared RPCs can be in flight, but while isQuick reports true, the queue sends one at a
+// time.
 func newRPCQueue[T any](
 	ctx context.Context,
 	limits await.Limits,

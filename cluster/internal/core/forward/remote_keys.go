@@ -48,10 +48,9 @@ func (c *keyCall) retry() *keyCall {
 	}
 }
 
-// TakeKeys asks the leader for keys, in an RPC that is shared with other callers. If the leader's buffer
-// has too few keys, TakeKeys asks again in an RPC for this key space alone, in which the leader may wait
-// for a refill. If the leader's response is lost, its keys are wasted: they are never issued to anybody
-// else.
+// TakeKeys asks the leader for keys, in an RPC that is shared with other callers. If the leader's buffer has
+// too few keys, TakeKeys asks again in an RPC for this key space alone, in which the leader may wait for a
+// refill. If the leader's response is lost, the keys in the response are wasted: nobody else gets them.
 func (r *remoteLeader) TakeKeys(ctx context.Context, space string, count int) ([]keybuf.Grant, error) {
 	ctx, endSpan := r.router.traceForward(ctx, r.id)
 	defer endSpan()
@@ -110,8 +109,9 @@ func (c *keyCall) wait(ctx context.Context, timer *await.SharedTimer) error {
 }
 
 // sendKeyCalls sends the calls in one RPC, and answers each call. It merges consecutive calls for the same
-// key space into one key request. The leader grants a request in full or not at all. So if the leader
-// refuses a merged request, a second RPC asks for each of its calls separately.
+// key space into one key request. The leader grants a request in full or not at all. So if the leader refuses
+// a merged request for good, for example because too few keys are left, a second RPC sends each of the merged
+// calls separately.
 func (r *remoteLeader) sendKeyCalls(calls []*keyCall, wait issuer.WaitMode) {
 	// Drop the calls whose callers have given up. claim.Take succeeds only once, here or in wait,
 	// so the other callers can no longer withdraw their calls.
@@ -128,8 +128,8 @@ func (r *remoteLeader) sendKeyCalls(calls []*keyCall, wait issuer.WaitMode) {
 }
 
 // keysRPC makes one RPC for the calls, and merges consecutive calls into key requests of at most maxMerged
-// keys. If the leader refuses a merged request, keysRPC returns its calls unanswered. It answers all
-// others.
+// keys. If the leader refuses a merged request for good, keysRPC leaves the calls in that request unanswered,
+// and returns them. It answers all other calls.
 func (r *remoteLeader) keysRPC(calls []*keyCall, maxMerged int, wait issuer.WaitMode) (unanswered []*keyCall) {
 	request := &clusterpb.TakeRequest{AtOnce: wait == issuer.NoWait}
 	deadlines := rpcDeadlines{wait: wait}

@@ -10,9 +10,9 @@
 // leader's buffer.
 //
 // Many requests share one RPC, which the leader's [Server] answers. A request that has to wait for a refill
-// of the buffer would delay the whole RPC. So a shared RPC has the flag AtOnce, and the leader answers such
-// a request with Later ([failure.ErrWouldWait]) instead of waiting. The router then resends the request in
-// an RPC for its key space alone, in which the leader may wait.
+// of the buffer would delay the whole RPC. So a shared RPC has the flag AtOnce, which tells the leader to
+// answer such a request with Later ([failure.ErrWouldWait]) instead of waiting. The router then resends the
+// request in an RPC for its key space alone, in which the leader may wait.
 package forward
 
 import (

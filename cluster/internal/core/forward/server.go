@@ -75,9 +75,9 @@ func encodeProposeAnswer(answer propose.Answer) *clusterpb.ProposeAnswer {
 	return &clusterpb.ProposeAnswer{Result: answer.Result}
 }
 
-// Take answers the key requests in one RPC. Requests that a buffer cannot serve immediately run
-// concurrently, so that they do not block each other. If the RPC has AtOnce set, no request waits for a
-// refill. Such a request gets the answer Later instead, and the other node resends it in a separate RPC.
+// Take answers the key requests in one RPC. Requests that a buffer cannot serve immediately run concurrently,
+// so that they do not block each other. If the RPC has AtOnce set, a request that would have to wait for keys
+// gets the answer Later instead. The other node then resends that request in a separate RPC.
 func (s *Server) Take(ctx context.Context, from mux.Identity, request *clusterpb.TakeRequest) (*clusterpb.TakeResponse, error) {
 	ctx, endSpans := s.traceReceived(ctx, "take", from, request.Origins)
 	defer endSpans()
