@@ -41,9 +41,11 @@ type Warning struct {
 	RequestsFail bool `json:"requests_fail,omitempty"`
 }
 
-// Clock is the time according to the log, which decides when links and tokens expire, and
-// according to the nodes. The log's time stands still while nothing is written. If it is ahead,
-// it must be set; see SetClock.
+// Clock has two times: the replicated clock, which is the latest time in the log, and the time of the nodes'
+// own clocks. Voucher codes and links with MaxVisits start and expire by the replicated clock. Other links
+// and tokens expire by the nodes' clocks.
+//
+// The replicated clock stands still while nothing is written. If it is ahead, set it back with SetClock.
 type Clock struct {
 	Cluster time.Time `json:"cluster"`
 	Nodes   time.Time `json:"nodes"`

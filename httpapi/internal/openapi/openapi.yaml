@@ -3123,8 +3123,8 @@ components:
     Clock:
       type: object
       description: |
-        `cluster` is the replicated clock, which decides when links and tokens expire. It only advances with writes. `nodes` is the time
-        according to the nodes' own clocks. If `cluster` is ahead by more than a minute, set it with `PUT /v1/cluster/clock`.
+        `cluster` is the replicated clock, by which voucher codes and links with `max_visits` expire. It only advances with writes. `nodes` is the time
+        according to the nodes' own clocks, by which other links and tokens expire. If `cluster` is ahead by more than a minute, set it with `PUT /v1/cluster/clock`.
       required: [cluster, nodes]
       properties: {cluster: {$ref: '#/components/schemas/Time'}, nodes: {$ref: '#/components/schemas/Time'}}
     SetClock:

@@ -19,10 +19,13 @@ func NewClockCommand(f *remote.Flags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "clock",
 		Short: "Compare the cluster's clock with those of its nodes, and set it with --set",
-		Long: `Show the cluster's clock, which decides when links and tokens expire, and the clocks of
-the nodes. Each change moves the cluster's clock forward to the leader's time; it never
-goes back. A node whose clock differs from the majority does not lead. But in a cluster
-of one or two nodes, or if most clocks are wrong, the cluster's clock can get ahead.
+		Long: `Show the cluster's clock and the clocks of the nodes. The cluster's clock decides when
+voucher codes and links with a visit limit expire, and when expired links are deleted.
+Other links and tokens expire by the clock of the node that answers the request.
+
+Each change moves the cluster's clock forward to the leader's time; it never goes back.
+A node whose clock differs from the majority does not lead. But in a cluster of one or
+two nodes, or if most clocks are wrong, the cluster's clock can get ahead.
 
 To correct it, first correct the clocks of the nodes and of this machine. Then --set moves
 the cluster's clock back. Links and tokens created with a ttl meanwhile last for their
