@@ -8,12 +8,14 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// If a leader's clock is a year ahead, a single entry moves the replicated clock a year ahead,
-// and it stays there: links expire too early, records that should live for an hour live for a
-// year, and nothing is cleaned up any more. SetClock corrects this. It sets the clock back and
-// treats every timestamp later than the new time as if it were the new time. It needs no record
-// of what happened, so it can be repeated at any time: it continues where it stopped, or finds
-// nothing to do.
+// The replicated clock is the latest time of any log entry. If a leader's clock is a year ahead, a single
+// entry moves the replicated clock a year ahead, where it stands still. Voucher codes and links with a visit
+// limit then expire too early, records that should live for an hour live for a year, and nothing is cleaned
+// up any more.
+//
+// SetClock corrects this. It sets the clock back, and treats every timestamp later than the new time as if it
+// were the new time. SetClock needs no record of what happened, so an admin can repeat it at any time: it
+// continues where it stopped, or finds nothing to do.
 //
 // Deleted rows cannot be brought back. Therefore links, tokens and idempotency records are
 // deleted only after the clock has moved on for a while, see Txn.DueBy. Returned keys may still
@@ -39,7 +41,7 @@ func (m *Machine) setClock(op *pb.SetClock) *pb.Result {
 	}
 
 	next := max(op.From, "\x00") // lower than the key of any link
-	// Delete the records that are due before the clock goes back, or they would be valid again.
+	// Delete the idempotency records that are due before the clock goes back, or they would be valid again.
 	// Before command set 7, a retried request could then get keys that another caller has by now.
 	const most = setClockWork / linktable.RewriteCost
 	records := m.tx.State.IdempotencyRecords

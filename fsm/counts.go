@@ -6,14 +6,14 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// KeyCounts says what has become of the keys of a key space. The fields up to Aliases add up to
-// its size:
+// KeyCounts says what has become of the keys of a key space. The fields from Issued to Aliases add up to the
+// size of the key space:
 //
 //	Issued   uint64 // received by a caller or a link, and not returned
-//	Left     uint64 // still to be issued; includes buffered keys, and keys with a blocked word not yet reached
+//	Left     uint64 // still to be issued; includes buffered keys, and blocked ones that no lease has reached
 //	Returned uint64 // given back, and in quarantine
 //	Lost     uint64 // were in the buffer of a crashed leader; an upper bound
-//	Burned   uint64 // marked as used by a restore, a recovery or a floor
+//	Burned   uint64 // marked as used by a restore, a recovery, a floor or a split brain's report
 //	Excluded uint64 // excluded by an admin
 //	Blocked  uint64 // passed over because they contain a blocked word
 //	Aliases  uint64 // claimed by aliases
@@ -48,8 +48,8 @@ func (m *Machine) Comeback(tiers []*pb.Keyspace) (Comeback, error) {
 //	Keys  uint64 // issued, lost, skipped for a blocked word or claimed as aliases, less the returned ones
 type KeyPeriod = tally.Period
 
-// KeyHistory returns the periods of the week that counts.Rate covers, the oldest first. counts is
-// the result of CountKeys for the same tiers and time.
+// KeyHistory returns the use of a key space in each period of the week that counts.Rate covers, the oldest
+// period first. counts must be the result of CountKeys for the same tiers and time.
 func KeyHistory(tiers []*pb.Keyspace, counts KeyCounts, now int64) []KeyPeriod {
 	return tally.History(tiers[0].Tally, counts, now)
 }

@@ -44,8 +44,8 @@ var (
 		"existing aliases are still being checked for a new key space: try again in a few seconds")
 )
 
-// ErrKeysReturned refuses the retry of a request for keys, because some of its keys were returned
-// and may go to another caller. It has no error code of its own in a result: see [Machine.CheckReplay].
+// ErrKeysReturned refuses the retry of a key request: some keys of the first answer were returned since, and
+// may go to another caller. A result has no separate error code for this refusal, see [Machine.CheckReplay].
 var ErrKeysReturned = errors.New("keys of the first answer were returned")
 
 // The refusals that concern codes.

@@ -68,8 +68,8 @@ func (m *Machine) KeyspacesAfter(entries iter.Seq[LogEntry]) (rows []*pb.Keyspac
 // UsedKeysAfter is like KeyspacesAfter, but also calls visit for each row of used_keys. visit also gets the
 // row of the tier (the keys of one length) that the used keys belong to. An error from visit ends the call.
 //
-// If an entry's hash differs from this state's, UsedKeysAfter ignores that entry and all later ones, because
-// a node would stop there.
+// Each entry carries a hash of its proposer's state. If that hash differs from this node's, UsedKeysAfter
+// ignores the entry and all later ones, because a node would stop there.
 func (m *Machine) UsedKeysAfter(entries iter.Seq[LogEntry], visit func(tier *pb.Keyspace, row KeyRow) error) ([]*pb.Keyspace, error) {
 	batch := m.db.NewBatch() // it is never committed
 	defer batch.Close()
@@ -125,8 +125,9 @@ func (m *Machine) ResultsAfter(entries iter.Seq[LogEntry], visit func(index uint
 	return err
 }
 
-// tryEntries applies entries to a batch, on a state machine of its own. It stops before a restore. It
-// returns the key spaces that it has reached, also with a DivergedError. visit may be nil.
+// tryEntries applies entries to a store batch, using a temporary state machine, and returns the resulting
+// rows of the key spaces. It stops before an entry that completes a restore. It also stops before an entry
+// whose hash differs, and then returns the rows so far together with a DivergedError. visit may be nil.
 func (m *Machine) tryEntries(batch *store.Batch, entries iter.Seq[LogEntry], visit func(uint64, *pb.Entry, []*pb.Result)) ([]*pb.Keyspace, error) {
 	trial, err := New(m.db)
 	if err != nil {

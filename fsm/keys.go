@@ -78,9 +78,9 @@ func (m *Machine) GrantSpace(name string, space uint32) (perm *keyspace.Permutat
 	return nil, 0, fmt.Errorf("%w: %q, of another length", ErrKeyspaceNotFound, name)
 }
 
-// Locate returns the position of a key, and the tier to which it belongs. space identifies
-// the tier like the Space field of a grant. ok is false if the string is not a key of the key
-// space, or is unnumbered.
+// Locate returns the position of a key, and the tier to which it belongs. space identifies the tier like the
+// Space field of a grant. ok is false if the string is not a key of the key space. It is also false for an
+// unnumbered key: a key space with very long keys has more strings than positions.
 func (m *Machine) Locate(name, key string) (perm *keyspace.Permutation, space uint32, pos uint64, ok bool, err error) {
 	tiers, err := m.publishedTiers(name)
 	if err != nil {
@@ -124,8 +124,8 @@ func (m *Machine) Respell(text string) string {
 	return m.keys.Published().Speller.Respell(text)
 }
 
-// RespellKey is Respell for a text that is meant as a key of one key space, which may be
-// standalone. It also reads voucher codes as RespellCode does. If there is no such key space, it
+// RespellKey is like Respell, but corrects the text as a key of one given key space, which may be standalone.
+// In a redeemable key space, it reads the text as RespellCode does. If the key space does not exist, it
 // returns Respell(text).
 func (m *Machine) RespellKey(space, text string) string {
 	if m == nil {
@@ -305,8 +305,9 @@ func (m *Machine) Keyspace(name string) (*pb.Keyspace, error) {
 	return rows[len(rows)-1], nil
 }
 
-// Growth returns the reason why a key space cannot grow when all its keys have been generated,
-// or nil if it can. last is the row of its last tier, all is the result of Keyspaces.
+// Growth returns nil if a key space can grow to longer keys once all its keys have been generated. Otherwise
+// it returns the reason why not. last is the row of the key space's last tier, and all is the result of
+// Keyspaces.
 func Growth(last *pb.Keyspace, all []*pb.Keyspace) error {
 	return refusalError(spacerow.RefuseGrowth(last, all))
 }
@@ -390,8 +391,8 @@ func (m *Machine) KeyspaceOfReceipt(owner string, signed []byte) string {
 //	Space  uint32  // the id of the tier of a key space in which the grants lie
 //	Grants []Grant // the positions of the keys
 //
-// Its methods sign it: they append it to dst, with a MAC under the cluster's secret. Despite their
-// names, they have nothing to do with sealed leases.
+// Each of its methods signs the receipt: it appends the receipt to dst, with a MAC under the cluster's
+// secret. Despite their names, the methods have nothing to do with sealed leases.
 //
 //	// Anybody can use this receipt.
 //	Seal(dst, secret []byte) []byte

@@ -62,8 +62,9 @@ func (m *Machine) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 // The loser of a split brain reports the keys that it may have issued, so that the winner can burn them. The
 // name has nothing to do with SQL's foreign keys.
 //
-// The row tier must include its secret, and runs must not be empty. The runs may overlap. If more than maxRuns
-// remain after merging the overlaps, ForeignKeysOf also merges the runs with the narrowest gaps between them.
+// tier must include its permutation key, and runs must not be empty. The runs may overlap. If more than
+// maxRuns runs remain after merging the overlaps, ForeignKeysOf also merges the runs with the narrowest gaps
+// between them.
 func ForeignKeysOf(tier *pb.Keyspace, runs []keyspace.Run, maxRuns int) *pb.ForeignKeys {
 	return reported.New(tier, runs, maxRuns)
 }

@@ -12,13 +12,13 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// recoverCluster continues the cluster with a single node. The last entries that the other
-// nodes acknowledged may be missing on it, and keys may have been issued in them. So all keys
-// that are unused here, or may have been generated since, are burned, as after restoring
-// another cluster's backup. Receipts from before the recovery become invalid, because their keys may have been
-// returned and issued to another caller.
+// recoverCluster continues the cluster with a single node. This node may lack the last entries that the other
+// nodes acknowledged, and those entries may have issued keys. So recoverCluster burns (marks as used) all
+// keys that are unused here or may have been generated since, as a restore of another cluster's backup does.
+// Receipts from before the recovery become invalid, because their keys may have been returned and issued to
+// another caller.
 //
-// After the first check nothing can be refused: no caller waits for the result.
+// After the first check, recoverCluster must not refuse anything, because no caller waits for the result.
 func (m *Machine) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 	if op.Node.GetId() == "" {
 		return refusal.New(pb.Code_INVALID, "a recovery needs its node")

@@ -16,7 +16,8 @@ func ReplaysKeys(result *pb.Result) bool {
 // CheckReplay returns the result that the caller of cmd may get. Normally that is the given result. But a
 // retry gets a stored result, whose keys may no longer belong to the caller: some were returned since, or
 // they are voucher codes that were all revoked. In these cases CheckReplay returns a refusal with the log
-// index of the result. This node's state must be at least as new as the caller's request.
+// index of the result. Before the call, this node must have applied everything that was committed before the
+// retry arrived.
 //
 // The refusal for returned keys reuses the error code NOT_RETURNABLE, which a lease never gets otherwise.
 // Here it means [ErrKeysReturned]. With a new error code, a front end of an older release would report an

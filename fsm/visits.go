@@ -11,8 +11,8 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// VisitsForVersion returns op, or a copy without the fields that a command set
-// lacks.
+// VisitsForVersion returns op in a form that the command set version accepts. If op has fields that this
+// command set lacks, the result is a copy without them.
 func VisitsForVersion(op *pb.AddVisits, version uint32) *pb.AddVisits {
 	if version >= cmdset.VisitDetails || !hasDetails(op) {
 		return op

@@ -903,7 +903,8 @@ type Redemption struct {
 	// Right after the redemption.
 	UsesLeft uint64 `protobuf:"varint,2,opt,name=uses_left,json=usesLeft,proto3" json:"uses_left,omitempty"`
 	UndoneAt int64  `protobuf:"varint,3,opt,name=undone_at,json=undoneAt,proto3" json:"undone_at,omitempty"`
-	// Of the log entry that redeemed the code; 0 before command set 12, and if a restore has merged the row.
+	// Index of the log entry that redeemed the code. It is 0 before command set 12, and if a restore has merged
+	// the row.
 	Index         uint64 `protobuf:"varint,4,opt,name=index,proto3" json:"index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

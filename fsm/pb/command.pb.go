@@ -377,9 +377,9 @@ type Entry struct {
 	// index, and stop if it differs.
 	CheckIndex uint64 `protobuf:"fixed64,5,opt,name=check_index,json=checkIndex,proto3" json:"check_index,omitempty"`
 	CheckChain uint64 `protobuf:"fixed64,6,opt,name=check_chain,json=checkChain,proto3" json:"check_chain,omitempty"`
-	// A repair has kept this entry although it cannot read an earlier one, and ends the log with a
-	// RecoverCluster. The entry issues no voucher codes, and its links need no lease. Its command set is 19 or
-	// later, whichever one the cluster uses.
+	// Set by a repair on each entry that follows a gap: a log entry that the repair could not read. The repair
+	// then ends the log with a RecoverCluster. An entry behind a gap issues no voucher codes, and its links
+	// need no lease. Its command set is 19 or later, even if the cluster uses an earlier one.
 	BehindGap     bool `protobuf:"varint,7,opt,name=behind_gap,json=behindGap,proto3" json:"behind_gap,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1633,9 +1633,9 @@ func (x *ReadmitNode) GetId() string {
 	return ""
 }
 
-// Generate adds up to count positions above the high-water mark to unused_keys. It adds fewer at the
-// end of the key space or if it reaches a limit of the state machine, and none while there are aliases to
-// claim (Keyspace.claim_from).
+// Generate adds up to count new positions to unused_keys, and moves the high-water mark past them. It adds
+// fewer at the end of the key space, or if it reaches a limit of the state machine. It adds none while the
+// key space is still searching the links for aliases (Keyspace.claim_from).
 type Generate struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Keyspace      string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
@@ -1691,9 +1691,9 @@ func (x *Generate) GetCount() uint64 {
 // Lease moves count positions from unused_keys to used_keys. It moves fewer only if it reaches the state
 // machine's limit of positions or runs.
 //
-// From command set 13 on, it also moves the positions in between that are excluded or have a blocked word,
-// but neither counts nor grants them. At the end of a tier (the keys of one length), a lease for the buffer
-// then gets the keys that are left, which may be none.
+// From command set 13 on, Lease passes over keys that are excluded or have a blocked word: it moves their
+// positions too, but neither counts nor grants them. So at the end of a tier (the keys of one length), a
+// lease for the leader's buffer gets the keys that are left, which may be none.
 type Lease struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Keyspace string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
@@ -1704,11 +1704,12 @@ type Lease struct {
 	HandedOut uint64 `protobuf:"varint,4,opt,name=handed_out,json=handedOut,proto3" json:"handed_out,omitempty"`
 	// Owner of the keys of a direct lease.
 	Owner string `protobuf:"bytes,5,opt,name=owner,proto3" json:"owner,omitempty"`
-	// Take the keys from the last tier, as a direct lease does, because a caller gets keys of one length.
-	// Otherwise the first tier with enough unused keys is used.
+	// The lease serves one request that is too large for the leader's buffer. Like a direct lease, it then uses
+	// only the last tier, which has the longest keys, so that the caller's keys are equally long. It is refused
+	// if that tier has too few keys. Other leases use the first tier with enough unused keys.
 	LastLength bool `protobuf:"varint,6,opt,name=last_length,json=lastLength,proto3" json:"last_length,omitempty"`
-	// A random number of the leader, the same in all its leases. A tier that sees another number than before
-	// moves its cursor ahead first. 0 moves nothing.
+	// A random number that the leader puts into all its leases. If a tier last saw another number, the leader
+	// is new, and the tier jumps: it moves its cursor ahead before it leases. 0 means no jump.
 	Jump uint64 `protobuf:"fixed64,7,opt,name=jump,proto3" json:"jump,omitempty"`
 	// The leader hands out none of the keys before Release.unseal.
 	Sealed bool `protobuf:"varint,8,opt,name=sealed,proto3" json:"sealed,omitempty"`
@@ -1821,8 +1822,8 @@ type Release struct {
 	HandedOut uint64 `protobuf:"varint,3,opt,name=handed_out,json=handedOut,proto3" json:"handed_out,omitempty"`
 	// Term of the leases if their leader has been deposed since, or 0 if it is the term of the entry.
 	Term uint64 `protobuf:"varint,4,opt,name=term,proto3" json:"term,omitempty"`
-	// Keys of sealed leases may be handed out from now on. The leader holds back the keys of a sealed lease
-	// until it has logged this.
+	// The leader may hand out the keys of its sealed leases (Lease.sealed) from now on. It holds those keys
+	// back until it has logged this flag.
 	Unseal        bool `protobuf:"varint,5,opt,name=unseal,proto3" json:"unseal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1973,8 +1974,8 @@ type ExcludeKeys struct {
 	// Term in which the leader has made sure that its buffer has none of the keys. In any other term the command is
 	// refused.
 	Term uint64 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
-	// Revoke the keys that are issued codes, instead of leaving them alone. Before command set 14, every
-	// exclusion does so.
+	// Revoke the keys that were already issued as voucher codes, instead of leaving them valid. Before command
+	// set 14, every exclusion revokes them.
 	RevokeIssued bool `protobuf:"varint,4,opt,name=revoke_issued,json=revokeIssued,proto3" json:"revoke_issued,omitempty"`
 	// Only report what the command would do.
 	DryRun        bool `protobuf:"varint,5,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
@@ -2058,8 +2059,9 @@ type Excluded struct {
 	// issued before they were excluded.
 	FirstInvalid []uint32 `protobuf:"varint,4,rep,packed,name=first_invalid,json=firstInvalid,proto3" json:"first_invalid,omitempty"`
 	MaybeIssued  []uint32 `protobuf:"varint,5,rep,packed,name=maybe_issued,json=maybeIssued,proto3" json:"maybe_issued,omitempty"`
-	// The part of maybe_issued that are issued codes, and were not revoked before. revoke_issued decides which
-	// of the two lists has them. Both are empty before command set 14.
+	// The part of maybe_issued that are issued voucher codes, and were not revoked before. They are in revoked
+	// if ExcludeKeys.revoke_issued is set, and otherwise in left_alone. Both lists are empty before command set
+	// 14.
 	LeftAlone     []uint32 `protobuf:"varint,6,rep,packed,name=left_alone,json=leftAlone,proto3" json:"left_alone,omitempty"`
 	Revoked       []uint32 `protobuf:"varint,7,rep,packed,name=revoked,proto3" json:"revoked,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3728,7 +3730,8 @@ func (x *RestoreBackup) GetAutoFloor() bool {
 }
 
 // Floor is a position below which no key of a key space is issued again. Positions are counted through all
-// tiers: the positions of the second tier follow the positions of the first, and so on.
+// tiers. For example, if the first tier has 1,000 positions, the floor 1,200 covers the whole first tier and
+// 200 positions of the second.
 type Floor struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Keyspace      string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
@@ -4069,8 +4072,8 @@ func (x *RecoverCluster) GetClusterId() string {
 type CreateKeyspace struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Keyspace *Keyspace              `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
-	// No position below this one is issued: a lost key space with the same keys may have issued them. From
-	// command set 7 on, it is UpdateKeyspace.floor for a key space that exists.
+	// No position below this one is issued, because a lost key space with the same keys may have issued them.
+	// From command set 7 on, the floor also applies if the key space already exists, like UpdateKeyspace.floor.
 	Floor         uint64 `protobuf:"varint,2,opt,name=floor,proto3" json:"floor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4578,9 +4581,11 @@ type Result struct {
 	// The created or changed link.
 	Key  string `protobuf:"bytes,6,opt,name=key,proto3" json:"key,omitempty"`
 	Link *Link  `protobuf:"bytes,7,opt,name=link,proto3" json:"link,omitempty"`
-	// Lease: the leased positions. Release, ReturnKeys: count is the number of positions. CreateKeyspace,
-	// GrowKeyspace: count is 1 if the command added a row. NOT_ENOUGH_UNUSED: count is the number of free positions
-	// that are excluded or have a blocked word, if the last tier has too few others.
+	// Lease: grants are the leased positions.
+	// Release, ReturnKeys: count is the number of positions.
+	// CreateKeyspace, GrowKeyspace: count is 1 if the command added a row.
+	// NOT_ENOUGH_UNUSED: count is the number of free positions that are excluded or have a blocked word, if the
+	// last tier has too few others.
 	Grants []*Grant `protobuf:"bytes,8,rep,name=grants,proto3" json:"grants,omitempty"`
 	Count  uint64   `protobuf:"varint,9,opt,name=count,proto3" json:"count,omitempty"`
 	// RestoreBackup, RecoverCluster: what changed.
@@ -4600,7 +4605,8 @@ type Result struct {
 	ExpiresAt int64     `protobuf:"varint,122,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
 	NotBefore int64     `protobuf:"varint,123,opt,name=not_before,json=notBefore,proto3" json:"not_before,omitempty"`
 	Excluded  *Excluded `protobuf:"bytes,41,opt,name=excluded,proto3" json:"excluded,omitempty"`
-	// BurnKeys: the number of keys that it has burned, and of those that wait for their tier, by key space.
+	// BurnKeys, by key space: burned counts the keys that the command burned. waiting counts the keys that will
+	// be burned later, because their tier does not exist yet or is still searching for aliases.
 	Burned  map[string]uint64 `protobuf:"bytes,44,rep,name=burned,proto3" json:"burned,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	Waiting map[string]uint64 `protobuf:"bytes,45,rep,name=waiting,proto3" json:"waiting,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// CreateLink, CreateToken: the link or token already existed.
@@ -4887,7 +4893,8 @@ type RestoredKeyspace struct {
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Positions that are used now, but were not used in the backup.
 	Burned uint64 `protobuf:"varint,2,opt,name=burned,proto3" json:"burned,omitempty"`
-	// The next keys are generated from this position on.
+	// The tier's new high-water mark: the position from which the next keys are generated. If the restore of a
+	// related backup leaves skipped positions unused, it is the first of those instead.
 	HighWaterMark uint64 `protobuf:"varint,3,opt,name=high_water_mark,json=highWaterMark,proto3" json:"high_water_mark,omitempty"`
 	// The part of burned that lies above both high-water marks.
 	Margin uint64 `protobuf:"varint,4,opt,name=margin,proto3" json:"margin,omitempty"`

@@ -195,7 +195,9 @@ type Keyspace struct {
 	Length   uint32                 `protobuf:"varint,3,opt,name=length,proto3" json:"length,omitempty"`
 	// AES-256 key of the permutation, 32 bytes.
 	PermutationKey []byte `protobuf:"bytes,4,opt,name=permutation_key,json=permutationKey,proto3" json:"permutation_key,omitempty"`
-	// The first position that has not been generated yet.
+	// The high-water mark: the first position that has not been generated yet. A position is the number of a
+	// key, and generating it makes it available for leases. For example, the value is 1,000 after a new tier
+	// has generated positions 0 to 999. Above the high-water mark, only aliases use positions.
 	HighWaterMark uint64 `protobuf:"varint,5,opt,name=high_water_mark,json=highWaterMark,proto3" json:"high_water_mark,omitempty"`
 	// Numbers of positions in unused_keys and used_keys. Their sum is the number of generated positions plus
 	// that of aliases claimed above the high-water mark.
@@ -228,8 +230,8 @@ type Keyspace struct {
 	// The letters of a key may be written in either case. Alphabet and prefix contain letters of one case only,
 	// and all tables store keys in that case.
 	CaseInsensitive bool `protobuf:"varint,20,opt,name=case_insensitive,json=caseInsensitive,proto3" json:"case_insensitive,omitempty"`
-	// Number of positions of the next tier, from its first one, that may have been issued in a lost part of
-	// the log. If the key space grows, they are not issued.
+	// Number of positions at the start of the next tier that are burned in advance, because a lost part of the
+	// log may have issued them. If the key space grows, it does not issue them.
 	NextBurned uint64 `protobuf:"varint,21,opt,name=next_burned,json=nextBurned,proto3" json:"next_burned,omitempty"`
 	// Keys that are no longer counted in lost: their leader was still running and has returned them, or
 	// reported that it had handed them out.
@@ -241,8 +243,9 @@ type Keyspace struct {
 	// Lease.jump of the latest lease that had one, and its term.
 	Jump     uint64 `protobuf:"fixed64,25,opt,name=jump,proto3" json:"jump,omitempty"`
 	JumpTerm uint64 `protobuf:"varint,26,opt,name=jump_term,json=jumpTerm,proto3" json:"jump_term,omitempty"`
-	// The end of the highest lease since the cursor last moved, or from command set 8 on the start of the keys
-	// that a leader has returned since. The next jump starts here. Unset while jump is.
+	// The position at which the next jump starts: the end of the highest lease since the last jump. From
+	// command set 8 on, a leader that gives back its buffer lowers it to the start of those keys. Unset while
+	// jump is unset.
 	Reached uint64 `protobuf:"varint,27,opt,name=reached,proto3" json:"reached,omitempty"`
 	// Number of positions in skipped_keys.
 	Skipped uint64 `protobuf:"varint,28,opt,name=skipped,proto3" json:"skipped,omitempty"`
@@ -257,7 +260,7 @@ type Keyspace struct {
 	Restricted bool `protobuf:"varint,121,opt,name=restricted,proto3" json:"restricted,omitempty"`
 	// The keys never become links, and are unique only within the key space.
 	Standalone bool `protobuf:"varint,32,opt,name=standalone,proto3" json:"standalone,omitempty"`
-	// The row of the first tier has it for all tiers, from command set 13 on.
+	// The counters of the whole key space. Only the row of the first tier has them, from command set 13 on.
 	Tally *Tally `protobuf:"bytes,33,opt,name=tally,proto3" json:"tally,omitempty"`
 	// No key has 0 as its first character after the prefix.
 	NoLeadingZero bool `protobuf:"varint,34,opt,name=no_leading_zero,json=noLeadingZero,proto3" json:"no_leading_zero,omitempty"`
@@ -565,8 +568,8 @@ type Tally struct {
 	// Positions that leases have passed over, because the key has a blocked word or is excluded.
 	Blocked  uint64 `protobuf:"varint,3,opt,name=blocked,proto3" json:"blocked,omitempty"`
 	Excluded uint64 `protobuf:"varint,4,opt,name=excluded,proto3" json:"excluded,omitempty"`
-	// Positions that counted as issued when the tally began. They include those that were burned, skipped for a
-	// blocked word or claimed before.
+	// Positions that counted as issued when the tally began. Some of them were really burned, skipped for a
+	// blocked word or claimed by an alias, but nobody counted that.
 	Uncertain uint64 `protobuf:"varint,5,opt,name=uncertain,proto3" json:"uncertain,omitempty"`
 	// Keys that the leader of Keyspace.buffer_term has reported as handed out.
 	HandedOut uint64 `protobuf:"varint,6,opt,name=handed_out,json=handedOut,proto3" json:"handed_out,omitempty"`
@@ -1909,26 +1912,28 @@ type ClusterState struct {
 	Misses uint64 `protobuf:"varint,8,opt,name=misses,proto3" json:"misses,omitempty"`
 	// The command set in use, see RaiseVersion; 0 means 1.
 	Version uint32 `protobuf:"varint,9,opt,name=version,proto3" json:"version,omitempty"`
-	// Whether links are added to link_urls. This starts with the first search for a link by its URL, and is
-	// always the case in command set 1.
+	// Whether links are added to link_urls, the index by URL. That starts with the first search for a link by
+	// its URL. Command set 1 always adds them.
 	UrlsIndexed bool `protobuf:"varint,10,opt,name=urls_indexed,json=urlsIndexed,proto3" json:"urls_indexed,omitempty"`
 	// Links from this key on may be missing in link_urls, because they are older; "" if none are.
 	IndexUrlsFrom string `protobuf:"bytes,11,opt,name=index_urls_from,json=indexUrlsFrom,proto3" json:"index_urls_from,omitempty"`
 	// The places at which a part of the log was lost, oldest first.
 	Recoveries []*Recovery `protobuf:"bytes,12,rep,name=recoveries,proto3" json:"recoveries,omitempty"`
-	// Both are times of the replicated clock in Unix milliseconds. Links are deleted if they were due at due_by.
-	// due_next becomes due_by when the clock is an hour past it, see Txn.DueBy in package txn.
+	// Both are times of the replicated clock in Unix milliseconds. An expired link is deleted only if it was
+	// already due at due_by, which lags at least an hour behind the clock. When the clock is an hour past
+	// due_next, due_by takes the value of due_next, and due_next the value of the clock. See Txn.DueBy in
+	// package txn.
 	DueBy   int64 `protobuf:"varint,13,opt,name=due_by,json=dueBy,proto3" json:"due_by,omitempty"`
 	DueNext int64 `protobuf:"varint,14,opt,name=due_next,json=dueNext,proto3" json:"due_next,omitempty"`
 	// Whether every front end requires tokens, see RequireTokens.
 	TokensRequired bool `protobuf:"varint,15,opt,name=tokens_required,json=tokensRequired,proto3" json:"tokens_required,omitempty"`
 	// As in SetRetention; 0 means 30 days.
 	ExpiredKept int64 `protobuf:"varint,160,opt,name=expired_kept,json=expiredKept,proto3" json:"expired_kept,omitempty"`
-	// Keys that were taken up to this log index may have been returned and issued again, so no repeated request
-	// gets them. From command set 7 on.
+	// Keys that were taken up to this log index may have been returned and issued again. So the retry of such a
+	// key request does not get its keys again. From command set 7 on.
 	ReissuedTo uint64 `protobuf:"varint,20,opt,name=reissued_to,json=reissuedTo,proto3" json:"reissued_to,omitempty"`
-	// The last log entry with a change for a client (fsm.IsChange). From command set 12 on; at first, the entry
-	// before the switch to that command set.
+	// The last log entry that changed something for a client (fsm.IsChange), from command set 12 on. Until the
+	// first such change, it is the entry before the switch to that command set.
 	ChangeIndex   uint64 `protobuf:"varint,21,opt,name=change_index,json=changeIndex,proto3" json:"change_index,omitempty"`
 	ChangeTerm    uint64 `protobuf:"varint,22,opt,name=change_term,json=changeTerm,proto3" json:"change_term,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2113,8 +2118,8 @@ type Recovery struct {
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	// Time of the entry in Unix milliseconds. It distinguishes two recoveries at the same index.
 	Time int64 `protobuf:"varint,2,opt,name=time,proto3" json:"time,omitempty"`
-	// Position of the state machine's last entry before it. A log that continued elsewhere may have entries of
-	// later terms at the same indexes.
+	// Index and term of the last entry that the state machine applied before the recovery. A log that continued
+	// elsewhere may have entries of later terms at the same indexes.
 	LastIndex uint64 `protobuf:"varint,3,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
 	LastTerm  uint64 `protobuf:"varint,4,opt,name=last_term,json=lastTerm,proto3" json:"last_term,omitempty"`
 	// Unset before command set 7.

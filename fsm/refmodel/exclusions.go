@@ -234,8 +234,10 @@ func (s *Space) nextUnused(pos, missing uint64) uint64 {
 	return pos
 }
 
-// aboveExclusions returns the burn limit below which as many keys may be granted, from known on, as
-// lie between known and mark. It assumes that the excluded keys of a tier are spread evenly.
+// aboveExclusions raises the burn limit mark to make up for excluded keys, which leases pass over. Between
+// known and the result lie as many keys that are not excluded as there are positions between known and mark.
+// It assumes that the excluded keys of a tier are spread evenly. For example, if half of the keys are
+// excluded, known = 100 and mark = 150 give 200.
 func aboveExclusions(mark, known, size, excluded uint64) uint64 {
 	if excluded == 0 {
 		return mark

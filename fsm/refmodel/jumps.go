@@ -91,8 +91,8 @@ func (s *Space) fewRuns(from, count uint64) bool {
 	return runs <= maxJumpRuns
 }
 
-// ring returns the positions at which a jump can land: the lowest ones that are unused or not
-// generated yet. In command set 7 they are the lowest ones that were never leased.
+// ring returns the positions at which a jump can land: the lowest positions that are unused or not generated
+// yet. In command set 7, it returns the lowest positions that were never leased.
 func (s *Space) ring(version uint32) []uint64 {
 	size, most := s.Perm.Size(), int(jumpRange(s.Perm.Size()))
 	ring, pos := make([]uint64, 0, most), s.first
@@ -166,8 +166,8 @@ func (s *Space) take(count uint64) (taken []uint64) {
 	return taken
 }
 
-// aboveJumps returns a floor, counted from the start of s, plus the range of the tier in
-// which it lies.
+// aboveJumps raises a floor by the number of positions that jumps can skip in the tier in which the floor
+// lies. The floor counts from the start of s.
 func (s *Space) aboveJumps(floor uint64) uint64 {
 	form := described(s.Row)
 	for end := form.Size(); floor > end; end += form.Size() {

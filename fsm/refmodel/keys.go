@@ -495,9 +495,12 @@ func (m *Model) openReceiptOf(owner string, signed []byte) (space uint64, grants
 	return space, grants, ok
 }
 
-// openReceipt decodes a receipt: the version, sixteen bytes of an HMAC-SHA-256 over the version
-// and the rest, in version 2 of the receipt eight bytes of the SHA-256 of the owner, and the rest: the id of
-// the key space, then lease, from and count of each grant.
+// openReceipt verifies and decodes a receipt. Its parts are, in order:
+//
+//   - the version of the receipt's format;
+//   - sixteen bytes of an HMAC-SHA-256 over the version and all following parts;
+//   - in version 2 only, eight bytes of the SHA-256 of the owner;
+//   - the id of the key space, and then lease, from and count of each grant.
 func (m *Model) openReceipt(version byte, signed, secret []byte) (space uint64, grants []*pb.Grant, tag string, ok bool) {
 	if len(signed) < 18 || signed[0] != version || m.State.ClusterId == "" {
 		return 0, nil, "", false

@@ -432,8 +432,9 @@ func (m *Model) claimPosition(s *Space, pos uint64) {
 	}
 }
 
-// coverAliases makes up for the aliases that a key space with a floor has found. burned of them
-// were below its burn limit.
+// coverAliases raises the floor of a key space for the aliases that its search has found. aliases is their
+// number, and burned is how many of them lay below the burn limit. For each of the latter, it burns one more
+// position.
 func (m *Model) coverAliases(s *Space, aliases, burned uint64) {
 	if !m.since(8) || s.Row.Jump != 0 || s.Row.HighWaterMark == 0 {
 		return

@@ -228,9 +228,9 @@ func (m *Model) urlsIndexed() bool {
 	return false
 }
 
-// find returns the first key, in order, of a link that is equivalent to the wanted one, or "".
-// Since command set 3, links without additional tags come first. Unlike the state machine, which stops
-// after a hundred links, it compares all.
+// find returns the lowest key whose link is equivalent to the wanted link, or "". Since command set 3, it
+// prefers links without additional tags. The model compares all links, whereas the state machine stops after
+// a hundred.
 func (m *Model) find(op *pb.CreateLink, want *pb.Link) (key string) {
 	if m.State.Version >= 3 {
 		key = m.findWith(op, want, true)
@@ -515,9 +515,9 @@ func (m *Model) addVisits(op *pb.AddVisits) *pb.Result {
 	return code(pb.Code_OK)
 }
 
-// addNames returns the trimmed sum of the counts. "" counts the rest. Before command set 3, that is
-// all names that came after the first 64. From command set 12 on, only the past of a link is
-// trimmed.
+// addNames adds up two maps of visits by name, and trims the sum. The name "" gets the visits that the other
+// names lose. Before command set 3, it gets the visits of all names that came after the first 64. From
+// command set 12 on, only the row with a link's earlier days is trimmed.
 func (m *Model) addNames(key string, has, add map[string]uint64) map[string]uint64 {
 	if len(add) == 0 {
 		return has

@@ -95,8 +95,8 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 	return &pb.Result{Restored: told}
 }
 
-// floor returns the position in the last tier of a key space for a floor that counts through
-// all tiers. If that is beyond its end, the next tier is burned, too.
+// floor converts a floor that counts through all tiers into a position in s, the last tier of its key space.
+// If the result lies beyond the end of s, the floor burns positions of the next tier too.
 func (s *Space) floor(all []*Space, floor uint64) uint64 {
 	for _, older := range all {
 		if older != s {

@@ -38,8 +38,8 @@ func losses(all []*pb.Recovery) *pb.Losses {
 	return sum
 }
 
-// margin is how much is burned above what is known: keys, but at most 1/share of a tier, and
-// with jumps what they can skip.
+// margin is the number of positions that are burned above the known high-water mark: keys, but at most
+// 1/share of a tier. If jumps is set, the margin adds the positions that jumps can skip.
 type margin struct {
 	keys, share uint64
 	jumps       bool

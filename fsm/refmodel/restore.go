@@ -215,8 +215,8 @@ func (m *Model) continues(b *backup) bool {
 	})
 }
 
-// inherit gives a tier of the backup the settings of the one before it. It returns how many
-// of its positions that one has burned in advance.
+// inherit gives s, a tier of the backup, the settings of the previous tier. It returns how many positions of
+// s the previous tier has burned in advance.
 func (s *Space) inherit(previous *Space) (burned uint64) {
 	copySettings(s.Row, previous.Row)
 	s.Row.NextBurned = max(s.Row.NextBurned, minus(previous.Row.NextBurned, s.Perm.Size()))

@@ -39,9 +39,10 @@ func addCells(to *pb.Visits, add map[string]uint64) {
 	to.Timeline, _ = json.Marshal(sum)
 }
 
-// trim keeps at most 128 of the names, and returns the visits that they lose. If there are
-// more, all but the first 64 lose the count of the most frequent name without room. Before
-// command set 12, the room is smaller and all names lose.
+// trim keeps at most 128 of the names, and returns the number of visits that it removes. If there are more
+// names, it subtracts the count of the 129th most frequent name from all but the 64 most frequent, and
+// deletes the names that reach 0. Before command set 12, it keeps olderRoom names and subtracts from all of
+// them.
 func (m *Model) trim(counts map[string]uint64, names []string, olderRoom int) (lost uint64, trimmed bool) {
 	room, leading := olderRoom, 0
 	if m.since(12) {

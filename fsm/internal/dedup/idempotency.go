@@ -28,7 +28,7 @@ const (
 	// maxCreations is the limit above which no link can be created with another idempotency
 	// key. The difference to MaxRecords is reserved for other changes during an import.
 	maxCreations = 10_000_000
-	// maxRecordsInSet2 is the limit in command set 2.
+	// maxRecordsInSet2 is the limit in command sets 1 and 2.
 	maxRecordsInSet2 = 4_000_000
 	// sweepForRoom is the number of expired records that a command removes if the limit has
 	// been reached.
@@ -66,8 +66,8 @@ func (f *Filter) applyIdempotent(cmd *pb.Command, execute func(*pb.Command) *pb.
 		return result
 	}
 
-	// The table of voucher codes answers the retry of a success. A refusal is stored, or a delayed copy
-	// could still succeed.
+	// A successful change of a voucher code needs no record, because the table of codes answers its retry.
+	// But a refusal needs a record. Otherwise a delayed copy of the refused request could still succeed.
 	if result.CodeChange != nil {
 		return result
 	}
@@ -135,9 +135,11 @@ func isExpired(record *pb.IdempotencyRecord, state *pb.ClusterState, now int64) 
 	return proto.Unmarshal(record.Result, result) == nil && len(result.Grants) > 0 && result.Index <= state.ReissuedTo
 }
 
-// EstimateReissued sets ReissuedTo, which command sets before 7 did not keep. It covers the records
-// that are still stored although a quarantine of their keys can have ended: if the clock is
-// wrong, they become valid again.
+// EstimateReissued sets ClusterState.ReissuedTo, which command sets before 7 did not maintain. Key requests
+// up to that log index are not replayed, because their keys may belong to another caller by now.
+//
+// The estimate covers each stored record that is so old that its keys may have been returned and left their
+// quarantine. Such a record has expired, but would become valid again if a wrong clock were set back.
 func (f *Filter) EstimateReissued(quarantine time.Duration) {
 	overdue := schema.TimeKey(max(0, f.tx.State.Clock-(quarantine-RecordKept).Milliseconds()+1), nil)
 	first := func(from, to []byte) (key []byte) {
@@ -239,8 +241,9 @@ func (f *Filter) forgetRecord(expiry []byte) {
 	f.tx.State.IdempotencyRecords--
 }
 
-// ForgetKeyRequests deletes the idempotency records of requests that took keys in entries that may
-// never have been committed. The lost nodes may have issued the same keys to other callers.
+// ForgetKeyRequests deletes the idempotency records of the key requests after the log index committed. A
+// recovery calls it: those entries may never have been committed, so the lost nodes may have issued the same
+// keys to other callers.
 func (f *Filter) ForgetKeyRequests(committed uint64) {
 	var taken [][]byte
 	f.tx.Batch.Scan(store.Idempotency, nil, nil, func(key, value []byte) bool {

@@ -284,8 +284,8 @@ func requestKey(session, index uint64) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, session), index)
 }
 
-// RestampSessions is the part of SetClock that moves sessions from the future to the replicated clock. It
-// asks spend before it changes a row.
+// RestampSessions is the part of SetClock for sessions: it replaces their timestamps that lie in the future
+// with the replicated clock. It changes a row only if spend returns true.
 func (f *Filter) RestampSessions(spend func() bool) {
 	minute := f.minute()
 	for _, id := range slices.Sorted(maps.Keys(f.sessions)) {

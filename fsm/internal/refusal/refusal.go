@@ -1,7 +1,7 @@
 // Package refusal builds the results of refused commands.
 //
-// A refusal is stored for retries, so its text enters the hash chain. Changing a text needs a new command
-// set. testdata/texts.txt pins the texts.
+// The state machine stores a refusal to answer retries, so the text enters the hash chain and must be the
+// same on every node. Changing a text therefore needs a new command set. testdata/texts.txt pins the texts.
 package refusal
 
 import (
@@ -13,7 +13,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// New returns a refusal. Its detail follows the text of the error to which package fsm maps the error code.
+// New returns a refusal. Package fsm maps the error code to an error, and appends the detail to that error's
+// text.
 func New(code pb.Code, format string, args ...any) *pb.Result {
 	return &pb.Result{Code: code, Detail: fmt.Sprintf(format, args...)}
 }

@@ -15,8 +15,9 @@ import (
 const (
 	// DomainIDPrefix starts the IDs of links outside the default domain.
 	DomainIDPrefix = "~"
-	// DomainRowPrefix starts rows of links that only record that a key has or had a link in another
-	// domain than the default one. They are tombstones, and follow all links.
+	// DomainRowPrefix starts the keys of domain rows. A domain row is an extra row in the table links, which
+	// only records that a key has or had a link outside the default domain. It has the form of a tombstone,
+	// and sorts after all links.
 	DomainRowPrefix = "~~"
 )
 

@@ -36,8 +36,8 @@ type Txn struct {
 	Entry
 	Batch *store.Batch
 	State *pb.ClusterState // written at the end of each entry
-	// Unpublished means that the copies for readers are older than the state. The state machine
-	// publishes them after the commit.
+	// Unpublished means that the state has changed since the state machine last copied it for readers. The
+	// state machine publishes new copies after the commit.
 	Unpublished bool
 
 	failed  error
@@ -47,8 +47,8 @@ type Txn struct {
 // Uses reports whether the cluster uses this command set, or a newer one.
 func (tx *Txn) Uses(version uint32) bool { return cmdset.Of(tx.State) >= version }
 
-// Fail stops the state machine, unless err is nil. It is mostly for damaged tables. The current
-// command goes on, as it does after an error of the batch, but nothing of its entry is
+// Fail stops the state machine, unless err is nil. The usual reason is a damaged table. The current command
+// still runs to its end, as it does after an error of the store's batch, but nothing of its entry is
 // committed.
 func (tx *Txn) Fail(err error) { tx.failed = cmp.Or(tx.failed, err) }
 
@@ -96,8 +96,8 @@ func (tx *Txn) Add(t store.Table, key []byte, row proto.Message) []byte {
 	return tx.write(tx.Batch.Add, t, key, row)
 }
 
-// AddIndexRow writes a new row without a value. Add and Put give different hashes, so earlier command sets
-// keep using Put.
+// AddIndexRow writes a new row without a value. Before command set 9, it must use Put instead of Add, because
+// the two give different hash chains.
 func (tx *Txn) AddIndexRow(t store.Table, key []byte) {
 	if tx.Uses(cmdset.KeptIndexes) {
 		tx.Batch.Add(t, key, nil)

@@ -19,7 +19,7 @@ type burnedSpace struct {
 	used      uint64 // number of positions in the rows
 }
 
-// fillUsed writes the backup's rows of used_keys, and blocks their positions unless they are
+// fillUsed writes the backup's rows of used_keys, and marks their positions as burned unless they are
 // aliases.
 func (f *filler) fillUsed(t store.Table) error {
 	used := &pb.Used{}
@@ -34,8 +34,9 @@ func (f *filler) fillUsed(t store.Table) error {
 	})
 }
 
-// burn raises the burn limit of a key space. Below the limit, used_keys has only the backup's rows, and
-// burned rows that fill the gaps between them.
+// burn raises a tier's burn limit in the draft (the new state that is being built) to the planned high-water
+// mark. Afterwards, used_keys covers every position below the limit: it has the backup's rows, and burned
+// rows that fill the gaps between them.
 func (e *edit) burn(planned *plannedSpace) {
 	id, burnLimit := planned.row.Id, planned.row.HighWaterMark
 	if e.burned[id] == nil {
@@ -78,12 +79,13 @@ func (e *edit) followUsed(t store.Table, key []byte) {
 	e.holdLease(key, value, ok)
 }
 
-// mergeUsed merges a current row of used_keys into the draft. Above the burn limit, it burns each position
-// that only this cluster uses.
+// mergeUsed merges one of this cluster's rows of used_keys into the draft. Only rows above the burn limit
+// matter: if the backup does not have such a row, mergeUsed adds it as burned.
 func (e *edit) mergeUsed(key, value []byte, exists bool) {
-	// If the restore adopts the backup's key spaces, this row belongs to another permutation. Either it is a
-	// sealed lease (none of its keys was issued), or the restore will be refused. A restore without a job
-	// must merge the row all the same, as older releases did, or the hash of the state would differ.
+	// If the restore adopts the backup's key spaces, this row's positions mean other keys in the new state,
+	// so skip the row. That loses nothing: either the row is a sealed lease (none of its keys was issued), or
+	// the restore will be refused. But a restore without a job must merge the row, as older releases did, or
+	// the hash of the state would differ.
 	if e.undone.adopted && e.now.job != nil {
 		return
 	}

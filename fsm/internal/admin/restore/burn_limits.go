@@ -19,20 +19,22 @@ type plannedSpace struct {
 	report *pb.RestoredKeyspace
 	backed uint64         // number of positions that are used in the backup
 	spares bool           // its skipped keys may stay unused
-	spared []keyspace.Run // those that do
+	spared []keyspace.Run // the skipped positions that do stay unused
 
-	// reached is the position below which another history may have issued keys. It is only set
-	// for a related backup.
+	// reached is the position below which the backup's cluster may have issued keys. It is only set for a
+	// related backup (see related.go).
 	reached uint64
 }
 
-// continueSpace returns the new row of a key space of this cluster, with the higher of the two
-// high-water marks. Keys that remain in a leader's buffer are lost.
+// continueSpace returns the new row of a tier that this cluster has. The row gets this cluster's high-water
+// mark (the first position that has not been generated) or the backup's, whichever is higher. Keys that
+// remain in a leader's buffer count as lost.
 func (p *plan) continueSpace(own, backed *pb.Keyspace) *pb.Keyspace {
 	row := proto.CloneOf(own)
 	row.HighWaterMark = max(own.HighWaterMark, backed.GetHighWaterMark())
 	if p.now.uses(cmdset.CoveredAliases) {
-		// Neither number falls while the cluster goes on. A burn limit that fell would discard the draft.
+		// The burn limit depends on the two numbers below, so compute them such that neither falls while the
+		// cluster keeps working. If the burn limit fell, the restore would have to discard its draft.
 		row.Unused, row.Used = 0, max(own.Unused+own.Used, backed.GetUnused()+backed.GetUsed())
 		row.FloorAliases = max(own.FloorAliases, burn.FloorAliases(backed))
 	}
@@ -61,9 +63,10 @@ func (p *plan) adoptSpace(backed *pb.Keyspace) *pb.Keyspace {
 	return row
 }
 
-// setBurnLimits adds the tiers in rows to the plan, and decides below which position each one is burned. For
-// the last tier of a key space, that is its known high-water mark plus a safety margin, or the admin's floor
-// if that is higher. If this uses up the tier, setBurnLimits adds the next tier.
+// setBurnLimits adds the tiers in rows to the plan, each with its burn limit: the position below which the
+// restore burns all free keys. For the last tier of a key space, the limit is the known high-water mark plus
+// a safety margin, or the admin's floor if that is higher. If the limit uses up that tier and the key space
+// can grow, setBurnLimits adds the next tier.
 func (p *plan) setBurnLimits(rows []*pb.Keyspace, above burn.Margin) {
 	p.nextKeyspace = max(p.now.state.NextKeyspace, p.backup.Header.NextKeyspace)
 	for i := 0; i < len(rows) && p.refused == nil; i++ {
@@ -132,8 +135,8 @@ func (p *plan) addSpace(row *pb.Keyspace, limit, known, size uint64) *plannedSpa
 	return s
 }
 
-// count completes the row and the report. used is the number of positions in the draft's
-// used_keys, which still include the spared ones.
+// count fills in the counters of the tier's row and report. used is the number of positions in the draft's
+// used_keys. That number still includes the spared positions, which the restore frees again (see spare.go).
 func (s *plannedSpace) count(used uint64) {
 	s.row.Unused = schema.CountPositions(s.spared)
 	s.row.Skipped = s.row.Unused
@@ -141,8 +144,9 @@ func (s *plannedSpace) count(used uint64) {
 	s.report.Burned = s.row.Used - s.backed
 	s.report.Left = spacerow.Space(s.row).Size() - s.row.HighWaterMark + s.row.Unused
 
-	// The admin compares the reported high-water mark with how far the other history got, so no new key
-	// may lie below it.
+	// For a related backup, the admin compares the reported high-water mark with the position that the
+	// backup's cluster reached. So no key that is issued from now on may lie below the reported value, not
+	// even a spared one.
 	s.report.HighWaterMark = s.row.HighWaterMark
 	if s.reached > 0 && len(s.spared) > 0 {
 		s.report.HighWaterMark = s.spared[0].From

@@ -8,8 +8,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// fillCodes writes the current rows, and sets aside those of the backup that tell more. A
-// cluster that adopts a backup has issued no voucher codes, so it takes the backup's rows as they are.
+// fillCodes fills the table of voucher codes in the draft. It copies this cluster's rows, and sets aside the
+// backup's rows that add something, for finishCodes to merge. A cluster that adopts the backup's key spaces
+// has issued no voucher codes, so in that case fillCodes just copies the backup's rows.
 func (f *filler) fillCodes(t store.Table) error {
 	if f.undone.adopted {
 		return f.copyBackup(t)

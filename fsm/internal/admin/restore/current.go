@@ -26,8 +26,10 @@ type current struct {
 
 func (c current) inBackground() bool { return c.tx == nil }
 
-// burnedRow returns the row of used_keys for burned positions up to end. It names the entry that
-// began the job, which a preparation knows, or else the restore's own entry.
+// burnedRow returns the row of used_keys for burned positions up to end. The row records which log entry
+// burned them. If the restore has a job, that is the entry that began the job, because a replica that
+// prepares the restore in the background does not know the final entry yet. Otherwise it is the restore's own
+// entry.
 func (c current) burnedRow(end uint64) *pb.Used {
 	if j := c.job; j != nil {
 		return &pb.Used{
@@ -49,8 +51,9 @@ func (c current) burnedRow(end uint64) *pb.Used {
 	}
 }
 
-// tombstone returns the row for a link that the restore removes. Its time comes from the same log entry that
-// burnedRow names.
+// tombstone returns the row for a link that the restore removes. If the restore has a job, the time of
+// deletion is the time of the entry that began the job, as in burnedRow, but never earlier than the link's
+// creation.
 func (c current) tombstone(link *pb.Link) *pb.Link {
 	at := c.state.Clock
 	if c.job != nil {

@@ -1,6 +1,8 @@
-// Package restore replaces the state with that of a backup, and burns every key that somebody
-// may have. It keeps the table staging and the rows "staged" and "restores" of the table meta.
-// It reads all other tables, and writes them only in the new state.
+// Package restore replaces the state with the contents of a backup. It also burns every key that somebody may
+// have: it marks the key as used, so that the key is never issued again.
+//
+// The package owns the table staging, and the rows "staged" and "restores" of the table meta. It reads all
+// other tables, and writes them only in the new state.
 //
 // # Through the log
 //
@@ -18,49 +20,62 @@
 //
 // # One merge
 //
-// Package schema says what happens to each table ([schema.Fate]), and a rule here implements
-// that in up to three steps. It fills the table of a draft, mostly from the backup. It follows
-// the current rows that change afterwards. And it finishes the table in the entry of
-// RestoreBackup.
+// Package schema says what happens to each table ([schema.Fate]). A rule in this package implements that fate
+// in up to three steps, which build a draft of the new state:
+//
+//   - Fill: write the table into the draft, mostly from the backup.
+//   - Follow: merge the rows that the cluster has changed since then.
+//   - Finish: complete the table, while the entry with RestoreBackup is applied.
 //
 // From command set 5 on, BeginRestore precedes the parts and records a job, which later holds the
 // outcome. Each replica can then fill the draft and follow the changes in the background
 // ([Restorer.Prepare]), so that writes only wait for the last changes and the small tables.
 //
-// The preparation is local, and the log does not depend on it. A replica that has none, after a
-// restart for example, takes all three steps when it applies RestoreBackup. So does a restore
-// without a job. The rows are the same, because no large table depends on that entry:
-// tombstones and burned positions get the time and index of BeginRestore. The hash chain
-// covers all rows, so a replica whose preparation went wrong stops. The entry still makes every
-// decision, including the new high-water marks.
+// This preparation is local to a replica, and the log does not depend on it. A replica without a prepared
+// draft, after a restart for example, takes all three steps when it applies RestoreBackup. So does every
+// replica if the restore has no job. With or without preparation, the replicas get the same rows, because no
+// large table depends on the entry with RestoreBackup: tombstones and burned positions get the time and index
+// of BeginRestore. The hash chain covers all rows, so a replica whose preparation went wrong stops.
+// RestoreBackup still makes every decision, including the new high-water marks.
 //
 // # Burning keys
 //
-// No key below the new high-water mark is unused. It lies above the high-water marks of the backup and of
-// this cluster, if necessary in the next tier (the keys of the next length); package burn says how far. All
-// leased, returned and unused positions are burned: their keys cannot be issued or returned, and get a link
-// only if held_keys keeps their lease, or if an admin puts one back. Aliases above the high-water mark stay
-// used. A link that only this cluster has leaves a tombstone, so its key or alias is burned too. As the only
-// exception, a job spares the positions that jumps have skipped, unless another history may have issued them.
+// A key space numbers its keys with positions, and its high-water mark is the first position that it has not
+// generated yet. A restore sets a new high-water mark above both the backup's and this cluster's; package
+// burn says how far above. If necessary, the new mark lies in the next tier (the keys of the next length).
 //
-// No key is issued twice: every issued key was leased by a log entry. This cluster's high-water mark covers
-// all entries before the restore, and all keys leased after it lie above the new high-water mark or were
-// never leased before. So the state at the restore's entry is sufficient, and no high-water mark has to be
-// stored elsewhere. The margin on top covers what this argument does not: a cluster whose data directories
-// were all rolled back from outside.
+// Below the new mark, the restore burns all leased, returned and unused positions. Their keys cannot be
+// issued or returned. Such a key gets a link only if held_keys keeps its lease, or if an admin puts a link
+// back.
 //
-// A backup of another cluster, or one with other key spaces, brings its own permutations. This
-// cluster's keys have other positions there, so the backup is refused if this cluster has ever
-// issued a key or created a link. It is also refused unless the operator sets a floor for each
-// key space, because this cluster cannot know how many keys the other one issued after the
-// backup. A floor without a name applies to all key spaces that have none of their own. The
-// restore is refused if that floor would exhaust one of them, because lowering it for that one
-// would be a guess. The same rules apply to a backup of this cluster that is ahead of its log,
-// see package lostlog.
+// One kind of position is not burned. A new leader jumps over some positions, and a restore job leaves these
+// unused, unless another history of the cluster may have issued them (see spare.go).
 //
-// A cluster that has adopted one backup has the permutations of all others of that cluster. So it can merge
-// such a related backup at any time, with floors as before. It keeps its key spaces, voucher codes and
-// high-water marks, and adds the key spaces and tiers that only the backup has. The margin then lies above
-// the backup's high-water mark alone. The restore is refused if each side has added a key space or a tier
-// that the other lacks.
+// Aliases above the high-water mark stay used. A link that only this cluster has leaves a tombstone, so its
+// key or alias is burned too.
+//
+// No key is issued twice, for this reason. Every issued key was leased by a log entry, and this cluster's
+// high-water mark covers all entries before the restore. A key that is leased after the restore lies above
+// the new high-water mark, or was never leased before. So the state at the restore's entry is sufficient, and
+// no high-water mark has to be stored elsewhere. The restore also adds a safety margin, for the case that
+// this argument misses: somebody rolled back the data directories of all nodes.
+//
+// A backup of another cluster, or a backup with other key spaces, brings its own permutations (the mappings
+// from positions to keys). The cluster adopts those key spaces, but refuses the restore in these cases:
+//
+//   - This cluster has ever issued a key, excluded a key or created a link. Its keys would have other
+//     positions in the backup's key spaces.
+//   - The admin has not set a floor (a position below which no key is issued) for each key space. This
+//     cluster cannot know how many keys the other cluster issued after the backup.
+//   - The admin has set a floor without a name, which applies to all key spaces that have no floor of their
+//     own, and that floor would exhaust one of them. Lowering the floor for that key space would be a guess.
+//
+// The rules for floors also apply to a backup of this cluster that is ahead of the cluster's log, see package
+// lostlog.
+//
+// Suppose that cluster B has adopted a backup of cluster A. B then has the permutations of A's other backups
+// too, which are called related backups. B can merge a related backup at any time, with floors as above. B
+// keeps its key spaces, voucher codes and high-water marks, and adds the key spaces and tiers that only the
+// backup has. The safety margin then counts from the backup's high-water mark, not from B's. The restore is
+// refused if A and B have each added a key space or a tier that the other lacks.
 package restore

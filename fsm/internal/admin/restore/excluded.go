@@ -125,7 +125,8 @@ func (e *edit) finishTallies() {
 	}
 }
 
-// tiersBefore returns the rows from which the restore has made those of a key space.
+// tiersBefore returns the tiers of a key space as they were before the restore. They come from the backup if
+// this cluster lacks the key space or adopts the backup's key spaces.
 func (e *edit) tiersBefore(name string) []*pb.Keyspace {
 	isOther := func(row *pb.Keyspace) bool { return row.Name != name }
 	own := slices.DeleteFunc(slices.Clone(e.now.spaces), isOther)

@@ -59,9 +59,9 @@ func (p *plan) mergeRelated(backed []*pb.Keyspace) {
 	p.setBurnLimits(rows, burn.AdoptedMargin(true).WithJumps(p.jumps))
 }
 
-// continueTier completes the row of a tier (the keys of one length) that only the backup has. The row gets
-// what it would have inherited if this cluster had grown: the settings, and the positions that earlier floors
-// burned in advance.
+// continueTier completes the row of a tier (the keys of one length) that only the backup has. The row
+// inherits from this cluster's previous tier, as if the key space had grown here: it gets the settings, and
+// it skips the positions that were burned in advance (Keyspace.NextBurned).
 func continueTier(row, previous *pb.Keyspace) {
 	spacerow.Inherit(row, previous)
 
@@ -80,8 +80,9 @@ func lastTier(rows []*pb.Keyspace, name string) *pb.Keyspace {
 	return nil
 }
 
-// refuseDiverged refuses a related backup unless the key spaces of the cluster extend the backup's, or the other
-// way round. Rows of keys and voucher codes name their key space by its id, so an id cannot stand for two.
+// refuseDiverged refuses a related backup if the cluster and the backup have each added a different key space
+// or tier. One list of tiers must be a prefix of the other. The rows of keys and voucher codes name their
+// tier by its id, so an id must mean the same tier in both lists.
 func (c current) refuseDiverged(backed []*pb.Keyspace) *pb.Result {
 	for i := range min(len(backed), len(c.spaces)) {
 		own, theirs := c.spaces[i], backed[i]
@@ -120,8 +121,8 @@ func (p *plan) marginBase(row *pb.Keyspace, rows []*pb.Keyspace) *pb.Keyspace {
 		return proto.CloneOf(theirs)
 	}
 
-	// The other side may have added this tier later, after positions that it had burned in
-	// advance.
+	// The backup lacks this tier, but its cluster may have added the tier later. That cluster would then have
+	// started after the positions that it had burned in advance.
 	var reached uint64
 	for _, theirs := range backed {
 		if theirs.Name == row.Name {

@@ -12,11 +12,13 @@ import (
 // After a split brain, the loser reports the keys that it may have issued, and the winner burns them. A
 // restore keeps the reported keys of both the cluster and the backup.
 //
-// Reported keys that the cluster or the backup already burned lie below the new high-water mark. The others
-// are still waiting: their tier (the keys of one length) did not exist there yet, or its search for aliases
-// had not finished. After the restore, such a tier repeats the search, and then burns the reported keys.
+// If the cluster or the backup has already burned a reported key, the key lies below the new high-water mark
+// and needs nothing more. But a reported key waits to be burned while its tier (the keys of one length) does
+// not exist yet, or is still searching the links for aliases. For example, the cluster has a report about a
+// key space that only the backup has. After the restore, such a tier repeats the search for aliases, and the
+// end of the search burns the reported keys.
 
-// finishReportedKeys adds the current rows to those of the backup.
+// finishReportedKeys adds this cluster's reported keys to the backup's.
 func (e *edit) finishReportedKeys(t store.Table) {
 	e.now.rows.Scan(t, nil, nil, func(key, value []byte) bool {
 		own, backed := &pb.ForeignKeys{}, &pb.ForeignKeys{}

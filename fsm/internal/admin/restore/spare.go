@@ -12,17 +12,18 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// A restore job of this cluster's own backup spares the keys that jumps have skipped: this log
-// shows that nobody ever had them. The draft blocks them like all others, and the entry that
-// completes the job frees them. For a related backup, it spares those that lie above the
-// margin.
+// A new leader jumps: it skips some positions before it leases keys. If a restore job restores this cluster's
+// own backup, it spares the skipped keys, because the log shows that nobody ever had them. The draft first
+// burns them like all other keys, and the entry that completes the job frees them again. For a related
+// backup, the job spares only the skipped keys above the safety margin.
 
 // maxSpared limits the runs that one restore frees, because writes wait meanwhile. Aliases
 // split the skipped positions into runs. Further ones are burned.
 const maxSpared = 8192
 
-// maySpare reports whether nothing suggests that another history has issued keys of a tier (the keys of one
-// length).
+// maySpare reports whether the skipped keys of a tier (the keys of one length) may stay unused. They may,
+// unless something suggests that keys were issued outside this log, such as a floor from the admin or a
+// backup that is ahead of the log.
 func (p *plan) maySpare(own, backed *pb.Keyspace) bool {
 	floor, _ := p.floors.Of(own.Name)
 	return p.now.job != nil &&
@@ -33,7 +34,7 @@ func (p *plan) maySpare(own, backed *pb.Keyspace) bool {
 		backed.GetLeasedTo() <= own.LeasedTo
 }
 
-// findSpared sets the runs that each tier keeps.
+// findSpared chooses the runs of skipped positions that stay unused in each tier.
 func (e *edit) findSpared() {
 	room := maxSpared
 	for i, s := range e.spaces {

@@ -201,8 +201,8 @@ func (c *Log) Publish(index uint64) {
 	}
 }
 
-// LogID returns the identifier of the log. LogID and SetLogID are not methods, because package fsm
-// makes Log public.
+// LogID returns the identifier of the log. LogID and SetLogID are functions and not methods, because package
+// fsm exports the type Log, and methods would become part of its API.
 func LogID(c *Log) uint32 {
 	c.mu.Lock()
 	defer c.mu.Unlock()

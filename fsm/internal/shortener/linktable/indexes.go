@@ -32,8 +32,8 @@ func (t *Table) deleteExpiry(key string, link *pb.Link) {
 	}
 }
 
-// changeIndexes replaces the index rows of a changed link. Before command set 9, it also rewrites
-// those that stay.
+// changeIndexes replaces the index rows of a changed link. Before command set 9, it also rewrites the rows of
+// unchanged tags and of an unchanged expiry.
 func (t *Table) changeIndexes(key string, old, link *pb.Link) {
 	if !t.tx.Uses(cmdset.KeptIndexes) {
 		t.deleteIndexes(key, old)

@@ -15,9 +15,9 @@ import (
 // BuildStep limits the rows that one BuildIndex reads and writes.
 const BuildStep = 4000
 
-// Incomplete returns the indexes that need more BuildIndex commands, the most urgent first. A cluster with
-// this command set builds the kept ones, then those that reads have started, then the sums, and then deletes
-// the replaced ones.
+// Incomplete returns the indexes that need more BuildIndex commands, given the cluster's command set. The
+// most urgent come first: the indexes that every cluster has (kept), then the indexes that a read has
+// requested, then the sums of visits. Last come the replaced indexes, which BuildIndex deletes.
 func Incomplete(db *store.DB, version uint32) (indexes []uint32, err error) {
 	started, err := readStarted(db)
 	keeps := version >= cmdset.KeptIndexes
@@ -73,10 +73,11 @@ func (ix *Indexes) start(id index) startedIndex {
 	return ix.started[at]
 }
 
-// Build starts an index if necessary, and adds the next links to it. From command set 9 on, it adds
-// them to all indexes that have come equally far, so that an upgrade or a restore reads the
-// links once. From command set 12 on, the sums are built apart: they read all visits, and lists
-// must not wait for that.
+// Build starts an index if necessary, and adds the next links to it.
+//
+// From command set 9 on, Build adds these links to all indexes whose builds have reached the same link. So
+// after an upgrade or a restore, the links are read only once. From command set 12 on, the sums of visits are
+// built separately: they need all visits, and lists must not wait for that.
 func (ix *Indexes) Build(op *pb.BuildIndex) *pb.Result {
 	id := index(op.Index)
 	if !id.exists() || !ix.tx.Uses(id.since()) {

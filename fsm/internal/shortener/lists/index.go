@@ -11,8 +11,9 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// A build goes through the links in key order. Changes update an index if its build has passed
-// their link. The table also holds the progress of the builds: a restore replaces both together.
+// The build of an index goes through the links in key order. When a link changes, the index is updated only
+// if the build has already passed that link. The table link_lists holds both the indexes and the progress of
+// their builds, so a restore replaces the two together.
 //
 // From command set 9 on, every cluster has the indexes in kept. Any other index exists only once
 // BuildIndex has named it.
@@ -70,10 +71,10 @@ const (
 	visitSums index = 0xa0 // the table visit_sums
 
 	perDomain index = 0x40 // flag: each domain has its own lists or counts
-	// revised is the flag of the indexes that replace those without it in command set 9. A revised
-	// list has only the links that have been edited, or visited. The others are in the same
-	// order as in another list, see rest. Revised tagCounts also count the tags, and the links
-	// by their number of tags.
+	// revised is the flag of the smaller indexes that command set 9 introduced. Each replaces the index with
+	// the same number without the flag. A revised list by edits has only the edited links, and a revised list
+	// by visits only the visited links. A reader gets the remaining links from another list, see rest.
+	// Revised tagCounts also count the tags, and the links by their number of tags.
 	revised index = 0x08
 
 	newest  = index(ByNewest)
@@ -81,9 +82,9 @@ const (
 	visited = index(ByVisits) | revised
 )
 
-// kept are the indexes that every cluster has. They serve all lists. The remaining ones only
-// speed up the lists of a domain, and those of an owner by key, or order by visits without bots. They would
-// double the rows of a link.
+// kept are the indexes that every cluster has. They can serve every list. The other indexes are optional,
+// because they would double the rows of a link. They only speed up the lists of one domain, the lists of an
+// owner by key, and the order by visits without bots.
 var kept = []index{
 	ofAll | newest, ofAll | edited, ofAll | visited,
 	ofOwner | newest, ofOwner | edited, ofOwner | visited,

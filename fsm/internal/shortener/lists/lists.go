@@ -1,9 +1,9 @@
 // Package lists returns pages of links and tags, and keeps their indexes in the table
 // link_lists. It reads the tables of links, visits, owners and domains.
 //
-// [Indexes] follows the changes of links on the applying goroutine. The functions that take a
-// store.DB read one consistent view of the store, on any goroutine, and their work is bounded however many links
-// there are.
+// [Indexes] updates the indexes when links change, and belongs to the goroutine that applies log entries. Any
+// goroutine may call the functions that take a store.DB. Each call reads one consistent view of the store,
+// and does a bounded amount of work, however many links there are.
 package lists
 
 import (

@@ -51,7 +51,7 @@ func (h Head) Valid() bool {
 // start of another one once 0xff follows it.
 type Archive struct {
 	Table           store.Table
-	Room, OlderRoom Room // for the names of a day: from command set 12 on, and before
+	Room, OlderRoom Room // how many names a day keeps; OlderRoom applies before command set 12
 }
 
 func rowKey(owner string, day uint32) []byte {

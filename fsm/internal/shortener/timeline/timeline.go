@@ -1,10 +1,11 @@
-// Package timeline stores when visits happened and where they came from: people (visits without bots) and
-// bots by quarter of an hour, and the countries, referrers, browsers and systems of people by day in UTC.
-// Every time zone is a whole number of quarters away from UTC, so a timeline serves the days of each.
+// Package timeline stores when visits happened and where they came from. It counts people (visits without
+// bots) and bots for each quarter of an hour. It counts the countries, referrers, browsers and systems of
+// people for each day in UTC. Every time zone is a whole number of quarters away from UTC, so the quarters
+// add up to the days of any zone.
 //
-// A [Timeline] stays encoded while it is added to others. An [Archive] keeps the latest days in
-// the row of their owner, so a link with few visits needs no other row, and a fold never
-// rewrites the whole history of a busy one.
+// A [Timeline] stays encoded while it is added to other timelines. An [Archive] keeps the latest days in the
+// row of the timeline's owner, such as a link, and earlier days in separate rows. So a link with few visits
+// needs only one row, and adding visits to a busy link never rewrites its whole history.
 package timeline
 
 import (

@@ -22,11 +22,12 @@ func urlKey(url, key string) []byte {
 
 const urlHashSize = 8 // bytes
 
-// fingerprintKey is urlKey with a fingerprint between the URL's hash and the link's key, so
-// that Find can skip links that differ. The fingerprint consists of two hashes: one of the
-// fields that isEquivalent compares for equality, and one of the tags. Rows of command set 2 have
-// no fingerprint until a command looks for their URL. The first bit tells the two apart: it is
-// set in a fingerprint, but never in a key, which is ASCII.
+// fingerprintKey is like urlKey, but puts a fingerprint between the URL's hash and the link's key. With the
+// fingerprint, Find can skip links that have the same URL but differ otherwise. It consists of two hashes:
+// one of the fields that isEquivalent compares for equality, and one of the tags.
+//
+// A row that command set 2 wrote has no fingerprint until a command looks for its URL. The first bit after
+// the URL's hash tells the two forms apart: it is set in a fingerprint, but never in a key, which is ASCII.
 func fingerprintKey(link *pb.Link, key string) []byte {
 	kind := uint64(status(link)) << 2
 	if link.ForwardQuery {

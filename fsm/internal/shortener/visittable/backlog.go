@@ -12,10 +12,10 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// A sum can have a megabyte of history, and a link with a dozen visits touches most of its
-// rows. So from command set 12 on, an entry only appends its change to the backlog of the sum, as a
-// tally and a timeline. Readers add the backlog. When it is full, all its changes share one
-// write of the sum.
+// A sum holds the visits of all links with one tag or in one domain. It can have a megabyte of history, and
+// adding a link with a dozen visits touches most of the sum's rows. So from command set 12 on, a log entry
+// only appends its change, a tally (the counts) and a timeline, to the sum's backlog. Readers add the backlog
+// to the sum. When the backlog is full, one write of the sum merges all its changes.
 
 const (
 	maxBacklog = 512 << 10 // bytes

@@ -9,16 +9,18 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// The journal holds recent visits in 256 shards. Later, a fold moves the visits of one shard into the rows of
-// their links. This file chooses the shard for a link.
+// The journal holds recent visits in 256 shards. Later, a fold moves the visits into the rows of their links,
+// one shard after another. This file chooses the shard for a link.
 //
-// A fold is much faster if its links are neighbors in the store. So a link normally goes to the shard that
-// the first two bytes of its key select (neighborShard): "abX1" and "abY2" share a shard.
+// A fold is much faster if its links are neighbors in the store. So normally, the link's domain and the first
+// two bytes of its key select the shard (neighborShard): "abX1" and "abY2" share a shard.
 //
-// That fails if many keys have the same prefix, such as "go-1", "go-2" and so on. They would crowd one shard,
-// which would be slow to search, and a fold would reach its size limit before it had merged all visits of a
-// link. So if a batch of visits would crowd a shard, the links of that shard go to the shard that their whole
-// key selects (hashedShard). Before cmdset.NeighborShards, all links did.
+// But many keys may have the same prefix, such as "go-1", "go-2" and so on. They would crowd one shard.
+// Readers would be slow to search that shard, and a fold would reach its size limit before it had merged all
+// visits of a link. So if a shard would get more than about four times its even share of a batch, the batch
+// spreads that shard's links by a hash of their whole key instead (hashedShard).
+//
+// Before cmdset.NeighborShards, every link went to its hashedShard.
 
 const (
 	shards = 256

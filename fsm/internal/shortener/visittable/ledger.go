@@ -1,13 +1,13 @@
-// Package visittable counts visits. It keeps the table link_visits, with a row for each link
-// and for the unknown keys of each domain, and the table visit_sums, with their sums by tag and
-// domain. Visits reach both through the [Journal].
+// Package visittable counts visits. The table link_visits has a row for each link, and a row for the unknown
+// keys of each domain. The table visit_sums has the sums of the links' visits by tag and by domain.
 //
-// These rows are bounded: they keep the latest days and hours, and the most frequent referrers,
-// browsers and systems. From command set 11 on, each also has a timeline, from which a [Report]
-// gets its periods and details.
+// These rows are bounded: they keep the latest days and hours, and the most frequent referrers, browsers and
+// systems. From command set 11 on, each row also has a timeline, from which a [Report] gets its periods and
+// details.
 //
-// The leader adds the journal to the links once a minute, so that the visits of a link share one write. It
-// starts earlier when the traffic drops or the journal reaches 64 MiB.
+// Visits of links normally wait in the [Journal] first. The leader moves them to the two tables once a
+// minute, so that the visits of a link share one write. It starts earlier when the traffic drops or the
+// journal reaches 64 MiB.
 package visittable
 
 import (
@@ -164,7 +164,7 @@ func scanRow(row []byte) (total Count, head timeline.Head, err error) {
 	return total, head, err
 }
 
-// Check checks a row of link_visits in a backup of a command set.
+// Check checks a backup's row of link_visits. version is the backup's command set.
 func Check(value []byte, version uint32) error {
 	row := &pb.Visits{}
 	if err := proto.Unmarshal(value, row); err != nil {
@@ -187,7 +187,7 @@ func Check(value []byte, version uint32) error {
 
 var errTimeline = errors.New("a malformed timeline of visits")
 
-// CheckArchive checks a row of visit_archive in a backup of a command set.
+// CheckArchive checks a backup's row of visit_archive. version is the backup's command set.
 func CheckArchive(key, value []byte, version uint32) error {
 	if version >= cmdset.ClosedDays && len(key) > 1 && key[len(key)-1] == pastSuffix {
 		return Check(value, version)

@@ -10,7 +10,8 @@ import (
 
 const maxName = 100 // bytes
 
-// The room of a link for each of referrers, browsers and systems: from command set 12 on, and before.
+// How many names a link keeps, for each of referrers, browsers and systems. roomForNames applies from command
+// set 12 on, and olderRoom before.
 var (
 	roomForNames = timeline.Room{Names: 128, Leading: 64}
 	olderRoom    = timeline.Room{Names: 64}
@@ -65,8 +66,8 @@ func keepFrequent(counts map[string]uint64, room timeline.Room) {
 	}
 }
 
-// addFirstNames is addNames before command set 3: the names that came first stay. The order is
-// alphabetical, so that the same ones are left out on every replica.
+// addFirstNames is addNames before command set 3: once the row is full, the visits of new names count under
+// "". It adds names in alphabetical order, so that every replica leaves out the same names.
 func addFirstNames(to *map[string]uint64, add map[string]uint64) {
 	for _, name := range slices.Sorted(maps.Keys(add)) {
 		count := add[name]

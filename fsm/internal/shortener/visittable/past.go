@@ -7,10 +7,10 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// The days, hours, countries and names of a link grow to several kilobytes, which a visit
-// should not rewrite. So from command set 12 on, they move to the link's past from time to time: a
-// pb.Visits in visit_archive. Readers add the two. The link's own row keeps the totals, the
-// timeline and the latest days. All its days are later than those of the past.
+// A link's counts by day, hour, country, referrer, browser and system grow to several kilobytes, and a visit
+// should not rewrite all that. So from command set 12 on, these counts move from time to time to a second
+// row, the link's past: a pb.Visits in visit_archive. The link's own row keeps the totals, the timeline and
+// the latest days, which are all later than the days in the past. Readers add up the two rows.
 
 const (
 	// maxOpen is the number of days, hours, countries and referrers beyond which a row keeps

@@ -33,8 +33,8 @@ type Range struct {
 
 // Report has the visits in a Range.
 //
-// Visits from before command set 11 are only known by day or hour in UTC, and the bots among them
-// not at all. They count in the period that has at least half of their day or hour.
+// For visits from before command set 11, only the day or hour in UTC is known, and not which of them were
+// bots. Such visits count in the period that contains at least half of their day or hour.
 type Report struct {
 	AllTime *pb.Visits // without its timeline
 	Periods []Count
@@ -45,8 +45,9 @@ type Report struct {
 	Details     Details
 }
 
-// Details describe the visits without bots on the UTC days that overlap a range. The name "" means unknown, or for
-// referrers a direct visit. If there was no room to store a name, its visits are missing from the map of that kind.
+// Details describe the visits without bots on the UTC days that overlap a range. The name "" means unknown,
+// or for referrers a direct visit. A map can add up to less than People: if there was no room to store a
+// name, its visits are missing from the map.
 type Details struct {
 	Since, Before                           int64 // Unix seconds
 	People                                  uint64

@@ -10,10 +10,12 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Before command set 9 there was no journal of visits that could merge their changes of sums.
-// Instead, an entry wrote all these changes as one row of a ring in visit_sums. A change of a
-// sum with no pending changes is marked as the first. When that one is overwritten, all pending
-// changes of the sum are settled: added to its row.
+// This file serves command sets before 9, which have no journal of visits. There, each log entry with visits
+// changes several sums (the visits of a tag or a domain). To avoid rewriting each sum, the entry writes all
+// its changes as one row of a ring buffer in visit_sums.
+//
+// If a sum has no pending changes, its next change is marked as the first. When the ring wraps around and
+// overwrites that first change, all pending changes of the sum are settled: added to the sum's row.
 
 const (
 	ringRows = 128
