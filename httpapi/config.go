@@ -62,10 +62,10 @@ type Config struct {
 	// The limit does not apply to /v1, so it protects keys only if Auth is on. 0: no limit.
 	MissLimit float64
 
-	// GuessLimit is the number of voucher codes per second that a client may try although they were not
-	// issued, with bursts of ten times that number. A client without budget can only retry and
-	// undo redemptions. 0: DefaultGuessLimit in each key space, and more where few codes are
-	// valid.
+	// GuessLimit is the number of wrong guesses per second that a client may make, with bursts of ten times
+	// that number. A wrong guess is a voucher code that was not issued. A client that has used up this budget
+	// can only retry and undo redemptions. 0 means DefaultGuessLimit in each key space, and more in key
+	// spaces where few codes are valid.
 	GuessLimit float64
 
 	// TrustedProxies are the networks of proxies whose X-Forwarded-For, -Host and -Proto, or

@@ -110,7 +110,8 @@ func noteTerms(s *remote.Session, codes client.Keys, terms client.CodeTerms) {
 
 // issueInGroups issues codes, and prints each in groups of size characters.
 func issueInGroups(ctx context.Context, s *remote.Session, take *takeCommand, keyspace string, size int) error {
-	// Read the form of the codes first. If that failed after the key request, valid voucher codes would be lost.
+	// Read the key space's prefix and alphabet first. If this read came second and failed, the voucher codes
+	// would be valid but never printed.
 	form, err := s.Keyspace(ctx, keyspace)
 	if err != nil {
 		return err

@@ -90,8 +90,8 @@ func parseTimeChange(cmd *cobra.Command, name, word string) (at time.Time, remov
 	return at, false, nil
 }
 
-// noteTimes says when the voucher codes of a new batch start and expire, because a date is easily meant as
-// local time, and a ttl of 6m as six months.
+// noteTimes prints when the voucher codes of a new batch start and expire, so that the user notices a
+// mistake. For example, a user may mean a date as local time, or a ttl of 6m as six months.
 func noteTimes(s *remote.Session, codes client.Keys, terms client.CodeTerms) {
 	if !codes.NotBefore.IsZero() {
 		fmt.Fprintf(s.Stderr, "note: the codes of batch %s are valid from %s\n", codes.Take, describeTime(codes.NotBefore, time.Now()))

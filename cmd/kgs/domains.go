@@ -197,9 +197,9 @@ func registerInDomain(f *remote.Flags, group *cobra.Command) *cobra.Command {
 	return f.Register(group)
 }
 
-// spanDomains makes the session cover all domains unless --domain is given. It reports whether links can have
-// another domain than the default one. It asks the cluster first, because nodes of older releases refuse the
-// parameter.
+// spanDomains makes the session cover all domains, unless --domain is given. It reports whether links can
+// have another domain than the default one. It first asks the cluster whether there are other domains,
+// because nodes of older releases refuse a request for all domains.
 func spanDomains(ctx context.Context, s *remote.Session) (others bool, err error) {
 	if s.Cmd.Flags().Changed("domain") {
 		return true, nil

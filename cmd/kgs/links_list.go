@@ -134,8 +134,9 @@ func addFilterFlags(f *remote.Flags, cmd *cobra.Command, into *client.LinkFilter
 	cli.CompleteFlag(cmd, "tag", f.Complete(completeTags))
 }
 
-// noOrderCodes are the error codes after which a list by key may still work. A node of an older release refuses
-// the order as invalid, and every node refuses a cursor of a list by key.
+// noOrderCodes are the error codes with which a list of the newest links can fail although a list by key
+// still works. CodeInvalidRequest has two causes: a node of an older release does not know the order, or the
+// cursor comes from a list by key.
 var noOrderCodes = []string{client.CodeUpgradePending, client.CodeIndexBuilding, client.CodeDiskFull, client.CodeWrongClock, client.CodeInvalidRequest}
 
 // collectForOutput is collectPages with the default order of the output format.

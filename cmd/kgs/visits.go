@@ -32,8 +32,8 @@ type visitsShow struct {
 	unknown bool
 
 	selected client.VisitQuery
-	// plain is selected with the defaults of the API, UTC and bots. Scripts rely on them, and
-	// older releases have no others.
+	// plain is the selected query with the defaults of the API: times in UTC, and bots included. Scripts rely
+	// on these defaults, and older releases support nothing else.
 	plain   client.VisitQuery
 	allTime bool // countries without a range
 }

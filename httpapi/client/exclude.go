@@ -77,8 +77,9 @@ func (c *Client) ExcludeWith(ctx context.Context, keyspace string, keys []string
 	return total, nil
 }
 
-// excludePart sends the options even if they are zero, so that a node of an older release refuses the request
-// instead of revoking issued voucher codes. In a key space without codes, excludePart then leaves the options out.
+// excludePart sends one request with keys to exclude. It sends the options even if they are zero, so that a
+// node of an older release refuses the request instead of revoking issued voucher codes. If a node refuses
+// the zero options and the key space has no voucher codes, excludePart retries without the options.
 func (c *Client) excludePart(ctx context.Context, keyspace string, keys []string, o ExcludeOptions) (Exclusion, error) {
 	part, err := c.postExclusion(ctx, keyspace, keys, &o)
 	if !HasCode(err, CodeUpgradePending) || o != (ExcludeOptions{}) {

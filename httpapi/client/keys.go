@@ -109,10 +109,12 @@ func (c *Client) Inspect(ctx context.Context, keyspace, key string, opts ...Opti
 // Return returns keys from one receipt. returned counts the keys that went back, also if there
 // is an error; with ErrOutcomeUnknown, more may have.
 //
-// If a key cannot be returned, none is, with two exceptions. A node takes back more than 1,000
-// keys in steps, and skips those that are bound or returned meanwhile. And if a node of an older release or
-// a proxy refuses the size of the request, Return sends the keys in parts, in their order, up
-// to the first part that fails.
+// If one key cannot be returned, Return returns none of the keys. There are two exceptions:
+//
+//   - A node takes back more than 1,000 keys in steps. It skips the keys that get a link or are returned
+//     between the steps.
+//   - If a proxy or a node of an older release refuses the size of the request, Return sends the keys in
+//     parts, in their order. It stops at the first part that fails.
 func (c *Client) Return(ctx context.Context, receipt string, keys []string, opts ...Option) (returned int, err error) {
 	idempotencyKey := keyOrNew(optionsOf(opts).idempotencyKey)
 	returned, err = c.returnSome(ctx, receipt, keys, idempotencyKey)

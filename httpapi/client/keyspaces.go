@@ -75,8 +75,9 @@ type Keyspace struct {
 	Exists   bool     `json:"exists,omitempty"`
 }
 
-// deriveCounts sets Issued and Left if the node's release is too old to send them. A newer release can send
-// zeros too, if all keys are lost or returned; deriveCounts then changes nothing.
+// deriveCounts sets Issued and Left if the node's release is too old to send them, which shows as zeros in
+// all newer counts. A newer release sends these zeros only if all keys are lost or returned, and deriveCounts
+// then changes nothing.
 func (k *Keyspace) deriveCounts() {
 	if k.Size == 0 || k.Issued+k.Left+k.Burned+k.Excluded+k.BlockedKeys+k.Aliases > 0 {
 		return

@@ -49,9 +49,9 @@ var errOverdue = fmt.Errorf("%w: the pool's request timed out: %w", ErrOutcomeUn
 // Copies of one memory snapshot (Lambda SnapStart, Firecracker) share the keys of a pool, and
 // repeat them. No pool can notice that, so create it after the snapshot is restored.
 //
-// A pool forgets a request that outlasts the client's timeout by a second, as it can with a
-// transport that ignores the context. If its keys still arrive, the pool uses them, or returns
-// them if it is closed.
+// If a request outlasts the client's timeout by a second, the pool stops waiting for it. That can happen with
+// a transport that ignores the context. If the keys still arrive, an open pool uses them, and a closed pool
+// returns them.
 //
 // A pool refuses a redeemable key space with CodeKeyspaceRedeemable, because the voucher codes in the pool
 // would be valid already.

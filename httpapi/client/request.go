@@ -37,9 +37,9 @@ type call struct {
 	// idempotencyKey is the same in all attempts. If it is "", a mutation is only retried if it
 	// has certainly not taken effect.
 	idempotencyKey string
-	// buffered marks a key request whose keys may come from the leader's memory: its idempotency key,
-	// if any, only applies to voucher codes. Once a response may have been lost, retries go through the
-	// log, so that keys are lost only once.
+	// buffered marks a key request whose keys may come from the leader's memory. The first attempt uses its
+	// idempotency key, if any, only for voucher codes. Once a response may have been lost, the retries go
+	// through the log, so that keys are lost only once.
 	buffered bool
 	// takes is the number of keys that the call takes.
 	takes int

@@ -105,14 +105,14 @@ type BackupOrigin struct {
 	Time      time.Time `json:"time"`
 }
 
-// RestoredKeyspace is one tier of a key space (its keys of one length) after a restore. It counts positions,
-// whether their keys are excluded or not. Keyspace has the counters.
+// RestoredKeyspace is one tier of a key space (its keys of one length) after a restore. Its figures count
+// positions, including the positions of excluded keys. For the numbers of keys, see Keyspace.
 type RestoredKeyspace struct {
 	Name          string `json:"name"`
 	Length        int    `json:"length,omitempty"` // if the key space has grown; it then has an entry for each tier
 	Burned        uint64 `json:"burned"`           // positions that are used now, but were not in the backup
-	HighWaterMark uint64 `json:"high_water_mark"`
-	Left          uint64 `json:"left"` // positions that can still be generated, and skipped ones that stay unused
+	HighWaterMark uint64 `json:"high_water_mark"`  // the position (the number of a key) from which keys are generated next
+	Left          uint64 `json:"left"`             // positions that can still be generated, and skipped ones that stay unused
 }
 
 // WithFloor sets the floor of a restore for one key space.

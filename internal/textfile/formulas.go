@@ -47,8 +47,9 @@ func FromInertSemicolons(cell string) string {
 	return inertAfterSemicolon.ReplaceAllString(cell, ";$1")
 }
 
-// urlEscape replaces a semicolon that could start a formula in a URL. No valid URL contains a space. So an import
-// never mistakes a part of a URL for this escape, and releases that do not know the escape refuse the row.
+// urlEscape replaces a semicolon in a URL if a spreadsheet could read the text after the semicolon as a
+// formula. The escape contains a space, which no valid URL does. So an import never mistakes a part of a URL
+// for the escape, and releases that do not know the escape refuse the row.
 const urlEscape = "; '"
 
 var formulaInURL = regexp.MustCompile(`;("*[-=+@＝＋－＠])`)

@@ -1,8 +1,8 @@
 // Package uuidv7 makes the idempotency keys of the Go client and the load generator.
 //
-// A version 7 UUID (RFC 9562) begins with the time. So the nodes store the records of recent requests side
-// by side, and the lookup of a new key skips the files with older records. A random key falls into the
-// range of nearly every file.
+// A version 7 UUID (RFC 9562) begins with the time. So a node stores the idempotency records of recent
+// requests side by side, and when it looks up a new key, it can skip the store's files with older records. A
+// random key would fall into the key range of nearly every file.
 package uuidv7
 
 import (

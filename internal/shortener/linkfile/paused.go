@@ -8,8 +8,8 @@ var (
 	// deadWords say that a link may not work.
 	deadWords = wordSet("disabled deactivated inactive expired paused stopped suspended blocked banned deleted removed revoked archived trash trashed unpublished draft private protected " +
 		"deaktiviert inaktiv abgelaufen gesperrt pausiert gelöscht désactivé inactif expiré desactivado inactivo caducado desativado inativo expirado disattivato scaduto inactief verlopen")
-	// pausedWords are the deadWords that leave no doubt that a link is off and still has its short code. An
-	// archived link redirects in some products.
+	// pausedWords are the deadWords that leave no doubt that a link is switched off but still has its short
+	// code. "archived" is not among them, because an archived link redirects in some products.
 	pausedWords = wordSet("disabled deactivated inactive paused suspended deaktiviert inaktiv pausiert désactivé inactif desactivado inactivo desativado inativo disattivato inactief")
 	// activeWords are their opposites. Other liveWords, such as ok and sent, may describe somebody's
 	// work, and so resume no link.

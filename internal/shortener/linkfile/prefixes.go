@@ -7,9 +7,10 @@ import (
 	"strings"
 )
 
-// prefix is what a short URL has before its first slash. A cell alone cannot tell the host of
-// go/wiki from the start of the short code team/faq. So such a word counts as a host only if all short
-// URLs of the file have it, apart from those that have a sure host or cannot be a code.
+// prefix is what a short URL has before its first slash. One cell does not show whether that word is a host,
+// as in go/wiki, or the start of a short code, as in team/faq. So the word counts as a host only if all short
+// URLs of the file start with it. That rule ignores the cells that clearly have a host, and the cells that
+// cannot be a short code.
 type prefix struct {
 	cell       string
 	host       string // in lower case; "" if the cell has only a code

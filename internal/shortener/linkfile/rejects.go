@@ -45,10 +45,9 @@ func (r *Rejects) Extension() string {
 	return ".csv"
 }
 
-// inertRow keeps a spreadsheet from evaluating the cells of a rejected row, as Inert does.
-// People correct that file in a spreadsheet, although the original may have been a list or a
-// workbook, in which the same cell was text. If marked is true, a cell that starts with '
-// is already escaped.
+// inertRow escapes the cells of a rejected row that a spreadsheet would evaluate as formulas, as Inert does.
+// People correct the file of rejected rows in a spreadsheet, even if the original was a list or a workbook in
+// which the same cell was plain text. If marked is true, a cell that starts with ' is already escaped.
 func inertRow(record []byte, comma byte, marked bool) []byte {
 	var row []byte
 	for len(record) > 0 {

@@ -39,8 +39,8 @@ const rootCode = "_root"
 // placeholders are what people and programs write for a short URL that is missing, besides blankWords.
 var placeholders = wordSet("none na n.a. <na> (null) tbd tba todo")
 
-// likelyCodes are the spellings of placeholders that people also choose as short codes, such as go/todo. To
-// lose a short link is worse than to create a needless one.
+// likelyCodes are placeholders that people also choose as short codes, such as go/todo. In doubt, the import
+// treats them as short codes, because losing a short link is worse than creating a needless one.
 var likelyCodes = wordSet("none na tba tbd todo")
 
 func isPlaceholder(cell string) bool {

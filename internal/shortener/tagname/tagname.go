@@ -1,8 +1,8 @@
 // Package tagname gives tags that look the same one spelling.
 //
-// Front ends clean a tag before it enters the log. The state machine stores tags as they come,
-// because Unicode tables differ between Go releases. So links from older releases may have
-// tags that are not clean, and a filter names both the tag as typed and its clean form.
+// A front end cleans a tag before the tag enters the log. The state machine cannot do that, because Unicode
+// tables differ between Go releases, so it stores tags as they come. Links from older releases may therefore
+// have tags that are not clean, and a filter must match both the tag as typed and its clean form.
 package tagname
 
 import (

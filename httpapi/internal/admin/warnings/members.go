@@ -25,8 +25,8 @@ func (l *List) checkMembers(f Facts) {
 	l.checkVersions(f.Status.Nodes)
 }
 
-// adviceOtherSide replaces the advice to start nodes. If a recovery left those nodes behind and they form a
-// majority, they can stop the recovered cluster.
+// adviceOtherSide replaces the usual advice to start the missing nodes. A recovery has left those nodes
+// behind, and if they form a majority, they can stop the recovered cluster.
 const adviceOtherSide = "a recovery has split the cluster, so start no node until you have chosen a side"
 
 // checkLeader says what still works without a leader, and how to get one. A recovery comes last,

@@ -69,8 +69,9 @@ func (by Creator) decodeHistory(raw json.RawMessage) (*history, error) {
 	return h, nil
 }
 
-// addHistory gives a new link its history. If that has nothing but an owner, the command gets no
-// history, so that every command set accepts it.
+// addHistory adds the history of an imported link to the command that creates the link. If the history has
+// nothing but an owner, addHistory leaves create.History unset, so that every command set accepts the
+// command.
 func (by Creator) addHistory(create *pb.CreateLink, h *history) error {
 	if h.CreatedAt|h.UpdatedAt != 0 || h.Visits|h.TotalVisits != 0 || h.Generated || h.Restore {
 		create.History = &h.LinkHistory

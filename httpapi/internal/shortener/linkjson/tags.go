@@ -12,8 +12,8 @@ import (
 // limit applies before that.
 func CleanTags(tags []string) ([]string, error) { return checkTags(tags, tagname.Clean) }
 
-// FilterTags is CleanTags for tags that select links. It keeps a spelling that an older release may have
-// stored; a filter also matches its clean form.
+// FilterTags is CleanTags for the tags by which a request selects links. It keeps a valid tag as typed,
+// because an older release may have stored that spelling. The filter also matches the tag's clean form.
 func FilterTags(tags []string) ([]string, error) {
 	return checkTags(tags, func(tag string) string {
 		if checkTag(tag) == nil {

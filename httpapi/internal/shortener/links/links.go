@@ -205,7 +205,8 @@ func (h *Handler) update(ctx context.Context, c echo.Context, decode updateDecod
 }
 
 // keepingTargets wraps decode for an update. decode refuses a target URL that points to this service. The
-// wrapper accepts such a URL if the link already has it, because many clients send all fields to change one.
+// wrapper accepts such a URL if the link already has it, because many clients send all fields of a link even
+// if they change only one.
 func (h *Handler) keepingTargets(ctx context.Context, key string, decode updateDecoder) updateDecoder {
 	return func(body []byte, r *http.Request) (*linkjson.Update, error) {
 		update, refusal := decode(body, r)

@@ -14,8 +14,9 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 )
 
-// shlinkKinds maps kinds to the type, title and status that Shlink uses for them; the error code remains
-// ours. shlinkProblems does the same for problems that Shlink distinguishes within one of our kinds.
+// shlinkKinds maps our kinds of problems to the type, title and status that Shlink uses for them. The error
+// code remains ours. shlinkProblems does the same for single problems, where Shlink has several types for one
+// of our kinds.
 var shlinkKinds, shlinkProblems = func() (map[*problem.Kind]*problem.Kind, map[*problem.Error]*problem.Kind) {
 	of := func(k *problem.Kind, status int, name, title string) *problem.Kind {
 		return &problem.Kind{Status: status, Code: k.Code, Title: title, URI: errorPrefix + name}

@@ -125,8 +125,9 @@ func inexactKinds(d fsm.VisitDetails) (kinds []string) {
 // maxDetails limits the names of one kind in a response. All countries fit.
 const maxDetails = 256
 
-// detailsJSON returns a list that adds up to the number of visits without bots, or an empty one for nil.
-// empty replaces the name "".
+// detailsJSON turns counts by name into a list that adds up to people, the number of visits without bots. An
+// entry OtherNames holds the visits that the listed names do not cover. The name "" is listed as empty. If
+// counts is nil, the list has no entries.
 func detailsJSON(counts map[string]uint64, empty string, people uint64) []client.NamedVisits {
 	listed := map[string]uint64{}
 	for i, n := range fsm.MostFirst(counts) {

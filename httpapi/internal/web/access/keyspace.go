@@ -20,9 +20,9 @@ import (
 // it and to find nodes.
 var checkoutPaths = []string{"/v1/codes/verify", "/v1/codes/redeem", "/v1/codes/undo", "/v1/tokens/self", "/v1/cluster"}
 
-// EnterKeyspace refuses a token that is limited to a key space on all routes but those of keys, voucher codes
-// and its own key space, and guards the lists of a restricted key space. Where the key space is not in the
-// path, the handler must call Keyspace.
+// EnterKeyspace checks that the request's token may use the route. A token that is limited to a key space may
+// use only the routes of keys, of voucher codes and of its own key space. EnterKeyspace also guards the lists
+// of a restricted key space. If the key space is not in the path, the handler must call Keyspace itself.
 func (a *Checker) EnterKeyspace(ctx context.Context, c echo.Context) (err error) {
 	b, path := Bearer(c), c.Path()
 	switch {

@@ -13,9 +13,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 )
 
-// errorTable maps errors of the node to problems: first those that kinds.go declares with kindOf,
-// then otherErrors. The first row that matches by errors.Is wins. That matters for a request for keys from an
-// exhausted key space, whose error may also be fsm.ErrNotEnoughUnused.
+// errorTable maps errors of the node to problems. It lists first the errors that kinds.go declares with
+// kindOf, then otherErrors. The first row that matches by errors.Is wins. The order matters, for example,
+// when a key space is exhausted: that error may also match fsm.ErrNotEnoughUnused.
 //
 // Errors that are not in the table are bugs: they are logged and shown without their text.
 // fsm.ErrInvalidCommand is one of them, because a handler must never send an invalid command.
@@ -78,8 +78,9 @@ func (r errorRow) detail(err error) string {
 
 // problem returns the problem for an error that matches the row.
 //
-// A refusal of the state machine has only an error code and a text, so its facts must come from the text.
-// That text is replicated, and unlike the sentences of handlers, it cannot be reworded freely.
+// A refusal of the state machine has only an error code and a text. So problem parses facts, such as the name
+// of a domain, out of the text. That is safe because the text is replicated, and so cannot be reworded
+// freely.
 func (r errorRow) problem(err error) *Error {
 	p := &Error{Kind: r.kind, Detail: r.detail(err)}
 	_, stored, _ := strings.Cut(err.Error(), r.err.Error()+": ")

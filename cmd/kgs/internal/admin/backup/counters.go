@@ -13,9 +13,9 @@ import (
 )
 
 // useCounters replaces the figures in the result of a restore with the current counters of the key spaces.
-// The result counts positions, which would mislead the admin: keys that were issued since the backup count as
-// burned, and excluded keys count as left. The result has one entry for each tier (the keys of one length),
-// but the counters cover a whole key space, so only its last tier is printed.
+// The result's own figures would mislead the admin: they count the keys that were issued since the backup as
+// burned, and excluded keys as left. The result has one entry for each tier (the keys of one length). But the
+// counters cover a whole key space, so the command prints only the entry of its last tier.
 //
 // JSON output stays as the API sent it. If the counters cannot be read, useCounters only warns, because the
 // restore itself succeeded.

@@ -13,8 +13,9 @@ import (
 	"github.com/kgs-cluster/kgs/internal/tempfile"
 )
 
-// excludeIfConfirmed asks before it excludes a file that has issued voucher codes. It works on a copy,
-// because a pipe can be read only once, and a file can change while the question waits.
+// excludeIfConfirmed excludes the keys in a file. If that would revoke issued voucher codes, it asks first.
+// It works on a copy of the file, because it reads the file twice: a pipe can be read only once, and a file
+// can change while the question waits.
 func excludeIfConfirmed(ctx context.Context, s *remote.Session, space client.Keyspace, file io.Reader, o options) error {
 	kept, err := tempfile.New("kgs-exclude-")
 	if err != nil {

@@ -60,9 +60,9 @@ func printLongerKeys(s *remote.Session, k client.Keyspace, reach uint64) {
 	}
 }
 
-// shareBelow returns the share of a key space's free positions that lie below a position, counted through all
-// tiers (a key space has one tier for each key length). Excluded keys and aliases are spread evenly, so this
-// is also the share of the keys that are left.
+// shareBelow returns the share of a key space's free positions that lie below a position. The position counts
+// through all tiers (a key space has one tier for each key length). Excluded keys and aliases are spread
+// evenly over the positions, so the result is also the share of the remaining keys that a floor would burn.
 func shareBelow(ctx context.Context, s *remote.Session, now *pb.BackupHeader, k client.Keyspace, position uint64) (float64, error) {
 	var below, free, start, leasedTo uint64
 	inTier := map[int]uint64{} // where the position is in each tier

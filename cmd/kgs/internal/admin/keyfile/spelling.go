@@ -7,9 +7,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// mayForgive reports whether the cluster may read a text as a key although it does not fit,
-// such as a voucher code that is printed in groups. The cluster does so for codes and for Crockford's
-// alphabet. Its exact rules are stricter.
+// mayForgive reports whether the cluster may accept a text that is not exactly a key, such as a voucher code
+// that is printed in groups. The cluster corrects the spelling of voucher codes, and of keys in Crockford's
+// alphabet. Its rules are stricter than this check, so it may still refuse the text.
 func (f Form) mayForgive(text string) bool {
 	if !f.redeemable && !strings.EqualFold(f.space.Alphabet, keyspace.Alphabets["crockford32"]) {
 		return false

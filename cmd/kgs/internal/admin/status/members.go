@@ -17,10 +17,10 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// An address that does not work may be stale, lead to another cluster, or belong to a member. If it belongs
-// to a member, clients depend on fewer nodes than the status shows. The admin then only has to fix a firewall
-// rule or a certificate. So the error must not read like the error about separate clusters, because the
-// manual's cure for that is to wipe nodes.
+// An address that does not work may be stale, lead to another cluster, or belong to a member. This file
+// detects the last case, in which clients depend on fewer nodes than the status shows. The admin only has to
+// fix a firewall rule or a certificate then. So the error must not read like the error about separate
+// clusters, for which the manual says to wipe nodes.
 
 // unusable returns the error for a member's address at which requests fail. id is "" if it is not
 // known which member that is.

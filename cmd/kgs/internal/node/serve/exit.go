@@ -16,8 +16,8 @@ import (
 // that is not there yet, a wrong clock, a busy port. A needless restart costs a line in the log,
 // and a missing one an outage. So a fault counts as permanent only if it is known to be.
 
-// permanentExitVariable holds the exit code for permanent faults. A supervisor has to ask for one,
-// because scripts rely on the exit code 1.
+// permanentExitVariable names the environment variable that sets the exit code for permanent faults. A
+// separate exit code is opt-in, because scripts rely on the exit code 1.
 const permanentExitVariable = "KGS_PERMANENT_EXIT_CODE"
 
 // permanentError is a fault that comes again at each start, until a person acts on this machine.

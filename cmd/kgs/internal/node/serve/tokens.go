@@ -66,7 +66,7 @@ func (f *nodeFlags) checkOpen() error {
 		return nil
 	}
 
-	// This is not permanent: the node may be an existing member whose volume is not mounted yet.
+	// This is not a permanentError: the node may be an existing member whose volume is not mounted yet.
 	return fmt.Errorf("without tokens, anybody who can reach --http-addr %s is an admin of the new cluster: set --auth on, or add --insecure if you trust the whole network", f.httpAddr)
 }
 

@@ -74,9 +74,9 @@ func (im *importer) checkAll(ctx context.Context, rows []linkfile.Row, answers [
 	return results
 }
 
-// keyToFetch returns the key of the link to fetch if the answer is ambiguous, or "". A node of
-// an older release replays an answer without saying whether the link was changed or deleted
-// since.
+// keyToFetch returns the key of the link that the importer must fetch to interpret an answer, or "" if the
+// answer is clear. For example, a node of an older release replays an answer without saying whether the link
+// was changed or deleted since.
 func (im *importer) keyToFetch(want client.NewLink, a client.BatchResult) string {
 	switch {
 	case a.Own != nil && !im.hasOtherOwner(*a.Own, want):

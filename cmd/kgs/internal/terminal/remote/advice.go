@@ -165,8 +165,9 @@ func (f *Flags) explainNoLeader(cmd *cobra.Command, err error) error {
 	return fmt.Errorf("%w; %s", err, otherwise)
 }
 
-// nextStep returns the advice for an error of CheckReady or NotReady, or "". The status symbols and names of
-// the checks are part of the format of /readyz?verbose, but the words after them can change.
+// nextStep returns the advice for an error of CheckReady or NotReady, or "". It looks for texts such as
+// "[-]leader ": in the output of /readyz?verbose, the status symbol and the name of a check are stable, but
+// the words after them can change.
 func nextStep(err error) string {
 	report := err.Error()
 	var catchUp catchUpError
