@@ -10,33 +10,32 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
 )
 
-// An alias is a name that a client chooses for its link. It may happen to be a key that waits in the leader's
-// buffer. The state machine counts buffered keys as used, so it would refuse the alias, although nobody has
-// the key yet. The leader therefore releases the key first: it moves the key back to unused_keys with a log
-// entry.
+// An alias is a name that a client chooses for its link. It may happen to equal a key in the leader's buffer.
+// The state machine counts buffered keys as used, so it would refuse the alias, although nobody has the key
+// yet. The leader therefore first releases the key: it writes a log entry that marks the key as unused again.
 //
-// Four rules ensure that the key is not issued twice (promises P1 and P4 in docs/testing):
+// The key still cannot go to two owners (promises P1 and P4 in docs/testing):
 //
-//   - The key leaves the buffer under the mutex that every key request needs. If a request got the key
-//     first, the state machine refuses the alias. Otherwise no request gets the key from this lease.
-//   - Until the release is answered, Holds reports the key as buffered, so a client that guesses the key
-//     cannot create a link under it. That matters because the release does not check for links.
-//   - The buffer takes the key back only if the release definitely failed.
-//   - The state machine has the last word. It accepts the alias only if the key is unused, and it frees the
-//     key only if the release matches the key's lease and term.
+//   - If a key request takes the key from the buffer first, the key stays used, and the alias is refused.
+//     Otherwise the key leaves the buffer, and no request can get it there.
+//   - If a client guesses the key during the release, the leader refuses to create a link under it.
+//   - If the release fails, the key goes back into the buffer only if the failure is certain.
+//   - The state machine frees the key only if the release names the key's lease and term. It accepts the
+//     alias only if the key is unused.
 //
-// At worst, bad timing gets the alias refused. That happens if the key is lent to another new link, if a
-// new lease reaches the log ahead of the alias, or if the next leader leases the key.
+// At worst, bad timing gets the alias refused. For example, a new lease may take the released key before the
+// alias reaches the log.
 
 // leaseWait limits how long an alias waits for a lease that might contain its key. A lease can take long,
 // because a key space that has just grown must first search all links for aliases.
 const leaseWait = time.Second
 
-// ReleaseAliases looks for aliases that are also keys in a buffer, and moves these keys back to
-// unused_keys, so that the state machine can accept the aliases.
+// ReleaseAliases prepares for new links with aliases, which are names that clients choose. An alias may
+// happen to equal a buffered key, and the state machine would refuse it as already used. So ReleaseAliases
+// takes such keys out of the buffers, and marks them as unused again.
 //
-// The caller proposes the aliases next, and then calls done, even after an error. A buffer that gave up a
-// key is not refilled until done is called. So the caller must not wait for keys in between.
+// The caller then proposes the links. It must call done afterwards, even after an error. Until then, the
+// affected buffers are not refilled, so the caller must not wait for keys.
 func (is *Issuer) ReleaseAliases(ctx context.Context, aliases []string, wait WaitMode) (done func(), err error) {
 	locked := map[string]*keybuf.Buffer{}
 	done = func() { unlockBuffers(locked) }

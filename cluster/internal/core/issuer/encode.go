@@ -6,12 +6,11 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// encoder returns the encoder that turns positions (key numbers) into keys for one tier (key length) of a key
-// space. tierID is the id of the tier, or 0 for the first tier. perm is the tier's permutation.
+// encoder returns the encoder that computes keys from their numbers, for one tier (key length) of a key
+// space. tierID is 0 for the first tier, and the tier's id otherwise. perm is the tier's mapping from numbers
+// to keys.
 //
-// Creating an encoder is slow, because it decrypts every reserved word to find the word's position. Every key
-// request with an idempotency key needs an encoder, because it does not get its keys from the buffer. So the
-// most recent encoder is cached.
+// The most recent encoder is cached, because creating one is slow, and some requests need one each time.
 func (is *Issuer) encoder(space string, tierID uint32, perm *keyspace.Permutation) keybuf.Encoder {
 	cached := is.cachedEncoder.Load()
 	if cached != nil && cached.Perm == perm && cached.Space == tierID {
@@ -24,6 +23,7 @@ func (is *Issuer) encoder(space string, tierID uint32, perm *keyspace.Permutatio
 		reserved = is.cfg.Reserved
 	}
 
+	// This is the slow step: it decrypts every reserved word to find its number.
 	encoder := keybuf.NewEncoder(tierID, perm, reserved, is.cfg.Machine.Blocklist(perm))
 	is.cachedEncoder.Store(&encoder)
 	return encoder
@@ -44,9 +44,11 @@ func (is *Issuer) newestEncoder(space string) (keybuf.Encoder, error) {
 	return is.encoder(space, tierID, perm), nil
 }
 
-// grantEncoder returns the encoder for the grants (runs of positions) of one lease. Call it only after this
-// node has applied the lease. Until then, the node may not have applied an earlier entry that the encoder
-// depends on: one that adds a tier to the key space, or a restore that replaces the permutation.
+// grantEncoder returns the encoder that computes the keys of one lease. grants are the ranges of key numbers
+// that the lease reserved.
+//
+// Call grantEncoder only after this node has applied the lease. Before that, the node may have an outdated
+// view of the key space: an earlier log entry may have added a longer key length, or restored a backup.
 func (is *Issuer) grantEncoder(space string, grants []*pb.Grant) (keybuf.Encoder, error) {
 	var tierID uint32
 	if len(grants) > 0 {

@@ -14,9 +14,9 @@ import (
 type Demand struct {
 	Keyspace string
 	Count    uint64
-	// Unusable is the number of free keys that no lease can grant, because they contain a blocked word or an
-	// admin has excluded them. It covers only the newest tier (key length), including keys that are not
-	// generated yet. The state machine reports this number when it refuses the lease.
+	// Unusable is how many of the free keys cannot be leased, because they contain a blocked word or an admin
+	// has excluded them. The state machine reports this number when it refuses the lease. The number covers
+	// all keys of the longest length, even those that are not generated yet.
 	Unusable uint64
 }
 
@@ -25,12 +25,13 @@ func (d Demand) usable(newest *pb.Keyspace) uint64 {
 	return newest.Unused - min(newest.Unused, d.Unusable)
 }
 
-// Generate adds keys to unused_keys, so that a request that found too few can be retried. It is for requests
-// that bypass the leader's buffer: key requests with an idempotency key (pb.Lease.Direct) and batches of
-// voucher codes. The retry finds enough keys, unless other requests take them first.
+// Generate makes more keys available after a request found too few in the table unused_keys. The caller then
+// retries the request. Generate is for requests that do not use the leader's buffer: those with an
+// idempotency key, and those for voucher codes.
 //
-// If the key space cannot generate enough keys and cannot grow, Generate moves the buffered keys back to
-// unused_keys. If even the buffered keys would not be enough, it returns fsm.ErrKeyspaceExhausted.
+// If the key space cannot generate enough keys, not even longer ones, Generate moves the buffered keys back
+// to unused_keys. If even those would not be enough, it returns fsm.ErrKeyspaceExhausted. After a success,
+// other requests may still take the keys before the retry does.
 func (is *Issuer) Generate(ctx context.Context, demand Demand) error {
 	_, err := is.generateFor(ctx, demand, needAll)
 	// Only the leader's own entry is in doubt. The caller's request had no effect.
@@ -54,16 +55,16 @@ func (is *Issuer) Generate(ctx context.Context, demand Demand) error {
 	return is.releaseLastKeys(ctx, b, demand, short)
 }
 
-// generateFor generates keys until the newest tier (key length) has enough to meet the demand. It returns
-// how many unused keys of that tier the lease can get.
+// generateFor proposes log entries that generate keys, until a lease of demand.Count keys can succeed. It
+// returns how many keys that lease can get.
 //
-// If the tier is fully generated and still has too few keys, mode decides what happens. For example, 100
-// keys are wanted and 30 are left. With acceptFewer, generateFor returns 30; it grows the key space only
-// when none are left. With needAll, it grows the key space right away.
-//
-// generateFor may need many log entries, because each entry does a limited amount of work. It stops early if
-// the leader is paused, so that a leadership transfer need not wait for all of these entries.
+// If all keys of the longest length are generated and there are still too few, generateFor tries to grow the
+// key space, that is, to continue with longer keys. With mode acceptFewer, it does so only when no keys are
+// left at all. For example, if 100 keys are wanted and 30 are left, acceptFewer returns 30, while needAll
+// grows the key space.
 func (is *Issuer) generateFor(ctx context.Context, demand Demand, mode leaseMode) (usable uint64, err error) {
+	// Each log entry generates a limited number of keys, so this may take many rounds. Stop if the leader is
+	// paused, so that a leadership transfer need not wait for them all.
 	for !is.cfg.Leadership.Paused() {
 		newest, allGenerated, err := is.generateOnce(ctx, demand)
 		if err != nil {

@@ -8,10 +8,11 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// WithoutKeys runs an exclusion, with which an admin keeps the given keys from being issued. If the buffer
-// holds any of the keys, WithoutKeys first moves all buffered keys back to unused_keys. Otherwise the buffer
-// keeps serving requests. WithoutKeys then calls propose, which proposes the exclusion. The buffer is not
-// refilled until propose returns.
+// WithoutKeys calls propose at a time when the buffer holds none of the given keys. It is for an admin who
+// excludes these keys from being issued: propose writes the exclusion to the log.
+//
+// If the buffer holds any of the keys, WithoutKeys first empties it, and marks all its keys as unused again.
+// The buffer is not refilled until propose returns.
 //
 // propose receives the current term. The exclusion must take effect only in that term, because the next
 // leader's buffer may hold the keys.
@@ -82,11 +83,8 @@ func (is *Issuer) holdsAny(b *keybuf.Buffer, space string, keys []string) bool {
 	return false
 }
 
-// releaseOpenBuffer empties a buffer and moves its keys back to unused_keys, without pausing the leader.
-// The caller holds the Leasing lock, which prevents refills.
-//
-// The issuer calls releaseOpenBuffer before an admin excludes a buffered key, and when a request that
-// bypasses the buffer needs the last keys of the key space.
+// releaseOpenBuffer empties a buffer and proposes a log entry that marks its keys as unused again. The leader
+// keeps serving meanwhile. The caller must hold b.Leasing, so that the buffer is not refilled.
 func (is *Issuer) releaseOpenBuffer(ctx context.Context, space string, b *keybuf.Buffer) error {
 	grants := b.Surrender()
 	// An empty buffer has set no keys aside, so it needs neither a release nor EndSurrender.

@@ -67,12 +67,11 @@ func New(cfg Config) *Issuer {
 	return &Issuer{cfg: cfg, buffers: map[string]*keybuf.Buffer{}}
 }
 
-// Open starts issuing keys in a new term. Call it once the leader has applied all earlier entries (the
-// barrier).
+// Open starts issuing keys in a new term. Call it once the leader has applied all log entries of earlier
+// terms.
 //
-// Open opens only the buffer of the default key space. There may be a thousand other key spaces, so each of
-// their buffers opens at its first request. Every open buffer has a goroutine that refills it. These
-// goroutines stop when ctx ends, and the caller can wait for them with fillers.
+// Each open buffer gets a goroutine that refills it until ctx ends. Open's caller can wait for these
+// goroutines with fillers.Wait.
 func (is *Issuer) Open(ctx context.Context, term uint64, fillers *sync.WaitGroup) {
 	is.startSeal()
 
@@ -86,6 +85,7 @@ func (is *Issuer) Open(ctx context.Context, term uint64, fillers *sync.WaitGroup
 	}
 	is.mu.Unlock()
 
+	// Open only the default buffer now. There may be a thousand others, so each opens at its first request.
 	is.Prefill()
 }
 
@@ -100,10 +100,8 @@ func (is *Issuer) dropUnknownBuffers() {
 
 // Prefill opens the buffer of the default key space, so that the first request need not wait for a lease.
 //
-// As long as the log proves that a new cluster has issued no key, that cluster can still adopt another
-// cluster's backup. A lease destroys that proof unless the lease is sealed (see seal.go). So in a new
-// cluster, Prefill does nothing until the command set supports sealed leases. Call Prefill again after the
-// cluster has switched to a newer command set.
+// In a new cluster, Prefill may do nothing until the nodes have switched to a newer set of log commands. Call
+// it again after each such switch.
 func (is *Issuer) Prefill() {
 	// The other nodes may be stopping too, and then nobody would take the keys back.
 	if is.cfg.Stopping() {
@@ -113,6 +111,9 @@ func (is *Issuer) Prefill() {
 	is.mu.Lock()
 	defer is.mu.Unlock()
 
+	// A new cluster can take over another cluster's backup only while its log proves that it has issued no
+	// key. An ordinary lease would destroy that proof. So wait until the cluster supports the "sealed" kind
+	// of lease, which preserves it.
 	if is.cannotSealYet() || is.open == nil {
 		return
 	}
@@ -198,18 +199,16 @@ func (is *Issuer) openBuffer(space string) (*keybuf.Buffer, error) {
 	return b, nil
 }
 
-// These constants size the buffer of every key space except the default one. The buffer's first lease is for
-// at least spaceBufferInitial keys. The buffer then grows with demand, at most to its share of
-// Config.BufferMax. The share is BufferMax divided by the number of key spaces, but at least
-// spaceBufferMinShare.
+// These constants size the buffers of all key spaces except the default one. Such a buffer starts with at
+// least spaceBufferInitial keys, and grows with demand. Its upper limit is an equal share of Config.BufferMax
+// among all key spaces, but that share is never less than spaceBufferMinShare.
 const (
 	spaceBufferInitial  = 100
 	spaceBufferMinShare = 1000
 )
 
-// affordableBuffer returns how many keys a key space of this size may buffer: a 100,000th of the size, but at
-// least 10,000. A larger buffer would be faster, because each refill waits for the log. But a crash loses all
-// buffered keys.
+// affordableBuffer returns the largest buffer that a key space with size keys can afford: size/100,000, but
+// at least 10,000 keys. The limit exists because a crash wastes all buffered keys.
 func affordableBuffer(size uint64) int {
 	const (
 		always    = 10_000

@@ -8,24 +8,24 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// If all nodes are rolled back to stale copies of their data, the cluster forgets its latest leases, and
-// would issue the same keys again. To make that unlikely, a new leader jumps: it skips a random number of
-// positions (key numbers).
+// This file protects against a rollback. If all nodes are reset to old copies of their data, the cluster
+// forgets its latest leases, and would issue the same keys again. To make that unlikely, a newly elected
+// leader "jumps": it skips ahead in the sequence of keys by a random distance.
 //
-// Every lease carries the leader's jump number, from which the state machine derives the distance
-// (fsm/internal/core/jump). A key space jumps when a lease carries a different number than its previous lease
-// did. A newly elected leader draws its number at random, so after a rollback the cluster is unlikely to jump
-// to the same position again.
+// The leader draws a random number, the jump number, and puts it into each of its leases. When the state
+// machine sees a different number than in the key space's previous lease, it derives a distance from the new
+// number, and skips that far (fsm/internal/core/jump).
 
-// DrawJump chooses the jump number that all leases of a term carry. After an ordinary election, it draws a
-// new random number. That makes each key space skip some keys at its first lease in the term.
+// DrawJump chooses the random number that makes a new leader skip some keys ("jump") at its first lease in
+// each key space. Skipping makes it unlikely that keys are issued twice if the log has lost its latest
+// leases.
 //
-// Set handedOver if the previous leader asked this node to take over, in a transfer or a resignation. No
-// log entry is lost in a handover, so the new leader reuses its predecessor's number (see jumpOfTerm). Then
-// a key space jumps only if it has not seen that number yet.
+// Set handedOver if the previous leader asked this node to take over. No lease is lost then, so DrawJump
+// normally reuses the previous leader's number. A key space that has already jumped for that number does not
+// jump again.
 //
-// The first leader of a new cluster need not jump, because there are no earlier leases. DrawJump recognizes
-// that case by the missing cluster id, so call DrawJump before the leader forms the cluster.
+// In a new cluster, call DrawJump before the cluster gets its id. The missing id tells DrawJump that there
+// are no earlier leases, and so no need to jump.
 func (is *Issuer) DrawJump(term uint64, handedOver bool) {
 	is.jump.Store(is.nextJump(term, handedOver))
 }
@@ -50,9 +50,8 @@ func (is *Issuer) nextJump(term uint64, handedOver bool) uint64 {
 	return max(binary.BigEndian.Uint64(random[:]), 1)
 }
 
-// jumpOfTerm returns the jump number that the leader of the given term used, so that its successor can reuse
-// the number after a handover. It reads the number from the row of the default key space, and returns 0 if
-// the row has no number for that term.
+// jumpOfTerm returns the random number that decided how many keys the leader of the given term skipped. The
+// default key space stores this number for a single term. For any other term, jumpOfTerm returns 0.
 func (is *Issuer) jumpOfTerm(term uint64) uint64 {
 	row, err := is.cfg.Machine.Keyspace(fsm.DefaultKeyspace)
 	if err != nil || row.JumpTerm != term {

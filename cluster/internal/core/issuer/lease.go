@@ -51,11 +51,11 @@ func (is *Issuer) fill(ctx context.Context, term uint64, space string, b *keybuf
 	}
 }
 
-// refill leases keys if the buffer is low, and reports to the log how many keys the buffer has handed out.
-// proposed is false if neither was needed.
+// refill leases more keys if the buffer is low. It also writes to the log how many keys the buffer has handed
+// out, if such a report is due. proposed is false if refill had nothing to write.
 //
-// The keys enter the buffer only if the lease was applied in the given term. If the outcome of the lease is
-// unknown, or the lease was applied in another term, refill abandons the keys: nobody gets them.
+// If refill cannot tell whether the lease succeeded, it adds no keys to the buffer. That may waste the keys,
+// but never issues one twice.
 func (is *Issuer) refill(ctx context.Context, term uint64, space string, b *keybuf.Buffer) (proposed bool, err error) {
 	// A transfer of leadership waits for this lock, so that it also returns the keys of a lease in
 	// progress.
@@ -90,6 +90,8 @@ func (is *Issuer) refill(ctx context.Context, term uint64, space string, b *keyb
 		return true, err
 	}
 
+	// If the lease belongs to a later term, the node lost leadership in between. A buffer serves a single
+	// term, so nobody gets these keys.
 	if result.Term != term {
 		return true, failure.ErrNotLeader
 	}
@@ -149,11 +151,10 @@ func (is *Issuer) addLease(term uint64, space string, b *keybuf.Buffer, lease *p
 	return nil
 }
 
-// backOff handles a refill that failed with err, and sleeps before the next attempt. If the cause is a full
-// disk or a wrong clock, requests that wait for keys fail with err right away instead of timing out.
+// backOff sleeps after a refill failed with err, and normally logs a warning.
 //
-// backOff warns only once about the same reason. It returns the reason of its latest warning, which the
-// caller passes to the next call as lastWarning.
+// To avoid repeating a warning, the caller passes the reason of the previous warning as lastWarning. backOff
+// returns the value to pass next time.
 func (is *Issuer) backOff(ctx context.Context, space string, b *keybuf.Buffer, err error, lastWarning string) string {
 	reason := err.Error()
 	switch {
@@ -161,6 +162,7 @@ func (is *Issuer) backOff(ctx context.Context, space string, b *keybuf.Buffer, e
 		// Leave out the requested count, which changes from one attempt to the next.
 		reason = fsm.ErrKeyspaceExhausted.Error()
 	case errors.Is(err, failure.ErrDiskFull), errors.Is(err, failure.ErrClock):
+		// These problems last, so tell the waiting requests now instead of letting them time out.
 		b.FailWaits(err)
 	}
 
@@ -199,9 +201,12 @@ func (is *Issuer) supply(space string) keybuf.Supply {
 	return supply
 }
 
-// limitToOlderTier returns count, or fewer if an older tier (a shorter key length) still has unused keys. A
-// lease comes from the first tier that has enough keys, so a larger lease would skip the older tier. For
-// example, if 30 short keys are left and count is 1,000, the result is 30.
+// limitToOlderTier shrinks a lease of count keys so that the key space's remaining short keys are used up
+// first. It returns how many keys to lease.
+//
+// The state machine serves a lease from the shortest key length that has enough keys for the whole lease. For
+// example, if 30 short keys are left, a lease of 1,000 would skip them and take longer keys. So
+// limitToOlderTier returns 30.
 func (is *Issuer) limitToOlderTier(space string, count uint64) uint64 {
 	rows, err := is.cfg.Machine.Lengths(space)
 	if err != nil {
@@ -230,9 +235,11 @@ const (
 	needAll
 )
 
-// leaseKeys proposes a lease. If unused_keys has too few keys, leaseKeys generates more and retries. If the
-// key space has fewer keys left than op asks for and cannot grow, mode decides whether the lease takes the
-// remaining keys or fails. The caller holds b.Leasing.
+// leaseKeys proposes a lease. If the state machine has too few unused keys, leaseKeys generates more and
+// retries. The caller holds b.Leasing.
+//
+// Near the end of a key space, fewer keys may be left than op asks for. With mode acceptFewer, the lease then
+// takes those keys. With needAll, it fails unless the key space can continue with longer keys.
 func (is *Issuer) leaseKeys(ctx context.Context, b *keybuf.Buffer, op *pb.Lease, mode leaseMode) (*pb.Result, error) {
 	cmd := &pb.Command{Op: &pb.Command_Lease{Lease: op}}
 	for {
@@ -262,9 +269,9 @@ func (is *Issuer) leaseKeys(ctx context.Context, b *keybuf.Buffer, op *pb.Lease,
 	}
 }
 
-// proposeInTerm proposes a lease or a release, and waits for the answer. It sets no timeout of its own: a
-// slow lease still commits, and its keys would be lost if the leader had stopped waiting. The wait ends
-// when the term does, at the latest.
+// proposeInTerm proposes a command and waits for the answer, until ctx or the leader's term ends. It adds no
+// timeout on purpose: a slow lease can still commit, and its keys would be wasted if the leader had stopped
+// waiting for them.
 func (is *Issuer) proposeInTerm(ctx context.Context, cmd *pb.Command) propose.Answer {
 	commands := []*pb.Command{cmd}
 	return is.cfg.Proposer.Submit(ctx, commands, propose.Size(commands))[0]

@@ -9,14 +9,13 @@ import (
 // This does not compile unless a chunk fits into one command, which lateReleases relies on.
 const _ = uint(fsm.MaxLate - keybuf.ChunkKeys)
 
-// Leftovers returns commands that release the keys that were still in the buffers at Close. A node that
-// lost leadership sends these commands to the new leader, so that the keys are not wasted. A second call
+// Leftovers returns commands that mark the keys that were still buffered at Close as unused again. A node
+// that lost leadership sends these commands to the new leader, so that the keys are not wasted. A second call
 // returns no commands.
 //
-// Releasing these keys is safe, because this node never issued them and never will. Keys that were handed
-// out, or lent to a new link, had left the buffer before Close. A closed buffer takes no keys back, and is
-// empty when it reopens. A command that arrives late or twice does no harm, because the state machine frees
-// only keys that still belong to the same lease and never had a link.
+// This cannot cause a key to be issued twice. The node never handed these keys out, and it never will,
+// because its buffers start each term empty. A command may even arrive late or twice: the state machine frees
+// a key only if the key still belongs to the same lease and never had a link.
 func (is *Issuer) Leftovers() (commands []*pb.Command) {
 	is.mu.Lock()
 	defer is.mu.Unlock()
@@ -30,18 +29,16 @@ func (is *Issuer) Leftovers() (commands []*pb.Command) {
 	return commands
 }
 
-// lateReleases splits the leftover keys of one buffer into release commands of at most fsm.MaxLate keys
-// each. A release is called late if it reaches the log after the term in which its keys were leased. The
-// first command also reports how many keys the buffer handed out.
-//
-// A grant (a run of keys) never needs splitting: it has at most keybuf.ChunkKeys keys, which fit into one
-// command.
+// lateReleases returns the commands with which a former leader gives back the keys that were left in one of
+// its buffers. The commands are "late" because they reach the log after that leader's term. Each command
+// holds at most fsm.MaxLate keys. The first one also reports how many keys the buffer handed out.
 func lateReleases(space string, leftover *pb.Release) []*pb.Command {
 	var commands []*pb.Command
 	op := &pb.Release{Keyspace: space, Term: leftover.Term, HandedOut: leftover.HandedOut}
 	room := uint64(fsm.MaxLate)
 
 	for _, g := range leftover.Grants {
+		// g never needs splitting: it has at most keybuf.ChunkKeys keys, which fit into one command.
 		if g.Count > room {
 			commands = append(commands, releaseCommand(op))
 			op = &pb.Release{Keyspace: space, Term: leftover.Term}

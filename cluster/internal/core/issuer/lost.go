@@ -13,12 +13,12 @@ import (
 // the first requests after an election.
 const lostDelay = time.Second
 
-// CountLost updates the count of lost keys after a change of leader. Keys are lost if they were still in an
-// earlier leader's buffer when its term ended. The state machine counts these keys when the new leader first
-// leases or releases keys of the key space. In an idle key space that never happens, so CountLost proposes a
-// release of zero keys.
+// CountLost brings the statistics of lost keys up to date after a change of leader. A key is lost if it was
+// still in a leader's buffer when that leader's term ended. Every new leader runs CountLost. It returns when
+// all key spaces are up to date, or when ctx ends.
 //
-// Every new leader runs CountLost. It returns when all key spaces are up to date, or when ctx ends.
+// A busy key space needs no help: the state machine counts its lost keys at the new leader's first lease or
+// release. An idle key space gets neither, so CountLost proposes a release of zero keys for it.
 func (is *Issuer) CountLost(ctx context.Context) {
 	for {
 		await.Sleep(ctx, lostDelay)
@@ -38,9 +38,9 @@ func (is *Issuer) CountLost(ctx context.Context) {
 	}
 }
 
-// proposeEmptyReleases finds the key spaces that still count keys as buffered by an earlier leader, and
-// proposes an empty release for each. The release makes the state machine count these keys as lost.
-// allCounted is true if no key space needed a release.
+// proposeEmptyReleases makes the state machine count the keys that were left in an earlier leader's buffers
+// as lost. For each key space with such keys, it proposes a release of zero keys, which is enough to trigger
+// the count. allCounted is true if no key space had such keys.
 func (is *Issuer) proposeEmptyReleases(ctx context.Context) (allCounted bool) {
 	term, err := is.cfg.Leadership.Leading()
 	if err != nil {

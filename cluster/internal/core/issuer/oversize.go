@@ -12,13 +12,14 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// A request for more keys than Buffer.MaxRequest bypasses the buffer, and gets a lease of its own: an
-// oversize lease. A lease cannot be withdrawn once it is proposed. So if the client gives up, the leader
-// still waits for the lease, and then releases the keys.
+// A request for more than Buffer.MaxRequest keys is too large for the buffer. It gets a lease of its own,
+// called an oversize lease.
 //
-// The leader holds the lock Buffer.Leasing the whole time. So if the term ends suddenly, each key space loses
-// the keys of at most one oversize lease in flight. A planned leadership transfer waits for the lock, so that
-// these keys are not lost.
+// A proposed lease cannot be withdrawn. If the client gives up, the leader still waits for the lease, and
+// then marks its keys as unused again.
+//
+// The leader holds the lock Buffer.Leasing throughout, which limits how many keys can be wasted. A crash
+// interrupts at most one oversize lease per key space, and a planned leadership transfer waits for the lock.
 
 // takeOversize gets keys with an oversize lease. The log counts them as buffered until the leader
 // reports that they were issued. If the leader crashes before that, they count as lost.
@@ -98,9 +99,9 @@ func (is *Issuer) serveOversize(ctx context.Context, call *oversizeCall) {
 
 	callerWaits := call.claim.Take()
 	if callerWaits && err == nil {
-		// These keys bypass the buffer, but the buffer must know two things. It needs the number of keys,
-		// to report them to the log as handed out. And it needs the lease's log index, because clients can
-		// create links only under keys that were leased up to that index (see Holds).
+		// These keys bypass the buffer, but the buffer does the bookkeeping for them. Tell it how many keys
+		// were handed out, or the statistics would show them as lost after a crash. Also tell it the lease's
+		// log index, or the client's links under these keys would be refused as guesses.
 		call.to.recordOversize(call.buffer, lease.OversizeLease)
 		call.buffer.RecordLease(call.term, lease.index, 0, nil)
 		call.grants = lease.Keys
@@ -122,10 +123,11 @@ type oversizeLease struct {
 	index  uint64      // the log index of the last entry
 }
 
-// leaseOversize proposes leases until it has call.count keys. One lease may not be enough: the state
-// machine may grant fewer positions than requested, and the encoder drops keys that are reserved words or
-// contain a blocked word. After an error, leaseOversize returns what it has leased so far, and the caller
-// must release it.
+// leaseOversize leases call.count keys for a request that is too large for the buffer. That may take several
+// leases: the state machine may grant fewer keys than requested, and keys that are reserved words or contain
+// a blocked word are dropped.
+//
+// After an error, leaseOversize returns the keys that it has leased so far. The caller must release them.
 func (is *Issuer) leaseOversize(ctx context.Context, call *oversizeCall) (oversizeLease, error) {
 	var lease oversizeLease
 	lease.Term = call.term
@@ -150,14 +152,17 @@ func (is *Issuer) leaseOversize(ctx context.Context, call *oversizeCall) (oversi
 	return lease, nil
 }
 
-// leaseOversizeOnce leases up to count keys. If the outcome is unknown, or the lease was applied in another
-// term, nobody gets its keys. leaseOversizeOnce then returns ErrNotLeader, which makes the client's node
-// retry the request.
+// leaseOversizeOnce proposes one lease of up to count keys, for a request that is too large for the buffer.
+//
+// It returns ErrNotLeader if it cannot tell whether the lease succeeded, or if the node lost leadership after
+// the request began. Nobody gets the keys of such a lease, and the client's node retries the request.
 func (is *Issuer) leaseOversizeOnce(ctx context.Context, call *oversizeCall, count uint64) (*pb.Result, error) {
-	// Lease.LastLength takes the keys from the newest tier (key length), because all keys of a request must
-	// be equally long. The flag has a second effect: the state machine refuses the lease if too few keys
-	// remain after skipping blocked and excluded ones. So once the command set supports exclusions, the
-	// flag is set even for a key space with only one tier.
+	// LastLength tells the state machine that the lease serves a single request. That matters in two cases:
+	//
+	//   - The key space has several key lengths. The lease then uses the longest, so that all keys of the
+	//     request are equally long.
+	//   - The cluster supports excluding keys. The lease then fails if too few keys remain after skipping
+	//     the excluded keys and those with a blocked word.
 	newestTierOnly := is.hasGrown(call.space) || is.cfg.Machine.Version() >= cmdset.Exclusions
 	op := &pb.Lease{Keyspace: call.space, Count: count, LastLength: newestTierOnly}
 
@@ -173,22 +178,18 @@ func (is *Issuer) leaseOversizeOnce(ctx context.Context, call *oversizeCall, cou
 	return result, nil
 }
 
-// releaseUnissued moves the keys of an oversize lease that nobody received back to unused_keys. If the
-// release definitely failed, releaseUnissued retries until the term ends.
+// releaseUnissued marks keys as unused again that were leased for one large request, but never delivered to
+// it. If that definitely fails, releaseUnissued retries until the term ends or the disk is completely full.
 //
-// The release does not check whether a client guessed one of the keys and created a link under it. That
-// cannot have happened: such a link needs a key of a lease up to the newest one that the buffer has recorded
-// (see Holds), and this lease is newer. The caller must hold Buffer.Leasing, so that the buffer records no
-// further lease in the meantime.
-//
-// If the disk is completely full, releaseUnissued abandons the keys, because the release could fail for
-// hours. All that time, the lock would block a leadership transfer, and requests would time out instead of
-// learning that the disk is full.
+// The caller must have held Buffer.Leasing since the lease. Otherwise a client could guess one of the keys
+// and create a link under it, and releaseUnissued would free a key that is in use.
 func (is *Issuer) releaseUnissued(ctx context.Context, term uint64, space string, grants []*pb.Grant) {
 	if len(grants) == 0 {
 		return
 	}
 
+	// The release need not check for links under these keys. Such links are refused until the buffer records
+	// this lease or a later one, and the caller's lock prevents that.
 	cmd := releaseCommand(&pb.Release{Keyspace: space, Grants: grants})
 	for is.cfg.Leadership.IsElected(term) && ctx.Err() == nil {
 		answer := is.proposeInTerm(ctx, cmd)
@@ -197,6 +198,8 @@ func (is *Issuer) releaseUnissued(ctx context.Context, term uint64, space string
 			return
 		}
 
+		// On a full disk, retries could fail for hours. All that time, the caller's lock would block a
+		// leadership transfer, and requests would time out instead of learning that the disk is full.
 		if _, completelyFull := is.cfg.Disk.Fullness(); completelyFull {
 			is.cfg.Log.Warn("leased keys are lost", "keyspace", SpaceName(space), "reason", failure.ErrDiskFull)
 			return

@@ -37,11 +37,13 @@ func (is *Issuer) Leave() { is.borrowers.Add(-1) }
 // borrowersTimeout limits how long Release waits for callers to leave.
 const borrowersTimeout = 2 * time.Second
 
-// awaitBorrowers waits until every caller of Enter has called Leave, so that the borrowed keys that no link
-// used are back in the buffers. Callers that are waiting for a refill get an error, because a paused leader
-// does not refill. awaitBorrowers gives up after borrowersTimeout; any keys that are still on loan then
-// stay in used_keys.
+// awaitBorrowers waits for the requests that may have borrowed keys for new links, that is, have called Enter
+// but not yet Leave. These requests put the keys that they did not use back into the buffers.
+//
+// awaitBorrowers gives up after borrowersTimeout. Keys that come back after the buffers were emptied are
+// wasted.
 func (is *Issuer) awaitBorrowers(ctx context.Context, term uint64) {
+	// A paused leader does not refill its buffers, so fail the requests that wait for a refill.
 	for _, b := range is.buffersOf(term) {
 		b.StopWaits()
 	}
@@ -74,12 +76,11 @@ const (
 	WillStop
 )
 
-// Release empties all buffers, and then moves their keys back to unused_keys through the log. The caller
-// must have paused the leader. The node issues no more keys until Resume or a new term.
+// Release empties all buffers, and proposes log entries that mark their keys as unused again. The caller must
+// have paused the leader. After a successful Release, the node issues no keys until Resume or a new term.
 //
-// The leader serves no requests meanwhile, so Release uses as few log entries as possible. If a release
-// fails, the buffer gets its keys back only if the command definitely never reached the log. Otherwise both
-// this buffer and a later lease could hand out the same keys.
+// If a command fails, its buffer gets the keys back only if the command definitely never reached the log.
+// Otherwise the keys could be issued twice: from this buffer, and again from a later lease.
 func (is *Issuer) Release(ctx context.Context, term uint64, mode ReleaseMode) error {
 	is.awaitBorrowers(ctx, term)
 	buffers := is.buffersOf(term)
@@ -93,6 +94,7 @@ func (is *Issuer) Release(ctx context.Context, term uint64, mode ReleaseMode) er
 		return failed
 	}
 
+	// The leader serves no requests meanwhile, so use as few log entries as possible.
 	releases := drainBuffers(locked)
 	for len(releases) > 0 {
 		count, bytes := fitIntoEntry(releases)
@@ -102,11 +104,11 @@ func (is *Issuer) Release(ctx context.Context, term uint64, mode ReleaseMode) er
 	return failed
 }
 
-// lockBuffers takes the Leasing lock of each buffer, which waits for any lease in flight. Otherwise the
-// keys of that lease would arrive after the release, and be lost.
+// lockBuffers waits until no buffer has a lease in flight, by taking each buffer's Leasing lock. Otherwise a
+// lease could deliver keys after the buffers were emptied, and those keys would be wasted.
 //
-// If a lease takes too long, lockBuffers returns an error. With MayResume it stops there; with WillStop it
-// still locks as many other buffers as it can. Even with an error, it returns the buffers that it locked.
+// If a lease takes too long, lockBuffers returns an error together with the buffers that it did lock. The
+// caller must unlock these buffers in either case.
 func lockBuffers(ctx context.Context, buffers map[string]*keybuf.Buffer, mode ReleaseMode) (locked map[string]*keybuf.Buffer, err error) {
 	timeout := releaseTimeout
 	if mode == WillStop {
@@ -123,6 +125,7 @@ func lockBuffers(ctx context.Context, buffers map[string]*keybuf.Buffer, mode Re
 		}
 
 		err = stillLeasingError(space)
+		// A leader that can keep serving gives up. A node that is stopping saves what keys it can.
 		if mode == MayResume {
 			break
 		}
@@ -212,12 +215,13 @@ func releaseCommand(op *pb.Release) *pb.Command {
 	return &pb.Command{Op: &pb.Command_Release{Release: op}}
 }
 
-// Quiesce waits for the leases in flight and for the keys on loan to new links. The caller must have paused
-// the leader.
+// Quiesce waits until the keys that are on their way into the buffers have arrived: keys of leases in flight,
+// and keys that were borrowed for new links but not used. Both waits have a timeout. The caller must have
+// paused the leader.
 //
-// A leadership transfer calls Quiesce before Release, because the leader skips Release and resigns if its
-// disk turns out to be slow. After Quiesce, every unissued key is in a buffer. So Leftovers can still return
-// all of these keys through the next leader.
+// A leadership transfer calls Quiesce first, because a leader with a slow disk may then resign without
+// calling Release. Such a leader can still pass its buffered keys to the next leader, but any keys outside
+// the buffers would be wasted.
 func (is *Issuer) Quiesce(ctx context.Context, term uint64) error {
 	is.awaitBorrowers(ctx, term)
 

@@ -9,13 +9,14 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// A new cluster can adopt another cluster's backup only if the new cluster has never issued a key. But a
-// leader fills its buffer before the first request arrives, and after a crash nobody knows whether any
-// buffered keys were issued.
+// Sealed leases let a new cluster fill its buffer and still prove that it has never issued a key. The cluster
+// needs that proof to take over the data of another cluster from a backup.
 //
-// So the leaders of a new cluster mark the leases for the default key space's buffer as sealed. With a sealed
-// lease, the leader promises to write another log entry, which breaks the seal, before it hands out the first
-// key. As long as the seal is intact, the log proves that no key was issued.
+// An ordinary lease destroys the proof, because the log does not show whether the leased keys were handed
+// out. A sealed lease carries a promise: before the leader hands out the first key, it will write another log
+// entry, which "breaks the seal". As long as the log has no such entry, no key was issued.
+//
+// Only the leases that fill the default key space's buffer are sealed.
 
 // The states of Issuer.seal.
 const (
@@ -24,9 +25,11 @@ const (
 	sealBreaking               // new leases are not sealed, but earlier ones may be
 )
 
-// startSeal decides whether the leader of a new term seals its leases, that is, promises to tell the log
-// before it hands out the first key. The leader seals them if the log still proves that the default key space
-// has never issued a key. It can then fill its buffer without destroying that proof.
+// startSeal decides at the start of a term whether the leader "seals" its leases. A sealed lease promises
+// that the leader will write to the log again before it hands out the first key. That lets a new cluster fill
+// its buffer and still prove that it has never issued a key.
+//
+// The leader seals its leases only while the log shows that the default key space has issued no key.
 func (is *Issuer) startSeal() {
 	state := sealBroken
 	row, err := is.cfg.Machine.Keyspace(fsm.DefaultKeyspace)

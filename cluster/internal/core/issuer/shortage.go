@@ -52,9 +52,9 @@ func preventsGrowth(err error) bool {
 		errors.Is(err, failure.ErrUpgrade)
 }
 
-// restateShortage rewrites the numbers in a shortage error for a client that asked the buffer for count
-// keys. The error comes from a refill, so a client that asked for 5 keys might otherwise read that 10,000
-// were asked for. Other errors, and nil, are returned unchanged.
+// restateShortage adapts a "too few keys left" error to a client that asked for count keys. The original
+// error describes the buffer's failed refill, not the client's request. For example, a client that asked for
+// 5 keys might otherwise read that it asked for 10,000. Other errors, and nil, are returned unchanged.
 func (is *Issuer) restateShortage(err error, space string, b *keybuf.Buffer, count int) error {
 	short, ok := errors.AsType[*shortage](err)
 	if !ok {
@@ -81,14 +81,12 @@ func (is *Issuer) comeback(space string) string {
 	return back.Describe(time.Now())
 }
 
-// releaseLastKeys handles a request that bypasses the buffer, when unused_keys has too few keys and the key
-// space cannot grow. If the buffer holds the missing keys, releaseLastKeys moves all buffered keys back to
-// unused_keys, where the retry finds them.
+// releaseLastKeys empties the buffer for a request that needs the last keys of a key space. Such a request
+// takes its keys straight from the table unused_keys, so releaseLastKeys moves the buffered keys back there.
+// If the request would still have too few keys, it returns an error instead. The caller holds b.Leasing.
 //
-// For example, a request wants 8,000 keys, and unused_keys has 5,000. With 4,000 keys in the buffer, the
-// buffer is released. With 2,000, the result is a shortage error that says 7,000 are left.
-//
-// The caller holds Buffer.Leasing.
+// For example, a request wants 8,000 keys, and unused_keys has 5,000. A buffer with 4,000 keys is emptied. A
+// buffer with 2,000 keeps its keys, and the error says that 7,000 are left.
 func (is *Issuer) releaseLastKeys(ctx context.Context, b *keybuf.Buffer, demand Demand, short *shortage) error {
 	// Count again, because another caller may have emptied the buffer since.
 	row, err := is.cfg.Machine.Keyspace(demand.Keyspace)

@@ -161,18 +161,16 @@ func (is *Issuer) reportIssued(space string, grants []keybuf.Grant, to recipient
 	}
 }
 
-// Holds tells whether a key that a client claims to have taken was in fact never issued. No link may be
-// created under such a key. held means that the key is still in this leader's buffer. blocked means that
-// the key is a reserved word or contains a blocked word.
+// Holds checks a key under which a client wants to create a link. The client claims that the key was issued
+// to it, but may have guessed it. The link must be refused in three cases:
 //
-// knownTo is the log index of the newest lease that the buffer has seen in this term, or 0. A later lease
-// for the buffer may already be in the log, but none of its keys was issued yet. So the caller passes
-// knownTo to the state machine, which refuses the keys of such leases.
-//
-// For an unknown key space or an invalid key, Holds returns no error, because the state machine will refuse
-// the link.
+//   - held is true: the leader has leased the key, but not handed it out.
+//   - blocked is true: the key is a reserved word or contains a blocked word, so it is never issued.
+//   - The key was leased for the buffer after log index knownTo, so it has not reached the buffer yet. Only
+//     the state machine can check this case, so the caller passes knownTo on.
 func (is *Issuer) Holds(space, key string) (held, blocked bool, knownTo uint64, err error) {
 	b, err := is.bufferOf(space)
+	// An unknown key space or an invalid key is no error here, because the state machine refuses the link.
 	if errors.Is(err, fsm.ErrKeyspaceNotFound) {
 		return false, false, 0, nil
 	}
@@ -190,10 +188,12 @@ func (is *Issuer) Holds(space, key string) (held, blocked bool, knownTo uint64, 
 	return held, blocked, knownTo, err
 }
 
-// retryableError returns the error for a client whose request needed a preparatory log entry, such as one
-// that generates keys, when the outcome of that entry is unknown. The client's request itself had no
-// effect, so fsm.ErrOutcomeUnknown would be wrong. The result is ErrNotLeader, which makes the client's
-// node retry, or ErrBusy if ctx has ended.
+// retryableError returns an error that tells a client's request to try again: ErrNotLeader, or ErrBusy if ctx
+// has ended.
+//
+// Use it when the leader proposed a log entry to prepare for the request, for example to generate keys, and
+// got fsm.ErrOutcomeUnknown. Passing that error on would wrongly tell the client that its own request may
+// have taken effect.
 func retryableError(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return failure.ErrBusy

@@ -6,16 +6,19 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// To encode a position (the number of a key) is to compute its key. Encoding one long run of consecutive
-// positions is faster than encoding many short runs. But keys that an admin excluded cut a lease into short
-// runs. So the encoder treats runs that lie close together as one batch: it encodes the gaps between them
-// too, and then drops the keys in the gaps.
-
-// cutBatch splits runs into the next batch for encodeBatch and the rest. It may modify runs in place.
+// This file computes keys from their numbers (positions) in batches, because one long range is faster to
+// compute than many short ones.
 //
-// A batch spans at most size positions. It also ends at any gap that is longer than the run before the gap,
-// so that gaps at most double the work. For example, the runs [0,10) and [12,20) share a batch, but a third
-// run [50,60) starts a new batch.
+// A lease consists of many short ranges if it had to skip keys that an admin excluded. So a batch combines
+// ranges that lie close together. The encoder computes all keys from the start of the batch to its end, and
+// then drops the keys in the gaps.
+
+// cutBatch splits runs, which are ranges of key numbers, into the next batch to compute and the rest. It may
+// modify runs in place.
+//
+// A batch spans at most size numbers. The gaps inside a batch are computed too, which is wasted work. So a
+// batch ends at any gap that is longer than the run before it. For example, [0,10) and [12,20) share a batch,
+// but a third run [50,60) starts a new one.
 func cutBatch(runs []keyspace.Run, size uint64) (batch, rest []keyspace.Run) {
 	end := runs[0].From + size
 

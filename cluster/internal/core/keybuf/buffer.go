@@ -21,14 +21,15 @@ var (
 // keys in the buffer.
 const MaxShare = 100
 
-// Buffer holds the keys of one key space that the leader has leased, that is, reserved with a log entry. The
-// leader hands these keys out from memory. Five rules prevent bugs that other systems have had:
+// Buffer holds keys of one key space in the leader's memory, ready to be handed out. The leader has leased
+// these keys, that is, reserved them with a log entry. Five rules keep keys from being issued twice or
+// wasted, and requests from hanging:
 //
 //  1. The buffer accepts keys only from a lease that this node proposed and applied in the current term. If
-//     the outcome of a lease is unknown, nobody gets its keys.
-//  2. The buffer opens only after the new leader has applied all entries of earlier terms (a barrier).
+//     the node cannot tell whether a lease succeeded, nobody gets its keys.
+//  2. The buffer opens only after the new leader has applied all log entries of earlier terms.
 //  3. When the node loses leadership, it empties the buffer before it does anything else.
-//  4. Before a planned leadership transfer, the remaining keys go back to unused_keys through the log.
+//  4. Before a planned leadership transfer, a log entry marks the remaining keys as unused again.
 //  5. Every wait for keys has a deadline.
 type Buffer struct {
 	// Encoder is for the newest tier (key length). While a key space grows, the buffer also has keys of
@@ -92,9 +93,10 @@ type Buffer struct {
 // termCount is a number of keys that belongs to a term.
 type termCount struct{ term, keys uint64 }
 
-// New returns a closed buffer; call Open before using it. The buffer's target, the number of keys that it
-// tries to hold, starts at minKeys and follows demand up to maxKeys. When a request finds too few keys, the
-// target rises to at least initial.
+// New returns a closed buffer; call Open before using it.
+//
+// The buffer adapts its size to demand, between minKeys and maxKeys. It starts at minKeys. Whenever a request
+// finds too few keys, the size rises to at least initial.
 func New(encoder Encoder, initial, minKeys, maxKeys int) *Buffer {
 	// A crash loses the buffered keys, so a buffer holds only a share of its key space. Even the
 	// smallest key space, with half a million keys, allows a buffer of 5,000.
@@ -114,12 +116,11 @@ func New(encoder Encoder, initial, minKeys, maxKeys int) *Buffer {
 	}
 }
 
-// Inherit copies state from old, the buffer that b replaces. old may be nil. The issuer replaces a buffer
-// after its key space grew or was restored, which can happen in the middle of a term.
+// Inherit prepares b to replace the buffer old, which may be nil. The issuer replaces a buffer after its key
+// space got longer keys or was restored from a backup, possibly in the middle of a term.
 //
-// Inherit copies no keys, only the statistics and the log index of the newest lease. The state machine
-// refuses links under keys that were leased after that index (see Holds). So without the index, clients could
-// not create links under keys that they took earlier in the term.
+// Inherit copies the statistics, but no keys. It also copies old's record of the newest lease. Without that
+// record, the keys issued earlier in the term would look unissued, and links under them would be refused.
 func (b *Buffer) Inherit(old *Buffer) {
 	if old == nil {
 		return
@@ -135,8 +136,8 @@ func (b *Buffer) Inherit(old *Buffer) {
 	b.inTerm = old.inTerm
 }
 
-// Open makes the buffer ready for the leases of a term. The buffer begins empty. Call Open after a barrier in
-// that term (rules 1 and 2 of [Buffer]).
+// Open makes the buffer ready for the leases of a term. The buffer begins empty. Call Open only after the
+// leader has applied all log entries of earlier terms.
 func (b *Buffer) Open(term uint64, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -197,10 +198,11 @@ func (b *Buffer) Close() {
 	b.reset()
 }
 
-// Leftover returns a release command for the keys that the buffer held when Close was called. A node that
-// lost leadership sends this command to the next leader, so that the keys go back to unused_keys instead of
-// being wasted (see Issuer.Leftovers). Leftover returns nil at a second call, or if the buffer has reopened
-// since Close.
+// Leftover returns the keys that were in the buffer when Close was called, as a command that marks them as
+// unused again. A node that lost leadership sends this command to the next leader, so that the keys are not
+// wasted.
+//
+// Leftover returns the command only once. It returns nil after that, or if the buffer has reopened since.
 func (b *Buffer) Leftover() *pb.Release {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -217,10 +219,12 @@ type drained struct {
 }
 
 // Drain closes and empties the buffer while the node still leads, for example before a leadership transfer.
-// It returns the keys that were left, and the number of keys handed out since the leader last reported that
-// number to the log. The caller proposes both in a release command, which moves the keys back to unused_keys.
+// It returns two things that the caller must write to the log:
 //
-// Drain keeps a copy of the keys, so that Undrain can put them back if the release fails.
+//   - left, the remaining keys, which become unused again.
+//   - handedOut, the number of keys handed out since the last such report.
+//
+// If that write definitely fails, Undrain can put the keys back.
 func (b *Buffer) Drain() (left []*pb.Grant, handedOut uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -232,10 +236,11 @@ func (b *Buffer) Drain() (left []*pb.Grant, handedOut uint64) {
 	return left, b.handedOut
 }
 
-// Undrain reopens the buffer with the keys that Drain removed. Call Undrain only if the command that releases
-// these keys definitely never reached the log. Otherwise a later lease could grant the same keys, and they
-// would be issued twice. If the node lost leadership after Drain, the keys are gone, and Undrain reports
-// false.
+// Undrain undoes Drain: it reopens the buffer with the keys that Drain removed. It reports false, and does
+// nothing, if the node has lost leadership since.
+//
+// Call Undrain only if the command to mark these keys as unused definitely never reached the log. Otherwise
+// the keys could be issued twice: from this buffer, and again from a later lease.
 func (b *Buffer) Undrain() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -77,11 +77,11 @@ func (cs chunks) ofTier(tierID uint32) chunks {
 	return cs[start:end]
 }
 
-// findTier finds the first tier (the shortest key length) that has at least n keys in the chunks. A request
-// cannot mix tiers, because all its keys must be equally long.
+// findTier looks for the shortest key length of which the chunks hold at least n keys. (All keys of a request
+// must have the same length.)
 //
-// On success, start is the index of the tier's first chunk, and most is n. If no tier has enough keys,
-// start is -1, and most is the largest number of keys that any tier has.
+// If there is such a length, findTier returns the index of its first chunk, and n. Otherwise it returns -1,
+// and the largest number of keys that the chunks hold of any one length.
 func (cs chunks) findTier(n int) (start, most int) {
 	count := 0
 	for i := range cs {
@@ -106,12 +106,12 @@ const (
 	searchPerKey = 16
 )
 
-// findConsecutive looks for n keys at consecutive positions, and returns the index of the chunk where they
-// begin. It searches a limited number of chunks, beginning at start and staying within one tier. If it finds
-// no such keys, it returns start.
+// findConsecutive looks for n keys with consecutive numbers, and returns the index of the chunk where they
+// begin. It searches a limited number of chunks from start onwards, all of one key length. If it finds no
+// such keys, it returns start.
 //
-// Consecutive keys keep the client's receipt short. The receipt proves which keys the client took, and lists
-// every run of positions.
+// Consecutive keys are preferable because the client gets a receipt that lists its keys as ranges of numbers.
+// Fewer ranges make a shorter receipt.
 func (cs chunks) findConsecutive(start, n int) int {
 	end := min(len(cs), start+searchChunks+searchPerKey*n)
 
@@ -158,18 +158,21 @@ func (cs *chunks) cut(dst []Grant, start, n int) []Grant {
 }
 
 const (
-	// Once the buffer has maxRestoredChunks chunks, restore drops keys instead of inserting another chunk,
-	// because an insertion shifts the whole slice. A small key space buffers up to 10,000 keys, and excluded
-	// keys in between can make each of them a separate chunk. So the limit is above 10,000.
+	// maxRestoredChunks keeps it cheap to put unused keys back into the buffer. Inserting a chunk shifts the
+	// whole slice, so a buffer with this many chunks drops the keys instead.
+	//
+	// The limit is above 10,000 so that a small key space does not waste keys this way. Its buffer holds up
+	// to 10,000 keys, and in the worst case each key is a separate chunk.
 	maxRestoredChunks = 1 << 14
 	// restore joins chunks up to maxJoinedKeys keys.
 	maxJoinedKeys = 1000
 )
 
-// restore puts back keys that were lent to new links but not used. To keep the number of chunks low, it
-// merges the keys into an adjacent chunk if possible. Otherwise it inserts a new chunk, unless there are
-// maxRestoredChunks already. In that case restore drops the keys and reports false. Dropped keys are never
-// issued, and count as handed out.
+// restore puts back keys that were lent to new links but not used. It merges them into an adjacent chunk if
+// possible, and otherwise inserts a new chunk.
+//
+// If a new chunk is needed but there are maxRestoredChunks already, restore drops the keys and reports false.
+// Dropped keys are never issued.
 func (cs *chunks) restore(g Grant) bool {
 	all := *cs
 	at := all.indexFor(g)

@@ -2,8 +2,9 @@
 // proposes the log entries, and tells the [Buffer] their results.
 //
 // A Buffer is open for one raft term in which its node leads. Its keys come from leases: log entries that
-// mark many keys as used at once. A lease grants runs of positions (key numbers), and an [Encoder] computes
-// the key for each position. The buffer stores each run with its keys as a [Grant].
+// mark many keys as used at once. Keys are numbered, and a key's number is called its position. A lease
+// grants runs (ranges) of positions, and an [Encoder] computes the key for each position.
+// The buffer stores each run with its keys as a [Grant].
 //
 // For positions, see [github.com/kgs-cluster/kgs/fsm/keyspace]. For leases, grants and releases, see
 // [github.com/kgs-cluster/kgs/fsm/internal/core/keytable].
@@ -11,8 +12,8 @@
 // # How keys enter
 //
 // A buffer tries to hold a target number of keys, which follows demand. It asks for a refill when it runs low
-// (refill.go). If the key space is exhausted, refills stop. A later key request restarts them if
-// [ExhaustedRetry] has passed, or if the key space's [Supply] has changed.
+// (refill.go). If the key space runs out of keys, refills stop. A later key request restarts them after a
+// delay ([ExhaustedRetry]), or sooner if the key space has changed ([Supply]).
 //
 // A request for more than [Buffer.MaxRequest] keys bypasses the buffer with an [OversizeLease].
 //

@@ -27,16 +27,16 @@ type Supply struct {
 	OwnGrow bool   // whether the key space has that setting at all
 }
 
-// ExhaustedRetry is how long the leader waits before it tries again to lease from an exhausted key space
-// whose Supply has not changed. It must try again, because keys that clients returned wait in a quarantine,
-// and only a lease frees them afterwards.
+// ExhaustedRetry is how long the leader waits before it tries again to lease from a key space that ran out of
+// keys and looks unchanged. A retry can succeed even then: keys that clients gave back become reusable after
+// a waiting period, but only the next lease frees them.
 const ExhaustedRetry = 10 * time.Second
 
-// Exhaust records that a refill failed because the key space has no keys left. From now on, a request that
-// finds too few keys fails with err instead of waiting. Refills stop until RetryExhausted allows another.
+// Exhaust records that a refill failed because the key space has no keys left. Refills stop, and requests
+// that find too few keys fail with err instead of waiting.
 //
-// RetryExhausted compares supply with the key space's later state. Pass the supply from before the failed
-// refill, so that a change during the refill is noticed too.
+// supply is the key space's state from just before the failed refill. RetryExhausted resumes the refills when
+// it sees a different state, or after a delay.
 func (b *Buffer) Exhaust(err error, supply Supply, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -5,20 +5,20 @@ import "github.com/kgs-cluster/kgs/fsm/keyspace"
 // A client may create a link only under a key that it has taken. The state machine knows which keys are
 // leased, but not which leased keys are still in the buffer. The leader learns that from Holds.
 
-// knownLease is the term and log index of the newest lease that was passed to RecordLease. Holds returns the
-// index as knownTo, and clients can create links only under keys that were leased up to that index.
+// knownLease identifies the newest lease that the buffer has been told about. If the log has a later lease
+// for this buffer, its keys cannot have been handed out yet, so links under those keys are refused.
 //
-// Closing the buffer does not reset the value. For example, a leadership transfer closes the buffer, fails,
-// and reopens the buffer in the same term. Clients must still be able to create links under the keys that
-// they took before the transfer.
+// The value survives when the buffer closes, because the buffer may reopen in the same term, for example
+// after a failed leadership transfer. Clients must then still be able to create links under the keys that
+// they got earlier.
 type knownLease struct{ term, index uint64 }
 
-// RecordLease tells the buffer that a lease was applied at the given log index. Holds then returns that
-// index as knownTo. Call RecordLease before any key of the lease is handed out.
+// RecordLease tells the buffer about a lease that was applied at the given log index. Call it before any key
+// of the lease is handed out, because links under these keys are refused until then.
 //
-// incoming lists the positions (key numbers) that the caller will pass to Add next. Add needs time to compute
-// their keys, and Holds reports these positions as held in the meantime. The buffer keeps the slice and
-// modifies it.
+// incoming lists the leased key numbers that the caller is about to pass to Add. The buffer remembers them as
+// not issued, so that nobody can create a link under a guessed key while Add computes the keys. The buffer
+// keeps the slice and modifies it.
 func (b *Buffer) RecordLease(term, index uint64, tierID uint32, incoming []keyspace.Run) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -33,10 +33,12 @@ func (b *Buffer) RecordLease(term, index uint64, tierID uint32, incoming []keysp
 	b.leases++
 }
 
-// trimIncoming removes the positions [from, to) from b.incoming when their keys enter the buffer. Otherwise
-// Holds would still report these keys after they were handed out. Earlier positions go too, because the
-// encoder dropped their keys. For example, if incoming is [100,200) and the key at 100 is a reserved word,
-// trimIncoming(101, 150) leaves [150,200). The caller holds the lock.
+// trimIncoming removes all key numbers up to the end of the range [from, to) from b.incoming, the list of
+// leased keys that have not reached the buffer yet. Call it, with the lock held, when that range enters the
+// buffer. Otherwise the keys would still look unissued after they were handed out.
+//
+// For example, if incoming is [100,200), trimIncoming(101, 150) leaves [150,200). Number 100 goes too: its
+// key was skipped, perhaps as a reserved word, and will never arrive.
 func (b *Buffer) trimIncoming(from, to uint64) {
 	for len(b.incoming) > 0 && !b.incoming[0].Contains(from) {
 		b.incoming = b.incoming[1:]
@@ -52,15 +54,13 @@ func (b *Buffer) trimIncoming(from, to uint64) {
 	}
 }
 
-// Holds reports whether the leader still has the key at a position: the key is in the buffer, is being
-// encoded, is being released (Surrender), or is lent to a new link.
+// Holds reports whether the leader has leased the key with number pos, but not handed it out yet. That
+// includes keys that are still being computed, are being given back to the state machine, or are lent to a
+// new link. A client that presents such a key has guessed it, and must not get a link under it: the key could
+// later be issued to somebody else.
 //
-// The leader calls Holds when a client wants a link under a key that it claims to have taken. If the key is
-// still held, the client guessed it. The link must be refused, or the key would later be issued to somebody
-// else.
-//
-// knownTo is the log index of the newest lease that the buffer has seen in this term, or 0. If a later lease
-// is still on its way to the buffer, held is false for its keys, although they were not issued.
+// The answer covers only the leases up to log index knownTo. The buffer has not heard of later leases yet, so
+// held is false for their keys. knownTo is 0 if the buffer has seen no lease in this term.
 func (b *Buffer) Holds(tierID uint32, pos uint64) (held bool, knownTo uint64, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

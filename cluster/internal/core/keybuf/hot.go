@@ -9,9 +9,8 @@ import (
 )
 
 const (
-	// keysPerTurn is how many keys a worker goroutine computes at a time. After each turn, the worker yields
-	// its CPU core, so that requests can run. If the worker does not get the core back soon, the other
-	// workers compute the rest of the batch.
+	// keysPerTurn is how many keys a worker goroutine computes before it yields its CPU core. Yielding lets
+	// client requests run while the workers compute a large batch of keys.
 	keysPerTurn = 1024
 	// turnsPerWorker makes a batch last about 20 ms. At the end of a batch the workers wait for each other,
 	// so shorter batches leave cores idle. Longer batches make callers wait at an empty buffer.
@@ -25,9 +24,9 @@ type encoding struct {
 	workers   uint64 // the most goroutines that share a batch
 }
 
-// chooseEncoding decides how to compute keys. Normally it chooses one CPU core, which leaves the other cores
-// to requests. When keys are in high demand, it speeds up the permutation with lookup tables, which cost
-// memory. If the keys are too long for such tables, it uses several cores instead.
+// chooseEncoding decides how to compute keys. Normally it uses one CPU core, and leaves the other cores to
+// requests. Under high demand it trades memory for speed, by using lookup tables. If the keys are too long
+// for lookup tables, it uses several cores instead.
 func (b *Buffer) chooseEncoding(perm *keyspace.Permutation) encoding {
 	// One of Go's threads stays free. While all are busy, Go polls the network only every 10 ms.
 	workers := uint64(min(cores.Threads()-1, cores.OfMachine()))

@@ -2,18 +2,17 @@ package keybuf
 
 import "slices"
 
-// The leader gives a new link its key before the state machine decides whether to create the link. So the
-// key is only lent: if the link is refused, the key goes back into the buffer. Otherwise a client that is
-// over its limit of links could exhaust a key space with refused requests.
+// The leader picks a key for a new link before the state machine decides whether to create the link. So the
+// key is only lent: if the link is refused, the key goes back into the buffer. Otherwise a client could use
+// up a key space by sending requests that are refused.
 //
-// Reusing the key is safe, because no client or link can have it:
+// Reusing the key is safe, because nobody else can have it:
 //
-//   - The key was in at most one log entry, and the outcome of that entry is known.
-//   - No client saw the key, because a refusal does not contain it.
-//   - During the loan, Holds reports that the leader still has the key, so a client that guesses the key
-//     cannot create a link under it.
-//   - If the buffer was closed, drained or emptied by Surrender during the loan, it does not take the key
-//     back.
+//   - No link has it. The key was in at most one log entry, and the leader knows that entry's outcome.
+//   - No client saw it, because a refusal does not contain the key.
+//   - A client that guesses it during the loan cannot create a link under it: the leader refuses lent keys.
+//
+// If the buffer was closed or emptied during the loan, it does not take the key back.
 
 // Loan is a set of keys that were taken for new links and may return to the buffer.
 type Loan struct {
@@ -46,11 +45,8 @@ func (b *Buffer) lend(loan *Loan, grants []Grant) {
 	b.onLoan += loan.count
 }
 
-// repay ends a loan. The unused keys go back into the buffer, so that refused links do not use up the key
-// space. The rest of the loan counts as handed out.
-//
-// If Surrender emptied the buffer during the loan (loan.final), repay takes no keys back, because an admin
-// may have excluded one of them in the meantime.
+// repay ends a loan of keys for new links. The keys that no link used normally go back into the buffer, so
+// that refused links do not use up the key space. All other keys of the loan count as handed out.
 func (b *Buffer) repay(loan *Loan, unused []Grant) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -69,6 +65,7 @@ func (b *Buffer) repay(loan *Loan, unused []Grant) {
 		b.requestRefill()
 	}
 
+	// If the buffer was emptied during the loan, drop the keys: an admin may have excluded one since.
 	restored := 0
 	if !loan.final {
 		restored = b.takeBack(unused)

@@ -1,11 +1,11 @@
 package keybuf
 
-// An oversize lease reserves keys for a single request that is too large for the buffer. The keys go straight
-// to that request. But the state machine counts them as buffered until the leader reports them as handed out,
-// and the buffer keeps the counter for these reports.
+// A request that is too large for the buffer gets a lease of its own, called an oversize lease. Its keys go
+// straight to the request.
 //
-// So after an oversize lease, the issuer must call one of the Record methods below, depending on who gets the
-// keys. The methods do nothing if the lease's term has ended.
+// The buffer must still count these keys. The leader regularly writes the buffer's count of handed-out keys
+// to the log, and after a crash the statistics show all other leased keys as lost. So after an oversize
+// lease, the issuer calls one of the Record methods below. They do nothing if the lease's term has ended.
 
 // OversizeLease describes the keys that were leased for a single request, bypassing the buffer.
 type OversizeLease struct {
@@ -25,9 +25,9 @@ func (b *Buffer) RecordOversizeForClient(lease OversizeLease) {
 	}
 }
 
-// RecordOversizeForPeer counts the keys of an oversize lease as handed out to another node. The response
-// may never reach that node, so the keys count as unconfirmed: if this node loses leadership before its
-// next report to the log, the statistics show the keys as lost, not as issued.
+// RecordOversizeForPeer counts the keys of a lease that bypassed the buffer as handed out to another node.
+// The response with the keys may never reach that node. So if this node loses leadership before it has
+// written the count to the log, the statistics show the keys as lost, not as issued.
 func (b *Buffer) RecordOversizeForPeer(lease OversizeLease) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -38,25 +38,25 @@ func (b *Buffer) RecordOversizeForPeer(lease OversizeLease) {
 	}
 }
 
-// RecordOversizeForLoan lends the keys of an oversize lease to new links. The keys do not count as handed
-// out until the loan is repaid, because any that the links do not use will go into the buffer.
-//
-// The lease may also contain keys that are never issued, such as reserved words, and so are missing from
-// lease.Keys. These keys count as handed out right away; otherwise they would count as lost after a crash.
+// RecordOversizeForLoan records that new links have borrowed the keys of a lease that bypassed the buffer.
+// The keys do not count as handed out yet, because loan.Repay will put the unused ones into the buffer.
 func (b *Buffer) RecordOversizeForLoan(loan *Loan, lease OversizeLease) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
 	if b.term == lease.Term {
 		b.lend(loan, lease.Keys)
+		// Leased keys that are never issued, such as reserved words, are not part of the loan. They count as
+		// handed out right away, or a crash would show them as lost.
 		notYetHandedOut := uint64(loan.count)
 		b.countOversize(lease, notYetHandedOut)
 	}
 }
 
-// countOversize counts the keys of an oversize lease as handed out, except for the given number of keys that
-// are only lent. Unlike countHandedOut, it does not count the keys as demand, so they do not make the buffer
-// grow. It then wakes the refill goroutine, which reports the count to the log. The caller holds the lock.
+// countOversize counts the keys of a lease that bypassed the buffer as handed out, for the next report to the
+// log. lent is how many of the keys to leave out, because they are only lent to new links and may come back.
+// The keys do not count as demand, so one huge request does not make the buffer grow. The caller holds the
+// lock.
 func (b *Buffer) countOversize(lease OversizeLease, lent uint64) {
 	handedOut := lease.Positions - min(lease.Positions, lent)
 	b.handedOut += handedOut

@@ -25,13 +25,14 @@ const (
 	hotKeys = 250_000
 )
 
-// NextRefill returns what the leader should propose next for this buffer. count is the number of keys to
-// lease, or 0 if no lease is needed.
+// NextRefill returns what the leader should write to the log next for this buffer:
 //
-// handedOut is the number of keys handed out since the last report to the log, or 0 if no report is due.
-// NextRefill resets that counter, so the caller must either report the number or pass it to Unreport. A
-// report normally goes with a lease. After many keys, a report is due even without a lease, because all
-// unreported keys count as lost after a crash.
+//   - count is the number of keys to lease, or 0.
+//   - handedOut is the number of keys handed out since the leader last wrote that number to the log. It is 0
+//     if that report can wait.
+//
+// NextRefill counts each handed-out key only once. If the caller definitely fails to write handedOut to the
+// log, it must pass the number to Unreport.
 func (b *Buffer) NextRefill(now time.Time) (count int, handedOut uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -49,6 +50,8 @@ func (b *Buffer) NextRefill(now time.Time) (count int, handedOut uint64) {
 		b.refillErr = nil
 	}
 
+	// A report normally goes with a lease. But do not let too many keys go unreported, because after a crash
+	// the statistics would show them as lost.
 	mustReport := b.reportDue || b.handedOut > uint64(b.maxTarget)/2
 	b.reportDue = false
 	if hasEnough && !mustReport {
@@ -78,13 +81,13 @@ func (b *Buffer) measureDemand(now time.Time) {
 	wanted := max(int(b.rate*targetSeconds), b.target*3/4)
 	b.target = min(max(wanted, b.minTarget), b.maxTarget)
 
-	// burst counts the keys handed out since demand was last below hotRate. After a long burst,
-	// Buffer.fastest builds lookup tables and keeps them in b.hot. Free the tables once demand is below a
-	// tenth of hotRate.
+	// Track how many keys were handed out since demand was last below hotRate. A long burst of high demand
+	// makes the buffer build lookup tables (b.hot), which compute keys faster.
 	b.burst += b.taken
 	if float64(b.taken) < hotRate*elapsed {
 		b.burst = 0
 	}
+	// Free the lookup tables once demand is far lower again.
 	if b.burst == 0 && b.rate < hotRate/10 {
 		b.hot = hotPermutation{}
 	}
@@ -93,9 +96,11 @@ func (b *Buffer) measureDemand(now time.Time) {
 	b.measuredAt = now
 }
 
-// missingKeys returns how many keys to lease now, and whether the buffer has enough keys for the moment.
-// count can be 0 even if hasEnough is false, for example when the key space is exhausted. The caller holds
-// the lock.
+// missingKeys returns how many keys the buffer should lease now. hasEnough reports whether the buffer can do
+// without a lease for the moment. The caller holds the lock.
+//
+// A buffer that lacks keys may still have nothing to lease. For example, an empty buffer of an exhausted key
+// space returns 0 and false.
 func (b *Buffer) missingKeys() (count int, hasEnough bool) {
 	if b.isExhausted() {
 		return 0, b.available > 0
@@ -103,9 +108,9 @@ func (b *Buffer) missingKeys() (count int, hasEnough bool) {
 
 	belowTarget := max(b.target-b.available-b.onLoan, 0)
 
-	// Lease enough for the largest request that found too few keys (unmetRequest), even if the target has
-	// dropped since. A request gets all its keys from one tier (key length), so count only the keys of the
-	// fullest tier.
+	// Make sure that the largest waiting request (unmetRequest) can be served, even if the buffer's target
+	// size has dropped since. All keys of a request must have the same length, so compare the request with
+	// the most keys that the buffer has of any one length.
 	_, mostOfOneTier := b.chunks.findTier(b.unmetRequest)
 	if mostOfOneTier < b.unmetRequest {
 		// Lease enough for two requests of that size, so that the next one need not wait.
@@ -146,12 +151,12 @@ func (b *Buffer) Unreport(handedOut uint64) {
 // requestRefill signals that a refill may be due.
 func (b *Buffer) requestRefill() { pace.Wake(b.RefillDue) }
 
-// Add computes the keys for a lease's runs of positions (key numbers), and adds them to the buffer. encoder
-// must belong to the lease's tier (key length). Keys that are reserved words or contain a blocked word are
-// dropped.
+// Add computes the keys of a lease and adds them to the buffer. lease is the lease's id, and runs are the
+// ranges of key numbers that it reserved. encoder must be the one for the lease's key length. Add drops keys
+// that are reserved words or contain a blocked word.
 //
-// Add works in batches, and requests can take the keys of each batch as soon as it is done. If the term
-// ends first, Add abandons the remaining keys and reports false.
+// Add works in batches, and requests can take the keys of each batch as soon as it is done. If the term ends
+// before the last batch, Add drops the remaining keys and reports false.
 func (b *Buffer) Add(term uint64, encoder Encoder, lease uint64, runs ...keyspace.Run) bool {
 	var rest []keyspace.Run
 	var total uint64
@@ -181,9 +186,11 @@ func (b *Buffer) Add(term uint64, encoder Encoder, lease uint64, runs ...keyspac
 	return true
 }
 
-// pushInChunks adds a grant to the buffer in chunks of at most ChunkKeys keys, and reports false if the term
-// has ended. The size limit matters when the node loses leadership: the node then sends its buffered keys to
-// the next leader in commands of limited size, and each chunk must fit into one command.
+// pushInChunks adds the keys of g to the buffer in chunks of at most ChunkKeys keys. It reports false if the
+// term has ended.
+//
+// Chunks are limited so that each fits into one log command. A node that loses leadership needs that to pass
+// its buffered keys to the next leader.
 func (b *Buffer) pushInChunks(term uint64, g Grant) bool {
 	for g.Count > 0 {
 		chunk := g.Split(min(ChunkKeys, g.Count))

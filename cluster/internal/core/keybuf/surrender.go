@@ -2,27 +2,28 @@ package keybuf
 
 import "github.com/kgs-cluster/kgs/fsm/pb"
 
-// Sometimes the leader must release buffered keys to unused_keys in the middle of a term: before a key is
-// excluded or becomes an alias, or when a large request needs the last keys of the key space. Taking the keys
-// out of the buffer for that purpose is called a surrender. Unlike Drain, a surrender leaves the buffer open,
-// so the leader keeps serving. Requests that find too few keys wait for the next refill.
+// Sometimes the leader must give up buffered keys in the middle of a term, and mark them as unused again:
+//
+//   - An admin wants to exclude a buffered key from being issued.
+//   - A client chose a name for its link that equals a buffered key.
+//   - A large request needs the last keys of the key space.
+//
+// The methods in this file take the keys out of the buffer, which is called a surrender. The buffer stays
+// open, and requests that find too few keys wait for the next refill.
 
-// Surrender empties the buffer but leaves it open. It returns the keys, which the caller then releases
-// through the log. The caller must hold the Leasing lock until it has called EndSurrender.
-//
-// Until EndSurrender, the buffer remembers the keys, because Holds must still report them and because the
-// release may fail.
-//
-// Some keys may be lent to new links at the moment. The buffer will not take these keys back, even if the
-// links do not use them, because the caller may be about to exclude one of them.
+// Surrender takes all keys out of the buffer and returns them, so that the caller can mark them as unused in
+// the log. The buffer stays open. The caller must then call EndSurrender, and must hold the Leasing lock
+// throughout.
 func (b *Buffer) Surrender() []*pb.Grant {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
+	// Keys that are lent to new links must not come back: the caller may be about to exclude one of them.
 	for loan := range b.loans {
 		loan.final = true
 	}
 
+	// Remember the keys until EndSurrender. Holds must still report them, and they may have to go back.
 	grants := b.grants()
 	b.surrendered = b.chunks
 	b.chunks = nil
@@ -58,9 +59,12 @@ func (b *Buffer) SurrenderKeys(places []Place) (grants []*pb.Grant) {
 	return grants
 }
 
-// EndSurrender ends a surrender, after the caller tried to release the keys. Normally the buffer forgets
-// the keys. With takeBack, it makes them available again. Set takeBack only if the release definitely
-// failed. Otherwise a later lease could grant the same keys, and they would be issued twice.
+// EndSurrender decides what happens to the keys that Surrender or SurrenderKeys took out of the buffer. Call
+// it after trying to mark these keys as unused in the log. With takeBack, the keys go back into the buffer.
+// Without it, the buffer forgets them.
+//
+// Set takeBack only if that attempt definitely failed. Otherwise the keys could be issued twice: from this
+// buffer, and again from a later lease.
 func (b *Buffer) EndSurrender(takeBack bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

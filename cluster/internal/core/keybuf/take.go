@@ -24,9 +24,8 @@ func (b *Buffer) PopForClient(dst []Grant, n int) (grants []Grant, retry <-chan 
 	return b.handOut(dst, start, n), nil, nil
 }
 
-// PopForPeer is PopForClient for keys that go to another node. If this node loses leadership, its response
-// may never arrive, and the other node asks the next leader instead. So the keys count as unconfirmed: if
-// the buffer closes before the next report to the log, the statistics show them as lost, not as issued.
+// PopForPeer hands out n keys to another node, which passes them on to its client. If the buffer has too few
+// keys, it hands out none, and retry is closed when it is worth trying again.
 func (b *Buffer) PopForPeer(n int) (grants []Grant, retry <-chan struct{}, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -37,6 +36,8 @@ func (b *Buffer) PopForPeer(n int) (grants []Grant, retry <-chan struct{}, err e
 		return nil, retry, err
 	}
 
+	// The response may never reach the other node. So if the buffer closes before these keys are reported to
+	// the log, the statistics show them as lost, not as issued.
 	b.unconfirmed += uint64(n)
 	return b.handOut(nil, start, n), nil, nil
 }
@@ -58,9 +59,11 @@ func (b *Buffer) PopForLoan(loan *Loan, n int) (grants []Grant, retry <-chan str
 	return grants, nil, nil
 }
 
-// LendRemaining lends up to limit keys to new links. It is for a key space that has too few keys left for all
-// the links, so it requests no refill. All keys of a loan must have the same length. If the buffer has keys
-// of several lengths, LendRemaining lends only the shortest.
+// LendRemaining takes up to limit keys out of the buffer for new links, and records them in loan. Use it when
+// the key space is nearly exhausted, so that at least some of the links get a key. It never waits, and
+// requests no refill.
+//
+// If the buffer has keys of several lengths, LendRemaining takes only keys of the shortest length.
 func (b *Buffer) LendRemaining(loan *Loan, limit int) []Grant {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -95,9 +98,10 @@ func Await(ctx context.Context, pop func() ([]Grant, <-chan struct{}, error)) ([
 
 // The caller of the following methods holds the lock.
 
-// findKeys finds a tier (key length) that has at least n keys in the buffer, and returns the index of the
-// tier's first chunk. ok is false if no tier has enough keys, or if the buffer is closed. findKeys also
-// requests a refill if taking n keys would leave the buffer below half its target.
+// findKeys looks for n buffered keys of the same length, and returns the index in b.chunks where the keys of
+// that length begin. ok is false if there are too few, or if the buffer is closed.
+//
+// findKeys also requests a refill if taking n keys would leave the buffer less than half full.
 func (b *Buffer) findKeys(n int) (start int, ok bool) {
 	if b.term == 0 {
 		return 0, false
