@@ -12,9 +12,9 @@ const (
 	MaxBlocklist = 1000
 	// minWord is the minimum number of characters in a word.
 	minWord = 3
-	// A blocklist may block at most one key in maxBlockedOneIn. Blocked keys are leased but never issued, so
-	// they cost extra log entries. Each blocked key also splits the range of a lease, and many ranges make a
-	// receipt long.
+	// maxBlockedOneIn limits a blocklist to blocking one key in ten. The leader reserves keys through the log
+	// before it filters them, so blocked keys cost extra log entries. They also make receipts longer: a
+	// receipt lists the issued keys as ranges, and each blocked key splits a range.
 	maxBlockedOneIn = 10
 )
 

@@ -11,16 +11,13 @@ import (
 // rounds is the number of Feistel rounds of FF1 (algorithm 7, step 6).
 const rounds = 10
 
-// feistel implements FF1 with an empty tweak, for the spaces that Validate accepts. The step numbers and the
-// letters in this file come from NIST SP 800-38G, algorithms 7 (encrypt) and 8 (decrypt).
+// feistel implements the cipher FF1 of NIST SP 800-38G, which encrypts a string to another string of the same
+// length and alphabet. It supports only an empty tweak, and the sizes that [Space.Validate] accepts. The step
+// numbers and one-letter names in this file come from the standard's algorithms 7 (encrypt) and 8 (decrypt).
 //
-// FF1 splits a string into the halves A and B, with u = floor(length/2) and v = length-u characters. feistel
-// keeps each half as a number: A is below radix^u, and B is below radix^v.
-//
-// In the standard, each round computes a CBC-MAC over a fixed header P and a string Q, which holds the round
-// number and one half. Here a half has at most 7 bytes (see maxHalf), so Q is a single AES block, and the MAC
-// is AES(AES(P) xor Q). AES(P) is computed once, so a round costs one AES call. The round needs at most 12
-// bytes of output (step 6iii), which that one block supplies.
+// FF1 splits a string into a left half A of u characters and a right half B of v characters; B gets the extra
+// character of an odd length. feistel keeps each half as a number. For example, the digits "1234567" become A
+// = 123 and B = 4567.
 type feistel struct {
 	aes cipher.Block
 
@@ -37,6 +34,11 @@ type feistel struct {
 
 // newFeistel prepares FF1 for strings of length characters from an alphabet of radix characters.
 // block is AES with the secret.
+//
+// It precomputes enough that each round of FF1 costs one AES call. In the standard, a round computes a
+// CBC-MAC over a fixed header P and a string Q, which holds the round number and one half of the input. Here
+// a half has at most 7 bytes, so Q fits in one AES block, and the MAC is AES(AES(P) xor Q). AES(P) never
+// changes. The resulting block also covers the at most 12 bytes that a round needs (step 6iii).
 func newFeistel(block cipher.Block, radix uint64, length int) feistel {
 	u := length / 2 // step 1
 	v := length - u

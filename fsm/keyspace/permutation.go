@@ -171,9 +171,9 @@ func (p *Permutation) Position(key string) (pos uint64, ok bool) {
 	return p.positionOf(a, b)
 }
 
-// IsUnnumbered reports whether key is well-formed but has no position, and so is never issued. Such keys
-// exist only in a space with 2^63 strings or more ([Space.IsLong]), where most strings are unnumbered.
-// Canonical and Fault treat an unnumbered key as valid.
+// IsUnnumbered reports whether key is well-formed, but is not the key of any position, so that kgs never
+// issues it. This happens only in a space with 2^63 strings or more, which is too large to give every string
+// a position. Canonical and Fault still treat such a key as valid.
 func (p *Permutation) IsUnnumbered(key string) bool {
 	a, b, ok := p.halves(key)
 	if !ok {

@@ -9,9 +9,10 @@ import (
 // maxTableRows limits the tables of one permutation to 11 MiB. Six characters of base 62 fit.
 const maxTableRows = 1 << 18
 
-// PrecomputedBatch is the number of keys per call of AppendKeys at which a [Permutation.Precomputed]
-// permutation is fastest. All keys of such a batch go through each round of FF1 together, so the round's
-// lookup table is read from main memory only once.
+// PrecomputedBatch is the best number of keys to request in one call of AppendKeys, if the permutation uses
+// lookup tables ([Permutation.Precomputed]). Encryption has ten rounds, each with its own table. The whole
+// batch finishes one round before the next begins, so each table is read from main memory only once per
+// batch.
 const PrecomputedBatch = 1 << 17
 
 // tableScratch holds the halves A and B of a batch of keys.
@@ -64,9 +65,9 @@ func (f *feistel) roundTable(round int) []uint32 {
 	return table
 }
 
-// spellHalves returns a lookup table from each value of the half B to its characters, so that spellAll can
-// build a key from two lookups. An entry packs up to four characters, the first in the lowest byte. The table
-// also serves the half A, which is never longer than B.
+// spellHalves builds a table that turns half of an encrypted key from a number into characters, so that
+// writing a key takes only two lookups. An entry packs up to four characters, the first in the lowest byte.
+// The table is sized for the right half, and also serves the left half, which is never longer.
 //
 // spellHalves returns nil if keys have a prefix, a check character, or more than eight characters.
 func (p *Permutation) spellHalves() []uint32 {

@@ -21,11 +21,12 @@ type Rows[V any] interface {
 	Delete(from uint64)
 }
 
-// neighbours looks at the rows around r, which must not be empty. free is true if no row overlaps r. left is
-// the last row that starts before r ends, and right is the row that starts exactly at r.To. A missing row is
-// returned as the empty Run.
+// neighbours finds the rows on both sides of r, which must not be empty. free is true if no row overlaps r.
+// In that case, left is the nearest row before r. right is the row that starts exactly where r ends. If there
+// is no such row, left or right is the empty Run.
 //
-// neighbours does not search beyond r.To, because the store might have to step over many deleted rows there.
+// A row further to the right is not reported, because the store might have to step over many deleted rows to
+// find it.
 func neighbours[V any](rows Rows[V], r Run) (left, right Run, free bool) {
 	left, _, _ = rows.Floor(r.To)
 	if left.From == r.To {

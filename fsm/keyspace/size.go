@@ -10,11 +10,13 @@ const (
 	sizeLimit = 1 << 63   // a form with so many strings is long
 	maxHalf   = 1 << 56   // the values of a half must fit in seven bytes, see feistel
 
-	// longSize is the number of positions of every long form (see [Space.IsLong]). It is below 2^53, so
-	// JavaScript and Prometheus count positions exactly. The sum over a thousand key spaces fits in an int64.
+	// longSize is the number of keys that kgs can issue from a space with 2^63 strings or more. It is below
+	// 2^53, so JavaScript and Prometheus count the keys exactly, and the sum over a thousand key spaces fits
+	// in an int64.
 	//
-	// The value must never change. No table records the aliases and excluded keys beyond this position, so a
-	// larger value would let kgs issue them.
+	// The value must never change. kgs assumes that the other strings are never issued, so it does not
+	// reserve one when a user chooses it for a link or excludes it. With a larger value, kgs could issue such
+	// a string.
 	longSize = 9_000_000_000_000_000
 )
 
@@ -44,8 +46,8 @@ func (s Space) Size() uint64 {
 }
 
 // Combinations returns the number of well-formed strings, which determines how hard a key is to guess. It
-// equals Size, except in a long form, where it is larger. Different processors may round the result
-// differently, so it must not enter the replicated state.
+// equals Size, unless the space is so large (2^63 strings or more) that only some of its strings can be
+// issued. Do not store the result in the replicated state: different processors may round it differently.
 func (s Space) Combinations() float64 {
 	if !s.IsLong() {
 		return float64(s.Size())

@@ -19,8 +19,8 @@ const (
 var ErrInvalidSpace = errors.New("invalid key space")
 
 // Space defines the format of keys. A key consists of Prefix, then Length characters of Alphabet, and then a
-// check character if Check is set. The order of the characters in Alphabet matters: with another order, the
-// positions have other keys.
+// check character if Check is set. The order of the characters in Alphabet matters: "abc" and "cba" allow the
+// same keys, but number them differently.
 type Space struct {
 	Alphabet string // 2 to 64 distinct characters of A-Z a-z 0-9 _ -
 	Length   int    // variable characters in a key, 1 to 64
@@ -83,9 +83,9 @@ func (s Space) canonicalCase(c byte) byte {
 func (s Space) hasUpper() bool { return strings.ContainsAny(s.Alphabet+s.Prefix, upperCase) }
 func (s Space) hasLower() bool { return strings.ContainsAny(s.Alphabet+s.Prefix, lowerCase) }
 
-// Meets reports whether two spaces overlap, so that both could issue the same key. That is the case if their
-// keys are equally long, and at each index some character is valid in both spaces. Meets does not compute
-// check characters, so it may report an overlap although no string is valid in both spaces.
+// Meets reports whether two spaces could issue the same key. It returns true if their keys are equally long,
+// and both spaces allow a common first character, a common second character, and so on. Meets treats a check
+// character like any other character, so it may return true although no string is valid in both spaces.
 func (s Space) Meets(other Space) bool {
 	if s.KeyLength() != other.KeyLength() {
 		return false

@@ -19,10 +19,11 @@ func (p *Permutation) spell(key []byte, a, b uint64) {
 	}
 }
 
-// spellHalf writes the number half to out, as characters of the alphabet. It also returns the contribution of
-// these characters to the sum for the check character (see checkDigit), which is much cheaper to compute here
-// than in a second pass. following is the number of characters between the end of out and the check
-// character.
+// spellHalf writes one half of a key to out, by converting the number half to characters of the alphabet.
+//
+// It also returns what these characters add to the key's Luhn checksum, which saves a second pass over the
+// key. Luhn doubles every second character, counting from the right. So spellHalf needs the parameter
+// following: the number of characters between out and the check character.
 func (p *Permutation) spellHalf(out []byte, half uint64, following int) (sum uint64) {
 	radix, alphabet := p.radix, p.space.Alphabet
 	for i := len(out) - 1; i >= 0; i-- {

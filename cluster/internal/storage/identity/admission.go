@@ -108,9 +108,10 @@ func (a admission) isWinningMember() bool {
 	return a.isOtherSide() && a.hasReachedMember() && mustYield(a.self, a.Peer)
 }
 
-// hasReachedMember reports whether this node dialed a member, or a node that a recovery left behind, and that
-// node answered. A node yields only to such a peer. Otherwise a recovered copy on a laptop could stop the
-// cluster.
+// hasReachedMember reports whether the peer is known to be a real member: this node dialed a current member,
+// or a member from before a recovery, and that member answered. Only such a peer can make this node stop
+// after a split brain. Otherwise somebody could stop the cluster by recovering a copy of its data on a
+// laptop.
 func (a admission) hasReachedMember() bool {
 	if !a.ReachedTarget() || a.view.Address == "" {
 		return false
@@ -141,10 +142,10 @@ func (a admission) isForRaft() bool          { return a.Raft }
 // node's record of the id already covers.
 func (a admission) wasMemberEarlier() bool { return a.Peer.MemberAt > 0 && !a.peerIsAhead() }
 
-// isBarred reports whether the peer's id is barred: it may not join again until an admin readmits it. A
-// follower makes an exception for a peer whose state is newer, because the follower may have missed the
-// readmission. The leader makes no exception: it would know of a readmission, and a stolen node can claim
-// anything.
+// isBarred reports whether the peer's id is barred from joining until an admin readmits it. A follower
+// ignores the bar if the peer claims to know newer log entries, because those may contain the readmission.
+// The leader never ignores the bar: it would know of any readmission, and the peer may be a stolen node that
+// lies.
 func (a admission) isBarred() bool {
 	return a.view.Record.Barred && (a.view.Leads || !a.peerIsAhead())
 }
@@ -161,8 +162,9 @@ func (a admission) peerIsAhead() bool {
 		return false
 	}
 
-	// A peer with a higher index is ahead. A peer that only has a later term is ahead if this node's record
-	// is uncommitted, because a later leader may have overwritten the record. If the record is committed, the
-	// peer's log is a fork.
+	// The peer's entry either has a higher index than this node's record, which settles it, or only a later
+	// term. In the second case, a later leader may have overwritten the record, so the peer counts as ahead.
+	// But a committed record is never overwritten, so a peer that contradicts one has diverged and is not
+	// ahead.
 	return a.Peer.MemberAt > record.At.Index || !record.Applied
 }

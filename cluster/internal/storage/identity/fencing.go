@@ -1,10 +1,11 @@
 package identity
 
-// CheckSelf returns the reason why this node must stop for good, if a handshake proves one, and otherwise
-// nil. members has the addresses in the node's log, by id.
+// CheckSelf returns the reason why this node must stop for good, such as its removal from the cluster, if a
+// handshake with a peer proves one. Otherwise it returns nil. members maps the id of each member in this
+// node's log to its address.
 //
-// Pass a fresh hello as self, not the hello that the node sent. The node may have stored more entries during
-// the handshake, and must not stop for a reason that no longer holds.
+// self must describe this node as it is now, not as it was when the handshake began. The node may have stored
+// more log entries since then, and must not stop for a reason that no longer holds.
 func CheckSelf(self Hello, members map[string]string, h Handshake) *Refusal {
 	return fencingRules.decide(fencing{self: self, members: members, Handshake: h})
 }
@@ -58,15 +59,14 @@ func (f fencing) peerMayBeClone() bool {
 
 func (f fencing) isRemoved() bool { return f.PeerRefusal.Has(Removed) && f.PeerRefusal.Final }
 
-// isReplacedOnlyMember recognizes a data directory from the time when its node was the only member.
+// isReplacedOnlyMember reports whether this node believes that it is the cluster's only member, although the
+// cluster has replaced it. For example, n1 founded the cluster alone, n2 joined, and n1 was replaced. Then
+// somebody starts n1 from a disk image of the first day.
 //
-// For example, n1 founded the cluster alone, n2 and n3 joined, and n1 was replaced. Then somebody starts n1
-// on a copy from the first day. The copy elects itself and writes entries, so its log can look newer than the
-// log of n2. So when n2 dials the copy, n2 cannot tell that the copy was removed, and only says that the id
-// n1 is in use.
-//
-// The copy can tell. If its log really were newer, that log would record that n2 joined and was removed, and
-// the copy would have refused n2. So an only member that accepts the peer and gets this refusal was replaced.
+// Such a copy elects itself and writes log entries, so its log can look newer than the real one. So n2 cannot
+// be sure that the copy was removed, and refuses it only with "this id is in use". That refusal is proof
+// enough if the copy accepts n2. If the copy really were the up-to-date only member, its log would say that
+// n2 was removed, and it would have refused n2.
 func (f fencing) isReplacedOnlyMember() bool {
 	isOnlyMember := len(f.members) == 1 && f.members[f.self.NodeID] != "" && f.self.MemberAt > 0
 	acceptsPeer := f.OwnRefusal == nil && f.IsInbound() && !f.Peer.PredatesCommandSet7()

@@ -105,9 +105,11 @@ func (f *File) load(node string) (err error) {
 	return nil
 }
 
-// update writes a change to the disk, together with all earlier changes, and only then makes it visible.
-// update calls change twice: first on the copy of the history that it writes, then on the history in memory,
-// which other goroutines may have changed during the write.
+// update applies change to the file's content. Other goroutines see the change only once it is on disk. The
+// write includes all earlier changes that were only in memory.
+//
+// change is called twice: on a copy, which update writes to disk, and then on the content in memory. update
+// cannot simply keep the copy, because other goroutines may change the content during the write.
 func (f *File) update(change func(*history) error) error {
 	f.writing.Lock()
 	defer f.writing.Unlock()

@@ -13,9 +13,10 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 )
 
-// A data directory keeps its identity in two files. NameFile has the [Name], and historyFile has everything
-// else, because older releases rewrite NameFile and drop the fields that they do not know. historyFile also
-// repeats the Name, so the node survives the loss of either file.
+// A data directory keeps its identity in two files. NameFile has the ids of the node, the directory and the
+// cluster. historyFile adds what the node has learned since, such as the addresses of its peers. The second
+// file is needed because older releases rewrite NameFile, and drop the fields that they do not know. Both
+// files have the ids, so the node survives the loss of either.
 const (
 	NameFile    = "node.json"
 	historyFile = "history.json"

@@ -7,16 +7,19 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Raft's first log entry lists the founders (the initial members) only by id and address. The table of nodes
-// gets their disk ids a few entries later. Suppose that n3 stops in between, and returns after n2 has lost
-// its data. n3 would accept the empty n2 as a founder, win its vote, and form the cluster a second time.
+// This file adds the disk ids of the founders (the cluster's first members) to the first log entry. A disk id
+// is the random id of a data directory. Raft itself lists the founders only by node id and address, and kgs
+// registers their disk ids a few entries later.
 //
-// So the first entry also carries the founders' disk ids, which the bootstrapping node collected beforehand.
-// They are in the entry's Extensions, which every release stores and replicates, so no node has the entry
-// without them. They are encoded as one PutNode command per founder, and the roster reads them like the
-// commands of any other entry.
+// Without the addition, the cluster could be formed twice. For example, n3 stops right after the first entry,
+// and comes back after n2 has lost its data. n3 would take the empty n2 for a founder, and win an election
+// with its vote.
 
 // SetFounders sets the members that the first entry will name. Call it before raft's bootstrap.
+//
+// The list goes into the entry's Extensions field. Every release stores and replicates that field, so no node
+// has the entry without the list. Each member is encoded as a PutNode command, so that the roster can read
+// the first entry like any other.
 func (r *Roster) SetFounders(founders []*pb.Node) error {
 	var entry pb.Entry
 	for _, row := range founders {

@@ -80,19 +80,20 @@ func (f *File) RecordAck(member *Hello, index uint64) {
 // maxHelloAge is the longest time from the making of a hello to its check.
 const maxHelloAge = 5 * time.Second
 
-// Progress returns the progress that the sender of a hello must show, or else it is a stale copy.
-//
-// The result is zero if the same process advanced its progress within the last maxHelloAge. For example, n2
-// builds a hello at index 100, and acknowledges index 105 before this node checks the hello. That hello must
-// not count as stale.
-//
-// After maxHelloAge the progress counts even for the same process, because a virtual machine can be rolled
-// back together with its processes.
+// Progress returns how far this node knows a peer to have come, such as the highest committed log index seen
+// there. The caller compares the result with what the peer says in its handshake message. If the message
+// shows less, the peer's data directory was rolled back. A zero result means that there is nothing to
+// compare.
 func (f *File) Progress(of Hello) Progress {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
 	p := f.history.Peers[of.NodeID]
+
+	// A handshake message can be slightly out of date. For example, n2 builds one at index 100, and
+	// acknowledges index 105 before this node checks the message. That is no rollback, so demand nothing of a
+	// process that has just made progress. The exception ends after maxHelloAge, because a virtual machine
+	// can be rolled back together with its running processes.
 	mayBeOutdated := p.advancedBy == of.Process && time.Since(p.advancedAt) < maxHelloAge
 	if p.Disk != of.DiskID || mayBeOutdated {
 		return Progress{}

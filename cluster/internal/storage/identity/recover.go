@@ -22,13 +22,13 @@ type Recovery struct {
 	Cluster string `json:"cluster,omitempty"`
 }
 
-// PlanRecovery records a recovery before the recovery's entries are written to the log, so that
-// SettleRecovery can finish it after a crash. Without the plan, a crash could leave the node with the new
-// entries but its previous lineage. The node would then lead alone, and tell a working majority that its
-// nodes were removed.
-//
-// Releases up to 0.11.0 ignore the plan, so they must not start a node whose recovery was interrupted. Test:
+// PlanRecovery notes on disk that this node is about to be recovered, which makes it the cluster's only
+// member. Call it before writing the recovery's log entries, so that SettleRecovery can finish the job after
+// a crash. Otherwise the node could restart as the only member without knowing that a recovery made it so. It
+// would then tell the other nodes that they were removed, even if they are a working majority. Test:
 // TestOpenCompletesARecoveryThatHasWrittenOnlyItsEntries in package recovery.
+//
+// Releases up to 0.11.0 ignore the note, so they must not start a node whose recovery was interrupted.
 func (f *File) PlanRecovery(r Recovery) error {
 	return f.update(func(h *history) error {
 		h.Planned = &r
@@ -115,12 +115,13 @@ func (h *history) beginLineage(id uint64, from raftlog.Position) {
 	}
 }
 
-// RecoveryRounds returns how many recoveries the next recovery counts as: normally 1. Each round burns (skips
-// for good) a range of keys.
+// RecoveryRounds returns how many times the next recovery must skip a range of keys that other nodes may have
+// issued. Normally once is enough.
 //
-// A node that lost a split brain needs more rounds if the winner was recovered more often. For example, the
-// winner was recovered twice and this node never, so the result is 3. With a single round, this node would
-// continue with keys that the winner has already issued.
+// The exception is a node that lost a split brain to a side that was recovered more often. That side has
+// skipped a range in each of its recoveries, and issues keys beyond them. This node must skip further, or it
+// would issue the same keys. For example, if the other side was recovered twice and this node never, the
+// result is 3.
 func (f *File) RecoveryRounds() int {
 	own := f.Hello().Lineage.Count
 	fenced := f.FenceReason()

@@ -171,9 +171,9 @@ func (r *Refusal) final() *Refusal {
 // Bar returns the refusal of a barred node.
 func Bar(id string) *Refusal { return refuse(Barred, "kgs cluster replace %s", id) }
 
-// Superseded returns the refusal for a data directory that was removed, and whose node id has since joined
-// again with another directory. The removed directory must not displace the current member by itself, so the
-// text leaves that decision to an admin.
+// Superseded returns the refusal for a removed member whose node id now belongs to a newer member with
+// another data directory. The removed node must not take the id back automatically, so the message asks an
+// admin to decide which directory to keep.
 func Superseded(id, cluster string, isFinal bool) *Refusal {
 	refusal := refuse(Removed, "%s was removed from cluster %s, and has joined again with another data directory; "+
 		"keep using that one, wherever kgs status shows it; "+
@@ -200,9 +200,11 @@ func staleCopy(id string, lacked Progress) *Refusal {
 	return refusal
 }
 
-// SecondBootstrap returns the reason to fence a node that bootstrapped a new cluster, although the peer's
-// cluster lists the node as a member. That can happen when a member starts with an empty data directory. An
-// admin can lift the fence with a recovery, because the peer may be a forgotten node of a former cluster.
+// SecondBootstrap returns the reason to stop a node that has founded a new cluster, although the peer's
+// cluster lists the node as a member. That can happen when a member is started with an empty data directory.
+//
+// The peer may also be a forgotten node of a former cluster. So the message also tells the admin how to keep
+// the new cluster: stop the peer, and run a recovery on this node.
 func SecondBootstrap(self, peer Hello) *Refusal {
 	refusal := refuse(OtherCluster, "%s at %s expects %s in cluster %s, but %[3]s has founded cluster %[5]s, "+
 		"and has the only copy of the changes that it has accepted. Start it with its right data directory. "+

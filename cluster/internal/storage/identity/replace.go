@@ -12,17 +12,15 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 )
 
-// A data directory that cannot be a member again is turned into an empty directory with a new disk id. The
-// directory may be a mount point, which cannot be renamed, so its content moves into a subdirectory:
+// This file resets a data directory that cannot be a member again, so that its node can rejoin as a new
+// member. The directory ends up empty, with a new disk id. It may be a mount point, which cannot be renamed,
+// so the old data moves into a subdirectory. The steps are:
 //
-//  1. Successor writes the new Name to planFile. If planFile already has one, Successor keeps that Name,
-//     because the cluster may know it.
+//  1. Successor chooses the new disk id, and saves it in planFile. A retry reuses the saved id, because the
+//     cluster may already know it.
 //  2. The caller asks the cluster to replace the member. Nothing else changes until the cluster agrees.
-//  3. Replace records the subdirectory in planFile, moves the data there, and renames planFile to NameFile.
-//     If the node crashes during this step, Open completes it.
-//
-// An admin can request the replacement for the node's next start. The request is stored in planFile, so the
-// rename in step 3 also clears the request.
+//  3. Replace notes the subdirectory in planFile, and moves the data there. Then it renames planFile to
+//     NameFile, which gives the directory its new id. After a crash in this step, Open completes it.
 
 const planFile = "rejoin.json"
 
@@ -35,6 +33,9 @@ type plan struct {
 
 // RequestRejoin records that the directory is to be replaced. With force, that holds even if the
 // other members were rolled back.
+//
+// The request takes effect at the node's next start. It is stored in planFile, which Replace renames, so a
+// finished replacement leaves no request behind.
 func (f *File) RequestRejoin(force bool) error {
 	next, err := f.Successor()
 	if err != nil {

@@ -15,11 +15,12 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Roster tells which data directory (by disk id) belongs to which member. It is safe for concurrent use.
+// Roster looks up which data directory belongs to which member of the cluster. A directory is identified by
+// its random disk id. Roster is safe for concurrent use.
 //
-// Roster reads the applied state and also the log entries after it, committed or not. It has to, because raft
-// counts votes by the latest member list in the log, and the state lags behind the log, especially after a
-// crash.
+// Raft uses a new member list as soon as the list is in the log, even before it is committed. To agree with
+// raft, Roster reads not only the state machine, but also the log entries that are not applied yet. There can
+// be many of those, especially after a crash.
 type Roster struct {
 	db      *store.DB
 	machine *fsm.Machine
@@ -65,10 +66,12 @@ func NewRoster(db *store.DB, machine *fsm.Machine, log raft.LogStore) *Roster {
 	return &Roster{db: db, machine: machine, log: log}
 }
 
-// stateRow returns the row of a node id in the state, or nil, and the log position of that state. It reads
-// both from one view of the store. Otherwise a node that reuses an id and joins at index 100 could pair its
-// new row with index 99. A peer whose log ends at 99 would then mistake the node for the earlier member with
-// that id, and refuse it as removed.
+// stateRow returns what the applied state says about a node id (nil if nothing), and the last log entry that
+// the state includes. Both come from one consistent view of the store.
+//
+// Two separate reads could pair a new row with an old index. For example, a node reuses a removed member's
+// id, joins at index 100, and then claims to be a member as of index 99. A peer whose log ends at 99 would
+// mistake it for the removed member, and refuse it.
 func (r *Roster) stateRow(id string) (row *pb.Node, at raftlog.Position, err error) {
 	view, err := r.db.View()
 	if err != nil {
@@ -86,9 +89,12 @@ func (r *Roster) stateRow(id string) (row *pb.Node, at raftlog.Position, err err
 	return row, at, proto.Unmarshal(value, row)
 }
 
-// MemberAt returns the log position of the state if the state lists this data directory, and otherwise zero.
-// A directory that is listed as removed counts too. If it reported zero, its peers would treat it as a new
-// directory, and would advise the admin to remove the member that replaced it.
+// MemberAt returns the index and term of the last log entry that this node has applied, provided that the
+// applied state lists the node's data directory. Otherwise it returns zero. Peers use the result to tell a
+// current or former member from a new node.
+//
+// A directory that is listed as removed counts too. Otherwise the peers would take it for a new node whose id
+// is in use, and would advise the admin to remove the member that now has the id.
 func (r *Roster) MemberAt(name Name) raftlog.Position {
 	row, at, err := r.stateRow(name.Node)
 	if err != nil || row.GetDiskId() != name.Disk {
@@ -119,12 +125,11 @@ func (r *Roster) Record(id string) (Record, error) {
 	return r.recordOf(row, at, at == applied), nil
 }
 
-// Supports reports whether this node may vote for a candidate whose log ends at last. f is the node's
-// identity file. Supports keeps a node that reuses an id from casting the vote of the earlier member with
-// that id.
+// Supports reports whether this node may vote for a candidate whose log ends at last. A new node can reuse
+// the id of a removed member, and a candidate that has missed the removal would count its vote as the removed
+// member's. Supports prevents such votes.
 //
-// Set joins if the node was started with --join. The checks for joining nodes then apply even if f does not
-// record the join.
+// f is this node's identity file. Set joins if the node was started with --join.
 func (r *Roster) Supports(f *File, joins bool, last raftlog.Position) bool {
 	// A joining node replays old member lists, in which its id may mean an earlier data directory. It must
 	// not use that member's vote.
@@ -133,19 +138,21 @@ func (r *Roster) Supports(f *File, joins bool, last raftlog.Position) bool {
 		return false
 	}
 
-	// A joining node becomes a voter only after it has caught up. If its log has no disk id for its node id
-	// yet, it has not caught up, so the candidate must be asking for an earlier member's vote. A candidate of
-	// an older release does not check whose vote it counts.
+	// Do not vote if this node's log does not yet say which data directory has this node's id. The node is
+	// then still catching up, so the cluster cannot have made it a voter. The candidate must be asking an
+	// earlier member that had the same id. This node has to refuse, because a candidate that runs an older
+	// release would count the vote without checking who cast it.
 	if joins && !r.hasRecord(name.Node) {
 		return false
 	}
 
-	// The state may already record that this directory joined, while raft's member list is older and still
-	// means the earlier member with this id. That can happen after a snapshot from an older release, or with
-	// uncommitted entries after a snapshot.
+	// Vote only for a candidate whose log has everything that this node has applied. If this node reuses the
+	// id of a removed member, and has applied its own join, such a candidate also has the removal, which came
+	// first. So the candidate cannot mistake this node for the removed member.
 	//
-	// So vote only for a candidate whose log reaches the position of the state. Such a log contains the
-	// removal of the earlier member, because that removal was committed before the join was written.
+	// The checks above are not enough, because raft's member list can be older than the applied state, and
+	// still mean the removed member. That can happen after a snapshot from an older release, or if
+	// uncommitted entries follow a snapshot.
 	state := r.db.Applied()
 	return last.Reaches(raftlog.Position{Index: state.Index, Term: state.Term})
 }
@@ -162,9 +169,12 @@ func (r *Roster) Lists(id, disk string) bool {
 	return err == nil && (record.Disk == "" || record.Disk == disk)
 }
 
-// Changed returns the last entry with a change for a client (fsm.IsChange): stored is the last one in the
-// log, and applied is the last one in the state. If either cannot be read, Changed returns UnknownChange and
-// zero, so that neither side of a split brain yields because of the error.
+// Changed returns where this node last recorded a change that a client would miss, such as a new link. stored
+// is the last such entry in the log, and applied is the last one that the node has applied. If a recovery
+// splits the cluster, the two sides compare these values, and normally the side with fewer changes stops.
+//
+// After a read error, Changed returns UnknownChange (the highest value) and zero, so that the error stops
+// neither side.
 func (r *Roster) Changed() (stored, applied raftlog.Position) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -24,9 +24,9 @@ var (
 	}
 )
 
-// nodeCommands returns the commands in an encoded log entry that may change the table of nodes. It skips the
-// other commands without decoding them, for speed: a handshake reads the entries that are not applied yet,
-// and under load those hold thousands of links.
+// nodeCommands returns the commands in an encoded log entry that may add, change or remove a node. It skips
+// all other commands without decoding them. That keeps handshakes fast: a handshake reads the log entries
+// that are not applied yet, and under load those hold thousands of commands.
 func nodeCommands(entry []byte) (commands []*pb.Command) {
 	for number, encoded := range messages(entry) {
 		if number != commandsField || !isNodeCommand(encoded) {

@@ -6,22 +6,22 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// A recovery forks the log. If the nodes that the recovery left behind run again, the cluster has two sides:
-// a split brain. One side must yield, which means that its nodes stop for good. Normally the side that has
-// written less since the fork yields.
+// A recovery makes one node the only member, and gives up the others for lost. If those others run again, the
+// cluster has two sides with different logs: a split brain. One side must yield, which means that its nodes
+// stop for good. Normally that is the side that has written less since the logs forked.
 //
-// Each node decides alone, from two hellos, while both sides go on writing. A node compares the changes that
-// it has stored, committed or not, with only the changes that the peer has applied. For example, n1 has
-// stored 10 entries since the fork. It loses to a peer that has applied 12, but not to a peer that has stored
-// 12 and applied 8.
-//
-// This comparison ensures that the two sides never both lose their majority. Suppose that a majority of side
-// A yielded. A's last committed change is stored on a majority too, so one of the nodes that yielded had
-// stored that change. That node lost to what a peer had applied, so side B committed more than A. If a
-// majority of B also yielded, the same argument shows that A committed more than B. Both cannot be true. Ties
-// do not break the argument, because they always go to the same side.
+// Each node decides alone when it meets a peer of the other side, while both sides go on writing. So that the
+// sides do not both yield, the comparison is lopsided: a node counts all entries that it has stored, but only
+// the entries that the peer has applied. For example, n1 has stored 10 entries since the fork. It yields to a
+// peer that has applied 12, but not to a peer that has stored 12 and applied 8.
 
-// splitBrainRules decide whether this node's side loses.
+// splitBrainRules decide whether this node's side loses a split brain.
+//
+// The two sides never both lose a majority of their nodes. Suppose that a majority of side A has stopped. A's
+// last committed change is stored on a majority too, so one of the stopped nodes had it. That node lost to
+// what a node of side B had applied, so B committed more than A. If a majority of B had also stopped, A would
+// have committed more than B, which is a contradiction. Ties change nothing, because they always go to the
+// same side.
 var splitBrainRules = table[sides, bool]{
 	{"an admin has chosen one side", sides.hasChoice, sides.peerIsChosen},
 	{"an older release yields to any recovery in use", sides.peerYieldsToAnyUse, sides.hasWrittenNothing},
@@ -61,13 +61,15 @@ func loses(self, peer Hello, peerChange raftlog.Position) bool {
 	})
 }
 
-// mustYield reports whether this node must stop now because of a member on the other side.
-//
-// The peer's side must win by splitBrainRules. If the peer has the earlier lineage, it must also have a
-// leader. Otherwise a single node that was left behind with a few more entries than the survivor, which is
-// normal, would stop the recovered cluster. A peer of an older release (Hello.HasOlderRule) always needs a
-// leader. It decides by another rule, so the two nodes could otherwise stop for each other at the same time.
+// mustYield reports whether this node must stop for good now, because a recovery has split the cluster in two
+// and the peer is a member of the winning side.
 func mustYield(self, peer Hello) bool {
+	// A peer on the side that the recovery gave up for lost wins only if that side has a leader. Otherwise
+	// one leftover node could stop the recovered cluster, just because it has a few more log entries, which
+	// is normal.
+	//
+	// A peer that runs an older release always needs a leader to win. It picks the winner by another rule, so
+	// both nodes could otherwise stop at the same time.
 	winsWithoutLeader := peer.Lineage.after(self.Lineage) && !peer.HasOlderRule
 	return loses(self, peer, peer.Applied) && (peer.Serves || winsWithoutLeader)
 }

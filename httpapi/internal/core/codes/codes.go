@@ -222,10 +222,9 @@ func (h *Handler) changeCode(
 		h.chargeGuess(budget, r.keyspace)
 	}
 
-	// Send this one refusal without the log index that MarkOutcome would add. A client reads a refusal with
-	// an index as proof that its earlier attempts had no effect. Here, an earlier attempt may have had an
-	// effect: the state records a redemption under this reference, but after a recovery kgs cannot tell
-	// whether that redemption was ever committed.
+	// This error means that an earlier attempt to redeem the code may or may not have been committed before a
+	// recovery. So skip MarkOutcome, which would add a log index to the response. Clients take an error with
+	// a log index as proof that their earlier attempts had no effect.
 	if errors.Is(outcome.Err, fsm.ErrRedemptionUnconfirmed) {
 		return nil, outcome.Err
 	}

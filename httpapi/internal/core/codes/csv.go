@@ -76,11 +76,11 @@ func (h *Handler) sendCSV(c echo.Context, query fsm.CodeQuery) error {
 	}
 }
 
-// readRedemptions reads one page of redemptions from this node's local state. A local read is enough, because
-// openList already waited for the consistency level that the request asked for.
+// readRedemptions reads one page of redemptions from this node's local state. That state is recent enough,
+// because the node caught up as far as the request demands before the first page.
 //
-// Each page gets a new reader. The key space may have grown since the last page, and the previous reader
-// would not know the longer codes.
+// readRedemptions opens a new reader for each page, because a reader knows only the code lengths that existed
+// when it was opened. The key space may have moved on to longer codes since the last page.
 func (h *Handler) readRedemptions(
 	ctx context.Context, space string, query fsm.CodeQuery,
 ) (page []fsm.Redemption, next string, err error) {

@@ -33,12 +33,12 @@ type Guesses struct {
 	limited  prometheus.Counter
 }
 
-// NewGuesses returns a limiter that allows each client perSecond wrong guesses per second. It increments the
-// counter limited for each request that it refuses.
+// NewGuesses returns a limiter that allows each client perSecond wrong guesses at voucher codes per second.
+// Each refused request increments the counter limited.
 //
-// If adaptive is true, a client has a separate budget for each key space, and may guess faster where codes are
-// harder to hit. perSecond then applies to key spaces whose codes are easy to guess. For example, with perSecond =
-// 10, a client gets 10 wrong guesses per second if keys.Exposure is 1 or more, and 100 if it is 0.1.
+// If adaptive is true, each key space has its own limit, which is higher where codes are harder to guess.
+// perSecond then applies if at least one in a billion possible codes is valid. For example, if only one in
+// ten billion is valid, a client may guess ten times as fast.
 func NewGuesses(perSecond float64, adaptive bool, limited prometheus.Counter) *Guesses {
 	// An adaptive budget counts fullPrice units per guess, so that a price can be a fraction of a
 	// guess and still be an integer.
@@ -62,12 +62,12 @@ func (g *Guesses) budgetOf(client limits.Client, space string) limits.Client {
 	return client
 }
 
-// guessPrice returns how many units of a client's budget a wrong guess in a key space costs. Under a fixed
-// limit, the price is always 1.
+// guessPrice returns how much a wrong guess at a voucher code takes from the client's budget. The price is 1,
+// unless the limit is adaptive.
 //
-// Under an adaptive limit, the price follows keys.Exposure, which measures how easy the codes are to guess.
-// An exposure of 1 or more costs fullPrice (1,000 units), an exposure of 0.1 costs 100 units, and below 0.001
-// guesses are free.
+// With an adaptive limit, the price is proportional to the chance that a guess in this key space hits a valid
+// code, up to fullPrice. For example, a chance of one in a billion or more costs 1,000, and one in ten
+// billion costs 100. Below one in a trillion, guesses are free.
 func (h *Handler) guessPrice(space string) int {
 	if !h.guesses.adaptive {
 		return 1
@@ -83,12 +83,12 @@ func (h *Handler) chargeGuess(budget limits.Client, space string) {
 	h.guesses.budgets.ChargeN(budget, time.Now(), h.guessPrice(space))
 }
 
-// admitGuess returns an error if the client's budget of wrong guesses is empty. It refuses the request even if the
-// code is valid. Otherwise an attacker could keep guessing, because each refusal would mean "wrong code".
+// admitGuess returns an error if the client has used up its budget of wrong guesses at voucher codes. It then
+// refuses valid codes too. If it refused only wrong codes, an attacker could still tell the two apart, and
+// keep guessing.
 //
-// admitGuess does not charge the budget. The caller does that later, once it knows that the guess was wrong.
-// So concurrent requests can overdraw the budget: if one guess is left, five concurrent requests may all
-// pass. The client then waits longer for the budget to refill.
+// admitGuess only checks the budget; the caller deducts from it once the guess proves wrong. So concurrent
+// requests can overdraw the budget, and the client then waits longer for it to refill.
 func (h *Handler) admitGuess(ctx context.Context, budget limits.Client, r codeRequest) error {
 	hasBudget, wait := h.guesses.budgets.Peek(budget, time.Now())
 	if hasBudget {
@@ -138,9 +138,9 @@ func (h *Handler) wasWrongGuess(ctx context.Context, r codeRequest, err error) b
 		return true
 	}
 
-	// If the client disconnects before the change is applied, the outcome is unknown. A wrong code must still
-	// be charged. Otherwise an attacker could guess for free: send redemptions, disconnect each time, and
-	// then read the list of redemptions to see which codes worked.
+	// If the client disconnects before its request is applied, this node does not learn whether the code was
+	// wrong. So look the code up locally. Otherwise an attacker could guess for free: send redemptions,
+	// disconnect each time, and then read the list of redemptions to see which codes worked.
 	return errors.Is(err, fsm.ErrOutcomeUnknown) && h.seemsNotIssued(ctx, r)
 }
 

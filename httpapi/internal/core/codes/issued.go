@@ -99,7 +99,7 @@ func parseState(name string) (*pb.Code, error) {
 	return nil, problem.Field("state").Value("%.40q", name).Invalidf("want valid, redeemed, expired, not_yet or revoked")
 }
 
-// isCode reports whether a cursor has the right form for the list of codes. It holds the id of a code's tier
-// (the codes of one length) in 4 bytes, of which the first is always 0, and the code's position (its number
-// in the tier) in 8 bytes.
+// isCode reports whether position, a decoded page cursor, has the right form for the list of voucher codes.
+// Such a cursor identifies a code in 12 bytes. The first 4 bytes are an id for all codes of that length, and
+// always begin with 0. The other 8 bytes are the code's number among those codes.
 func isCode(position string) bool { return len(position) == 4+8 && position[0] == 0 }

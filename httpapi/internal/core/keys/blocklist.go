@@ -50,9 +50,9 @@ func parseBlocklist(space keyspace.Space, grows bool, list []string, spell spell
 	return words, skipped.note()
 }
 
-// dropLookAlikes drops up to n look-alike spellings from words. written has the admin's own words, sorted,
-// which are never dropped. The longest spellings go first, because the fewest keys contain them. kept is
-// sorted.
+// dropLookAlikes shortens a blocklist, words, by dropping up to n of the spellings that kgs added itself,
+// such as "b00t" for "boot". It drops the longest first, because they block the fewest keys. It never drops
+// the admin's own words, which the caller passes in written. written must be sorted, and kept is sorted too.
 func dropLookAlikes(words, written []string, n int) (kept, dropped []string) {
 	kept, respelled := partition(words, func(word string) bool {
 		_, found := slices.BinarySearch(written, word)

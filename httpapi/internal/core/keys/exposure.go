@@ -11,12 +11,12 @@ const safeShare = 1e-9
 const guessableWarning = "these codes can be guessed, because the key space is too small for so many: " +
 	"use one with longer codes, or limit the attempts of each customer"
 
-// Exposure tells how easy the voucher codes of a key space are to guess. Above 1, the codes count as
-// guessable. The result is an upper bound on the chance that one guess hits a valid code, divided by
-// safeShare. For example, 5,000 valid codes among 10^12 possible ones have an exposure of 5.
+// Exposure tells how easy the voucher codes of a key space are to guess. It is an upper bound on the number
+// of valid codes per billion possible codes. For example, 5,000 valid codes among 10^12 possible ones have an
+// exposure of 5. Above 1, the codes count as guessable.
 //
-// If m is nil or the chance is unknown, Exposure returns exactly 1. At that value, clients get the strictest
-// limit on wrong guesses (codes.NewGuesses), but Take does not warn them that the codes are guessable.
+// If m is nil or the number is unknown, Exposure returns exactly 1. That is high enough for the strictest
+// limit on wrong guesses, but too low for a warning to the client.
 func Exposure(m *fsm.Machine, space string) float64 {
 	if m == nil {
 		return 1

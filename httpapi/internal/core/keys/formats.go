@@ -26,9 +26,10 @@ const (
 	// Node.js allows 16 KiB.
 	maxReceipt = 12_000
 
-	// maxTextKeys is the number of keys whose receipt fits into that header, even if a tenth of all keys
-	// contain a blocked word. A receipt lists ranges of positions (key numbers), and each key that is skipped
-	// for a blocked word splits a range.
+	// maxTextKeys is the most keys that a plain-text response with a receipt may have, if the key space has
+	// blocked words. The receipt goes into a header, and must not exceed maxReceipt. A receipt lists the keys
+	// as ranges of key numbers, so it grows with each key that is skipped for a blocked word. The limit
+	// allows for the worst case, in which a tenth of all keys are skipped.
 	maxTextKeys = 10_000
 )
 
@@ -57,12 +58,12 @@ func prefersText(header http.Header) bool {
 	return false
 }
 
-// checkReceiptFitsHeader returns an error if the key space has blocked words, and its keys need a receipt. A
-// text response carries the receipt in a header, and every key that is skipped for a blocked word makes the
-// receipt longer. With more than maxTextKeys keys, the receipt might not fit.
+// checkReceiptFitsHeader refuses a large plain-text request for keys if its receipt might not fit into the
+// response header. That can happen if the key space has blocked words, because each key that is skipped for
+// such a word makes the receipt longer.
 //
-// Take calls this function only for text requests of that size, and before it takes any keys, so that a
-// refusal wastes none.
+// Call it only for requests of more than maxTextKeys keys. Call it before taking the keys, so that a refusal
+// wastes none.
 func (h *Handler) checkReceiptFitsHeader(ctx context.Context, name string) error {
 	space, err := h.Node.Keyspace(ctx, cluster.Linearizable, cmp.Or(name, fsm.DefaultKeyspace))
 	if err != nil {

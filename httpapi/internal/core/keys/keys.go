@@ -173,11 +173,9 @@ func decodeKeyRequest(body []byte, wanted *cluster.TakeRequest) error {
 	return CheckSpaceName(wanted.Keyspace)
 }
 
-// wantsCodes reports whether a request asks for voucher codes rather than ordinary keys. The caller needs to
-// know, because a token that is limited to a domain must not take codes.
-//
-// A request asks for codes if its key space is redeemable, or if it sets a field that only codes have, such
-// as a label. The second test works even if this node lags and does not know the key space yet.
+// wantsCodes reports whether a request asks for voucher codes rather than ordinary keys. That is the case if
+// the request sets a field that only codes have, such as a label, or if its key space holds codes. Checking
+// the key space alone would not be enough, because this node may lag and not know it yet.
 func (h *Handler) wantsCodes(wanted cluster.TakeRequest) bool {
 	if hasCodeTerms(wanted) {
 		return true

@@ -27,11 +27,10 @@ type reading struct {
 // resolveKeyspace parses the alphabet and the blocklist of a request to create a key space. note tells the
 // admin which words of the blocklist were skipped.
 //
-// A setup script may send the same request before and after an upgrade, and must succeed both times. But
-// older releases parsed the request differently: they did not block look-alike spellings, such as "b00t" for
-// "boot", and the first releases did not expand ranges such as a-z. So resolveKeyspace also parses the
-// request in those two older ways. If the key space already exists and matches only an older reading,
-// resolveKeyspace returns that reading.
+// A setup script may repeat its request after an upgrade, and must not fail because the new release parses
+// the request differently. For example, older releases did not add "b00t" to a blocklist with "boot", and the
+// first releases did not expand ranges such as a-z. So if the key space already exists, and matches the
+// request only as an older release parsed it, resolveKeyspace returns that release's result.
 func (h *Handler) resolveKeyspace(
 	ctx context.Context, raw cluster.KeyspaceRequest,
 ) (_ cluster.KeyspaceRequest, note string, _ error) {

@@ -129,13 +129,12 @@ func DecodeReceipt(text string) ([]byte, error) {
 	return receipt, nil
 }
 
-// checkKeyspaceOfToken returns an error if the request's token is limited to one key space, and key does not
-// belong to that key space. It also returns an error if that key space holds voucher codes, because codes
-// cannot be returned. A token without such a limit always passes.
+// checkKeyspaceOfToken keeps a token that is limited to one key space from giving back keys of another. It
+// fails if key does not belong to the token's key space. It also fails if that key space holds voucher codes,
+// which cannot be given back. A token without such a limit always passes.
 //
-// returnKeys also checks the token against the key space that the receipt names. But that check passes if
-// this node cannot read the receipt: for example, if the node lags and does not know the key space yet, or is
-// a custom httpapi.Service without a state machine.
+// Checking the key space in the request's receipt would not be enough, because this node cannot always read
+// the receipt. For example, the node may lag and not know the key space yet.
 func (h *Handler) checkKeyspaceOfToken(ctx context.Context, c echo.Context, key string) error {
 	onlySpace := access.Bearer(c).Keyspace
 	if onlySpace == "" {
