@@ -19,9 +19,10 @@ import (
 // are excluded, and in command sets before PassedKeys.
 type Excluded schema.ScanFunc
 
-// pass extends run by one position for each excluded key that a lease would pass over, and returns the new
-// end. For example, if the positions 100 to 599 are excluded, the run from 50 to 150 ends at 650. The result
-// may lie beyond the end of row's tier.
+// pass returns where the range run must end in order to hold run.Len() keys that are not excluded (banned by
+// an admin). A lease skips excluded keys, so this is how far a lease of that many keys would reach. For
+// example, if the positions 100 to 599 are excluded, the range from 50 to 150 grows to end at 650. The result
+// may lie beyond row's last position.
 func (x Excluded) pass(run keyspace.Run, row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	if x == nil || run.Len() == 0 {
 		return run.To
@@ -39,12 +40,14 @@ func (x Excluded) pass(run keyspace.Run, row *pb.Keyspace, rows []*pb.Keyspace) 
 	return run.To
 }
 
-// aboveExclusions raises a burn limit by an estimate of the excluded keys that the lost leases passed over.
-// It assumes that excluded keys are spread evenly. For example, if half of all keys are excluded, it doubles
-// the distance from the high-water mark to limit. The result may lie beyond the end of row's tier.
+// aboveExclusions raises limit, the position up to which keys get burned, to allow for excluded keys (keys
+// that an admin has banned). Leases skip those keys, so the leases in lost log entries may have reached
+// further. The result may lie beyond row's last position.
 //
-// The assumption holds for keys that were imported from another system. It fails for keys that this key space
-// issued itself, because their positions are adjacent. Excluded.pass covers that case.
+// This is an estimate, which assumes that excluded keys are spread evenly. For example, if half of all keys
+// are excluded, the distance from row.HighWaterMark to limit doubles. Keys imported from another system are
+// spread evenly. Keys that this key space issued itself are adjacent, so Excluded.pass counts the excluded
+// keys exactly as well.
 func aboveExclusions(limit uint64, row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	size := spacerow.Space(row).Size()
 	issuable := size - min(size, excludedIn(row, rows))

@@ -40,9 +40,9 @@ func (f Floors) IsAuto(space string) bool {
 	return f.Auto && !named
 }
 
-// Missing returns the row of a key space that has no floor, or nil if every key space has a floor. Both
-// --floor auto and --floor NAME=0 count as a floor. A restore requires floors when it cannot know which keys
-// were issued after the backup.
+// Missing returns the row of a key space for which the admin gave no floor, or nil if there is none. A floor
+// tells a restore up to which position it must burn keys, and is required when the restore cannot know which
+// keys were issued after the backup. Both --floor auto and --floor NAME=0 count as giving a floor.
 func (f Floors) Missing(rows []*pb.Keyspace) *pb.Keyspace {
 	for _, row := range rows {
 		floor, named := f.Of(row.Name)
@@ -68,9 +68,11 @@ func (f Floors) Unknown(rows []*pb.Keyspace) string {
 	return ""
 }
 
-// RefuseExhausting refuses a floor that would burn all size positions of a key space. There is one exception:
-// an admin can burn the whole key space on purpose, with --floor NAME=POSITION and a position of exactly
-// size.
+// RefuseExhausting returns a refusal if the admin's floor would leave a key space without keys, and otherwise
+// nil. All positions below the floor get burned, and size is the number of positions in the key space.
+//
+// An admin can still burn a whole key space on purpose, by naming it with a floor of exactly size (--floor
+// NAME=SIZE).
 func (f Floors) RefuseExhausting(space string, size uint64) *pb.Result {
 	floor, named := f.Of(space)
 	if floor < size || named && floor == size {
@@ -80,9 +82,10 @@ func (f Floors) RefuseExhausting(space string, size uint64) *pb.Result {
 		"the floor %d leaves nothing of key space %q, which has %d positions", floor, space, size)
 }
 
-// RefuseUnreachable refuses a floor that lies beyond all positions that a key space could ever have, even if
-// it grew to its maximum key length. Such a floor must be a mistake, and would burn all keys. last is the row
-// of the key space's last tier, and all has the rows of all key spaces.
+// RefuseUnreachable returns a refusal if the admin's floor is higher than any position that the key space
+// could ever have, even at its maximum key length. All positions below a floor get burned, so such a floor
+// must be a mistake. last is the key space's row for its longest keys, and all has the rows of all key
+// spaces.
 func (f Floors) RefuseUnreachable(last *pb.Keyspace, all []*pb.Keyspace) *pb.Result {
 	floor, _ := f.Of(last.Name)
 	inShorterTiers, _ := spacerow.Offset(last, all)
@@ -107,9 +110,9 @@ func (f Floors) RefuseUnreachable(last *pb.Keyspace, all []*pb.Keyspace) *pb.Res
 	return nil
 }
 
-// RefuseTooHigh returns a refusal for the first key space whose floor would leave no keys, or nil. A burn
-// cannot be undone, so this check catches an admin's mistake beforehand. version is the cluster's command
-// set.
+// RefuseTooHigh returns a refusal if the admin's floors would burn all keys of some key space, and otherwise
+// nil. Burning cannot be undone, so this check catches a mistyped floor beforehand. version is the cluster's
+// command set (the version of its log commands).
 func (f Floors) RefuseTooHigh(rows []*pb.Keyspace, version uint32) *pb.Result {
 	if version >= cmdset.CoveredAliases {
 		// refuseTooHighFor adds the aliases in these copies to each floor (see AboveAliases). Older
@@ -128,9 +131,11 @@ func (f Floors) RefuseTooHigh(rows []*pb.Keyspace, version uint32) *pb.Result {
 	return nil
 }
 
-// refuseTooHighFor is RefuseTooHigh for the key space whose last tier has the row last. A floor that names
-// this key space may lie in a tier that does not exist yet. The shared floor, Others, must leave some keys in
-// the existing tiers.
+// refuseTooHighFor returns a refusal if the admin's floor would burn all keys of one key space. last is that
+// key space's row for its longest keys.
+//
+// A floor that names the key space (--floor NAME=POSITION) may reach into key lengths that the key space does
+// not have yet. A floor for all key spaces must leave some keys at the existing lengths.
 func (f Floors) refuseTooHighFor(last *pb.Keyspace, rows []*pb.Keyspace, version uint32) *pb.Result {
 	floor, named := f.Of(last.Name)
 	canGrow := spacerow.RefuseGrowth(last, rows) == nil
@@ -151,9 +156,9 @@ func (f Floors) refuseTooHighFor(last *pb.Keyspace, rows []*pb.Keyspace, version
 		return refused
 	}
 
-	// The floor itself leaves keys, but Limit raises the floor to allow for aliases and jumps. Check that the
-	// raised floor leaves keys too. That matters only if the key space cannot grow and the floor lies in its
-	// last tier. Command sets before Jumps skip this check.
+	// The floor as given leaves some keys. But the burn goes further, to cover the positions that leases
+	// skipped (aliases, and the random jumps of new leaders). So check that the raised floor still leaves
+	// keys. This matters only if the key space cannot grow and the floor lies among its longest keys.
 	raised := AboveAliases(floor, last.Name, rows)
 	if canGrow || version < cmdset.Jumps || raised <= inShorterTiers {
 		return nil
@@ -177,14 +182,15 @@ func adviseOwnFloor(space string, floor, size uint64, version uint32) string {
 	return fmt.Sprintf("; give it one of its own, --floor %s=POSITION, up to %d, which burns all of it", space, size)
 }
 
-// RefuseIncomplete checks the floors for a restore that cannot know which keys were issued after the backup.
-// It returns a refusal if a key space of the backup has no floor, or if a floor names an unknown key space.
+// RefuseIncomplete refuses a restore unless the admin gave a floor for every key space in the backup. The
+// restore burns all keys below the floor. It needs floors when it cannot know which keys were issued after
+// the backup, because it could otherwise issue those keys again.
 //
-// If the backup comes from another cluster, isAhead is false. If this cluster made the backup, but later lost
-// log entries that the backup includes, isAhead is true.
+// That happens in two cases. Set isAhead if the backup is this cluster's own, but contains log entries that
+// the cluster has since lost. Leave isAhead false if the backup comes from another cluster.
 func (f Floors) RefuseIncomplete(backup *pb.BackupHeader, state *pb.ClusterState, isAhead bool) *pb.Result {
-	// If isAhead is set, this cluster made the backup. A floor may then name a key space that was created
-	// after the backup.
+	// Refuse a floor that names a key space which the backup lacks. But if the backup is this cluster's own
+	// (isAhead), the key space may have been created after the backup.
 	unknown := f.Unknown(backup.Keyspaces)
 	if unknown != "" && !isAhead {
 		return RefuseUnknown(unknown)
@@ -233,25 +239,28 @@ func RefuseUnknown(name string) *pb.Result {
 	return refusal.New(pb.Code_RESTORE_REFUSED, "a floor is named for key space %q, which there is not", name)
 }
 
-// Limit returns the burn limit of a restore or a recovery: the position below which all free keys must be
-// burned. The limit is row's high-water mark plus the margin, or the admin's floor if that is higher. row
-// must be the last tier of its key space, and the limit may lie beyond the end of that tier.
+// Limit returns the position below which a restore or a recovery must burn all free keys, so that no key is
+// issued twice. It takes the higher of two positions: the end of the generated positions plus the safety
+// margin, and the floor that the admin gave. It also allows for the positions that leases skip, such as
+// excluded keys. The second result is the margin that was used, which is much wider than the given one with
+// --floor auto.
 //
-// Limit also returns the margin that it used. That is the given margin, or a much wider one if the admin
-// chose --floor auto.
+// The arguments are:
 //
-// Set leasesJump if the lost leaders may have skipped positions (see package jump). rows has the rows of all
-// key spaces. From command set CoveredAliases on, their field FloorAliases must be up to date (see
-// [WithFloorAliases]).
+//   - row, the key space's row for its longest keys. The limit may lie beyond that row's last position.
+//   - rows, the rows of all key spaces. If version is at least cmdset.CoveredAliases, their FloorAliases
+//     field must be up to date ([WithFloorAliases] updates it).
+//   - leasesJump, true if the leaders whose log entries were lost may have skipped ahead by a random
+//     distance.
 func (f Floors) Limit(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, margin Margin, leasesJump bool, version uint32) (uint64, Margin) {
 	isAuto := f.IsAuto(row.Name)
 	if isAuto {
 		margin = margin.Widened(isAuto).WithJumps(leasesJump)
 	}
 
-	// The margin counts from the high-water mark. Lost leases may have stepped over the aliases above it, so
-	// add one position for each alias. OwnMargin needs no addition, because it applies only if this log knows
-	// all leases.
+	// Add the safety margin to the end of the generated positions. Leases in lost log entries may have
+	// reached further, because they skip aliases (keys that users chose themselves). So also add one position
+	// for each alias beyond that end. OwnMargin means that no entries were lost, so it needs no addition.
 	limit := row.HighWaterMark + margin.For(row, version)
 	if version >= cmdset.CoveredAliases && margin != OwnMargin() {
 		limit += spacerow.ClaimedAhead(row)

@@ -1,39 +1,39 @@
 // Package burn decides how many keys a restore or a recovery burns.
 //
-// After a restore or a recovery, callers may hold keys that the cluster's log knows nothing about. So the
-// cluster burns every key that may have been issued: it marks the key's position (its number) as used, for
-// good.
+// After a restore or a recovery, callers may hold keys that the cluster's log knows nothing about. To avoid
+// issuing such a key again, the cluster burns every key that may have been issued: it marks the key's
+// position (its number) as used, for good.
 //
-// The cluster burns the free positions below a burn limit. (A restore may spare the positions that are known
-// never to have been leased.) The limit is the higher of two values:
+// The cluster burns the free positions below a burn limit, although a restore may spare those that are known
+// never to have been leased. The limit is the higher of two values:
 //
 //   - The high-water mark, which is the end of the positions known to be generated, plus a safety [Margin].
-//   - The floor, a position that the admin can give ([Floors]).
+//   - The floor, a position that the admin can give for one key space or for all ([Floors]).
 //
 // For example, with a high-water mark of 20 million and a margin of 10 million, the limit is 30 million. A
-// floor of 50 million raises the limit to at least 50 million.
+// floor of 50 million raises the limit to at least 50 million. With --floor auto, the admin gives no
+// position, and gets a very wide margin instead.
 //
 // A key space has one tier for each key length. Floors and margins count through the tiers as one sequence,
 // so a burn limit can lie in a tier that does not exist yet.
 //
-// Invariant: a floor or a margin also covers the positions that leases passed over. The admin counts only
-// issued keys, but the lost leases reached higher positions than that count, for four reasons:
+// Invariant: the limit also covers the positions that leases skipped. An admin chooses a floor by counting
+// issued keys, but issuing 1,000 keys can take more than 1,000 positions. So floors and margins are raised
+// for four kinds of skipped positions:
 //
-//   - Leases step over aliases. Aliases can be clustered, because imported links lie where their keys were
-//     once issued. So floors, and margins for a lost log, add all aliases above the high-water mark. The
-//     addition never exhausts a tier that has more free keys than the margin.
-//   - Leases pass over excluded keys, which can be clustered too. [Excluded] finds each excluded key.
-//   - Leases pass over keys with a blocked word. [Margin.For] adds the largest possible number.
-//   - A new leader jumps over some positions. Package jump bounds the distance.
+//   - Aliases, the keys that users chose themselves. They can lie close together, because imported links lie
+//     where their keys were once issued. So every alias above the high-water mark is added to a floor, and
+//     also to a margin if log entries were lost. This never exhausts a tier that has more free keys than the
+//     margin.
+//   - Excluded keys, which an admin has banned. They can lie close together too, so [Excluded] looks up each
+//     one.
+//   - Keys with a blocked word. [Margin.For] assumes the worst case, that a tenth of all keys have one.
+//   - The random distance that a new leader skips ahead. Package jump limits that distance.
 //
-// The keys in the buffers of crashed leaders are not covered, because nothing bounds the number of crashes.
-// The admin must include those keys in the floor.
+// The limit does not allow for keys that leaders had reserved but not issued when they crashed, because there
+// may have been any number of crashes. The admin must include those keys in the floor.
 //
 // Tests: TestP1_BurnsCoverAdjacentExclusions and TestP1_MarginsCoverBlockedWords in package fsm.
-//
-// A named floor applies to one key space (--floor NAME=POSITION). An automatic floor (--floor auto) is a very
-// wide margin instead of a number. A key space is called adopted if another cluster, or entries that this log
-// has lost, may have issued its keys.
 //
 // This package only computes. Package restore burns the positions in a restored state, and package
 // [github.com/kgs-cluster/kgs/fsm/internal/core/keytable] burns them in the current state.
@@ -99,9 +99,12 @@ func (m Margin) For(row *pb.Keyspace, version uint32) uint64 {
 // entries.
 func OwnMargin() Margin { return Margin{positions: ownKeys, share: smallShare} }
 
-// AdoptedMargin returns the margin for a key space from which another cluster, or lost log entries, may have
-// issued more keys. The margin is 10 million positions, but at most a tenth of the tier if mayGrow is set,
-// and otherwise at most a hundredth. mayGrow is the field Grow of the restore or recovery command.
+// AdoptedMargin returns how many extra positions to burn if keys may have been issued without this cluster's
+// knowledge, either by another cluster or in lost log entries.
+//
+// The margin is 10 million positions, but less in a small key space: at most a hundredth of the keys of the
+// current length, or a tenth if mayGrow is set. mayGrow says whether the restore or recovery may grow key
+// spaces to longer keys.
 func AdoptedMargin(mayGrow bool) Margin {
 	if mayGrow {
 		return GrowingMargin()
@@ -109,9 +112,12 @@ func AdoptedMargin(mayGrow bool) Margin {
 	return Margin{positions: AdoptedKeys, share: smallShare}
 }
 
-// GrowingMargin returns the [AdoptedMargin] for a cluster whose key spaces can grow: 10 million positions,
-// but at most a tenth of the tier. In a small tier, a leader generates a hundredth of the positions at a
-// time. So a tenth covers several lost Generate commands and the largest request.
+// GrowingMargin returns how many extra positions to burn after log entries were lost, in a cluster whose key
+// spaces can grow to longer keys. The margin is 10 million positions, but at most a tenth of the keys of the
+// current length.
+//
+// A tenth suffices for a small key space, because there the leader generates only a hundredth of the keys at
+// a time. So a tenth covers several such steps and the largest request.
 func GrowingMargin() Margin { return Margin{positions: AdoptedKeys, share: largeShare} }
 
 // WithJumps returns m with or without the positions that jumps can skip.
@@ -142,12 +148,12 @@ func FloorAliases(row *pb.Keyspace) uint64 {
 	return max(row.GetFloorAliases(), spacerow.ClaimedAhead(row))
 }
 
-// AboveAliases adds the number of a key space's aliases to its floor. The admin counts only issued keys, but
-// leases also stepped over the positions of aliases. For example, 1,000 issued keys with 30 aliases among
-// them reach position 1,030.
+// AboveAliases raises an admin's floor (the position below which keys get burned) by the number of aliases in
+// the key space. Aliases are keys that users chose themselves. Leases skip them, but the admin counts only
+// issued keys. For example, 1,000 issued keys with 30 aliases among them reach position 1,030.
 //
-// The number of aliases is the sum of the field FloorAliases in the key space's rows. A floor of 0 means no
-// floor, and stays 0. The result is capped at the largest uint64.
+// The number of aliases comes from the field FloorAliases in the key space's rows. A floor of 0 means no
+// floor, and stays 0.
 func AboveAliases(floor uint64, space string, rows []*pb.Keyspace) uint64 {
 	for _, row := range rows {
 		if row.Name == space && floor > 0 {
@@ -157,9 +163,9 @@ func AboveAliases(floor uint64, space string, rows []*pb.Keyspace) uint64 {
 	return floor
 }
 
-// WithFloorAliases returns copies of rows in which the field FloorAliases is up to date, as [AboveAliases]
-// needs. A stored row has only the count from the last burn, which misses any aliases that were claimed
-// since.
+// WithFloorAliases returns copies of rows in which the field FloorAliases is up to date. That field counts
+// the aliases (keys that users chose themselves) by which [AboveAliases] raises an admin's floor. The stored
+// count can be too low, because it misses aliases that were created after keys were last burned.
 func WithFloorAliases(rows ...*pb.Keyspace) []*pb.Keyspace {
 	copies := make([]*pb.Keyspace, len(rows))
 	for i, row := range rows {
@@ -169,11 +175,12 @@ func WithFloorAliases(rows ...*pb.Keyspace) []*pb.Keyspace {
 	return copies
 }
 
-// NextTier returns the row of the tier that follows row, or a refusal if the key space cannot grow. all has
-// the rows of all key spaces. The caller must set the id and the creation time of the new row.
+// NextTier returns a new row for the keys that are one character longer than row's, or a refusal if the key
+// space cannot grow. all has the rows of all key spaces. The caller must set the id and the creation time of
+// the new row.
 //
-// An earlier burn may have reached beyond row's tier, by row.NextBurned positions (see SpillOver). The new
-// tier then starts after that many positions, plus the excluded keys among them.
+// The new row need not start at position 0. If an earlier burn reached beyond the end of row, the new row
+// starts after the keys that remain to be burned (row.NextBurned), plus any excluded keys among them.
 func NextTier(row *pb.Keyspace, all []*pb.Keyspace, excluded Excluded) (*pb.Keyspace, *pb.Result) {
 	if refused := spacerow.RefuseGrowth(row, all); refused != nil {
 		return nil, refused
@@ -192,10 +199,9 @@ func NextTier(row *pb.Keyspace, all []*pb.Keyspace, excluded Excluded) (*pb.Keys
 	return next, nil
 }
 
-// BeginAt makes a new tier start at limit, so that no position below limit is ever leased. It raises the
-// row's high-water mark to limit. It raises LeasedTo too, because lost entries may have leased those
-// positions. If limit lies beyond the end of the tier, the excess carries over to the next tier (see
-// SpillOver).
+// BeginAt burns the positions below limit in a newly created row, by making the row start at limit. Those
+// positions count as generated and as leased, because lost log entries may have issued their keys. If limit
+// lies beyond the row's last position, the excess is burned at the next key length, once the key space grows.
 func BeginAt(row *pb.Keyspace, limit uint64) {
 	if limit > 0 {
 		SpillOver(row, limit, GrowingMargin())
@@ -204,13 +210,12 @@ func BeginAt(row *pb.Keyspace, limit uint64) {
 	}
 }
 
-// SpillOver carries a burn over to the next tier, if the burn limit reaches the end of row's tier. The next
-// tier does not exist yet, so SpillOver raises row.NextBurned, the number of positions that the next tier
-// will burn at its start.
+// SpillOver handles a burn that reaches the end of the current key length. The burn must then continue among
+// the keys that are one character longer, but those keys have no row yet. So SpillOver records in
+// row.NextBurned how many of them to burn when the key space grows.
 //
-// SpillOver first adds the next tier's margin to NextBurned, because each loss of log entries may hide more
-// issued keys. Then it makes sure that NextBurned covers the part of limit beyond this tier. For example, a
-// limit of 3.5 million in a tier of 1 million positions makes NextBurned at least 2.5 million.
+// limit is the position at which the burn ends. For example, if row has 1 million positions and limit is 3.5
+// million, NextBurned becomes at least 2.5 million.
 func SpillOver(row *pb.Keyspace, limit uint64, margin Margin) {
 	size := spacerow.Space(row).Size()
 	if limit < size {
@@ -219,7 +224,8 @@ func SpillOver(row *pb.Keyspace, limit uint64, margin Margin) {
 
 	next := spacerow.Space(row)
 	next.Length++
-	// No key space grows into a long form, so no lost entry has issued keys of one.
+	// Add a safety margin each time, because each loss of log entries may hide more issued keys. A length
+	// that growth never reaches (IsLong) needs none.
 	if !next.IsLong() {
 		row.NextBurned += margin.Of(next.Size())
 	}

@@ -12,16 +12,19 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// A node that served requests apart from its cluster, as in a split brain, may have redeemed or revoked
-// voucher codes that are still valid in the cluster. So before the node sets its data directory aside, it
-// reports its redemptions and revocations. The cluster suspends a key space only if it lacks one of the
-// reported changes. If the node merely issued keys, redemptions continue.
+// This file keeps voucher codes from being spent twice after a split brain. A node that served requests while
+// it was cut off may have redeemed or revoked codes that the cluster still considers valid. So before that
+// node gives up its data, it reports its redemptions and revocations to the cluster. If the cluster lacks any
+// of them, it refuses further redemptions in that key space until an admin accepts the loss. If the node
+// merely issued keys, redemptions continue.
 
 const (
-	// maxReportedRedemptions limits a report to the newest redemptions. That is normally enough: if the
-	// cluster has one of them, the two logs had not diverged yet, so the cluster has all earlier redemptions
-	// too. But "newest" goes by the leaders' clocks. If 10,000 redemptions were stamped by a clock that ran
-	// ahead, they can push a later redemption out of the report.
+	// maxReportedRedemptions is how many of its newest redemptions a node reports to the cluster after a
+	// split brain. Older ones are normally not needed: if the cluster has any reported redemption, it shared
+	// the node's log up to that point, so it has all earlier ones too.
+	//
+	// The weak spot is that "newest" goes by timestamp. If a leader's clock ran ahead for 10,000 redemptions,
+	// they can push a later redemption out of the report.
 	maxReportedRedemptions = 10_000
 	// maxReportedRevocations limits the other rows in a report, to a few megabytes. They have no order
 	// in time.

@@ -28,9 +28,9 @@ func (t *Table) Unrevoked(op *pb.ExcludeKeys) map[uint32]bool {
 	return unrevoked
 }
 
-// RevokeExcluded revokes issued voucher codes that an admin has just excluded. report is the result of the
-// exclusion op, and lists the codes to revoke. Before cmdset.SparedCodes, RevokeExcluded revokes every issued
-// code in op. Keys that are not issued need no revocation, because later batches pass over excluded keys.
+// RevokeExcluded revokes voucher codes that an admin has just excluded (banned from being issued), but that
+// were issued already. op is the admin's command, and report is its result, which lists the codes to revoke.
+// Excluded keys that were not issued need no revocation, because they will never become codes.
 func (t *Table) RevokeExcluded(op *pb.ExcludeKeys, report *pb.Excluded) {
 	tiers, refused := t.keys.CodeTiers(op.Keyspace)
 	if refused != nil || op.DryRun {
@@ -39,6 +39,7 @@ func (t *Table) RevokeExcluded(op *pb.ExcludeKeys, report *pb.Excluded) {
 
 	indexes := report.GetRevoked()
 	if !t.tx.Uses(cmdset.SparedCodes) {
+		// Older command sets revoke every issued code in op.
 		indexes = report.GetMaybeIssued()
 	}
 	for _, i := range indexes {
@@ -57,11 +58,12 @@ func (t *Table) find(tiers []spacerow.Tier, text string) *issuedCode {
 	return t.ledger.code(id)
 }
 
-// RevokeExcluded revokes every code that is both issued and excluded after a merge. For example, the cluster
-// issued a code that the backup had excluded. rows has the rows of all tiers, the shorter ones first.
+// RevokeExcluded revokes every issued voucher code that an admin has also excluded, that is, banned from
+// being issued. Merging a backup can produce such codes. For example, the cluster issued a code that is
+// excluded only in the backup. rows has one row for each key space and key length, shorter keys first.
 //
-// Only command sets before SparedCodes use this step. A restore then calls it after Finish, if the backup has
-// entries that the cluster has lost.
+// A restore calls RevokeExcluded after Finish, but only if the backup has log entries that the cluster has
+// lost, and the cluster's command set is older than cmdset.SparedCodes.
 func (m *Merger) RevokeExcluded(rows []*pb.Keyspace) error {
 	for _, row := range rows {
 		if !row.Redeemable {

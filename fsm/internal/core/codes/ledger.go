@@ -188,9 +188,11 @@ func (l *ledger) changeCounts(space uint32, batch *pb.Take, change func(*pb.Code
 	change(loadToChange[pb.CodeCounts](l, label))
 }
 
-// addBatch adds a batch of issued codes, and returns its row. It copies the id, owner, label, uses, creation
-// time, start and expiry from template, and ignores the other fields. A template from a backup also has
-// counts, and may be revoked, but the Merger replays those redemptions and revocations separately.
+// addBatch adds the row for a batch of voucher codes, and returns it. issued is the number of codes, and
+// template has the batch's id and settings.
+//
+// The new batch always starts unredeemed and unrevoked, even if template comes from a backup and says
+// otherwise. A restore applies the backup's redemptions and revocations afterwards.
 func (l *ledger) addBatch(space uint32, template *pb.Take, issued uint64) *pb.Take {
 	batch := l.batchToChange(space, template.Id)
 	batch.Id = template.Id
@@ -245,9 +247,10 @@ type issuedCode struct {
 // isRevoked reports whether the code or its whole batch is revoked.
 func (c *issuedCode) isRevoked() bool { return c.use.Revoked || c.batch.RevokedAt != 0 }
 
-// code returns the code with this id, or nil if no batch contains its position. The range of a batch can
-// include keys with a blocked word, which were never issued. The caller must rule those keys out first, as
-// locate does.
+// code returns the issued voucher code with this id, or nil if its position lies in no batch.
+//
+// The caller must first check that the code contains no blocked word, as locate does. Such keys are never
+// issued, but they can lie within a batch's range of positions, so this method would return them.
 func (l *ledger) code(id codeID) *issuedCode {
 	run, isCached := l.runs.find(id)
 	if !isCached {
@@ -315,11 +318,11 @@ func (l *ledger) redeem(code *issuedCode, reference string, redemption *pb.Redem
 	l.add(code.timeKey(redemption.Time, reference), batchAndLabel)
 }
 
-// undo marks a reference as undone at the given time, and gives the use back to the code. redemption is the
-// reference's row, and must not be undone yet.
+// undo cancels the redemption that the caller named reference (such as an order id), and gives the use back
+// to the code. redemption is its stored row, and must not be undone yet. at is the time of the undo.
 //
-// If the reference never redeemed the code, redemption is nil. undo then only writes a row that keeps the
-// reference from redeeming the code later.
+// redemption is nil if no such redemption has arrived. undo then only records the reference as undone, so
+// that the redemption is refused if it arrives late.
 func (l *ledger) undo(code *issuedCode, reference string, redemption *pb.Redemption, at int64) {
 	if redemption != nil {
 		l.changeCounts(code.space, code.batch, func(counts *pb.CodeCounts) {

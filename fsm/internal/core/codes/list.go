@@ -12,17 +12,17 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// kgs does not store voucher codes, only the ranges of positions (runs) that each batch has issued. A list
-// walks the runs in ascending order, and computes the code at each position. Excluded keys lie in no run, and
-// the list leaves out keys with a blocked word, as locate does. So a code is listed if and only if Verify
+// This file lists voucher codes. kgs does not store the codes, only the ranges of positions (runs) that each
+// batch has issued. So a list walks the runs in ascending order, and computes the code at each position. It
+// leaves out keys with a blocked word, which were never issued. A code is thus listed if and only if Verify
 // finds it.
 //
-// A batch also issues its codes in ascending order, so its list matches the original response. Before command
-// set 19, a batch that wrapped around at the end of its tier could issue its codes in another order than its
-// list. For example, the batch issued positions 990 to 999 and then 0 to 9, but its list starts at 0.
+// A batch's codes are listed in the order in which they were issued. The exception is a batch from before
+// cmdset.OrderedCodes whose positions wrapped around. For example, it issued positions 990 to 999 and then 0
+// to 9, but its list starts at 0.
 //
-// There is no index from a batch to its runs, because older releases wrote none. To list one batch, List
-// scans past the runs of the other batches. Scanning maxScanned runs takes milliseconds.
+// To list one batch, List scans past the runs of all other batches, which takes milliseconds per page. There
+// is no index from a batch to its runs, because older releases wrote none.
 
 // listStep is the number of positions that a list spells at a time.
 const listStep = 1000
@@ -55,9 +55,9 @@ type ListPage struct {
 	StaleAt int64
 }
 
-// List returns a page of the issued codes. It examines at most maxScanned runs and positions, so a page can
-// be short or even empty although more pages follow. isUnknownBatch is true if q.Take names a batch that does
-// not exist.
+// List returns a page of the issued voucher codes. The work for one page is limited (maxScanned), so a page
+// can be short or even empty although more pages follow. isUnknownBatch is true if q.Take is the id of a
+// batch that does not exist.
 func (r Reader) List(q ListQuery) (_ ListPage, isUnknownBatch bool, err error) {
 	// The id of its first tier identifies the whole key space.
 	space := r.tiers[0].ID

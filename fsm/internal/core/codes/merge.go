@@ -14,19 +14,21 @@ import (
 
 // A batch is the voucher codes that one request issued. A run is a range of positions.
 
-// A restore keeps the cluster's rows for voucher codes, because going back to the backup would make spent
-// codes valid again. But if the cluster has lost log entries, the backup may know of changes that the cluster
-// lacks. So while the restore reads the backup, it sets aside every row that may be newer. The entry that
-// completes the restore merges these pending rows.
+// This file merges the voucher codes of a backup into the cluster's state. A restore cannot simply go back to
+// the backup, because spent codes would become valid again. Nor can it ignore the backup, which may have
+// changes that the cluster has lost. So the restore works in two steps. While it reads the backup, it sets
+// aside every row with a change that the cluster lacks. The log entry that completes the restore then merges
+// those rows.
 //
-// Replicas read the backup at different times, so one replica may set aside more rows than another. The extra
-// rows hold changes that the cluster has applied by the time of the merge. Merging them has no effect, so all
-// replicas end in the same state.
+// Replicas read the backup at different times, so a lagging replica may set aside more rows than the others.
+// But it has applied the changes in the extra rows by the time of the merge. So those rows have no effect,
+// and all replicas end in the same state.
 
-// PendingKey decides whether a restore must merge a row of the backup. If the row adds nothing to current,
-// the cluster's state, PendingKey returns nil. Otherwise it returns a temporary key, under which the restore
-// stores the row until [Merger.Finish] merges it. The temporary keys sort after all other keys, and keep the
-// order of the backup.
+// PendingKey returns the temporary key under which a restore stores a row of the backup, until
+// [Merger.Finish] merges the row. It returns nil if the row can be dropped, because it adds nothing to
+// current, the cluster's state.
+//
+// The temporary keys sort after all other keys, and in the same order as the original keys.
 func PendingKey(current schema.Reader, key, value []byte) []byte {
 	// Only batches, runs, uses and redemptions are merged. The counts and the index by time are
 	// derived from them.
@@ -94,12 +96,13 @@ func NewMerger(draft *store.Draft) *Merger {
 // maxLoadedRows bounds the memory of a merge.
 const maxLoadedRows = 10_000
 
-// Finish merges the rows that the restore has set aside (see PendingKey). spaces has the ids of the
-// redeemable key spaces in the restored state. Finish drops the rows of any other key space.
+// Finish merges the backup's rows for voucher codes into the restored state. The restore has stored those
+// rows under temporary keys (PendingKey). spaces has the ids of the voucher key spaces in the restored state,
+// and rows of any other key space are dropped.
 //
-// If logLost is set, or if the backup has a change that the cluster lacked, then log entries were lost. Those
-// entries may have redeemed codes that still look valid. So Finish suspends all the key spaces: they refuse
-// new redemptions until [Table.Resume].
+// If log entries were lost, they may have redeemed codes that still look valid. So Finish then makes all
+// these key spaces refuse redemptions until an admin resumes them. It assumes such a loss if logLost is set,
+// or if the backup had a change that the cluster lacked.
 func (m *Merger) Finish(spaces []uint32, logLost bool) error {
 	m.draft.Scan(store.Codes, []byte{pendingRows}, nil, func(pendingKey, value []byte) bool {
 		key := pendingKey[1:]
@@ -195,12 +198,12 @@ func (m *Merger) mergeBatch(space uint32, theirs *pb.Take) (isNew bool) {
 	return isNew || startMoved || expiryMoved || revoked
 }
 
-// mergeRedemption applies the backup's row for one reference, and reports whether anything changed. It adds
-// the redemption if the cluster lacks it. It undoes the redemption if the backup has it as undone. If
-// theirs.Time is 0, the reference was undone without ever redeeming the code, so there is only the undo to
-// apply.
+// mergeRedemption merges the backup's record of one redemption, theirs, into the cluster's state, and reports
+// whether anything changed. It adds the redemption if the cluster lacks it, and undoes it if the backup shows
+// it as undone.
 func (m *Merger) mergeRedemption(code *issuedCode, reference string, theirs *pb.Redemption) (isNew bool) {
 	own := m.ledger.redemption(code, reference)
+	// A Time of 0 means that the backup has only an undo, for a redemption that never arrived.
 	if own == nil && theirs.Time != 0 {
 		own = &pb.Redemption{Time: theirs.Time, UsesLeft: theirs.UsesLeft}
 		isNew = true

@@ -125,10 +125,12 @@ func (r Reader) Verify(text string) (State, error) {
 	return state, err
 }
 
-// redemptionsOf returns up to maxShown redemptions of a code, sorted by time, and leaves out undone
-// redemptions. The table is ordered by reference, so if the code has more than maxShown redemptions, the
-// result need not contain the oldest. The scan stops after maxScanned rows, so it can miss redemptions if
-// very many were undone.
+// redemptionsOf returns up to maxShown redemptions of a code, sorted by time. It leaves out those that were
+// undone.
+//
+// If the code has more redemptions, the result is not necessarily the oldest ones, because the table is not
+// ordered by time. The result can also be incomplete if very many were undone, because the scan stops after
+// maxScanned rows.
 func redemptionsOf(rows *viewRows, l *ledger, code *issuedCode, spelling string) (list []Redemption) {
 	wanted := min(code.use.Redemptions, maxShown)
 	if wanted == 0 {
@@ -159,9 +161,11 @@ func redemptionsOf(rows *viewRows, l *ledger, code *issuedCode, spelling string)
 	return list
 }
 
-// HasRedeemed reports whether a reference has redeemed the code in text, even if the redemption was undone
-// later. The HTTP API throttles clients that guess codes, and uses HasRedeemed to let a throttled client
-// still retry or undo its own redemption.
+// HasRedeemed reports whether the voucher code in text was ever redeemed under reference (the caller's name
+// for a redemption, such as an order id). A redemption counts even if it was undone later.
+//
+// The HTTP API throttles clients that guess codes. It uses HasRedeemed so that a throttled client can still
+// retry or undo its own redemption.
 func (r Reader) HasRedeemed(text, reference string) (bool, error) {
 	text, _ = Respell(r.tiers, text)
 	id, _, refused := locate(r.tiers, text)
@@ -174,9 +178,9 @@ func (r Reader) HasRedeemed(text, reference string) (bool, error) {
 	return row.Time != 0, err
 }
 
-// ValidShare returns an upper bound for the chance that a randomly guessed code is valid. It counts expired
-// codes as valid, and assumes that all codes have the shortest length. The HTTP API uses the result to warn
-// of guessable codes, and to limit wrong guesses.
+// ValidShare returns an upper bound for the chance that a randomly guessed code is valid. It errs on the high
+// side, because it counts expired codes as valid, and assumes that all codes have the shortest length. The
+// HTTP API uses the result to warn that codes are too easy to guess, and to limit wrong guesses.
 func (r Reader) ValidShare() (float64, error) {
 	row, err := r.Space()
 	counts := row.Counts
@@ -195,9 +199,10 @@ type Query struct {
 	NewestFirst bool // only for batches
 }
 
-// page scans the rows of one kind, starting at q.From, and calls add for each row. add returns true if the
-// row matches the query. page stops after q.Limit matches or maxScanned rows, so a page can be short if few
-// rows match. next is the start of the following page, or "" at the end.
+// page reads one page of a list. It scans the rows of the given kind, such as batchRows, from q.From on, and
+// calls add for each row. add must report whether the row matched the query. The scan stops after q.Limit
+// matches or maxScanned rows, so a page can be short if few rows match. next is where the following page
+// starts, or "" at the end.
 func (r Reader) page(kind byte, q Query, add func(l *ledger, key, value []byte) bool) (next string, err error) {
 	// The id of its first tier identifies the whole key space.
 	space := r.tiers[0].ID

@@ -10,9 +10,12 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// The kinds of rows in the table codes. The kind is the first byte of a row's key. The comments below show
-// the rest of the key, with sizes in bytes, and then the value. "key space" is the id of the first tier. The
-// order of the kinds matters: a Merger needs batches before runs, and runs before uses.
+// The kinds of rows in the table codes. The kind is the first byte of a row's key. The comment on each kind
+// shows the rest of the key (sizes in bytes), and then the value. "key space" stands for the id of the key
+// space's first row.
+//
+// Do not reorder the kinds. A restore merges rows in key order, and a row of one code can be merged only
+// after the rows that say which batch issued the code.
 const (
 	spaceRows      byte = iota // key space                              pb.CodeSpace
 	labelRows                  // key space, label                       pb.CodeCounts
@@ -125,9 +128,9 @@ func Check(key, value []byte) error {
 
 var errMalformed = errors.New("a malformed row")
 
-// locate returns the id and the canonical spelling of a voucher code. It refuses a malformed text as
-// mistyped. It refuses a key that has no position or has a blocked word as not issued. It does not check
-// whether a batch contains the code.
+// locate returns the id and the canonical spelling of a voucher code, without checking that the code was
+// issued. It refuses a malformed text with CODE_MISTYPED. It refuses a well-formed code that kgs would never
+// issue, such as one with a blocked word, with CODE_NOT_ISSUED.
 //
 // The refusals never quote the text, because codes are secrets and errors end up in logs.
 func locate(tiers []spacerow.Tier, text string) (_ codeID, code string, refused *pb.Result) {
@@ -147,9 +150,10 @@ func locate(tiers []spacerow.Tier, text string) (_ codeID, code string, refused 
 // validity returns Code_OK if a voucher code can be redeemed at the time clock, and otherwise the reason why
 // not. Redeeming and verifying share these rules.
 //
-// clock is the replicated clock, which advances only with writes. So if a code has started or expired by the
-// node's own clock, Node.VerifyCode first advances the replicated clock. If you add a rule that depends on
-// the clock, extend Node.VerifyCode too.
+// If you add a rule that depends on the time, extend Node.VerifyCode too. clock is the time that all nodes
+// agree on, and it advances only with writes. In an idle cluster, an expired code would therefore still look
+// valid. So Node.VerifyCode advances that clock if the node's own time says that a code has started or
+// expired.
 func validity(batch *pb.Take, use *pb.CodeUse, clock int64) pb.Code {
 	switch {
 	case use.Revoked || batch.RevokedAt != 0:

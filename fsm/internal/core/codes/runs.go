@@ -19,9 +19,9 @@ type run struct {
 
 func (r run) has(id codeID) bool { return r.tier == id.tier && r.Contains(id.pos) }
 
-// mayHaveRow returns false if the run's bitmap shows that the code at pos has no row yet. The first
-// redemption of the code then needs no lookup in the store. For a run without a bitmap, mayHaveRow always
-// returns true.
+// mayHaveRow reports whether the store may have a row for the voucher code at pos. A code has no row until it
+// is first redeemed or otherwise changed, so a false result saves the first redemption a lookup. The answer
+// comes from an in-memory bitmap. If r has no bitmap, the answer is always true.
 func (r run) mayHaveRow(pos uint64) bool {
 	bit := pos - r.From
 	return r.hasRow == nil || r.hasRow[bit/64]&(1<<(bit%64)) != 0

@@ -14,13 +14,15 @@ const separators = "-_"
 
 var dropSeparators = strings.NewReplacer("-", "", "_", "")
 
-// Respell corrects a voucher code that a person has typed, and returns its canonical spelling. If the
-// corrected text is still not a well-formed code, Respell returns that text and false, so that an error can
-// name the remaining mistake. Respell never checks whether a code is issued. Otherwise a guesser could test
-// several codes with one ambiguous text.
+// Respell corrects typing mistakes in a voucher code, and returns the code as kgs would spell it. If the
+// corrected text is still malformed, Respell returns that text and false, so that an error message can name
+// the remaining mistake.
 //
-// The state machine must not call Respell while it applies a command. Unicode's tables differ between builds,
-// so the nodes could get different results.
+// Respell does not look at which codes are issued. If it picked the issued one among several readings of a
+// text, a guesser could test several codes with one request.
+//
+// The state machine must not call Respell while it applies a command. Respell uses Unicode tables, which
+// differ between builds, so the nodes could get different results.
 func Respell(tiers []spacerow.Tier, text string) (_ string, ok bool) {
 	if len(tiers) == 0 {
 		return text, false

@@ -97,9 +97,10 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 		return result
 	}
 
-	// After an unreadable log entry, the lease may have got the codes of another batch (see gap.go in package
-	// keytable). If this batch has 500 uses per code, recording it could revive a spent single-use code. So
-	// the batch is not recorded, and its codes stay invalid.
+	// If a repair has skipped an unreadable log entry, the leases after it can get other positions than they
+	// originally did. So this batch may have just leased the codes of another batch. Do not record it, and
+	// leave its codes invalid. Otherwise a spent code could become valid again: for example, a single-use
+	// code could land in a batch that allows 500 uses per code.
 	if t.tx.BehindGap {
 		return result
 	}
@@ -134,16 +135,15 @@ func (t *Table) nextBatchID(space uint32) uint64 {
 	return max(t.ledger.space(space).LastTake+1, uint64(t.now())*1000)
 }
 
-// lease reserves the positions for op.Count voucher codes in the last tier. The caller's codes are computed
-// from the grants in result. spans are the ranges to store for the batch. Unlike the grants, they always
-// include positions with a blocked word, and so need fewer rows.
+// lease reserves the positions for op.Count voucher codes of the key space's longest length. It returns the
+// positions in two forms:
 //
-// One lease does a limited amount of work and may return too few keys, so the function loops. Before
-// cmdset.Exclusions, a lease also grants keys with a blocked word. The loop does not count those keys, and
-// leases replacements.
+//   - result.Grants are the ranges from which the client's codes are computed.
+//   - spans are the ranges to store. They are not split at keys with a blocked word, so they need fewer rows.
 func (t *Table) lease(op *pb.TakeCodes, last spacerow.Tier) (result *pb.Result, spans []keyspace.Run) {
 	leaseOmitsBlocked := t.tx.Uses(cmdset.Exclusions)
 	result = &pb.Result{}
+	// One lease does a limited amount of work and may yield too few keys, so repeat it.
 	for result.Count < op.Count && t.tx.Err() == nil {
 		leased, leasedSpans := t.keys.LeaseCodes(op, op.Count-result.Count)
 		if leased.Code != pb.Code_OK {
@@ -161,6 +161,8 @@ func (t *Table) lease(op *pb.TakeCodes, last spacerow.Tier) (result *pb.Result, 
 			result.Count += leased.Count
 			continue
 		}
+		// Before cmdset.Exclusions, the grants include keys with a blocked word. Do not count those keys, so
+		// that the next round leases replacements.
 		for _, grant := range leased.Grants {
 			result.Count += countAllowed(last, grant)
 		}
@@ -254,10 +256,12 @@ func (t *Table) isDone(op *pb.ChangeCode, code *issuedCode) bool {
 	return earlier != nil
 }
 
-// redeem spends one use of a code, and fills in change. It returns Code_OK, or the reason for the refusal.
+// redeem spends one use of a voucher code, and fills in change. It returns Code_OK, or the reason for the
+// refusal.
 //
-// A retry with the same reference spends nothing, and gets the original answer. The retry is refused only if
-// the redemption was undone, or if a recovery left the redemption unconfirmed (see SuspendAll).
+// A request with the same op.Reference as an earlier one is a retry: it spends nothing, and gets the original
+// answer. A retry is refused only if the redemption was undone, or if a recovery has left it unclear whether
+// the redemption was ever committed.
 func (t *Table) redeem(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChange) pb.Code {
 	// The reference comes first, so that a retry succeeds even if the code has expired, or been
 	// paused, revoked or used up since.
@@ -295,10 +299,10 @@ func (t *Table) redeem(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChang
 	return pb.Code_OK
 }
 
-// undo cancels a redemption, and fills in change. An undo can overtake the redemption that it cancels. So
-// undo also records an unknown reference as undone, and the redemption is refused when it arrives.
+// undo cancels a redemption, and fills in change. It notifies webhooks only if it really cancelled one.
 //
-// undo notifies webhooks only if it actually cancelled a redemption, not for a retry or an unknown reference.
+// A client's undo can arrive before the redemption that it is meant to cancel. undo then still records
+// op.Reference, the redemption's name, as undone, so that the redemption is refused when it arrives.
 func (t *Table) undo(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChange) {
 	redemption := t.ledger.redemption(code, op.Reference)
 	isRetry := redemption.GetUndoneAt() != 0
@@ -335,19 +339,19 @@ func (t *Table) RevokeTake(op *pb.RevokeTake) *pb.Result {
 	return &pb.Result{Count: batch.Counts.GetIssued(), Replayed: replayed}
 }
 
-// SuspendAll makes all redeemable key spaces refuse new redemptions until [Table.Resume]. A recovery calls
-// it, because the lost log entries may have redeemed codes.
-//
-// The surviving node's last entries are in doubt too. Suppose that its log ends at index 105, but only 100 is
-// known to be committed. The redemption at 103 may never have been committed, and the lost nodes may have
-// given the same use to another order. So SuspendAll records the indexes from 101 up to the recovery's own
-// entry. Until Resume, a retry of a redemption in that range is refused as unconfirmed.
+// SuspendAll makes all voucher key spaces refuse new redemptions until an admin resumes them
+// ([Table.Resume]). It is called when the cluster is recovered from one surviving node. The log entries that
+// were lost with the other nodes may have redeemed codes, and those codes could otherwise be spent twice.
 func (t *Table) SuspendAll() {
 	for _, space := range t.keys.Redeemable() {
 		t.ledger.suspend(space)
 
-		// If an earlier recovery recorded a range, keep it: the key space has redeemed nothing since.
+		// Record which of the surviving node's log entries may never have been committed. Retries of the
+		// redemptions in those entries are refused until Resume, because the lost nodes may have let another
+		// order spend the same code. For example, if the log ends at index 105, but is known to be committed
+		// only up to 100, a redemption at 103 is in doubt.
 		row := t.ledger.spaceToChange(space)
+		// If an earlier recovery recorded a range, keep it: the key space has redeemed nothing since.
 		if row.UnconfirmedBefore == 0 && t.tx.Uses(cmdset.UnconfirmedRedemptions) {
 			row.UnconfirmedAfter = t.tx.Committed
 			row.UnconfirmedBefore = t.tx.Index
@@ -369,9 +373,9 @@ func isUnconfirmed(space *pb.CodeSpace, r *pb.Redemption) bool {
 	return space.UnconfirmedAfter < r.Index && r.Index < space.UnconfirmedBefore
 }
 
-// Resume lets a suspended key space redeem codes again, after an admin has accepted that redemptions may be
-// lost. Unconfirmed redemptions (see SuspendAll) count as confirmed from then on. Resume does nothing if the
-// key space is not suspended.
+// Resume lets a key space redeem codes again after it was suspended because redemptions may have been lost.
+// An admin calls it to accept that risk. Retries of the redemptions that a recovery left in doubt succeed
+// again too. Resume does nothing if the key space is not suspended.
 func (t *Table) Resume(name string) {
 	tiers, refused := t.keys.CodeTiers(name)
 	if refused != nil {

@@ -49,9 +49,10 @@ func (t *Table) UpdateTake(op *pb.UpdateTake) *pb.Result {
 	return &pb.Result{Count: batch.Counts.GetIssued(), NotBefore: notBefore, ExpiresAt: expiresAt}
 }
 
-// expiry computes when codes expire. If ttl is set, they expire ttl milliseconds from now. Otherwise they
-// expire at expiresAt, where 0 means never. expiry refuses a time that has passed, or that is not after the
-// start, notBefore. The refusal reuses the error code for links, LINK_TIMES.
+// expiry returns the time at which a batch of codes expires, or 0 for never. That time is ttl milliseconds
+// from now if ttl is set, and otherwise expiresAt. expiry returns a refusal if the time has passed, or if it
+// is not after notBefore, when the codes become valid. The refusal has the error code LINK_TIMES, which links
+// and voucher codes share.
 func (t *Table) expiry(notBefore, expiresAt, ttl int64) (int64, *pb.Result) {
 	if expiresAt == 0 && ttl == 0 {
 		return 0, nil

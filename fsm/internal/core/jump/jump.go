@@ -9,18 +9,18 @@
 // before that jump, and the next leader jumps to 37,000. The 500 keys repeat only if a later lease reaches
 // the positions 10,000 to 10,499, as it could after an unlucky jump.
 //
-// A restore or a recovery needs an upper bound for the positions that lost log entries may have leased. If
-// jumps only went forward, enough elections could reach any position. So jumps wrap around within a [Ring],
-// which consists of the lowest [Range] free positions. At most Range free positions therefore lie below the
-// point where a jump lands.
+// Jumps must not go arbitrarily far. When log entries are lost, the cluster has to give up (burn) every
+// position that those entries may have leased. If jumps only went forward, enough elections could have
+// reached any position. So jumps wrap around within a [Ring], which consists of the lowest free positions.
+// The ring holds 5 % of all positions, but at most 50 billion ([Range]).
 //
-// Package [github.com/kgs-cluster/kgs/fsm/internal/core/burn] relies on the resulting bound. Suppose that the
-// lost entries never had more than n additional keys in use. Then their leases reached at most n + Range free
-// positions beyond the last position that the cluster knows to be generated. The bound holds however often
-// the lost leaders jumped, leased and released.
+// This gives the bound on which package [github.com/kgs-cluster/kgs/fsm/internal/core/burn] relies. Suppose
+// that the lost entries never had more than n additional keys in use. Then, however many jumps there were,
+// their leases ended at most n + Range free positions beyond the last position that the cluster remembers
+// generating.
 //
-// Distances are measured in steps. A step is a thousandth of the positions, but at most a billion, and a full
-// ring has 50 steps. For example, a million positions give a step of 1,000 and a ring of 50,000.
+// The code measures distances in steps, of which a full ring has 50. For example, a million positions give a
+// ring of 50,000 and a step of 1,000.
 package jump
 
 import "math"
@@ -43,12 +43,14 @@ func Range(size uint64) uint64 { return stepsPerRing * step(size) }
 // step returns the unit in which jumps and rings are measured, for a key space of this size.
 func step(size uint64) uint64 { return min(size/stepsPerSpace, maxStep) }
 
-// Distance turns a random number into the number of positions that a jump skips. The result lies between 1 %
-// and 99 % of a full ring, for example between 500 and 49,500 if size is a million. So the jump does not land
-// close to its start, where the previous leader may have issued more keys before a rollback.
+// Distance turns a random number into the number of positions that a new leader skips. size is the number of
+// positions in the key space. Jumps wrap around after Range(size) positions, and the result is normally
+// between 1 % and 99 % of that, for example 500 to 49,500 if size is a million. This keeps the leader away
+// from its starting point, where keys may have been issued before a rollback.
 //
-// ungenerated is the number of positions that are not generated yet, and aliases is the number of aliases
-// among them. If there are many aliases, the jump is shorter (see limitByAliases).
+// The distance is shorter if the jump would pass many aliases (keys that users chose themselves), because
+// each one costs a write. ungenerated is the number of positions that are not generated yet, and aliases is
+// the number of aliases among them.
 func Distance(random, size, ungenerated, aliases uint64) uint64 {
 	longest := limitByAliases(Range(size)-step(size)/2, ungenerated, aliases)
 	shortest := min(step(size), longest) / 2
@@ -61,10 +63,11 @@ func ShortDistance(random, size, ungenerated, aliases uint64) uint64 {
 	return longest/2 + random%(longest-longest/2+1)
 }
 
-// limitByAliases shortens distance so that the jump passes about maxAliases aliases at most.
+// limitByAliases shortens the distance that a new leader skips ahead, so that the skipped positions include
+// at most about maxAliases aliases (keys that users chose themselves).
 //
-// A jump adds the positions that it passes to unused_keys. Each alias among them splits that range, so the
-// jump has to write one more row, while all other writes wait.
+// Otherwise the skip could hold up all other writes for too long. The skipped positions are stored as ranges
+// of unused keys, and each alias splits a range, which costs one more row to write.
 func limitByAliases(distance, ungenerated, aliases uint64) uint64 {
 	if aliases <= maxAliases {
 		return distance
@@ -75,14 +78,12 @@ func limitByAliases(distance, ungenerated, aliases uint64) uint64 {
 	return min(distance, positionsPerAlias*maxAliases)
 }
 
-// Above raises an admin's floor to allow for jumps. A floor is a position below which no more keys may be
-// issued. The admin derives it from the number of issued keys, but leaders also skipped positions, at most
-// [Range] of them. So Above adds Range. For example, if size is a million, a floor of 300,000 becomes
-// 350,000.
+// Above raises an admin's floor, the position below which no more keys may be issued, by the most that new
+// leaders can have skipped ([Range]). The admin chooses the floor by counting issued keys, and that count
+// misses the skipped positions. For example, if size is a million, a floor of 300,000 becomes 350,000.
 //
-// size is the number of positions in the tier (the keys of one length) from whose start the floor counts. A
-// floor above size lies in a later tier. Each tier is radix times as large as the tier before it, and Above
-// adds the Range of the tier that contains the floor.
+// size is the number of keys of the length at which the floor starts counting, and radix is the size of the
+// alphabet. A floor above size lies among longer keys, so Above then adds the Range for that key length.
 func Above(floor, size, radix uint64) uint64 {
 	// Find the size of the tier in which the floor lies. The search can stop once the step has reached
 	// maxStep, because longer keys have the same Range.

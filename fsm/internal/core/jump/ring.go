@@ -17,13 +17,14 @@ type Ring struct {
 	MaxRuns int
 }
 
-// Land returns the position at which a jump lands. The jump starts at from, skips distance free positions,
-// and wraps around at the end of the ring. For example, in a ring of the positions 0 to 49,999, a jump of
-// 8,000 from 45,000 lands at 3,000.
+// Land returns the position that lies distance free positions after from, wrapping around at the end of the
+// ring. For example, if the ring has the positions 0 to 49,999, a jump of 8,000 from 45,000 lands at 3,000.
 //
-// from must not be above Frontier. If from lies above the ring, the jump starts at the ring's first position.
-// If the ring is empty, Land returns from. If counting the free positions would read more than MaxRuns runs
-// (ranges of positions), Land picks the position with a cheaper calculation (see fallback).
+// from must be at most r.Frontier. If from lies beyond the ring, the jump starts at the ring's first
+// position. If the ring is empty, Land returns from.
+//
+// If the free positions are too fragmented to count (more than r.MaxRuns ranges), Land picks a position
+// without counting.
 func (r Ring) Land(from, distance uint64) uint64 {
 	allFree := r.Free + (r.Size - r.Frontier)
 	ringSize := min(Range(r.Size), allFree)
@@ -73,15 +74,14 @@ func (r Ring) passFree(from, n uint64) (pos uint64, ok bool) {
 	return r.Frontier + n, true
 }
 
-// fallback picks a landing position when the free positions are too fragmented to count quickly. It reads at
-// most one run, because all writes wait for a jump.
+// fallback picks the position at which a jump lands, when the free positions are too fragmented to count
+// quickly. Speed matters, because all writes wait for the jump.
 //
-// If Frontier+distance lies within the ring, fallback returns that position, which is always free. Otherwise
-// it adds an offset below ringSize to the lowest free position. That result may be a used position, but it
-// cannot lie beyond the ring.
+// The result may be a used position, but it never has ringSize or more free positions below it. A recovery
+// relies on that limit when it decides how many keys to burn.
 func (r Ring) fallback(distance, ringSize uint64) uint64 {
-	// Frontier+distance has Free+distance free positions below it. With ringSize or more, it would
-	// lie beyond the ring.
+	// Prefer Frontier+distance, which is always free. It has Free+distance free positions below it. If that
+	// is too many, land at an offset from the lowest free position instead.
 	if r.Free+distance >= ringSize {
 		// The results of ShortDistance span only half a step, and a ring has stepsPerRing steps.
 		// The factor spreads them over the whole ring.

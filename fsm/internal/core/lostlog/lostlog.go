@@ -18,13 +18,15 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Record adds a break to state: entries may have been lost just before the current entry. If the caller is
-// restoring a backup, inBackup has the backup's breaks.
+// Record notes in state that log entries may have been lost just before the current entry. During a restore,
+// inBackup has the losses that the backup has on record.
 //
-// The lost entries may have created a key space and issued its keys. So every key space that is created later
-// burns a margin of positions for each loss (see package burn). Two arguments widen that margin. Set jumps if
-// the lost leaders may have skipped positions (see package jump). Set autoFloor if the admin chose --floor
-// auto.
+// The lost entries may have created a key space and issued its first keys. To avoid repeating those keys,
+// every key space that is created later burns some positions at its start, for each recorded loss. It burns
+// more if either flag is set:
+//
+//   - jumps: the leaders that wrote the lost entries may have skipped ahead by a random distance.
+//   - autoFloor: the admin asked for a very wide safety margin, with --floor auto.
 func Record(tx *txn.Txn, state *pb.ClusterState, inBackup []*pb.Recovery, jumps, autoFloor bool) {
 	// The entry's time distinguishes two breaks at the same index. state.Clock might not, because
 	// it stands still while it is ahead of the entries' times.
@@ -49,9 +51,12 @@ func Record(tx *txn.Txn, state *pb.ClusterState, inBackup []*pb.Recovery, jumps,
 	state.Recoveries = append(state.Recoveries, recovery)
 }
 
-// RecordOther is like Record, for a cluster that has lost nothing itself but merges a backup of another log
-// into its state. Only the entries that followed the backup in that log count as lost. So restoring several
-// backups of the same cluster counts as one loss.
+// RecordOther notes a loss of log entries in state, as Record does, but for a different case: this cluster
+// has lost nothing, and merges in a backup of another log. What is missing is whatever that other log wrote
+// after the backup.
+//
+// The number of losses becomes the backup's number plus one, unless it is higher already. So restoring
+// several backups of the same cluster counts as only one loss.
 func RecordOther(tx *txn.Txn, state *pb.ClusterState, backup []*pb.Recovery, jumps, autoFloor bool) {
 	count := max(Losses(state.Recoveries).Count, Losses(backup).Count+1)
 	Record(tx, state, backup, jumps, autoFloor)
@@ -69,10 +74,11 @@ func Losses(all []*pb.Recovery) *pb.Losses {
 	return &pb.Losses{Count: uint64(len(all))}
 }
 
-// LastRecovery returns the log index of the latest break, or 0 if the log never lost entries.
+// LastRecovery returns the log index of the latest recovery or restore that may have lost log entries, or 0
+// if there was none.
 //
-// Keys that were leased before that index must never become unused again, because a lost entry may have bound
-// or issued them.
+// Keys that were leased before that index must never become unused again, because a lost entry may have
+// issued them or created links under them.
 func LastRecovery(state *pb.ClusterState) uint64 {
 	if n := len(state.Recoveries); n > 0 {
 		return state.Recoveries[n-1].Index
@@ -97,9 +103,9 @@ func SharedUntil(state *pb.ClusterState, backup *pb.BackupHeader) uint64 {
 	}
 	if own != nil {
 		until = min(until, own.LastIndex)
-		// If this log had not reached the backup's term before its break, it cannot contain the backup's last
-		// entry. It may have a different entry at the same index: the survivor of a recovery can have
-		// uncommitted entries that a later leader replaced.
+		// The backup's last entry is from a later raft term than this log had reached when it lost entries.
+		// So this log cannot contain that entry, even if it has an entry at the same index: the node that
+		// survived may have had an uncommitted entry there, which a later leader replaced on the other nodes.
 		if backup.Term > own.LastTerm {
 			until = min(until, backup.Index-1)
 		}
@@ -107,9 +113,11 @@ func SharedUntil(state *pb.ClusterState, backup *pb.BackupHeader) uint64 {
 	return until
 }
 
-// firstDifferentBreaks compares the breaks of two logs in order, and returns the first pair that differs. If
-// one log runs out of breaks first, its result is nil. If the lists are equal, both results are nil. Two
-// unrelated breaks can have the same index, so the function also compares their times.
+// firstDifferentBreaks finds where the histories of two logs diverge. a and b list the places at which each
+// log lost entries, oldest first. The result is the first pair of elements that differ in index or time, with
+// nil for a list that has ended. If the lists are equal, both results are nil.
+//
+// The time matters because two unrelated losses can happen at the same index.
 func firstDifferentBreaks(a, b []*pb.Recovery) (inA, inB *pb.Recovery) {
 	for i := range max(len(a), len(b)) {
 		inA, inB = recoveryAt(a, i), recoveryAt(b, i)
@@ -127,21 +135,24 @@ func recoveryAt(all []*pb.Recovery, i int) *pb.Recovery {
 	return nil
 }
 
-// IsAhead reports whether a backup of this cluster contains entries that the cluster's log, which ends at
-// index, has lost. In that case, any entries that were written after the backup are lost too. Each of these
-// proves the loss: the backup has a higher index, the backup has used more lease ids, or the two logs diverge
-// before the backup's last entry.
+// IsAhead reports whether a backup of this cluster contains log entries that the cluster has since lost. If
+// so, whatever the cluster wrote after the backup is lost too. index is the index of the cluster's last
+// entry.
+//
+// The backup is ahead if it has a higher log index than the cluster, if it has used more lease ids, or if the
+// two logs diverge before the backup's last entry.
 func IsAhead(backup *pb.BackupHeader, state *pb.ClusterState, index uint64) bool {
 	return backup.Index > index ||
 		backup.NextLease > state.NextLease ||
 		SharedUntil(state, backup) < backup.Index
 }
 
-// LogID returns a hash that identifies this log. The hash differs between clusters, and changes whenever
-// Record notes that entries may have been lost. It is 0 before command set 3.
+// LogID returns a hash that identifies the history of this cluster's log. The hash differs between clusters,
+// and changes with every recovery or restore that may have lost log entries. It is 0 if the cluster's command
+// set (the version of its log commands) is below 3.
 //
-// Package changelog includes the hash in the ID of each change of a link. A log index alone would be
-// ambiguous, because after a recovery the same index can belong to a different entry.
+// After such a loss, new entries can reuse the indexes of the lost ones. So package changelog identifies each
+// change of a link by this hash as well as by its log index.
 func LogID(state *pb.ClusterState) uint32 {
 	if cmdset.Of(state) < cmdset.Recoveries {
 		return 0

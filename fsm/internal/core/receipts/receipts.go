@@ -1,13 +1,12 @@
-// Package receipts signs and verifies receipts. A caller gets a receipt with its keys, and later presents the
-// receipt to return the keys or to create links under them. The receipt proves that the caller did not guess
-// the keys.
+// Package receipts signs and verifies receipts. A client gets a receipt with its keys, and later presents the
+// receipt to give the keys back or to create links under them. The receipt proves that the client did not
+// guess the keys.
 //
-// A receipt lists the positions of the keys (see [github.com/kgs-cluster/kgs/fsm/keyspace]), and the ids of
-// the leases that reserved them. To sign a receipt is to encode it and add a MAC under the cluster's secret.
-// To open a receipt is to verify and decode it.
+// A receipt lists the keys by their numbers, called positions, together with the ids of the leases in which
+// the leader reserved them. The methods Seal, SealOwned and SealFor encode a receipt and sign it with a MAC
+// under the cluster's secret. The functions Open, OpenOwn and OpenAny verify and decode it.
 //
-// The methods that sign are called Seal, SealOwned and SealFor, because package fsm has published these
-// names. They have nothing to do with the seal of a lease (package keytable).
+// Here "seal" only means "sign". The methods keep these names because package fsm has published them.
 package receipts
 
 import (
@@ -29,12 +28,12 @@ type Receipt struct {
 // Grant is a run [From, From+Count) of positions of one lease.
 type Grant struct{ Lease, From, Count uint64 }
 
-// A signed receipt consists of:
+// A signed receipt consists of, in this order:
 //
 //   - a version byte, plainVersion or ownedVersion;
 //   - the first 16 bytes of an HMAC-SHA-256 of all other bytes, keyed with the cluster's secret;
 //   - only with ownedVersion, the first 8 bytes of the SHA-256 of the owner's name;
-//   - varints: Space, and then Lease, From and Count of each grant.
+//   - Receipt.Space, and then the fields Lease, From and Count of each Grant, all as varints.
 const (
 	plainVersion = 1
 	ownedVersion = 2
@@ -153,9 +152,10 @@ func LeaseOf(r Receipt, pos uint64) (uint64, bool) {
 	return 0, false
 }
 
-// SealOwned signs a receipt that names its owner, and appends it to dst. Only the owner can return keys with
-// the receipt, but anybody who has the receipt can create links under the keys (compare SealFor). The owner
-// "" means no owner. SealOwned needs command set 4.
+// SealOwned appends the signed receipt to dst, and records in it who owns the keys. Only that owner can use
+// the receipt to give the keys back, but anybody who has it can create links under the keys. If owner is "",
+// the receipt has no owner. Use SealOwned only if the cluster's command set (the version of its log commands)
+// is at least 4.
 func (r Receipt) SealOwned(owner string, dst, secret []byte) []byte {
 	if owner == "" {
 		return r.Seal(dst, secret)
@@ -170,9 +170,10 @@ func tagOf(owner string) [tagSize]byte {
 	return [tagSize]byte(sum[:])
 }
 
-// OpenAny verifies and decodes a receipt that owner presents to create a link. It also accepts a receipt that
-// was issued to somebody else, because anybody who has a receipt may create links under its keys. The
-// exception is a receipt from SealFor, which opens only for its own owner.
+// OpenAny verifies and decodes a receipt that a client presents to create a link. owner is the client's name.
+// The receipt may have been issued to somebody else, because anybody who has a receipt may create links under
+// its keys. The exception is a receipt from SealFor: its signature depends on the owner's name, so it
+// verifies only for that owner.
 func OpenAny(owner string, secret, signed []byte) (Receipt, error) {
 	if r, _, err := openOwned(secret, signed); err == nil {
 		return r, nil
@@ -199,9 +200,12 @@ func ownedSecret(secret []byte, owner string) []byte {
 	return bytes.Join([][]byte{secret, []byte(owner)}, []byte{0})
 }
 
-// SealFor signs a receipt that only owner can use, because the owner's name becomes part of the signing
-// secret. Every command set accepts such receipts. Callers get them before command set 4, and get receipts
-// from SealOwned afterwards. Package keytable always uses SealFor when it splits a receipt into shorter ones.
+// SealFor appends the signed receipt to dst, so that only owner can use it. The owner's name is mixed into
+// the signing secret, so the receipt does not verify for anybody else.
+//
+// Unlike SealOwned, SealFor works in every command set (version of the log commands). So clients get these
+// receipts until the cluster reaches command set 4. Package keytable also uses SealFor whenever it splits a
+// receipt into shorter ones.
 func (r Receipt) SealFor(owner string, dst, secret []byte) []byte {
 	return r.Seal(dst, ownedSecret(secret, owner))
 }

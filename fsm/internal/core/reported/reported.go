@@ -1,13 +1,14 @@
-// Package reported describes the keys that the loser of a split brain may have issued. The loser reports
-// these keys, so that the winner never issues them too. The package is pure arithmetic on the rows of the
-// table foreign_keys ("foreign" is the stored name for reported keys).
+// Package reported keeps track of the keys that the losing side of a split brain may have issued. In a split
+// brain, two groups of nodes both act as the cluster, until one group stops. That group reports its keys, so
+// that the surviving group does not issue them again.
 //
-// A row has the reported ranges of positions for one permutation, that is, for the keys of one length in one
-// key space. Reports and restores only add positions to a row, so they can arrive in any order, and more than
-// once. A row exists independently of its key space: the winner keeps the row even if it does not have that
-// key space or key length, which it may add later.
+// The reported keys are stored in the table foreign_keys, as ranges of positions (a position is a key's
+// number). There is one row for each key space and key length. This package only computes the rows. Package
+// [github.com/kgs-cluster/kgs/fsm/internal/core/keytable] marks the positions as used.
 //
-// Package [github.com/kgs-cluster/kgs/fsm/internal/core/keytable] burns the positions.
+// Reports and restores only ever add positions to a row, so their order does not matter, and repeating one is
+// harmless. The cluster keeps a row even for a key space or key length that it does not have, because it may
+// add that key space or length later.
 package reported
 
 import (
@@ -22,9 +23,12 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// ID returns the key of a tier's row in foreign_keys. (A tier is the keys of one length in a key space.) Two
-// tiers get the same ID if they have the same keys at the same positions, even if their names differ, or if
-// one was created directly and the other by growth.
+// ID returns the primary key of the row in foreign_keys that stores a tier's reported keys. A tier is all
+// keys of one length in a key space.
+//
+// The ID depends only on the format of the keys and on the secret that shuffles them. So two tiers that turn
+// each position into the same key get the same ID, even if their key spaces have different names or started
+// at different key lengths.
 func ID(tier *pb.Keyspace) []byte {
 	mac := hmac.New(sha256.New, tier.PermutationKey)
 	fmt.Fprintf(mac, "%s %s %d %t %t", tier.Alphabet, tier.Prefix, tier.Length, tier.Check, tier.NoLeadingZero)

@@ -2,12 +2,11 @@ package spacerow
 
 import "github.com/kgs-cluster/kgs/fsm/pb"
 
-// Inherit copies the name and the settings of a key space from one row to another. It copies everything that
-// an admin chooses, except the key length. It leaves the id, the permutation key and the counters of row
-// unchanged.
+// Inherit copies a key space's name and settings from the row from into row. The settings are everything that
+// an admin chooses, except the key length. The id, the permutation key and the counters are not copied.
 //
-// Every new row gets its settings from Inherit, whether the row comes from a request, from growth or from a
-// backup. So add each new setting here, or it will be lost when the key space grows.
+// If you add a setting, copy it here. Every new row gets its settings from Inherit, so the setting would
+// otherwise be lost, for example when the key space grows and gets a row for longer keys.
 func Inherit(row, from *pb.Keyspace) {
 	// These never change.
 	row.Name = from.Name

@@ -70,9 +70,11 @@ func ClaimStart(row *pb.Keyspace) string {
 	return "-" // the lowest character that a key can have
 }
 
-// ClaimedAhead returns the number of used positions above the high-water mark, that is, among the positions
-// that are not generated yet. Aliases have claimed these positions, although a restore may since have marked
-// some as burned. Leases and jumps step over these positions, so margins and the work limits of commands must
+// ClaimedAhead returns the number of positions that are already used although kgs has not generated them yet.
+// This happens when a user chooses a link's key (an alias), and that key lies at or above row.HighWaterMark,
+// the next position to generate. Such a position still counts if a restore has burned it since.
+//
+// Leases skip these positions, so any estimate of how far a lease reaches, or how much work it does, must
 // allow for them.
 func ClaimedAhead(row *pb.Keyspace) uint64 {
 	// Each position below the high-water mark is unused or used, so any more must lie above it.
@@ -80,12 +82,12 @@ func ClaimedAhead(row *pb.Keyspace) uint64 {
 	return inTables - min(inTables, row.GetHighWaterMark())
 }
 
-// Offset returns the number of positions in the tiers before row, and whether row is the last tier of its key
-// space. rows has the rows of all key spaces, ordered by id.
+// Offset returns how many positions row's key space has at shorter key lengths, and whether row has the key
+// space's longest keys. rows has the rows of all key spaces, ordered by id.
 //
-// Each tier numbers its positions from 0, but an admin's floor counts through all tiers. For example, if the
-// first tier has 1,000,000 positions, the offset of the second tier is 1,000,000, and a floor of 1,200,000
-// means position 200,000 of the second tier.
+// Each key length numbers its positions from 0, but admins give positions that count through all lengths. The
+// offset converts between the two. For example, if the shortest keys have 1,000,000 positions, an admin's
+// position 1,200,000 is position 200,000 of the next length.
 func Offset(row *pb.Keyspace, rows []*pb.Keyspace) (inShorterTiers uint64, isLast bool) {
 	for _, other := range rows {
 		if other.Name != row.Name {
@@ -141,9 +143,10 @@ func Overlap(a, b *pb.Keyspace) bool {
 // key spaces.
 func HasLinks(row *pb.Keyspace) bool { return !row.Redeemable && !row.Standalone }
 
-// FuturePermutations returns the permutations of the tiers that a key space would add as it grows, the
-// shortest keys first. They let an admin exclude keys that are longer than the current ones. last is the row
-// of the last tier. The result is nil if growth is off.
+// FuturePermutations returns the permutations (the mappings between positions and keys) for the longer keys
+// that a key space would get as it grows, shortest first. With them, an admin can ban a key from being issued
+// before the key space has reached that key's length. last is the row for the current longest keys. The
+// result is nil if growth is off.
 func FuturePermutations(last *pb.Keyspace) (perms []*keyspace.Permutation) {
 	form, secret := Space(last), last.PermutationKey
 
@@ -161,10 +164,12 @@ func FuturePermutations(last *pb.Keyspace) (perms []*keyspace.Permutation) {
 	return perms
 }
 
-// NextPermutationKey derives a tier's permutation key from the permutation key of the previous tier.
+// NextPermutationKey returns the secret that shuffles the keys of the next longer length, given the secret
+// for the current length.
 //
-// If the log loses the entry that added a tier, and the key space grows again, the same keys are therefore at
-// the same positions. So burning the first positions covers the keys that the lost tier issued.
+// The secret is derived instead of random, so that a key space that grows twice to the same length gets the
+// same keys in the same order. That can happen if the log entry for the first growth is lost. Burning the
+// first positions of the new length then covers the keys that were issued before the loss.
 func NextPermutationKey(key []byte) []byte {
 	mac := hmac.New(sha256.New, key)
 	mac.Write([]byte("one character more"))

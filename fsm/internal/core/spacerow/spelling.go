@@ -7,10 +7,12 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// Crockford's alphabet tolerates typing mistakes: O is read as 0, I and L are read as 1, and hyphens are
-// ignored. Commands that exclude keys or change voucher codes contain the typed text, and the state machine
-// corrects it with Locate. Commands for links must already contain the key as it was issued. An alias keeps
-// its spelling.
+// This file corrects typing mistakes in keys that use Crockford's base 32 alphabet: O is read as 0, I and L
+// are read as 1, and hyphens are ignored.
+//
+// Where the correction happens depends on the command. A command that excludes keys or changes a voucher code
+// carries the text as typed, and the state machine corrects it with Locate. A command for a link must already
+// carry the corrected key. A key that a user chose (an alias) is never corrected.
 
 // Speller corrects the spelling of typed keys. It is immutable. The zero value changes no text.
 type Speller struct {
@@ -19,9 +21,9 @@ type Speller struct {
 	crockford []*keyspace.Permutation
 }
 
-// NewSpeller returns a Speller for the permutations in all. index must be NewIndex(all). The Speller corrects
-// only keys in Crockford's alphabet. It needs the other permutations so that it does not "correct" a valid
-// key of another key space.
+// NewSpeller returns a Speller, which corrects typing mistakes in keys that use Crockford's base 32 alphabet.
+// all must also include the key spaces with other alphabets. Otherwise the Speller could mistake one of their
+// valid keys for a typo, and change it. index must be NewIndex(all).
 func NewSpeller(all []*keyspace.Permutation, index Index) Speller {
 	crockford := slices.DeleteFunc(slices.Clone(all), func(perm *keyspace.Permutation) bool {
 		return !isCrockford(perm.Space())
@@ -62,10 +64,11 @@ func (s Speller) isKey(text string) bool {
 	return false
 }
 
-// Locate finds the tier (the keys of one length) to which a typed text would belong. It also returns the
-// text, with corrections if the key space uses Crockford's alphabet. Locate does not check that the key is
-// valid: the caller must ask the tier's permutation. If no tier fits, Locate returns the last tier, whose
-// permutation then rejects the text.
+// Locate picks the tier (the keys of one length) that fits the length of a typed key. It also returns the
+// key, with typing mistakes corrected if the key space uses Crockford's base 32 alphabet.
+//
+// Locate never fails: if no tier fits, it returns the last one. So the caller must still validate the key
+// with the tier's Perm.
 func Locate(tiers []Tier, text string) (_ Tier, key string) {
 	best := tiers[len(tiers)-1]
 	for _, tier := range tiers {

@@ -1,14 +1,17 @@
 // Package tally computes how many keys a key space has issued, how many are left, and how fast they are used
-// up. It is pure arithmetic on the rows of the key space's tiers (one tier for each key length).
+// up. It only does arithmetic on the key space's rows, of which there is one for each key length.
 //
-// Issued keys are not counted directly. The first tier's row holds a [pb.Tally], which counts the used keys
-// that nobody received: burned keys, aliases, excluded keys and keys with a blocked word. The rows also count
-// buffered, lost and returned keys. Every other used key counts as issued, so the counts always add up to the
-// size of the key space. If a key space is older than its tally, the count of issued keys is only an upper
-// bound.
+// Issued keys are not counted directly. kgs counts the keys that are marked as used, and subtracts those that
+// no caller holds:
 //
-// The rate of consumption comes from samples, one for every six hours. For the states of a key, see
-// [github.com/kgs-cluster/kgs/fsm/internal/core/keytable].
+//   - burned keys, excluded keys, keys with a blocked word, and keys that users chose as aliases, which a
+//     [pb.Tally] in the first row counts;
+//   - keys that are in the leader's buffer, were lost in a crash, or were given back.
+//
+// So the counts always add up to the size of the key space. If the key space was in use before its Tally was
+// started, some of the keys to subtract are unknown, and the count of issued keys is only an upper bound.
+//
+// The rate of consumption comes from samples, one for every six hours.
 package tally
 
 import (
@@ -98,10 +101,12 @@ func Begin(tiers []*pb.Keyspace, now int64) *pb.Tally {
 	return tally
 }
 
-// AfterRestore returns the new tally of a key space, given the rows of its tiers before and after a restore.
-// A restore issues no keys, so every position that it added to used_keys counts as burned. The returned keys
-// that were in quarantine count as burned too. The result has no counts of excluded keys: the caller must
-// recount them.
+// AfterRestore returns a key space's usage counters, updated for a restore. before and after are the key
+// space's rows (one for each key length) before and after the restore.
+//
+// A restore issues no keys, so every key that it marked as used counts as burned. So do the keys that callers
+// had given back and that were still waiting to be reused. The counts of excluded keys are cleared, and the
+// caller must recount them.
 func AfterRestore(before, after []*pb.Keyspace, now int64) *pb.Tally {
 	tally := proto.CloneOf(before[0].Tally)
 	if tally == nil {
@@ -132,10 +137,12 @@ func Exclusions(tally *pb.Tally, nth int) *pb.Exclusions {
 	return nil
 }
 
-// AddExclusions updates the counts of excluded keys for the nth tier. rows is the number of new rows in
-// excluded_keys. ahead is the number of additional excluded keys that future leases must pass over. For
-// example, excluding a free key adds 1 to both counts, and releasing an already excluded key adds 1 only to
-// ahead.
+// AddExclusions adds to the two counts of excluded keys, the keys that an admin has banned from being issued.
+// nth selects the key length, where 0 is the shortest.
+//
+// rows is the number of newly excluded keys. ahead is the number of keys that have just become both excluded
+// and free, so that a future lease must skip them. For example, excluding a free key adds 1 to both counts.
+// If a key was excluded while it was leased, and becomes free later, that adds 1 only to ahead.
 func AddExclusions(tally *pb.Tally, nth int, rows, ahead uint64) {
 	for len(tally.Exclusions) <= nth {
 		tally.Exclusions = append(tally.Exclusions, &pb.Exclusions{})

@@ -31,11 +31,11 @@ func IsSampleDue(tally *pb.Tally, now int64) bool {
 	return len(samples) == 0 || samples[len(samples)-1].Time != startOfPeriod(now)
 }
 
-// Sample adds a sample to tally: the total of issued keys, lost keys, keys with a blocked word and aliases so
-// far. The rate of consumption is computed from these samples.
+// Sample records in tally how many keys the key space has consumed so far. The rate of consumption is
+// computed from these samples.
 //
-// Call Sample once in each period of six hours, before the first command that consumes keys. A period without
-// a sample then means that no keys were consumed.
+// Time is divided into periods of six hours. Call Sample once in each period, before the first command that
+// consumes keys, because a period without a sample is taken to have consumed none.
 func Sample(tally *pb.Tally, tiers []*pb.Keyspace, now int64) {
 	start := startOfPeriod(now)
 
