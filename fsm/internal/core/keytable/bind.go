@@ -33,10 +33,9 @@ func (t *Tables) assignAlias(op *pb.CreateLink) (key string, refused *pb.Result)
 	key = t.folding.Canonical(op.Alias)
 	refused = t.claimAlias(op.Domain, op.Alias, key)
 
-	// A domain row records that a key has a link outside the default domain (see putDomainRow). An alias
-	// usually needs no such row, because several domains may use the same alias. The exception is an alias
-	// that is a key of a case-insensitive key space: canShareAlias gives that alias to a second domain only
-	// if it can see that the first link had exactly this spelling.
+	// If the alias is a key of a case-insensitive key space, leave a marker that a link with exactly this
+	// spelling exists. Without the marker, canShareAlias would not find a link outside the default domain,
+	// and would refuse the same alias to other domains. Other aliases need no marker.
 	if refused == nil && t.folding.Has(key) {
 		t.recordOutsideDefault(op.Domain, key)
 	}
@@ -70,9 +69,9 @@ func (t *Tables) assignLeased(op *pb.CreateLink) (key string, refused *pb.Result
 	return key, refused
 }
 
-// recordOutsideDefault writes a domain row for key if its link is outside the default domain. A lookup of the
-// bare key finds only links in the default domain. Without the domain row, the key would look unbound, and
-// could get a second link.
+// recordOutsideDefault is called for a new link under key. If the link is not in the default domain, it
+// writes a marker row that says "this key has a link". The check for an existing link reads only the default
+// domain and these markers. Without the marker, the key would look free and could get a second link.
 func (t *Tables) recordOutsideDefault(domain, key string) {
 	if schema.LinkID(domain, key) != key {
 		t.bound.putDomainRow(domain, key)
@@ -154,9 +153,9 @@ func (tr *tier) refuseNotInTier(code pb.Code, key string) *pb.Result {
 // issuingLease returns the id of the lease from which a caller may have received the key at pos. ok is false
 // if no caller can have received the key.
 //
-// A leased key may still be in the leader's buffer, and the state machine cannot see that buffer. So the
-// leader checks its buffer before it proposes the link. bufferedTo is the log index of the last lease that
-// had reached the buffer at the time of that check.
+// bufferedTo helps to detect guessed keys. Before the leader proposes a link, it checks that the key is not
+// still waiting in its in-memory buffer. That check covers only the leases that had reached the buffer by
+// then, and bufferedTo is the log index of the last such lease.
 func (tr *tier) issuingLease(pos, bufferedTo uint64) (lease uint64, ok bool) {
 	_, row, ok := tr.used().Find(pos)
 	if !ok {
@@ -188,9 +187,8 @@ func (tr *tier) leaseBeforeRestore(pos uint64) (*pb.Used, bool) {
 // checkReceipt verifies the receipt with which a caller proves that it was given a key, and did not guess it.
 // A missing receipt is accepted unless the key space requires receipts.
 //
-// The receipt must name the key's current lease. For example, if Ann returns a key and a later lease gives
-// the key to Bob, Ann's receipt no longer works. After an unreadable log entry, the ids of leases and tiers
-// may have shifted (see gap.go), so checkReceipt then ignores the ids.
+// The receipt must name the key's current lease. For example, if Ann gives a key back and a later lease gives
+// the key to Bob, Ann's receipt no longer works.
 func (t *Tables) checkReceipt(op *pb.CreateLink, tier *tier, pos, lease uint64) *pb.Result {
 	if len(op.Receipt) == 0 {
 		settings := lastOf(t.byName[tier.row.Name]).row
@@ -203,6 +201,7 @@ func (t *Tables) checkReceipt(op *pb.CreateLink, tier *tier, pos, lease uint64) 
 	receipt, err := receipts.OpenAny(op.Link.Owner, t.tx.State.ReceiptSecret, op.Receipt)
 	leaseInReceipt, listed := receipts.LeaseOf(receipt, pos)
 	hasRightIDs := receipt.Space == tier.row.Id && leaseInReceipt == lease
+	// After unreadable log entries (BehindGap), the ids of leases and tiers may have shifted, so ignore them.
 	provesKey := err == nil && listed && (hasRightIDs || t.tx.BehindGap)
 	if !provesKey {
 		return refusal.New(pb.Code_INVALID_RECEIPT, "it did not come with %s", op.TakenKey)
@@ -240,9 +239,11 @@ func (tr *tier) hasKeyAt(pos uint64, key string) bool {
 	return pos < tr.perm.Size() && string(tr.perm.AppendKey(buf[:0], pos)) == key
 }
 
-// recordLink records that key, at position pos of tier, now has a link. It updates the in-memory bitmaps that
-// let isBound answer without reading the store. It also updates the bitmaps of any other key space that
-// contains the key, because [Tables.Init] does not check a new cluster's key spaces for overlap.
+// recordLink records that key, at position pos of tier, now has a link. It only updates the in-memory bitmaps
+// that speed up the check for existing links.
+//
+// If other key spaces contain the same key, their bitmaps are updated too. That can happen because
+// [Tables.Init] does not check a new cluster's key spaces for overlap.
 func (t *Tables) recordLink(tier *tier, pos uint64, key string) {
 	t.bound.markPosition(tier, pos)
 

@@ -56,10 +56,11 @@ func (tr *tier) countHandedOut(handedOut uint64) {
 	tr.row.Buffered -= min(handedOut, tr.row.Buffered)
 }
 
-// countEarlierBufferAsLost checks whether the term has changed. If so, it counts the keys in the previous
-// leader's buffer as lost, and starts the new leader's count at 0. It always marks the row dirty, because its
-// callers go on to change the counts. tr must be the first tier.
+// countEarlierBufferAsLost updates the key counts after a change of leader. If the raft term has changed, the
+// keys that remained in the previous leader's buffer now count as lost, and the count of buffered keys
+// restarts at 0. tr must be the first tier, which holds the counts for the whole key space.
 func (tr *tier) countEarlierBufferAsLost() {
+	// The callers go on to change the counts, so the row must be written even if the term is the same.
 	tr.dirty = true
 	if tr.row.BufferTerm == tr.tx.Term {
 		return

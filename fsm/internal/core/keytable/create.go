@@ -99,10 +99,12 @@ func (t *Tables) createAgain(tiers []*tier, wanted *pb.Keyspace, floor uint64) *
 	return &pb.Result{Keyspace: spacerow.WithoutSecret(last)}
 }
 
-// guardAgainstLostTwin keeps a new key space from repeating keys. Log entries that were lost may have created
-// an identical key space, its twin, and issued keys from it. So guardAgainstLostTwin gives row the
-// permutation that the twin had. It also makes row start above the positions that the twin may have issued,
-// and above the admin's floor.
+// guardAgainstLostTwin keeps a new key space from issuing keys a second time. Log entries that were lost may
+// have created an identical key space (the twin) and issued its first keys.
+//
+// So guardAgainstLostTwin changes row in two ways. It gives row the same order of keys that the twin would
+// have had. And it makes row start after the positions that the twin may have used, and no lower than floor,
+// which the admin chose.
 func (t *Tables) guardAgainstLostTwin(row *pb.Keyspace, floor uint64) *pb.Result {
 	if len(t.all) > 0 {
 		row.PermutationKey = derivePermutationKey(t.all[0].row.PermutationKey, row)
@@ -126,9 +128,11 @@ func (t *Tables) guardAgainstLostTwin(row *pb.Keyspace, floor uint64) *pb.Result
 	return nil
 }
 
-// marginForLostTwin returns how many positions a new key space must burn at its start, because a lost twin
-// may have issued them (see guardAgainstLostTwin). The margin is 0 if the log never lost entries. If the
-// margin would cover the whole key space, marginForLostTwin returns a refusal.
+// marginForLostTwin returns how many positions a new key space must burn at its start. If the log has ever
+// lost entries, they may have created an identical key space (the twin) and issued its first keys. Burning
+// those keys keeps them from being issued twice.
+//
+// The result is 0 if the log never lost entries, and a refusal if the key space would have no keys left.
 func (t *Tables) marginForLostTwin(row *pb.Keyspace) (uint64, *pb.Result) {
 	// A key space that was created after one recovery may have been lost in the next, so each
 	// recovery adds a margin. Command sets before MarginPerRecovery add at most one.
@@ -157,10 +161,12 @@ func (t *Tables) marginForLostTwin(row *pb.Keyspace) (uint64, *pb.Result) {
 		recoveries, recoveries*burn.AdoptedKeys)
 }
 
-// derivePermutationKey computes the permutation key of a new key space from its key format and from secret.
-// secret is the permutation key of the cluster's first key space, which every backup contains and every
-// recovery keeps. So if a key space is lost and an admin creates it again, the same keys are at the same
-// positions.
+// derivePermutationKey computes the secret that determines the order of a new key space's keys. The result is
+// deliberately not random. If a key space is lost and an admin creates it again, its keys must come in the
+// same order, so that burning the first positions covers the keys that were already issued.
+//
+// The inputs are the key format in row, and secret, the permutation key of the cluster's first key space.
+// Every backup contains that secret, and every recovery keeps it.
 func derivePermutationKey(secret []byte, row *pb.Keyspace) []byte {
 	mac := hmac.New(sha256.New, secret)
 	fmt.Fprintf(mac, "%s %s %t %t", row.Alphabet, row.Prefix, row.Check, row.CaseInsensitive)

@@ -16,9 +16,11 @@ import (
 // A tier is the keys of one length in a key space. The high-water mark is the first position that is not
 // generated yet.
 
-// An admin can exclude keys, so that kgs never issues them. Each excluded key gets a permanent row in
-// excluded_keys, and leases pass over it (see filter.go). The exclusion does not move the key's position to
-// used_keys, as an alias does: millions of excluded keys would split unused_keys into millions of runs.
+// An admin can exclude keys, so that kgs never issues them. Each excluded key gets a permanent row in the
+// table excluded_keys, and leases leave out the keys in that table.
+//
+// Excluding a key does not remove it from unused_keys. That table stores one row per range of keys, so
+// removing millions of scattered keys would split it into millions of rows.
 
 const (
 	// MaxExclude is the maximum number of keys in one ExcludeKeys.
@@ -34,13 +36,13 @@ type keyPlace struct {
 	pos   uint64
 }
 
-// Exclude makes sure that no later lease grants op.Keys. The leader removes the keys from its buffer before
-// it proposes the command, and names its term in op.Term. Exclude refuses the command in any other term,
-// because a new leader's buffer may hold the keys.
+// Exclude makes sure that kgs never issues op.Keys from now on.
 //
-// unrevoked has the indexes in op.Keys of voucher codes that are issued and not revoked. Exclude skips these
-// codes unless op.RevokeIssued is set. Skipping is safe: a voucher code cannot be returned, so no lease can
-// grant it again.
+// The leader removes the keys from its buffer before it proposes the command. If the raft term has changed
+// since then (op.Term), Exclude refuses, because a new leader may have buffered the keys.
+//
+// unrevoked[i] is true if op.Keys[i] is a voucher code that has been issued and not revoked. Exclude leaves
+// such a code alone, unless op.RevokeIssued is set.
 func (t *Tables) Exclude(op *pb.ExcludeKeys, unrevoked map[uint32]bool) *pb.Result {
 	tiers, refused := t.tiersOf(op.Keyspace)
 	if refused != nil {
@@ -58,6 +60,7 @@ func (t *Tables) Exclude(op *pb.ExcludeKeys, unrevoked map[uint32]bool) *pb.Resu
 	places := locateAll(reachableTiers(tiers), op.Keys, report)
 	for _, place := range places {
 		isCode := unrevoked[place.index]
+		// Skipping is safe: a voucher code cannot be given back, so it is never issued again.
 		if isCode && !op.RevokeIssued {
 			report.MaybeIssued = append(report.MaybeIssued, place.index)
 			report.LeftAlone = append(report.LeftAlone, place.index)
@@ -175,9 +178,11 @@ func addExclusion(first *tier, place keyPlace, row exclusion) {
 	first.front.close()
 }
 
-// exclusionFor returns the status that pos would get if it were excluded now. The status tells the admin
-// whether somebody may already have the key. An alias gets NotExcluded: its position never becomes unused, so
-// it needs no row in excluded_keys. isFree reports whether pos is unused or not generated yet.
+// exclusionFor returns the status to store if an admin excludes the key at pos now. The status says whether
+// somebody may already have the key. isFree reports whether pos is unused or not generated yet.
+//
+// If the key is already the name of a link that a user chose (an alias), the status is NotExcluded. There is
+// nothing to store then, because kgs never issues such a key anyway.
 func (tr *tier) exclusionFor(pos uint64) (status schema.Exclusion, isFree bool) {
 	// Only aliases are used above the high-water mark. If there are none, this saves a lookup.
 	aboveHighWater := pos >= tr.row.HighWaterMark

@@ -7,9 +7,12 @@ import (
 )
 
 // Some keys must never be issued, because an admin excluded them or they contain a blocked word. A lease
-// passes over these keys: it moves them to used_keys with their neighbours, but leaves them out of its
-// grants. For example, if position 5 is excluded, a lease of 9 keys moves 0 to 9, and grants 0 to 4 and 6 to
-// 9. Buffers, receipts and replayed answers are all built from the grants, so they need no filter.
+// "passes over" such a key: it moves the key to used_keys along with its neighbours, but leaves the key out
+// of the ranges that it returns (the grants). Keys are only ever handed out from grants, so no later step
+// needs a filter.
+//
+// For example, if position 5 is excluded, a lease of 9 keys moves positions 0 to 9, and grants 0 to 4 and 6
+// to 9.
 
 const (
 	// maxPassed limits the positions that one lease passes over, because it reads a row for
@@ -24,9 +27,12 @@ func (tr *tier) mustFilter() bool {
 	return tr.tx.Uses(cmdset.Exclusions) && (tr.blocklist != nil || tr.exclusions() != nil)
 }
 
-// moveFiltered is moveToUsed for a tier with excluded keys or blocked words. It moves positions to used_keys
-// until count of them can be granted. It stops early if the tier runs out, or if the lease reaches maxPassed
-// or MaxLeaseRuns. row describes the lease.
+// moveFiltered leases count keys from a tier in which some keys must not be issued, because an admin excluded
+// them or they contain a blocked word. Such keys move to used_keys too, but do not count towards count. row
+// is the record to store in used_keys.
+//
+// The lease gets fewer keys if the tier runs out, if it has skipped maxPassed keys, or if it would need more
+// than MaxLeaseRuns ranges.
 func (tr *tier) moveFiltered(count uint64, row *pb.Used) leasedRuns {
 	filter := keyFilter{tier: tr, missing: count, maxPassed: maxPassed}
 	var taken, skipped []keyspace.Run
@@ -62,9 +68,11 @@ func (tr *tier) moveFiltered(count uint64, row *pb.Used) leasedRuns {
 	return leased
 }
 
-// nextUnused returns the first unused run at or above the cursor. If there is none, it generates at least
-// missing positions, as far as one command can. At the end of the tier, it moves the cursor back to 0
-// instead. ok is false if the tier has no free position left.
+// nextUnused returns the next range of unused positions for a lease: the first one at or above the tier's
+// cursor. If there is none, nextUnused generates more positions, or restarts from position 0 if all are
+// generated. ok is false if the tier has no free position left.
+//
+// missing is the number of keys that the lease still needs, and guides how many positions are generated.
 func (tr *tier) nextUnused(missing uint64) (_ keyspace.Run, ok bool) {
 	// A batch with an error finds no rows, so the loop must not go on after one.
 	for tr.tx.Err() == nil {
@@ -84,11 +92,11 @@ func (tr *tier) nextUnused(missing uint64) (_ keyspace.Run, ok bool) {
 	return keyspace.Run{}, false
 }
 
-// countGrantable returns how many free positions a lease could grant, that is, how many are neither excluded
-// nor have a blocked word. A result below enough is exact. Any other result only means that there are enough.
+// countGrantable counts the free keys that a lease could issue, leaving out keys that an admin has excluded
+// or that contain a blocked word. It lets a request that needs all its keys or none be refused before any key
+// moves.
 //
-// refuseLease calls countGrantable before any key moves, because a lease for a single request must grant all
-// its keys or none.
+// Counting may stop early once it has reached enough, so the result is exact only if it is less than enough.
 func (tr *tier) countGrantable(enough uint64) uint64 {
 	size := tr.perm.Size()
 	free := size - tr.row.Used

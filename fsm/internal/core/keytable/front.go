@@ -6,14 +6,18 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Each key request with an idempotency key gets a lease of its own, a direct lease, so one log entry may
-// contain hundreds of leases. They all take consecutive positions from the same row of unused_keys. To save
-// work, the entry reads that row once, keeps it in memory as the front, and writes it once. tier.unused and
-// Tables.EndEntry write the front back, so no other code sees a stale row.
+// This file speeds up log entries that contain hundreds of small leases. Such entries arise because each
+// request with an idempotency key gets a lease of its own (a direct lease).
+//
+// These leases take consecutive positions, so each would rewrite the same row of unused_keys. Instead, the
+// row's range is read once and kept in memory, where it is called the front. The row is updated when the
+// entry ends, or as soon as other code accesses unused_keys, so no code sees a stale row.
 
-// front is the run of unused positions from which the direct leases of the current entry take their keys. It
-// is not a mere cache: it determines the order of writes to the store, so it must be the same on all
-// replicas.
+// front is a range of unused positions that is kept in memory while one log entry is applied. Leases for
+// single requests take their keys from it, so that they need not each rewrite unused_keys.
+//
+// Unlike a cache, the front must be the same on all replicas. It affects the order of writes to the store,
+// and the replicas compare a hash of those writes.
 type front struct {
 	tier   *tier  // nil if there is no front
 	cursor uint64 // the cursor of tier when the front was opened
@@ -26,9 +30,9 @@ type front struct {
 // maxFront limits the size of a front, and with it the range that openFront checks in used_keys.
 const maxFront = 4096
 
-// moveFromFront is the fast path of moveToUsed for direct leases. It takes count positions from the front,
-// without reading or writing unused_keys. If the front cannot supply all count keys, no key moves and ok is
-// false.
+// moveFromFront is the fast path for a lease that serves a single request. It takes count positions from the
+// front, a range of unused positions that is kept in memory, and so avoids rewriting unused_keys for each
+// lease. If ok is false, no key has moved, and the caller must use the slow path.
 func (tr *tier) moveFromFront(count uint64, row *pb.Used) (_ leasedRuns, ok bool) {
 	if !row.Direct || count > maxFront || !tr.tx.Uses(cmdset.SharedFront) {
 		return leasedRuns{}, false
@@ -58,9 +62,11 @@ func (tr *tier) moveFromFront(count uint64, row *pb.Used) (_ leasedRuns, ok bool
 	return grantAll([]keyspace.Run{run}, skipped), true
 }
 
-// openFront writes back the current front, and loads the first unused run at or above the cursor as the new
-// front. The new front has at most maxFront positions, and ends before the first excluded position. If no
-// unused run lies at or above the cursor, the front stays empty.
+// openFront loads a new front: the range of unused positions that is kept in memory for the next leases. It
+// first writes the previous front back to unused_keys.
+//
+// The new front is the first unused range at or above the tier's cursor, or is empty if there is no such
+// range. It is cut off after maxFront positions, or before the first key that an admin has excluded.
 func (tr *tier) openFront() {
 	// firstUnusedAtCursor calls tr.unused, which closes the current front.
 	run, ok := tr.firstUnusedAtCursor()

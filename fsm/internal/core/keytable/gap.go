@@ -7,32 +7,34 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// A gap is a place in a damaged log where a repair cannot read one or more entries. The repair skips those
-// entries, flags all later entries with pb.Entry.BehindGap, and ends the log with a recovery.
+// This file handles the log entries that follow a gap: a place in a damaged log where entries are unreadable.
+// A repair skips the unreadable entries, and applies the later ones with the flag pb.Entry.BehindGap. It ends
+// with a recovery, which burns all keys that may have been issued.
 //
-// Invariant: an entry means the same keys only if all earlier entries were applied. The reason is that a
-// Lease command contains only a count, not positions, and all leases take their ids from one counter. Suppose
-// that lease 7 got the positions 0 to 99, and lease 8 got 100 to 199. If the entry of lease 7 is lost, the
-// former lease 8 gets the id 7 and the positions 0 to 99.
+// The difficulty is that an entry refers to the same keys only if all earlier entries were applied. A Lease
+// command says how many keys to lease, not which, and lease ids come from a counter. For example, lease 7 got
+// positions 0 to 99, and lease 8 got 100 to 199. If the entry of lease 7 is unreadable, the second lease now
+// gets the id 7 and positions 0 to 99.
 //
-// So behind a gap, the commands work differently:
+// So after a gap, commands work differently:
 //
-//   - A lease only serves to count keys, so that the final recovery burns enough positions. The lease
-//     therefore counts even if its key space is retired or lacks the keys. No caller gets the keys: the
-//     recovery deletes the stored answer, and package codes records no batch.
-//   - A new link or a release names its keys explicitly. So the command applies even if the keys now belong
-//     to a lease with another id.
+//   - A lease is applied only so that its keys count as used, and the final recovery burns enough. It is
+//     applied even if the key space is retired, and any missing keys are generated first. No caller gets
+//     these keys: the recovery deletes the answer that is stored for retries, and no batch of voucher codes
+//     is recorded.
+//   - A command that creates a link or releases keys says which keys it means. It is applied even if those
+//     keys now have a different lease id.
 //
-// Nothing can make up for a lost entry that created a key space or set a floor. So the state machine flushes
-// its state after such entries.
+// Nothing could make up for an unreadable entry that created a key space or set a floor. So the state machine
+// flushes its state to disk after such an entry.
 //
 // Test: TestP1_EntriesBehindAGap in package fsm.
 
-// generateBehindGap generates keys, and adds tiers if necessary, until a lease of count keys can succeed. It
-// returns the tiers of the key space.
+// generateBehindGap prepares for a lease that follows unreadable entries in a damaged log. It generates keys,
+// and adds tiers if necessary, until count keys are available. It returns the tiers of the key space.
 //
-// The lost entries may have generated the keys that the lease originally got. If the lease were now refused
-// for lack of keys, the recovery would not burn the keys that it issued.
+// The unreadable entries may have generated keys, so the lease may have succeeded when it first ran. It must
+// succeed again now. Otherwise its keys would not count as used, and could be issued twice.
 func (t *Tables) generateBehindGap(space string, op *pb.Lease, count uint64) []*tier {
 	for t.tx.Err() == nil {
 		last := lastOf(t.byName[space])

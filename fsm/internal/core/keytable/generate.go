@@ -15,16 +15,17 @@ import (
 // among its positions splits a run of unused_keys.
 const maxGenerateRuns = 1024
 
-// GenerateAhead returns how many positions to generate when a tier with size positions runs low: 10 million,
-// or 1 % of the tier if that is less. The share is small because a restore burns the positions that are
-// generated but unused.
+// GenerateAhead returns how many positions to add to unused_keys when that table runs low: 10 million, or 1 %
+// of the tier's size if that is less. Adding more could waste keys, because restoring a backup marks the
+// positions in unused_keys as used for good.
 func GenerateAhead(size uint64) uint64 { return min(10_000_000, size/100) }
 
-// Generate makes more positions available to leases: it raises the high-water mark of the last tier, and adds
-// the new positions to unused_keys.
+// Generate makes more keys available to leases: it adds up to op.Count new positions of the last tier to
+// unused_keys.
 //
-// First it does pending background work: it frees returned keys whose quarantine is over, and continues the
-// search for existing aliases. While some of that work remains, Generate may succeed with a Count of 0.
+// It first does a share of two background jobs. It frees keys that callers gave back and whose quarantine is
+// over. And in a new or restored tier, it continues to reserve the keys that users have already chosen as
+// names for links. While either job is unfinished, Generate may succeed with a Count of 0.
 func (t *Tables) Generate(op *pb.Generate) *pb.Result {
 	tier, refused := t.lastTier(op.Keyspace)
 	if refused != nil {

@@ -14,9 +14,12 @@ import (
 
 // A tier is the keys of one length in a key space. To burn a key is to mark it as used for good.
 
-// IsHandedOut reports whether a caller may hold key. That is the case if the key is leased, or was leased
-// when a restore burned it. A key that is still in the leader's buffer counts too, because only the leader
-// knows which leased keys it has handed out. IsHandedOut ignores key spaces whose keys cannot get links.
+// IsHandedOut reports whether a caller may have received key, judging by whether the key is leased. It checks
+// only key spaces whose keys can get links.
+//
+// The answer is also true for a leased key that still waits in the leader's buffer, because the tables do not
+// show which keys have left the buffer. And it normally stays true if a restore has since burned the leased
+// key.
 func (s *Spaces) IsHandedOut(db *store.DB, key string) (bool, error) {
 	view, err := db.View()
 	if err != nil {
@@ -90,29 +93,27 @@ func WasReturned(db *store.DB, firstID uint32, result *pb.Result) (bool, error) 
 	return false, nil
 }
 
-// mayHideLease reports whether a key may have been burned while a caller still held it. WasReturned must not
-// count such a key as returned. leasedAt is the log index of the key's lease, and row is the key's current
-// row of used_keys, or nil.
+// mayHideLease reports whether a key that is now burned may still be held by the caller who leased it. If so,
+// the key must not count as given back. row is the key's current row of used_keys, or nil, and leasedAt is
+// the log index of the lease.
 //
-// Floors, recoveries and split-brain reports never burn a leased key, so a burned key was normally returned
-// first. Only a restore burns leased keys. It normally saves their leases in held_keys, where readHolderRow
-// finds them.
+// Only restoring a backup burns keys that are still leased. A restore normally keeps a record of their leases
+// in held_keys, so mayHideLease looks for signs of a restore that kept none.
 //
-// Before cmdset.HeldKeys, no restore saved leases. Since then, a restore that saves none records a break in
-// state.Recoveries (see package lostlog), so mayHideLease looks for a break after the lease. A recovery
-// records a break too. But the rows that a recovery burns have the log index of its break, whereas a
-// restore's rows have an earlier index.
-//
-// The result can wrongly be true, for example if a key is returned, a floor burns the key, and a recovery
-// follows. WasReturned then misses the return. That is safe, because no other caller gets a burned key.
+// The result can be a false positive, for example if a key is given back, an admin's floor burns it, and a
+// recovery follows. That is safe, because no other caller gets a burned key.
 func mayHideLease(row *pb.Used, leasedAt uint64, state *pb.ClusterState) bool {
 	if row.GetPurpose() != schema.PurposeBurned {
 		return false
 	}
+	// Until the upgrade to cmdset.HeldKeys, no restore keeps a record of leases.
 	if cmdset.Of(state) < cmdset.HeldKeys {
 		return true
 	}
 
+	// A restore that keeps no leases adds an item to state.Recoveries, so look for an item after the lease.
+	// Recoveries add items too, but burn no leased keys. A row that a recovery burned has the same log index
+	// as the recovery's item, whereas a restore's rows have an earlier index.
 	byRecovery := slices.ContainsFunc(state.Recoveries, func(r *pb.Recovery) bool { return r.Index == row.Index })
 	return leasedAt < lostlog.LastRecovery(state) && !byRecovery
 }

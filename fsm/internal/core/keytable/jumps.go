@@ -10,26 +10,27 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// A lease takes the lowest unused positions at or above the tier's cursor. A new leader moves the cursor by a
-// random distance, which is called a jump (package jump explains why). Without jumps, the cursor stays at 0.
-// Two more fields of the tier's row matter here:
+// If all nodes are rolled back, for example to VM snapshots, the cluster forgets its latest leases and would
+// issue the same keys again. To make that unlikely, each new leader skips a random number of positions. This
+// is called a jump. Three fields of a tier's row keep track of jumps:
 //
-//   - Reached is where the next jump starts. That is the end of the leases since the last jump, or the start
-//     of a buffer that the leader has released since.
-//   - LeasedTo is the first position that no lease or jump has passed yet.
+//   - Cursor is where the last jump landed, or 0. A lease takes the lowest unused positions from there on.
+//   - Reached is where the next jump starts: normally the end of the leases since the last jump.
+//   - LeasedTo is the lowest position that no lease or jump has passed yet.
 //
-// For example, leases have taken 0 to 999, and a jump lands at 5000. The positions 1000 to 4999 stay in
-// unused_keys. The table skipped_keys also lists them, to record that they were never leased. A restore may
-// spare these positions, whereas it burns all other unused positions.
+// For example, leases have taken positions 0 to 999, and a jump lands at 5000. Positions 1000 to 4999 stay in
+// unused_keys. They are also listed in skipped_keys, which records that they were never leased, so that
+// restoring a backup does not always have to burn them.
 
 // maxJumpRuns limits the runs that a jump reads, because it delays all writes. Each returned
 // key can add a run.
 const maxJumpRuns = 4096
 
-// jumpCursor moves the cursor by a distance that it derives from random. The leader draws that number for its
-// term and sends it with every lease, so only the first lease of the term jumps. 0 means no jump.
+// jumpCursor moves the cursor, the position at which leases start, by a random distance. Without this jump, a
+// cluster whose nodes were all rolled back would issue its latest keys again.
 //
-// Without the jump, a cluster whose nodes were all rolled back would issue its latest keys again.
+// random determines the distance, and 0 means no jump. A leader sends the same number with all its leases,
+// and the cursor moves only when the number changes. So it moves at most once per raft term.
 func (tr *tier) jumpCursor(random uint64) {
 	if random == 0 {
 		return
@@ -60,9 +61,9 @@ func (tr *tier) jumpCursor(random uint64) {
 	row.Reached = landing
 }
 
-// jumpDistance converts the leader's random number into the number of free positions to jump over. The
-// distance is shorter if many aliases lie among the ungenerated positions, because the jump has to write a
-// row for each alias that it passes.
+// jumpDistance converts a new leader's random number into the number of free positions that the leader skips.
+// The distance is shortened if users have taken many of the positions ahead as names for links (aliases).
+// Each skipped alias costs one more row in unused_keys, and other commands wait while those rows are written.
 func (tr *tier) jumpDistance(random uint64) uint64 {
 	size := tr.perm.Size()
 	ungenerated := size - tr.row.HighWaterMark
@@ -74,9 +75,11 @@ func (tr *tier) jumpDistance(random uint64) uint64 {
 	return jump.Distance(random, size, ungenerated, aliases)
 }
 
-// skipTo advances LeasedTo to landing, without leasing the positions in between. It generates those positions
-// if necessary, and they stay unused. It also adds them to skipped_keys, because LeasedTo no longer shows
-// that they were never leased. skipTo does not move the cursor.
+// skipTo skips all positions from row.LeasedTo, where the leases so far end, up to landing. The skipped
+// positions are generated if necessary, and stay available to later leases. skipTo does not move the cursor.
+//
+// Afterwards LeasedTo equals landing, so the skipped positions would look as if they had once been leased.
+// skipTo lists them in the table skipped_keys, to record that they never were.
 func (tr *tier) skipTo(landing uint64) {
 	tr.generateUpTo(landing)
 
@@ -88,9 +91,12 @@ func (tr *tier) skipTo(landing uint64) {
 	tr.row.LeasedTo = landing
 }
 
-// ring returns the positions at which a jump can land: the lowest positions that are unused or not generated
-// yet. Before cmdset.JumpsAmongUnused, the ring contains only positions that were never leased, so the ring
-// moves up with every buffer that a leader leases and releases.
+// ring returns the positions on which a new leader's random jump of the cursor can land. These are the lowest
+// free positions of the tier. They are called a ring because a jump past the last one wraps around to the
+// first.
+//
+// A position is free if it is unused or not generated yet. Until the cluster is upgraded to
+// cmdset.JumpsAmongUnused, a position that was leased and then released does not count.
 func (tr *tier) ring() jump.Ring {
 	if !tr.tx.Uses(cmdset.JumpsAmongUnused) {
 		return jump.Ring{
@@ -109,9 +115,12 @@ func (tr *tier) ring() jump.Ring {
 	}
 }
 
-// rewindJumpStart makes the next jump start at the beginning of a released buffer instead of its end.
-// Otherwise the jump could wrap around and land in the released range. After a rollback, those keys are the
-// most likely to repeat, because the leader may have issued them in the part of the log that was forgotten.
+// rewindJumpStart is called when a leader releases a range of keys. It makes the next leader's random jump of
+// the cursor start at the beginning of that range instead of its end.
+//
+// The goal is to keep the jump out of the range, whose keys are the most likely to repeat: if the cluster was
+// rolled back, the leader may have issued them in entries that are now forgotten. Jumps wrap around, so a
+// long jump from the end of the range could come full circle and land inside it.
 func (tr *tier) rewindJumpStart(released keyspace.Run) {
 	if tr.tx.Uses(cmdset.JumpsAmongUnused) && released.From >= tr.row.Cursor {
 		tr.row.Reached = min(tr.row.Reached, released.From)
@@ -124,9 +133,11 @@ func (tr *tier) wrapCursor() {
 	tr.row.Reached = 0
 }
 
-// recordTaken updates the state of jumps after a lease took all unused positions in run. The next jump will
-// start after run, and the positions leave skipped_keys. recordTaken returns the positions that were in
-// skipped_keys. Those positions were never leased before, so watchLease knows that their keys have no link.
+// recordTaken is called after a lease has taken all unused positions in run. It makes sure that the next
+// leader's random jump of the cursor starts no earlier than the end of run.
+//
+// Earlier jumps may have skipped some of the positions. recordTaken removes these from the table
+// skipped_keys, and returns them.
 func (tr *tier) recordTaken(run keyspace.Run) (skipped []keyspace.Run) {
 	if tr.row.Jump != 0 {
 		tr.row.Reached = max(tr.row.Reached, run.To)

@@ -35,9 +35,10 @@ func (t *Tables) Lease(op *pb.Lease) *pb.Result {
 	return result
 }
 
-// lease implements Lease and LeaseCodes. It picks one tier (the keys of one length), and moves up to op.Count
-// of its positions to used_keys. It returns the grants or a refusal. The second result has the moved ranges,
-// which LeaseCodes needs.
+// lease does the work of Lease and LeaseCodes. It picks one tier (the keys of one length), and moves
+// positions for up to op.Count keys to used_keys. The first result is the answer to the command: the ranges
+// that may be issued, or a refusal. The second result also lists the positions that were moved but must not
+// be issued.
 func (t *Tables) lease(tiers []*tier, op *pb.Lease) (*pb.Result, leasedRuns) {
 	// The lease tries to move count keys. The uncapped op.Count only appears in refusals.
 	count := min(op.Count, MaxLease)
@@ -61,9 +62,9 @@ func (t *Tables) lease(tiers []*tier, op *pb.Lease) (*pb.Result, leasedRuns) {
 
 	result := tier.leaseResult(row.Lease, leased.granted)
 
-	// Update the count of the keys in the leader's buffer, which the first tier keeps for the whole key
-	// space. Subtract the keys that the leader has handed out since its last report, and add the keys of this
-	// lease. A direct lease adds none, because its keys go straight to one request.
+	// Update the count of keys in the leader's buffer, which the first tier holds for the whole key space.
+	// op.HandedOut keys have left the buffer since the leader's previous report. The new keys enter the
+	// buffer, unless they go straight to one request (op.Direct).
 	tier.first.countHandedOut(op.HandedOut)
 	if !op.Direct {
 		tier.first.row.Buffered += result.Count
@@ -102,12 +103,12 @@ func (tr *tier) moveToUsed(count uint64, row *pb.Used) leasedRuns {
 	return grantAll(runs, skipped)
 }
 
-// takeUnused removes count positions from unused_keys, starting at the cursor, and returns them as ascending
-// runs. unused_keys must have that many positions. The result has fewer if it would need more than
-// MaxLeaseRuns runs, or if one command cannot generate enough positions above the cursor.
+// takeUnused removes count positions from unused_keys, starting at the tier's cursor, and returns them as
+// ascending ranges. The table must hold at least count positions. takeUnused may still take fewer, to limit
+// the work of one command: it returns at most MaxLeaseRuns ranges, and generates only a limited number of new
+// positions.
 //
-// skipped lists the positions in runs that an earlier jump of the cursor had skipped (see jumps.go). They
-// were never leased, so watchLease knows that their keys have no link.
+// skipped is the part of runs that an earlier random jump of the cursor had skipped.
 func (tr *tier) takeUnused(count uint64) (runs, skipped []keyspace.Run) {
 	taken := takenRuns{missing: count}
 	tr.takeFromCursor(&taken)
@@ -115,9 +116,9 @@ func (tr *tier) takeUnused(count uint64) (runs, skipped []keyspace.Run) {
 		return taken.runs, taken.skipped
 	}
 
-	// Too few unused positions lie above the cursor, so generate more here. The leader would not propose a
-	// Generate command: it sees only the total of unused positions, which includes the positions below the
-	// cursor.
+	// Too few unused positions lie above the cursor, so generate more now. The leader cannot be relied on to
+	// do that: it watches only the total of unused positions, which may be ample because it includes those
+	// below the cursor.
 	tr.generateSome(max(taken.missing, GenerateAhead(tr.perm.Size())))
 	tr.takeFromCursor(&taken)
 
@@ -173,18 +174,19 @@ func (t *Tables) prepareLease(tiers []*tier, op *pb.Lease, count uint64) (*tier,
 	return tier, nil
 }
 
-// isForOneCaller reports whether a lease serves a single request instead of the leader's buffer. Such a
-// request needs all its keys or none. The leader signals this in two ways:
+// isForOneCaller reports whether a lease serves a single request, which needs all its keys or none. Other
+// leases fill the leader's buffer.
 //
-//   - op.Direct: the request is for voucher codes, or its retry must get the same keys.
-//   - op.LastLength: the request is too large for the buffer. Before cmdset.Exclusions, the leader sets this
-//     field only if the key space has several tiers.
+// The leader sets op.Direct if the request is for voucher codes, or if a retry must get the same keys. It
+// sets op.LastLength if the request is too large for the buffer. (Until the cluster is upgraded to
+// cmdset.Exclusions, it sets LastLength only for key spaces with several key lengths.)
 func isForOneCaller(op *pb.Lease) bool { return op.Direct || op.LastLength }
 
-// tierToLease returns the tier from which a lease takes its keys. A lease for the leader's buffer uses the
-// shortest tier that has count unused keys, or else the longest tier. A lease for a single request always
-// uses the longest tier, because the request may need several leases and all its keys must have the same
-// length.
+// tierToLease chooses the tier, and so the key length, for a lease of count keys.
+//
+// A lease that fills the leader's buffer prefers short keys: it gets the shortest tier that has count unused
+// keys, or the longest tier if none has. A lease for a single request always gets the longest tier, because
+// the request may need several leases and all its keys must have the same length.
 func tierToLease(tiers []*tier, op *pb.Lease, count uint64) *tier {
 	if isForOneCaller(op) {
 		return lastOf(tiers)
@@ -223,9 +225,11 @@ func (tr *tier) refuseLease(op *pb.Lease, count uint64) *pb.Result {
 	return nil
 }
 
-// updateSeal keeps the tier sealed as long as all its leases are sealed. With a sealed lease, the leader
-// promises not to hand out the keys yet. So a sealed tier has issued no key, and a restore may still replace
-// its permutation.
+// updateSeal tracks whether the tier is still known to have issued no key. Such a tier is called sealed, and
+// restoring a backup may still replace its permutation (the order of its keys).
+//
+// A lease normally ends that state. The exception is a lease with op.Sealed, by which the leader promises to
+// write another log entry before it hands out any of the keys.
 func (tr *tier) updateSeal(op *pb.Lease) {
 	if op.Sealed && spacerow.MaySeal(tr.row) {
 		tr.row.Seal = pb.Keyspace_SEALED
@@ -249,9 +253,8 @@ func newLeaseRow(tx *txn.Txn, op *pb.Lease) *pb.Used {
 
 // countLease updates the counters of the tier after a lease.
 func (tr *tier) countLease(leased leasedRuns) {
-	// refuseLease saw from the counters that the tier has unused keys. If the lease still moved nothing, the
-	// counters and the tables disagree, and expect stops the state machine. Command sets before Exclusions
-	// lack this check.
+	// The lease was accepted because the tier's counters show unused keys. If it still found none, the
+	// counters contradict the tables, so stop the state machine.
 	if tr.tx.Uses(cmdset.Exclusions) {
 		generated := keyspace.Run{To: tr.row.HighWaterMark}
 		tr.expect(len(leased.all) > 0, generated, "all used, but counted otherwise")

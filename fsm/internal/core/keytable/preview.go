@@ -6,13 +6,13 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Preview is a dry run of [Tables.Create]: it returns the refusal, or the row of the key space. state is the
-// cluster's state, and rows are the rows of all existing key spaces. Preview writes nothing, so any goroutine
-// may call it.
+// Preview is a dry run of [Tables.Create]: it returns the refusal, or the row that the key space would get.
+// state is the cluster's state, and rows are the rows of all existing key spaces. Preview writes nothing, so
+// any goroutine may call it.
 //
-// After a recovery or with a floor, a new key space burns its first positions, and the returned row counts
-// those positions as used. The real Create may use up more: it also claims the keys that are existing
-// aliases, and burns the keys that the loser of a split brain has reported. Preview counts neither.
+// The row's count of used keys can be too low. It includes the first positions, which a new key space burns
+// after a recovery or if op sets a floor. It omits keys that are already names of links, and keys that the
+// other side of a split brain may have issued.
 func Preview(state *pb.ClusterState, rows []*pb.Keyspace, op *pb.CreateKeyspace) (*pb.Result, error) {
 	t, err := readOnly(state, rows)
 	if err != nil {

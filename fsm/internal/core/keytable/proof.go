@@ -9,9 +9,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// Proof is a verified receipt. A receipt lists all positions that a caller was given, and can be hundreds of
-// kilobytes long. A Proof signs short receipts for subsets of those keys, so that a command need not carry
-// the whole receipt.
+// Proof is a verified receipt: the signed list of keys that a caller was given. Such a receipt can be
+// hundreds of kilobytes long. So a Proof can sign a short receipt for just a few of the keys, which a command
+// then carries instead of the whole receipt.
 type Proof struct {
 	receipt receipts.Receipt // with its grants in ascending order
 	perm    *keyspace.Permutation
@@ -19,9 +19,11 @@ type Proof struct {
 	secret  []byte
 }
 
-// OpenProof verifies a receipt that owner presents to create links, and returns nil if the receipt is
-// invalid. secret is the cluster's secret for receipts. A receipt that was issued to another owner is valid
-// too, unless it was signed with [receipts.Receipt.SealFor].
+// OpenProof verifies a signed receipt, with which the caller named owner wants to create links. It returns
+// nil if the receipt is invalid. secret is the cluster's secret for signing receipts.
+//
+// The receipt need not have been issued to owner, unless its signature ties it to one caller, as
+// [receipts.Receipt.SealFor] does.
 func (s *Spaces) OpenProof(owner string, secret, signed []byte) *Proof {
 	receipt, err := receipts.OpenAny(owner, secret, signed)
 	if err != nil {

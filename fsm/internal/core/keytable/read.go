@@ -102,10 +102,11 @@ func (s *Spaces) Blocklist(perm *keyspace.Permutation) *keyspace.Blocklist {
 	return s.blocklists[perm]
 }
 
-// Obstacles returns the rows of all tiers whose keys could collide with the next tier of a key space, and so
-// may keep the key space from growing. last is the row of the key space's last tier. The result includes
-// standalone key spaces, although spacerow.RefuseGrowth ignores them. The result is cached, so the caller
-// must not modify it.
+// Obstacles returns the tiers that may keep a key space from growing, because they could share keys with its
+// next, longer tier. last is the row of the key space's current last tier.
+//
+// The result lists candidates only. For example, it includes standalone key spaces, which are allowed to
+// share keys. It is cached, so the caller must not modify it.
 func (s *Spaces) Obstacles(last *pb.Keyspace) (rows []*pb.Keyspace) {
 	next := spacerow.Space(last)
 	next.Length++
@@ -126,12 +127,11 @@ func (s *Spaces) Obstacles(last *pb.Keyspace) (rows []*pb.Keyspace) {
 // HasLink reports whether a key has a link that is not deleted, in any domain. tierID is the id of the key's
 // tier, and used is the key's row of used_keys, or nil.
 //
-// Usually HasLink need not try every domain. A leased key has at most one link, which is either in the
-// default domain or in the domain that the key's domain row names (see putDomainRow). HasLink tries all
-// domains in two cases:
+// A key that kgs issued has at most one link. If that link is outside the default domain, a marker row names
+// the link's domain. So HasLink has to try all domains in only two cases:
 //
-//   - The key may be an alias, which any number of domains can have.
-//   - The domain row was written before cmdset.NamedDomainRows, and does not name the domain.
+//   - The key may be a name that users chose (an alias), which any number of domains can have.
+//   - The marker is in the older format, which does not name the domain.
 func HasLink(rows schema.Reader, tierID uint32, key string, used *pb.Used, domains iter.Seq[string]) (has bool, err error) {
 	domainRow := &pb.Link{}
 	tier := &pb.Keyspace{}

@@ -12,11 +12,12 @@ import (
 
 // An alias is a name that a user chose for a link. To burn a key is to mark it as used for good.
 
-// reclaim is Assign for a link that an admin restores. It accepts three kinds of keys:
+// reclaim returns the key for a link that an admin restores under its old key, op.Alias, or returns a
+// refusal. It accepts three kinds of keys:
 //
-//   - A key that is available as an alias. reclaim claims it like any alias.
+//   - A key that is still free. reclaim reserves it, like any name that a user chooses for a link.
 //   - The key of a deleted link in the same domain.
-//   - A spent key, which is used and can never be issued again (see isSpent).
+//   - A key that kgs can never issue again, because it was burned, or was leased before the last recovery.
 func (t *Tables) reclaim(op *pb.CreateLink) (key string, refused *pb.Result) {
 	// A link that is older than a case-insensitive key space keeps its spelling.
 	key = op.Alias
@@ -67,9 +68,9 @@ func (t *Tables) bindSpent(op *pb.CreateLink, key string) *pb.Result {
 	return nil
 }
 
-// holderAt is like usedAt, but if a restore burned a leased position, it returns the row of that lease. The
-// caller that took the key may have printed it, and can still create its link. Command sets before
-// GuardedHeldKeys get the burned row.
+// holderAt returns the row of used_keys for pos, or nil. If a restore burned the key but kept a record of its
+// lease, holderAt returns that record instead, because the caller who got the key may still create a link
+// under it. Until the cluster is upgraded to cmdset.GuardedHeldKeys, holderAt always returns the current row.
 func (tr *tier) holderAt(pos uint64) *pb.Used {
 	row := tr.usedAt(pos)
 	if row.GetPurpose() != schema.PurposeBurned || !tr.tx.Uses(cmdset.GuardedHeldKeys) {
@@ -82,18 +83,18 @@ func (tr *tier) holderAt(pos uint64) *pb.Used {
 	return row
 }
 
-// isSpent reports whether the positions of a row of used_keys can never become unused again. row may be nil.
-// Burned positions are spent, and so are positions that were leased before the last recovery. A key of such a
-// lease may belong to a link that the recovery lost, or to a caller that still holds the key. Only the admin
-// can know which.
+// isSpent reports whether the keys in a row of used_keys are spent: kgs may have issued them, but can never
+// issue them again. An admin may restore a link under such a key. row may be nil.
 //
-// A lease from after the last recovery is never spent, however old it is. Its holder can still return the
-// keys, and a deposed leader can still release them.
+// Burned keys are spent, and so are keys that were leased before the last recovery. Keys of a later lease are
+// never spent, however old the lease is, because they can still be given back and issued again.
 func (t *Tables) isSpent(row *pb.Used) bool {
 	switch {
 	case row == nil:
 		return false
 	case row.Purpose == pb.Purpose_LEASE:
+		// The key may belong to a link that the recovery lost, or to a caller who still holds the key. Only
+		// the admin can know which.
 		return row.Index <= lostlog.LastRecovery(t.tx.State)
 	}
 	return row.Purpose == schema.PurposeBurned

@@ -9,9 +9,11 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// A redeemable key space holds voucher codes. Only LeaseCodes leases its keys, so they never enter the
-// leader's buffer. They cannot be returned or bound to links. An alias may equal a voucher code, because
-// refusing the alias would reveal that the code was issued.
+// A redeemable key space holds voucher codes. Only LeaseCodes leases these codes, so they never enter the
+// leader's buffer. A voucher code cannot be given back, or serve as the key of a link.
+//
+// A user may still choose a name for a link (an alias) that happens to equal a voucher code. Refusing that
+// name would tell the user that the code has been issued.
 
 // CodeTiers returns the tiers of a redeemable key space, or a refusal.
 func (t *Tables) CodeTiers(name string) ([]spacerow.Tier, *pb.Result) {
@@ -31,9 +33,9 @@ func (t *Tables) Redeemable() []uint32 { return spacerow.Redeemable(rowsOf(t.all
 // LeaseCodes leases up to count positions for a batch of voucher codes, and generates the positions first if
 // necessary. The key space must exist.
 //
-// spans are the ranges that the caller stores for the batch. Like the grants in the result, the spans leave
-// out excluded keys. Unlike the grants, they include keys with a blocked word, because leaving out each such
-// key would split a range in two.
+// The leased positions come back in two forms. The result's Grants list exactly the codes that may be issued.
+// spans is a compact form for storing with the batch: it also covers the codes that were skipped because they
+// contain a blocked word, so it needs far fewer ranges. Neither form covers codes that an admin has excluded.
 func (t *Tables) LeaseCodes(op *pb.TakeCodes, count uint64) (_ *pb.Result, spans []keyspace.Run) {
 	if refused := t.refuseRetired(op.Keyspace); refused != nil {
 		return refused, nil

@@ -15,13 +15,13 @@ import (
 // lease: each position may need a lookup of its link.
 const MaxLate = 8192
 
-// Release gives back the keys in a leader's buffer: it moves positions that the leader leased but never
-// handed out back to unused_keys. If a grant may not be freed, Release skips that grant and continues. The
-// result lists the freed grants.
+// Release takes back keys that the leader leased for its buffer but never handed out: it moves the ranges in
+// op.Grants back to unused_keys. It skips any range that may not be freed, and the result lists the freed
+// ranges.
 //
-// op.HandedOut is the number of keys that the leader handed out since its last report, and only updates the
-// counters. op.Unseal announces that the leader will start to hand out keys of a sealed key space (see
-// updateSeal).
+// The command can also carry two reports from the leader. op.HandedOut, which only updates statistics, is the
+// number of keys handed out since the last report. op.Unseal announces that the leader is about to hand out
+// the key space's very first key.
 func (t *Tables) Release(op *pb.Release) *pb.Result {
 	tiers, refused := t.tiersOf(op.Keyspace)
 	if refused != nil {
@@ -57,14 +57,15 @@ func (t *Tables) Release(op *pb.Release) *pb.Result {
 	return result
 }
 
-// releaseLate is Release for a deposed leader that is still running, and gives its buffer back through the
-// new leader. To be sure that nobody else has the keys, releaseLate frees a grant only if all of these hold:
+// releaseLate is Release for a former leader that is still running, and gives back the keys in its buffer
+// through the new leader. op.Term is the term in which the former leader leased the keys.
 //
-//   - The rows of used_keys still have the grant's lease id and op.Term. A position that was freed and leased
-//     again has a different lease id.
-//   - None of the keys ever had a link. Somebody could have guessed a key and bound it.
-//   - The lease is newer than the last recovery. Otherwise the log entries that the recovery lost may have
-//     released the keys and issued them again.
+// Freeing a key that somebody has would issue the key twice. So releaseLate frees a range of keys only if all
+// of these hold:
+//
+//   - The range still belongs to the former leader's lease: used_keys shows the same lease id and term.
+//   - No key in the range ever had a link. Somebody could have guessed a key and created a link under it.
+//   - The log has lost no entries since the lease. Lost entries may have freed the keys and issued them.
 func (t *Tables) releaseLate(tiers []*tier, op *pb.Release) *pb.Result {
 	if op.Term >= t.tx.Term {
 		return refusal.New(pb.Code_INVALID, "term %d is not over in term %d", op.Term, t.tx.Term)
@@ -99,9 +100,9 @@ func (tr *tier) containsGrant(grant *pb.Grant) bool {
 	return grant.From < size && grant.Count <= size-grant.From
 }
 
-// freeGrant moves all positions of a grant from used_keys back to unused_keys, and returns true. It changes
-// nothing and returns false if any position is not part of the grant's lease, or if mayFree rejects a row.
-// Freed keys that the loser of a split brain has reported are burned at once.
+// freeGrant moves a range of leased positions from used_keys back to unused_keys, and reports whether it did.
+// It frees the whole range or nothing. Every position must still belong to the lease that grant names, and
+// mayFree must accept each of their rows in used_keys.
 func (tr *tier) freeGrant(grant *pb.Grant, mayFree func(*pb.Used) bool) bool {
 	// A key below the floor may have been issued without this log knowing, so it stays used.
 	if grant.From < tr.row.Floor {
@@ -122,6 +123,7 @@ func (tr *tier) freeGrant(grant *pb.Grant, mayFree func(*pb.Used) bool) bool {
 	tr.expect(added, run, "leased, and unused too")
 	tr.rewindJumpStart(run)
 	tr.countFreed(run)
+	// The other side of a split brain may have issued some of the freed keys. Burn those at once.
 	tr.burnUnused(tr.reportedAmong(run)...)
 	return true
 }

@@ -15,20 +15,21 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// The loser of a split brain reports the keys that it may have issued, and the table foreign_keys stores
-// their positions. No lease may grant a reported key. So the key is burned (marked as used for good) at the
-// first of these moments:
+// After a split brain, the side that lost reports the keys that it may have issued, and this cluster must
+// never issue them again. The table foreign_keys stores their positions. Each reported key is burned (marked
+// as used for good) as soon as possible:
 //
-//   - When the report arrives, if the key is free or in quarantine.
-//   - When the key's tier completes its search for existing aliases. Every new tier runs that search before
-//     its first lease, so this covers tiers that did not exist at the time of the report.
-//   - When the key is released or returned, if it was leased at the time of the report.
+//   - A key that is free, or waits in quarantine, is burned when the report arrives.
+//   - A key that is leased here is burned if the leader or a caller gives it back.
+//   - If the key's tier does not exist yet, or is still scanning the existing links for its keys, the key is
+//     burned when that scan ends. Every new tier completes the scan before its first lease.
 
-// Burn records the keys that the loser of a split brain has reported, and makes sure that they are never
-// issued here. It moves no cursor.
+// Burn makes sure that this cluster never issues the keys in op. After a split brain, the side that lost
+// sends these keys because it may have issued them already. Burn does not change where the next lease starts.
 //
-// The leader empties its buffers before it proposes the command, and names its term in op.Term. Burn refuses
-// the command in any other term, because a new leader's buffer may hold the keys.
+// None of the keys may remain in the leader's buffer, so the leader empties its buffers before it proposes
+// the command. If the raft term has changed since then (op.Term), Burn refuses, because a new leader may have
+// buffered the keys.
 func (t *Tables) Burn(op *pb.BurnKeys) *pb.Result {
 	if op.Term != t.tx.Term {
 		return refusal.New(pb.Code_NOT_STOPPED, "the buffers were emptied in term %d, this is term %d", op.Term, t.tx.Term)

@@ -15,12 +15,12 @@ import (
 // the same parts as the original request.
 const MaxReturn = 1000
 
-// ReturnParts splits a request to return many keys into commands of at most MaxReturn keys, so that no
-// command delays other writes for long. secret verifies the request's receipt, and signs a shorter receipt
-// for each command.
+// ReturnParts splits a request to give back many keys into commands of at most MaxReturn keys, so that no
+// command delays other writes for long. It uses secret to verify the request's receipt, and to sign a shorter
+// receipt for each command.
 //
-// If ReturnParts finds a key that cannot be returned, the first command contains only that key. The state
-// machine refuses that command, so the request fails before any key is returned.
+// If ReturnParts finds a key that cannot be given back, it puts only that key in the first command. The state
+// machine will refuse that command, so the request fails before it has changed anything.
 func (s *Spaces) ReturnParts(db *store.DB, secret []byte, op *pb.ReturnKeys) ([]*pb.ReturnKeys, error) {
 	withOnly := func(keys ...string) *pb.ReturnKeys {
 		return &pb.ReturnKeys{As: op.As, Receipt: op.Receipt, Keys: keys}
@@ -58,9 +58,9 @@ func (s *Spaces) ReturnParts(db *store.DB, secret []byte, op *pb.ReturnKeys) ([]
 	return parts, err
 }
 
-// splitReturn returns one command for every MaxReturn keys, each with a receipt for just those keys. The
-// first command returns all its keys or none. The later commands skip keys that cannot be returned, because
-// it is too late to refuse the request once the first command has taken effect.
+// splitReturn builds the commands that give back keys. Each command has at most MaxReturn keys, and a receipt
+// for those keys. If a key cannot be given back, the first command fails as a whole, but a later command just
+// skips that key: once the first command has taken effect, it is too late to refuse the request.
 func (p *Proof) splitReturn(keys []grantedKey) (parts []*pb.ReturnKeys) {
 	for chunk := range slices.Chunk(keys, MaxReturn) {
 		part := &pb.ReturnKeys{As: p.owner, Partly: len(parts) > 0}
@@ -76,15 +76,15 @@ func (p *Proof) splitReturn(keys []grantedKey) (parts []*pb.ReturnKeys) {
 	return parts
 }
 
-// findUnreturnable looks for a key that cannot be returned. Its result is a list of keys that the state
-// machine is sure to refuse:
+// findUnreturnable checks in advance whether the keys, which must be sorted by position, can be given back.
+// If it finds no problem, the result is nil. Otherwise the result is a minimal list of keys that
+// [Tables.Return] is sure to refuse:
 //
-//   - one key, if that key has or had a link, or is no longer part of the lease that the receipt names;
-//   - the same key twice, if the request repeats the key;
-//   - nil, if no key has these faults.
+//   - a single key that has or had a link, or no longer belongs to the lease on the caller's receipt; or
+//   - the same key twice, if the request repeats that key.
 //
-// keys must be sorted by position. findUnreturnable does not detect keys that lie below a floor or were taken
-// before a recovery, although Return refuses those keys too.
+// nil is no guarantee. Return also refuses keys that lie below an admin's floor or were leased before a
+// recovery, and findUnreturnable does not check for these.
 func (s *Spaces) findUnreturnable(db *store.DB, tierID uint32, keys []grantedKey) ([]string, error) {
 	view, err := db.View()
 	if err != nil {

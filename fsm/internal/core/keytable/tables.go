@@ -104,9 +104,9 @@ func (t *Tables) lastTier(name string) (*tier, *pb.Result) {
 	return lastOf(tiers), nil
 }
 
-// tierFor returns the tier of the named key space whose keys have len(key) characters. (A key space has one
-// tier for each key length.) If no tier matches, tierFor returns the longest tier, and the caller rejects the
-// key when it finds no position for it there.
+// tierFor returns the tier of the named key space whose keys are as long as key. It refuses only an unknown
+// key space. If no tier has that key length, it returns the longest tier, in which the caller's lookup of the
+// key will then fail.
 func (t *Tables) tierFor(name, key string) (*tier, *pb.Result) {
 	tiers, refused := t.tiersOf(name)
 	if refused != nil {

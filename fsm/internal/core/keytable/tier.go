@@ -78,9 +78,9 @@ func (tr *tier) isAllGenerated() bool { return tr.row.HighWaterMark == tr.perm.S
 // of this tier. Until then, an unused key may have a link.
 func (tr *tier) isClaimingAliases() bool { return tr.row.ClaimFrom != "" }
 
-// expect stops the state machine if ok is false. The key tables then contradict each other about run, and
-// continuing could issue a key twice. found describes the positions in the error, for example "unused, and
-// used too".
+// expect asserts that the key tables are consistent. If ok is false, it stops the state machine, because
+// continuing could issue a key twice. The error names the positions in run, and found says what is wrong with
+// them, for example "unused, and used too".
 func (tr *tier) expect(ok bool, run keyspace.Run, found string) {
 	if !ok {
 		tr.tx.Fail(fmt.Errorf("%w: positions %d to %d of %q are %s",

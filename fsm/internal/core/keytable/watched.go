@@ -21,12 +21,11 @@ const (
 	maxWatchedRun = 1 << 22
 )
 
-// boundKeys knows which keys are bound, that is, have or had a link. For some recently leased runs, it
-// answers from bitmaps in memory (see watchedRun). For all other keys, it reads the table links.
+// boundKeys answers whether a key is bound, that is, has or once had a link. For recently leased keys, it
+// usually answers from bitmaps in memory. For all other keys, it reads the table links.
 //
-// Links can be in different domains, but all domains share the key tables. A leased key gets at most one
-// link, in one domain. An alias that is also a key keeps kgs from issuing that key in any domain, but each
-// domain can have a link with that alias.
+// The answer covers all domains, because a key that kgs issues may get only one link, in one domain. (A name
+// that a user chose is different: each domain may have a link with that name.)
 type boundKeys struct {
 	tx            *txn.Txn
 	watched       []watchedRun // the oldest first
@@ -97,9 +96,9 @@ func (b *boundKeys) hadLink(key []byte) bool {
 	return b.hasDomainRows && b.tx.Batch.Has(store.Links, append([]byte(schema.DomainRowPrefix), key...))
 }
 
-// putDomainRow writes the domain row of a key: an extra row in the table links, which records that the key
-// has a link outside the default domain. With this row, hadLink and HasLink need not search every domain. The
-// row is encoded as a deleted link whose title is the domain.
+// putDomainRow records that key has a link in domain, which is not the default domain. This marker, the key's
+// "domain row", lets a lookup find the link without trying every domain. It is stored in the table links, in
+// the form of a deleted link whose title is the domain.
 func (b *boundKeys) putDomainRow(domain, key string) {
 	domainRow := &pb.Link{DeletedAt: 1}
 	// In older command sets the row names no domain, so HasLink must search all domains.
@@ -111,10 +110,13 @@ func (b *boundKeys) putDomainRow(domain, key string) {
 	b.hasDomainRows = true
 }
 
-// watchLease starts bitmaps for the positions of a lease that were never leased before, because only their
-// keys are known to have no link. These are the positions that a jump had skipped, and the positions from
-// LeasedTo on. Call watchLease before the lease raises LeasedTo.
+// watchLease starts in-memory bitmaps that track which keys of a new lease get a link. A bitmap starts empty,
+// so it may cover only keys that cannot have a link yet: those that are leased for the first time.
+//
+// Call watchLease before the lease updates row.LeasedTo, which marks the end of all earlier leases.
 func (b *boundKeys) watchLease(tier *tier, op *pb.Lease, leased leasedRuns) {
+	// Two kinds of positions were never leased before: those that a jump of the cursor skipped, and those
+	// from LeasedTo on.
 	for _, run := range leased.skipped {
 		b.watch(watchedRun{tier: tier, direct: op.Direct, run: run})
 	}
@@ -124,20 +126,20 @@ func (b *boundKeys) watchLease(tier *tier, op *pb.Lease, leased leasedRuns) {
 	}
 }
 
-// watch starts a bitmap that records which keys of a run get a link. isBound then answers for these keys from
-// memory, which saves a lookup for each new link.
+// watch starts an in-memory bitmap that records which keys of a leased range get a link. The bitmap saves a
+// lookup in the store for each new link.
 //
-// If too many runs are watched, watch drops an older run. Different nodes may watch different runs, which
-// affects only their speed.
+// The number of bitmaps is limited, so watch may drop an older one. Nodes may end up with different bitmaps,
+// which affects only their speed.
 func (b *boundKeys) watch(added watchedRun) {
 	size := added.run.Len()
 	if size == 0 || size > maxWatchedRun || added.tier.row.Standalone {
 		return
 	}
 
-	// A burst of direct leases, which serve one request each, must not evict the runs of the leader's buffer.
-	// So each kind of run gets at most half of the slots. All direct leases count as one kind. The buffer's
-	// leases count as one kind per tier.
+	// Make room for the new bitmap. A burst of leases for single requests (direct leases) must not evict all
+	// bitmaps for the leader's buffer. So no kind of lease gets more than half of the slots. All direct
+	// leases are one kind, and the buffer's leases are one kind per tier.
 	var sameKind, oldestOfKind int
 	for i, other := range slices.Backward(b.watched) {
 		if other.direct == added.direct && (added.direct || other.tier == added.tier) {
@@ -164,9 +166,9 @@ func (b *boundKeys) watching(tier *tier, pos uint64) *watchedRun {
 	return nil
 }
 
-// markPosition records a new link in every watched run that contains pos. It must be called for every new
-// link, because isBound trusts the bitmaps. If a bitmap missed a link, its key could be bound again or
-// returned.
+// markPosition records in the in-memory bitmaps that the key at pos now has a link. Call it whenever an
+// issued key gets a link. isBound trusts the bitmaps, so after a missed call the key could get a second link,
+// or be given back and issued again.
 func (b *boundKeys) markPosition(tier *tier, pos uint64) {
 	for i := range b.watched {
 		if b.watched[i].contains(tier, pos) {
@@ -175,9 +177,11 @@ func (b *boundKeys) markPosition(tier *tier, pos uint64) {
 	}
 }
 
-// watchedRun is a leased run with a bitmap of the keys that have or had a link. The bitmap is always
-// complete: no key had a link when the run was first leased, and markPosition has recorded every link since.
-// So the bitmap stays valid even if the keys are released and leased again.
+// watchedRun is a range of leased positions, with a bitmap that says which of their keys have or had a link.
+//
+// A clear bit proves that an issued key never had a link: the bitmap starts when the range is leased for the
+// first time, and every later link under such a key sets its bit. That stays true if the keys are released
+// and leased again.
 type watchedRun struct {
 	tier   *tier
 	direct bool // whether the lease was direct
