@@ -22,7 +22,7 @@ const textsFile = "testdata/texts.txt"
 const rule = `The text of a refusal is stored for retries, so it is part of the replicated state.
 If two builds word it differently, followers stop as diverged in the middle of an upgrade.
 Keep the old text, and use the new one only if Txn.Uses a command set that is not yet released;
-see "Adding a version" in docs/CONTRIBUTING.md.
+see "Adding a command set" in docs/CONTRIBUTING.md.
 If no stored text of a released command set changes, delete the line from fsm/internal/refusal/` + textsFile + `.`
 
 // The golden logs reach only some refusals, so this test pins the texts in the source. A text can be
