@@ -28,7 +28,7 @@ func TestClientTypesAreInStep(t *testing.T) {
 		{"visitreports.statsJSON", "client.LinkStats", nil},
 		{"keys.keyJSON", "client.KeyState", nil},
 		{"keys.rowPage", "client.KeyRowPage", nil},
-		{"codes.updatedTakeJSON", "client.UpdatedTake", nil},
+		{"codes.updatedBatchJSON", "client.UpdatedTake", nil},
 		{"members.statusJSON", "client.ClusterStatus", nil},
 		{"backup.restoredJSON", "client.Restored", nil},
 		{"backup.restoreJobJSON", "client.RestoreJob", nil},
@@ -45,8 +45,8 @@ func TestClientTypesAreInStep(t *testing.T) {
 		for _, name := range pair.unread {
 			delete(written, name)
 		}
-		if !reflect.DeepEqual(written, read) {
-			t.Errorf("%s has\n%v\n%s has\n%v", pair.server, written, pair.client, read)
+		if diff := check.Diff[any](read, written); diff != "" {
+			t.Errorf("the members differ (-%s +%s):\n%s", pair.server, pair.client, diff)
 		}
 	}
 }

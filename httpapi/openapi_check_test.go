@@ -28,6 +28,7 @@ import (
 type specification struct {
 	*openapi3.T
 	templates [][]string // the segments of each path
+	reported  sync.Map   // holds the id of each violation that a test has reported
 }
 
 // servedDocument is the document as clients read it.
@@ -148,6 +149,9 @@ func (s *specification) find(r *http.Request) (*routers.Route, map[string]string
 // unlisted headers belong to HTTP and are not described in OpenAPI documents.
 var unlisted = []string{"Content-Type", "Content-Length", "Connection", "Date"}
 
+// briefErrors keeps the validator from printing the whole schema and value with each error.
+var briefErrors = []openapi3.SchemaValidationOption{openapi3.DisableSchemaErrorDetails()}
+
 // faults returns the differences between an exchange and the document. The request is only checked if it was
 // accepted, the code of a problem only if codes is true.
 func (s *specification) faults(r *http.Request, body string, w *httptest.ResponseRecorder, codes bool) error {
@@ -167,6 +171,7 @@ func (s *specification) faults(r *http.Request, body string, w *httptest.Respons
 			RejectWhenRequestBodyNotSpecified: true,
 			SkipSettingDefaults:               true,
 			MultiError:                        true,
+			SchemaValidationOptions:           briefErrors,
 		},
 	}
 	if w.Code < 400 {
@@ -218,11 +223,11 @@ func (s *specification) faults(r *http.Request, body string, w *httptest.Respons
 						delete(value, member)
 					}
 				}
-				if err := s.Components.Schemas["Replay"].Value.VisitJSON(replay); err != nil {
+				if err := s.Components.Schemas["Replay"].Value.VisitJSON(replay, briefErrors...); err != nil {
 					return fmt.Errorf("a line: %w", err)
 				}
 			}
-			if err := s.Components.Schemas[name].Value.VisitJSON(value); err != nil {
+			if err := s.Components.Schemas[name].Value.VisitJSON(value, briefErrors...); err != nil {
 				return fmt.Errorf("a line: %w", err)
 			}
 		}
@@ -264,9 +269,8 @@ func (e exchange) wantSpecified(r *http.Request, body string) {
 	if _, bench := e.t.(*testing.B); bench || fuzzing() || len(body)+e.Body.Len() > 1<<16 {
 		return
 	}
-	if err := specificationFor(e.t).faults(r, body, e.ResponseRecorder, false); err != nil {
-		e.t.Errorf("not as openapi.yaml has it: %s %s: %v", r.Method, r.URL, err)
-	}
+	s := specificationFor(e.t)
+	s.report(e.t, r, e.ResponseRecorder, s.faults(r, body, e.ResponseRecorder, false))
 }
 
 func init() {

@@ -137,9 +137,8 @@ func (x exchanger) sendTo(s *Server, o operation, headers ...string) exchange {
 		r.Header.Set("Content-Type", o.contentType)
 	}
 	e := sendRequest(x.t, s, r, headers...)
-	if err := specificationFor(x.t).faults(r, o.body, e.ResponseRecorder, true); err != nil {
-		x.t.Errorf("not as openapi.yaml has it: %s %s %q: %v\n%s", o.method, o.target, headers, err, e.Body)
-	}
+	spec := specificationFor(x.t)
+	spec.report(x.t, r, e.ResponseRecorder, spec.faults(r, o.body, e.ResponseRecorder, true))
 	code := "2xx"
 	if e.Code >= 400 {
 		var p problem.Body

@@ -50,12 +50,15 @@ func TestOpenAPIIsValid(t *testing.T) {
 	// For each example, Validate would compile its schema. The translated document checks those of the many refusals faster.
 	for name, response := range specificationFor(t).Components.Responses {
 		refusal := response.Value.Content["application/problem+json"]
-		if err := refusal.Schema.Value.VisitJSON(refusal.Example); err != nil {
+		if err := refusal.Schema.Value.VisitJSON(refusal.Example, briefErrors...); err != nil {
 			t.Errorf("the example of %s: %v", name, err)
 		}
 		doc.Components.Responses[name].Value.Content["application/problem+json"].Example = nil
 	}
-	check.NoError(t, doc.Validate(t.Context(), openapi3.EnableExamplesValidation()))
+	if err := doc.Validate(t.Context(), openapi3.EnableExamplesValidation()); err != nil {
+		reason, _, _ := strings.Cut(err.Error(), "\nSchema:") // the rest is the whole schema
+		t.Errorf("openapi.yaml: %s", reason)
+	}
 }
 
 // Generators make a field with a default required, or send that value, and they allow no members in an object that
@@ -181,8 +184,8 @@ func TestOpenAPISchemasAreTheTypes(t *testing.T) {
 		"RestoreJob": "backup.restoreJobJSON", "RestoreNode": "client.RestoreNode",
 		"Restored": "backup.restoredJSON", "Backup": "backup.backupJSON", "RestoredKeyspace": "client.RestoredKeyspace",
 		"Webhook": "webhooks.webhookJSON", "WebhookTest": "webhooks.webhookTestJSON", "WebhookEvent": "webhooks.webhookEventJSON",
-		"CodeState": "codes.stateJSON", "CodeUse": "codes.useJSON", "Redemption": "codes.redemptionJSON", "Take": "codes.takeJSON",
-		"Label": "client.Label", "ListedCode": "client.ListedCode", "CodeCounts": "client.CodeCounts", "UpdatedTake": "codes.updatedTakeJSON",
+		"CodeState": "codes.stateJSON", "CodeUse": "codes.useJSON", "Redemption": "codes.redemptionJSON", "Take": "codes.batchJSON",
+		"Label": "client.Label", "ListedCode": "client.ListedCode", "CodeCounts": "client.CodeCounts", "UpdatedTake": "codes.updatedBatchJSON",
 		"Token": "tokens.tokenJSON", "LinkDomain": "domains.domainJSON", "Certificate": "domains.certificateJSON",
 		"ShortUrl": "shlink.shortURLJSON", "ShortUrlMeta": "shlink.shortURLMetaJSON", "VisitsSummary": "shlink.visitsSummaryJSON",
 		"Pagination": "shlink.paginationJSON", "TagStats": "shlink.tagStatsJSON", "RedirectRules": "shlink.redirectRulesJSON",
@@ -198,7 +201,10 @@ func TestOpenAPISchemasAreTheTypes(t *testing.T) {
 			}
 		}
 		wantSame(t, "schema "+name, "has", slices.Collect(maps.Keys(schema.Properties)), members)
-		wantSame(t, "schema "+name, "requires", schema.Required, required)
+
+		// A member that the schema lacks has just been reported.
+		required = slices.DeleteFunc(required, func(member string) bool { return schema.Properties[member] == nil })
+		wantSame(t, "the required list of schema "+name, "has", schema.Required, required)
 	}
 }
 
@@ -228,7 +234,7 @@ func TestOpenAPIRequestsAreWhatIsDecoded(t *testing.T) {
 	decoded := decodedMembers(t)
 	unnamed := maps.Clone(decoded)
 	for schema, functions := range map[string]string{
-		"TakeKeys": "keys.decodeTake", "ReturnKeys": "keys.decodeReturn", "NewKeyspace": "keys.decodeKeyspace", "KeyspaceChanges": "keys.decodeKeyspaceChange",
+		"TakeKeys": "keys.decodeKeyRequest", "ReturnKeys": "keys.decodeReturn", "NewKeyspace": "keys.decodeKeyspace", "KeyspaceChanges": "keys.decodeKeyspaceChange",
 		"NewLink": "linkjson.DecodeCreate linkjson.appendCommon", "LinkChanges": "linkjson.DecodeUpdate linkjson.appendCommon",
 		"Rule": "linkjson.decodeRule", "LinkHistory": "linkjson.decodeHistory", "LineExtras": "links.readBatch", "ImportOptions": "imports.decodeOptions",
 		"BulkDelete": "links.decodeBulk links.decode", "BulkUpdate": "links.BulkUpdate links.decodeBulk links.decode",

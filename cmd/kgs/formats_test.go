@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -15,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // noData are commands that print no data for programs.
@@ -153,8 +153,8 @@ func TestFormats(t *testing.T) {
 			continue
 		}
 		values := decodeAll(t, path, got.Stdout)
-		if run.route != "" && !(len(values) == 1 && reflect.DeepEqual(values[0], want)) {
-			t.Errorf("%s prints %v\nand the API says %v", path, values, want)
+		if diff := check.Diff(values, []any{want}); run.route != "" && diff != "" {
+			t.Errorf("%s does not print the API's answer (-answer +printed):\n%s", path, diff)
 		}
 	}
 }

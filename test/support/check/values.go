@@ -71,11 +71,18 @@ func False(t T, got bool, claim string) {
 
 // DeepEqual checks that slices, maps, structs or protobuf messages have the same contents.
 func DeepEqual[V any](t T, got, want V) {
-	allFields := gocmp.Exporter(func(reflect.Type) bool { return true })
-	if diff := gocmp.Diff(want, got, protocmp.Transform(), allFields); diff != "" {
+	if diff := Diff(got, want); diff != "" {
 		t.Helper()
 		t.Fatalf("the values differ (-want +got):\n%s", diff)
 	}
+}
+
+// Diff returns the differences that DeepEqual would print, or "" if there are none. A line of
+// want starts with "-", and a line of got with "+". Use Diff in a test that has its own message,
+// or that continues after a failure.
+func Diff[V any](got, want V) string {
+	allFields := gocmp.Exporter(func(reflect.Type) bool { return true })
+	return gocmp.Diff(want, got, protocmp.Transform(), allFields)
 }
 
 // Contains checks that got contains each of the parts.

@@ -3,6 +3,7 @@ package check
 import (
 	"fmt"
 	"io"
+	"maps"
 	"strings"
 	"testing"
 
@@ -68,4 +69,18 @@ func TestMustReturnsTheValueOrPanics(t *testing.T) {
 
 	defer func() { Equal[any](t, recover(), io.EOF) }()
 	Must(7, io.EOF)
+}
+
+func TestDiffLeavesOutEqualEntries(t *testing.T) {
+	want := map[string]int{}
+	for i := range 100 {
+		want[fmt.Sprint("old", i)] = i
+	}
+	got := maps.Clone(want)
+	Equal(t, Diff(got, want), "")
+
+	got["new"] = 7
+	diff := Diff(got, want)
+	Contains(t, strings.Join(strings.Fields(diff), " "), `+ "new": 7`)
+	Less(t, strings.Count(diff, "\n"), 10)
 }
