@@ -28,7 +28,7 @@ func TestAliases(t *testing.T) {
 		check.Equal(t, cmd.CommandPath(), want)
 	}
 
-	check.Contains(t, kgs.Run(t, "", "help", "link", "rm").Stdout, "Aliases:\n  rm\n")
+	check.Contains(t, kgs.Run(t, "", "help", "link", "rm").Want(t, cli.ExitOK).Stdout, "Aliases:\n  rm\n")
 }
 
 func TestEachGroupHasBothNumbers(t *testing.T) {
@@ -63,7 +63,7 @@ func TestCodesIssue(t *testing.T) {
 	t.Setenv("KGS_ADDR", node.URL)
 	wantRun(t, cli.ExitOK, "keyspace create gifts --redeemable --alphabet crockford32 --length 12")
 
-	codes := strings.Fields(kgs.Run(t, "", strings.Fields("codes issue -n 2 --label spring --keyspace gifts")...).Stdout)
+	codes := strings.Fields(kgs.Run(t, "", strings.Fields("codes issue -n 2 --label spring --keyspace gifts")...).Want(t, cli.ExitOK).Stdout)
 	check.Equal(t, len(codes), 2)
 	wantRun(t, cli.ExitOK, "codes verify --keyspace gifts "+codes[1], "label spring", "uses left 1 of 1")
 

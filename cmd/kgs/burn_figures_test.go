@@ -21,7 +21,7 @@ func ordersWithExclusions(t *testing.T) {
 }
 
 func countersOfOrders(t *testing.T) (space client.Keyspace) {
-	stats := kgs.Run(t, "", "keyspace", "stats", "orders", "--json")
+	stats := kgs.Run(t, "", "keyspace", "stats", "orders", "--json").Want(t, cli.ExitOK)
 	check.NoError(t, json.Unmarshal([]byte(stats.Stdout), &space))
 	return space
 }
@@ -34,8 +34,8 @@ func TestP14_ARestorePrintsTheCounters(t *testing.T) {
 
 	for range 2 {
 		wantRun(t, cli.ExitOK, "keys take -n 20000 --keyspace orders")
-		restored := kgs.Run(t, "", "snapshot", "restore", file).Stdout
-		status := kgs.Run(t, "", "snapshot", "status", "--wait").Stdout
+		restored := kgs.Run(t, "", "snapshot", "restore", file).Want(t, cli.ExitOK).Stdout
+		status := kgs.Run(t, "", "snapshot", "status", "--wait").Want(t, cli.ExitOK).Stdout
 
 		space := countersOfOrders(t)
 		for _, got := range []string{restored, status} {
@@ -52,13 +52,13 @@ func TestP14_ARecoveryPrintsTheCounters(t *testing.T) {
 	ordersWithExclusions(t)
 
 	// These exclusions lie behind the leases, so they do not reduce the keys that are left.
-	issued := kgs.Run(t, "", "keys", "take", "-n", "20000", "--keyspace", "orders").Stdout
+	issued := kgs.Run(t, "", "keys", "take", "-n", "20000", "--keyspace", "orders").Want(t, cli.ExitOK).Stdout
 	wantRun(t, cli.ExitOK, "keys exclude --keyspace orders "+clitest.WriteFile(t, issued))
 	node.Stop()
 
 	recoverWith := func(flag string) string {
 		line := strings.Fields("cluster recover --floor orders=500000 " + flag)
-		return kgs.RunContext(t.Context(), "", append(line, "--data-dir", dir)...).Stdout
+		return kgs.RunContext(t.Context(), "", append(line, "--data-dir", dir)...).Want(t, cli.ExitOK).Stdout
 	}
 	var preview struct{ Costs []backup.FloorCost }
 	check.NoError(t, json.Unmarshal([]byte(recoverWith("--json")), &preview))

@@ -139,7 +139,7 @@ func TestInterruptedRecoveryChangesNothing(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()
 	want := "nothing was changed"
-	if got := kgs.RunContext(ctx, "", "cluster", "recover", "--data-dir", dir, "--yes", "--force"); got.Stdout != "" ||
+	if got := kgs.RunContext(ctx, "", "cluster", "recover", "--data-dir", dir, "--yes", "--force").Want(t, cli.ExitLocal); got.Stdout != "" ||
 		!strings.Contains(got.Stderr, want) {
 		t.Errorf("got %+v, want no Stdout and %q in Stderr", got, want)
 	}
@@ -149,7 +149,7 @@ func TestARecoveredCopyHasANewClusterID(t *testing.T) {
 	dir := t.TempDir()
 	kgs.Serve(t, clitest.ServeArgs(t, dir)).Stop()
 	clusterAfter := func(flags ...string) string {
-		got := kgs.RunContext(t.Context(), "", append([]string{"cluster", "recover", "--json", "--data-dir", dir}, flags...)...)
+		got := kgs.RunContext(t.Context(), "", append([]string{"cluster", "recover", "--json", "--data-dir", dir}, flags...)...).Want(t, cli.ExitOK)
 		var view survivorView
 		if err := json.Unmarshal([]byte(got.Stdout), &view); err != nil {
 			t.Fatalf("%+v", got)
@@ -173,7 +173,7 @@ func TestRecoverPrintsTheRemainingSteps(t *testing.T) {
 	}
 	node.Stop()
 
-	got := kgs.Run(t, "", "cluster", "recover", "--data-dir", dir, "--floor", "auto", "--yes")
+	got := kgs.Run(t, "", "cluster", "recover", "--data-dir", dir, "--floor", "auto", "--yes").Want(t, cli.ExitOK)
 	clitest.CheckContains(t, got.Stderr, "warning: with a floor")
 	clitest.CheckContains(t, got.Stdout, "1. Start", "2. No code of gifts", "gifts --accept-lost-redemptions", "3. Take a backup", "4. Run 'kgs status --check'")
 }
@@ -255,9 +255,9 @@ func TestRepairsNeedNoTokenFile(t *testing.T) {
 	node.Stop()
 
 	t.Setenv("KGS_TOKEN_FILE", dir+"/lost.token")
-	got := kgs.Run(t, "", "cluster", "recover", "--data-dir", dir)
+	got := kgs.Run(t, "", "cluster", "recover", "--data-dir", dir).Want(t, cli.ExitOK)
 	clitest.CheckContains(t, got.Stdout, "Nothing was changed")
 
-	got = kgs.Run(t, "", "cluster", "rejoin", "--data-dir", dir)
+	got = kgs.Run(t, "", "cluster", "rejoin", "--data-dir", dir).Want(t, cli.ExitLocal)
 	clitest.CheckContains(t, got.Stderr, "no other node")
 }

@@ -13,7 +13,7 @@ func TestGroupedCodesAreAccepted(t *testing.T) {
 	t.Setenv("KGS_ADDR", oneNode(t))
 	output := func(line string, more ...string) string {
 		t.Helper()
-		got := kgs.Run(t, "", append(strings.Fields(line), more...)...)
+		got := kgs.Run(t, "", append(strings.Fields(line), more...)...).Want(t, cli.ExitOK)
 		if got.Stdout == "" {
 			t.Fatalf("%s %q: got %+v, want some output", line, more, got)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // wantRun runs a command, and returns what it has printed with single spaces.
@@ -65,7 +66,7 @@ func TestCodes(t *testing.T) {
 	}
 	defer response.Body.Close()
 	want, err := io.ReadAll(response.Body)
-	if got := kgs.Run(t, "", strings.Fields("codes redemptions --to csv"+in)...); err != nil ||
+	if got := kgs.Run(t, "", strings.Fields("codes redemptions --to csv"+in)...).Want(t, cli.ExitOK); err != nil ||
 		got.Stdout != string(want) ||
 		!strings.Contains(got.Stdout, "'@1,'=spring") {
 		t.Errorf("the command exports\n%s\nand the API\n%s (%v)", got.Stdout, want, err)
@@ -76,7 +77,7 @@ func TestCodes(t *testing.T) {
 	wantRun(t, refused, "codes verify "+codes[2]+in, "state revoked")
 
 	var stderr bytes.Buffer
-	kgs.RunIO(t.Context(), strings.Fields("keys take"+in), nil, roomFor(0), &stderr)
+	check.Equal(t, kgs.RunIO(t.Context(), strings.Fields("keys take"+in), nil, roomFor(0), &stderr), cli.ExitLocal)
 	clitest.CheckOneLine(t, stderr.String(), "no space left", "kgs codes list --take ")
 
 	wantRun(t, ok, "token create --role keys"+in, "keyspace gifts")
@@ -148,7 +149,7 @@ func TestIssueEchoesItsTerms(t *testing.T) {
 		"":                                     {"1 code with no label and 1 use each", "never expire"},
 		"-n 2 --uses 5 --label sale --ttl 30d": {`2 codes with the label "sale" and 5 uses each`, "in 30 days"},
 	} {
-		got := kgs.Run(t, "", strings.Fields("codes issue --keyspace gifts "+flags)...)
+		got := kgs.Run(t, "", strings.Fields("codes issue --keyspace gifts "+flags)...).Want(t, cli.ExitOK)
 		clitest.CheckContains(t, got.Stderr, want...)
 	}
 }

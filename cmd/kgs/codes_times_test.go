@@ -19,7 +19,7 @@ func TestExpiryOfABatch(t *testing.T) {
 	t.Setenv("KGS_ADDR", oneNode(t))
 	wantRun(t, ok, "keyspace create gifts --alphabet crockford32 --length 12 --redeemable")
 
-	got := kgs.Run(t, "", strings.Fields("keys take -n 2 --ttl 6h --json"+in)...)
+	got := kgs.Run(t, "", strings.Fields("keys take -n 2 --ttl 6h --json"+in)...).Want(t, cli.ExitOK)
 	var taken client.Keys
 	if err := json.Unmarshal([]byte(got.Stdout), &taken); err != nil || taken.ExpiresAt.IsZero() {
 		t.Fatalf("got %+v (%v), want codes with an expiry", got, err)
@@ -55,7 +55,7 @@ func TestStartOfABatch(t *testing.T) {
 	wantRun(t, ok, "keyspace create gifts --alphabet crockford32 --length 12 --redeemable")
 	wantRun(t, cli.ExitServer, "codes issue --not-before 2998-01-15 --ttl 7d"+in, "a ttl counts from now")
 
-	got := kgs.Run(t, "", strings.Fields("codes issue --not-before 2998-01-15 --json"+in)...)
+	got := kgs.Run(t, "", strings.Fields("codes issue --not-before 2998-01-15 --json"+in)...).Want(t, cli.ExitOK)
 	var taken client.Keys
 	check.NoError(t, json.Unmarshal([]byte(got.Stdout), &taken))
 	clitest.CheckContains(t, got.Stderr, "batch "+taken.Take, "valid from 2998-01-1")

@@ -48,8 +48,15 @@ func TestPasswordInAnAddressIsHidden(t *testing.T) {
 		},
 	})
 	url = strings.Replace(url, "://", "://u:secret@", 1)
-	for _, line := range []string{"health", "health --json", "health --redirects", "links get a", "status --addr ftp://u:secret@h", `status --addr http://u:secret"@h`} {
-		got := kgs.Run(t, "", append(strings.Fields(line), "--addr", url)...)
+	for line, code := range map[string]int{
+		"health":                           cli.ExitOK,
+		"health --json":                    cli.ExitOK,
+		"health --redirects":               cli.ExitServer,
+		"links get a":                      cli.ExitServer,
+		"status --addr ftp://u:secret@h":   cli.ExitLocal,
+		`status --addr http://u:secret"@h`: cli.ExitLocal,
+	} {
+		got := kgs.Run(t, "", append(strings.Fields(line), "--addr", url)...).Want(t, code)
 		if text := got.Stdout + got.Stderr; !strings.Contains(text, "u:xxxxx@") || strings.Contains(text, "secret") {
 			t.Errorf("%s: got %+v, want the password masked", line, got)
 		}
@@ -95,9 +102,9 @@ func TestUnknownOutcomeCanBeRepeated(t *testing.T) {
 	}})
 	for _, line := range []string{"links create https://a.example/", "keys return --receipt R a"} {
 		args := append(strings.Fields(line), "--addr", url)
-		got, key := kgs.Run(t, "", args...), <-keys
+		got, key := kgs.Run(t, "", args...).Want(t, cli.ExitUnknown), <-keys
 		clitest.CheckOneLine(t, got.Stderr, "is unknown", "--idempotency-key "+key)
-		kgs.Run(t, "", append(args, "--idempotency-key", key)...)
+		kgs.Run(t, "", append(args, "--idempotency-key", key)...).Want(t, cli.ExitUnknown)
 		if <-keys != key {
 			t.Errorf("%s: the repeat has another key", line)
 		}
@@ -116,9 +123,9 @@ func TestCSVHasTheSameFlagsEverywhere(t *testing.T) {
 				t.Errorf("%s: got %+v, want Code = %v and %q in Stdout",
 					line+flag, got, cli.ExitOK, header)
 			}
-			clitest.CheckOneLine(t, kgs.Run(t, "", strings.Fields(line+flag+" --json")...).Stderr, "either --csv or JSON")
+			clitest.CheckOneLine(t, kgs.Run(t, "", strings.Fields(line+flag+" --json")...).Want(t, cli.ExitLocal).Stderr, "either --csv or JSON")
 		}
 	}
-	clitest.CheckOneLine(t, kgs.Run(t, "", "links", "export", "--csv", "--to", "jsonl").Stderr, "either --csv or JSON")
-	clitest.CheckOneLine(t, kgs.Run(t, "", "links", "list", "--format", "csv").Stderr, "want table or json")
+	clitest.CheckOneLine(t, kgs.Run(t, "", "links", "export", "--csv", "--to", "jsonl").Want(t, cli.ExitLocal).Stderr, "either --csv or JSON")
+	clitest.CheckOneLine(t, kgs.Run(t, "", "links", "list", "--format", "csv").Want(t, cli.ExitLocal).Stderr, "want table or json")
 }

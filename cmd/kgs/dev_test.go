@@ -21,11 +21,11 @@ func TestDevUsesOrNamesTheEnvironment(t *testing.T) {
 	}
 	t.Setenv("KGS_HTTP_ADDR", "127.0.0.1:1")
 	want := "kgs dev ignores KGS_HTTP_ADDR"
-	if got := kgs.Run(t, "", "dev", "--data-dir", t.TempDir()); !strings.Contains(got.Stderr, want) {
+	if got := kgs.Run(t, "", "dev", "--data-dir", t.TempDir()).Want(t, cli.ExitLocal); !strings.Contains(got.Stderr, want) {
 		t.Errorf("a setting of single nodes: got %+v, want %q in Stderr", got, want)
 	}
 	want = "KGS_AUTH is empty"
-	if got := kgs.Run(t, "", "config", "print"); !strings.Contains(got.Stderr, want) {
+	if got := kgs.Run(t, "", "config", "print").Want(t, cli.ExitLocal); !strings.Contains(got.Stderr, want) {
 		t.Errorf("serve with an empty KGS_AUTH: got %+v, want %q in Stderr", got, want)
 	}
 }
@@ -43,6 +43,6 @@ func TestDevPassesSettings(t *testing.T) {
 	}
 	serve.NewCommand("").Flags().VisitAll(func(f *pflag.Flag) { t.Setenv(settings.EnvName(f.Name), "x") })
 	t.Setenv("KGS_MEMORY_MIB", "900") // dev reads it, to divide it among the nodes
-	got := kgs.Run(t, "", "dev", "--data-dir", t.TempDir())
+	got := kgs.Run(t, "", "dev", "--data-dir", t.TempDir()).Want(t, cli.ExitLocal)
 	clitest.CheckContains(t, got.Stderr, "kgs dev ignores "+strings.Join(own, ", ")+": ", `--auth "x"`)
 }

@@ -6,103 +6,116 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestDomains(t *testing.T) {
 	addr := oneNode(t)
-	c := clitest.NewClient(t, addr)
-	do := func(stdin, line, want string) string {
-		t.Helper()
-		got := kgs.Run(t, stdin, append(strings.Fields(line), "--addr", addr)...)
-		if !strings.Contains(got.Stdout+got.Stderr, want) {
-			t.Fatalf("%s: want %q: %+v", line, want, got)
-		}
-		return got.Stdout
-	}
-	do("", "domains add Go.Example --unknown-key-url https://lost.example/", "go.example")
-	do("", "links create https://first.example/ --alias abc", "abc")
-	do("", "links create https://second.example/ --alias abc --domain go.example", "http://go.example:")
-	do("", "links list", "go.example/abc")
-	do("", "links get go.example/abc", "second.example")
-	do("", "links get go.example/abc --domain Go.Example", "second.example")
-	do("", "links get default/abc --domain go.example", "link_not_found")
-	do("", "links delete abc --domain=", "want one domain")
-	byURL := "http://go.example/abc/?utm=x"
+	t.Setenv("KGS_ADDR", addr)
+
+	// Two domains have a link with the same alias.
+	wantRun(t, cli.ExitOK, "domains add Go.Example --unknown-key-url https://lost.example/", "go.example")
+	wantRun(t, cli.ExitOK, "links create https://first.example/ --alias abc", "abc")
+	wantRun(t, cli.ExitOK, "links create https://second.example/ --alias abc --domain go.example", "http://go.example:")
+	wantRun(t, cli.ExitOK, "links list", "go.example/abc")
+
+	// DOMAIN/KEY names a link.
+	wantRun(t, cli.ExitOK, "links get go.example/abc", "second.example")
+	wantRun(t, cli.ExitOK, "links get go.example/abc --domain Go.Example", "second.example")
+	wantRun(t, cli.ExitServer, "links get default/abc --domain go.example", "link_not_found")
+	wantRun(t, cli.ExitLocal, "links delete abc --domain=", "want one domain")
+
+	// So does a short URL.
+	const byURL = "http://go.example/abc/?utm=x"
 	for _, command := range []string{"links get", "links update --title t"} {
-		do("", command+" "+byURL, "second.example")
-		do("", command+" "+addr+"/abc+", "first.example")
+		wantRun(t, cli.ExitOK, command+" "+byURL, "second.example")
+		wantRun(t, cli.ExitOK, command+" "+addr+"/abc+", "first.example")
 	}
-	do("", "links stats "+byURL, "visits")
-	do("", "visits show "+byURL, "total")
-	do("", "visits delete "+byURL, "deleted")
-	do("", "keys inspect go.example/abcdef/ --json", `"key":"abcdef"`)
-	do("", "links get "+byURL+" --domain default", "leave out --domain")
-	do("", "links get https://proxy.example/abc", "does not know the host")
-	do("", "links delete abc https://proxy.example/abc", "give only the key abc")
-	do("", "links bulk-update --add-tag t "+byURL+" "+addr+"/abc", "changed 2 links")
+	wantRun(t, cli.ExitOK, "links stats "+byURL, "visits")
+	wantRun(t, cli.ExitOK, "visits show "+byURL, "total")
+	wantRun(t, cli.ExitOK, "visits delete "+byURL, "deleted")
+	wantRun(t, cli.ExitOK, "keys inspect go.example/abcdef/ --json", `"key":"abcdef"`)
+	wantRun(t, cli.ExitOK, "links bulk-update --add-tag t "+byURL+" "+addr+"/abc", "changed 2 links")
+
+	// A short URL must not contradict --domain. If its host is unknown, only a read assumes the default domain.
+	wantRun(t, cli.ExitLocal, "links get "+byURL+" --domain default", "leave out --domain")
+	wantRun(t, cli.ExitOK, "links get https://proxy.example/abc", "does not know the host")
+	wantRun(t, cli.ExitLocal, "links delete abc https://proxy.example/abc", "give only the key abc")
+
+	// A command with a filter says that it has left out links of other domains.
 	const more = "not included: 1 more link in other domains (go.example); add --domain '*'"
-	for _, command := range []string{"links list --tag t --json", "links delete --tag t --dry-run", "links bulk-update --all --add-tag u --yes", "tags rename t v --dry-run", "tags delete t --yes"} {
-		do("", command, more)
-	}
-	do("", "tags list", "1 more tag in other domains")
-	for _, command := range []string{"links list --tag u --json", "links delete --tag u --dry-run", "links delete --all --dry-run --domain default"} {
-		if got, want := kgs.Run(t, "", append(strings.Fields(command), "--addr", addr)...), "other domains"; strings.Contains(got.Stderr, want) {
-			t.Errorf("%s: got %+v, want no %q in Stderr", command, got, want)
+	wantRun(t, cli.ExitOK, "links list --tag t --json", more)
+	wantRun(t, cli.ExitOK, "links delete --tag t --dry-run", more)
+	wantRun(t, cli.ExitOK, "links bulk-update --all --add-tag u --yes", more)
+	wantRun(t, cli.ExitOK, "tags rename t v --dry-run", more)
+	wantRun(t, cli.ExitOK, "tags delete t --yes", more)
+	wantRun(t, cli.ExitOK, "tags list", "1 more tag in other domains")
+
+	// The note is absent if no other domain has a match, or if the user has named a domain.
+	for _, line := range []string{
+		"links list --tag u --json",
+		"links delete --tag u --dry-run",
+		"links delete --all --dry-run --domain default",
+	} {
+		got := kgs.Run(t, "", strings.Fields(line)...).Want(t, cli.ExitOK)
+		if strings.Contains(got.Stderr, "other domains") {
+			t.Errorf("%s: got %q, want no note about other domains", line, got.Stderr)
 		}
 	}
+
+	// An export and an import keep each link in its domain.
 	for _, to := range []string{"csv", "jsonl"} {
-		file := do("", "links export --to "+to, "exported 2 links")
-		do(file, "links import -", "go.example/abc\thttps://second.example/")
+		file := kgs.Run(t, "", "links", "export", "--to", to).Want(t, cli.ExitOK, "exported 2 links").Stdout
+		kgs.Run(t, file, "links", "import", "-").Want(t, cli.ExitOK, "go.example/abc\thttps://second.example/")
 	}
-	for name, want := range map[string]string{"abc": "https://first.example/", "go.example/abc": "https://second.example/", "go.example/nope": ""} {
-		if got, err := c.InDomain(client.AllDomains).Resolve(t.Context(), name); got != want ||
-			client.HasCode(err, client.CodeLinkNotFound) != (want == "") {
-			t.Errorf("%s leads to %q: %v", name, got, err)
-		}
+
+	// The Go client accepts DOMAIN/KEY too.
+	c := clitest.NewClient(t, addr).InDomain(client.AllDomains)
+	check.Equal(t, check.Must(c.Resolve(t.Context(), "abc")), "https://first.example/")
+	check.Equal(t, check.Must(c.Resolve(t.Context(), "go.example/abc")), "https://second.example/")
+	if got, err := c.Resolve(t.Context(), "go.example/nope"); got != "" || !client.HasCode(err, client.CodeLinkNotFound) {
+		t.Errorf("Resolve = %q, %v; want link_not_found", got, err)
 	}
-	do("https://third.example/", "links import - --domain go.example", "go.example/")
-	do("", "domains delete go.example", "has links (2)")
-	do("", "links delete --all --yes --domain go.example", "deleted 2 links")
-	do("", "domains delete go.example", "deleted")
-	do("", "links get abc", "first.example")
+
+	// A domain can be deleted only after its links, and the other domain keeps its link.
+	kgs.Run(t, "https://third.example/", "links", "import", "-", "--domain", "go.example").Want(t, cli.ExitOK, "go.example/")
+	wantRun(t, cli.ExitServer, "domains delete go.example", "has links (2)")
+	wantRun(t, cli.ExitOK, "links delete --all --yes --domain go.example", "deleted 2 links")
+	wantRun(t, cli.ExitOK, "domains delete go.example", "deleted")
+	wantRun(t, cli.ExitOK, "links get abc", "first.example")
 }
 
 func TestEverydayAliases(t *testing.T) {
 	addr := oneNode(t)
-	do := func(stdin, line string, wants ...string) {
-		t.Helper()
-		got := kgs.Run(t, stdin, append(strings.Fields(line), "--addr", addr)...)
-		said := strings.Join(strings.Fields(got.Stdout+got.Stderr), " ")
-		for _, want := range wants {
-			if !strings.Contains(said, want) {
-				t.Fatalf("%s says %q, want %q", line, said, want)
-			}
-		}
-	}
+	t.Setenv("KGS_ADDR", addr)
 
-	const file = "shortCode,longUrl\nhelp,https://a.example/\ndocs,https://b.example/\nHealth,https://c.example/\n"
+	// An import that keeps short codes refuses reserved words, and its dry run predicts that.
+	file := clitest.WriteFile(t, "shortCode,longUrl\nhelp,https://a.example/\ndocs,https://b.example/\nHealth,https://c.example/\n")
 	const first = `line 3: invalid_alias: "docs" is reserved`
 	const all = "2 short codes are reserved words: docs (line 3), Health (line 4)"
-	do(file, "links import - --keep-codes --dry-run", first, all, "would import 1, refuse 2")
-	do(file, "links import - --dry-run", "would import 3, refuse 0")
-	do(file, "links import - --keep-codes", first, all, "imported 1, refused 2")
+	wantRun(t, cli.ExitServer, "links import --keep-codes --dry-run "+file, first, all, "would import 1, refuse 2")
+	wantRun(t, cli.ExitOK, "links import --dry-run "+file, "would import 3, refuse 0")
+	wantRun(t, cli.ExitServer, "links import --keep-codes "+file, first, all, "imported 1, refused 2")
 
-	do("", "keyspace create readable --alphabet base58 --length 5 --prefix r-", "readable")
-	do("", "domains update default --keyspace readable --try-lower-case", "KEYSPACE LOWER CASE", "readable tried")
-	do("", "domains add go.example --keyspace readable", "readable -")
-	do("", "domains update default --root-url https://a.example/", "readable tried")
-	do("", "links create https://d.example/", "/r-")
-	do("https://e.example/", "links import - --domain go.example", "go.example/r-")
-	if got, err := clitest.NewClient(t, addr).Resolve(t.Context(), "HELP"); got != "https://a.example/" {
-		t.Errorf("HELP leads to %q, %v; want the target of help", got, err)
-	}
+	// A domain gets a key space, and an update of another setting keeps it.
+	wantRun(t, cli.ExitOK, "keyspace create readable --alphabet base58 --length 5 --prefix r-", "readable")
+	wantRun(t, cli.ExitOK, "domains update default --keyspace readable --try-lower-case", "KEYSPACE LOWER CASE", "readable tried")
+	wantRun(t, cli.ExitOK, "domains add go.example --keyspace readable", "readable -")
+	wantRun(t, cli.ExitOK, "domains update default --root-url https://a.example/", "readable tried")
 
-	do("", "domains update default --try-lower-case=false", "readable -")
-	do("", "domains update default --try-lower-case=maybe", "want true or false")
-	do("", "domains update default --keyspace nope", "keyspace_not_found")
-	do("", "domains update default --keyspace=", "is empty")
-	do("", "domains update default --keyspace default", "https://a.example/ - - - - - -")
+	// New links get keys of that key space, and an alias is found in upper case.
+	wantRun(t, cli.ExitOK, "links create https://d.example/", "/r-")
+	kgs.Run(t, "https://e.example/", "links", "import", "-", "--domain", "go.example").Want(t, cli.ExitOK, "go.example/r-")
+	check.Equal(t, check.Must(clitest.NewClient(t, addr).Resolve(t.Context(), "HELP")), "https://a.example/")
+
+	// Bad values are refused, and both settings can be reset.
+	wantRun(t, cli.ExitOK, "domains update default --try-lower-case=false", "readable -")
+	wantRun(t, cli.ExitLocal, "domains update default --try-lower-case=maybe", "want true or false")
+	wantRun(t, cli.ExitServer, "domains update default --keyspace nope", "keyspace_not_found")
+	wantRun(t, cli.ExitLocal, "domains update default --keyspace=", "is empty")
+	wantRun(t, cli.ExitOK, "domains update default --keyspace default", "https://a.example/ - - - - - -")
 }
 
 func TestDomainSettingsAtAnOldNode(t *testing.T) {
@@ -112,7 +125,7 @@ func TestDomainSettingsAtAnOldNode(t *testing.T) {
 	} {
 		refusal := `{"status":400,"code":"invalid_request","detail":"unknown field \"` + field + `\""}`
 		url := clitest.API(t, map[string]http.HandlerFunc{"/": clitest.Answer(400, refusal)})
-		got := kgs.Run(t, "", append(strings.Fields(line), "--addr", url)...)
+		got := kgs.Run(t, "", append(strings.Fields(line), "--addr", url)...).Want(t, cli.ExitServer)
 		clitest.CheckOneLine(t, got.Stderr, "upgrade_pending", "upgrade all nodes first")
 	}
 }

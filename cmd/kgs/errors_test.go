@@ -26,7 +26,7 @@ func TestMistakesAtARealNode(t *testing.T) {
 		"links create https://a.example/ --alias a/b",
 		"token create --role boss",
 	} {
-		got := kgs.Run(t, "", append(strings.Fields(line), "--addr", node.URL)...)
+		got := kgs.Run(t, "", append(strings.Fields(line), "--addr", node.URL)...).Want(t, cli.ExitServer)
 		if strings.Count(strings.ToLower(got.Stderr), "invalid") != 1 {
 			t.Errorf(`%s: got %q, want "invalid" once`, line, got.Stderr)
 		}
@@ -38,7 +38,7 @@ func TestMistakesAtARealNode(t *testing.T) {
 		check.Equal(t, got.Code, cli.ExitServer)
 	}
 
-	got := kgs.Run(t, "", "health", "--addr", "https://"+clusterPort)
+	got := kgs.Run(t, "", "health", "--addr", "https://"+clusterPort).Want(t, cli.ExitServer)
 	clitest.CheckOneLine(t, got.Stderr, "cluster port", "--http-addr")
 	wantRun(t, cli.ExitOK, "keys take --addr "+clusterPort+","+node.URL)
 
@@ -52,7 +52,7 @@ func TestErrorWithoutMajority(t *testing.T) {
 	one := "http://" + ports.Reserve(t)
 	two := "http://" + ports.Reserve(t)
 
-	got := kgs.Run(t, "", "links", "get", "a", "--addr", one+","+left+","+two)
+	got := kgs.Run(t, "", "links", "get", "a", "--addr", one+","+left+","+two).Want(t, cli.ExitServer)
 	check.Equal(t, got.Stderr, "kgs links get: no_leader: the cluster has no leader; "+
 		one+", "+two+": connection refused; "+remote.AdviceNoMajority+"\n")
 }
@@ -65,7 +65,7 @@ func TestANodeThatKnowsOfAnotherSideDoesNotAdviseStartingNodes(t *testing.T) {
 	})
 
 	for _, line := range []string{"links get a", "health"} {
-		got := kgs.Run(t, "", append(strings.Fields(line), "--addr", lost)...)
+		got := kgs.Run(t, "", append(strings.Fields(line), "--addr", lost)...).Want(t, cli.ExitServer)
 		clitest.CheckOneLine(t, got.Stderr, remote.AdviceOtherSide)
 	}
 }
@@ -76,7 +76,7 @@ func TestHealthNamesAllFailures(t *testing.T) {
 	one := "http://" + ports.Reserve(t)
 	two := "http://" + ports.Reserve(t)
 
-	got := kgs.Run(t, "", "health", "--timeout", "1m", "--addr", strings.Join([]string{one, ready, full, two}, ","))
+	got := kgs.Run(t, "", "health", "--timeout", "1m", "--addr", strings.Join([]string{one, ready, full, two}, ",")).Want(t, cli.ExitServer)
 	check.Equal(t, got.Stderr, "kgs health: "+one+" and "+two+" are not ready: connection refused; "+
 		full+" is not ready: [-]disk 3 MiB left\n")
 }

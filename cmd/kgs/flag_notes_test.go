@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -43,7 +44,7 @@ func TestMisreadFlagsKeepTheirMeaningAndSaySo(t *testing.T) {
 				},
 			})
 
-			got := kgs.Run(t, "", append(strings.Fields(tt.args), "--addr", url)...)
+			got := kgs.Run(t, "", append(strings.Fields(tt.args), "--addr", url)...).Want(t, cli.ExitOK)
 			check.Contains(t, sent, tt.sent)
 			check.Contains(t, got.Stderr, tt.note)
 			if tt.note == "" && strings.Contains(got.Stderr, "note:") {

@@ -18,7 +18,7 @@ func TestHealth(t *testing.T) {
 	if got := kgs.Run(t, "", "health", "--addr", ready); got.Code != cli.ExitOK || got.Stdout != ready+"  ready\n" {
 		t.Errorf("got %+v, want Code = %v and Stdout = %q", got, cli.ExitOK, ready+"  ready\n")
 	}
-	if got := kgs.Run(t, "", "health", "--addr", ready, "--format", "json"); got.Stdout != `{"ready":["`+ready+`"]}`+"\n" {
+	if got := kgs.Run(t, "", "health", "--addr", ready, "--format", "json").Want(t, cli.ExitOK); got.Stdout != `{"ready":["`+ready+`"]}`+"\n" {
 		t.Errorf("got %+v, want Stdout = %q", got, `{"ready":["`+ready+`"]}`+"\n")
 	}
 	got := kgs.Run(t, "", "health", "--addr", ready+","+waits)
@@ -56,11 +56,11 @@ func TestAdviceInASplitBrainNeedsNoParticularWords(t *testing.T) {
 		},
 	})
 	for _, command := range []string{"status", "health"} {
-		clitest.CheckOneLine(t, kgs.Run(t, "", command, "--addr", url).Stderr, remote.AdviceOtherSide)
+		clitest.CheckOneLine(t, kgs.Run(t, "", command, "--addr", url).Want(t, cli.ExitServer).Stderr, remote.AdviceOtherSide)
 	}
 
 	unaware := clitest.API(t, map[string]http.HandlerFunc{"GET /readyz": clitest.Answer(503, "[-]leader none")})
-	clitest.CheckOneLine(t, kgs.Run(t, "", "health", "--addr", unaware+","+url).Stderr, remote.AdviceOtherSide)
+	clitest.CheckOneLine(t, kgs.Run(t, "", "health", "--addr", unaware+","+url).Want(t, cli.ExitServer).Stderr, remote.AdviceOtherSide)
 }
 
 func TestNoRecoveryIsAdvisedWhileANodeIsReady(t *testing.T) {
@@ -85,7 +85,7 @@ func TestAdviceWithoutLeader(t *testing.T) {
 			"GET /readyz":     clitest.Answer(503, report),
 		})
 		for _, command := range []string{"status", "health"} {
-			got := kgs.Run(t, "", command, "--addr", url)
+			got := kgs.Run(t, "", command, "--addr", url).Want(t, cli.ExitServer)
 			clitest.CheckOneLine(t, got.Stderr, want)
 			if want := "'kgs cluster status'"; strings.Contains(got.Stderr, want) {
 				t.Errorf("got %q, want no %q in it", got.Stderr, want)
@@ -93,5 +93,5 @@ func TestAdviceWithoutLeader(t *testing.T) {
 		}
 	}
 	url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster": clitest.Answer(200, `{"nodes":[{"id":"n1","healthy":true},{"id":"n2"}]}`)})
-	clitest.CheckContains(t, kgs.Run(t, "", "status", "--addr", url).Stdout, "cluster recover")
+	clitest.CheckContains(t, kgs.Run(t, "", "status", "--addr", url).Want(t, cli.ExitOK).Stdout, "cluster recover")
 }

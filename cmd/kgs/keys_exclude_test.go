@@ -59,7 +59,7 @@ func TestExclude(t *testing.T) {
 	wantRun(t, cli.ExitOK, "keys exclude --keyspace pins --pad-zeros "+clitest.WriteFile(t, "7\n98765\n"), "new 1 known 1 invalid 0")
 	wantRun(t, cli.ExitOK, "keys inspect 098765 --keyspace pins", "excluded yes")
 
-	taken := kgs.Run(t, "", "keys", "take", "--keyspace", "pins").Stdout
+	taken := kgs.Run(t, "", "keys", "take", "--keyspace", "pins").Want(t, cli.ExitOK).Stdout
 	wantRun(t, cli.ExitOK, "keys exclude --keyspace pins "+clitest.WriteFile(t, taken), "maybe issued 1", "restart the programs that use pools")
 }
 
@@ -73,7 +73,7 @@ func TestExcludeTellsHeadersFromCodes(t *testing.T) {
 	wantRun(t, cli.ExitOK, exclude+clitest.WriteFile(t, "order-id\nDWTG_MLAB\n"), `line 1 is a header: "order-id"`, "new 1 known 0 invalid 0")
 
 	wantRun(t, cli.ExitOK, "keyspace create cards --alphabet uppercase --length 7 --check --redeemable --standalone")
-	code := kgs.Run(t, "", "keys", "take", "--keyspace", "cards").Stdout
+	code := kgs.Run(t, "", "keys", "take", "--keyspace", "cards").Want(t, cli.ExitOK).Stdout
 	wantRun(t, cli.ExitOK, "keys exclude --keyspace cards "+clitest.WriteFile(t, strings.Repeat("CARDCODE\n"+code, 2)),
 		`line 1 is a header: "CARDCODE"`, "invalid 0")
 }
@@ -101,9 +101,9 @@ func TestExcludeFailsForRoundedNumbers(t *testing.T) {
 func TestP11_ExcludeRevokesIssuedCodesOnlyIfAsked(t *testing.T) {
 	t.Setenv("KGS_ADDR", oneNode(t))
 	wantRun(t, cli.ExitOK, "keyspace create gifts --alphabet crockford32 --length 12 --redeemable")
-	codes := kgs.Run(t, "", "keys", "take", "-n", "12", "--keyspace", "gifts").Stdout
+	codes := kgs.Run(t, "", "keys", "take", "-n", "12", "--keyspace", "gifts").Want(t, cli.ExitOK).Stdout
 	exclude := func(format string) clitest.Result {
-		got := kgs.Run(t, codes, "keys", "exclude", "-", "--keyspace", "gifts", "--format", format)
+		got := kgs.Run(t, codes, "keys", "exclude", "-", "--keyspace", "gifts", "--format", format).Want(t, cli.ExitOK)
 		clitest.CheckContains(t, got.Stderr, "12 of these codes; they are left alone")
 		return got
 	}

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -14,7 +15,7 @@ func TestKeyspaceListOnATerminal(t *testing.T) {
 	t.Setenv("NO_COLOR", "1")
 	list := func(flags ...string) string {
 		s := clitest.NewTerminal(t, 80)
-		kgs.RunIO(t.Context(), append([]string{"keyspace", "list", "--addr", url}, flags...), nil, s.TTY, s.TTY)
+		check.Equal(t, kgs.RunIO(t.Context(), append([]string{"keyspace", "list", "--addr", url}, flags...), nil, s.TTY, s.TTY), cli.ExitOK)
 		return s.Close()
 	}
 

@@ -29,7 +29,7 @@ func TestKeyspaceCreate(t *testing.T) {
 	if want := `{"name":"vouchers","alphabet":"digits","length":10,"prefix":"V-","check":true,"blocklist":["foo","bar","a b","sh","baz"]}`; body != want {
 		t.Errorf("sent %s, want %s", body, want)
 	}
-	kgs.Run(t, "", "keyspace", "create", "v", "--alphabet", "digits", "--length", "10", "--grow=false", "--addr", url)
+	kgs.Run(t, "", "keyspace", "create", "v", "--alphabet", "digits", "--length", "10", "--grow=false", "--addr", url).Want(t, cli.ExitOK)
 	if want := `{"name":"v","alphabet":"digits","length":10,"grow":false}`; body != want {
 		t.Errorf("sent %s, want %s", body, want)
 	}

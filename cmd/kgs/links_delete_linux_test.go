@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // A yes covers the links that were counted, not those that are created later.
@@ -28,17 +30,17 @@ func TestLinksDeleteAsks(t *testing.T) {
 			t.Errorf("sent %s", body)
 		}
 	}})
-	ask := func(typed, want string) {
+	ask := func(typed string, code int, want string) {
 		s := clitest.NewTerminal(t, 100)
 		s.Type(typed)
-		kgs.RunIO(t.Context(), []string{"links", "delete", "--all", "--addr", url}, s.TTY, s.TTY, s.TTY)
+		check.Equal(t, kgs.RunIO(t.Context(), []string{"links", "delete", "--all", "--addr", url}, s.TTY, s.TTY, s.TTY), code)
 		if text := s.Close(); !strings.Contains(text, "would delete 3 links") || !strings.Contains(text, want) {
 			t.Errorf("%q: got %q, want %q and %q in it", typed, text, "would delete 3 links", want)
 		}
 	}
-	ask("y\n", "deleted 3 links")
-	ask("\n", "nothing was deleted")
-	ask("\x04", "nothing was deleted")
+	ask("y\n", cli.ExitOK, "deleted 3 links")
+	ask("\n", cli.ExitLocal, "nothing was deleted")
+	ask("\x04", cli.ExitLocal, "nothing was deleted")
 	imported.Store(2)
-	ask("y\n", "nothing was deleted: 5 links match now")
+	ask("y\n", cli.ExitLocal, "nothing was deleted: 5 links match now")
 }

@@ -65,7 +65,7 @@ func TestLinksDeleteByFilter(t *testing.T) {
 				c.args, got, c.ok, c.want)
 		}
 	}
-	if got := kgs.Run(t, "", "links", "delete", "--addr", url, "--query", "x", "--dry-run", "--json"); !strings.Contains(got.Stdout, `"count":3`) {
+	if got := kgs.Run(t, "", "links", "delete", "--addr", url, "--query", "x", "--dry-run", "--json").Want(t, cli.ExitOK); !strings.Contains(got.Stdout, `"count":3`) {
 		t.Errorf("--json: got %+v, want %q in Stdout", got, `"count":3`)
 	}
 }
@@ -81,7 +81,7 @@ func TestLinksDeleteInterrupted(t *testing.T) {
 	}
 	ctx, url := interrupting()
 	want := "deleted at least"
-	if got := kgs.RunContext(ctx, "", "links", "delete", "--all", "--yes", "--addr", url); !strings.Contains(got.Stderr, want) {
+	if got := kgs.RunContext(ctx, "", "links", "delete", "--all", "--yes", "--addr", url).Want(t, cli.ExitLocal); !strings.Contains(got.Stderr, want) {
 		t.Errorf("got %+v, want %q in Stderr", got, want)
 	}
 	ctx, url = interrupting()

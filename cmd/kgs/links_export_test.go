@@ -78,7 +78,7 @@ func TestExportImport(t *testing.T) {
 			t.Errorf("%s into the same cluster: got %+v, want Code = %v", format, back, cli.ExitOK)
 		}
 		want := "exported 8 links"
-		if again := kgs.Run(t, "", "links", "export", "--to", format, "--addr", other); !strings.Contains(again.Stderr, want) {
+		if again := kgs.Run(t, "", "links", "export", "--to", format, "--addr", other).Want(t, cli.ExitOK); !strings.Contains(again.Stderr, want) {
 			t.Errorf("%s: got %+v, want %q in Stderr", format, again, want)
 		}
 		for i, result := range made {
@@ -115,12 +115,12 @@ func TestExportTotalVisits(t *testing.T) {
 			}
 		},
 	})
-	got := kgs.Run(t, "", "links", "export", "--to", "csv", "--addr", addr)
+	got := kgs.Run(t, "", "links", "export", "--to", "csv", "--addr", addr).Want(t, cli.ExitOK)
 	if want := `(?s)^key,.*,password_hash,domain,total_visits,created_by,updated_by,paused\na,[^\n]*,7,,,\nb,[^\n]*,0,,,\nc,[^\n]*,,,,\n$`; !regexp.MustCompile(want).MatchString(got.Stdout) {
 		t.Errorf("got %+v, want Stdout to match %s", got, want)
 	}
 	clitest.CheckContains(t, got.Stderr, "exported 3 links", "total_visits is missing for 1 link")
-	clitest.CheckContains(t, kgs.Run(t, "", "links", "export", "--addr", addr).Stdout, `"total_visits":7}`, `"total_visits":0}`)
+	clitest.CheckContains(t, kgs.Run(t, "", "links", "export", "--addr", addr).Want(t, cli.ExitOK).Stdout, `"total_visits":7}`, `"total_visits":0}`)
 }
 
 // Codes that are taken or invalid are refused one by one.
@@ -139,7 +139,7 @@ func TestImportTaken(t *testing.T) {
 			t.Errorf("%q does not say %q", got.Stderr, want)
 		}
 	}
-	again := kgs.Run(t, file, "links", "import", "-", "--keep-codes", "--anew", "--addr", url)
+	again := kgs.Run(t, file, "links", "import", "-", "--keep-codes", "--anew", "--addr", url).Want(t, cli.ExitServer)
 	if want := "imported 1, refused 4"; again.Stdout != got.Stdout || !strings.Contains(again.Stderr, want) {
 		t.Errorf("again: got %+v, want Stdout = %q and %q in Stderr", again, got.Stdout, want)
 	}
@@ -158,7 +158,7 @@ func TestExportForSpreadsheets(t *testing.T) {
 		t.Fatal(err)
 	}
 	for prefix, flags := range map[string][]string{"": nil, "'": {"--text-keys"}} {
-		file := kgs.Run(t, "", append([]string{"links", "export", "--to", "csv", "--addr", addr}, flags...)...).Stdout
+		file := kgs.Run(t, "", append([]string{"links", "export", "--to", "csv", "--addr", addr}, flags...)...).Want(t, cli.ExitOK).Stdout
 		if regexp.MustCompile(`[;,][ "]*[-=+@]`).MatchString(file) {
 			t.Errorf("a formula in\n%s", file)
 		}
@@ -169,7 +169,7 @@ func TestExportForSpreadsheets(t *testing.T) {
 		}
 		// The import refuses a row that differs from the link with its key.
 		want := "imported 3, refused 0"
-		if got := kgs.Run(t, file, "links", "import", "-", "--anew", "--addr", addr); !strings.Contains(got.Stderr, want) {
+		if got := kgs.Run(t, file, "links", "import", "-", "--anew", "--addr", addr).Want(t, cli.ExitOK); !strings.Contains(got.Stderr, want) {
 			t.Errorf("%v: got %+v, want %q in Stderr", flags, got, want)
 		}
 	}

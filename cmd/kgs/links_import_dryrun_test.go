@@ -49,7 +49,7 @@ func TestDryRunPredictsRefusals(t *testing.T) {
 	node := kgs.Serve(t, clitest.ServeArgs(t, t.TempDir()))
 	node.AwaitNewestCommands()
 	dry := kgs.Run(t, file, "links", "import", "-", "--dry-run", "--addr", ports.Reserve(t))
-	imported := kgs.Run(t, file, "links", "import", "-", "--addr", node.URL)
+	imported := kgs.Run(t, file, "links", "import", "-", "--addr", node.URL).Want(t, cli.ExitServer)
 
 	want := refusedLine.FindAllString(imported.Stderr, -1)
 	if len(want) != len(refused) {

@@ -158,7 +158,7 @@ func TestP15_TheUndoOfAnImportSparesOtherLinks(t *testing.T) {
 		return "slug,alias,url\n,mine,https://b.example/\n" + file
 	}
 	undo := func(count int) (command string) {
-		got := kgs.Run(t, rows(count), "links", "import", "-", "--addr", addr)
+		got := kgs.Run(t, rows(count), "links", "import", "-", "--addr", addr).Want(t, cli.ExitOK)
 		_, command, _ = strings.Cut(got.Stderr, "\n  ")
 		return strings.TrimSpace(command)
 	}

@@ -51,7 +51,7 @@ func TestListsTagsAndBulkUpdates(t *testing.T) {
 				c.args, got, c.fails, c.want)
 		}
 	}
-	if got := kgs.Run(t, "", "links", "export"); !strings.Contains(got.Stdout, "aaa") ||
+	if got := kgs.Run(t, "", "links", "export").Want(t, cli.ExitOK); !strings.Contains(got.Stdout, "aaa") ||
 		strings.Contains(got.Stdout, "version") ||
 		strings.Contains(got.Stdout, "visits_left") {
 		t.Errorf(`earlier builds cannot import %+v; want "aaa", no "version" and no "visits_left" in Stdout`,
@@ -121,7 +121,7 @@ func TestDefaultOrderOfLists(t *testing.T) {
 			}
 		}}))
 		for _, format := range []string{"table", "json"} {
-			got := kgs.Run(t, "", "links", "list", "--format", format)
+			got := kgs.Run(t, "", "links", "list", "--format", format).Want(t, cli.ExitOK)
 			if !strings.Contains(got.Stdout, "abc") ||
 				strings.Contains(got.Stderr, "ordered by key") != (format == "table") {
 				t.Errorf("%s, %s: got %+v, want abc in Stdout, and a note on the order only for a table",
@@ -157,7 +157,7 @@ func TestPages(t *testing.T) {
 	if want := "[1000/t 1000/t 1000/t]"; fmt.Sprint(asked) != want {
 		t.Errorf("asked for %v, want %q", asked, want)
 	}
-	some := kgs.Run(t, "", "links", "list", "--limit", "2", "--addr", url)
+	some := kgs.Run(t, "", "links", "list", "--limit", "2", "--addr", url).Want(t, cli.ExitOK)
 	if !strings.Contains(some.Stderr, "--cursor c1") || strings.Count(some.Stdout, "\n") != 3 {
 		t.Errorf("list --limit 2: %+v", some)
 	}

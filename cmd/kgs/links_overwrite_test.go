@@ -138,7 +138,7 @@ func TestP15_AnyFileWithKeysCanBeRestored(t *testing.T) {
 	}
 
 	// The refusal of a deleted alias has a command that works.
-	refusal := kgs.Run(t, "", "links", "create", "https://a.example/", "--alias", "menu", "--domain", "go.example.com", "--addr", c.addr)
+	refusal := kgs.Run(t, "", "links", "create", "https://a.example/", "--alias", "menu", "--domain", "go.example.com", "--addr", c.addr).Want(t, cli.ExitServer)
 	_, advice, _ := strings.Cut(refusal.Stderr, "echo '")
 	advice, _, _ = strings.Cut(advice, ")")
 	row, command, _ := strings.Cut(advice, "' | kgs links ")

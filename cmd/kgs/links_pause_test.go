@@ -41,5 +41,5 @@ func TestLookingAfterLinks(t *testing.T) {
 			t.Errorf("%s sent %s: %+v", c[0], sent, got)
 		}
 	}
-	clitest.CheckContains(t, kgs.Run(t, "", "links", "pause", "old", "--addr", url).Stderr, "upgrade all nodes")
+	clitest.CheckContains(t, kgs.Run(t, "", "links", "pause", "old", "--addr", url).Want(t, cli.ExitServer).Stderr, "upgrade all nodes")
 }

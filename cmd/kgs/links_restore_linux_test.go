@@ -11,7 +11,7 @@ func TestP15_RestoringLinksAsks(t *testing.T) {
 	t.Setenv("KGS_ADDR", oneNode(t))
 	wantRun(t, cli.ExitOK, "links create https://a.example/ --alias jobs")
 	wantRun(t, cli.ExitOK, "links create https://a.example/ --alias menu")
-	file := clitest.WriteFile(t, kgs.Run(t, "", "links", "export").Stdout)
+	file := clitest.WriteFile(t, kgs.Run(t, "", "links", "export").Want(t, cli.ExitOK).Stdout)
 
 	kgs.CheckQuestion(t, clitest.Question{
 		Says: []string{"1 link would come back: jobs", "1 link would be overwritten: menu (url, max_visits)", "max_visits 1, url 1", "would lose a visit limit: menu", "newer than the file: menu", "deleted on purpose", "visit limit"},

@@ -132,7 +132,7 @@ func TestP15_ChangedLinksAreOverwrittenOnlyOnRequest(t *testing.T) {
 func TestRestoreNamesWhatIsInTheWay(t *testing.T) {
 	addr := oneNode(t)
 	links := linksAt(t, addr)
-	taken := strings.TrimSpace(kgs.Run(t, "", "keys", "take", "--addr", addr).Stdout)
+	taken := strings.TrimSpace(kgs.Run(t, "", "keys", "take", "--addr", addr).Want(t, cli.ExitOK).Stdout)
 	row := func(key, more string) string {
 		return fmt.Sprintf(`{"key":%q,"url":"https://a.example/","alias":false,"created_at":"2020-01-02T00:00:00Z"%s}`+"\n", key, more)
 	}

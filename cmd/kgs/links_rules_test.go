@@ -44,7 +44,7 @@ func TestRulesAndPasswordSurviveAnExport(t *testing.T) {
 		}
 	}
 	for _, args := range [][]string{{"create", "https://a.example/", "--rule", rule}, {"update", "original", "--rule", rule}, {"get", "original"}} {
-		clitest.CheckOneLine(t, kgs.Run(t, "", append([]string{"links", "--addr", addr}, args...)...).Stderr, "rule 1", "--geoip")
+		clitest.CheckOneLine(t, kgs.Run(t, "", append([]string{"links", "--addr", addr}, args...)...).Want(t, cli.ExitOK).Stderr, "rule 1", "--geoip")
 	}
 	if _, err := c.Resolve(t.Context(), "csv"); !client.HasCode(err, client.CodePasswordRequired) {
 		t.Errorf("Resolve = %v, want the code %s", err, client.CodePasswordRequired)

@@ -52,7 +52,7 @@ func TestLinksWatch(t *testing.T) {
 		t.Errorf("got %+v, want Code = %v and no Stdout", got, cli.ExitServer)
 	}
 	clitest.CheckOneLine(t, got.Stderr, "watch_gone")
-	got = kgs.Run(t, "", "links", "watch", "--after", "x", "--addr", url)
+	got = kgs.Run(t, "", "links", "watch", "--after", "x", "--addr", url).Want(t, cli.ExitServer)
 	clitest.CheckOneLine(t, got.Stderr, "invalid_request") // must not suggest to continue after x
 }
 

@@ -16,7 +16,7 @@ import (
 var kgs = clitest.Program(newRoot)
 
 func TestHelpOpensWithKeys(t *testing.T) {
-	help := kgs.Run(t, "", "--help").Stdout
+	help := kgs.Run(t, "", "--help").Want(t, cli.ExitOK).Stdout
 
 	rest := help
 	for _, start := range []string{"kgs dev", "kgs keys take", "keys", "cluster", "links"} {
@@ -121,7 +121,7 @@ func TestHelpIsData(t *testing.T) {
 
 func TestHelpShowsSwitchesWithoutAValue(t *testing.T) {
 	for _, args := range []string{"", "--help", "help keys take", "serve -h", "completion --help", "help help"} {
-		help := kgs.Run(t, "", strings.Fields(args)...).Stdout
+		help := kgs.Run(t, "", strings.Fields(args)...).Want(t, cli.ExitOK).Stdout
 		if !strings.Contains(help, "--help ") || strings.Contains(help, "[=true|false]") {
 			t.Errorf("kgs %s: want --help and other switches without a value, got:\n%s", args, help)
 		}
@@ -156,7 +156,7 @@ func TestHabits(t *testing.T) {
 		"DELETE /v1/links/absent": clitest.Answer(404, `{"status":404,"code":"link_not_found","title":"No such link","detail":"absent"}`),
 	})
 	t.Setenv("KGS_ADDR", here)
-	same := kgs.Run(t, "", "cluster", "status", "--format", "json").Stdout
+	same := kgs.Run(t, "", "cluster", "status", "--format", "json").Want(t, cli.ExitOK).Stdout
 	for _, args := range []string{"status -o json", "status --json", "status -ojson", "cluster status --json"} {
 		if got := kgs.Run(t, "", strings.Fields(args)...); got.Code != cli.ExitOK || got.Stdout != same {
 			t.Errorf("%s: got %+v, want Code = %v and Stdout = %q", args, got, cli.ExitOK, same)

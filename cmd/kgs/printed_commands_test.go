@@ -238,7 +238,7 @@ func TestRepairCommandsRunAsPrinted(t *testing.T) {
 			check.NoError(t, os.Remove(filepath.Join(dir, "node.json")))
 			check.NoError(t, os.Remove(filepath.Join(dir, "history.json")))
 			at := slices.Index(firstArgs, "--data-dir")
-			damaged := kgs.RunContext(ctx, "", append(slices.Delete(firstArgs, at, at+2), give(t, dir)...)...).Stderr
+			damaged := kgs.RunContext(ctx, "", append(slices.Delete(firstArgs, at, at+2), give(t, dir)...)...).Want(t, cli.ExitLocal).Stderr
 
 			check.Contains(t, damaged, "run kgs cluster replace n1,")
 			runAdvice(t, damaged, "repaired by ", "; for any")
@@ -252,7 +252,7 @@ func TestClientCommandsRunAsPrinted(t *testing.T) {
 	shell := newExampleShell(t)
 	t.Setenv("KGS_TOKEN", "")
 
-	created := kgs.Run(t, "", "tls", "init", "--dir", "my tls", "--nodes", "n1", "--hosts", "127.0.0.1")
+	created := kgs.Run(t, "", "tls", "init", "--dir", "my tls", "--nodes", "n1", "--hosts", "127.0.0.1").Want(t, cli.ExitOK)
 	check.Contains(t, created.Stdout, `kgs cluster status --ca "my tls/ca.crt" --addr`)
 	shell.script("kgs token generate >'my token'")
 
@@ -275,19 +275,20 @@ func TestClientCommandsRunAsPrinted(t *testing.T) {
 	}
 
 	// A note, about a name that looks like a flag.
-	paste(run("", "keyspace create --alphabet crockford32 --length 12 --redeemable -- -gift").Stderr, "run '", "'")
-	check.Contains(t, run("", "keyspace stats --json -- -gift").Stdout, `"restricted":true`)
+	paste(run("", "keyspace create --alphabet crockford32 --length 12 --redeemable -- -gift").Want(t, cli.ExitOK).Stderr, "run '", "'")
+	check.Contains(t, run("", "keyspace stats --json -- -gift").Want(t, cli.ExitOK).Stdout, `"restricted":true`)
 
 	// The way back after an import.
-	paste(run("slug,url\nsale,https://a.example/\n", "links import -").Stderr, "\n  ", "\n")
-	check.Equal(t, run("", "links export").Stdout, "")
+	paste(run("slug,url\nsale,https://a.example/\n", "links import -").Want(t, cli.ExitOK).Stderr, "\n  ", "\n")
+	check.Equal(t, run("", "links export").Want(t, cli.ExitOK).Stdout, "")
 
 	// A warning in the status.
 	check.Equal(t, run("", "keyspace create --alphabet 0123456789 --length 6 --standalone --floor 990000 tiny").Code, cli.ExitOK)
-	paste(run("", "cluster status").Stdout, "\n    ", "\n")
-	check.Contains(t, run("", "keyspace stats tiny --json").Stdout, `"grows":true`)
+	paste(run("", "cluster status").Want(t, cli.ExitOK).Stdout, "\n    ", "\n")
+	check.Contains(t, run("", "keyspace stats tiny --json").Want(t, cli.ExitOK).Stdout, `"grows":true`)
 
 	// A refusal of the node.
 	refused := run("", "cluster join --non-voter n1 "+args[slices.Index(args, "--cluster-addr")+1])
+	refused.Want(t, cli.ExitServer)
 	check.Contains(t, refused.Stderr, `run kgs cluster replace n1 --addr https://`+flags[1]+` --ca "my tls/ca.crt" --token-file "my token", and`)
 }

@@ -31,10 +31,12 @@ func runJSON[T any](t *testing.T, line string) (result T) {
 	return result
 }
 
-// prints returns a function that reports whether a command prints a text.
+// prints returns a function that reports whether a command prints a text. The command only
+// probes the state, so it may fail, for example with link_not_found, but never for its usage.
 func prints(t *testing.T, line, text string) func() bool {
 	return func() bool {
 		got := kgs.Run(t, "", strings.Fields(line)...)
+		check.NotEqual(t, got.Code, cli.ExitLocal)
 		return strings.Contains(got.Stdout+got.Stderr, text)
 	}
 }
@@ -52,7 +54,9 @@ func wantNoQuestion(t *testing.T, exit int, line string, texts ...string) {
 // declined returns the question of a command, and answers no.
 func declined(t *testing.T, line string) string {
 	t.Helper()
-	return clitest.OnTerminal(t, clitest.No, strings.Fields(line)...).Question
+	got := clitest.OnTerminal(t, clitest.No, strings.Fields(line)...)
+	check.Equal(t, got.Code, cli.ExitLocal)
+	return got.Question
 }
 
 func TestP15_BulkActionsAsk(t *testing.T) {
@@ -153,6 +157,7 @@ func TestP15_RevokingCodesAsks(t *testing.T) {
 	check.NoError(t, syscall.Mkfifo(pipe, 0o600))
 	go os.WriteFile(pipe, []byte(batch.Keys[3]), 0)
 	got := clitest.OnTerminal(t, clitest.Yes, strings.Fields("keys exclude --revoke-issued "+pipe+in)...)
+	check.Equal(t, got.Code, cli.ExitOK)
 	check.Contains(t, got.Question, "Revoke 1 code")
 	wantRun(t, cli.ExitServer, "codes verify "+batch.Keys[3]+in, "state revoked")
 }
@@ -198,6 +203,7 @@ func TestTheQuestionOfAFloorCountsWhatItBurns(t *testing.T) {
 	left := regexp.MustCompile(`(\d+) (remain|are left)`)
 	for _, floor := range []string{"100000", "600000", "1000500 --grow"} {
 		got := clitest.OnTerminal(t, clitest.Yes, strings.Fields("keyspace update pins --floor "+floor)...)
+		check.Equal(t, got.Code, cli.ExitOK)
 		counts := left.FindAllStringSubmatch(got.Question+got.Rest, -1)
 		if len(counts) != 2 {
 			t.Fatalf("%s: got %+v, want the keys that are left before and after the answer", floor, got)
@@ -218,7 +224,7 @@ func TestTheQuestionOfAFloorNamesTheKeysThatAreNotLeft(t *testing.T) {
 	const form = " --alphabet digits --length 6 --standalone"
 	wantRun(t, cli.ExitOK, "keyspace create pins"+form)
 	wantRun(t, cli.ExitOK, "keyspace update pins --floor 990000")
-	taken := kgs.Run(t, "", strings.Fields("keys take -n 10000 --keyspace pins --json")...)
+	taken := kgs.Run(t, "", strings.Fields("keys take -n 10000 --keyspace pins --json")...).Want(t, cli.ExitOK)
 	wantRun(t, cli.ExitOK, "keys return --from "+clitest.WriteFile(t, taken.Stdout))
 
 	check.Contains(t, declined(t, "keyspace update pins --floor 995000"), "10000 returned keys")

@@ -43,6 +43,7 @@ func TestOnlyTypedCommandsGetTheNewerQuestions(t *testing.T) {
 			check.Equal(t, newer.Code, cli.ExitOK)
 
 			older := clitest.OnTerminalBelow(t, tt.caller, clitest.No, "snapshot", "restore", backup)
+			check.Equal(t, older.Code, cli.ExitLocal)
 			check.Contains(t, older.Question, "Restore cluster")
 		})
 	}

@@ -16,14 +16,6 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// wantResult checks the exit code of a command, and a part of its output.
-func wantResult(t *testing.T, got clitest.Result, code int, text string) {
-	t.Helper()
-	if got.Code != code || !strings.Contains(got.Stdout+got.Stderr, text) {
-		t.Errorf("got %+v, want Code = %d and %q", got, code, text)
-	}
-}
-
 func wantNoSecret(t *testing.T, output string, tokens ...string) {
 	t.Helper()
 	for _, token := range tokens {
@@ -35,7 +27,8 @@ func wantNoSecret(t *testing.T, output string, tokens ...string) {
 
 func TestTokenGenerateNeedsNoTokenFile(t *testing.T) {
 	t.Setenv("KGS_TOKEN_FILE", filepath.Join(t.TempDir(), "missing"))
-	first, second := kgs.Run(t, "", "token", "generate"), kgs.Run(t, "", "token", "generate")
+	first := kgs.Run(t, "", "token", "generate").Want(t, cli.ExitOK)
+	second := kgs.Run(t, "", "token", "generate").Want(t, cli.ExitOK)
 
 	check.NoError(t, fsm.CheckSuppliedToken(strings.TrimSuffix(first.Stdout, "\n")))
 	check.NotEqual(t, first.Stdout, second.Stdout)
@@ -57,30 +50,30 @@ func TestSuppliedTokensFromStartToRevocation(t *testing.T) {
 
 	// A script runs several times, with the file as different editors save it.
 	first := create(shop, "--role", "keys", "--ttl", "30d", "--from-file", "-")
-	wantResult(t, first, cli.ExitOK, shop[4:12])
+	first.Want(t, cli.ExitOK, shop[4:12])
 	for _, content := range []string{shop + "\n", "\ufeff" + shop + "\r\n\r\n", "\xff\xfe" + strings.Join(strings.Split(shop, ""), "\x00") + "\x00"} {
 		check.Equal(t, create("", "--role", "keys", "--ttl", "30d", "--from-file", clitest.WriteFile(t, content)), first)
 	}
-	wantResult(t, create(shop, "--role", "read", "--ttl", "30d", "--from-file", "-"), cli.ExitServer, "role keys, not read")
-	wantResult(t, kgs.Run(t, "", "keys", "take", "--token", shop), cli.ExitOK, "")
+	create(shop, "--role", "read", "--ttl", "30d", "--from-file", "-").Want(t, cli.ExitServer, "role keys, not read")
+	kgs.Run(t, "", "keys", "take", "--token", shop).Want(t, cli.ExitOK)
 
 	// The admin replaces the first token. Neither the script nor a restart brings it back.
-	wantResult(t, create(successor, "--role", "admin", "--from-file", "-", "--format", "json"), cli.ExitOK, `"role":"admin"`)
+	create(successor, "--role", "admin", "--from-file", "-", "--format", "json").Want(t, cli.ExitOK, `"role":"admin"`)
 	t.Setenv("KGS_TOKEN", successor)
-	wantResult(t, kgs.Run(t, "", "token", "revoke", admin[4:12]), cli.ExitOK, "revoked")
-	wantResult(t, create("", "--role", "admin", "--from-file", adminFile), cli.ExitServer, "was revoked")
+	kgs.Run(t, "", "token", "revoke", admin[4:12]).Want(t, cli.ExitOK, "revoked")
+	create("", "--role", "admin", "--from-file", adminFile).Want(t, cli.ExitServer, "was revoked")
 	node.Stop()
 	wantNoSecret(t, node.Stdout.String()+node.Log.String(), admin, shop, successor)
 
 	node = kgs.Serve(t, serve)
 	check.AwaitTrue(t, "the node warns", func() bool { return strings.Contains(node.Log.String(), "was revoked, and stays revoked") })
-	wantResult(t, kgs.Run(t, "", "token", "list", "--token", admin), cli.ExitServer, "revoked")
+	kgs.Run(t, "", "token", "list", "--token", admin).Want(t, cli.ExitServer, "revoked")
 	node.Stop()
 
 	// The node has data, so it does not need the file.
 	check.NoError(t, os.Remove(adminFile))
 	kgs.Serve(t, serve)
-	wantResult(t, kgs.Run(t, "", "status"), cli.ExitOK, "--admin-token-file: no such file")
+	kgs.Run(t, "", "status").Want(t, cli.ExitOK, "--admin-token-file: no such file")
 
 	_, err := os.Stat(filepath.Join(dir, nodedir.AdminTokenFile))
 	check.ErrorIs(t, err, fs.ErrNotExist)
@@ -92,7 +85,7 @@ func TestMistakesWithTokenFiles(t *testing.T) {
 	run := func(code int, want string, args ...string) {
 		t.Helper()
 		got := kgs.Run(t, token, args...)
-		wantResult(t, got, code, want)
+		got.Want(t, code, want)
 		wantNoSecret(t, got.Stdout+got.Stderr, token)
 	}
 
@@ -133,6 +126,6 @@ func TestASuppliedTokenIsRetriedButNeedsANewNode(t *testing.T) {
 	})
 
 	args := []string{"token", "create", "--role", "read", "--from-file", "-", "--addr", url}
-	wantResult(t, kgs.Run(t, fsm.NewToken(), args...), cli.ExitServer, "upgrade all nodes first")
-	wantResult(t, kgs.Run(t, fsm.NewToken(), args...), cli.ExitOK, "Id345678")
+	kgs.Run(t, fsm.NewToken(), args...).Want(t, cli.ExitServer, "upgrade all nodes first")
+	kgs.Run(t, fsm.NewToken(), args...).Want(t, cli.ExitOK, "Id345678")
 }

@@ -39,7 +39,7 @@ func TestTokenCommands(t *testing.T) {
 	if want := `{"role":"write","name":"ci","ttl":"720h0m0s"}`; body != want || once != "" {
 		t.Errorf("sent %s under %q, want %s", body, once, want)
 	}
-	kgs.Run(t, "", "token", "create", "--role", "read", "--addr", url)
+	kgs.Run(t, "", "token", "create", "--role", "read", "--addr", url).Want(t, cli.ExitOK)
 	if want := `{"role":"read"}`; body != want {
 		t.Errorf("sent %s, want %s", body, want)
 	}
@@ -65,7 +65,7 @@ func TestTokenCommands(t *testing.T) {
 func TestTokenRecover(t *testing.T) {
 	dir := t.TempDir()
 	args := []string{"token", "recover", "--data-dir", dir, "--timeout"}
-	clitest.CheckOneLine(t, kgs.Run(t, "", append(args, "1m")...).Stderr, "no node has used")
+	clitest.CheckOneLine(t, kgs.Run(t, "", append(args, "1m")...).Want(t, cli.ExitLocal).Stderr, "no node has used")
 
 	node := kgs.Start(t, clitest.ServeArgs(t, dir, "--auth", "on"))
 	node.AwaitReady()
@@ -84,10 +84,10 @@ func TestTokenRecover(t *testing.T) {
 		}
 	}
 
-	clitest.CheckOneLine(t, kgs.Run(t, "", append(args, "1m", "--json")...).Stdout, `{"token":"kgs_`)
+	clitest.CheckOneLine(t, kgs.Run(t, "", append(args, "1m", "--json")...).Want(t, cli.ExitOK).Stdout, `{"token":"kgs_`)
 
 	node.Stop()
-	clitest.CheckOneLine(t, kgs.Run(t, "", append(args, "10ms")...).Stderr, "has created no token")
+	clitest.CheckOneLine(t, kgs.Run(t, "", append(args, "10ms")...).Want(t, cli.ExitLocal).Stderr, "has created no token")
 	if _, err := os.Stat(dir + "/admin.token.request"); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the request is left for the next start: got %v, want ErrNotExist", err)
 	}
@@ -99,7 +99,7 @@ func TestTokenRecover(t *testing.T) {
 	if got := kgs.Run(t, "", append(args, "10ms")...); got.Code != cli.ExitUnknown || !strings.Contains(got.Stderr, "may still create it") {
 		t.Errorf("got %+v, want an unknown outcome", got)
 	}
-	clitest.CheckOneLine(t, kgs.Run(t, "", append(args, "10ms", "--json")...).Stdout, `"code":"outcome_unknown"`)
+	clitest.CheckOneLine(t, kgs.Run(t, "", append(args, "10ms", "--json")...).Want(t, cli.ExitUnknown).Stdout, `"code":"outcome_unknown"`)
 }
 
 func TestTTLInDays(t *testing.T) {

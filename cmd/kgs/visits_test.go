@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 )
 
 func TestVisitsCommands(t *testing.T) {
@@ -56,7 +57,14 @@ func TestVisitsCommands(t *testing.T) {
 	} {
 		var out clitest.Buffer
 		before := len(seen.String())
-		kgs.RunIO(t.Context(), strings.Fields("visits "+tt.args+" --addr "+node.URL), nil, &out, &out)
+		code := kgs.RunIO(t.Context(), strings.Fields("visits "+tt.args+" --addr "+node.URL), nil, &out, &out)
+		want := cli.ExitOK
+		if tt.request == "" {
+			want = cli.ExitLocal
+		}
+		if code != want {
+			t.Errorf("%s: got exit code %d, want %d", tt.args, code, want)
+		}
 		if request := seen.String()[before:]; request != tt.request ||
 			!strings.Contains(strings.Join(strings.Fields(out.String()), " "), tt.output) {
 			t.Errorf("%s: got the request %s, want %s and %q in:\n%s",

@@ -63,7 +63,12 @@ func TestCommandsSayWhyTheyWait(t *testing.T) {
 		stderr := &clitest.Buffer{}
 		stderrs[command] = stderr
 		commands.Go(func() {
-			kgs.RunIO(ctx, append(strings.Fields(command), "--addr", url), strings.NewReader(""), &clitest.Buffer{}, stderr)
+			code := kgs.RunIO(ctx, append(strings.Fields(command), "--addr", url), strings.NewReader(""), &clitest.Buffer{}, stderr)
+
+			// An interrupt is the normal end of a watch. Any other command has not done its work.
+			if isWatch := strings.Contains(command, "watch"); (code == cli.ExitOK) != isWatch {
+				t.Errorf("%s: got exit code %d after an interrupt:\n%s", command, code, stderr)
+			}
 		})
 	}
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -51,7 +50,9 @@ func TestACME(t *testing.T) {
 	})
 	orderer := c.Nodes[at]
 	check.AwaitTrue(t, "the node that orders leads", func() bool {
-		exec.Command(proc.Binary(t), "cluster", "transfer-leader", orderer.ID, "--addr", orderer.URL).Run()
+		if out, err := (environment{}).run(t, "cluster", "transfer-leader", orderer.ID, "--addr", orderer.URL); err != nil {
+			t.Logf("the transfer failed, as it may on a busy machine: %v: %s", err, out)
+		}
 		return c.Leader() == orderer
 	})
 	orderer.Kill()

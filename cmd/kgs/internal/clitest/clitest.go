@@ -53,7 +53,19 @@ type Result struct {
 	Stdout, Stderr string
 }
 
-// Run runs a command to its end.
+// Want checks the exit code, and that stdout or stderr contains each of the texts. It returns r,
+// and the test continues after a failure.
+func (r Result) Want(t testing.TB, code int, texts ...string) Result {
+	t.Helper()
+	output := r.Stdout + r.Stderr
+	if r.Code != code {
+		t.Errorf("got exit code %d, want %d:\n%s", r.Code, code, output)
+	}
+	CheckContains(t, output, texts...)
+	return r
+}
+
+// Run runs a command to its end. Check its exit code, usually with Result.Want.
 func (p Program) Run(t *testing.T, stdin string, args ...string) Result {
 	return p.RunContext(t.Context(), stdin, args...)
 }
@@ -101,7 +113,7 @@ func CheckOneLine(t *testing.T, text string, want ...string) {
 }
 
 // CheckContains checks that text contains all of want.
-func CheckContains(t *testing.T, text string, want ...string) {
+func CheckContains(t testing.TB, text string, want ...string) {
 	t.Helper()
 	for _, w := range want {
 		if !strings.Contains(text, w) {

@@ -148,7 +148,7 @@ func TestSnapshotRestore(t *testing.T) {
 		t.Errorf("%d bytes sent, query %q, key %q", len(sent), query, key)
 	}
 	const notes = "warning: take care\n" + adviceLostLinks + "\n"
-	got := kgs.Run(t, "", "snapshot", "restore", goldenBackup, "--addr", url, "--floor", "99", "--floor", "b=7", "--floor", "a=5", "--idempotency-key", "mine")
+	got := kgs.Run(t, "", "snapshot", "restore", goldenBackup, "--addr", url, "--floor", "99", "--floor", "b=7", "--floor", "a=5", "--idempotency-key", "mine").Want(t, cli.ExitOK)
 	if query != "floor=a%3D5&floor=b%3D7&floor=99" || key != "mine" || got.Stderr != notes {
 		t.Errorf(`query %q, key %q, %+v; want query = "floor=a%%3D5&floor=b%%3D7&floor=99", key = "mine" and got.Stderr = %q`,
 			query, key, got, notes)
@@ -206,7 +206,7 @@ func TestSnapshotRestoreJob(t *testing.T) {
 		"GET /v1/cluster/restores":       clitest.Answer(200, `{"restores":[{"id":"b2"}]}`),
 		"GET /v1/cluster/restores/b2":    clitest.Answer(200, `{"id":"b2","state":"failed","detail":"no floor"}`),
 	})
-	clitest.CheckOneLine(t, kgs.RunContext(ctx, "", "snapshot", "restore", goldenBackup, "--addr", url).Stderr, "canceled; nothing was restored")
+	clitest.CheckOneLine(t, kgs.RunContext(ctx, "", "snapshot", "restore", goldenBackup, "--addr", url).Want(t, cli.ExitServer).Stderr, "canceled; nothing was restored")
 	if got := kgs.Run(t, "", "snapshot", "restore", goldenBackup, "--detach", "--addr", url); got.Code != cli.ExitOK ||
 		!strings.Contains(got.Stdout, "a1") || !strings.Contains(got.Stdout, "preparing: n1 (40%), n2 (disk full)") {
 		t.Errorf(`--detach: got %+v; want Code = %v, "a1" and %q in Stdout`,
@@ -328,7 +328,7 @@ func TestSnapshotDash(t *testing.T) {
 	silent, writer := io.Pipe()
 	defer writer.Close()
 	var said strings.Builder
-	kgs.RunIO(t.Context(), []string{"snapshot", "restore", "-", "--timeout", "10ms", "--addr", url}, silent, io.Discard, &said)
+	check.Equal(t, kgs.RunIO(t.Context(), []string{"snapshot", "restore", "-", "--timeout", "10ms", "--addr", url}, silent, io.Discard, &said), cli.ExitLocal)
 	if !strings.Contains(said.String(), "deadline") {
 		t.Errorf(`input that never ends: got %s, want "deadline" in it`, &said)
 	}

@@ -41,7 +41,7 @@ func TestRestoreWarnsBeforeItAsks(t *testing.T) {
 	s := clitest.NewTerminal(t, 200)
 	s.Type("no\n")
 	args := []string{"snapshot", "restore", goldenBackup, "--floor", "auto", "--addr", smallCluster(t, false)}
-	kgs.RunIO(t.Context(), args, s.TTY, s.TTY, s.TTY)
+	check.Equal(t, kgs.RunIO(t.Context(), args, s.TTY, s.TTY, s.TTY), cli.ExitLocal)
 
 	before, _, asked := strings.Cut(s.Close(), "[y/N]")
 	if !asked || !strings.Contains(before, endsOrders) {
@@ -106,9 +106,17 @@ func TestSaveAsksBeforeItOverwritesInABucket(t *testing.T) {
 	})
 
 	url := clitest.API(t, map[string]http.HandlerFunc{"/": clitest.Answer(403, `{"status":403,"code":"forbidden","title":"No"}`)})
-	for name, want := range map[string]string{"old": "nothing was saved", "new": "forbidden", "write-only": "forbidden"} {
+	for name, want := range map[string]struct {
+		code int
+		text string
+	}{
+		"old":        {cli.ExitLocal, "nothing was saved"},
+		"new":        {cli.ExitServer, "forbidden"},
+		"write-only": {cli.ExitServer, "forbidden"},
+	} {
 		got := clitest.OnTerminal(t, clitest.No, "snapshot", "save", "s3://backups/"+name, "--s3-endpoint", endpoint, "--addr", url)
-		check.Contains(t, got.Rest, want)
+		check.Equal(t, got.Code, want.code)
+		check.Contains(t, got.Rest, want.text)
 		check.Equal(t, strings.Contains(got.Question, "is a backup of cluster"), name == "old")
 	}
 }

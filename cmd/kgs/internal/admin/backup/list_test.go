@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -36,7 +37,7 @@ func TestListOrdersCopiesByTheTimeOfTheBackup(t *testing.T) {
 		want = append(want, file.name)
 	}
 
-	got := kgs.Run(t, "", "snapshot", "list", dir, "--json")
+	got := kgs.Run(t, "", "snapshot", "list", dir, "--json").Want(t, cli.ExitOK)
 	var list struct{ Backups []listedBackup }
 	check.NoError(t, json.Unmarshal([]byte(got.Stdout), &list))
 
@@ -59,7 +60,7 @@ func TestListWarnsOfSeveralClusters(t *testing.T) {
 		check.NoError(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
 		return dir + "/" + name
 	}
-	warning := func() string { return kgs.Run(t, "", "snapshot", "list", dir).Stderr }
+	warning := func() string { return kgs.Run(t, "", "snapshot", "list", dir).Want(t, cli.ExitOK).Stderr }
 
 	header, err := cluster.InspectBackup(bytes.NewReader(golden(t)))
 	check.NoError(t, err)

@@ -72,7 +72,7 @@ func TestStatusCheckAsksEveryAddress(t *testing.T) {
 			check.Equal(t, got.Stderr, "")
 			check.Contains(t, got.Stdout, tt.remark)
 
-			got = kgs.Run(t, "", append(args, "--json")...)
+			got = kgs.Run(t, "", append(args, "--json")...).Want(t, cli.ExitOK)
 			check.NoError(t, json.Unmarshal([]byte(got.Stdout), new(any)))
 			check.Contains(t, got.Stderr, tt.remark)
 		})

@@ -102,10 +102,10 @@ func TestCheck(t *testing.T) {
 		}
 	}
 
-	got := program.Run(t, "", "check", "--addr", fakeNodes(t, "rccc", "n2,n3,n4"))
+	got := program.Run(t, "", "check", "--addr", fakeNodes(t, "rccc", "n2,n3,n4")).Want(t, cli.ExitOK)
 	check.Contains(t, got.Stderr, "a read replica may not return", "(9080 of n1)")
 
-	got = program.Run(t, "", "check", "--json", "--addr", fakeNodes(t, "rrrrs", five))
+	got = program.Run(t, "", "check", "--json", "--addr", fakeNodes(t, "rrrrs", five)).Want(t, cli.ExitOK)
 	if want := `{"ready":["n1","n2","n3","n4"]}` + "\n"; got.Stdout != want {
 		t.Errorf("got %+v, want %s", got, want)
 	}

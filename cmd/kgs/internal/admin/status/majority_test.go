@@ -80,12 +80,12 @@ func firstWatched(t *testing.T, addr string) string {
 	defer stop()
 
 	out := &watched{until: "NODE", then: stop}
-	kgs.RunIO(ctx, []string{"cluster", "status", "--watch", "--timeout=1m", "--addr", addr}, nil, out, out)
+	check.Equal(t, kgs.RunIO(ctx, []string{"cluster", "status", "--watch", "--timeout=1m", "--addr", addr}, nil, out, out), cli.ExitOK)
 	return out.text.String()
 }
 
 func TestCommandsLookPastACutOffNode(t *testing.T) {
-	want := kgs.Run(t, "", "cluster", "status", "--addr", listed(t, partition()[1])).Stdout
+	want := kgs.Run(t, "", "cluster", "status", "--addr", listed(t, partition()[1])).Want(t, cli.ExitOK).Stdout
 	check.Contains(t, want, "leader n1")
 
 	for name, serve := range map[string]func(*testing.T, ...http.Handler) string{
@@ -97,8 +97,8 @@ func TestCommandsLookPastACutOffNode(t *testing.T) {
 			t.Parallel()
 			addr := func() string { return serve(t, partition()...) }
 
-			check.Equal(t, kgs.Run(t, "", "cluster", "status", "--addr", addr()).Stdout, want)
-			check.Equal(t, kgs.Run(t, "", "cluster", "status", "--json", "--addr", addr()).Stdout, clitest.Status+"\n")
+			check.Equal(t, kgs.Run(t, "", "cluster", "status", "--addr", addr()).Want(t, cli.ExitOK).Stdout, want)
+			check.Equal(t, kgs.Run(t, "", "cluster", "status", "--json", "--addr", addr()).Want(t, cli.ExitOK).Stdout, clitest.Status+"\n")
 			check.Contains(t, firstWatched(t, addr()), want)
 
 			got := kgs.Run(t, "", "cluster", "status", "--check", "--addr", addr())
@@ -140,11 +140,11 @@ func TestCommandsSayWhoseViewTheyShow(t *testing.T) {
 	addr := listed(t, partition()[0]) + "," + ports.Reserve(t)
 	const how = "ask there with 'kgs status --addr http://h1:1,http://h2:1'\n"
 
-	got := kgs.Run(t, "", "cluster", "status", "--check", "--addr", addr)
+	got := kgs.Run(t, "", "cluster", "status", "--check", "--addr", addr).Want(t, cli.ExitServer)
 	check.Contains(t, got.Stdout, "\nno majority: ", caveat+how)
 	check.Contains(t, got.Stderr, caveat+how)
 	check.Contains(t, firstWatched(t, addr), caveat+how)
-	check.Contains(t, kgs.Run(t, "", "cluster", "check", "--timeout=1ms", "--addr", addr).Stderr, caveat)
+	check.Contains(t, kgs.Run(t, "", "cluster", "check", "--timeout=1ms", "--addr", addr).Want(t, cli.ExitServer).Stderr, caveat)
 }
 
 func TestCheckHearsUnreadyNodesBehindOneAddress(t *testing.T) {
@@ -166,7 +166,7 @@ func TestCheckHearsUnreadyNodesBehindOneAddress(t *testing.T) {
 		}
 
 		t.Run(tt.want, func(t *testing.T) {
-			got := kgs.Run(t, "", "cluster", "check", "--timeout=1ms", "--addr", behindProxy(t, nodes...))
+			got := kgs.Run(t, "", "cluster", "check", "--timeout=1ms", "--addr", behindProxy(t, nodes...)).Want(t, cli.ExitServer)
 			check.Contains(t, got.Stderr, tt.want)
 		})
 	}
@@ -195,7 +195,7 @@ func TestWhichStatusIsShown(t *testing.T) {
 		{"a split brain", []http.Handler{edited(cutOffStatus, `:90`, `:90,"other_side":"n1"`), led}, "start no node"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			check.Contains(t, kgs.Run(t, "", "cluster", "status", "--addr", behindProxy(t, tt.nodes...)).Stdout, tt.want)
+			check.Contains(t, kgs.Run(t, "", "cluster", "status", "--addr", behindProxy(t, tt.nodes...)).Want(t, cli.ExitOK).Stdout, tt.want)
 		})
 	}
 }

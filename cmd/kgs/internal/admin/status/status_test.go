@@ -65,7 +65,7 @@ func TestStatusNamesTheOtherSideOnce(t *testing.T) {
 	answer := fmt.Sprintf(`{"cluster_id":"c1","nodes":[`+node+","+node+"]}", "n4", "n5")
 	url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster": clitest.Answer(200, answer)})
 
-	got := kgs.Run(t, "", "cluster", "status", "--addr", url).Stdout
+	got := kgs.Run(t, "", "cluster", "status", "--addr", url).Want(t, cli.ExitOK).Stdout
 	if strings.Count(got, "another side of this cluster runs on n1 at h1:2") != 1 {
 		t.Errorf("want one remark about n1, got:\n%s", got)
 	}
@@ -76,7 +76,7 @@ func TestStatusDoesNotAdviseStartingNodesInASplitBrain(t *testing.T) {
 	for otherSide, wantStart := range map[string]bool{"": true, "n3 at h3:2": false} {
 		url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster": clitest.Answer(200, fmt.Sprintf(nodes, otherSide))})
 
-		got := kgs.Run(t, "", "cluster", "status", "--addr", url).Stdout
+		got := kgs.Run(t, "", "cluster", "status", "--addr", url).Want(t, cli.ExitOK).Stdout
 		if strings.Contains(got, "start the missing nodes") != wantStart || strings.Contains(got, "start no node") == wantStart {
 			t.Errorf("wrong advice with the other side %q:\n%s", otherSide, got)
 		}
@@ -102,7 +102,7 @@ func TestClockCommand(t *testing.T) {
 		},
 	})
 	args := []string{"cluster", "--addr", url}
-	remarks := kgs.Run(t, "", append(args, "status")...).Stdout
+	remarks := kgs.Run(t, "", append(args, "status")...).Want(t, cli.ExitOK).Stdout
 	for _, want := range []string{"\nn2: its clock is 1m30s behind", "\nthe cluster's clock, by which links expire, is 8760h0m0s ahead of the nodes'"} {
 		if !strings.Contains(remarks, want) {
 			t.Errorf("no %q in %s", want, remarks)
@@ -115,7 +115,7 @@ func TestClockCommand(t *testing.T) {
 		}
 		return display.Time(at)
 	}
-	if run := kgs.Run(t, "", append(args, "clock")...); run.Stdout != "CLOCK    TIME                 \n"+
+	if run := kgs.Run(t, "", append(args, "clock")...).Want(t, cli.ExitOK); run.Stdout != "CLOCK    TIME                 \n"+
 		"cluster  "+inZone("2027-11-24 21:14:17")+"  8760h0m0s ahead of the nodes'\n"+
 		"n1       "+inZone("2026-11-24 21:14:17")+"  right\n"+
 		"n2       "+inZone("2026-11-24 21:12:47")+"  1m30s behind most\n" {

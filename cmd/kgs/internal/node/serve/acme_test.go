@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/certs"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 )
 
 func TestACMESettings(t *testing.T) {
@@ -34,7 +35,11 @@ func TestACMESettings(t *testing.T) {
 		on + "--http-addr 127.0.0.1:443":                 "--http-addr and --https-addr are both",
 		"--https-addr 127.0.0.1:1":                       "no effect without --acme-email",
 	} {
-		got := kgs.Run(t, "", append(strings.Fields("config print --node-id n1 --initial-cluster n1=127.0.0.1:9080 "+args), "--data-dir", t.TempDir())...)
+		code := cli.ExitOK
+		if want != "" {
+			code = cli.ExitLocal
+		}
+		got := kgs.Run(t, "", append(strings.Fields("config print --node-id n1 --initial-cluster n1=127.0.0.1:9080 "+args), "--data-dir", t.TempDir())...).Want(t, code)
 		if !strings.Contains(got.Stderr, want) || want == "" && got.Stderr != "" {
 			t.Errorf("%s: want %q, got %q", args, want, got.Stderr)
 		}

@@ -78,22 +78,19 @@ func TestConfigPrintDamagedID(t *testing.T) {
 	got := kgs.Run(t, "", "config", "print", "--node-id", "n1", "--data-dir", dir, "--initial-cluster", "n1=127.0.0.1:9080")
 	check.Equal(t, got.Code, cli.ExitOK)
 
-	got = kgs.Run(t, "", "config", "print", "--node-id", "n3", "--data-dir", dir, "--initial-cluster", "n3=127.0.0.1:9080")
+	got = kgs.Run(t, "", "config", "print", "--node-id", "n3", "--data-dir", dir, "--initial-cluster", "n3=127.0.0.1:9080").Want(t, cli.ExitLocal)
 	check.Contains(t, got.Stderr, "belongs to node n1")
 }
 
 // The members can be a mapping, as people expect in YAML.
 func TestMembersAsMapping(t *testing.T) {
-	for content, want := range map[string]string{
-		"initial-cluster:\n  n1: 127.0.0.1:9080\n  n2: 127.0.0.1:9081\n": "n1=127.0.0.1:9080,n2=127.0.0.1:9081",
-		"initial-cluster: {n1: 127.0.0.1:9080, n2: }":                    "n2= means that there is no value",
-		"initial-cluster: {n1: {http: 127.0.0.1:9080}}":                  "initial-cluster: want a list of plain values",
-	} {
-		got := kgs.Run(t, "", "config", "print", "--node-id", "n1", "--data-dir", "d", "--config", clitest.WriteFile(t, content))
-		if !strings.Contains(got.Stdout+got.Stderr, want) {
-			t.Errorf("%q: got %+v, want %q in the output", content, got, want)
-		}
+	printWith := func(content string) clitest.Result {
+		return kgs.Run(t, "", "config", "print", "--node-id", "n1", "--data-dir", "d", "--config", clitest.WriteFile(t, content))
 	}
+
+	printWith("initial-cluster:\n  n1: 127.0.0.1:9080\n  n2: 127.0.0.1:9081\n").Want(t, cli.ExitOK, "n1=127.0.0.1:9080,n2=127.0.0.1:9081")
+	printWith("initial-cluster: {n1: 127.0.0.1:9080, n2: }").Want(t, cli.ExitLocal, "n2= means that there is no value")
+	printWith("initial-cluster: {n1: {http: 127.0.0.1:9080}}").Want(t, cli.ExitLocal, "initial-cluster: want a list of plain values")
 }
 
 func TestConfigPrintFaults(t *testing.T) {
@@ -146,7 +143,7 @@ func TestMisspelledVariable(t *testing.T) {
 }
 
 func TestConfigPrintHidesPasswords(t *testing.T) {
-	got := kgs.Run(t, "", "config", "print", "--otlp-endpoint", "http://me:sesame@127.0.0.1:4318")
+	got := kgs.Run(t, "", "config", "print", "--otlp-endpoint", "http://me:sesame@127.0.0.1:4318").Want(t, cli.ExitLocal)
 	if strings.Contains(got.Stdout, "sesame") || !strings.Contains(got.Stdout, "http://me:xxxxx@127.0.0.1:4318") {
 		t.Errorf(`got %+v, want no "sesame" and "http://me:xxxxx@127.0.0.1:4318" in Stdout`, got)
 	}
@@ -168,6 +165,6 @@ func TestS3Settings(t *testing.T) {
 		{"gs://backups", "", "s", "want s3://BUCKET/PATH"},
 	} {
 		t.Setenv("AWS_SECRET_ACCESS_KEY", tt.secret)
-		clitest.CheckOneLine(t, kgs.Run(t, "", "config", "print", "--backup-dir", tt.dir, "--s3-endpoint", tt.endpoint).Stderr, tt.want)
+		clitest.CheckOneLine(t, kgs.Run(t, "", "config", "print", "--backup-dir", tt.dir, "--s3-endpoint", tt.endpoint).Want(t, cli.ExitLocal).Stderr, tt.want)
 	}
 }

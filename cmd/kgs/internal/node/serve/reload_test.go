@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -77,7 +78,7 @@ func TestReloadOfAdvertisedHost(t *testing.T) {
 	r, file, log := startedWith(t, "http-advertise: n1.example:8080")
 	r.reload()
 	clitest.CheckOneLine(t, log.String(), "none has changed")
-	clitest.CheckContains(t, kgs.Run(t, "", "config", "print", "--config", file).Stdout, " http://n1.example:8080 ")
+	clitest.CheckContains(t, kgs.Run(t, "", "config", "print", "--config", file).Want(t, cli.ExitLocal).Stdout, " http://n1.example:8080 ")
 }
 
 // A restart would fail, so the reload must not advise one.

@@ -100,7 +100,7 @@ func TestPlaces(t *testing.T) {
 	file := clitest.WriteFile(t, "node-id: n 1\ndata-dir: d\ninitial-cluster: n1=127.0.0.1:9080\nlog-level: loud\nelection: 1ms\n")
 	t.Setenv("KGS_HTTP_ADDR", "8080")
 	t.Setenv("KGS_CLUSTER_ADVERTISE", "n1")
-	got := kgs.Run(t, "", "config", "print", "--config", file, "--base-url", "s.example", "--heartbeat", "1ms")
+	got := kgs.Run(t, "", "config", "print", "--config", file, "--base-url", "s.example", "--heartbeat", "1ms").Want(t, cli.ExitLocal)
 	clitest.CheckOneLine(t, got.Stderr, "node-id ("+file+":1): node id", "log-level ("+file+`:4) "loud"`, "election ("+file+":5): election 1ms",
 		`KGS_HTTP_ADDR "8080": want HOST:PORT`, "KGS_CLUSTER_ADVERTISE: advertised", "--base-url: base URL", "--heartbeat: heartbeat 1ms")
 }
@@ -127,7 +127,7 @@ func TestQuotedVariables(t *testing.T) {
 		}
 	}
 	t.Setenv("KGS_BASE_URL", "https://s.example\r")
-	if got, want := kgs.Run(t, "", append([]string{"config", "print", "--format", "json"}, clitest.ServeArgs(t, t.TempDir())[1:]...)...), `"https://s.example"`; !strings.Contains(got.Stdout, want) {
+	if got, want := kgs.Run(t, "", append([]string{"config", "print", "--format", "json"}, clitest.ServeArgs(t, t.TempDir())[1:]...)...).Want(t, cli.ExitOK), `"https://s.example"`; !strings.Contains(got.Stdout, want) {
 		t.Errorf("with a carriage return: got %+v, want %q in Stdout", got, want)
 	}
 }

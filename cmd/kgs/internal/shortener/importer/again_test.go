@@ -70,10 +70,10 @@ func TestImportAgain(t *testing.T) {
 // TestImportChangedLinks: a link that was changed since is shown as it is now.
 func TestImportChangedLinks(t *testing.T) {
 	s := newLinkAPI(t, healthy)
-	first := kgs.Run(t, urls(2), "links", "import", "-", "--addr", s.url)
+	first := kgs.Run(t, urls(2), "links", "import", "-", "--addr", s.url).Want(t, cli.ExitOK)
 	key, _, _ := strings.Cut(first.Stdout, "\t")
 	s.links[key] = strings.Replace(s.links[key], "http://example.org/0", "http://example.org/moved", 1)
-	if got := kgs.Run(t, urls(2), "links", "import", "-", "--addr", s.url); clitest.Column(got.Stdout, 1) != "http://example.org/moved\nhttp://example.org/1\n" {
+	if got := kgs.Run(t, urls(2), "links", "import", "-", "--addr", s.url).Want(t, cli.ExitOK); clitest.Column(got.Stdout, 1) != "http://example.org/moved\nhttp://example.org/1\n" {
 		t.Errorf("got %+v, want the URLs /moved and /1 in the second column", got)
 	}
 }
@@ -181,7 +181,7 @@ func TestImportExpiredAlias(t *testing.T) {
 		"GET /v1/links/{alias}": clitest.Answer(410, `{"status":410,"code":"link_expired","title":"The link has expired"}`),
 		"GET /v1/cluster":       clitest.Answer(200, `{}`),
 	})
-	got := kgs.Run(t, `{"url":"http://a/","alias":"promo"}`, "links", "import", "-", "--addr", url)
+	got := kgs.Run(t, `{"url":"http://a/","alias":"promo"}`, "links", "import", "-", "--addr", url).Want(t, cli.ExitServer)
 	if !strings.Contains(got.Stderr, "line 1: alias_taken") || !strings.Contains(got.Stderr, "1 row was refused") {
 		t.Errorf(`got %+v, want "line 1: alias_taken" and "1 row was refused" in Stderr`, got)
 	}
@@ -242,7 +242,7 @@ func TestImportAdvice(t *testing.T) {
 func TestImportTwice(t *testing.T) {
 	s := newLinkAPI(t, healthy)
 	imports := func(file string, more ...string) clitest.Result {
-		return kgs.Run(t, file, append([]string{"links", "import", "-", "--addr", s.url}, more...)...)
+		return kgs.Run(t, file, append([]string{"links", "import", "-", "--addr", s.url}, more...)...).Want(t, cli.ExitOK)
 	}
 	first := imports("http://a/\n" + urls(2*batchLines) + "http://a/\n")
 	if len(s.created) != 2*batchLines+2 {

@@ -316,7 +316,7 @@ func TestImportIsBounded(t *testing.T) {
 }
 
 func TestImportNotesArePrintable(t *testing.T) {
-	got := kgs.Run(t, "longurl,shortcode,a\x1b[2Jb\nhttp://a/,x,\n", "links", "import", "-", "--addr", newLinkAPI(t, healthy).url)
+	got := kgs.Run(t, "longurl,shortcode,a\x1b[2Jb\nhttp://a/,x,\n", "links", "import", "-", "--addr", newLinkAPI(t, healthy).url).Want(t, cli.ExitOK)
 	if strings.Contains(got.Stderr, "\x1b") || !strings.Contains(got.Stderr, "a?[2Jb") {
 		t.Errorf(`got %+v, want no %q and "a?[2Jb" in Stderr`, got, "\x1b")
 	}
@@ -329,7 +329,7 @@ func TestImportReservedWords(t *testing.T) {
 		refusals += fmt.Sprintf(`{"status":400,"code":"invalid_alias","title":"Invalid alias","detail":"it is reserved","line":%d}`+"\n", i+1)
 	}
 	url := clitest.API(t, map[string]http.HandlerFunc{"POST /v1/links/batch": clitest.Answer(200, refusals), "GET /v1/cluster": clitest.Answer(200, `{}`)})
-	got := kgs.Run(t, "keyword,url\ndocs,http://a/\nv1,http://b/\nHealth,http://c/\n", "links", "import", "-", "--keep-codes", "--addr", url)
+	got := kgs.Run(t, "keyword,url\ndocs,http://a/\nv1,http://b/\nHealth,http://c/\n", "links", "import", "-", "--keep-codes", "--addr", url).Want(t, cli.ExitServer)
 	if strings.Count(got.Stderr, "invalid_alias") != 1 ||
 		!strings.Contains(got.Stderr, "3 short codes are reserved words: docs (line 2), v1 (line 3), Health (line 4)") {
 		t.Errorf("got %+v, want one invalid_alias and a summary of the 3 reserved words", got)
@@ -417,7 +417,7 @@ func TestImportHalvesWhatAProxyRefuses(t *testing.T) {
 		}
 		s.batch(w, r)
 	}})
-	got := kgs.Run(t, urls(50)+"http://a/"+strings.Repeat("x", limit), "links", "import", "-", "--addr", proxy)
+	got := kgs.Run(t, urls(50)+"http://a/"+strings.Repeat("x", limit), "links", "import", "-", "--addr", proxy).Want(t, cli.ExitServer)
 	if clitest.Column(got.Stdout, 1) != urls(50) ||
 		s.made() != 50 ||
 		!strings.Contains(got.Stderr, "line 51: HTTP status 413") {

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestImportAsksOnATerminal(t *testing.T) {
@@ -34,7 +36,12 @@ func TestImportAsksOnATerminal(t *testing.T) {
 		api, s := newLinkAPI(t, healthy), clitest.NewTerminal(t, 100)
 		s.Type(c.typed)
 		args := []string{"links", "import", clitest.WriteFile(t, c.file), "--addr", api.url}
-		kgs.RunIO(t.Context(), append(args, strings.Fields(c.flags)...), s.TTY, s.TTY, s.TTY)
+		code := kgs.RunIO(t.Context(), append(args, strings.Fields(c.flags)...), s.TTY, s.TTY, s.TTY)
+		if isDeclined := c.links == 0; isDeclined {
+			check.Equal(t, code, cli.ExitLocal)
+		} else {
+			check.Equal(t, code, cli.ExitOK)
+		}
 		if text := s.Close(); !strings.Contains(text, c.want) || api.made() != c.links {
 			t.Errorf("%+v: got %d links, %q; want %d and %q in text",
 				c, api.made(), text, c.links, c.want)

@@ -12,7 +12,7 @@ import (
 func TestImportShowsWhatItHasGuessed(t *testing.T) {
 	const file = "Page,Password\nTBD,\nhttp://a/,sesame\nhttp://b/,\nhttp://c/,\nhttp://d/,\n"
 	for _, path := range []string{"-", clitest.WriteFile(t, file)} {
-		got := kgs.Run(t, file, "links", "import", path, "--addr", newLinkAPI(t, healthy).url)
+		got := kgs.Run(t, file, "links", "import", path, "--addr", newLinkAPI(t, healthy).url).Want(t, cli.ExitServer)
 
 		const want = `COLUMN FIELD USE EXAMPLE Page url imported TBD Password password imported - ` +
 			`line 3: {"url":"http://a/","password":"(hidden)"} line 4: {"url":"http://b/"} line 5: {"url":"http://c/"} the URLs`
@@ -40,7 +40,7 @@ func TestKeepCodesNeedsAColumn(t *testing.T) {
 				t.Errorf("%q: got %d links, %+v; want none, the columns and advice", file, s.made(), got)
 			}
 
-			got = kgs.Run(t, file, append(args, "--map", "from=code")...)
+			got = kgs.Run(t, file, append(args, "--map", "from=code")...).Want(t, cli.ExitOK)
 			if want := "jobs\thttp://a/\n"; got.Stdout != want {
 				t.Errorf("%q with the advice: got %+v, want %q", file, got, want)
 			}

@@ -21,17 +21,18 @@ func TestImportKeepsOldRejects(t *testing.T) {
 		fault      func(int) string
 		rows       string
 		timeout    string
+		code       int
 	}{
-		"no row is refused": {corrected, "", healthy, "http://a/\n", "1m0s"},
-		"no node answers":   {corrected, "", func(int) string { return "503" }, "http://a/\n", "50ms"},
-		"a row is refused":  {"reason,url\nline 2: invalid_url: Bad URL,ftp://b/\n", corrected, healthy, "http://a/\nftp://b/\n", "1m0s"},
+		"no row is refused": {corrected, "", healthy, "http://a/\n", "1m0s", cli.ExitOK},
+		"no node answers":   {corrected, "", func(int) string { return "503" }, "http://a/\n", "50ms", cli.ExitServer},
+		"a row is refused":  {"reason,url\nline 2: invalid_url: Bad URL,ftp://b/\n", corrected, healthy, "http://a/\nftp://b/\n", "1m0s", cli.ExitServer},
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := clitest.WriteFile(t, corrected)
 			if err := os.WriteFile(path+".1", []byte("older"), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			got := kgs.Run(t, tt.rows, "links", "import", "-", "--rejects", path, "--timeout", tt.timeout, "--addr", newLinkAPI(t, tt.fault).url)
+			got := kgs.Run(t, tt.rows, "links", "import", "-", "--rejects", path, "--timeout", tt.timeout, "--addr", newLinkAPI(t, tt.fault).url).Want(t, tt.code)
 			if strings.Contains(got.Stderr, "no answer yet, retrying for "+tt.timeout) != (tt.fault(1) != "") {
 				t.Errorf("got %q, want a note about retrying: %t", got.Stderr, tt.fault(1) != "")
 			}
@@ -60,7 +61,11 @@ func TestImportRejectsIntoPipe(t *testing.T) {
 			data, _ := os.ReadFile(path)
 			read <- string(data)
 		}()
-		kgs.Run(t, rows, "links", "import", "-", "--rejects", path, "--addr", newLinkAPI(t, healthy).url)
+		code := cli.ExitOK
+		if strings.Contains(rows, "ftp:") {
+			code = cli.ExitServer
+		}
+		kgs.Run(t, rows, "links", "import", "-", "--rejects", path, "--addr", newLinkAPI(t, healthy).url).Want(t, code)
 		if there, err := os.Lstat(path); err != nil || there.Mode()&os.ModeNamedPipe == 0 {
 			t.Fatalf("the pipe is gone: %v, %v", there, err)
 		}
@@ -98,7 +103,10 @@ func TestImportRejects(t *testing.T) {
 				rejects = filepath.Join(dir, rejects)
 				got := kgs.Run(t, "", "links", "import", file, "--from", tt.from, keepCodes, "--rejects", rejects, "--addr", s.url)
 				text, _ := os.ReadFile(rejects)
-				return got, string(text)
+				if len(text) == 0 {
+					return got.Want(t, cli.ExitOK), ""
+				}
+				return got.Want(t, cli.ExitServer), string(text)
 			}
 			got, rejected := imports(file, "1")
 			if rejected != tt.rejects ||
@@ -128,7 +136,7 @@ func TestImportRejects(t *testing.T) {
 	})
 	t.Run("many", func(t *testing.T) {
 		rejects := filepath.Join(t.TempDir(), "r")
-		got := kgs.Run(t, strings.Repeat("ftp://a/\n", maxShown+2), "links", "import", "-", "--rejects", rejects, "--addr", newLinkAPI(t, healthy).url)
+		got := kgs.Run(t, strings.Repeat("ftp://a/\n", maxShown+2), "links", "import", "-", "--rejects", rejects, "--addr", newLinkAPI(t, healthy).url).Want(t, cli.ExitServer)
 		text, _ := os.ReadFile(rejects)
 		if strings.Count(got.Stderr, "invalid_url") != maxShown ||
 			strings.Count(string(text), "invalid_url") != maxShown+2 ||

@@ -65,7 +65,7 @@ func TestTokenFaults(t *testing.T) {
 	}
 	unknown := clitest.API(t, map[string]http.HandlerFunc{"/": clitest.Answer(401, `{"status":401,"code":"unauthorized","title":"t","detail":"d"}`)})
 	t.Setenv("KGS_TOKEN_FILE", clitest.WriteFile(t, "old"))
-	if got, want := kgs.Run(t, "", "list", "--addr", unknown), "set another one with KGS_TOKEN_FILE"; !strings.Contains(got.Stderr, want) {
+	if got, want := kgs.Run(t, "", "list", "--addr", unknown).Want(t, cli.ExitServer), "set another one with KGS_TOKEN_FILE"; !strings.Contains(got.Stderr, want) {
 		t.Errorf("got %+v, want %q in Stderr", got, want)
 	}
 }
@@ -94,16 +94,16 @@ func TestToken(t *testing.T) {
 		clitest.Answer(200, `{"keyspaces":[]}`)(w, r)
 	}})
 	t.Setenv("KGS_TOKEN", "env")
-	kgs.Run(t, "", "list", "--addr", here)
+	kgs.Run(t, "", "list", "--addr", here).Want(t, cli.ExitOK)
 	if got != "Bearer env" {
 		t.Errorf(`with KGS_TOKEN: got %q, want "Bearer env"`, got)
 	}
-	kgs.Run(t, "", "list", "--addr", here, "--token", "flag")
+	kgs.Run(t, "", "list", "--addr", here, "--token", "flag").Want(t, cli.ExitOK)
 	if got != "Bearer flag" {
 		t.Errorf(`with --token: got %q, want "Bearer flag"`, got)
 	}
 	t.Setenv("KGS_TOKEN", "file\r\n")
-	kgs.Run(t, "", "list", "--addr", here)
+	kgs.Run(t, "", "list", "--addr", here).Want(t, cli.ExitOK)
 	if got != "Bearer file" {
 		t.Errorf(`with the end of a line: got %q, want "Bearer file"`, got)
 	}
