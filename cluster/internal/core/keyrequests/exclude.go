@@ -45,9 +45,9 @@ func (h *Handler) Exclude(ctx context.Context, space string, keys []string, o Ex
 		DryRun:       o.DryRun,
 	}
 	for i, text := range keys {
-		// Text that is too long or not UTF-8 cannot be a key, so leave its slot empty. The state machine
-		// counts an empty string as an invalid key. The slot must stay, because the result refers to keys
-		// by index.
+		// Text that is too long or not UTF-8 cannot be a key, so send an empty string in its place, which the
+		// state machine counts as an invalid key. Do not drop the element, because the result refers to keys
+		// by their index in the list.
 		if len(text) <= maxKeyText && utf8.ValidString(text) {
 			op.Keys[i] = h.Machine.RespellKey(op.Keyspace, text)
 		}

@@ -23,8 +23,8 @@ type Returned struct {
 }
 
 // Return takes back keys that a client received but did not use, so that they can be issued again after a
-// quarantine. A large request is split into parts, each with its own log entry, so that it does not hold up
-// other writes.
+// waiting period. A large request is split into parts, each with its own log entry, so that it does not hold
+// up other writes.
 func (h *Handler) Return(ctx context.Context, op *pb.ReturnKeys, idem *pb.IdempotencyKey) Returned {
 	if !h.needsParts(op) {
 		return h.returnPart(ctx, op, idem)
@@ -74,17 +74,15 @@ func (h *Handler) needsParts(op *pb.ReturnKeys) bool {
 	return tooLarge && h.Machine.Version() >= cmdset.PartialReturns
 }
 
-// returnOtherParts writes parts[1:] after the first part succeeded, and returns the combined outcome. total
-// is the number of keys in all parts.
-//
-// Unlike the first part, a later part skips keys that can no longer be returned, instead of failing. If a
-// later part fails for another reason, the request has partly taken effect, so the error is
-// fsm.ErrOutcomeUnknown.
+// returnOtherParts finishes a large request to give keys back, which was split into several commands (parts).
+// parts[0] has already succeeded, with the outcome first. returnOtherParts writes the remaining parts, and
+// reports the outcome of the whole request. total is the number of keys in all parts.
 func (h *Handler) returnOtherParts(ctx context.Context, first Returned, total int, parts []*pb.ReturnKeys, idem *pb.IdempotencyKey) Returned {
 	all := first
 	whyLeftOut := ""
 	for i := 1; i < len(parts); i++ {
 		part := h.returnPart(ctx, parts[i], partKey(idem, i))
+		// The earlier parts have taken effect, so a failure must be reported as an unknown outcome.
 		if part.Err != nil {
 			err := fmt.Errorf("%w: at least %d of %d keys were returned: %v",
 				fsm.ErrOutcomeUnknown, all.Count, total, part.Err)
@@ -93,7 +91,8 @@ func (h *Handler) returnOtherParts(ctx context.Context, first Returned, total in
 
 		all.Count += part.Count
 		all.Last = part.Last
-		// If a part has skipped keys, its Detail gives the reason for the first of them.
+		// Only parts[0] fails if it has a key that cannot be given back. A later part skips such keys, and
+		// its Detail gives the reason for the first of them.
 		whyLeftOut = cmp.Or(whyLeftOut, part.Last.Detail)
 	}
 

@@ -43,8 +43,8 @@ type Handler struct {
 	Spawn   func(func(context.Context)) // runs a task that the node awaits when it closes
 }
 
-// SpaceID returns the id of a key space, which Receipt needs. A key space has one tier for each key length,
-// and each tier has an id. The first tier's id also identifies the key space.
+// SpaceID returns the numeric id of the named key space, to pass to Receipt. A key space has one id for each
+// of its key lengths, and SpaceID returns the id for the first length.
 //
 // The key space may just have been created through another node. So if this node does not know it, SpaceID
 // catches up with the leader and looks again.
@@ -77,36 +77,36 @@ func (h *Handler) TakeFromBuffer(ctx context.Context, space string, count int) (
 	return grants, err
 }
 
-// TakeOnce takes keys for a request with an idempotency key. It bypasses the buffer and leases (reserves) the
-// keys with a log entry of their own. The state machine stores the result, so a retry gets the same keys.
+// TakeOnce takes keys for a request with an idempotency key, so that a retry gets the same keys. It bypasses
+// the leader's buffer and reserves the keys with a Lease command, whose result the state machine stores for
+// retries.
 //
-// One lease may yield too few keys, because a command does a limited amount of work, and because reserved
-// words (cluster.Config.Reserved) are dropped. TakeOnce then leases the rest. It returns the result of the
-// last lease, whose log index therefore covers all the keys.
-//
-// If a later lease fails, the client gets only the error, and the keys of the earlier leases stay used. So if
-// two large requests race for the last keys of a key space, the request that is refused can waste some keys.
+// A request may need several such commands. TakeOnce returns the result of the last one, so a node that has
+// applied that result's log index knows of all the keys.
 func (h *Handler) TakeOnce(ctx context.Context, space string, count uint64, owner string, idem *pb.IdempotencyKey) ([]keybuf.Grant, *pb.Result, error) {
 	var grants []keybuf.Grant
 	var last *pb.Result
 
+	// One command may yield too few keys, because it does a limited amount of work, and because keys that are
+	// reserved words (cluster.Config.Reserved) are dropped. So repeat until there are enough.
 	missing := count
 	for part := 0; missing > 0; part++ {
 		op := &pb.Lease{Keyspace: space, Count: missing, Direct: true, Owner: owner}
 		cmd := &pb.Command{Idempotency: partKey(idem, part), Op: &pb.Command_Lease{Lease: op}}
 		leased, result, err := h.lease(ctx, space, cmd)
 		if err != nil {
+			// The keys of the earlier commands stay used, although nobody gets them. So if two large requests
+			// race for the last keys of a key space, the refused one can waste some keys.
 			return nil, nil, err
 		}
 		last = result
 
-		// SameTier appends the new keys, or replaces the earlier keys if the key space grew to a new
-		// length.
-		//
-		// First cuts off surplus keys, which only a retry can produce. For example, a request for 100 keys
-		// got 90 in part 0 and 10 in part 1. At the retry, the stored answer of part 0 has expired, and a
-		// new lease yields 95. Part 1 still replays its 10 keys, which is 5 too many.
+		// Add the new keys. A request gets keys of one length only, so if the key space has just switched to
+		// longer keys, SameTier drops the keys collected so far.
 		grants = keybuf.SameTier(grants, leased)
+		// Drop surplus keys, which only a retry can produce. For example, a request for 100 keys got 90 from
+		// its first command and 10 from its second. At the retry, the stored answer to the first command has
+		// expired, so it runs again and yields 95. The second still repeats its 10 keys: 5 too many.
 		grants = keybuf.First(grants, count)
 		missing = count - keybuf.CountKeys(grants)
 	}
@@ -155,9 +155,9 @@ func (h *Handler) Receipt(spaceID uint32, grants []keybuf.Grant, owner string) [
 		receipt.Grants = append(receipt.Grants, fsm.Grant{Lease: g.Lease, From: g.From, Count: g.Count})
 	}
 
-	// Both methods sign the receipt so that only the owner can return the keys. They differ in who can
-	// create links under the keys: with SealOwned, anybody who has the receipt; with SealFor, only the
-	// owner. Older command sets do not support SealOwned.
+	// Prefer SealOwned, which lets anybody who has the receipt create links under its keys. A cluster that
+	// has not been upgraded far enough supports only SealFor, which lets only the owner create the links.
+	// With either signature, only the owner can give the keys back.
 	sign := receipt.SealOwned
 	if h.Machine.Version() < cmdset.OwnedReceipts {
 		sign = receipt.SealFor

@@ -100,9 +100,10 @@ func Usages(m *fsm.Machine, rows []*pb.Keyspace, buffers map[string]keybuf.Stats
 	return stats
 }
 
-// Usage returns the statistics of a key space. tiers has the key space's rows, one for each key length,
-// shortest first. buffer describes the leader's buffer. Fetch buffer before tiers, so that the rows include
-// every lease that the buffer has seen.
+// Usage returns the statistics of a key space. tiers has one row from the state machine for each key length
+// of the key space, shortest first. buffer has the statistics of the leader's key buffer.
+//
+// Fetch buffer before tiers. Otherwise buffer could count keys that were leased after the rows were read.
 func Usage(m *fsm.Machine, tiers []*pb.Keyspace, buffer keybuf.Stats, now time.Time) KeyspaceStats {
 	newest := tiers[len(tiers)-1]
 	s := KeyspaceStats{
@@ -170,12 +171,13 @@ func growth(m *fsm.Machine, newest *pb.Keyspace) (grows bool, obstacle string) {
 	}
 }
 
-// withoutOldBuffer returns the rows of a key space's tiers, adjusted so that keys in an earlier leader's
-// buffer count as lost. The state machine makes the same adjustment, but for an idle key space only a second
-// or more after the election (Issuer.CountLost). In the meantime, the statistics would show all these keys as
-// still available, even the ones that clients received.
+// withoutOldBuffer corrects a key space's rows after an election: it counts the keys that were in an earlier
+// leader's buffer as lost, rather than as buffered. Otherwise the statistics would show these keys as still
+// available. The state machine makes the same correction, but for an idle key space it does so only a second
+// or more after the election.
 //
-// Only the first row changes, because it holds the buffer's counts for all tiers.
+// tiers has one row for each key length. Only the first row changes, because it holds the buffer's counts for
+// all lengths.
 func withoutOldBuffer(tiers []*pb.Keyspace, term uint64) []*pb.Keyspace {
 	if tiers[0].Buffered == 0 || tiers[0].BufferTerm >= term {
 		return tiers
@@ -187,22 +189,24 @@ func withoutOldBuffer(tiers []*pb.Keyspace, term uint64) []*pb.Keyspace {
 	return append([]*pb.Keyspace{first}, tiers[1:]...)
 }
 
-// unreported returns how many keys the leader has handed out since its last report to the log, which may be
-// a second old. The state machine still counts these keys as buffered. Usage counts them as issued, so that
-// the statistics do not lag. first is the row of the first tier, which holds the buffer's counts for the
-// whole key space.
+// unreported returns how many keys the leader has handed out that the state machine still counts as buffered.
+// The leader reports its count through the log only now and then, so without this correction the statistics
+// could lag by a second.
+//
+// first is the key space's row for its shortest key length. That row holds the buffer's counts for all
+// lengths.
 func unreported(first *pb.Keyspace, buffer keybuf.Stats) uint64 {
 	if buffer.Term != first.BufferTerm {
 		return 0
 	}
 
-	// There are two ways to estimate the number. Each can be too high but never too low, so use the
+	// Estimate the unreported keys in two ways. Each estimate can be too high but never too low, so use the
 	// smaller:
 	//
-	//   - sinceReport is what the buffer handed out in this term, minus the sum of the leader's reports in
-	//     first.Tally. It is too high if Tally began to add up the reports only in the middle of the term.
-	//   - gone is what the row counts as buffered, minus what the buffer really holds. It is too high while
-	//     the keys of a new lease are still on their way into the buffer.
+	//   - sinceReport is the keys that the leader has handed out in this term, minus those that it has
+	//     reported (Tally). It is too high if the state machine began to sum up the reports in mid-term.
+	//   - gone is the keys that the state machine believes to be in the buffer, minus those that really
+	//     are. It is too high while newly leased keys are still on their way into the buffer.
 	sinceReport := buffer.HandedOut - min(buffer.HandedOut, first.Tally.GetHandedOut())
 	gone := first.Buffered - min(first.Buffered, uint64(buffer.Available))
 	return min(sinceReport, gone)
@@ -210,10 +214,9 @@ func unreported(first *pb.Keyspace, buffer keybuf.Stats) uint64 {
 
 // setCounts sets the counts that add up to the size, and the forecast.
 func (s *KeyspaceStats) setCounts(counts fsm.KeyCounts) {
-	// A key space of voucher codes has a separate count of issued codes, which is exact: every release of kgs
-	// has maintained it, and it includes codes that a restore brought back. So use that count for Issued.
-	// Issued plus Burned must stay the same, so adjust Burned (keys that were withdrawn for good) by the
-	// difference.
+	// For voucher codes, take Issued from the key space's own counter of issued codes, which is exact. Unlike
+	// the general count, it was kept by every release of kgs, and includes codes that a restore brought back.
+	// The counts must still add up to the size of the key space, so Burned absorbs the difference.
 	if s.Codes != nil {
 		issuedOrBurned := counts.Issued + counts.Burned
 		counts.Issued = min(s.Codes.Counts.GetIssued(), issuedOrBurned)

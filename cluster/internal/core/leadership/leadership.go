@@ -14,9 +14,8 @@
 //   - Resigned. It stopped serving on its own, because it is unhealthy.
 //   - Deposed. Raft says that the node no longer leads, for whatever reason.
 //
-// When a term ends, the node first stops serving and closes its key buffers. Then [Work] cleans up, which
-// includes returning the buffered keys through the new leader. After the cleanup, the term is called
-// retired.
+// When a term ends, the node first stops serving and closes its key buffers. Then [Work] cleans up: for
+// example, it sends the keys that were left in the buffers to the new leader, so that they are not wasted.
 package leadership
 
 import (
@@ -114,10 +113,11 @@ func (l *Leadership) IsElected(term uint64) bool {
 }
 
 // Pause makes the leader stop leasing keys and accepting writes, for example during a leadership transfer or
-// a restore. Keys that are already buffered are still handed out, until Issuer.Release empties the buffers.
+// a restore. The leader still hands out the keys that are already in its buffers. To stop that too, call
+// Issuer.Release.
 //
 // Pause reports false if the leader is already paused. The pause lasts until Unpause, or until this node next
-// starts serving.
+// starts serving as the leader.
 func (l *Leadership) Pause() bool { return l.paused.CompareAndSwap(false, true) }
 
 // Unpause ends the pause.
@@ -126,12 +126,14 @@ func (l *Leadership) Unpause() { l.paused.Store(false) }
 // Paused reports whether the leader is paused.
 func (l *Leadership) Paused() bool { return l.paused.Load() }
 
-// Restart makes the leader stop its work and start again in the same term, as if it had just been elected.
-// The leader closes its key buffers, waits until a new barrier (an empty log entry) is applied, and ends any
-// pause. So the leader issues keys again only after every earlier proposal has been applied or has failed.
+// Restart makes the leader stop serving and start again in the same term, as if it had just been elected. Use
+// it when the leader must not issue keys until the outcome of all its proposals is settled.
 //
-// Restart returns without waiting for these steps. It does nothing unless the node serves in the given
-// term.
+// The leader closes its key buffers, appends an empty log entry, and waits until that entry is applied. By
+// then, every earlier proposal has been applied or has failed. The leader then serves again, even if it was
+// paused before.
+//
+// Restart returns without waiting for these steps. It does nothing unless the node serves in the given term.
 func (l *Leadership) Restart(term uint64) {
 	select {
 	case l.restart <- term:
@@ -140,8 +142,11 @@ func (l *Leadership) Restart(term uint64) {
 }
 
 // Resign makes an unhealthy leader stop serving right away, without waiting for raft, which may hang. The
-// node does not serve again in this term, and appends no more barriers (empty log entries). A barrier could
-// give this node the longest log, and raft might then have to elect the unhealthy node again.
+// node does not serve again in this term.
+//
+// The node also stops appending the empty log entries with which a leader prepares to serve. Raft elects only
+// a node whose log is up to date, so an entry that no other node has could get the unhealthy node elected
+// again.
 func (l *Leadership) Resign(term uint64, why *Reason) {
 	l.log.Error("this leader cannot serve, and resigns", "term", term, "reason", why.detail)
 	l.resignedTerm.Store(term)
@@ -167,12 +172,11 @@ func (l *Leadership) Await(ctx context.Context) (context.Context, error) {
 	}
 }
 
-// AwaitEnd waits until this node has stopped serving in the given term. It returns immediately if that is
-// not the node's most recent term as leader.
+// AwaitEnd waits until this node has stopped serving as the leader in the given term. It returns immediately
+// if that is not the node's most recent term as leader.
 //
-// After raft has stepped down, the node keeps serving for a moment, until Run gets raft's notification. A
-// leadership transfer calls AwaitEnd before it reports success, so that the node no longer claims to lead
-// afterwards.
+// The node learns only after a short delay that raft has stepped down. A leadership transfer calls AwaitEnd
+// before it reports success, because otherwise the node could still claim to lead afterwards.
 func (l *Leadership) AwaitEnd(term uint64) {
 	served := l.lastServed.Load()
 	if served != nil && served.number == term {
@@ -180,9 +184,9 @@ func (l *Leadership) AwaitEnd(term uint64) {
 	}
 }
 
-// AwaitRetired waits until the cleanup (Work.Deposed) after this node's most recent term as leader has
-// finished, or until ctx ends. A node that resigned calls it before shutting down, so that it has time to
-// return its buffered keys through the new leader.
+// AwaitRetired waits until this node has cleaned up after its most recent term as leader, or until ctx ends.
+// The cleanup (Work.Deposed) sends the keys that were left in the node's buffers to the new leader. A node
+// that has resigned calls AwaitRetired before it shuts down, so that these keys are not wasted.
 func (l *Leadership) AwaitRetired(ctx context.Context) {
 	served := l.lastServed.Load()
 	for l.lastRetired.Load() != served && ctx.Err() == nil {
@@ -199,10 +203,11 @@ const StuckAfter = 15 * time.Second
 // ErrStuck means that raft has refused entries for StuckAfter, so the node cannot continue.
 var ErrStuck = errors.New("raft is stuck in a leadership transfer that has ended; the node must be restarted")
 
-// AwaitCommit checks that raft accepts entries again after a failed leadership transfer. It appends a barrier
-// (an empty log entry), and returns nil once the barrier is applied. If raft still answers that a transfer is
-// in progress after StuckAfter, AwaitCommit stops the node with ErrStuck, because only a restart of the
-// process helps. passBarrier makes the same check at the start of a term.
+// AwaitCommit checks that raft accepts entries again after a failed leadership transfer. It appends an empty
+// log entry, and returns nil once that entry is applied.
+//
+// A bug in raft can make it refuse entries with "transfer in progress" until the process restarts. So if that
+// refusal lasts for StuckAfter, AwaitCommit stops the node with ErrStuck.
 func (l *Leadership) AwaitCommit(ctx context.Context) error {
 	deadline := time.Now().Add(StuckAfter)
 	ctx, cancel := context.WithTimeout(ctx, StuckAfter+barrierTimeout)

@@ -27,9 +27,10 @@ type Work struct {
 	StepDown func(term uint64)
 	// Close undoes Open. It may be called without Open, and several times.
 	Close func()
-	// Deposed cleans up after the node lost leadership. It is called once all tasks have ended. It must not
-	// block: it starts the cleanup in the background, and calls done when the cleanup has finished. Run
-	// calls the returned stop function at the next change of leadership. ctx ends when the node closes.
+	// Deposed starts the cleanup after this node has lost leadership and all Tasks have ended. It must not
+	// block: the cleanup runs in the background, and calls done when it has finished. The returned stop
+	// function must cancel the cleanup, and is called at the next change of leadership. ctx ends when the
+	// node closes.
 	Deposed func(ctx context.Context, done func()) (stop func())
 }
 
@@ -56,8 +57,8 @@ func (l *Leadership) Run(ctx context.Context, work Work) {
 				stop = l.startTerm(ctx, work)
 			} else {
 				l.losses.record()
-				// work.Deposed cleans up after the term, for example by returning the buffered
-				// keys. Its callback marks the term as retired, which AwaitRetired waits for.
+				// work.Deposed cleans up after the term, for example by giving back the buffered keys. The
+				// callback tells AwaitRetired that the cleanup has finished.
 				served := l.lastServed.Load()
 				stop = work.Deposed(ctx, func() { l.lastRetired.Store(served) })
 			}
@@ -144,12 +145,13 @@ func (l *Leadership) serve(ctx context.Context, work Work, tasks *sync.WaitGroup
 	}
 }
 
-// passBarrier appends a barrier (an empty log entry) and waits until it is applied, retrying on errors. It
-// reports whether the node then still leads in the term. A new leader must pass a barrier before it serves,
-// or it could answer from a state that lacks entries of earlier terms.
+// passBarrier waits until this node has applied every entry in its log, and reports whether the node then
+// still leads in the term. Without this wait, a new leader could answer from a state that lacks writes of
+// earlier terms. passBarrier appends an empty entry (a barrier) and waits until it is applied, retrying on
+// errors.
 //
-// passBarrier gives up and reports false if the node resigns or loses leadership. The caller can then
-// simply return, because raft notifies Run of the loss.
+// It gives up and reports false if the node resigns or loses leadership. The caller need not clean up,
+// because Run does so when raft reports the loss.
 func (l *Leadership) passBarrier(ctx context.Context, term uint64) bool {
 	start := time.Now()
 	for !l.HasResigned(term) {

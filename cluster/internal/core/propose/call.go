@@ -76,9 +76,8 @@ func FailAll(n int, err error) []Answer {
 	return answers
 }
 
-// Size returns how many commands and bytes the call adds to a batch. Some commands need a log entry to
-// themselves, and must be alone in their call. For such a call, Size returns the maximum count, so that no
-// other call fits into the batch.
+// Size returns how many commands and bytes the call adds to a batch. If the call's only command needs a log
+// entry to itself, Size reports the count of a full entry, so that no other call fits into the batch.
 func (c *Call) Size() (count, bytes int) {
 	if len(c.Commands) == 1 && needsOwnEntry(c.Commands[0]) {
 		return MaxEntryCommands, c.bytes

@@ -26,14 +26,15 @@ func CheckVersion(m *fsm.Machine, needed uint32) error {
 		failure.ErrUpgrade, needed, m.Version())
 }
 
-// needsOwnEntry reports whether cmd must be alone in its call and in its log entry:
+// needsOwnEntry reports whether cmd must not share its call or its log entry with other commands. There are
+// three reasons:
 //
 //   - The state machine refuses a restore or a RaiseVersion that shares its entry.
-//   - Some commands forbid keys that may be in the leader's buffers: a restore, ExcludeKeys, BurnKeys, a
-//     floor (see HasFloor), and the retirement of a key space. The leader must remove these keys from its
-//     buffers first, and it does so only for a command that is alone in its call.
-//   - SetClock would work in a shared entry. But it can rewrite a thousand rows, which fsm.Work does not
-//     count toward the size of the entry.
+//   - Some commands forbid issuing certain keys: a restore, ExcludeKeys, BurnKeys, retiring a key space,
+//     and setting a floor (the lowest key number that may be issued). The leader must first remove the
+//     forbidden keys from its buffers, and it does so only for a command that is alone in its call.
+//   - SetClock can be slow, because it may rewrite a thousand rows. The size limit of an entry does not
+//     account for that work.
 func needsOwnEntry(cmd *pb.Command) bool {
 	return IsRestore(cmd) ||
 		HasFloor(cmd) ||

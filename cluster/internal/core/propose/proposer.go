@@ -16,14 +16,14 @@
 // later call can overtake its commands, even if their outcome is unknown.
 // TestACallCannotOvertakeOneThatTimedOut checks this.
 //
-// The leader's key buffers rely on the order in two places:
+// The leader relies on this order in two places, to keep a key from being used twice:
 //
-//   - A request that excludes keys, or that wants a buffered key as an alias, blocks refills of the buffer.
-//     If the request times out, refills resume while its entry is still in flight. The refill's lease must
-//     come after that entry, or the lease could grant one of the request's keys.
-//   - When the leader releases keys that it leased in the same term, the state machine does not check
-//     whether links use them. So the release must come after every link that was proposed with a buffered
-//     key.
+//   - Some requests need certain keys to stay out of the leader's buffer, for example to exclude them or to
+//     use one as an alias. Refills of the buffer wait for such a request, but only until it times out. A
+//     later refill must still follow the request's entry in the log, or it could get one of those keys.
+//   - When the leader gives back keys that it buffered in the current term, the state machine marks them as
+//     unused without checking whether links use them. So that command must follow every link that was
+//     proposed with a buffered key.
 package propose
 
 import (
@@ -114,10 +114,10 @@ func New(ctx context.Context, cfg Config) *Proposer {
 		Help:      "From the proposal of a log entry by this node to its application.",
 	})
 
-	// While an entry is in flight, hold the next entry back unless it is full (OnlyFull). Raft's main loop
-	// does nothing else while it writes an entry. If a second entry were queued, the loop would write it
-	// before noticing that the first is committed. The callers of the first entry would then wait for an
-	// extra disk sync.
+	// OnlyFull makes the next entry wait until the previous entry is done, unless the next entry is already
+	// full. This lowers latency. Raft writes entries and notices commits in the same goroutine, so while it
+	// wrote a second entry to disk, it could not notice that the first was committed. The callers of the
+	// first entry would wait for an extra disk sync.
 	limits := await.Limits{
 		Queued:   MaxQueuedCalls,
 		InFlight: maxEntriesInFlight,
@@ -141,9 +141,9 @@ func (p *Proposer) gap() time.Duration {
 	return pace.Gap(p.cfg.Network.Distance(), time.Duration(p.workTime.Load()))
 }
 
-// recordLatency records how long an entry took from being proposed to being applied. It also updates
-// workTime, the moving average of this latency minus the network round trip. Proposer.gap uses workTime to
-// decide how soon a new entry may follow an entry that is still in flight.
+// recordLatency records in a metric how long an entry took from being proposed to being applied. It also
+// updates p.workTime, the moving average of that latency without the network round trip. The proposer uses
+// the average to decide how long to wait between entries when the nodes are far apart.
 func (p *Proposer) recordLatency(latency time.Duration) {
 	p.entryDuration.Observe(latency.Seconds())
 	if p.cfg.Network == nil {
@@ -179,12 +179,14 @@ func (p *Proposer) SubmitOwn(ctx context.Context, cmd *pb.Command, others ...*pb
 
 type termKey struct{}
 
-// InTerm returns a context that ties calls to a raft term. If the term has ended when the proposer dequeues
-// such a call, the call fails with failure.ErrNotLeader.
+// InTerm returns a context whose calls the proposer accepts only in the given raft term. The proposer checks
+// the term just before it passes a call to raft. If the term has ended, the call fails with
+// failure.ErrNotLeader.
 //
-// The term can still end just after that check. For example, the proposer checks a call in term 5 and stalls,
-// and the node is elected again in term 7. The call then enters the log in term 7, but ahead of every other
-// call in that term, and so ahead of any new lease.
+// If the term ends right after the check, the call may still enter the log in a later term. It is then the
+// first call of that term, so it takes effect before the leader can lease keys for new buffers. For example,
+// the proposer checks a call in term 5 and stalls until the node is elected again in term 7. All calls of
+// term 7 queue behind the stalled call.
 func InTerm(ctx context.Context, term uint64) context.Context {
 	return context.WithValue(ctx, termKey{}, term)
 }
@@ -276,16 +278,15 @@ func (p *Proposer) appendEntry(calls []*Call, done func()) {
 	}()
 }
 
-// admit fails the calls that must not go into the log now, and returns the remaining calls.
-//
-// clockRefusal is the error from Config.Time, which is non-nil if the leader's clock may be wrong. It fails
-// every call except releases of buffered keys, because the keys of a refused release would be lost.
+// admit fails the calls that must not go into the log now, and returns the remaining calls. clockRefusal is
+// non-nil if the leader's clock may be wrong, so that the entry might get a wrong timestamp.
 func (p *Proposer) admit(calls []*Call, clockRefusal error) []*Call {
 	return slices.DeleteFunc(calls, func(c *Call) bool {
 		err := p.cfg.Admit(c)
 		if c.term != 0 && c.term != p.cfg.Raft.CurrentTerm() {
 			err = failure.ErrNotLeader
 		}
+		// Let the leader give back its buffered keys even with a wrong clock, or they would be wasted.
 		if err == nil && !c.ReturnsKeys() {
 			err = clockRefusal
 		}

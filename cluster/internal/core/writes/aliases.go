@@ -8,15 +8,11 @@ import (
 )
 
 // releaseAliases handles new links whose alias (a name that the client chose) happens to be a key in the
-// leader's buffer. It moves these keys back to unused_keys, so that the state machine can accept the aliases.
-// The caller must call done after proposing the commands.
+// leader's buffer. The state machine counts buffered keys as used, and would refuse the alias. So
+// releaseAliases takes these keys out of the buffer, and has them marked as unused again.
 //
-// If the release fails, releaseAliases keeps all links with an alias out of the log. Otherwise the state
-// machine might refuse an alias because its key is still buffered, and would replay that refusal to every
-// retry.
-//
-// Call releaseAliases after prepare: prepare may wait for a refill, and releaseAliases blocks refills until
-// done.
+// Refills of the buffer are then blocked until the caller calls done, which it must do after proposing the
+// commands. Call prepare first, because prepare may wait for a refill.
 func (l *Leader) releaseAliases(ctx context.Context, p *prepared, wait issuer.WaitMode) (done func()) {
 	var aliases []string
 	var indexes []int
@@ -33,6 +29,8 @@ func (l *Leader) releaseAliases(ctx context.Context, p *prepared, wait issuer.Wa
 
 	done, err := l.Issuer.ReleaseAliases(ctx, aliases, wait)
 	if err != nil {
+		// Keep all links with an alias out of the log. Otherwise the state machine might refuse an alias
+		// because its key is still buffered, and would repeat that refusal to every retry.
 		for _, i := range indexes {
 			p.refuse(i, propose.Answer{Err: err})
 		}

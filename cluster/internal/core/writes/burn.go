@@ -13,14 +13,14 @@ import (
 )
 
 // burnsKeys reports whether cmd may burn keys that are in the leader's buffers. To burn a key is to mark it
-// as used for good, because somebody may already have it. Three commands burn keys:
+// as used for good, because somebody may already have it. Such a command must go through ProposePaused, which
+// empties the buffers first. Otherwise the leader would still hand out the burned keys.
 //
-//   - A restore.
-//   - BurnKeys, which reports the keys that the losing side of a split brain may have issued.
-//   - A floor for an existing key space. Keys are numbered, and a floor burns all free keys below a number.
+// Three commands burn keys:
 //
-// These commands must go through ProposePaused, or the leader would still hand out burned keys from its
-// buffers.
+//   - Restoring a backup burns the keys that may have been issued since the backup was made.
+//   - BurnKeys, after a split brain, burns the keys that the other side may have issued.
+//   - Setting a floor on an existing key space burns all free keys whose number is below the floor.
 func (l *Leader) burnsKeys(cmd *pb.Command) bool {
 	if propose.IsRestore(cmd) || cmd.GetBurnKeys() != nil {
 		return true
@@ -40,12 +40,12 @@ func (l *Leader) burnsKeys(cmd *pb.Command) bool {
 	return true
 }
 
-// ProposePaused proposes a command that burns keys (see burnsKeys) or retires a key space. The leader's
-// buffers may hold keys that the command forbids. So ProposePaused ensures that the leader afterwards issues
-// keys only from new leases, even if the command's outcome is unknown:
+// ProposePaused proposes a command that forbids issuing certain keys, such as a restore or the retirement of
+// a key space. Some of these keys may be in the leader's buffers, from which the leader would go on handing
+// them out. To prevent that, even if the command's outcome is unknown, the leader takes four steps:
 //
-//  1. The leader pauses: it leases no keys and accepts no other commands.
-//  2. It releases all buffered keys to unused_keys.
+//  1. It pauses: it leases no keys and accepts no other commands.
+//  2. It empties its buffers, and has the state machine mark their keys as unused again.
 //  3. It proposes the command.
 //  4. It starts over as if newly elected: it waits until all proposed entries are applied, and fills new
 //     buffers.
@@ -72,25 +72,24 @@ func (l *Leader) ProposePaused(ctx context.Context, cmd *pb.Command) propose.Ans
 		return propose.Answer{Err: failure.ErrNotLeader}
 	}
 
-	// Do not simply unpause: if the proposal times out, the command may still commit later. Restart ends
-	// the pause only after a barrier, when all earlier entries are applied. If the term is already over,
-	// Restart does nothing, and the pause ends when this node next becomes the leader.
+	// End the pause with Restart, not Unpause. If the proposal times out, the command may still commit later,
+	// and forbid keys that the leader has buffered by then. Restart prevents that: the leader resumes only
+	// after all entries in its log are applied. If the term is already over, Restart does nothing, and the
+	// pause ends when this node next becomes the leader.
 	defer l.Leadership.Restart(term)
 	return l.submitInTerm(ctx, cmd, term)
 }
 
-// submitInTerm proposes the command for ProposePaused, after the buffers were emptied in the given term. The
-// command must not take effect in a later term, whose leader has filled new buffers. For example, this
-// goroutine could stall until the node is elected again, and then burn keys that are in the new buffer.
-//
-// A restore and a BurnKeys carry the term, and the state machine refuses them with NOT_STOPPED in any other
-// term. The commands that set a floor or retire a key space have no such field, so the proposer checks the
-// term instead (propose.InTerm).
+// submitInTerm proposes a command that forbids issuing certain keys, so that it takes effect only while the
+// leader's buffers are empty. The caller has emptied them in the given term, but a later term has new
+// buffers, which may hold the forbidden keys. So if the term ends before the command is proposed, the answer
+// is normally failure.ErrNotLeader.
 func (l *Leader) submitInTerm(ctx context.Context, cmd *pb.Command, term uint64) propose.Answer {
 	// Change a copy, because an earlier attempt may still be sending the original to another node.
 	// The token has been checked, and the log does not need it.
 	cmd = proto.CloneOf(cmd)
 	cmd.Token = ""
+	// The state machine refuses these two commands with NOT_STOPPED unless their Term is the current term.
 	if op := cmd.GetBurnKeys(); op != nil {
 		op.Term = term
 	}
@@ -101,6 +100,7 @@ func (l *Leader) submitInTerm(ctx context.Context, cmd *pb.Command, term uint64)
 		op.Grow = l.Machine.Version() >= cmdset.Growth
 	}
 
+	// The other commands have no Term field, so InTerm makes the proposer check the term.
 	answer := l.Proposer.Submit(propose.InTerm(ctx, term), []*pb.Command{cmd}, proto.Size(cmd))[0]
 	if answer.Err == nil && answer.Result.Code == pb.Code_NOT_STOPPED {
 		// Another term has begun.

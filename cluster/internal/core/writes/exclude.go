@@ -9,10 +9,12 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// proposeExclusion proposes an ExcludeKeys command, which lists keys that must never be issued. WithoutKeys
-// first empties the buffer if it holds one of these keys, and blocks refills during the proposal. So the
-// next lease comes after the exclusion in the log, and skips the excluded keys. That holds even if the
-// leader never learns the outcome of the proposal.
+// proposeExclusion proposes an ExcludeKeys command, which lists keys that must never be issued, and keeps
+// these keys out of the leader's buffer.
+//
+// If the buffer holds one of the keys, the leader empties the buffer first. It does not refill the buffer
+// during the proposal. So the next refill comes after the command in the log and skips the excluded keys,
+// even if the proposal times out.
 func (l *Leader) proposeExclusion(ctx context.Context, cmd *pb.Command) propose.Answer {
 	op := cmd.GetExcludeKeys()
 
@@ -33,9 +35,12 @@ func (l *Leader) proposeExclusion(ctx context.Context, cmd *pb.Command) propose.
 	return answer
 }
 
-// exclusionInTerm returns a copy of an ExcludeKeys command that is valid only in the given term. The keys
-// were removed only from this leader's buffer, and the next leader's buffer may hold them. The original
-// command is not modified, because an earlier attempt may still be sending it.
+// exclusionInTerm returns a copy of an ExcludeKeys command, which lists keys that must never be issued. The
+// state machine accepts the copy only in the given term. The reason is that this leader has removed the
+// listed keys from its own buffer, but a later leader may have them in its buffer, and would still issue
+// them.
+//
+// cmd is not modified, because an earlier attempt may still be sending it.
 func exclusionInTerm(cmd *pb.Command, term uint64) *pb.Command {
 	op := cmd.GetExcludeKeys()
 	return &pb.Command{

@@ -12,12 +12,12 @@ import (
 // fewLinks is how many links two requests can add to the URL index; see maxSearches.
 const fewLinks = 100_000
 
-// forwardUnlessIndexing sends the commands to the leader, like forwardInParts. But while the leader is
-// building a large index of URLs, it refuses the commands that look for an existing link by URL, without
-// sending them. To apply such a command, the state machine would first index thousands more links. That would
-// delay all other writes, and the command might still time out with an unknown outcome.
+// forwardUnlessIndexing sends the commands to the leader and returns their answers, with one exception. While
+// the leader is building a large index of URLs, commands that look for an existing link by URL are refused
+// here, and not sent. Each of them would make the state machine index thousands more links first. That would
+// delay all other writes, and the command might still time out.
 //
-// This check cannot be left to the leader. A refusal promises that the command had no effect, and the
+// The leader cannot make this refusal itself. A refusal promises that the command had no effect, and the
 // leader does not know whether an earlier attempt is still in flight.
 func (w *Writer) forwardUnlessIndexing(ctx context.Context, commands []*pb.Command) []propose.Answer {
 	if !slices.ContainsFunc(commands, needsURLIndex) || !w.isIndexingManyURLs() {

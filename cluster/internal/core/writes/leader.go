@@ -44,9 +44,9 @@ func (l *Leader) proposeAll(ctx context.Context, commands []*pb.Command, wait is
 		return []propose.Answer{l.ProposePaused(ctx, commands[0])}
 	}
 
-	// Enter fails while the leader is paused (see ProposePaused). If a pause begins after Enter, the leader
-	// waits briefly for Leave before it empties the buffers. That gives this call time to put back the keys
-	// that it borrowed but did not use.
+	// Enter registers this call as one that may take keys from the buffers for new links, and fails if the
+	// leader is paused. A leader that pauses in order to empty its buffers first waits briefly for the
+	// registered calls to Leave, so that they can put back the keys that they did not use.
 	if !l.Issuer.Enter() {
 		return propose.FailAll(len(commands), failure.ErrNotLeader)
 	}

@@ -25,12 +25,11 @@ const (
 	keyAlways
 )
 
-// searchesURL predicts whether the state machine will search the existing links for op's URL, in order to
-// return an existing link instead of creating one. op may be nil. On a retry (keyAlways), searchesURL assumes
-// a search whenever op asks for one, without looking up the URL.
+// searchesURL predicts whether the state machine, before it creates the link op, will search for an existing
+// link with the same URL to return instead. op may be nil.
 //
-// prepare uses the prediction twice. A search is slow, so the command counts for more bytes of its log entry.
-// And if the search will probably find a link, the command gets no key from the buffer.
+// A search happens only if the client asked for it. With the policy keyUnlessURLExists, searchesURL also
+// checks that some link may have the URL. With keyAlways, it assumes so.
 func (l *Leader) searchesURL(op *pb.CreateLink, policy keyPolicy) bool {
 	if !op.GetFindIfExists() || op.Alias != "" || op.TakenKey != "" {
 		return false
@@ -45,9 +44,10 @@ func (l *Leader) mayExist(url string) bool {
 	return err == nil && found
 }
 
-// usesKey reports whether op creates a link under a key rather than an alias, so that the leader must
-// either check the client's key or supply one from the buffer. op may be nil. usesKey reports false for a
-// key space that allows no links, because the state machine refuses the link anyway.
+// usesKey reports whether op creates a link under a key from a key space, as opposed to an alias that the
+// client chose. The leader must then supply the key, or check the key that the client names. op may be nil.
+//
+// If the key space allows no links, usesKey reports false, because the state machine refuses the link anyway.
 func (l *Leader) usesKey(op *pb.CreateLink) bool {
 	if op == nil || op.Alias != "" {
 		return false
@@ -61,12 +61,12 @@ func (l *Leader) usesKey(op *pb.CreateLink) bool {
 func (l *Leader) prepareTakenKey(p *prepared, i int) {
 	cmd := p.original[i]
 	op := cmd.GetCreateLink()
-	// held means that the key is still in the buffer. blocked means that the key is a reserved word or
-	// contains a blocked word, and so is never issued.
+	// Check whether the key was in fact never issued: it may still be in the buffer (held), or be a word that
+	// kgs does not issue (blocked).
 	//
-	// Holds knows only the leases up to the log index bufferedTo. A later lease may be on its way to the
-	// buffer, and none of its keys was issued yet. So the command carries bufferedTo, and the state machine
-	// refuses such keys.
+	// The check misses keys that the leader has just leased, but that have not reached the buffer yet. So the
+	// command carries bufferedTo, the log index of the newest lease that the check covered. The state machine
+	// refuses the key if a later lease reserved it for the buffer.
 	held, blocked, bufferedTo, err := l.Issuer.Holds(op.Keyspace, op.TakenKey)
 	if err != nil {
 		p.refuse(i, propose.Answer{Err: err})
@@ -78,10 +78,10 @@ func (l *Leader) prepareTakenKey(p *prepared, i int) {
 		return
 	}
 
-	// If the key is still in the buffer at this point, the request has an idempotency key. Let the state
-	// machine refuse the link, because it stores the refusal for retries. Otherwise a retry could succeed
-	// after the leader issued the key to somebody else. With BufferedTo 0, the state machine refuses every
-	// key that was leased for the buffer in this term.
+	// The client has guessed a key that is still in the buffer, and its request has an idempotency key. The
+	// refusal must then come from the state machine, which stores it for retries. Otherwise a retry could
+	// succeed once the leader has issued the key to somebody else. Setting bufferedTo to 0 forces the
+	// refusal: it tells the state machine that no key that was buffered in this term counts as issued.
 	if held {
 		bufferedTo = 0
 	}
@@ -196,12 +196,12 @@ func appendKey(grants []keybuf.Grant, key *pb.GeneratedKey, loan *keybuf.Loan) [
 	})
 }
 
-// keyUnused reports whether the answer proves that a new link did not use its borrowed key. That is the
-// case if the command was never proposed, returned an existing link, or was refused before the state
-// machine looked at the key. Only then may the key go back into the buffer; otherwise it could be issued
-// twice.
+// keyUnused reports whether the answer to a new link proves that the link did not use key, which the leader
+// took from its buffer for it. Without that proof, the key must not go back into the buffer, or it could be
+// issued twice.
 func keyUnused(answer propose.Answer, key string) bool {
 	if answer.Err != nil {
+		// Every error except an unknown outcome means that the command was never proposed.
 		return !errors.Is(answer.Err, fsm.ErrOutcomeUnknown)
 	}
 
@@ -212,6 +212,8 @@ func keyUnused(answer propose.Answer, key string) bool {
 		// Result.Key is the link's id, which may include a domain, so compare only the key part.
 		_, linked := fsm.SplitID(answer.Result.Key)
 		return linked != "" && linked != key
+
+	// The state machine makes these refusals before it looks at the key.
 	case pb.Code_TOO_MANY_LINKS,
 		pb.Code_LINK_TIMES,
 		pb.Code_IDEMPOTENCY_MISMATCH,
@@ -220,6 +222,7 @@ func keyUnused(answer propose.Answer, key string) bool {
 		pb.Code_KEYSPACE_RETIRED,
 		pb.Code_URLS_NOT_INDEXED:
 		return true
+
 	default:
 		// A late copy is an attempt that reaches the log after its sender has got an answer or
 		// given up. The state machine does not execute it.

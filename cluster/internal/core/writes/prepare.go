@@ -11,12 +11,12 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// prepare gets the commands of a call ready for the log. It refuses the commands for which admit returns an
-// error. In the other commands, it fills in what only the leader knows, such as keys for new links. It also
-// removes their access tokens, which the log does not need.
+// prepare gets a client's commands ready for the log. It marks as refused those that must not go into the
+// log. In the others, it fills in what only the leader knows, such as keys for new links, and removes the
+// access tokens, which the log does not need.
 //
-// policy decides whether a link gets a key even though a link with its URL may exist. Once the commands are
-// answered, the caller must call repayLoans on the result.
+// The keys for new links are borrowed from the leader's buffers. Once the commands are answered, the caller
+// must call repayLoans on the result, which puts back the keys that were not used.
 func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, policy keyPolicy, wait issuer.WaitMode) *prepared {
 	commands = l.resolveKeyspaces(commands)
 	p := &prepared{original: commands, commands: commands}
@@ -66,10 +66,11 @@ func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, policy key
 	return p
 }
 
-// resolveKeyspaces handles new links that need a generated key but name no key space: it fills in the key
-// space of the link's domain. It returns the commands, with a copy in place of each command that changed. The
-// leader does this rather than the client's node, because that node may not have applied the latest change to
-// the domain yet.
+// resolveKeyspaces chooses the key space for each new link that needs a generated key but names no key space.
+// Such a link gets the key space that is configured for its domain. The leader makes this choice, because a
+// follower may not have applied the latest change to the domain yet.
+//
+// The result lists all the commands. Those that changed are copies.
 func (l *Leader) resolveKeyspaces(commands []*pb.Command) []*pb.Command {
 	resolved := prepared{original: commands, commands: commands}
 	for i, cmd := range commands {

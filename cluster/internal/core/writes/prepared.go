@@ -26,9 +26,9 @@ type prepared struct {
 const (
 	// keyBytes is about how much longer a command gets with a key.
 	keyBytes = 32
-	// workBytes is how many bytes of a log entry one unit of fsm.Work counts for. A short command that is
-	// slow to apply delays later entries, so it counts as a large command. A plain new link is one unit,
-	// and the value is chosen so that MaxEntryCommands such links, with their keys, exactly fill an entry.
+	// workBytes converts the work of applying a command (fsm.Work) into bytes, so that the size limit of a
+	// log entry also limits how long the entry takes to apply. Creating a plain link is one unit of work. The
+	// value is chosen so that MaxEntryCommands plain links, with their keys, exactly fill an entry.
 	workBytes = propose.MaxEntryBytes/propose.MaxEntryCommands - keyBytes
 )
 
@@ -43,8 +43,8 @@ type keyedLink struct {
 // copyFrom copies a command that creates a link into l, so that the leader can add a key or a key space. The
 // original must not change, because an earlier attempt may still be sending it.
 //
-// The copy omits the access token and the fields that determine the key. The caller sets TakenKey,
-// BufferedTo or Generated itself. Alias is not needed, because links with an alias are never copied.
+// It does not copy the access token, or the fields that say which key the link gets: the caller sets those as
+// needed. Do not use it for a link with an alias, because the alias is not copied either.
 func (l *keyedLink) copyFrom(from *pb.Command) {
 	op := from.GetCreateLink()
 	l.create.Keyspace = op.Keyspace
@@ -143,15 +143,16 @@ func (p *prepared) mergeAnswers(accepted []propose.Answer) []propose.Answer {
 	return answers
 }
 
-// addLeaseJump replaces command i, a lease, by a copy that has the leader's jump number and no access token.
-// The jump number is random, and decides how many keys the key space skips after an election
-// (fsm/internal/core/jump).
+// addLeaseJump replaces command i, which leases keys for one client, by a copy that carries jump and no
+// access token.
 //
-// The command is always a direct lease, which reserves keys for one client and bypasses the buffer. So the
-// copy omits the fields that only the leader's own leases use.
+// jump is a random number that the leader chose for its term. When a key space sees a new number, it skips
+// ahead by a distance derived from that number. So if the cluster has lost log entries, it is unlikely to
+// issue the keys of those entries again.
 func (p *prepared) addLeaseJump(i int, jump uint64) {
 	cmd := p.original[i]
 	lease := cmd.GetLease()
+	// The Lease fields that are not copied are used only when the leader leases keys for its own buffer.
 	p.replace(i, &pb.Command{
 		Request:     cmd.Request,
 		Idempotency: cmd.Idempotency,

@@ -77,9 +77,9 @@ func mayHaveStoredAnswer(ctx context.Context, cmd *pb.Command, answer propose.An
 		return hasIdempotencyKey(cmd) && refusedByNode
 
 	case errors.Is(answer.Err, fsm.ErrOutcomeUnknown):
-		// The first attempt may have succeeded even though the retry after an election failed. The
-		// command's request id finds the stored answer, so no idempotency key is needed. But the lookup
-		// must catch up with the leader, which is possible only if ctx has not ended.
+		// An attempt may have succeeded although its answer got lost, for example in an election. The state
+		// machine also stores answers by request id, so the lookup works without an idempotency key. It needs
+		// time to catch up with the leader, though, so skip it if ctx has ended.
 		return ctx.Err() == nil
 
 	case errors.Is(answer.Err, failure.ErrRevoked):
@@ -99,13 +99,8 @@ func hasIdempotencyKey(cmd *pb.Command) bool { return cmd.Idempotency != nil }
 const recallTimeout = 200 * time.Millisecond
 
 // recallOrRefuse answers commands on a node that cannot apply new entries, for example because its disk is
-// completely full. A retry of an earlier command gets its stored answer. Every other command fails with the
-// error in refusal.
-//
-// If the node cannot catch up with the leader, its state may be outdated. It can still serve stored
-// answers, with two exceptions. A request with an access token is refused, because the token may have been
-// revoked. And an answer that contains keys must come from the leader, because the client may have returned
-// the keys since.
+// completely full. If a command is a retry, and the state machine has stored the answer to an earlier
+// attempt, the command normally gets that answer. Every other command fails with refusal.
 func (w *Writer) recallOrRefuse(ctx context.Context, commands []*pb.Command, refusal error) []propose.Answer {
 	answers := propose.FailAll(len(commands), refusal)
 	if !slices.ContainsFunc(commands, hasIdempotencyKey) {
@@ -119,6 +114,7 @@ func (w *Writer) recallOrRefuse(ctx context.Context, commands []*pb.Command, ref
 	caughtUp := w.cfg.Reads.CatchUp(catchUpCtx) == nil
 	now := w.cfg.Now().UnixMilli()
 
+	// A node that has not caught up cannot tell whether the client's access token was revoked.
 	token := Token(ctx)
 	authorized := token == "" || (caughtUp && w.cfg.Machine.HasToken(token, now))
 	if !authorized {
@@ -130,6 +126,7 @@ func (w *Writer) recallOrRefuse(ctx context.Context, commands []*pb.Command, ref
 	for i, result := range stored {
 		switch {
 		case fsm.ReplaysKeys(result) && !caughtUp:
+			// The client may have given the keys back in an entry that this node has not applied.
 			answers[i] = w.replayAtLeader(ctx, commands[i], refusal)
 		case result != nil:
 			answers[i] = checkedAnswer(w.cfg.Machine, commands[i], result)

@@ -9,9 +9,12 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// checkReplays refuses the replay of a stored answer if any of its keys was returned since, or if all its
-// voucher codes were revoked. The state machine must have applied all entries that were committed before the
-// commands arrived.
+// checkReplays keeps a retry from getting keys that its client no longer owns. A retry normally gets the
+// stored answer of the first attempt. checkReplays replaces that answer with a refusal if the client has
+// since given back any of its keys, or if all its voucher codes were revoked.
+//
+// machine must have applied all entries that were committed before the commands arrived, or the check could
+// miss that keys were given back.
 func checkReplays(machine *fsm.Machine, commands []*pb.Command, answers []propose.Answer) {
 	for i, answer := range answers {
 		if fsm.ReplaysKeys(answer.Result) {
@@ -32,12 +35,11 @@ func checkedAnswer(machine *fsm.Machine, cmd *pb.Command, result *pb.Result) pro
 // replayTimeout limits how long a node that refuses writes waits for the leader to replay keys.
 const replayTimeout = 2 * time.Second
 
-// replayAtLeader forwards a retried key request to the leader. This node has the stored answer but cannot
-// catch up, so it cannot tell whether the client has returned the keys since. The leader can.
+// replayAtLeader lets the leader answer a retried request for keys. This node has the stored answer to the
+// first attempt, but its state may be outdated. The client may have given the keys back since, and then must
+// not get them again. Only an up-to-date node can tell.
 //
-// The leader's answer carries the log index of the first attempt, which this node has already applied, so
-// there is normally nothing to wait for. If the leader does not answer, the command fails with the error in
-// refusal.
+// If the leader does not answer, the command fails with refusal.
 func (w *Writer) replayAtLeader(ctx context.Context, cmd *pb.Command, refusal error) propose.Answer {
 	ctx, cancel := context.WithTimeout(ctx, replayTimeout)
 	defer cancel()
@@ -51,7 +53,8 @@ func (w *Writer) replayAtLeader(ctx context.Context, cmd *pb.Command, refusal er
 		return propose.Answer{Err: refusal}
 	}
 
-	// If the stored answer has just expired, the leader has executed the command anew.
+	// Normally this node has already applied the answer, which is that of the first attempt. But if the
+	// stored answer has just expired, the leader has executed the command anew.
 	w.awaitApplied(ctx, commands, answers)
 	return answers[0]
 }

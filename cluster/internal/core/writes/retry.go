@@ -13,10 +13,9 @@ const (
 	// maxKeyRetries limits how often a link gets another generated key because the previous one was
 	// bound in the meantime.
 	maxKeyRetries = 3
-	// maxSearches limits the retries of a command that needs a scan of all links. A command can need one
-	// while the URL index is being built, or while a new key space is still checking which of its keys are in
-	// use as aliases. Each attempt scans another part of the links, and delays the other requests in the same
-	// RPC.
+	// maxSearches limits how often the leader retries a command that waits for a scan of all links. Each
+	// retry advances the scan, but also delays the other requests in the same RPC. Such a scan builds the URL
+	// index, or finds the existing aliases that happen to be keys of a new key space.
 	maxSearches = 10
 )
 
@@ -29,11 +28,11 @@ type retryCounts struct {
 // retryTransient retries the commands that the state machine refused for a temporary reason, and updates
 // answers, until every answer is final. There are three such reasons:
 //
-//   - The key that the leader gave a new link already has a link. The leader retries with another key, up
-//     to maxKeyRetries times.
-//   - The command needs a scan of all links, for a URL or for aliases, and the scan is not finished. Each
-//     retry continues the scan, up to maxSearches times.
-//   - unused_keys has too few keys. The leader generates more, and then retries.
+//   - The leader gave a new link a key that another link already uses. The leader retries with another
+//     key, up to maxKeyRetries times.
+//   - The command must wait for a scan of all links, such as the scan that builds the URL index. Each
+//     retry advances the scan, up to maxSearches times.
+//   - The state machine has too few unused keys. The leader generates more, and then retries.
 func (l *Leader) retryTransient(ctx context.Context, commands []*pb.Command, answers []propose.Answer, wait issuer.WaitMode) {
 	var counts retryCounts
 	for {
@@ -128,13 +127,11 @@ func (l *Leader) prepareRetry(
 	}
 }
 
-// demandOf describes the keys that a command needs, after the state machine refused it with
-// NOT_ENOUGH_UNUSED. The leader generates keys for that demand, and then retries. ok is false unless the
-// command is a lease or takes voucher codes.
-//
-// refusal.Count is the number of free keys that cannot be issued, because they are excluded or contain a
-// blocked word.
+// demandOf tells the leader how many keys to generate for a command that the state machine refused for lack
+// of unused keys (NOT_ENOUGH_UNUSED). ok is false unless the command asks for a number of keys or voucher
+// codes.
 func demandOf(cmd *pb.Command, refusal *pb.Result) (demand issuer.Demand, ok bool) {
+	// refusal.Count is how many unused keys cannot be issued: they are excluded or contain a blocked word.
 	if op := cmd.GetLease(); op != nil {
 		return issuer.Demand{Keyspace: op.Keyspace, Count: op.Count, Unusable: refusal.Count}, true
 	}

@@ -28,18 +28,20 @@
 //
 // # Invariants
 //
-// A key in a successful answer goes to nobody else, unless the client returns the key afterwards. Replays
-// could break this rule. For example, a job takes keys, fails, returns the keys, and runs again with the
-// same idempotency key. The stored answer now lists keys that other clients can get. So a replay is refused
-// if any of its keys was returned, or if all its voucher codes were revoked (replays.go). The leader makes
-// this check, because a follower may not have applied the return yet, and a retry must not wait for a
-// lagging follower. A front end makes the check only after it has caught up. See
+// A key in a successful answer goes to nobody else, unless the client gives the key back. A retry could break
+// this rule. For example, a job takes keys, fails, gives the keys back, and runs again with the same
+// idempotency key. The stored answer now lists keys that other clients can get. So the retry is refused if
+// any of its keys was given back, or if all its voucher codes were revoked (replays.go). See
 // TestP1_ReturnedKeysAreNotReplayed and the tests next to it.
 //
-// Once a key is burned or excluded, and so must never be issued, no buffer holds it. The leader first
-// removes the keys from its buffers, and makes the command valid only in the current term (burn.go,
-// exclude.go). TestAFloorIsNotProposedInALaterTerm checks the second step for floors. For what these
-// commands do to the keys, see [github.com/kgs-cluster/kgs/fsm/internal/core/keytable].
+// Only an up-to-date node can know that keys were given back. So the leader makes that check, and the retry
+// need not wait for a lagging follower. A front end makes the check only after it has caught up.
+//
+// No buffer holds a key that must never be issued (a burned or excluded key). Before the leader proposes a
+// command that forbids keys, it removes them from its buffers. It also makes the command valid only in the
+// current term, because a later leader has other buffers (burn.go, exclude.go,
+// TestAFloorIsNotProposedInALaterTerm). For what these commands do to the keys, see
+// [github.com/kgs-cluster/kgs/fsm/internal/core/keytable].
 package writes
 
 import (
@@ -154,10 +156,11 @@ func (w *Writer) WriteOne(ctx context.Context, cmd *pb.Command) (*pb.Result, err
 	return w.Write(ctx, []*pb.Command{cmd})[0].Get()
 }
 
-// Send commits one command through the leader, like WriteOne, but does not wait until this node has applied
+// Send commits one command through the leader, but unlike WriteOne does not wait until this node has applied
 // it. So Send works even while this node lags or its disk is completely full. Use it when no client expects
-// to read the effect on this node, as when a node records visits. Send leaves it to the leader to check
-// that the cluster's command set supports cmd.
+// to read the effect on this node, for example to record visits to links.
+//
+// Only the leader checks whether the cluster has been upgraded far enough to support cmd.
 func (w *Writer) Send(ctx context.Context, cmd *pb.Command) error {
 	commands := []*pb.Command{cmd}
 	w.requests.Assign(commands)
@@ -217,10 +220,9 @@ func firstUnsupported(machine *fsm.Machine, commands []*pb.Command) error {
 	return nil
 }
 
-// writeOnlySupported handles a batch for which checkSupported returned an error, which is passed as refusal.
-// Usually some of the commands need a newer command set than the cluster uses. These commands fail with that
-// error. The other commands are written, so that one link does not fail the whole batch. After any other
-// error, such as a timeout, all commands fail.
+// writeOnlySupported writes those commands of a batch that the cluster supports, so that one command that
+// needs an upgrade does not fail the whole batch. The unsupported commands fail with refusal, which is the
+// error that checkSupported returned for the batch.
 func (w *Writer) writeOnlySupported(ctx context.Context, commands []*pb.Command, refusal error) []propose.Answer {
 	answers := propose.FailAll(len(commands), refusal)
 
@@ -232,6 +234,7 @@ func (w *Writer) writeOnlySupported(ctx context.Context, commands []*pb.Command,
 			indexes = append(indexes, i)
 		}
 	}
+	// If the check failed for another reason than a missing upgrade, such as a timeout, all commands fail.
 	if len(supported) == 0 || !errors.Is(refusal, failure.ErrUpgrade) {
 		return answers
 	}
