@@ -1,6 +1,7 @@
 package raftcheck
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -65,7 +66,9 @@ func (h *history) commit(at position, isCommand bool, term uint64) {
 	h.committed[at.index] = commitment{term: at.term, knownIn: term, isCommand: isCommand}
 	h.highest = max(h.highest, at.index)
 	if l := h.lists[at]; l != nil {
-		h.inForce = append(h.inForce, l) // in order, because each node applies the entries in order
+		// After a recovery, a joiner applies earlier lists than the survivor has applied.
+		h.inForce = append(h.inForce, l)
+		slices.SortFunc(h.inForce, func(a, b *list) int { return cmp.Compare(a.at.index, b.at.index) })
 	}
 }
 
