@@ -2,7 +2,7 @@ package health
 
 import (
 	"context"
-	"slices"
+	"math/bits"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -22,17 +22,42 @@ const retestInterval = 5 * time.Second
 // fails, raft keeps sending the barrier, so one is enough. RetestLogs runs on the leader until ctx ends.
 func RetestLogs(ctx context.Context, poller *peers.Poller, r *raft.Raft, futures *await.Futures) {
 	barrier := func() raft.Future { return r.Barrier(retestInterval) }
+	waiting := waitingPolls{}
 
 	for members := range poller.Watch(ctx, retestInterval) {
-		last := r.LastIndex()
-		if slices.ContainsFunc(members, func(m peers.Member) bool { return needsEntry(m, last) }) {
+		if waiting.isRetestDue(members, r.LastIndex()) {
 			_ = futures.AwaitUntil(ctx, barrier) // after an error, the next poll tries again
 		}
 	}
 }
 
+// waitingPolls counts, for each faulty member, the polls at which that member needed an entry.
+type waitingPolls map[raft.ServerID]uint
+
+// isRetestDue records a poll, and reports whether to append a barrier. A member gets one at its 1st, 2nd, 4th,
+// 8th poll, and so on. A lasting fault would otherwise fill an idle log with barriers, and each linearizable
+// read must search past all of them.
+func (w *waitingPolls) isRetestDue(members []peers.Member, last uint64) bool {
+	next := waitingPolls{}
+	isDue := false
+	for _, m := range members {
+		if m.Status.GetFault() == "" {
+			continue
+		}
+
+		next[m.ID] = (*w)[m.ID]
+		if needsEntry(m, last) {
+			next[m.ID]++
+			isDue = isDue || bits.OnesCount(next[m.ID]) == 1
+		}
+	}
+
+	*w = next
+	return isDue
+}
+
 // needsEntry reports whether a member has the log up to last, and a fault that may be a failed write. The status
-// does not tell that from a wrong clock, which therefore costs an empty entry in each interval.
+// does not tell that from another fault, such as a wrong clock.
 func needsEntry(m peers.Member, last uint64) bool {
 	status := m.Status
 	return status.GetFault() != "" && status.DiskFull == "" && !status.Stopping && status.LastLog >= last

@@ -3,6 +3,8 @@ package health
 import (
 	"testing"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -25,4 +27,26 @@ func TestWhoNeedsAnEntry(t *testing.T) {
 			check.Equal(t, needsEntry(peers.Member{Status: c.status}, last), c.want)
 		})
 	}
+}
+
+func TestALastingFaultCausesFewBarriers(t *testing.T) {
+	const last = 10
+	member := func(id raft.ServerID, fault string) peers.Member {
+		return peers.Member{Server: raft.Server{ID: id}, Status: &clusterpb.StatusResponse{LastLog: last, Fault: fault}}
+	}
+	waiting := waitingPolls{}
+	poll := func(members ...peers.Member) bool { return waiting.isRetestDue(members, last) }
+
+	var due []int
+	for n := 1; n <= 100; n++ {
+		if poll(member("n2", "wrong clock"), member("n3", "")) {
+			due = append(due, n)
+		}
+	}
+	check.DeepEqual(t, due, []int{1, 2, 4, 8, 16, 32, 64})
+
+	// A new fault is retested at once: of another member, or of n2 after it was healthy.
+	check.Equal(t, poll(member("n2", "wrong clock"), member("n3", "a write failed")), true)
+	check.Equal(t, poll(member("n2", ""), member("n3", "")), false)
+	check.Equal(t, poll(member("n2", "a write failed"), member("n3", "")), true)
 }
