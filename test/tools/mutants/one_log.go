@@ -189,6 +189,13 @@ var oneLog = []bug{
 		run:   "TestACandidateWhoseListChangesDoesNotWin",
 	},
 	{
+		name:  "candidate-keeps-dead-leader",
+		words: "a candidate that knows a dead leader refuses all votes forever",
+		edits: []edit{{"cluster/internal/network/raftnet/transport.go", "t.forgetLeader(request.Term - 1)", ""}},
+		pkg:   "./test/cluster/leadership",
+		run:   "TestACandidateForgetsADeadLeader",
+	},
+	{
 		name:  "non-voter-campaigns",
 		words: "a TimeoutNow makes a non-voter ask for votes",
 		edits: []edit{{"cluster/internal/network/raftnet/elect.go", "if !t.isVoter() {", "if false {"}},

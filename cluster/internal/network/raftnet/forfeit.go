@@ -21,8 +21,8 @@ import (
 //     transport sends neither vote nor pre-vote requests for a non-voter, so the candidate gets no vote.
 //
 // The forfeit remains if the node becomes a follower again. If the node later campaigns in the forfeited
-// term, that election fails, and the cluster needs a second one. That is rare, because candidates rarely
-// store a member list.
+// term, that election fails, and the cluster needs a second one. That is rare, because a candidate rarely
+// stores a member list, or installs a snapshot, which always counts as a new list.
 
 // forfeitIfCandidate must be called when the member list changes. Raft's main loop waits for the call, so
 // the role and the term are settled.

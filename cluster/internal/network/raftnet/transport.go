@@ -246,6 +246,8 @@ func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 // nothing and reports a denied vote, because raft offers no other way to keep a node from campaigning. That
 // is safe: a node may always decline to be a candidate, and a pre-vote changes no state.
 func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, request *raft.RequestPreVoteRequest, response *raft.RequestPreVoteResponse) error {
+	t.forgetLeader(request.Term - 1) // a pre-vote asks for the next term
+
 	avoids := t.avoidsLeadership.Load()
 	if avoids != nil && (*avoids)() || !t.MayCampaign() {
 		response.Term = request.Term
