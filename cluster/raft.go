@@ -79,6 +79,7 @@ func (n *Node) startRaft() error {
 		Appended:         n.reads.ObserveAppend,
 		Follower:         n.lifecycle.Follower,
 		State:            n.dir.StateEnd,
+		Forked:           n.lifecycle.FenceForked,
 	})
 	return nil
 }

@@ -54,6 +54,20 @@ var lostEntries = []bug{
 		profile: sim.Mistakes,
 	},
 	{
+		name:  "leader-overwrites-applied",
+		words: "a majority that was rolled back overwrites the entries that an intact node has applied",
+		edits: []edit{{"cluster/internal/network/raftnet/fork.go", "if !contradicts(request, applied) {", "if true {"}},
+		pkg:   "./test/cluster/membership",
+		run:   "TestP1_AnOutrunNodeKeepsItsLog",
+	},
+	{
+		name:  "diverged-keeps-silent",
+		words: "a directory whose log has two histories reports nothing, because the leader has its last entry",
+		edits: []edit{{"cluster/internal/admin/recovery/apart.go", "case end.diverges:", "case false:"}},
+		pkg:   "./test/cluster/membership",
+		run:   "TestP1_ADivergedNodeReportsItsKeys",
+	},
+	{
 		name:    "every-rejoin-reports",
 		words:   "an ordinary rejoin burns the keys that the leader has released since",
 		edits:   []edit{{"cluster/internal/admin/recovery/apart.go", "	if hash, isKnown := cluster.EntryHashes[end.last.index]; isKnown && bytes.Equal(hash, end.last.hash) {\n		return false\n", "	if true {\n		return true\n"}},

@@ -23,20 +23,27 @@ import (
 //   - If the leader has the directory's last entry, it has all earlier ones too. Nothing is reported.
 //   - If the leader has another entry in place of a committed one, the directory was apart.
 //
+// The first rule needs a log with only one history. So a node stops before a leader overwrites an entry that
+// the node has applied (raftnet/fork.go). But raft cannot tell two histories apart if both have elected a leader
+// in the same term, and then appends one history to the other. The node's state diverges at that point, so a
+// directory whose state diverges always reports. A leader's snapshot can still replace a history unnoticed.
+//
 // The leader may have truncated that part of its log, or the directory's last entries may just never
 // have been committed. The directory then reports if there is a reason for doubt:
 //
-//   - It has lost a split brain, was refused as a stale copy, or an admin has used --force.
+//   - It has lost a split brain, was stopped because of a stale copy, or an admin has used --force.
 //   - Its voters that no longer run in the cluster are a majority, and so could serve on their own. That
 //     holds for a copy of n1 from the time when n1 was the only voter, but not for one follower of three.
 //
-// Tests: TestP1_AnOldCopyReportsItsKeys and TestP14_AnOrdinaryRejoinCostsNothing in test/cluster/membership.
+// Tests: TestP1_AnOldCopyReportsItsKeys, TestP1_AnOutrunNodeKeepsItsLog, TestP1_ADivergedNodeReportsItsKeys and
+// TestP14_AnOrdinaryRejoinCostsNothing in test/cluster/membership.
 
 // logEnd is what a directory's log says about its latest history.
 type logEnd struct {
 	last      entryID  // of the last entry with commands
 	committed entryID  // of the last such entry that is known to be committed
 	voters    []string // their disk ids; "" for an unknown one
+	diverges  bool     // the state differs from a leader's hash in the log
 }
 
 // entryID identifies an entry. It is zero if the log has no such entry.
@@ -63,6 +70,8 @@ func mustReport(id *identity.File, end *logEnd, why *identity.Refusal, cluster *
 	case end == nil:
 		return isInDoubt
 	case why.Has(identity.OtherCluster): // either cluster may have restored a backup of the other
+		return true
+	case end.diverges:
 		return true
 	}
 
@@ -99,7 +108,7 @@ func readLogEnd(ctx context.Context, m Member, id *identity.File) *logEnd {
 		}
 	}
 
-	end := &logEnd{}
+	end := &logEnd{diverges: stopped.findDivergence() != nil}
 	for _, member := range stopped.members.Servers {
 		if member.Suffrage == raft.Voter {
 			end.voters = append(end.voters, stopped.rows[string(member.ID)].GetDiskId())

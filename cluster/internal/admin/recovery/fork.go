@@ -19,6 +19,11 @@ import (
 // stale copies. So the node shows the cluster some of its leases. If the cluster has one of them, it has
 // applied the same log entry, and all earlier entries too.
 //
+// That has a limit. While the replicated clock is ahead of the real time, it stands still, so two histories can
+// write equal leases. For example, a node and its stale copy both lease from position 1,000 in entry 20, at the
+// same frozen time. The report then leaves that lease out. Jumps (a random start for a leader's first lease)
+// make equal leases unlikely.
+//
 // Tests: TestALoserLeavesOutTheLeasesFromBeforeTheFork and TestP1_ALoserReportsKeysFromBeforeTheRecovery
 // in test/cluster/membership.
 

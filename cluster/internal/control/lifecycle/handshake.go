@@ -186,3 +186,9 @@ func (l *Loop) Follower(id string) (recordAck func(index uint64)) {
 	}
 	return func(uint64) {}
 }
+
+// FenceForked stops this node for good, because a leader lacks the entry at index, which this node has applied.
+func (l *Loop) FenceForked(leaderID, leaderAddr string, index uint64) {
+	l.File.Fence(identity.Forked(l.id, leaderID, index), identity.Hello{NodeID: leaderID, Address: leaderAddr})
+	l.Nudge()
+}

@@ -26,6 +26,8 @@ type Hooks struct {
 	Follower func(id string) (holds func(index uint64))
 	// State returns the last entry that the state machine has applied.
 	State func() raftlog.Position
+	// Forked is called if a leader lacks the applied entry at index. It must stop the node; see fork.go.
+	Forked func(leaderID, leaderAddr string, index uint64)
 }
 
 // Attach connects the transport to the raft node that uses it. Until then, the transport corrects
@@ -48,6 +50,7 @@ func (t *Transport) Attach(r *raft.Raft, log raft.LogStore, snaps *snapshots.Sto
 	t.votersID.Store(new(n.votersID))
 	t.receiver.Store(newReceiver(snaps, r.AppliedIndex, logger))
 	t.avoidsLeadership.Store(&h.AvoidsLeadership)
+	t.forkHooks.Store(&h)
 }
 
 // node answers questions about raft's state.

@@ -10,6 +10,7 @@
 //   - Entries for an unreachable peer wait until the peer is back (away.go).
 //   - The leader retains the log that a follower needs after a snapshot (retention.go).
 //   - The transport tracks whether a majority still follows this leader, for linearizable reads (quorum.go).
+//   - A leader that lacks an applied entry cannot overwrite the log (fork.go).
 //
 // docs/raft.md explains why the departures keep raft safe. In this package, an append is an AppendEntries
 // request, and a member list is what raft calls a configuration.
@@ -74,6 +75,9 @@
 //
 //	Raft publishes a term before it     Heartbeats are answered in raft's   TestRaftStoresAVoteInThreeSteps
 //	stores a vote in it.                place while it writes (elect.go).
+//
+//	After a rejected append, a leader   The follower sees the conflict at   TestP1_AnOutrunNodeKeepsItsLog
+//	steps back one entry at a time.     its applied entry first (fork.go).  in test/cluster/membership
 //
 // These only affect progress, and the age that local reads report:
 //

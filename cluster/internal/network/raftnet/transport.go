@@ -69,6 +69,7 @@ type Transport struct {
 	entry            atomic.Pointer[func(index uint64) *raft.Log]
 	committedUpTo    atomic.Pointer[func() uint64]
 	logEnd           atomic.Pointer[func() raftlog.Position]
+	forkHooks        atomic.Pointer[Hooks] // see fork.go
 
 	lists        storedLists // see lists.go
 	onListChange func()      // may be nil
@@ -154,6 +155,8 @@ func (t *Transport) receive() {
 			t.noteProgress(rpc.Command)
 			if request, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok && t.receiver.Load() != nil {
 				t.installs.Go(func() { t.install(t.receiver.Load(), rpc, request) })
+			} else if err := t.refuseFork(rpc.Command); err != nil {
+				rpc.Respond(nil, err)
 			} else if !t.answerWhileWriting(rpc) {
 				if request, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && !IsHeartbeat(request) {
 					if appended := t.appended.Load(); appended != nil {

@@ -200,6 +200,16 @@ func staleCopy(id string, lacked Progress) *Refusal {
 	return refusal
 }
 
+// Forked returns the fence of a node that has applied a log entry that the leader lacks. One of the two descends
+// from a stale copy, and the node cannot tell which. The reason is StaleCopy, so that a rejoin reports the
+// node's keys even if the leader can no longer compare the logs.
+func Forked(id, leader string, index uint64) *Refusal {
+	return refuse(StaleCopy, "%s has applied log entry %d, which the leader %s lacks, so a majority was rolled back to old copies of its data directories. "+
+		"%[1]s may have the only copy of some changes, and the cluster may issue keys twice. "+
+		"To keep the changes of %[1]s, stop all nodes, and run kgs cluster recover --data-dir DIR --floor auto --yes. "+
+		"To give them up, %[4]s", id, index, leader, adviseRejoin)
+}
+
 // SecondBootstrap returns the reason to stop a node that has founded a new cluster, although the peer's
 // cluster lists the node as a member. That can happen when a member is started with an empty data directory.
 //
