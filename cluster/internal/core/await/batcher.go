@@ -123,9 +123,11 @@ func (b *Batcher[T]) run(ctx context.Context) {
 	}
 }
 
-// awaitSlot waits until another batch may be sent. Normally that is when fewer than Limits.InFlight batches
-// are in flight. If the nodes are far apart, awaitSlot also returns once Limits.Gap has passed since the
-// previous batch, and then sets mayOverlap. ok is false if ctx ends first.
+// awaitSlot waits until another batch may be sent, normally until fewer than Limits.InFlight batches are in
+// flight. ok is false if ctx ends first.
+//
+// If the nodes are far apart, waiting for an answer would take too long. So awaitSlot may also allow an extra
+// batch once the interval Limits.Gap has passed since the previous one. mayOverlap reports that case.
 func (b *Batcher[T]) awaitSlot(ctx context.Context) (mayOverlap, ok bool) {
 	for int(b.inFlight.Load()) >= b.limits.InFlight {
 		select {
@@ -219,9 +221,9 @@ func (b *Batcher[T]) addTo(batch *draft[T], item T) bool {
 	return true
 }
 
-// afterGap returns a channel that fires when Limits.Gap has passed since the previous batch was sent. The
-// next batch may then be sent without waiting for an answer. If there is no gap, or too many batches are in
-// flight already, afterGap returns a nil channel, which never fires.
+// afterGap returns a channel that fires when the next batch may be sent without waiting for the answers to
+// earlier batches. That is when the interval Limits.Gap has passed since the previous batch was sent. If no
+// interval is set, or too many batches are in flight already, afterGap returns nil, which never fires.
 func (b *Batcher[T]) afterGap() <-chan time.Time {
 	if b.limits.Gap == nil || int(b.inFlight.Load()) >= b.limits.InFlight+pace.MaxOverlap {
 		return nil

@@ -97,9 +97,9 @@ func (f *Futures) Verify(verifyLeader func() raft.Future) error {
 	return future.Error()
 }
 
-// EndVerifications fails all pending calls of Verify. Call it after every change of the cluster's
-// membership. A pending VerifyLeader keeps waiting for a majority of the previous voters, and a removed
-// voter may never answer.
+// EndVerifications makes all pending calls of Verify fail. Call it after every change of the cluster's
+// membership. Otherwise these calls could hang: raft's VerifyLeader keeps waiting for a majority of the
+// previous voters, and a removed voter may never answer.
 func (f *Futures) EndVerifications() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -107,9 +107,9 @@ func (f *Futures) EndVerifications() {
 	f.verifyAbort = make(chan struct{})
 }
 
-// Begin reports whether the caller may send a request to raft. If so, the caller must pass raft's future to
-// Bind, and call End after the answer. Begin reports false once Close has been called, because raft might
-// never answer a request that arrives during shutdown.
+// Begin registers a request that the caller is about to send to raft. It reports false once Close has been
+// called. The caller must then not send the request, because raft might never answer it. If Begin reports
+// true, the caller must pass the request's future to Bind, and call End after the answer.
 func (f *Futures) Begin() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

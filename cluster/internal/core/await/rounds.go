@@ -10,10 +10,10 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
-// Rounds lets concurrent readers share one request for a read index. That request is called a round. A
-// reader that arrives during a round waits for the next round, because the current round's index could miss
-// a write that finished just before the reader arrived. etcd's LinearizableReadLoop works the same way. The
-// zero value is ready to use.
+// Rounds lets concurrent readers share one request for a read index, the log index that a linearizable read
+// must wait for. Each request is called a round. A reader that arrives during a round waits for the next one,
+// because the current round's index could miss a write that finished just before the reader arrived. etcd's
+// LinearizableReadLoop works the same way. The zero value is ready to use.
 type Rounds struct {
 	// Gap lets rounds overlap if nodes are far apart; see pace.Gap. It may be nil.
 	Gap func() time.Duration
@@ -32,8 +32,8 @@ type round struct {
 	err   error
 }
 
-// Do returns a read index from a call of ask that started after Do was called. If ctx ends first, Do
-// returns failure.ErrNoLeader.
+// Do returns a read index, the log index that a linearizable read must wait for. The index comes from a call
+// of ask that started after Do was called. If ctx ends first, Do returns failure.ErrNoLeader.
 //
 // Concurrent callers share one call of ask, and any caller's ask may be the one that runs. So all callers
 // must pass equivalent functions, and ask must have its own timeout instead of using a caller's context.

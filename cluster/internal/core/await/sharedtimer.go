@@ -9,12 +9,13 @@ import (
 // sharedTick is the longest wait for a tick.
 const sharedTick = 50 * time.Millisecond
 
-// SharedTimer lets many callers wait for an answer without each setting up a timer. It runs only while
+// SharedTimer lets many callers wait for their answers with one timer between them. The timer runs only while
 // callers wait. The zero value is ready to use.
 //
-// Waiting on a request's context costs a timer and a registration with each parent context. That is a tenth
-// of the leader's work for a new link. But nearly all answers arrive quickly. So a caller first waits for its
-// answer or the next shared tick, and only after the tick does it wait on its context.
+// Waiting on a request's context is expensive: it needs a timer and a registration with each parent context,
+// about a tenth of the leader's work to create a short link. So a caller first waits only for its answer or
+// for the next tick of the shared timer. Nearly all answers arrive before the tick. Only the remaining
+// callers go on to wait on their contexts.
 type SharedTimer struct {
 	next atomic.Pointer[chan struct{}] // nil if no tick is scheduled
 }

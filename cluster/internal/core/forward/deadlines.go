@@ -43,11 +43,13 @@ func (d *rpcDeadlines) forLeader() time.Time {
 	return d.first.Add(-margin)
 }
 
-// errorFor translates the leader's error, which may be nil, for the caller with the given deadline.
+// errorFor returns the error that one caller of a shared RPC should get, given the leader's error (possibly
+// nil) and that caller's deadline. It keeps a caller from failing because of another caller's shorter
+// deadline.
 //
-// The leader stops waiting for keys at the earliest deadline in the RPC, and answers ErrBusy. For example,
-// if two callers have 1 s and 5 s left, both get ErrBusy after 0.9 s. The second caller still has time, so
-// errorFor gives it ErrWouldWait instead, which makes it retry.
+// For example, two callers have 1 s and 5 s left. The leader waits for keys only until shortly before the
+// first deadline, and then answers ErrBusy to both. The second caller still has time, so errorFor gives it
+// ErrWouldWait instead, which makes it retry.
 func (d *rpcDeadlines) errorFor(err error, deadline time.Time) error {
 	if d.wait == issuer.NoWait || !errors.Is(err, failure.ErrBusy) {
 		return err

@@ -95,12 +95,12 @@ type rpcQueue[T any] struct {
 	bySpace *spaceQueue[T]    // for calls that got failure.ErrWouldWait; the leader waits
 }
 
-// newRPCQueue starts a queue that runs until ctx ends.
+// newRPCQueue starts a queue that combines calls into RPCs, and runs until ctx ends.
 //
-// size returns how much a call adds to an RPC, and limits.Count and limits.Bytes limit the totals. For key
-// requests, "bytes" means the number of keys. send makes one RPC, and returns once its calls are answered.
-// Normally several shared RPCs can be in flight, but while isQuick reports true, the queue sends one at a
-// time.
+//   - size returns how much a call counts toward limits.Count and limits.Bytes, the limits of one RPC.
+//   - send makes one RPC, and returns once its calls are answered.
+//   - isQuick reports whether RPCs are so fast that calls should wait for the current RPC to end, and share
+//     the next one. Otherwise several RPCs can be in flight.
 func newRPCQueue[T any](
 	ctx context.Context,
 	limits await.Limits,
@@ -148,8 +148,9 @@ func (r *remoteLeader) Change(ctx context.Context, method rpc.Method, request, r
 }
 
 // call makes an RPC to the leader, and cancels it if the leader changes. This node waits for the response
-// until deadline. The leader is told to give up at leaderDeadline, which may be earlier, so that its
-// refusal arrives before the callers time out with an unknown outcome.
+// until deadline, but tells the leader to give up at leaderDeadline. An earlier leaderDeadline leaves time
+// for a refusal to travel back. Without a response, the callers could not know whether their requests took
+// effect.
 func (r *remoteLeader) call(deadline, leaderDeadline time.Time, method rpc.Method, request, response proto.Message) error {
 	current := r.router.Current()
 	if current.Leader != Leader(r) {

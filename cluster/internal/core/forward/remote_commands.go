@@ -141,9 +141,9 @@ func (r *remoteLeader) proposeRPC(calls []*propose.Call, wait issuer.WaitMode) e
 	return nil
 }
 
-// finishCalls distributes the leader's answers, which are in command order, among the calls of an RPC. A
-// call that timed out at the leader only because of another call's earlier deadline gets
-// failure.ErrWouldWait, so that Propose retries it (see errorFor).
+// finishCalls gives each call its share of the leader's answers, which are in the same order as the calls'
+// commands. The leader stops waiting for keys at the earliest deadline among the calls. A call that still has
+// time then gets failure.ErrWouldWait instead of a timeout, so that Propose retries it.
 func finishCalls(calls []*propose.Call, received []*clusterpb.ProposeAnswer, deadlines *rpcDeadlines) {
 	for _, call := range calls {
 		answers := make([]propose.Answer, len(call.Commands))

@@ -108,10 +108,10 @@ func (c *keyCall) wait(ctx context.Context, timer *await.SharedTimer) error {
 	return rpc.ErrNoAnswer
 }
 
-// sendKeyCalls sends the calls in one RPC, and answers each call. It merges consecutive calls for the same
-// key space into one key request. The leader grants a request in full or not at all. So if the leader refuses
-// a merged request for good, for example because too few keys are left, a second RPC sends each of the merged
-// calls separately.
+// sendKeyCalls sends the calls to the leader in one RPC, and answers each call. It merges consecutive calls
+// for the same key space into one request, which the leader grants in full or not at all. A merged request
+// can fail although some of its calls would succeed, for example if the key space has few keys left. So after
+// a permanent refusal, a second RPC sends those calls unmerged.
 func (r *remoteLeader) sendKeyCalls(calls []*keyCall, wait issuer.WaitMode) {
 	// Drop the calls whose callers have given up. claim.Take succeeds only once, here or in wait,
 	// so the other callers can no longer withdraw their calls.
@@ -127,9 +127,9 @@ func (r *remoteLeader) sendKeyCalls(calls []*keyCall, wait issuer.WaitMode) {
 	}
 }
 
-// keysRPC makes one RPC for the calls, and merges consecutive calls into key requests of at most maxMerged
-// keys. If the leader refuses a merged request for good, keysRPC leaves the calls in that request unanswered,
-// and returns them. It answers all other calls.
+// keysRPC requests the keys for the calls in one RPC. It merges consecutive calls for the same key space into
+// one request, up to maxMerged keys. It answers the calls, with one exception: if the leader permanently
+// refuses a merged request, keysRPC returns those calls unanswered, so that they can be retried separately.
 func (r *remoteLeader) keysRPC(calls []*keyCall, maxMerged int, wait issuer.WaitMode) (unanswered []*keyCall) {
 	request := &clusterpb.TakeRequest{AtOnce: wait == issuer.NoWait}
 	deadlines := rpcDeadlines{wait: wait}
@@ -199,11 +199,11 @@ func (r *remoteLeader) callTake(request *clusterpb.TakeRequest, deadlines *rpcDe
 	return response.Answers, nil
 }
 
-// answerGroup passes the leader's answer to a merged key request on to the calls in the group.
+// answerGroup answers a group of calls that were merged into one key request, using the leader's answer to
+// that request. It reports whether it answered them.
 //
-// If the leader refused the request for good, the calls might still succeed one by one. For example, calls
-// for 3 and 4 keys were merged, and the key space has 5 keys left. In that case answerGroup answers no
-// call, and reports false.
+// It leaves the calls unanswered if the leader's refusal is permanent, because some calls might still succeed
+// when sent separately. For example, calls for 3 and 4 keys were merged, and the key space has 5 keys left.
 func answerGroup(group []*keyCall, answer *clusterpb.TakeAnswer, deadlines *rpcDeadlines) bool {
 	var err error
 	switch {
@@ -225,9 +225,9 @@ func answerGroup(group []*keyCall, answer *clusterpb.TakeAnswer, deadlines *rpcD
 	return true
 }
 
-// finishKeyCalls answers the calls with err and wakes their callers. err is nil if the calls got their
-// keys. A call that timed out at the leader only because of another call's earlier deadline gets
-// failure.ErrWouldWait, so that TakeKeys retries it (see errorFor).
+// finishKeyCalls answers the calls with err, which is nil if they got their keys, and wakes their callers.
+// The leader stops waiting for keys at the earliest deadline in the RPC. A call that still has time then gets
+// failure.ErrWouldWait instead of a timeout, so that TakeKeys retries it.
 func finishKeyCalls(calls []*keyCall, err error, deadlines *rpcDeadlines) {
 	for _, call := range calls {
 		call.err = deadlines.errorFor(err, call.deadline)
@@ -264,9 +264,9 @@ func distribute(answer *clusterpb.TakeAnswer, calls []*keyCall) error {
 	return nil
 }
 
-// decodeGrants returns the grants (runs of positions) in the leader's answer, each with its keys. It fails
-// unless the answer has exactly the wanted number of keys. The error wraps rpc.ErrNoAnswer, because the
-// leader may have issued keys even though its answer is unusable.
+// decodeGrants splits the keys in the leader's answer into grants, which are runs of consecutively numbered
+// keys. It fails unless the answer has exactly the wanted number of keys. The error wraps rpc.ErrNoAnswer
+// (outcome unknown), because the leader may have issued keys even though its answer is unusable.
 func decodeGrants(answer *clusterpb.TakeAnswer, wanted uint64) ([]keybuf.Grant, error) {
 	grants := make([]keybuf.Grant, len(answer.Grants))
 	var total uint64

@@ -75,9 +75,11 @@ func encodeProposeAnswer(answer propose.Answer) *clusterpb.ProposeAnswer {
 	return &clusterpb.ProposeAnswer{Result: answer.Result}
 }
 
-// Take answers the key requests in one RPC. Requests that a buffer cannot serve immediately run concurrently,
-// so that they do not block each other. If the RPC has AtOnce set, a request that would have to wait for keys
-// gets the answer Later instead. The other node then resends that request in a separate RPC.
+// Take answers the key requests that another node has sent in one RPC. Requests for which too few keys are
+// buffered run concurrently, so that they do not block each other.
+//
+// If request.AtOnce is set, Take does not wait for new keys. It answers such a request with the flag Later,
+// and the other node resends the request in an RPC that may wait.
 func (s *Server) Take(ctx context.Context, from mux.Identity, request *clusterpb.TakeRequest) (*clusterpb.TakeResponse, error) {
 	ctx, endSpans := s.traceReceived(ctx, "take", from, request.Origins)
 	defer endSpans()

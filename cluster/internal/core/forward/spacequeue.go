@@ -17,9 +17,9 @@ const (
 	minSpaceCalls = 64
 )
 
-// spaceQueue holds the calls that got failure.ErrWouldWait in a shared RPC, because the leader must wait
-// for keys. It sends separate RPCs for each key space, so a slow key space delays only its own calls. Calls
-// that arrive while an RPC for their key space is in flight share the next RPC.
+// spaceQueue holds forwarded calls for which the leader has no keys ready, and resends them in RPCs in which
+// the leader may wait for keys. Each key space gets its own RPCs, so a slow key space delays only its own
+// calls. Calls that arrive while an RPC for their key space is in flight share the next RPC.
 type spaceQueue[T any] struct {
 	maxCount int // limits the sum of the counts in one RPC
 	maxBytes int // limits the sum of the bytes in one RPC

@@ -10,22 +10,19 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
 )
 
-// The age of a follower's state is the time since the state was last known to contain every committed
-// entry. The time since the last contact with the leader would be too optimistic: heartbeats carry no
-// commit index, and committed entries may not be applied yet. Asking the leader for a read index would be
-// exact, but costs a round trip.
+// This file computes the age of a follower's state: the time since the state was last known to contain every
+// committed entry. The time since the last contact with the leader would be too optimistic, because the
+// follower may not have applied all committed entries then. Asking the leader would cost a round trip.
 //
-// Instead, a follower uses the commit index in appends (raft's AppendEntries requests), which the leader
-// sends regularly even without writes. If more entries may be committed than an append says, the leader flags
-// the append as partial. The follower does not use a partial append to compute its age.
-//
-// For example, append A arrives at 10.0 s, and the next append B arrives at 10.1 s with commit index 42.
-// Neither is partial. The leader read the index for B after the follower received A. So once the follower
+// Instead, the follower uses the commit index in appends (raft's AppendEntries requests), which the leader
+// sends regularly even without writes. For example, append A arrives at 10.0 s, and append B arrives at 10.1
+// s with commit index 42. The leader read that index after the follower had answered A. So once the follower
 // has applied entry 42, it has everything that was committed at 10.0 s, and its age counts from then.
 //
-// A slow network or a paused process can only make the age too high. A leader that was deposed without
-// knowing it cannot make the age too low either: it flags B as partial unless a majority has followed it
-// since A arrived.
+// This method never underestimates the age. A slow network or a paused process only makes the age higher. And
+// if the leader cannot be sure that B has the latest commit index, it marks B as "partial", and the follower
+// does not use B. In particular, the leader marks B unless a majority has confirmed its leadership since A
+// arrived, because a newer leader might have committed more.
 
 // freshness tracks the age of a follower's state.
 type freshness struct {
@@ -59,11 +56,12 @@ func (f *freshness) age() time.Duration {
 	return time.Since(f.start) - time.Duration(f.currentAt.Load())
 }
 
-// observe updates the age of a follower's state when an append (raft's AppendEntries) arrives at time now.
-// isApplied reports whether this node has applied a log index.
+// observe updates the age of a follower's state from an append (raft's AppendEntries request) that arrives at
+// time now. isApplied reports whether this node has applied a log index.
 //
-// Once this append's commit index is applied, the age counts from the arrival of the previous append,
-// ignoring partial ones. The comment at the top of this file has an example.
+// The leader read this append's commit index after the previous append had arrived here. So once this node
+// has applied that index, it has everything that was committed at that earlier arrival. The age then counts
+// from that arrival.
 func (f *freshness) observe(req *raft.AppendEntriesRequest, now time.Time, isApplied func(index uint64) bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -105,9 +103,9 @@ func (f *freshness) observe(req *raft.AppendEntriesRequest, now time.Time, isApp
 	f.pendingAt = previousAppend
 }
 
-// ObserveAppend updates Age from an append (raft's AppendEntries request). The transport must call it for
-// every append before passing the append to raft. Appends from earlier terms are ignored, because raft will
-// reject them.
+// ObserveAppend uses an incoming AppendEntries request to update Age, the estimate of how far this node lags
+// behind the leader. The transport must call it before raft gets the request, except for heartbeats. Requests
+// from earlier terms are ignored, because raft will reject them.
 func (r *Reader) ObserveAppend(req *raft.AppendEntriesRequest) {
 	if req.Term >= r.cfg.Raft.CurrentTerm() {
 		r.fresh.observe(req, time.Now(), r.hasApplied)
@@ -125,11 +123,13 @@ func (r *Reader) hasApplied(index uint64) bool {
 	return err == nil && r.cfg.Machine.Applied() >= commandIndex
 }
 
-// StepDown sets the age of the state when this node stops serving as the leader. The state was current for
-// as long as a majority followed this node, so the age counts from the last time a majority did.
+// StepDown sets the age of this node's state when the node stops being the leader. The age counts from the
+// last time that a majority followed this node, because until then no other leader can have committed
+// anything.
 //
-// Raft normally steps down within one heartbeat timeout of that time. But a leader can notice much later that
-// it was replaced: if its disk hangs, its process is suspended, or delayed responses arrive.
+// Counting from now could make the age far too low. A leader normally steps down within a heartbeat timeout
+// of losing its majority, but much later if its disk hangs, its process is suspended, or delayed responses
+// arrive.
 func (r *Reader) StepDown(term uint64) {
 	servers := r.cfg.Raft.GetConfiguration().Configuration().Servers
 	followedUntil, known := r.cfg.Transport.FollowedUntil(raft.ServerID(r.cfg.Node), servers, term)

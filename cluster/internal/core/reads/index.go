@@ -16,15 +16,9 @@ func (r *Reader) ReadIndex(ctx context.Context) (uint64, error) {
 }
 
 // confirmedIndex returns the read index: the log index that a node must apply before it answers a
-// linearizable read. It runs on the leader, and the order of its two steps makes it safe:
-//
-// First it reads the commit index. The leader's applied index would not do, because a follower may have
-// applied more, and may have answered a read from that state. Then a majority confirms that this node still
-// leads, in the same term. Only answers to messages that were sent after BeginRound count.
-//
-// Raft's VerifyLeader cannot serve as that confirmation, because it also counts answers to heartbeats that
-// were sent before the call. A leader whose process was suspended could be confirmed by such old answers
-// after it was replaced. confirmedIndex calls VerifyLeader only to send a heartbeat to every peer.
+// linearizable read. It runs on the leader. It first reads the commit index, and then has a majority confirm
+// that this node still leads in the same term. Without that confirmation, a newer leader might have committed
+// writes that the index misses.
 func (r *Reader) confirmedIndex() (uint64, error) {
 	term, err := r.cfg.Leadership.Leading()
 	if err != nil {
@@ -32,11 +26,16 @@ func (r *Reader) confirmedIndex() (uint64, error) {
 	}
 
 	round := r.cfg.Transport.BeginRound()
+	// Use the commit index, not this node's applied index. A follower may have applied more than this node,
+	// and may already have answered a read from that newer state.
 	index, err := r.lastCommand(r.cfg.Raft.CommitIndex())
 	if err != nil {
 		return 0, err
 	}
 
+	// VerifyLeader serves only to send a heartbeat to every peer. Its success proves too little, because it
+	// also counts answers to heartbeats that were sent before the call. Such old answers could confirm a
+	// leader that was replaced while its process was suspended.
 	if err := r.cfg.Futures.Verify(r.cfg.Raft.VerifyLeader); err != nil {
 		return 0, failure.ErrNotLeader
 	}
@@ -70,9 +69,9 @@ func (r *Reader) lastCommand(index uint64) (uint64, error) {
 	return r.cfg.Machine.Applied(), nil
 }
 
-// majorityConfirms waits until a majority of the voters has answered, in this term, a message that was sent
-// after BeginRound returned round. These answers prove that no newer leader had been elected when the read
-// index was chosen, so the index covers every acknowledged write.
+// majorityConfirms waits until a majority of the voters has confirmed that this node leads in term. round
+// comes from Transport.BeginRound, and only answers to messages sent after that call count. These answers
+// prove that no newer leader had been elected when the round began.
 //
 // majorityConfirms reports false after one heartbeat timeout, because a leader steps down if no majority
 // answers for that long.

@@ -23,26 +23,23 @@ const (
 // Progress tracks whether a node has caught up with the leader since the node started. Create it with
 // NewProgress.
 //
-// A node that has just started may know less than it acknowledged before the restart. Its state on disk is
-// only as new as the last flush, and until there is a leader, raft does not know which of the later log
-// entries are committed. The node has caught up once it has asked the leader for a read index (the index of
-// the last committed command) and has applied the log that far. Until then:
+// A node that has just started may lack writes that it acknowledged before the restart. Its state on disk is
+// only as new as the last flush, and it needs a leader to learn which of its newest log entries are
+// committed. The node has caught up once it has asked the leader for the index of the last committed command,
+// and has applied the log that far. Until then, the node distrusts its own state:
 //
-//   - The node does not report itself as ready.
-//   - Local reads wait, but only for startTimeout after the start, so that redirects work even without a
-//     majority (AwaitStart).
-//   - Access token checks for reads wait in the same way. Token checks for writes, and all token checks on a
-//     new node, wait until the request's deadline.
-//   - The node believes a peer that claims to have joined the cluster more recently than the node's own
-//     records show, because the node may have missed that log entry (package identity).
-//   - The node does not check its own row in the table of nodes.
+//   - It does not report itself as ready.
+//   - Reads from its own state wait, and so do their access token checks. The wait ends startTimeout after
+//     the start, so that short links redirect even without a majority.
+//   - The token checks of writes wait until the request's deadline. On a new node, all token checks do.
+//   - If a peer claims to have joined the cluster in a log entry that this node lacks, the node believes it.
+//   - It does not check whether the cluster's record of this node is correct.
 //
-// Caught up or not, a node always asks the leader before it reports a link as missing or deleted, and before
-// it refuses a command that needs a newer command set.
+// Even after catching up, a node asks the leader before it reports a link as missing or deleted, or refuses a
+// command because the cluster has not been upgraded.
 //
-// To catch up sooner, a starting node first applies all entries that it knows to be committed. Each log
-// entry names an earlier entry that is committed, and package datadir records the commit index for the
-// newest entries.
+// To catch up sooner, a starting node first applies the entries that its own disk shows to be committed
+// (datadir.Dir.Replay).
 type Progress struct {
 	caughtUp     atomic.Bool
 	everCaughtUp atomic.Bool
@@ -138,12 +135,12 @@ func (r *Reader) tryCatchUp(ctx context.Context) error {
 	return r.CatchUp(ctx)
 }
 
-// CatchUpIfBehind is a cheaper CatchUp that is not linearizable. A node calls it before checking the access
-// token of a write.
+// CatchUpIfBehind waits until this node's state is recent enough to check the access token of a write. It is
+// cheaper than CatchUp, but not linearizable: normally it does not ask the leader, and only waits until this
+// node has applied the entries that it knows to be committed.
 //
-// Normally CatchUpIfBehind only waits until this node has applied the entries that it knows to be
-// committed. It asks the leader, as CatchUp does, if this node may have missed entries: the node has not
-// caught up (see Progress), or has been out of contact for a heartbeat timeout.
+// It does ask the leader if this node may have missed entries: after a start or a failed write to the log, or
+// if the node has not been up to date for a heartbeat timeout.
 func (r *Reader) CatchUpIfBehind(ctx context.Context) error {
 	if !r.cfg.Progress.CaughtUp() || !r.InContact() {
 		return r.CatchUpAfterStart(ctx)
@@ -162,9 +159,10 @@ func (r *Reader) CatchUpIfBehind(ctx context.Context) error {
 	return r.awaitApplied(ctx, index)
 }
 
-// CatchUpAfterStart is CatchUp for a request that may arrive just after the node started, before Run has
-// caught up. On success it also sets EverCaughtUp. Some checks, such as whether the cluster requires access
-// tokens, ask the leader only until EverCaughtUp is set.
+// CatchUpAfterStart calls CatchUp, and on success records that the node has caught up since it started
+// (Progress.EverCaughtUp). Use it for checks that ask the leader only until then, such as whether the cluster
+// requires access tokens. Later checks can then skip the leader, even if Run has not finished its own attempt
+// to catch up.
 func (r *Reader) CatchUpAfterStart(ctx context.Context) error {
 	err := r.CatchUp(ctx)
 	if err == nil {

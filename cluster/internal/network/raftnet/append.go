@@ -11,14 +11,9 @@ import (
 
 var errDeposed = errors.New("this node no longer leads in the term of the entries")
 
-// AppendEntries sends a heartbeat, or the entries that the peer's pipeline has not sent yet. On return,
-// args.Entries holds the entries that the response covers, which may be fewer or more than raft passed in.
-//
-// AppendEntries sends entries only if this node still leads in the request's term. Raft reads the previous
-// entry and the new entries in separate steps, possibly long after this node was deposed. For example, raft
-// reads entry 10, a new leader overwrites entries 10 and 11, and raft reads the new entry 11. A peer that has
-// the old entry 10 would store the new 11 after it. A node that still leads is safe, because its log only
-// grows.
+// AppendEntries implements raft.Transport: it sends a heartbeat or log entries to a peer. Entries that the
+// transport has already sent ahead of raft are not sent again. On return, args.Entries holds the entries that
+// the response covers, which may be fewer or more than raft passed in.
 func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if IsHeartbeat(args) {
 		return t.heartbeat(id, target, args, resp)
@@ -29,7 +24,12 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		return t.appendEmpty(id, target, args, resp)
 	}
 
-	t.extend(id, args) // it reads the log too, so the check of the term must follow it
+	t.extend(id, args) // reads the log too, so it must come before the check below
+
+	// Send entries only if this node still leads, because only a leader's log is never overwritten. Otherwise
+	// the request could mix two logs. For example, raft reads entry 10 as the previous entry, a new leader
+	// overwrites entries 10 and 11, and raft reads the new 11. A peer that has the old 10 would store the new
+	// 11 after it.
 	if leads := t.leads.Load(); leads != nil && !(*leads)(args.Term) {
 		return errDeposed
 	}
@@ -85,23 +85,24 @@ type attempt struct {
 	holds   func(index uint64) // see Hooks.Follower; may be nil
 }
 
-// beginAppend must be called just before an append is written to a connection. If it succeeds, the caller
-// must call endAppend.
-//
-// beginAppend caps the commit index at the last entry sent. In the raft paper (figure 2), a follower commits
-// only entries that it has compared with the leader's. A follower of hashicorp/raft commits up to the end of
-// its own log instead. For example, a follower still has an uncommitted entry 11 from an earlier term. It
-// receives the entries up to 10 with the commit index 12, and would apply its wrong entry 11
-// (TestRaftFollowerCommitsOnlyWhatItWasSent).
-//
-// Raft sends such appends after a failure: it picks the last index to send, sleeps for its backoff, and only
-// then reads the commit index.
+// beginAppend prepares an append, and must be called just before the append is written to a connection. If it
+// succeeds, the caller must call endAppend when the append is answered or has failed.
 func (t *Transport) beginAppend(id raft.ServerID, args *raft.AppendEntriesRequest) (*attempt, error) {
 	if t.isMuted(args.Term) {
 		return nil, errDeposed
 	}
 	a := &attempt{peer: id, request: args, claimed: t.tellCommitted(id, args)}
+
+	// Cap the commit index at the last entry sent, or the follower could apply a wrong entry. A follower of
+	// hashicorp/raft commits even entries that it has not compared with the leader's, contrary to figure 2 of
+	// the Raft paper. For example, it still has an uncommitted entry 11 from an earlier term, and receives
+	// the entries up to 10 with commit index 12. It would apply its own entry 11
+	// (TestRaftFollowerCommitsOnlyWhatItWasSent).
+	//
+	// Raft builds such appends when it retries, because it picks the last entry to send before its backoff,
+	// and reads the commit index afterwards.
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries)))
+
 	if follower := t.follower.Load(); follower != nil && args.LeaderCommitIndex > 0 {
 		a.holds = (*follower)(string(id))
 	}

@@ -87,9 +87,10 @@ func (n node) entry(index uint64) *raft.Log {
 	return &e
 }
 
-// committedUpTo returns the index up to which this node knows its log to be committed. Raft forgets that
-// index at a restart. So the last entry that the state machine applied counts too, provided that the log has
-// that same entry. The state may have come from another node.
+// committedUpTo returns the highest log index that this node knows to be committed. state is the last entry
+// that the state machine has applied. It matters after a restart, when raft has forgotten what was committed.
+// state counts only if the log has an entry with the same index and term, because the state may have been
+// copied from a node with a different log.
 func (n node) committedUpTo(state raftlog.Position) uint64 {
 	known := n.raft.AppliedIndex()
 	if last := n.entry(state.Index); last != nil && last.Term == state.Term {

@@ -11,12 +11,13 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
-// unreachablePeers lets a peer that was unreachable get entries as soon as it is back.
+// unreachablePeers tracks which peers do not answer, so that they get log entries as soon as they are back.
+// An append to such a peer blocks instead of failing. It continues when the peer answers one of the
+// heartbeats that raft keeps sending.
 //
-// After each failed append, raft doubles its backoff, up to 10 s (replicateTo in replication.go). So a peer
-// that restarts could get heartbeats but no entries for 10 s. The peer would serve outdated links, and if
-// another node stopped, no write could commit. To avoid the backoff, an append to an unreachable peer blocks
-// instead of failing. It continues as soon as the peer answers a heartbeat, which raft keeps sending.
+// If the appends failed, raft would double its pause after each one, up to 10 s (replicateTo in
+// replication.go). A restarted peer could then get no entries for 10 s. Meanwhile it would serve outdated
+// data, and could not help to commit writes.
 type unreachablePeers struct {
 	// wanted reports whether this node still leads in the term and the peer is a member. nil: no
 	// append waits.

@@ -41,24 +41,27 @@ func (s watchedStable) SetUint64(key []byte, value uint64) error {
 	return s.StableStore.SetUint64(key, value)
 }
 
-// nameCandidacy adds the candidate's id and the end of its log to the Addr of a vote request.
+// nameCandidacy keeps this node from voting for two candidates in one term. It adds the candidate's id and
+// last log index and term to the Addr field of an incoming vote request, so that Addr identifies the
+// candidate.
 //
-// Raft stores a vote as the candidate's Addr. It then grants every request with the same term and Addr,
-// without comparing logs. For example, n3 votes for n1, n1 crashes, and n2 restarts at the address of n1. n3
-// would vote for n2 in the same term. The id alone is not enough either, because a new data directory can
-// reuse an id. The id and the end of the log together are enough: a log gives each id to one directory, and
-// only that directory may campaign with this log (joiners.go).
+// Raft remembers a vote only by Addr, and grants every further request with the same term and Addr. For
+// example, n3 votes for n1, n1 crashes, and n2 restarts at the address of n1. With plain addresses, n3 would
+// vote for n2 as well.
 //
-// A node's vote for itself is stored as a plain address, and so are the votes of older releases. A plain
-// address never equals the extended Addr, so raft never grants those votes again.
+// Adding only the id would not do, because a new node can reuse the id of a removed one. But the two nodes
+// never campaign with the same log: the log records which of them owns the id, and only the owner may
+// campaign.
 func nameCandidacy(r *raft.RequestVoteRequest) {
 	candidacy := fmt.Sprintf("%s/%d/%d", r.ID, r.LastLogIndex, r.LastLogTerm)
+	// A node's vote for itself, and a vote stored by an older release, have a plain address. That never
+	// equals this extended Addr, so raft grants no further vote in their term.
 	r.Addr = []byte(mux.At(candidacy, string(r.Addr)))
 }
 
-// DecodePeer implements raft.Transport. It removes what nameCandidacy added to an address. Raft normally
-// refuses to vote while it has a leader, except for that leader itself, which it recognizes by the plain
-// address.
+// DecodePeer implements raft.Transport. It returns a node's plain address, without the id and log position
+// that nameCandidacy adds in vote requests. Raft needs the plain address to recognize a vote request from its
+// current leader, which is normally the only candidate that a node with a leader votes for.
 func (t *Transport) DecodePeer(name []byte) raft.ServerAddress {
 	_, addr := mux.Split(string(name))
 	return raft.ServerAddress(addr)

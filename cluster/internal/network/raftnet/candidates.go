@@ -6,14 +6,15 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// A raft node refuses to vote for a candidate that is not a voter in the node's own member list (requestVote
-// in raft.go). But that list may be outdated. For example, n1 and n2 are the voters. The leader n1 promotes
-// n3, and dies when n3 has that entry but n2 does not. n3 needs the vote of n2, which refuses n3 as a
-// non-voter. n2 needs the vote of the dead n1. So there is no leader, although two of three voters run.
+// This file lets a node vote for a new voter that it has not heard of yet. Raft refuses any candidate that is
+// not a voter in the node's own member list (requestVote in raft.go), even if that list is outdated. For
+// example, n1 and n2 are the voters. The leader n1 makes n3 a voter, and dies after that entry has reached n3
+// but not n2. Now n2 refuses to vote for n3, and n2 cannot win without the dead n1. So there is no leader,
+// although two of three voters run.
 //
-// A candidate with a longer log has the newer member list, so a node may vote for it (Raft dissertation,
-// 4.1). The transport therefore shows such a candidate to raft under the id of a known voter. Raft still
-// compares the logs.
+// A candidate with a longer log has the newer member list, so it is safe to vote for it (Raft dissertation,
+// 4.1). The transport therefore replaces such a candidate's id with the id of a known voter before raft sees
+// the request. Raft still compares the logs.
 
 // votersID returns the id by which raft should judge a candidate: that of a voter if the
 // candidate is not a voter in this node's log but has a longer log; otherwise its own.

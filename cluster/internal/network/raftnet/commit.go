@@ -7,13 +7,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Local reads report the age of a follower's state. The follower computes that age from the commit index in
-// appends (package reads has an example). So the leader puts its latest commit index into each append. If
-// more entries may be committed than the append says, the leader marks the append as partial.
+// This file lets a follower work out how stale its state may be. The leader puts its latest commit index into
+// each append (AppendEntries request). Once the follower has applied that index, it has everything that was
+// committed when the previous append arrived.
 //
-// A follower relies on getting the unmarked appends in order, so only one unmarked append per follower is in
-// flight at a time. An append that timed out may still arrive. After a timeout, the leader therefore marks
-// every append until the follower answers again.
+// If the leader cannot guarantee that, it marks the append as "partial", and the follower leaves the append
+// out of its calculation. That is necessary if more entries may be committed than the append says. It is also
+// necessary if appends could arrive out of order: while an unmarked append to the same follower is in flight,
+// and after a timeout, until the follower answers again.
 
 // partial is the value of the field Leader in a partial append. Raft reads that field only if the header
 // lacks the leader's address. Older releases never send this value.
@@ -56,19 +57,20 @@ func (t *Transport) endClaim(id raft.ServerID, marked bool) {
 	t.unmarked.Delete(id)
 }
 
-// followedSinceUnmarked reports whether a majority has confirmed this leader since the last unmarked append
-// to the peer ended. The follower will conclude from the next unmarked append that its state was current at
-// that time. Without the confirmation, a newer leader may have committed more by then, so the next append
-// must be partial.
+// followedSinceUnmarked reports whether a majority is known to have followed this leader since a certain
+// time: the end of the last append to the peer that was not marked as partial.
 //
-// The peer counts toward the majority, because it ignores the append if it knows a later term. So with three
-// voters, the leader and a voting peer are always enough.
+// The peer takes an unmarked append as proof that nothing beyond its commit index was committed at that time.
+// If followedSinceUnmarked reports false, a newer leader may have committed more, so the caller must mark the
+// next append as partial.
 func (t *Transport) followedSinceUnmarked(id raft.ServerID, args *raft.AppendEntriesRequest) bool {
 	servers := t.servers.Load()
 	last, ok := t.unmarkedAt.Load(id)
 	if servers == nil || !ok {
 		return true
 	}
+	// Count the peer toward the majority without asking it, because it ignores the append if it knows a later
+	// term. So with three voters, the leader and a voting peer are always enough.
 	until, known := t.followed.until((*servers)(), args.Term, raft.ServerID(args.ID), id)
 	return known && !until.Before(last.(time.Time))
 }

@@ -10,12 +10,12 @@ import (
 // anonymous is the header of the requests that the transport makes up itself.
 var anonymous = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
 
-// answerWhileWriting answers a heartbeat in raft's place while raft's main loop writes to the disk or
-// installs a snapshot. It reports whether it answered. Without these answers, slow disks on the followers
-// would depose a healthy leader, and each new leader in turn.
+// answerWhileWriting answers a heartbeat on raft's behalf if raft's main loop is busy writing to the disk or
+// installing a snapshot. It reports whether it answered. Otherwise followers with slow disks would seem dead,
+// and a healthy leader would step down.
 //
-// Unlike raft's fast path for heartbeats, answerWhileWriting changes no state. The answer only says that this
-// node knows no later term. That is safe, because raft updates CurrentTerm before it votes in a new term.
+// The answer changes nothing in raft, and only tells the leader that this node has not voted in a later term.
+// answerWhileWriting can tell that from CurrentTerm, which raft raises before it votes.
 func (t *Transport) answerWhileWriting(rpc raft.RPC) bool {
 	request, ok := rpc.Command.(*raft.AppendEntriesRequest)
 	r := t.raft.Load()
@@ -45,9 +45,9 @@ func (t *Transport) Silence() time.Duration {
 	return silence
 }
 
-// Connect opens a connection to a voter in the background, unless one is open. Dialing during an election
-// would add two or three round trips. To make raft's transport dial, Connect sends a pre-vote for term 0,
-// which has no effect on the voter.
+// Connect opens a connection to a voter in the background, unless one is open. That prepares for an election,
+// which would take two or three more round trips if it had to dial. Raft's transport dials only to send a
+// request, so Connect sends a harmless one: a pre-vote for term 0.
 func (t *Transport) Connect(to raft.Server) {
 	t.calls.Go(func() {
 		_ = skipStale(func() error { // if it fails, the election dials
@@ -67,9 +67,11 @@ func (t *Transport) HandedOver() bool { return t.handedOver.Swap(false) }
 
 // MayCampaign reports whether this node may ask for votes. It may not in three cases:
 //
-//   - The node is not a voter (forfeit.go).
-//   - Raft still remembers entries that were deleted after a snapshot, so it overstates its log (truncate.go).
-//   - The node would not vote for itself (joiners.go).
+//   - The node is not a voter in its latest member list.
+//   - A snapshot has emptied the log, but raft still counts the deleted entries. The node would claim a longer
+//     log than it has.
+//   - Electorate.Supports forbids the node to vote for itself, for example because its id may still stand for
+//     an earlier member.
 func (t *Transport) MayCampaign() bool {
 	if !t.isVoter() {
 		return false
@@ -94,9 +96,9 @@ func (t *Transport) ElectNow(ctx context.Context, term uint64) bool {
 			return false
 		}
 
-		// Raft may be storing another candidate's term right now, and a new election would depose that
-		// candidate if it wins. So wait for raft's main loop before checking the term. A heartbeat of term 0
-		// does that: the main loop receives it only after the write, and then ignores it.
+		// Check that no other election has begun, because a new one would depose its winner. Raft's main loop
+		// may be writing that election's term to disk right now, and CurrentTerm changes only afterwards. So
+		// first wait for the main loop, by handing it a request that it ignores: a heartbeat of term 0.
 		if !t.inject(ctx, &raft.AppendEntriesRequest{RPCHeader: anonymous}) || r.CurrentTerm() != term {
 			return false
 		}

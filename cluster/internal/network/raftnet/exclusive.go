@@ -6,13 +6,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Raft takes its own snapshots on one goroutine, and installs received snapshots on another. It treats
-// whichever finishes last as the newest (setLastSnapshot). For example, a node begins a snapshot at index
-// 100, installs the leader's snapshot at index 900, and then finishes its own. Raft now believes that its
-// snapshot ends at 100. So it rejects entry 901, because it cannot find entry 900. The leader falls back to a
-// snapshot, but the snapshot store refuses any that ends before 900.
+// This file keeps a node from taking its own snapshot while it installs one from the leader. Raft does the
+// two on different goroutines, and treats whichever finishes last as the newest (setLastSnapshot).
 //
-// To prevent this, the transport never lets a node take and install a snapshot at the same time.
+// For example, a node begins its own snapshot at index 100, installs the leader's snapshot at index 900, and
+// then finishes its own. Raft now believes that its newest snapshot ends at 100, so it rejects entry 901. The
+// node would stay stuck if the leader then sent a snapshot that ends before 900, because the snapshot store
+// refuses to go back.
 
 var errInstalling = errors.New("a snapshot from another node is being installed")
 

@@ -10,9 +10,9 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
-// failedAppends distinguishes appends that keep failing from the few that fail when a peer restarts. An
-// append to a peer that is away waits for a heartbeat (see unreachablePeers), so a restart causes few
-// failures.
+// failedAppends counts the failed AppendEntries calls to each peer, so that the logger warns only about
+// failures that persist. A peer's restart causes only a few failures, because the transport holds back
+// further appends until the peer answers a heartbeat.
 type failedAppends struct {
 	mu      sync.Mutex
 	streaks map[raft.ServerID]streak

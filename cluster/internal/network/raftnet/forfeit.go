@@ -6,19 +6,20 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Raft computes how many votes it needs when a node becomes a candidate, before the pre-vote (runCandidate in
-// raft.go). It asks for the votes later, using the member list that it has by then. In between, the leader
-// can send the candidate another list: in a snapshot, or in an append after a late TimeoutNow. For example, a
-// candidate needs two votes of three, stores a list of five voters, and wins with two of five.
+// This file keeps a candidate from winning without a majority when its member list changes during an
+// election. Raft computes how many votes it needs before the pre-vote, but asks for the votes afterwards,
+// from its latest list (runCandidate in raft.go). In between, a snapshot or an append can bring a new list.
+// For example, a candidate needs two votes of three, receives a list of five voters, and wins with two of
+// five.
 //
 // So a candidate whose member list changes forfeits its next election: it asks for no votes in that term.
 //
-// A forfeit cannot stop a candidate that needs only its own vote, because its list had a single voter. But
-// both such cases are safe:
+// Asking for no votes would not stop a candidate that needs only one vote, because it could cast that vote
+// itself. That takes an old list with a single voter, and both such cases are safe:
 //
 //   - The candidate is that voter. Then no other node can lead and send it a new list.
-//   - Another node is that voter. Then the candidate is a non-voter, which a TimeoutNow made campaign. The
-//     transport sends neither vote nor pre-vote requests for a non-voter, so the candidate gets no vote.
+//   - Another node is that voter, and a late leadership transfer (TimeoutNow) made this non-voter a candidate.
+//     The transport sends neither vote nor pre-vote requests for a non-voter, so the candidate gets no vote.
 //
 // The forfeit remains if the node becomes a follower again. If the node later campaigns in the forfeited
 // term, that election fails, and the cluster needs a second one. That is rare, because a candidate rarely

@@ -8,17 +8,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Raft sends each follower an empty append after every CommitTimeout, even if the follower already knows the
-// commit index. CommitTimeout must be short, because that append tells followers to apply the last write. So
-// an idle cluster would exchange hundreds of messages per second.
+// This file reduces the traffic in an idle cluster. After every CommitTimeout, raft sends each follower an
+// append without entries, to tell it the commit index. CommitTimeout must be short, so that followers apply
+// the last write soon. An idle cluster would therefore exchange hundreds of messages per second.
 //
-// To avoid that traffic, the transport parks (blocks) raft's call once the follower knows that the whole log
-// is committed. Until new entries arrive, the transport sends a copy of the parked append in place of each
-// heartbeat. Unlike a heartbeat, the append tells the follower that its state is still current.
+// So once a follower knows that the whole log is committed, the transport blocks ("parks") raft's call until
+// there are new entries. Meanwhile it sends a copy of the parked append in place of each heartbeat. The copy
+// carries the commit index, which a heartbeat lacks, so the follower knows that its state is still current.
 //
-// A follower with a shorter heartbeat timeout than the leader's may need messages more often than the leader
-// sends heartbeats. So each follower reports its timeout, and the leader parks a call only if that timeout is
-// at least as long as its own.
+// The leader does not park calls to a follower whose heartbeat timeout is shorter than its own, because
+// heartbeats alone may be too rare for that follower. Each follower reports its timeout in its answers.
 
 // parkLimit bounds the time between two appends to a peer, however long the heartbeat timeout is.
 const parkLimit = 2 * time.Second

@@ -9,13 +9,13 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// Raft uses the latest member list in its log, and knows members only by id. A new node that reuses an id
-// replays old lists while it catches up, and those lists name it as a voter, although they mean the earlier
-// member with that id. So the transport keeps such a node from voting and from asking for votes.
+// This file keeps a new node from using the vote of an earlier member that had the same id. While the new
+// node catches up, it replays old member lists that name its id as a voter, and raft takes these lists to
+// mean the new node. So the transport keeps such a node from voting and from asking for votes.
 //
-// That is not enough if an old list has the id as its only voter, because an only voter elects itself without
-// any message. For example, n1 founded the cluster alone, and a new n1 has received only the first entry. In
-// that case the transport shows raft the list with no voter at all.
+// If an old list names the id as the only voter, the node could still elect itself, because that needs no
+// messages. For example, n1 founded the cluster alone, and a new n1 has received only the first log entry. To
+// prevent that election, the transport shows raft such a list with no voter at all.
 
 // Electorate says who may take part in elections.
 type Electorate struct {
@@ -33,9 +33,10 @@ func (t *Transport) supports(lastIndex, lastTerm uint64) bool {
 	return e == nil || e.Supports(raftlog.Position{Index: lastIndex, Term: lastTerm})
 }
 
-// withoutSoleVote returns an encoded member list unchanged, unless this node is the list's only voter. Then
-// it returns the list with this node as a non-voter. A list from another leader in which this node is the
-// only voter is always outdated.
+// withoutSoleVote takes an encoded member list. If this node is the only voter, it returns the list with this
+// node as a non-voter, so that the node cannot elect itself. Otherwise it returns the list unchanged. Use it
+// for lists that came from another node. If this node really were the only voter, no other node could lead,
+// so such a list must be outdated.
 func (t *Transport) withoutSoleVote(list []byte) []byte {
 	e := t.electorate.Load()
 	if e == nil {
@@ -51,9 +52,12 @@ func (t *Transport) withoutSoleVote(list []byte) []byte {
 	return raft.EncodeConfiguration(members)
 }
 
-// HideSoleVote wraps the log so that raft sees member lists through withoutSoleVote. Stored entries stay as
-// they are. last is where the node's log or snapshot ends. Call started once raft has read its member lists
-// at startup.
+// HideSoleVote wraps raft's log so that a new node cannot elect itself by mistake. If the node reuses the id
+// of an earlier member, an old member list in the log may name that id as the only voter. The wrapper shows
+// raft such a list with this node as a non-voter. The stored entries do not change.
+//
+// last is the last entry in the node's log or snapshot. Call started once raft has started, and so has read
+// its member lists from the log.
 func (t *Transport) HideSoleVote(log raft.LogStore, last raftlog.Position) (_ raft.LogStore, started func()) {
 	l := &joinerLog{LogStore: log, transport: t}
 	l.hidesOnRead.Store(!t.supports(last.Index, last.Term))
@@ -74,9 +78,10 @@ func (l *joinerLog) GetLog(index uint64, entry *raft.Log) error {
 	return err
 }
 
-// StoreLogs stores member lists unchanged, but applies withoutSoleVote to raft's in-memory copies. A follower
-// adopts a list from that copy after storing it (appendEntries in raft.go). A leader does not read the list
-// from the copy, so it is not affected.
+// StoreLogs stores the entries unchanged. But if an entry is a member list in which this node is the only
+// voter, StoreLogs makes this node a non-voter in the caller's copy. On a follower, raft adopts the list from
+// that copy after the call (appendEntries in raft.go), so the node cannot elect itself. A leader is not
+// affected, because it does not read the copy.
 func (l *joinerLog) StoreLogs(entries []*raft.Log) error {
 	stored := entries
 	for i, entry := range entries {

@@ -10,13 +10,15 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/pb"
 )
 
-// Raft does not report when it adopts a member list, or from which log entry. So the transport watches the
-// lists that raft stores, for three purposes:
+// This file watches the member lists (configurations) that raft stores, because raft does not report when it
+// adopts a list, or from which log entry. kgs needs to know that for three purposes:
 //
-//   - A candidate whose list changes must give up its election (forfeit.go).
-//   - After a change, the open connections must be checked again (mux.Mux.Rebind).
-//   - The leader compares the lists of all nodes (membership.Manager.CompareLists), because the hash of the
-//     state does not cover them.
+//   - A candidate whose list changes must give up its election, or it could win without a majority
+//     (forfeit.go).
+//   - After a change, the node must recheck that each dialed connection leads to the right member
+//     (mux.Mux.Rebind).
+//   - The leader compares the lists of all nodes, to detect nodes that disagree
+//     (membership.Manager.CompareLists). Comparing hashes of the replicated state would not reveal that.
 
 // storedLists has the indexes of the latest member lists in the snapshot and the log, oldest first.
 type storedLists struct {

@@ -16,12 +16,11 @@ const (
 )
 
 // raftBatch is the most entries that raft puts into an append. That is too few for a distant peer: with a
-// round trip of 150 ms, the peer would get 430 entries per second. Raising raft's limit is no solution,
-// because raft would then also read that many large entries into memory at once.
+// round trip of 150 ms, the peer would get 430 entries per second. Raising raft's limit would make raft read
+// more entries into memory at once, however large they are.
 //
-// So the transport extends appends itself. A pipeline starts with a limit of raftBatch entries. When the peer
-// accepts an append within partsTime, the limit rises to twice the entries of that append: 64, 128, 256 and
-// so on. Appends soon reach partBytes, unless the link is too slow for that.
+// So the transport adds entries to raft's appends itself, up to partBytes in all. It starts with raftBatch
+// entries per append, and doubles that number each time the peer accepts a full append within partsTime.
 const raftBatch = 64
 
 // entryOverhead stands for what an entry costs besides its data, in memory and in the time to

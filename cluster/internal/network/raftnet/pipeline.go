@@ -12,20 +12,19 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// Raft sends an entry only after the leader has written it, and after the follower has answered the previous
-// append. So a commit would wait for two disk writes in a row, and for the round trip of an earlier append. A
-// pipeline sends new entries at once instead (Raft dissertation, 10.2.1 and 10.2.2).
+// Pipelines make commits faster. A pipeline is a connection on which the leader sends new log entries to a
+// follower at once, while it is still writing them to its own disk (Raft dissertation, 10.2.1 and 10.2.2).
+// Raft alone would first wait for that write, and for the follower's answer to the previous append.
 //
-// Raft does not know about the pipeline. When raft later asks to send the same entries, the transport returns
-// the follower's answer without another round trip. So raft decides as usual when an entry is committed. The
-// leader counts toward the majority only after it has written the entry, and a follower only after raft has
-// seen its answer.
+// Raft does not know about pipelines. When raft later asks the transport to send the same entries, the
+// transport returns the answer that the follower gave on the pipeline. So raft still decides when an entry is
+// committed, and counts the leader toward the majority only after the leader's own write.
 //
-// Sending early is safe, because a pipeline sends only what raft would send anyway: entries that this node
-// created as the leader of their term, in order. Suppose that the leader sends entry 10 of term 3, and then
-// crashes or fails to write it. No different entry 10 of term 3 can ever exist, because raft steps down after
-// a failed write, and no node leads twice in one term. Lost appends do no harm either: a follower that
-// accepts an append has the leader's log up to the end of that append.
+// Sending early is safe even if the leader never stores the entry, because a pipeline carries only entries
+// that this node created as the leader. For example, the leader sends entry 10 of term 3, and then crashes or
+// fails to write it. No different entry 10 of term 3 can ever exist: raft steps down after a failed write,
+// and no node leads twice in one term. A lost append does no harm either, because a follower refuses any
+// append that would leave a gap in its log.
 
 // tailBytes bounds the newest entries that are kept for pipelines. A peer that lags more is served
 // from the log; see extend.
@@ -139,10 +138,11 @@ func (ps *pipelines) batchAfter(id raft.ServerID, term, index uint64) int {
 	return p.batch
 }
 
-// windows returns how many appends may be in flight to the peer: loaded is the limit for appends with
-// entries, and empty is the limit for appends without. The peer syncs its log once for each append with
-// entries. So loaded depends on how many syncs fit into a round trip; more appends would only queue up at the
-// peer.
+// windows returns how many appends may be in flight to the peer. loaded is the limit for appends that carry
+// entries, and empty is the limit for those that do not.
+//
+// Each append with entries costs the peer one disk sync. So loaded grows with the number of syncs that the
+// peer can do in one network round trip. More appends would only queue up at the peer.
 func (ps *pipelines) windows(p *pipeline) (loaded, empty int) {
 	roundTrip := ps.t.RoundTrips.To(p.id)
 	loaded, empty = 1, 1
@@ -250,9 +250,9 @@ func (ps *pipelines) isLate(p *pipeline, c *appendCall) bool {
 	return time.Since(c.queued) >= 2*ps.t.RoundTrips.To(p.id)
 }
 
-// merge resends the entries in flight as one append, on another connection. That helps a peer whose disk has
-// become slow: the peer syncs once for all these entries, and needs no sync for the appends that are still
-// queued.
+// merge helps a peer whose disk has become slow. Each append in the pipeline costs the peer one disk sync. So
+// merge resends all their entries as a single append, on another connection. The peer stores the entries with
+// one sync, and can then answer the queued appends without writing.
 func (ps *pipelines) merge(p *pipeline, acked raftlog.Position) {
 	entries := ps.after(p.term, acked.Index, int(p.sent.Index-acked.Index))
 	p.merged = p.sent.Index

@@ -10,14 +10,14 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// AppendEntriesPipeline always fails, which turns off raft's own pipelining. Raft's pipeline would bypass the
-// checks in AppendEntries. It can also deadlock when a follower rejects an append: raft stops reading answers
-// (pipelineDecode returns), so the connection's reader blocks (decodeResponses), and that blocks the sender
-// (pipelineSend). The follower then never gets entries again (raft#612, raft#614, pyroscope#5518;
-// TestRaftFollowerDiskFails).
+// AppendEntriesPipeline always fails, which turns off raft's own pipelining. There are two reasons:
 //
-// The pipelines of this package use the same kind of connection, but keep reading answers until they close
-// it.
+//   - Raft's pipeline would bypass the safety checks in Transport.AppendEntries.
+//   - It can deadlock. When a follower rejects an append, raft stops reading answers (pipelineDecode), and
+//     the unread answers then block the sender (decodeResponses, pipelineSend). The follower never gets
+//     entries again (raft#612, raft#614, pyroscope#5518; TestRaftFollowerDiskFails).
+//
+// This package has its own pipelines, which keep reading answers until they close the connection.
 func (t *Transport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
 	return nil, raft.ErrPipelineReplicationNotSupported
 }

@@ -8,12 +8,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// readQuorum tracks the latest read round that each peer has confirmed. A read round is the leader's check,
-// before a linearizable read, that a majority still follows it.
+// readQuorum lets the leader check, before a linearizable read, that a majority still follows it. Each check
+// is called a round, and has a number. readQuorum records the latest round that each peer has confirmed.
 //
-// Rounds are numbered by a counter, not timed by a clock. An append that is sent after round 7 began, and
-// before round 8, confirms only the rounds up to 7. That holds however late the answer arrives, and however
-// long this process was paused.
+// A peer confirms a round by answering an append that was sent after the round began. For example, the answer
+// to an append that was sent between the starts of rounds 7 and 8 confirms round 7, but never round 8. No
+// clock is involved, so neither a late answer nor a paused process can confirm a round wrongly.
 type readQuorum struct {
 	rounds atomic.Uint64 // number of rounds so far
 

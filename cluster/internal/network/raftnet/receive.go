@@ -178,10 +178,10 @@ func (t *Transport) offer(r *receiver, spool *snapshots.Received, request *raft.
 	}
 }
 
-// endRequest disposes of a snapshot request whose stream was not read to the end, so that raft does not parse
-// the rest of the stream as the next request. Normally endRequest makes raft's reader report EOF, which
-// closes the connection. If stream is not the kind of reader that raft v1.7.3 uses, endRequest reads and
-// discards the rest instead.
+// endRequest cleans up after a snapshot that was not read to its end. Otherwise raft would parse the rest of
+// the snapshot as the next request on the connection. endRequest makes the connection's reader report EOF, so
+// that raft closes the connection. That depends on internals of raft v1.7.3; as a fallback, endRequest reads
+// and discards the rest of the snapshot.
 func endRequest(stream io.Reader) {
 	if limited, ok := stream.(*io.LimitedReader); ok {
 		if all, ok := limited.R.(*bufio.Reader); ok {
@@ -210,12 +210,11 @@ func (l patientLayer) Accept() (net.Conn, error) {
 // rpcInstallSnapshot is the first byte of a request with a snapshot (net_transport.go).
 const rpcInstallSnapshot = 2
 
-// requestConn is an incoming connection that fails for good if the sender pauses for Timeout in the middle of
-// a request. Between requests there is no limit.
+// requestConn is an incoming connection that times out if the sender stalls in the middle of a request. After
+// that, all reads fail. The connection may be idle between requests for any time.
 //
-// A snapshot may pause for the longer stallTimeout, because the sender reads the snapshot from a busy disk,
-// and may have to skip millions of deleted rows. requestConn recognizes a snapshot by the first byte that it
-// reads after an answer. That byte need not begin a request in a pipeline, but snapshots are never pipelined.
+// The limit for a stall is Timeout. Snapshots get the longer stallTimeout, because their sender reads from a
+// busy disk, and may have to skip millions of deleted rows.
 type requestConn struct {
 	net.Conn
 	limit  time.Duration // for a pause in the current request
@@ -234,6 +233,8 @@ func (c *requestConn) Read(p []byte) (n int, err error) {
 		n, err = c.Conn.Read(p)
 	}
 
+	// The first byte of a request gives its type. If requests are pipelined, this read may start in the
+	// middle of one, but snapshots are never pipelined.
 	if !c.begun {
 		c.limit = Timeout
 		if n > 0 && p[0] == rpcInstallSnapshot {

@@ -7,15 +7,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Raft adopts the member list of every snapshot that it installs, even if its log has a later list. For
-// example, a snapshot with three voters is delayed, and meanwhile the follower stores a list with five.
-// Installing the snapshot would take the follower back to three voters.
+// This file keeps a delayed snapshot from undoing a membership change. Raft adopts the member list of every
+// snapshot that it installs, even if its log has a later list. For example, a snapshot with three voters is
+// delayed, and meanwhile the follower stores a list with five. Installing the snapshot would take the
+// follower back to three voters.
 //
-// So a node does not install a snapshot if it already has the snapshot's last entry. It still reports
-// success, which tells the leader the truth: the node has the log up to that entry.
+// So a follower skips a snapshot if it already has the snapshot's last entry. It still reports success, which
+// correctly tells the leader that the follower has the log up to that entry.
 //
-// The leader asks before it sends a snapshot (askForSnapshot), but the receiver must check too. A snapshot or
-// an append may arrive long after the question, and releases up to 0.11.0 do not always ask.
+// The leader also checks for that entry before it sends a snapshot, but that check is not enough. The
+// follower can get the entry after the check, and releases up to 0.11.0 do not always check.
 
 var errRedundant = errors.New("this node has the last entry of the snapshot")
 

@@ -72,8 +72,10 @@ func (s *sender) find(to raft.ServerID) (*transfer, Progress) {
 }
 
 // SendSnapshots configures how this node sends snapshots: the rate limit, and the logger for their progress.
-// room(n) must return an error if the disk has fewer than n bytes free, which limits the retained log
-// (retention.go). Call SendSnapshots before raft starts.
+// Call it before raft starts.
+//
+// room(n) must return an error if the disk has fewer than n bytes free. The leader keeps extra log entries
+// for the receiver of a snapshot, and uses room to stop before they fill the disk.
 func (t *Transport) SendSnapshots(bytesPerSecond int64, room func(bytes int64) error, log hclog.Logger) {
 	t.sender.pace.SetLimit(rate.Limit(bytesPerSecond))
 	t.sender.log = log
@@ -106,16 +108,13 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	return nil
 }
 
-// askForSnapshot asks the peer, with an empty append, whether it already has the snapshot's last entry. If
-// so, askForSnapshot sets resp.Success, and the snapshot need not be sent.
+// askForSnapshot avoids sending a snapshot that the peer does not need. It uses an empty append to ask
+// whether the peer already has the snapshot's last entry. If so, it sets resp.Success.
 //
-// Raft sends a snapshot when it thinks that the peer needs compacted entries, and it can be wrong in two
-// ways. It does not know what the pipeline has sent. And it steps back one entry for each refused append,
-// even if the peer refused only because its disk was full. The peer would refuse a needless snapshot, but
-// only after the whole transfer (redundant.go).
-//
-// The question has two more benefits. A negative answer stops the pipeline to the peer. And if the peer is
-// down, the leader finds out before it prepares the stream.
+// Raft can underestimate how much of the log a peer has, for two reasons. It does not know which entries the
+// transport has sent ahead of it. And it lowers its estimate after each refused append, even if the peer
+// refused only because its disk was full. The peer would discard a needless snapshot, but only after the
+// whole transfer.
 func (t *Transport) askForSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse) error {
 	if t.commit.Load() == nil { // not attached
 		return nil
@@ -124,6 +123,8 @@ func (t *Transport) askForSnapshot(id raft.ServerID, target raft.ServerAddress, 
 		return errDeposed
 	}
 
+	// Asking has two more benefits. If the peer says no, the pipeline stops sending it entries that it cannot
+	// use yet. And if the peer is down, the leader finds out before it prepares the snapshot.
 	question := &raft.AppendEntriesRequest{
 		RPCHeader:    args.RPCHeader,
 		Term:         args.Term,
@@ -178,15 +179,19 @@ func (t *Transport) sendSnapshot(tr *transfer, id raft.ServerID, target raft.Ser
 	return t.NetworkTransport.InstallSnapshot(id, memberAddress(id, target), args, resp, stream)
 }
 
-// label corrects the index, term and member list in a snapshot request to match the state in the stream. Raft
-// filled them in from the metadata of this node's last snapshot, say index 500. But the stream carries the
-// current state, say index 900. The receiver relies on these fields to compare logs and to count votes. Raft
-// on this node reads the metadata again after the transfer, so it continues with entry 901.
+// label corrects the index, term and member list in a snapshot request, so that they describe the data that
+// is actually sent. The receiver relies on these fields to compare logs and to count votes.
+//
+// Raft takes the fields from this node's last snapshot, but kgs sends its current state, which can be newer.
+// For example, raft fills in index 500, while the state has reached index 900. label changes the index to
+// 900.
 func (t *Transport) label(args *raft.InstallSnapshotRequest, state snapshots.Unmeasured) error {
 	entry := t.entry.Load()
 	if entry == nil {
 		return raft.ErrTransportShutdown
 	}
+	// Label also updates the metadata that raft reads after the transfer, so raft continues with the entry
+	// after the state that was sent.
 	meta, err := state.Label(*entry)
 	if err != nil {
 		return err

@@ -8,9 +8,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Raft pools idle connections forever, and notices that the peer closed one only when a call on it fails.
-// Raft does not retry a vote request or a leadership transfer. So if a peer restarted, even days ago, the
-// next election would fail on the dead connection.
+// This file retries calls that fail on a dead pooled connection. Raft keeps idle connections forever, and
+// notices that the peer has closed one only when a call on it fails. Raft does not retry a vote request or a
+// leadership transfer. So without these retries, an election could fail because a peer restarted days ago.
 
 // staleWithin is the longest time in which a call fails on a connection that the peer has closed.
 const staleWithin = time.Second

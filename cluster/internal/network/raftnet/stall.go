@@ -8,10 +8,10 @@ import (
 // stallTimeout is how long one read or write of a snapshot may take.
 const stallTimeout = time.Minute
 
-// dialedConn is an outgoing connection whose writes fail if the peer stops reading a snapshot for
-// stallTimeout. Raft itself sets only one deadline for the whole snapshot, and that deadline can be hours
-// away. Until that deadline, raft would send the peer no entries, even if the peer came back at a new
-// address.
+// dialedConn is an outgoing connection on which sending a snapshot fails once the peer has read nothing for
+// stallTimeout. Raft sets only one deadline for the whole snapshot, which can be hours away. Without the
+// shorter limit, raft would stay stuck on a dead connection for that long, and would send the peer no
+// entries, even if the peer came back at a new address.
 type dialedConn struct {
 	net.Conn
 	distant time.Time // the deadline, if it was more than stallTimeout away when it was set

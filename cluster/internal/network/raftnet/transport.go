@@ -22,18 +22,14 @@ const poolSize = 4
 // Timeout is the time limit of one RPC of raft.
 const Timeout = 5 * time.Second
 
-// Transport is raft's network transport, with the fast path for heartbeats turned off.
+// Transport is kgs's implementation of raft.Transport. It embeds *raft.NetworkTransport, and so keeps the
+// optional interfaces that raft looks for (WithPreVote and WithClose).
 //
-// On the fast path, raft.NetworkTransport handles a heartbeat on the connection's goroutine, concurrently
-// with raft's main loop. A new leader's heartbeat can then change the term after the deposed leader has
-// accepted a command, but before dispatchLogs reads the term for its entry. The deposed leader writes its
-// entry with the new term, so two logs have different entries with the same index and term
-// (hashicorp/raft#695, open; reproduced with v1.7.3). Transport sends heartbeats through the Consumer channel
-// like any other RPC, so only the main loop handles them.
-//
-// Transport embeds *raft.NetworkTransport to keep the optional interfaces that raft looks for (WithPreVote in
-// NewRaft and preElectSelf, WithClose in Shutdown). NetworkTransport does not implement WithPeers, which only
-// tests use.
+// Unlike NetworkTransport, it passes heartbeats to raft's main loop like any other request. NetworkTransport
+// handles them concurrently with the main loop, which can corrupt the log. For example, a deposed leader
+// accepts a command, and then the new leader's heartbeat raises its term. The deposed leader writes the
+// command with the new term (dispatchLogs), so two logs have different entries with the same index and term
+// (hashicorp/raft#695, open; reproduced with v1.7.3).
 type Transport struct {
 	*raft.NetworkTransport
 	RoundTrips pace.RoundTrips
@@ -245,9 +241,11 @@ func (t *Transport) Close() error {
 // SetHeartbeatHandler ignores the handler; see Transport.
 func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 
-// RequestPreVote implements raft.WithPreVote. While this node should not be elected, RequestPreVote sends
-// nothing and reports a denied vote, because raft offers no other way to keep a node from campaigning. That
-// is safe: a node may always decline to be a candidate, and a pre-vote changes no state.
+// RequestPreVote implements raft.WithPreVote: it asks a peer whether the peer would vote for this node.
+//
+// If this node should not become the leader, RequestPreVote sends nothing, and tells raft that the peer said
+// no. Raft offers no other way to keep a node from campaigning. The made-up answer is safe, because a node
+// may always decline to be a candidate.
 func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, request *raft.RequestPreVoteRequest, response *raft.RequestPreVoteResponse) error {
 	t.forgetLeader(request.Term - 1) // a pre-vote asks for the next term
 

@@ -11,25 +11,24 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// A node installs a snapshot only if its log lacks the snapshot's last entry (redundant.go). That log may
-// still have uncommitted entries from a deposed leader, and raft deletes only its oldest entries. So kgs
-// deletes the whole log once the state machine has restored the snapshot (Raft, figure 13). Otherwise the
-// node could later replicate those entries as a leader, adopt a member list from them at its next start, or
-// commit them in a recovery.
+// This file deals with the log entries that a follower has when it installs a snapshot. They may include
+// uncommitted entries from a deposed leader, and raft does not delete them all. The node could later
+// replicate such entries as a leader, adopt a member list from them at its next start, or commit them in a
+// recovery. So kgs deletes the whole log after restoring a snapshot (Raft paper, figure 13). That loses no
+// committed entry, because a node installs a snapshot only if its log lacks the snapshot's last entry.
 //
-// But raft still remembers the last entry that it stored. For example, the deposed leader's entries went up
-// to 120, and the snapshot ends at 100. When entry 101 arrives, raft looks for entry 100 in the emptied log
-// and rejects the append. The leader sends the snapshot again, forever (raft#697). Two corrections prevent
-// that:
+// But raft still believes that it has the deleted entries. For example, the log went up to entry 120, and the
+// snapshot ends at 100. When entry 101 arrives, raft looks for entry 100 in the empty log, and rejects the
+// append. The leader then resends the snapshot, forever (raft#697). Two corrections prevent that:
 //
-//   - If an append's previous entry lies within the snapshot, Transport.adjust drops the entries that the
-//     snapshot covers, and tells raft not to compare the previous entry. That is safe, because the snapshot
-//     is committed, and raft compares all later entries one by one.
-//   - When raft looks up entry 101, emptiedLog returns a placeholder that conflicts with every real entry.
-//     Raft then replaces the entries that it remembers.
+//   - Transport.adjust keeps raft from looking for entry 100. It removes from the append all entries that the
+//     snapshot covers, and turns off the check of the previous entry. That is safe, because the snapshot is
+//     committed, and raft still compares all later entries.
+//   - When raft looks for its own entry 101, emptiedLog returns a made-up entry that conflicts with the
+//     leader's. Raft then forgets entries 101 to 120, and stores the leader's entries.
 //
-// The first correction also applies to a node's own snapshots, because a leader can send entries that the
-// follower has already compacted: after an election, or when an answer was lost.
+// The first correction also applies after a node has taken a snapshot itself. After an election or a lost
+// answer, a leader can resend entries that the node has already compacted.
 
 // RestoringFSM calls restored after each restored snapshot.
 type RestoringFSM struct {
@@ -56,9 +55,11 @@ func (t *Transport) Restored(snapshot raft.SnapshotMeta) {
 	t.listChanged()
 }
 
-// emptiedLog returns a placeholder of term 0 for the entry after the snapshot, while the log is empty. Raft
-// asks for that entry only if it still remembers deleted entries. It then sees a conflict, and replaces them
-// with the leader's.
+// emptiedLog wraps the log store so that raft accepts new entries after an installed snapshot has emptied the
+// log. Raft may still believe that it has the deleted entries, and would reject every append when it cannot
+// read them. So while the log is empty, emptiedLog makes up the first entry after the snapshot, with term 0.
+// That term conflicts with the leader's entry, so raft drops what it remembers and stores the leader's
+// entries.
 type emptiedLog struct {
 	raft.LogStore
 	snapshot *atomic.Pointer[raftlog.Position]
@@ -81,9 +82,9 @@ func (l emptiedLog) GetLog(index uint64, entry *raft.Log) error {
 // SetSnapshot records the end of the newest snapshot that the state machine contains.
 func (t *Transport) SetSnapshot(end raftlog.Position) { t.snapshot.Store(&end) }
 
-// beginsWithin reports whether an append's previous entry lies within the snapshot that ends at end. The
-// snapshot is committed, so the leader should have the same entries up to end. beginsWithin returns false if
-// a term in the append contradicts that.
+// beginsWithin reports whether an append overlaps or directly follows this node's snapshot, whose last entry
+// is end. It also checks that the append agrees with the snapshot: an entry at end.Index must have the term
+// end.Term, and no earlier entry may have a later term.
 func beginsWithin(r *raft.AppendEntriesRequest, end raftlog.Position) bool {
 	fits := func(index, term uint64) bool { return term == end.Term || index < end.Index && term < end.Term }
 	return r.PrevLogEntry <= end.Index && fits(r.PrevLogEntry, r.PrevLogTerm) &&
@@ -92,9 +93,10 @@ func beginsWithin(r *raft.AppendEntriesRequest, end raftlog.Position) bool {
 		})
 }
 
-// installed returns the end of the newest snapshot, or nil if there is none or raft has not recorded it. An
-// installation can fail after the state machine restored the snapshot, but before raft recorded it. Raft must
-// then receive the snapshot again, or it would look for the deleted entries in its log.
+// installed returns the index and term at which the newest snapshot ends. It returns nil if there is no
+// snapshot, or if its installation is incomplete: the state machine has restored the snapshot, but raft has
+// not recorded it. An installation can fail between these steps. The node must then accept the snapshot
+// again, or raft would look for log entries that the restore has deleted.
 func (t *Transport) installed() *raftlog.Position {
 	end, r := t.snapshot.Load(), t.raft.Load()
 	if end != nil && r != nil && r.AppliedIndex() < end.Index {
