@@ -33,9 +33,9 @@ func (t *Tables) assignAlias(op *pb.CreateLink) (key string, refused *pb.Result)
 	key = t.folding.Canonical(op.Alias)
 	refused = t.claimAlias(op.Domain, op.Alias, key)
 
-	// If the alias is a key of a case-insensitive key space, leave a marker that a link with exactly this
-	// spelling exists. Without the marker, canShareAlias would not find a link outside the default domain,
-	// and would refuse the same alias to other domains. Other aliases need no marker.
+	// In a case-insensitive key space, a second domain may use this alias only in exactly the same spelling.
+	// canShareAlias checks that by looking for the existing link, but it finds a link outside the default
+	// domain only through a marker row. So write that marker. Other aliases need none.
 	if refused == nil && t.folding.Has(key) {
 		t.recordOutsideDefault(op.Domain, key)
 	}
@@ -153,9 +153,10 @@ func (tr *tier) refuseNotInTier(code pb.Code, key string) *pb.Result {
 // issuingLease returns the id of the lease from which a caller may have received the key at pos. ok is false
 // if no caller can have received the key.
 //
-// bufferedTo helps to detect guessed keys. Before the leader proposes a link, it checks that the key is not
-// still waiting in its in-memory buffer. That check covers only the leases that had reached the buffer by
-// then, and bufferedTo is the log index of the last such lease.
+// A key that still waits in the leader's in-memory buffer has not been handed out. The leader checks for that
+// before it proposes the command, but more leases may reach the buffer after the check. To let issuingLease
+// reject their keys too, the parameter bufferedTo gives the log index of the last lease that the check
+// covered.
 func (tr *tier) issuingLease(pos, bufferedTo uint64) (lease uint64, ok bool) {
 	_, row, ok := tr.used().Find(pos)
 	if !ok {

@@ -102,9 +102,9 @@ func (t *Tables) createAgain(tiers []*tier, wanted *pb.Keyspace, floor uint64) *
 // guardAgainstLostTwin keeps a new key space from issuing keys a second time. Log entries that were lost may
 // have created an identical key space (the twin) and issued its first keys.
 //
-// So guardAgainstLostTwin changes row in two ways. It gives row the same order of keys that the twin would
-// have had. And it makes row start after the positions that the twin may have used, and no lower than floor,
-// which the admin chose.
+// So guardAgainstLostTwin changes the new key space's row in two ways. It puts the keys in the same order
+// that the twin would have had. And it skips as many of the first keys as the twin may have issued. The
+// parameter floor is the admin's own minimum for the number of keys to skip.
 func (t *Tables) guardAgainstLostTwin(row *pb.Keyspace, floor uint64) *pb.Result {
 	if len(t.all) > 0 {
 		row.PermutationKey = derivePermutationKey(t.all[0].row.PermutationKey, row)
@@ -128,9 +128,9 @@ func (t *Tables) guardAgainstLostTwin(row *pb.Keyspace, floor uint64) *pb.Result
 	return nil
 }
 
-// marginForLostTwin returns how many positions a new key space must burn at its start. If the log has ever
-// lost entries, they may have created an identical key space (the twin) and issued its first keys. Burning
-// those keys keeps them from being issued twice.
+// marginForLostTwin returns how many of its first keys a new key space must never issue. If the log has ever
+// lost entries, those entries may have created an identical key space (the twin) and issued these keys
+// already.
 //
 // The result is 0 if the log never lost entries, and a refusal if the key space would have no keys left.
 func (t *Tables) marginForLostTwin(row *pb.Keyspace) (uint64, *pb.Result) {

@@ -2,8 +2,8 @@
 // Start reading at [Tables.Lease].
 //
 // The package also owns the tables keyspaces, skipped_keys, excluded_keys, foreign_keys and quarantine, and
-// assigns the ids of leases and key spaces. In the table links, the package only looks up keys and writes
-// domain rows (see putDomainRow).
+// assigns the ids of leases and key spaces. In the table links, the package only looks up keys, and writes a
+// marker for a key whose link is outside the default domain (see putDomainRow).
 //
 // # Positions and tiers
 //
@@ -18,17 +18,17 @@
 // the first position that is not generated yet is its high-water mark. So a position is ungenerated, unused
 // or used:
 //
-//	ungenerated --Generate--> unused --Lease--> used(lease)
-//
-//	used(lease) --Release--> unused                                  the leader never handed it out
-//	used(lease) --ReturnKeys--> used(returned) --25 hours--> unused  its holder gave it back
-//	ungenerated or unused --alias--> used(alias)
+//   - The command Generate turns ungenerated positions into unused ones.
+//   - The command Lease reserves unused positions for the leader to hand out. They are then used.
+//   - The command Release makes leased positions unused again, if the leader never handed out their keys.
+//   - The command ReturnKeys takes keys back from a caller. Their positions become unused 25 hours later.
+//   - A position also becomes used if a user chooses its key as the name of a link.
 //
 // # Leases
 //
 // A lease moves many positions to used_keys at once, and never expires. It takes the lowest unused positions
-// at or above the tier's cursor. A new leader moves the cursor by a random distance, in case all nodes were
-// rolled back unnoticed (package [jump]).
+// at or above a position called the tier's cursor. A new leader moves the cursor by a random distance. If all
+// nodes were rolled back unnoticed, this jump makes it unlikely that keys repeat (package [jump]).
 //
 // The result of a lease is a list of grants: the runs whose keys may be issued. A key that an admin has
 // excluded, or that contains a blocked word, also moves to used_keys, but is not granted. We say that the
@@ -51,7 +51,8 @@
 // # After a key is issued
 //
 // The holder of a key can bind the key, that is, create a link under it. Or the holder can return the key
-// with its receipt (package [receipts]). A returned key waits in quarantine before it becomes unused again.
+// with its receipt, the signed proof that it was given the key (package [receipts]). A returned key waits in
+// quarantine before it becomes unused again.
 //
 // An alias is a name that a user chose for a link. If the alias happens to be a key of a key space, the entry
 // that creates the link claims the key: it moves the position to used_keys, even if the position is not
@@ -61,6 +62,9 @@
 // Such keys are burned: they move to used_keys for good. Package [burn] decides how many. The keys that the
 // loser of a split brain reports are burned too (package [reported]). Package [tally] counts the keys in all
 // these states.
+//
+// Restores and recoveries both burn keys. A restore loads a backup. A recovery restarts the cluster from one
+// node's log, for example after a majority of the nodes is lost.
 //
 // # Types
 //

@@ -62,11 +62,12 @@ func (tr *tier) moveFromFront(count uint64, row *pb.Used) (_ leasedRuns, ok bool
 	return grantAll([]keyspace.Run{run}, skipped), true
 }
 
-// openFront loads a new front: the range of unused positions that is kept in memory for the next leases. It
-// first writes the previous front back to unused_keys.
+// openFront loads a range of unused positions into memory, so that the next leases need not each rewrite the
+// table unused_keys. This range is called the front. openFront first writes the previous front back to the
+// table.
 //
-// The new front is the first unused range at or above the tier's cursor, or is empty if there is no such
-// range. It is cut off after maxFront positions, or before the first key that an admin has excluded.
+// The new front is the first unused range at or above row.Cursor, where leases start, and is empty if there
+// is none. It ends after maxFront positions, or before the first key that an admin has excluded.
 func (tr *tier) openFront() {
 	// firstUnusedAtCursor calls tr.unused, which closes the current front.
 	run, ok := tr.firstUnusedAtCursor()

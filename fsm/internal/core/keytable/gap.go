@@ -30,11 +30,12 @@ import (
 //
 // Test: TestP1_EntriesBehindAGap in package fsm.
 
-// generateBehindGap prepares for a lease that follows unreadable entries in a damaged log. It generates keys,
-// and adds tiers if necessary, until count keys are available. It returns the tiers of the key space.
+// generateBehindGap makes count keys available to a lease during the repair of a damaged log. It generates
+// keys, and adds longer keys (a new tier) if necessary. It returns the tiers of the key space.
 //
-// The unreadable entries may have generated keys, so the lease may have succeeded when it first ran. It must
-// succeed again now. Otherwise its keys would not count as used, and could be issued twice.
+// A repair applies the log a second time, and skips unreadable entries. If a skipped entry had generated
+// keys, a later lease that succeeded the first time could now fail for lack of keys. The keys that callers
+// got from that lease would then look free, and could be issued twice.
 func (t *Tables) generateBehindGap(space string, op *pb.Lease, count uint64) []*tier {
 	for t.tx.Err() == nil {
 		last := lastOf(t.byName[space])

@@ -14,12 +14,12 @@ import (
 
 // A tier is the keys of one length in a key space. To burn a key is to mark it as used for good.
 
-// IsHandedOut reports whether a caller may have received key, judging by whether the key is leased. It checks
-// only key spaces whose keys can get links.
+// IsHandedOut reports whether a caller may have received the given key. It checks only key spaces whose keys
+// can get links.
 //
-// The answer is also true for a leased key that still waits in the leader's buffer, because the tables do not
-// show which keys have left the buffer. And it normally stays true if a restore has since burned the leased
-// key.
+// A leased key counts even if it still waits in the leader's buffer, because the tables do not show which
+// keys have left the buffer. The key normally still counts after a backup has been restored, because a
+// restore keeps a record of earlier leases.
 func (s *Spaces) IsHandedOut(db *store.DB, key string) (bool, error) {
 	view, err := db.View()
 	if err != nil {
@@ -93,15 +93,13 @@ func WasReturned(db *store.DB, firstID uint32, result *pb.Result) (bool, error) 
 	return false, nil
 }
 
-// mayHideLease reports whether a key that is now burned may still be held by the caller who leased it. If so,
-// the key must not count as given back. row is the key's current row of used_keys, or nil, and leasedAt is
-// the log index of the lease.
+// mayHideLease reports whether restoring a backup may have erased the record of a key's lease. If so, the
+// missing lease does not prove that the caller gave the key back. row is the key's current row of used_keys,
+// or nil, and leasedAt is the log index of the lease.
 //
-// Only restoring a backup burns keys that are still leased. A restore normally keeps a record of their leases
-// in held_keys, so mayHideLease looks for signs of a restore that kept none.
-//
-// The result can be a false positive, for example if a key is given back, an admin's floor burns it, and a
-// recovery follows. That is safe, because no other caller gets a burned key.
+// A restore overwrites the rows of leased keys with rows that say "burned": never to be issued again. It
+// normally saves the leases in another table first, so mayHideLease looks for signs of a restore that did
+// not. A false positive is harmless, because no other caller can get a burned key.
 func mayHideLease(row *pb.Used, leasedAt uint64, state *pb.ClusterState) bool {
 	if row.GetPurpose() != schema.PurposeBurned {
 		return false
@@ -111,9 +109,10 @@ func mayHideLease(row *pb.Used, leasedAt uint64, state *pb.ClusterState) bool {
 		return true
 	}
 
-	// A restore that keeps no leases adds an item to state.Recoveries, so look for an item after the lease.
-	// Recoveries add items too, but burn no leased keys. A row that a recovery burned has the same log index
-	// as the recovery's item, whereas a restore's rows have an earlier index.
+	// A restore that erases leases without saving them records an event in state.Recoveries, so look for an
+	// event after the lease. A recovery from lost log entries records an event too, but erases no leases, so
+	// ignore a row that a recovery wrote. A recovery's rows have the same log index as its event, whereas a
+	// restore's rows have an earlier index.
 	byRecovery := slices.ContainsFunc(state.Recoveries, func(r *pb.Recovery) bool { return r.Index == row.Index })
 	return leasedAt < lostlog.LastRecovery(state) && !byRecovery
 }

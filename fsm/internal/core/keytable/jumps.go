@@ -61,9 +61,12 @@ func (tr *tier) jumpCursor(random uint64) {
 	row.Reached = landing
 }
 
-// jumpDistance converts a new leader's random number into the number of free positions that the leader skips.
-// The distance is shortened if users have taken many of the positions ahead as names for links (aliases).
-// Each skipped alias costs one more row in unused_keys, and other commands wait while those rows are written.
+// jumpDistance converts a random number into the number of free positions (key numbers) that a new leader
+// skips before its first lease.
+//
+// The distance is shortened if users have taken many of the keys ahead as names for links. The skipped
+// positions are stored as ranges, and each taken key splits a range in two. Writing too many ranges would
+// hold up other commands.
 func (tr *tier) jumpDistance(random uint64) uint64 {
 	size := tr.perm.Size()
 	ungenerated := size - tr.row.HighWaterMark
@@ -75,11 +78,12 @@ func (tr *tier) jumpDistance(random uint64) uint64 {
 	return jump.Distance(random, size, ungenerated, aliases)
 }
 
-// skipTo skips all positions from row.LeasedTo, where the leases so far end, up to landing. The skipped
-// positions are generated if necessary, and stay available to later leases. skipTo does not move the cursor.
+// skipTo advances row.LeasedTo, the position (key number) at which the leases so far end, to the given
+// position without leasing anything. The skipped positions are generated if necessary, and stay available to
+// later leases. skipTo does not change where the next lease starts.
 //
-// Afterwards LeasedTo equals landing, so the skipped positions would look as if they had once been leased.
-// skipTo lists them in the table skipped_keys, to record that they never were.
+// Other code assumes that a position below LeasedTo may have been leased. So skipTo lists the skipped
+// positions in the table skipped_keys, to record that they never were.
 func (tr *tier) skipTo(landing uint64) {
 	tr.generateUpTo(landing)
 
@@ -91,13 +95,12 @@ func (tr *tier) skipTo(landing uint64) {
 	tr.row.LeasedTo = landing
 }
 
-// ring returns the positions on which a new leader's random jump of the cursor can land. These are the lowest
-// free positions of the tier. They are called a ring because a jump past the last one wraps around to the
-// first.
-//
-// A position is free if it is unused or not generated yet. Until the cluster is upgraded to
-// cmdset.JumpsAmongUnused, a position that was leased and then released does not count.
+// ring returns the set of positions (key numbers) from which a new leader randomly picks the start of its
+// leases. The set consists of the tier's lowest free positions. It is called a ring because the leader counts
+// forward through the set, and wraps around at its end.
 func (tr *tier) ring() jump.Ring {
+	// A position is free if it is unused or not generated yet. Until the cluster is upgraded to
+	// cmdset.JumpsAmongUnused, a position that was leased and then released does not count.
 	if !tr.tx.Uses(cmdset.JumpsAmongUnused) {
 		return jump.Ring{
 			Size:     tr.perm.Size(),
@@ -115,12 +118,14 @@ func (tr *tier) ring() jump.Ring {
 	}
 }
 
-// rewindJumpStart is called when a leader releases a range of keys. It makes the next leader's random jump of
-// the cursor start at the beginning of that range instead of its end.
+// rewindJumpStart tries to keep the next leader from starting its leases inside a range of keys that a leader
+// has just released. Those keys are risky: if the cluster was rolled back to this point, the old leader may
+// have issued them in log entries that are now forgotten.
 //
-// The goal is to keep the jump out of the range, whose keys are the most likely to repeat: if the cluster was
-// rolled back, the leader may have issued them in entries that are now forgotten. Jumps wrap around, so a
-// long jump from the end of the range could come full circle and land inside it.
+// A new leader skips a random distance ahead from row.Reached, wrapping around in a circle of free positions.
+// The distance is chosen to avoid the positions just before and just after Reached. So rewindJumpStart moves
+// Reached back to the beginning of the range. From the end of the range, a long skip could come almost full
+// circle and land inside it.
 func (tr *tier) rewindJumpStart(released keyspace.Run) {
 	if tr.tx.Uses(cmdset.JumpsAmongUnused) && released.From >= tr.row.Cursor {
 		tr.row.Reached = min(tr.row.Reached, released.From)
@@ -133,11 +138,11 @@ func (tr *tier) wrapCursor() {
 	tr.row.Reached = 0
 }
 
-// recordTaken is called after a lease has taken all unused positions in run. It makes sure that the next
-// leader's random jump of the cursor starts no earlier than the end of run.
+// recordTaken updates the tier's records after a lease has taken all unused positions in the given range.
 //
-// Earlier jumps may have skipped some of the positions. recordTaken removes these from the table
-// skipped_keys, and returns them.
+// A new leader skips a random distance ahead of the latest leases, so recordTaken notes how far these now
+// reach. The lease may also have taken positions that were skipped earlier. recordTaken removes those
+// positions from the table skipped_keys, and returns them.
 func (tr *tier) recordTaken(run keyspace.Run) (skipped []keyspace.Run) {
 	if tr.row.Jump != 0 {
 		tr.row.Reached = max(tr.row.Reached, run.To)

@@ -103,12 +103,12 @@ func (tr *tier) moveToUsed(count uint64, row *pb.Used) leasedRuns {
 	return grantAll(runs, skipped)
 }
 
-// takeUnused removes count positions from unused_keys, starting at the tier's cursor, and returns them as
-// ascending ranges. The table must hold at least count positions. takeUnused may still take fewer, to limit
-// the work of one command: it returns at most MaxLeaseRuns ranges, and generates only a limited number of new
-// positions.
+// takeUnused removes count positions (key numbers) from unused_keys, which must hold at least that many. It
+// starts at row.Cursor, where leases currently begin. It may take fewer positions, to limit the work of one
+// command: it returns at most MaxLeaseRuns ranges, and generates only a limited number of new positions.
 //
-// skipped is the part of runs that an earlier random jump of the cursor had skipped.
+// The first result lists all taken positions, as ascending ranges. The second result lists those among them
+// that were skipped earlier, for example when a new leader started its leases at a random distance ahead.
 func (tr *tier) takeUnused(count uint64) (runs, skipped []keyspace.Run) {
 	taken := takenRuns{missing: count}
 	tr.takeFromCursor(&taken)
@@ -116,9 +116,9 @@ func (tr *tier) takeUnused(count uint64) (runs, skipped []keyspace.Run) {
 		return taken.runs, taken.skipped
 	}
 
-	// Too few unused positions lie above the cursor, so generate more now. The leader cannot be relied on to
-	// do that: it watches only the total of unused positions, which may be ample because it includes those
-	// below the cursor.
+	// The lease found too few unused positions above the cursor, where leases start, so generate more now.
+	// Normally the leader generates positions in advance, when the total of unused positions runs low. But
+	// that total includes the positions below the cursor, so the leader may not notice this shortage.
 	tr.generateSome(max(taken.missing, GenerateAhead(tr.perm.Size())))
 	tr.takeFromCursor(&taken)
 
@@ -174,12 +174,12 @@ func (t *Tables) prepareLease(tiers []*tier, op *pb.Lease, count uint64) (*tier,
 	return tier, nil
 }
 
-// isForOneCaller reports whether a lease serves a single request, which needs all its keys or none. Other
-// leases fill the leader's buffer.
+// isForOneCaller reports whether a lease serves a single request, which needs all its keys or none. All other
+// leases fill the leader's buffer, its in-memory stock of keys.
 //
-// The leader sets op.Direct if the request is for voucher codes, or if a retry must get the same keys. It
-// sets op.LastLength if the request is too large for the buffer. (Until the cluster is upgraded to
-// cmdset.Exclusions, it sets LastLength only for key spaces with several key lengths.)
+// Either of two flags marks a lease for a single request. op.Direct is set for voucher codes, and for a
+// request whose retry must get the same keys. op.LastLength is normally set for a request that is too large
+// for the buffer.
 func isForOneCaller(op *pb.Lease) bool { return op.Direct || op.LastLength }
 
 // tierToLease chooses the tier, and so the key length, for a lease of count keys.
@@ -225,11 +225,12 @@ func (tr *tier) refuseLease(op *pb.Lease, count uint64) *pb.Result {
 	return nil
 }
 
-// updateSeal tracks whether the tier is still known to have issued no key. Such a tier is called sealed, and
-// restoring a backup may still replace its permutation (the order of its keys).
+// updateSeal records, for a new lease, whether the tier is still known to have issued no key. Such a tier is
+// called sealed. This matters because restoring a backup may change the order of a tier's keys only if none
+// of them was issued.
 //
-// A lease normally ends that state. The exception is a lease with op.Sealed, by which the leader promises to
-// write another log entry before it hands out any of the keys.
+// A lease normally ends the sealed state, because the leader may hand out the keys at any time. But with
+// op.Sealed, the leader promises to write another log entry first, so the tier can stay sealed until then.
 func (tr *tier) updateSeal(op *pb.Lease) {
 	if op.Sealed && spacerow.MaySeal(tr.row) {
 		tr.row.Seal = pb.Keyspace_SEALED

@@ -7,12 +7,12 @@ import (
 )
 
 // Preview is a dry run of [Tables.Create]: it returns the refusal, or the row that the key space would get.
-// state is the cluster's state, and rows are the rows of all existing key spaces. Preview writes nothing, so
+// The caller passes the cluster's state and the rows of all existing key spaces. Preview writes nothing, so
 // any goroutine may call it.
 //
-// The row's count of used keys can be too low. It includes the first positions, which a new key space burns
-// after a recovery or if op sets a floor. It omits keys that are already names of links, and keys that the
-// other side of a split brain may have issued.
+// The returned row's count of used keys can be too low, because Preview reads no tables. Create also marks
+// keys as used if they are already names of links, or if the other side of a split brain may have issued
+// them.
 func Preview(state *pb.ClusterState, rows []*pb.Keyspace, op *pb.CreateKeyspace) (*pb.Result, error) {
 	t, err := readOnly(state, rows)
 	if err != nil {

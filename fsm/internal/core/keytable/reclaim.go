@@ -12,12 +12,13 @@ import (
 
 // An alias is a name that a user chose for a link. To burn a key is to mark it as used for good.
 
-// reclaim returns the key for a link that an admin restores under its old key, op.Alias, or returns a
-// refusal. It accepts three kinds of keys:
+// reclaim lets an admin restore a link under its old key, op.Alias. It returns the key, or a refusal. It
+// accepts three kinds of keys:
 //
 //   - A key that is still free. reclaim reserves it, like any name that a user chooses for a link.
 //   - The key of a deleted link in the same domain.
-//   - A key that kgs can never issue again, because it was burned, or was leased before the last recovery.
+//   - A key that kgs may have issued but can never issue again, such as a key that was leased before the
+//     cluster lost log entries (see isSpent).
 func (t *Tables) reclaim(op *pb.CreateLink) (key string, refused *pb.Result) {
 	// A link that is older than a case-insensitive key space keeps its spelling.
 	key = op.Alias
@@ -68,9 +69,11 @@ func (t *Tables) bindSpent(op *pb.CreateLink, key string) *pb.Result {
 	return nil
 }
 
-// holderAt returns the row of used_keys for pos, or nil. If a restore burned the key but kept a record of its
-// lease, holderAt returns that record instead, because the caller who got the key may still create a link
-// under it. Until the cluster is upgraded to cmdset.GuardedHeldKeys, holderAt always returns the current row.
+// holderAt returns the row of used_keys for the key at pos, or nil.
+//
+// Restoring a backup overwrites the row of a leased key, but normally saves a copy. holderAt returns that
+// copy if there is one, because the caller who got the key may still create a link under it. (Until the
+// cluster is upgraded to cmdset.GuardedHeldKeys, holderAt ignores the copy.)
 func (tr *tier) holderAt(pos uint64) *pb.Used {
 	row := tr.usedAt(pos)
 	if row.GetPurpose() != schema.PurposeBurned || !tr.tx.Uses(cmdset.GuardedHeldKeys) {
@@ -86,8 +89,8 @@ func (tr *tier) holderAt(pos uint64) *pb.Used {
 // isSpent reports whether the keys in a row of used_keys are spent: kgs may have issued them, but can never
 // issue them again. An admin may restore a link under such a key. row may be nil.
 //
-// Burned keys are spent, and so are keys that were leased before the last recovery. Keys of a later lease are
-// never spent, however old the lease is, because they can still be given back and issued again.
+// A key is spent if it is marked as used for good (burned), or if it was leased before the cluster last lost
+// log entries. A key from a later lease is not spent, because its holder can still give it back for reuse.
 func (t *Tables) isSpent(row *pb.Used) bool {
 	switch {
 	case row == nil:

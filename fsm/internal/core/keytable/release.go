@@ -20,8 +20,8 @@ const MaxLate = 8192
 // ranges.
 //
 // The command can also carry two reports from the leader. op.HandedOut, which only updates statistics, is the
-// number of keys handed out since the last report. op.Unseal announces that the leader is about to hand out
-// the key space's very first key.
+// number of keys handed out since the last report. op.Unseal says that the leader is about to hand out the
+// key space's very first key, after which restoring a backup must not change the order of the keys.
 func (t *Tables) Release(op *pb.Release) *pb.Result {
 	tiers, refused := t.tiersOf(op.Keyspace)
 	if refused != nil {
@@ -57,8 +57,9 @@ func (t *Tables) Release(op *pb.Release) *pb.Result {
 	return result
 }
 
-// releaseLate is Release for a former leader that is still running, and gives back the keys in its buffer
-// through the new leader. op.Term is the term in which the former leader leased the keys.
+// releaseLate frees the keys that a former leader leased but never handed out. That node is still running,
+// and has sent its release through the new leader. op.Term is the raft term in which the node leased the
+// keys.
 //
 // Freeing a key that somebody has would issue the key twice. So releaseLate frees a range of keys only if all
 // of these hold:

@@ -76,15 +76,13 @@ func (p *Proof) splitReturn(keys []grantedKey) (parts []*pb.ReturnKeys) {
 	return parts
 }
 
-// findUnreturnable checks in advance whether the keys, which must be sorted by position, can be given back.
-// If it finds no problem, the result is nil. Otherwise the result is a minimal list of keys that
-// [Tables.Return] is sure to refuse:
+// findUnreturnable checks in advance whether a caller can give back the listed keys, which must be sorted by
+// position. If it finds a problem, it returns a minimal list of keys that [Tables.Return] is sure to refuse:
 //
 //   - a single key that has or had a link, or no longer belongs to the lease on the caller's receipt; or
 //   - the same key twice, if the request repeats that key.
 //
-// nil is no guarantee. Return also refuses keys that lie below an admin's floor or were leased before a
-// recovery, and findUnreturnable does not check for these.
+// Otherwise it returns nil. Return may still refuse the keys, because it makes further checks.
 func (s *Spaces) findUnreturnable(db *store.DB, tierID uint32, keys []grantedKey) ([]string, error) {
 	view, err := db.View()
 	if err != nil {
@@ -117,6 +115,7 @@ func (s *Spaces) findUnreturnable(db *store.DB, tierID uint32, keys []grantedKey
 		}
 	}
 
+	// Return also refuses keys below tier.row.Floor, and keys that were leased before the log lost entries.
 	return nil, nil
 }
 

@@ -113,7 +113,8 @@ func (b *boundKeys) putDomainRow(domain, key string) {
 // watchLease starts in-memory bitmaps that track which keys of a new lease get a link. A bitmap starts empty,
 // so it may cover only keys that cannot have a link yet: those that are leased for the first time.
 //
-// Call watchLease before the lease updates row.LeasedTo, which marks the end of all earlier leases.
+// watchLease recognizes these keys by row.LeasedTo, the position at which all earlier leases end. So call it
+// before the new lease raises LeasedTo.
 func (b *boundKeys) watchLease(tier *tier, op *pb.Lease, leased leasedRuns) {
 	// Two kinds of positions were never leased before: those that a jump of the cursor skipped, and those
 	// from LeasedTo on.
@@ -138,8 +139,8 @@ func (b *boundKeys) watch(added watchedRun) {
 	}
 
 	// Make room for the new bitmap. A burst of leases for single requests (direct leases) must not evict all
-	// bitmaps for the leader's buffer. So no kind of lease gets more than half of the slots. All direct
-	// leases are one kind, and the buffer's leases are one kind per tier.
+	// the bitmaps for keys in the leader's buffer. So direct leases together may fill only half of the slots.
+	// The same limit applies to the buffer's leases for each tier.
 	var sameKind, oldestOfKind int
 	for i, other := range slices.Backward(b.watched) {
 		if other.direct == added.direct && (added.direct || other.tier == added.tier) {
