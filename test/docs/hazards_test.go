@@ -11,7 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// Every test that hazards.md, raft.md, older-releases.md or the table of raft's internals names must exist.
+// Every test that hazards.md, raft.md, older-releases.md or the list of raft's internals names must exist.
 func TestHazardsHaveTheirTests(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		page, err := os.ReadFile("../../docs/testing/hazards.md")

@@ -54,7 +54,7 @@ func (f *Futures) Bind(future raft.Future) { failOn(future, f.abandoned) }
 
 // failOn makes the future fail with raft.ErrRaftShutdown once abort is closed. It sets the future's
 // ShutdownCh field by reflection, because the field belongs to an unexported type (raft's future.go). The
-// package comment of raftnet lists all raft internals that kgs depends on.
+// file raftnet/doc.go lists all raft internals that kgs depends on.
 func failOn(future raft.Future, abort chan struct{}) {
 	field := reflect.Indirect(reflect.ValueOf(future)).FieldByName("ShutdownCh")
 	if field.CanSet() {

@@ -87,10 +87,12 @@ func (n node) entry(index uint64) *raft.Log {
 	return &e
 }
 
-// committedUpTo returns the highest log index that this node knows to be committed. state is the last entry
-// that the state machine has applied. It matters after a restart, when raft has forgotten what was committed.
-// state counts only if the log has an entry with the same index and term, because the state may have been
-// copied from a node with a different log.
+// committedUpTo returns the highest log index that this node knows to be committed. Raft forgets that index
+// in a restart, so committedUpTo also considers the last entry that the state machine has applied, which the
+// caller passes in.
+//
+// That entry counts only if the log has an entry with the same index and term, because the state machine's
+// data may have been copied from a node with a different log.
 func (n node) committedUpTo(state raftlog.Position) uint64 {
 	known := n.raft.AppliedIndex()
 	if last := n.entry(state.Index); last != nil && last.Term == state.Term {

@@ -59,9 +59,12 @@ func nameCandidacy(r *raft.RequestVoteRequest) {
 	r.Addr = []byte(mux.At(candidacy, string(r.Addr)))
 }
 
-// DecodePeer implements raft.Transport. It returns a node's plain address, without the id and log position
-// that nameCandidacy adds in vote requests. Raft needs the plain address to recognize a vote request from its
-// current leader, which is normally the only candidate that a node with a leader votes for.
+// DecodePeer implements raft.Transport: it returns the plain network address in a request's Addr field. In
+// vote requests, the transport has added the candidate's id and last log index and term to that field
+// (nameCandidacy), and DecodePeer removes them again.
+//
+// A node that knows a leader normally refuses to vote for anyone else, and raft recognizes that leader by its
+// plain address. With the additions left in, the node would refuse its own leader too.
 func (t *Transport) DecodePeer(name []byte) raft.ServerAddress {
 	_, addr := mux.Split(string(name))
 	return raft.ServerAddress(addr)

@@ -7,14 +7,17 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// This file lets a follower work out how stale its state may be. The leader puts its latest commit index into
-// each append (AppendEntries request). Once the follower has applied that index, it has everything that was
-// committed when the previous append arrived.
+// This file is the leader's part in telling a follower how stale the follower's state may be. The leader puts
+// its latest commit index into each append (AppendEntries request). For example, it sends append A, gets the
+// answer, and then sends append B with commit index 42. Once the follower has applied entry 42, it knows that
+// it has everything that was committed when A arrived.
 //
-// If the leader cannot guarantee that, it marks the append as "partial", and the follower leaves the append
-// out of its calculation. That is necessary if more entries may be committed than the append says. It is also
-// necessary if appends could arrive out of order: while an unmarked append to the same follower is in flight,
-// and after a timeout, until the follower answers again.
+// Sometimes that conclusion could be wrong. The leader then marks B as "partial", which tells the follower to
+// conclude nothing from B. It does so in two cases:
+//
+//   - More entries may be committed than B says.
+//   - B could overtake an earlier append. That is possible while an unmarked append to the follower is in
+//     flight, and after a timeout, until the follower answers again.
 
 // partial is the value of the field Leader in a partial append. Raft reads that field only if the header
 // lacks the leader's address. Older releases never send this value.
@@ -57,12 +60,13 @@ func (t *Transport) endClaim(id raft.ServerID, marked bool) {
 	t.unmarked.Delete(id)
 }
 
-// followedSinceUnmarked reports whether a majority is known to have followed this leader since a certain
-// time: the end of the last append to the peer that was not marked as partial.
+// followedSinceUnmarked reports whether a majority has confirmed this node's leadership since its previous
+// append to the peer ended. If not, a newer leader may have committed entries that this node does not know
+// of. The caller must then mark the next append as "partial", which warns the peer that the commit index may
+// be too low. Otherwise the peer would think that its state is more recent than it is.
 //
-// The peer takes an unmarked append as proof that nothing beyond its commit index was committed at that time.
-// If followedSinceUnmarked reports false, a newer leader may have committed more, so the caller must mark the
-// next append as partial.
+// Only an unmarked append counts as the previous one, because the peer ignores marked appends when it works
+// out the age of its state.
 func (t *Transport) followedSinceUnmarked(id raft.ServerID, args *raft.AppendEntriesRequest) bool {
 	servers := t.servers.Load()
 	last, ok := t.unmarkedAt.Load(id)

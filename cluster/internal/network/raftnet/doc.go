@@ -1,135 +1,138 @@
-// Package raftnet is raft's network transport. It works around faults in hashicorp/raft
-// (docs/testing/hazards.md), pipelines entries to followers while the leader writes them, and
-// sends snapshots without slowing down clients.
+// Package raftnet carries raft's messages between the nodes of a cluster. It wraps the network transport of
+// hashicorp/raft, for three purposes:
 //
-// The transport differs from raft's own in these ways:
+//   - It works around faults in that library, such as races that could corrupt the log.
+//     docs/testing/hazards.md lists the faults.
+//   - It makes commits faster. The leader sends new log entries to the followers while it is still writing
+//     them to its own disk.
+//   - It sends snapshots without slowing down clients.
 //
-//   - Heartbeats go through raft's main loop, not through its fast path (transport.go).
-//   - An idle follower gets only one message per heartbeat (idle.go).
-//   - Large appends are split, and small ones are extended (parts.go).
-//   - Entries for an unreachable peer wait until the peer is back (away.go).
-//   - The leader retains the log that a follower needs after a snapshot (retention.go).
-//   - The transport tracks whether a majority still follows this leader, for linearizable reads (quorum.go).
-//   - A leader that lacks an applied entry cannot overwrite the log (fork.go).
+// docs/raft.md explains why these changes keep raft safe.
 //
-// docs/raft.md explains why the departures keep raft safe. In this package, an append is an AppendEntries
-// request, and a member list is what raft calls a configuration.
+// In this package, an "append" is an AppendEntries request, and a "member list" is what raft calls a
+// configuration.
 //
-// # Internals of raft
-//
-// kgs relies on the following behavior of hashicorp/raft v1.7.3, which its API does not promise.
-// Before you change that version, compare raft's changes with this table, and run the tests of
-// this package and of package await. Add a row if you come to rely on more.
-//
-// The safety of elections depends on these:
-//
-//	WHAT RAFT DOES                      WHY KGS NEEDS IT                    TEST THAT FAILS IF IT CHANGES
-//
-//	Raft admits a candidate by its ID,  A new voter gets the id of a known  TestRaftAdmitsByIDAndVotesByAddress
-//	but stores the vote by its Addr.    one (candidates.go), and Addr gets
-//	                                    the exact candidacy (ballots.go).
-//
-//	A follower decodes a member list    The entry is altered in between,    TestRaftAdoptsMembersAfterStoringThem
-//	after it has stored the entry.      to hide an old vote (joiners.go).
-//
-//	A follower stores a member list     Connections are checked again in    TestRaftAdoptsMembersAfterStoringThem
-//	before it dials by it.              between (mux/bind.go).
-//
-//	A candidate computes its majority   A new list must end that election   TestRaftCountsVotesByItsListBeforeThePreVote
-//	once, before the pre-vote.          (forfeit.go).
-//
-//	The bootstrap stores the first      Package identity adds the disk ids  TestP1_AClusterIsNotFormedAgainWithAnEmptiedFounder
-//	entry with StoreLog.                of the founders to it.              in test/cluster/membership
-//
-//	A vote is three writes, with known  Package raftlog combines them, so   TestRaftStoresAVoteInThreeSteps
-//	keys and in a known order.          that no crash splits a vote.
-//
-// The safety of snapshots depends on these:
-//
-//	WHAT RAFT DOES                      WHY KGS NEEDS IT                    TEST THAT FAILS IF IT CHANGES
-//
-//	The leader reads a snapshot's       It must continue after the state    TestRaftContinuesAfterTheIndexInTheMetadata
-//	metadata again after sending it.    that was sent (send.go).
-//
-//	An installation begins with Create, A node refuses a snapshot there     TestP1_ALateSnapshotIsNotInstalled
-//	on the main loop.                   (redundant.go).                     in test/cluster/membership
-//
-//	A follower compares no previous     Entries that follow a snapshot      TestRaftComparesNoPreviousEntryAtIndexZero
-//	entry if its index is 0.            must be accepted (truncate.go).
-//
-//	A follower replaces its entries     A placeholder makes it forget       TestP8_AStartAppliesNoEntryOfADeposedLeader
-//	from the first of another term on.  deleted entries (truncate.go).      in package cluster
-//
-//	Raft releases its snapshot only     A received snapshot waits for that  TestRaftReleasesASnapshotLast
-//	after it has recorded it.           (exclusive.go).
-//
-// The safety of entries, heartbeats and reads depends on these:
-//
-//	WHAT RAFT DOES                      WHY KGS NEEDS IT                    TEST THAT FAILS IF IT CHANGES
-//
-//	After an append, raft reads from    Appends are shortened and extended  TestRaftCountsOnlyTheEntriesLeftInARequest
-//	the request what was sent.          in place (parts.go).
-//
-//	Without a handler, heartbeats       Only raft's main loop may change    TestTransportHeartbeatsTakeTheConsumer
-//	arrive like other requests.         the term (transport.go).
-//
-//	Raft publishes a term before it     Heartbeats are answered in raft's   TestRaftStoresAVoteInThreeSteps
-//	stores a vote in it.                place while it writes (elect.go).
-//
-//	After a rejected append, a leader   The follower sees the conflict at   TestP1_AnOutrunNodeKeepsItsLog
-//	steps back one entry at a time.     its applied entry first (fork.go).  in test/cluster/membership
-//
-// These only affect progress, and the age that local reads report:
-//
-//	WHAT RAFT DOES                      WHY KGS NEEDS IT                    TEST THAT FAILS IF IT CHANGES
-//
-//	Raft decodes a candidate to compare A former leader gets its votes at   TestAVoteBelongsToOneCandidacy
-//	it with its leader.                 once (ballots.go).
-//
-//	A heartbeat has no previous entry   A parked append is sent in its      TestRaftSendsHeartbeatsWithoutIndexes
-//	and no commit index.                place (idle.go).
-//
-//	The leader does not read Addr in    It carries the follower's           TestIdleFollowersGetOneAppendPerHeartbeat
-//	the answer to an append.            heartbeat timeout (idle.go).
-//
-//	A follower does not read Leader if  It marks an append whose commit     TestRaftIgnoresTheLeaderField
-//	the header has Addr.                index is partial (commit.go), and
-//	                                    carries progress (progress.go).
-//
-//	A full append has 64 entries.       Only full appends are extended      TestADistantPeerCatchesUpInFewRoundTrips
-//	                                    (parts.go).
-//
-//	Raft obeys a heartbeat and a        They start an election at once      TestACandidateStartsAnElectionWhenAsked
-//	TimeoutNow without a sender.        (elect.go).
-//
-//	A heartbeat or a pre-vote of term   They wait for the main loop, and    TestRaftIgnoresTermZero
-//	0 changes nothing.                  open a connection (elect.go).
-//
-//	Raft fills a snapshot's sink        The sink takes over a file that     TestRaftFillsASinkThroughReadFrom
-//	through ReadFrom.                   has arrived before (receive.go).
-//
-//	A snapshot's stream is a            A refused snapshot is not read to   TestSnapshotsOnTheirWayIn
-//	LimitedReader on a bufio.Reader.    its end (receive.go).
-//
-//	A request with a snapshot begins    It may pause for longer than others TestSnapshotsOnTheirWayIn
-//	with the byte 2.                    (receive.go).
-//
-//	The leader passes a snapshot's      The transport measures the stream   TestP16_NewNodesNeedOneSlowSnapshot
-//	stream on, and ignores its size.    (send.go).                          in package cluster
-//
-//	At a shutdown, raft ends a restore  The snapshot's file then stays for  TestAStopDoesNotWaitForARestore
-//	with ErrRaftShutdown.               the next start (receive.go).        in package cluster
-//
-//	A future has the field ShutdownCh.  Package await sets it by            TestCloseEndsTheRequestsThatRaftNeverAnswers
-//	                                    reflection, to end a wait.
-//
-// These only affect what is logged:
-//
-//	WHAT RAFT DOES                      WHY KGS NEEDS IT                    TEST THAT FAILS IF IT CHANGES
-//
-//	Raft logs "failed to get log"       That is no warning, so the logger   TestP16_NewNodesNeedOneSlowSnapshot
-//	before it sends a snapshot.         looks for the words (logger.go).    in package cluster
-//
-//	Raft logs each failed call as an    The logger looks for these words    TestPlannedChangesLogNoWarning
-//	error.                              too (logger.go).                    in test/cluster/membership
+// kgs relies on behavior of hashicorp/raft that the library's API does not promise. Before you upgrade the
+// library, read the lists of that behavior in doc.go.
 package raftnet
+
+// The lists below describe the behavior of hashicorp/raft v1.7.3 that kgs relies on, although the library's
+// API does not promise it. Each item names the test that fails if the behavior changes.
+//
+// Before you upgrade the library, compare its changes with these lists, and run the named tests and all tests
+// of the packages raftnet and await. If you come to rely on more such behavior, add an item.
+
+// Elections are safe only while hashicorp/raft behaves as follows:
+//
+//   - Raft checks a vote request's ID field against its member list, but remembers the vote by the Addr
+//     field. So the transport can rewrite the two fields independently. It changes ID to let a newly added
+//     voter get votes (candidates.go), and Addr to tell apart two candidates that use the same address
+//     (ballots.go). Test: TestRaftAdmitsByIDAndVotesByAddress.
+//   - A candidate computes how many votes it needs only once, before the pre-vote. If its member list changes
+//     afterwards, that number may be too low, so the transport makes the election fail (forfeit.go). Test:
+//     TestRaftCountsVotesByItsListBeforeThePreVote.
+//   - Raft stores a vote in three writes, with fixed keys and in this order: the current term, the vote's
+//     term, and the candidate. Package raftlog combines or reorders these writes, so that a crash cannot pair
+//     a new term with an old candidate. Test: TestRaftStoresAVoteInThreeSteps.
+
+// Membership changes are safe only while hashicorp/raft behaves as follows:
+//
+//   - A follower stores a log entry with a member list first, and decodes the list afterwards. In between,
+//     the transport edits the list in memory if it names this node as the only voter. Such a list is
+//     outdated, and would let the node elect itself (joiners.go). Test:
+//     TestRaftAdoptsMembersAfterStoringThem.
+//   - A follower stores a new member list before it sends requests to the members on that list. In between,
+//     kgs marks its open connections for a new check, because they may lead to a removed node (mux/bind.go).
+//     Test: TestRaftAdoptsMembersAfterStoringThem.
+//   - When raft bootstraps a cluster, it writes the first log entry with StoreLog, not StoreLogs. Package
+//     identity intercepts that call, and records in the entry which data directory each first member has.
+//     Test: TestP1_AClusterIsNotFormedAgainWithAnEmptiedFounder in test/cluster/membership.
+
+// Snapshots are safe only while hashicorp/raft behaves as follows:
+//
+//   - After sending a snapshot, the leader reads the snapshot's metadata again to find the next entry to
+//     send. kgs may send a newer state than raft asked for, and then updates the metadata (send.go). Test:
+//     TestRaftContinuesAfterTheIndexInTheMetadata.
+//   - A follower begins to install a snapshot by calling SnapshotStore.Create on raft's main loop. The
+//     transport refuses an outdated snapshot in that call, when no append can interfere (redundant.go). Test:
+//     TestP1_ALateSnapshotIsNotInstalled in test/cluster/membership.
+//   - A follower does not check an append's previous entry if PrevLogEntry is 0. The transport sets the field
+//     to 0 when a snapshot has replaced that entry, so that raft accepts the append (truncate.go). Test:
+//     TestRaftComparesNoPreviousEntryAtIndexZero.
+//   - When a follower's entry has another term than the leader's, the follower drops that entry and all later
+//     ones. kgs empties the log after installing a snapshot, and provokes such a conflict to make raft forget
+//     the deleted entries (truncate.go). Test: TestP8_AStartAppliesNoEntryOfADeposedLeader in package
+//     cluster.
+//   - When raft takes a snapshot, it calls FSMSnapshot.Release last. The transport waits for that call before
+//     it installs a snapshot from the leader, so that the two never overlap (exclusive.go). Test:
+//     TestRaftReleasesASnapshotLast.
+
+// Log replication and linearizable reads are safe only while hashicorp/raft behaves as follows:
+//
+//   - After a successful append, the leader reads the request again to see which entries the follower now
+//     has. So the transport can send fewer or more entries than raft asked for, if it updates the request
+//     (parts.go). Test: TestRaftCountsOnlyTheEntriesLeftInARequest.
+//   - If no heartbeat handler is set, heartbeats go to raft's main loop like other requests. The transport
+//     sets none, because a handler could change the term while the main loop writes entries (transport.go).
+//     Test: TestTransportHeartbeatsTakeTheConsumer.
+//   - Raft raises CurrentTerm before it stores a vote in the new term. So while raft is busy writing, the
+//     transport can see that the node has not voted for a newer leader, and can answer heartbeats itself
+//     (elect.go). Test: TestRaftStoresAVoteInThreeSteps.
+//   - When a follower rejects an append, the leader searches backwards for a common entry, and skips no index
+//     that the follower has. So the follower notices that the leader lacks an applied entry before that entry
+//     is overwritten (fork.go). Test: TestP1_AnOutrunNodeKeepsItsLog in test/cluster/membership.
+
+// Elections finish quickly only while hashicorp/raft behaves as follows. A change would not make them unsafe.
+//
+//   - A node that knows a leader normally votes only for that leader, and recognizes it by passing the
+//     request's Addr to DecodePeer. The transport adds data to Addr, and removes the data again in DecodePeer
+//     (ballots.go). Test: TestAVoteBelongsToOneCandidacy.
+//   - Raft obeys a heartbeat or a TimeoutNow request that names no sender. The transport makes up such
+//     requests to start an election at once (elect.go). Test: TestACandidateStartsAnElectionWhenAsked.
+//   - A heartbeat or a pre-vote request of term 0 changes nothing in raft. The transport uses such a
+//     heartbeat to wait for raft's main loop, and such a pre-vote to open a connection before an election
+//     (elect.go). Test: TestRaftIgnoresTermZero.
+
+// The transport relies on the following behavior of hashicorp/raft to save messages, and to tell followers
+// how stale their state is. A change would not endanger the log.
+//
+//   - A heartbeat names no previous entry and no commit index. The transport recognizes heartbeats by that,
+//     and in an idle cluster replaces them with empty appends, which do carry the commit index (idle.go).
+//     Test: TestRaftSendsHeartbeatsWithoutIndexes.
+//   - The leader ignores the Addr field in the answer to an append. Followers use the field to report their
+//     heartbeat timeout (idle.go). Test: TestIdleFollowersGetOneAppendPerHeartbeat.
+//   - A follower ignores an append's Leader field if Addr is set. The transport uses Leader to warn that the
+//     commit index may be too low (commit.go), and to report the progress of a snapshot transfer
+//     (progress.go). Test: TestRaftIgnoresTheLeaderField.
+//   - Raft puts at most 64 entries into an append. The transport takes an append of that size as a sign that
+//     the follower lags, and adds more entries (parts.go). Test: TestADistantPeerCatchesUpInFewRoundTrips.
+
+// Snapshot transfers and shutdowns rely on the following behavior of hashicorp/raft. A change could make them
+// slow or make them fail, but would not endanger the log.
+//
+//   - The leader passes a snapshot's reader to the transport unwrapped, and does not check the snapshot's
+//     size. So the transport can compute the size itself, just before it sends the data (send.go). Test:
+//     TestP16_NewNodesNeedOneSlowSnapshot in package cluster.
+//   - On the wire, a snapshot request begins with the byte 2. The receiver looks for that byte, because it
+//     allows longer pauses in a snapshot than in other requests (receive.go). Test:
+//     TestSnapshotsOnTheirWayIn.
+//   - An incoming snapshot is an io.LimitedReader around the connection's bufio.Reader. The transport resets
+//     the bufio.Reader to abandon a refused snapshot without reading the rest (receive.go). Test:
+//     TestSnapshotsOnTheirWayIn.
+//   - Raft copies an incoming snapshot into the SnapshotSink through the sink's ReadFrom method. kgs has
+//     already received the snapshot into a file, so its ReadFrom renames that file instead of copying
+//     (receive.go). Test: TestRaftFillsASinkThroughReadFrom.
+//   - If raft shuts down while it restores a snapshot, it answers with ErrRaftShutdown. On that error, the
+//     transport keeps the snapshot's file for the next start (receive.go). Test:
+//     TestAStopDoesNotWaitForARestore in package cluster.
+//   - Raft's futures have a field ShutdownCh, and stop waiting when that channel is closed. Package await
+//     sets the field by reflection, so that a stopping node does not wait forever. Test:
+//     TestCloseEndsTheRequestsThatRaftNeverAnswers.
+
+// hashicorp/raft logs some normal events as errors, and logger.go recognizes them by their text. If the
+// following texts change, the only harm is needless warnings:
+//
+//   - The leader logs "failed to get log" when it finds that a follower needs a snapshot. Test:
+//     TestP16_NewNodesNeedOneSlowSnapshot in package cluster.
+//   - Raft logs each failed call to a peer, for example as "failed to heartbeat to", even if the peer is only
+//     restarting. Test: TestPlannedChangesLogNoWarning in test/cluster/membership.

@@ -11,11 +11,12 @@ import (
 var anonymous = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
 
 // answerWhileWriting answers a heartbeat on raft's behalf if raft's main loop is busy writing to the disk or
-// installing a snapshot. It reports whether it answered. Otherwise followers with slow disks would seem dead,
-// and a healthy leader would step down.
+// installing a snapshot. It reports whether it answered. Without these answers, followers with slow disks
+// would seem dead, and a healthy leader would step down.
 //
-// The answer changes nothing in raft, and only tells the leader that this node has not voted in a later term.
-// answerWhileWriting can tell that from CurrentTerm, which raft raises before it votes.
+// Answering without raft is safe. The answer only promises the leader that this node has not voted in a later
+// term. Raft raises CurrentTerm before it votes, so it is enough to check that CurrentTerm is not above the
+// heartbeat's term.
 func (t *Transport) answerWhileWriting(rpc raft.RPC) bool {
 	request, ok := rpc.Command.(*raft.AppendEntriesRequest)
 	r := t.raft.Load()
@@ -96,9 +97,9 @@ func (t *Transport) ElectNow(ctx context.Context, term uint64) bool {
 			return false
 		}
 
-		// Check that no other election has begun, because a new one would depose its winner. Raft's main loop
-		// may be writing that election's term to disk right now, and CurrentTerm changes only afterwards. So
-		// first wait for the main loop, by handing it a request that it ignores: a heartbeat of term 0.
+		// Give up if another election has begun, because this one would depose its winner. A new election
+		// raises CurrentTerm, but only after raft's main loop has written the new term to disk. To wait for
+		// such a write, first hand the main loop a request that it ignores: a heartbeat of term 0.
 		if !t.inject(ctx, &raft.AppendEntriesRequest{RPCHeader: anonymous}) || r.CurrentTerm() != term {
 			return false
 		}

@@ -13,22 +13,25 @@ import (
 // five.
 //
 // So a candidate whose member list changes forfeits its next election: it asks for no votes in that term.
+
+// A candidate forfeits an election by asking for no votes, but it may still vote for itself. Its own vote
+// would be enough if it began the election with a member list of only one voter. Even so, it cannot win
+// wrongly after the list has changed:
 //
-// Asking for no votes would not stop a candidate that needs only one vote, because it could cast that vote
-// itself. That takes an old list with a single voter, and both such cases are safe:
-//
-//   - The candidate is that voter. Then no other node can lead and send it a new list.
-//   - Another node is that voter, and a late leadership transfer (TimeoutNow) made this non-voter a candidate.
-//     The transport sends neither vote nor pre-vote requests for a non-voter, so the candidate gets no vote.
-//
-// The forfeit remains if the node becomes a follower again. If the node later campaigns in the forfeited
-// term, that election fails, and the cluster needs a second one. That is rare, because a candidate rarely
-// stores a member list, or installs a snapshot, which always counts as a new list.
+//   - If the candidate is that one voter, its list cannot change, because no other node can lead and send it
+//     a new list.
+//   - If another node is that voter, the candidate is a non-voter that got a late leadership transfer
+//     (TimeoutNow). A non-voter does not vote for itself, and the transport sends no vote or pre-vote
+//     requests for it.
 
 // forfeitIfCandidate must be called when the member list changes. Raft's main loop waits for the call, so
 // the role and the term are settled.
 func (t *Transport) forfeitIfCandidate() {
 	if r := t.raft.Load(); r != nil && r.State() == raft.Candidate {
+		// The node gives up the next term's election even if it becomes a follower in between. If it later
+		// campaigns in that term, the election fails, and the cluster needs a second one. That cost is rare,
+		// because a candidate rarely stores a member list or installs a snapshot (which always counts as a
+		// new list).
 		t.forfeited.Store(r.CurrentTerm() + 1)
 	}
 }

@@ -9,14 +9,17 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// Raft assumes that every leader has all committed entries, so a follower replaces whatever conflicts with the
-// leader's log. That assumption fails if a majority is rolled back. For example, n3 has applied entry 50 of
-// term 2. n1 and n2 return from disk snapshots that end at entry 20, elect n1 in term 3, and write up to entry
-// 120. Raft would replace the entries 21 to 50 on n3, which are the only record of the keys that they issued.
+// This file keeps a leader from overwriting log entries that this node has already applied. A healthy leader
+// never tries that, but it can happen after a majority was rolled back to old copies of its data.
 //
-// So the transport keeps such an append from raft, and the node stops (Hooks.Forked). The leader searches
-// backwards for the last common entry, so it names entry 50 before it overwrites any earlier one. A leader that
-// has already truncated entry 50 sends a snapshot instead, and the node notices nothing.
+// For example, n3 has applied the entries up to 50. n1 and n2 are restored from disk images that end at entry
+// 20, elect n1 in a new term, and write new entries 21 to 120. Raft would replace the entries 21 to 50 on n3.
+// That would erase the only record of the keys that clients got through those entries.
+//
+// So the transport refuses any append that conflicts with this node's last applied entry, and stops the node
+// (Hooks.Forked). The conflict shows before anything is overwritten, because the leader compares the logs
+// from the end backwards. But if the leader has already compacted that part of its log, it sends a snapshot
+// instead, and the node notices nothing.
 
 var errForked = errors.New("this node has applied an entry that the leader lacks")
 

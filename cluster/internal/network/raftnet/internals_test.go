@@ -17,7 +17,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// These tests pin internals of raft that the package comment lists. They run raft without the
+// These tests pin internals of raft that doc.go lists. They run raft without the
 // transport, so a failure means that raft has changed.
 
 func TestRaftSendsHeartbeatsWithoutIndexes(t *testing.T) {

@@ -56,8 +56,8 @@ func (t *Transport) withoutSoleVote(list []byte) []byte {
 // of an earlier member, an old member list in the log may name that id as the only voter. The wrapper shows
 // raft such a list with this node as a non-voter. The stored entries do not change.
 //
-// last is the last entry in the node's log or snapshot. Call started once raft has started, and so has read
-// its member lists from the log.
+// The parameter last is the end of the node's log or snapshot. The caller must call the returned function
+// once raft has started, because raft reads the stored member lists only during its start.
 func (t *Transport) HideSoleVote(log raft.LogStore, last raftlog.Position) (_ raft.LogStore, started func()) {
 	l := &joinerLog{LogStore: log, transport: t}
 	l.hidesOnRead.Store(!t.supports(last.Index, last.Term))

@@ -200,6 +200,13 @@ func (r waitingRequest) giveUp() {
 func (t *Transport) adjust(request any) {
 	switch r := request.(type) {
 	case *raft.AppendEntriesRequest:
+		// Keep raft from looking up entries that this node's snapshot has replaced. Raft would not find them
+		// in the log, and would reject the append. That happens right after a snapshot is installed, and when
+		// a leader resends entries that this node has already compacted.
+		//
+		// So remove those entries from the append, and set PrevLogEntry to 0, which turns off raft's check of
+		// the previous entry. That is safe, because the snapshot is committed, and raft still compares all
+		// later entries.
 		if end := t.installed(); end != nil && beginsWithin(r, *end) {
 			if r.Entries = slices.DeleteFunc(r.Entries, func(e *raft.Log) bool {
 				return e.Index <= end.Index

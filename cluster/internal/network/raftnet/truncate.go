@@ -11,24 +11,17 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// This file deals with the log entries that a follower has when it installs a snapshot. They may include
-// uncommitted entries from a deposed leader, and raft does not delete them all. The node could later
-// replicate such entries as a leader, adopt a member list from them at its next start, or commit them in a
-// recovery. So kgs deletes the whole log after restoring a snapshot (Raft paper, figure 13). That loses no
-// committed entry, because a node installs a snapshot only if its log lacks the snapshot's last entry.
+// This file keeps old log entries from outliving the installation of a snapshot. A follower's log may hold
+// uncommitted entries from a deposed leader, and raft does not delete them all when it installs a snapshot.
+// The node could later treat them as valid: it could replicate them as a leader, adopt a member list from
+// them at its next start, or commit them when an admin makes it the only member.
 //
-// But raft still believes that it has the deleted entries. For example, the log went up to entry 120, and the
-// snapshot ends at 100. When entry 101 arrives, raft looks for entry 100 in the empty log, and rejects the
-// append. The leader then resends the snapshot, forever (raft#697). Two corrections prevent that:
+// So kgs deletes the whole log after restoring a snapshot (Raft paper, figure 13). That loses no committed
+// entry, because a node installs a snapshot only if its log lacks the snapshot's last entry.
 //
-//   - Transport.adjust keeps raft from looking for entry 100. It removes from the append all entries that the
-//     snapshot covers, and turns off the check of the previous entry. That is safe, because the snapshot is
-//     committed, and raft still compares all later entries.
-//   - When raft looks for its own entry 101, emptiedLog returns a made-up entry that conflicts with the
-//     leader's. Raft then forgets entries 101 to 120, and stores the leader's entries.
-//
-// The first correction also applies after a node has taken a snapshot itself. After an election or a lost
-// answer, a leader can resend entries that the node has already compacted.
+// Raft does not notice the deletion. It would try to compare new entries with the deleted ones, fail to read
+// them, and reject every append. The leader would then resend the snapshot forever (raft#697).
+// Transport.adjust and emptiedLog prevent that.
 
 // RestoringFSM calls restored after each restored snapshot.
 type RestoringFSM struct {

@@ -109,9 +109,11 @@ func (a admission) isWinningMember() bool {
 }
 
 // hasReachedMember reports whether the peer is known to be a real member: this node dialed a current member,
-// or a member from before a recovery, and that member answered. Only such a peer can make this node stop
-// after a split brain. Otherwise somebody could stop the cluster by recovering a copy of its data on a
-// laptop.
+// or one that a recovery dropped, and that member answered.
+//
+// If a recovery has split the cluster in two, only such a peer can make this node stop in favor of the other
+// side. Otherwise somebody could copy a member's data to a laptop and run a recovery there. The copy would
+// then connect as the other side, and could stop the real cluster.
 func (a admission) hasReachedMember() bool {
 	if !a.ReachedTarget() || a.view.Address == "" {
 		return false
@@ -162,9 +164,9 @@ func (a admission) peerIsAhead() bool {
 		return false
 	}
 
-	// The peer's entry either has a higher index than this node's record, which settles it, or only a later
-	// term. In the second case, a later leader may have overwritten the record, so the peer counts as ahead.
-	// But a committed record is never overwritten, so a peer that contradicts one has diverged and is not
-	// ahead.
+	// The peer's last applied entry is newer than the entry that this node's information about the peer comes
+	// from. If the peer's entry has a higher index, the peer is ahead. If it only has a later term, the two
+	// logs conflict. The peer then counts as ahead only if this node has not applied its own entry, because a
+	// new leader can overwrite only uncommitted entries.
 	return a.Peer.MemberAt > record.At.Index || !record.Applied
 }

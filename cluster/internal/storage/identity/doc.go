@@ -4,23 +4,24 @@
 // member only by id and address. But an admin can start a node with the same id and address on an empty data
 // directory, or on a stale copy, such as last week's disk image. So kgs identifies a member by five things:
 //
-//	cluster id    random, chosen by the node that bootstraps the cluster
-//	lineage       the latest recovery from which the node descends, if any
-//	node id       chosen by the admin
-//	disk id       random, chosen when the data directory is created
-//	incarnation   a new number after each start (once caught up), and when the members change
+//   - The cluster id is random, and is chosen by the node that bootstraps the cluster.
+//   - The node id is the name that the admin gives the node.
+//   - The disk id is random, and is chosen when the data directory is created.
+//   - The incarnation is a number that tells a data directory from its older copies. A node gets a new one
+//     when it has caught up after a start, and when the members change.
+//   - The lineage names the latest recovery in the node's history, if any. A recovery (kgs cluster recover)
+//     makes one node, the survivor, the only member, and leaves the other members behind.
 //
-// An address is only a hint where to dial. A recovery (kgs cluster recover) makes one node, the survivor, the
-// only member, and leaves the other members behind.
+// An address is only a hint where to dial.
 //
 // # The rules
 //
 // Every connection begins with a [Handshake], in which each node sends its five values in a [Hello]. Each
 // node then consults three decision tables. The tables do no I/O, and the first row that applies decides.
 //
-//	admission.go    whether this node accepts the peer ([CheckPeer])
-//	fencing.go      whether the handshake proves that this node must stop ([CheckSelf])
-//	splitbrain.go   which side loses if a recovery has split the cluster
+//   - admission.go decides whether this node accepts the peer ([CheckPeer]).
+//   - fencing.go decides whether the handshake proves that this node must stop ([CheckSelf]).
+//   - splitbrain.go decides which side must stop if the members that a recovery left behind still run.
 //
 // A node that must stop is fenced: its [File] records the reason, and the node exits at every start until an
 // admin runs kgs cluster recover or kgs cluster rejoin. Package lifecycle carries that out.

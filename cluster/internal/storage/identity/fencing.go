@@ -61,13 +61,15 @@ func (f fencing) isRemoved() bool { return f.PeerRefusal.Has(Removed) && f.PeerR
 
 // isReplacedOnlyMember reports whether this node believes that it is the cluster's only member, although the
 // cluster has replaced it. For example, n1 founded the cluster alone, n2 joined, and n1 was replaced. Then
-// somebody starts n1 from a disk image of the first day.
-//
-// Such a copy elects itself and writes log entries, so its log can look newer than the real one. So n2 cannot
-// be sure that the copy was removed, and refuses it only with "this id is in use". That refusal is proof
-// enough if the copy accepts n2. If the copy really were the up-to-date only member, its log would say that
-// n2 was removed, and it would have refused n2.
+// somebody starts n1 from a disk image of the first day. That copy elects itself, and must be stopped.
 func (f fencing) isReplacedOnlyMember() bool {
+	// An outdated copy that leads alone writes log entries, so its log can look newer than the real
+	// cluster's. A peer therefore cannot be sure that the copy was removed, and says only that another member
+	// has its id (IDInUse).
+	//
+	// That answer proves this node to be such a copy, provided that this node accepts the peer. If this node
+	// really were the only member, its log would show the peer as removed, and it would have refused the
+	// peer.
 	isOnlyMember := len(f.members) == 1 && f.members[f.self.NodeID] != "" && f.self.MemberAt > 0
 	acceptsPeer := f.OwnRefusal == nil && f.IsInbound() && !f.Peer.PredatesCommandSet7()
 	return f.PeerRefusal.Has(IDInUse) && isOnlyMember && acceptsPeer

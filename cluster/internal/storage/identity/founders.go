@@ -11,16 +11,18 @@ import (
 // is the random id of a data directory. Raft itself lists the founders only by node id and address, and kgs
 // registers their disk ids a few entries later.
 //
-// Without the addition, the cluster could be formed twice. For example, n3 stops right after the first entry,
-// and comes back after n2 has lost its data. n3 would take the empty n2 for a founder, and win an election
-// with its vote.
+// Without the disk ids in the first entry, committed entries could be lost. For example, n3 stops right after
+// the first entry, while n1 and n2 commit more. Then n2 loses its data, and n3 comes back. n3 could not tell
+// the empty n2 from the original. It would win an election with n2's vote, and lead without the committed
+// entries.
 
-// SetFounders sets the members that the first entry will name. Call it before raft's bootstrap.
+// SetFounders sets the cluster's first members, so that the first log entry records their data directories.
+// Call it before raft's bootstrap writes that entry.
 //
-// The list goes into the entry's Extensions field. Every release stores and replicates that field, so no node
-// has the entry without the list. Each member is encoded as a PutNode command, so that the roster can read
-// the first entry like any other.
+// The list goes into the entry's Extensions field. Even older releases of kgs store and replicate that field,
+// so no node has the entry without the list.
 func (r *Roster) SetFounders(founders []*pb.Node) error {
+	// Use the command that registers any other member, so that Roster can read the first entry like the rest.
 	var entry pb.Entry
 	for _, row := range founders {
 		entry.Commands = append(entry.Commands, &pb.Command{Op: &pb.Command_PutNode{PutNode: &pb.PutNode{Node: row}}})

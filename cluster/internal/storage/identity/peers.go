@@ -90,10 +90,12 @@ func (f *File) Progress(of Hello) Progress {
 
 	p := f.history.Peers[of.NodeID]
 
-	// A handshake message can be slightly out of date. For example, n2 builds one at index 100, and
-	// acknowledges index 105 before this node checks the message. That is no rollback, so demand nothing of a
-	// process that has just made progress. The exception ends after maxHelloAge, because a virtual machine
-	// can be rolled back together with its running processes.
+	// Skip the rollback check if the same process of the peer has just made progress, because its handshake
+	// message may predate that progress. For example, n2 builds the message at index 100, and acknowledges
+	// index 105 before this node checks the message. n2 would wrongly seem to have lost five entries.
+	//
+	// The exception lasts only for maxHelloAge, because even a running process can be rolled back, together
+	// with its virtual machine.
 	mayBeOutdated := p.advancedBy == of.Process && time.Since(p.advancedAt) < maxHelloAge
 	if p.Disk != of.DiskID || mayBeOutdated {
 		return Progress{}

@@ -22,13 +22,15 @@ type Recovery struct {
 	Cluster string `json:"cluster,omitempty"`
 }
 
-// PlanRecovery notes on disk that this node is about to be recovered, which makes it the cluster's only
-// member. Call it before writing the recovery's log entries, so that SettleRecovery can finish the job after
-// a crash. Otherwise the node could restart as the only member without knowing that a recovery made it so. It
-// would then tell the other nodes that they were removed, even if they are a working majority. Test:
-// TestOpenCompletesARecoveryThatHasWrittenOnlyItsEntries in package recovery.
+// PlanRecovery notes on disk that a recovery is about to make this node the cluster's only member. Call it
+// before writing the recovery's log entries, so that SettleRecovery can finish the job after a crash.
 //
-// Releases up to 0.11.0 ignore the note, so they must not start a node whose recovery was interrupted.
+// Without the note, a crash could leave a log that removes all other members, and no sign that a recovery
+// wrote it. The node would take that for an ordinary removal, and would tell the other nodes to stop, even if
+// they are a working majority. Test: TestOpenCompletesARecoveryThatHasWrittenOnlyItsEntries in package
+// recovery.
+//
+// Releases up to 0.11.0 ignore the note, so do not use them to start a node whose recovery was interrupted.
 func (f *File) PlanRecovery(r Recovery) error {
 	return f.update(func(h *history) error {
 		h.Planned = &r
@@ -115,13 +117,13 @@ func (h *history) beginLineage(id uint64, from raftlog.Position) {
 	}
 }
 
-// RecoveryRounds returns how many times the next recovery must skip a range of keys that other nodes may have
-// issued. Normally once is enough.
+// RecoveryRounds returns how many ranges of keys the next recovery of this node must skip. A recovery makes
+// one node the only member. It normally skips one range, because the other nodes may have issued those keys.
 //
-// The exception is a node that lost a split brain to a side that was recovered more often. That side has
-// skipped a range in each of its recoveries, and issues keys beyond them. This node must skip further, or it
-// would issue the same keys. For example, if the other side was recovered twice and this node never, the
-// result is 3.
+// One range is too few if this node has lost a split brain to nodes that went through more recoveries. Those
+// nodes skipped one range in each recovery, and now issue keys from the range after that. This node must skip
+// all these ranges, or it would issue the same keys. For example, if the other nodes were recovered twice and
+// this node never, the result is 3.
 func (f *File) RecoveryRounds() int {
 	own := f.Hello().Lineage.Count
 	fenced := f.FenceReason()

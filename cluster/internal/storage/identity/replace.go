@@ -31,16 +31,15 @@ type plan struct {
 	Forced    bool `json:"forced,omitempty"`
 }
 
-// RequestRejoin records that the directory is to be replaced. With force, that holds even if the
-// other members were rolled back.
-//
-// The request takes effect at the node's next start. It is stored in planFile, which Replace renames, so a
-// finished replacement leaves no request behind.
+// RequestRejoin records that, at its next start, the node must set its data aside and join the cluster again
+// as a new member. Normally the node refuses to join members that were rolled back to old copies of their
+// data, because it may have the only copy of later changes. If force is true, it joins them anyway.
 func (f *File) RequestRejoin(force bool) error {
 	next, err := f.Successor()
 	if err != nil {
 		return err
 	}
+	// Replace renames planFile, so the request disappears once it is carried out.
 	return f.write(planFile, plan{Name: next, Requested: true, Forced: force})
 }
 

@@ -66,12 +66,12 @@ func NewRoster(db *store.DB, machine *fsm.Machine, log raft.LogStore) *Roster {
 	return &Roster{db: db, machine: machine, log: log}
 }
 
-// stateRow returns what the applied state says about a node id (nil if nothing), and the last log entry that
-// the state includes. Both come from one consistent view of the store.
+// stateRow returns the state machine's record of a node id (nil if there is none), and the index and term of
+// the last applied entry. It reads both from one consistent view of the store.
 //
-// Two separate reads could pair a new row with an old index. For example, a node reuses a removed member's
-// id, joins at index 100, and then claims to be a member as of index 99. A peer whose log ends at 99 would
-// mistake it for the removed member, and refuse it.
+// Two separate reads could pair a new record with an old index. For example, a new node reuses a removed
+// member's id, and joins at index 100. With an old index, it would tell its peers that it was a member at
+// index 99. A peer whose log ends at 99 would mistake it for the removed member, and refuse it.
 func (r *Roster) stateRow(id string) (row *pb.Node, at raftlog.Position, err error) {
 	view, err := r.db.View()
 	if err != nil {
@@ -93,8 +93,9 @@ func (r *Roster) stateRow(id string) (row *pb.Node, at raftlog.Position, err err
 // applied state lists the node's data directory. Otherwise it returns zero. Peers use the result to tell a
 // current or former member from a new node.
 //
-// A directory that is listed as removed counts too. Otherwise the peers would take it for a new node whose id
-// is in use, and would advise the admin to remove the member that now has the id.
+// A data directory counts even if the state lists it as removed, because its node id may belong to a newer
+// member by now. With a zero result, the removed node would look like a new one that wants that id, and the
+// peers would wrongly advise the admin to remove the newer member.
 func (r *Roster) MemberAt(name Name) raftlog.Position {
 	row, at, err := r.stateRow(name.Node)
 	if err != nil || row.GetDiskId() != name.Disk {
@@ -125,11 +126,11 @@ func (r *Roster) Record(id string) (Record, error) {
 	return r.recordOf(row, at, at == applied), nil
 }
 
-// Supports reports whether this node may vote for a candidate whose log ends at last. A new node can reuse
-// the id of a removed member, and a candidate that has missed the removal would count its vote as the removed
-// member's. Supports prevents such votes.
+// Supports reports whether this node may vote for a candidate, given the candidate's last log entry. It keeps
+// a new node that reuses a removed member's id from voting in that member's place. A candidate that has
+// missed the removal would count such a vote, and could win without a real majority.
 //
-// f is this node's identity file. Set joins if the node was started with --join.
+// f is this node's identity file. The parameter joins must be true if the node was started with --join.
 func (r *Roster) Supports(f *File, joins bool, last raftlog.Position) bool {
 	// A joining node replays old member lists, in which its id may mean an earlier data directory. It must
 	// not use that member's vote.
@@ -146,13 +147,14 @@ func (r *Roster) Supports(f *File, joins bool, last raftlog.Position) bool {
 		return false
 	}
 
-	// Vote only for a candidate whose log has everything that this node has applied. If this node reuses the
-	// id of a removed member, and has applied its own join, such a candidate also has the removal, which came
-	// first. So the candidate cannot mistake this node for the removed member.
+	// Vote only for a candidate whose log has everything that this node has applied. That matters if this
+	// node reuses the id of a removed member. The removal precedes this node's join in the log. So once this
+	// node has applied its join, every candidate that it votes for knows of the removal, and cannot mistake
+	// this node for the removed member.
 	//
-	// The checks above are not enough, because raft's member list can be older than the applied state, and
-	// still mean the removed member. That can happen after a snapshot from an older release, or if
-	// uncommitted entries follow a snapshot.
+	// It is not enough that this node's own log gives it the id. Raft's member list can be older than the
+	// applied state, and the id in that list may still mean the removed member. That can happen after a
+	// snapshot from an older release, or if uncommitted entries follow a snapshot.
 	state := r.db.Applied()
 	return last.Reaches(raftlog.Position{Index: state.Index, Term: state.Term})
 }
@@ -169,12 +171,13 @@ func (r *Roster) Lists(id, disk string) bool {
 	return err == nil && (record.Disk == "" || record.Disk == disk)
 }
 
-// Changed returns where this node last recorded a change that a client would miss, such as a new link. stored
-// is the last such entry in the log, and applied is the last one that the node has applied. If a recovery
-// splits the cluster, the two sides compare these values, and normally the side with fewer changes stops.
+// Changed returns where in the log this node last changed data that matters to clients, for example by
+// creating a short link. The first result is the last such entry that the node has stored, and the second is
+// the last one that it has applied. If a recovery splits the cluster in two, each node compares its first
+// result with a peer's second result, and normally stops if it is behind.
 //
-// After a read error, Changed returns UnknownChange (the highest value) and zero, so that the error stops
-// neither side.
+// After a read error, Changed returns the highest possible value (UnknownChange) and zero, so that neither
+// this node nor its peer seems to be behind.
 func (r *Roster) Changed() (stored, applied raftlog.Position) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -15,13 +15,15 @@ import (
 // the entries that the peer has applied. For example, n1 has stored 10 entries since the fork. It yields to a
 // peer that has applied 12, but not to a peer that has stored 12 and applied 8.
 
-// splitBrainRules decide whether this node's side loses a split brain.
+// splitBrainRules decide whether this node must stop because a recovery has split the cluster into two sides
+// with different logs. Normally a node stops if a peer on the other side has applied more changes than the
+// node itself has stored.
 //
-// The two sides never both lose a majority of their nodes. Suppose that a majority of side A has stopped. A's
-// last committed change is stored on a majority too, so one of the stopped nodes had it. That node lost to
-// what a node of side B had applied, so B committed more than A. If a majority of B had also stopped, A would
-// have committed more than B, which is a contradiction. Ties change nothing, because they always go to the
-// same side.
+// Although each node decides alone, the two sides never both lose a majority of their nodes. Suppose that a
+// majority of side A has stopped. Every committed change is stored on a majority, so one of the stopped nodes
+// had all of A's committed changes. That node stopped because a node of side B had applied more, so B has
+// committed more than A. For B to lose a majority too, A would need to have committed more than B. Ties do
+// not break this argument, because they always go to the same side.
 var splitBrainRules = table[sides, bool]{
 	{"an admin has chosen one side", sides.hasChoice, sides.peerIsChosen},
 	{"an older release yields to any recovery in use", sides.peerYieldsToAnyUse, sides.hasWrittenNothing},
@@ -64,12 +66,12 @@ func loses(self, peer Hello, peerChange raftlog.Position) bool {
 // mustYield reports whether this node must stop for good now, because a recovery has split the cluster in two
 // and the peer is a member of the winning side.
 func mustYield(self, peer Hello) bool {
-	// A peer on the side that the recovery gave up for lost wins only if that side has a leader. Otherwise
-	// one leftover node could stop the recovered cluster, just because it has a few more log entries, which
-	// is normal.
+	// A recovery abandons the other members, and it is normal for one of them to have a few more log entries
+	// than the recovered node. That alone must not stop the recovered cluster. So this node stops in favor of
+	// an abandoned peer only if the peer's side still has a leader.
 	//
-	// A peer that runs an older release always needs a leader to win. It picks the winner by another rule, so
-	// both nodes could otherwise stop at the same time.
+	// If the peer runs an older release, its side needs a leader even if it is the recovered side. Older
+	// releases pick the winner by another rule, so both nodes could otherwise stop at the same time.
 	winsWithoutLeader := peer.Lineage.after(self.Lineage) && !peer.HasOlderRule
 	return loses(self, peer, peer.Applied) && (peer.Serves || winsWithoutLeader)
 }
