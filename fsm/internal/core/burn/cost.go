@@ -101,9 +101,9 @@ func costOf(last *pb.Keyspace, before, after []*pb.Keyspace) Cost {
 	return cost
 }
 
-// keysLeft estimates how many keys of a tier can still be issued: the free positions, minus the excluded keys
-// among them. It assumes that excluded keys are spread evenly over the tier. rows has the rows of all key
-// spaces.
+// keysLeft estimates how many keys of one length can still be issued: the free keys, minus those that an
+// admin has excluded (banned). It assumes that the excluded keys are spread evenly. The first argument is the
+// row for that length, and the second lists the rows of all key spaces.
 func keysLeft(row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	size := spacerow.Space(row).Size()
 	issuable := size - min(size, excludedIn(row, rows))

@@ -19,10 +19,12 @@ import (
 // are excluded, and in command sets before PassedKeys.
 type Excluded schema.ScanFunc
 
-// pass returns where the range run must end in order to hold run.Len() keys that are not excluded (banned by
-// an admin). A lease skips excluded keys, so this is how far a lease of that many keys would reach. For
-// example, if the positions 100 to 599 are excluded, the range from 50 to 150 grows to end at 650. The result
-// may lie beyond row's last position.
+// pass extends a range of key numbers to make up for the excluded (banned) keys in it, and returns the new
+// end. kgs skips excluded keys, so the result is how far kgs would get if it issued as many keys as the
+// original range holds. For example, if the numbers 100 to 599 are excluded, issuing 100 keys from number 50
+// ends at 650 instead of 150.
+//
+// The result may exceed the number of keys in the given row.
 func (x Excluded) pass(run keyspace.Run, row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	if x == nil || run.Len() == 0 {
 		return run.To
@@ -40,14 +42,13 @@ func (x Excluded) pass(run keyspace.Run, row *pb.Keyspace, rows []*pb.Keyspace) 
 	return run.To
 }
 
-// aboveExclusions raises limit, the position up to which keys get burned, to allow for excluded keys (keys
-// that an admin has banned). Leases skip those keys, so the leases in lost log entries may have reached
-// further. The result may lie beyond row's last position.
+// aboveExclusions raises limit to allow for excluded (banned) keys. limit is the key number that lost log
+// entries could have reached if no keys were excluded. kgs skips excluded keys when it issues keys, so those
+// entries may have got further. Without the raise, the keys beyond limit could be issued twice.
 //
-// This is an estimate, which assumes that excluded keys are spread evenly. For example, if half of all keys
-// are excluded, the distance from row.HighWaterMark to limit doubles. Keys imported from another system are
-// spread evenly. Keys that this key space issued itself are adjacent, so Excluded.pass counts the excluded
-// keys exactly as well.
+// The result is an estimate, which assumes that excluded keys are spread evenly. For example, if half of all
+// keys are excluded, the stretch between the last known key (row.HighWaterMark) and limit doubles. The result
+// may exceed the number of keys in the given row.
 func aboveExclusions(limit uint64, row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	size := spacerow.Space(row).Size()
 	issuable := size - min(size, excludedIn(row, rows))

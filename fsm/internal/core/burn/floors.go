@@ -40,9 +40,10 @@ func (f Floors) IsAuto(space string) bool {
 	return f.Auto && !named
 }
 
-// Missing returns the row of a key space for which the admin gave no floor, or nil if there is none. A floor
-// tells a restore up to which position it must burn keys, and is required when the restore cannot know which
-// keys were issued after the backup. Both --floor auto and --floor NAME=0 count as giving a floor.
+// Missing returns the row of a key space for which the admin gave no floor, or nil if every key space has
+// one. A floor is a key number below which kgs never issues a key again. A restore requires floors when it
+// cannot know which keys were issued after the backup. Both --floor auto and --floor NAME=0 count as giving a
+// floor.
 func (f Floors) Missing(rows []*pb.Keyspace) *pb.Keyspace {
 	for _, row := range rows {
 		floor, named := f.Of(row.Name)
@@ -68,11 +69,12 @@ func (f Floors) Unknown(rows []*pb.Keyspace) string {
 	return ""
 }
 
-// RefuseExhausting returns a refusal if the admin's floor would leave a key space without keys, and otherwise
-// nil. All positions below the floor get burned, and size is the number of positions in the key space.
+// RefuseExhausting keeps an admin from using up a whole key space by mistake. The admin can give a floor, a
+// key number below which kgs never issues a key again. RefuseExhausting returns a refusal if the floor is at
+// least size, the number of keys in the key space. Otherwise it returns nil.
 //
-// An admin can still burn a whole key space on purpose, by naming it with a floor of exactly size (--floor
-// NAME=SIZE).
+// As an exception, --floor NAME=SIZE with the exact size is accepted, so that an admin can use up a key space
+// on purpose.
 func (f Floors) RefuseExhausting(space string, size uint64) *pb.Result {
 	floor, named := f.Of(space)
 	if floor < size || named && floor == size {
@@ -82,10 +84,12 @@ func (f Floors) RefuseExhausting(space string, size uint64) *pb.Result {
 		"the floor %d leaves nothing of key space %q, which has %d positions", floor, space, size)
 }
 
-// RefuseUnreachable returns a refusal if the admin's floor is higher than any position that the key space
-// could ever have, even at its maximum key length. All positions below a floor get burned, so such a floor
-// must be a mistake. last is the key space's row for its longest keys, and all has the rows of all key
-// spaces.
+// RefuseUnreachable catches a mistyped floor, the key number below which an admin wants no more keys to be
+// issued. It returns a refusal if the floor exceeds the number of keys that the key space could ever have,
+// even if it grew to its maximum key length.
+//
+// A key space has one row for each key length. Pass the row with the longest keys as the first argument, and
+// the rows of all key spaces as the second.
 func (f Floors) RefuseUnreachable(last *pb.Keyspace, all []*pb.Keyspace) *pb.Result {
 	floor, _ := f.Of(last.Name)
 	inShorterTiers, _ := spacerow.Offset(last, all)
@@ -110,9 +114,10 @@ func (f Floors) RefuseUnreachable(last *pb.Keyspace, all []*pb.Keyspace) *pb.Res
 	return nil
 }
 
-// RefuseTooHigh returns a refusal if the admin's floors would burn all keys of some key space, and otherwise
-// nil. Burning cannot be undone, so this check catches a mistyped floor beforehand. version is the cluster's
-// command set (the version of its log commands).
+// RefuseTooHigh catches a mistyped floor before it does permanent harm. A floor is a key number, given by an
+// admin, below which kgs never issues a key again. RefuseTooHigh returns a refusal if a floor is so high that
+// it would use up a key space by mistake, and otherwise nil. The exact rules depend on version, the version
+// of the log commands that the cluster uses.
 func (f Floors) RefuseTooHigh(rows []*pb.Keyspace, version uint32) *pb.Result {
 	if version >= cmdset.CoveredAliases {
 		// refuseTooHighFor adds the aliases in these copies to each floor (see AboveAliases). Older
@@ -131,11 +136,13 @@ func (f Floors) RefuseTooHigh(rows []*pb.Keyspace, version uint32) *pb.Result {
 	return nil
 }
 
-// refuseTooHighFor returns a refusal if the admin's floor would burn all keys of one key space. last is that
-// key space's row for its longest keys.
+// refuseTooHighFor returns a refusal if the admin's floor is too high for one key space. A floor is a key
+// number below which kgs never issues a key again, so a mistyped floor could use up all keys. The key space
+// is given by its row with the longest keys.
 //
-// A floor that names the key space (--floor NAME=POSITION) may reach into key lengths that the key space does
-// not have yet. A floor for all key spaces must leave some keys at the existing lengths.
+// A floor that applies to all key spaces must leave some keys of the existing lengths. A floor for this key
+// space alone (--floor NAME=POSITION) may be higher, and also cover longer keys that the key space does not
+// have yet.
 func (f Floors) refuseTooHighFor(last *pb.Keyspace, rows []*pb.Keyspace, version uint32) *pb.Result {
 	floor, named := f.Of(last.Name)
 	canGrow := spacerow.RefuseGrowth(last, rows) == nil
@@ -156,9 +163,10 @@ func (f Floors) refuseTooHighFor(last *pb.Keyspace, rows []*pb.Keyspace, version
 		return refused
 	}
 
-	// The floor as given leaves some keys. But the burn goes further, to cover the positions that leases
-	// skipped (aliases, and the random jumps of new leaders). So check that the raised floor still leaves
-	// keys. This matters only if the key space cannot grow and the floor lies among its longest keys.
+	// The admin's floor, the key number below which no more keys may be issued, leaves some keys. But kgs
+	// will raise that floor, to allow for the keys that it skipped while issuing. So check that the raised
+	// floor leaves keys too. This matters only if the key space cannot grow to longer keys, and the floor
+	// lies among its longest ones.
 	raised := AboveAliases(floor, last.Name, rows)
 	if canGrow || version < cmdset.Jumps || raised <= inShorterTiers {
 		return nil
@@ -182,12 +190,12 @@ func adviseOwnFloor(space string, floor, size uint64, version uint32) string {
 	return fmt.Sprintf("; give it one of its own, --floor %s=POSITION, up to %d, which burns all of it", space, size)
 }
 
-// RefuseIncomplete refuses a restore unless the admin gave a floor for every key space in the backup. The
-// restore burns all keys below the floor. It needs floors when it cannot know which keys were issued after
-// the backup, because it could otherwise issue those keys again.
+// RefuseIncomplete refuses a restore unless the admin gave a floor for every key space in the backup. A floor
+// is a key number below which kgs never issues a key again. Call RefuseIncomplete when the cluster cannot
+// know which keys were issued after the backup: without floors, it could issue those keys twice.
 //
-// That happens in two cases. Set isAhead if the backup is this cluster's own, but contains log entries that
-// the cluster has since lost. Leave isAhead false if the backup comes from another cluster.
+// Set isAhead if the backup is this cluster's own, but contains log entries that the cluster has since lost.
+// Leave isAhead false if the backup comes from another cluster.
 func (f Floors) RefuseIncomplete(backup *pb.BackupHeader, state *pb.ClusterState, isAhead bool) *pb.Result {
 	// Refuse a floor that names a key space which the backup lacks. But if the backup is this cluster's own
 	// (isAhead), the key space may have been created after the backup.
@@ -239,29 +247,28 @@ func RefuseUnknown(name string) *pb.Result {
 	return refusal.New(pb.Code_RESTORE_REFUSED, "a floor is named for key space %q, which there is not", name)
 }
 
-// Limit returns the position below which a restore or a recovery must burn all free keys, so that no key is
-// issued twice. It takes the higher of two positions: the end of the generated positions plus the safety
-// margin, and the floor that the admin gave. It also allows for the positions that leases skip, such as
-// excluded keys. The second result is the margin that was used, which is much wider than the given one with
-// --floor auto.
+// Limit decides how many keys a restore or a recovery must burn (mark as used for good), because they may
+// have been issued without the cluster's knowledge. Keys are numbered, and the first result is the number
+// below which the free keys must be burned. The second result is the safety margin that Limit applied.
 //
-// The arguments are:
+// A key space has one row for each key length. Pass the row with the longest keys as the first argument, and
+// the rows of all key spaces as the second. The result may exceed the number of keys of that length.
 //
-//   - row, the key space's row for its longest keys. The limit may lie beyond that row's last position.
-//   - rows, the rows of all key spaces. If version is at least cmdset.CoveredAliases, their FloorAliases
-//     field must be up to date ([WithFloorAliases] updates it).
-//   - leasesJump, true if the leaders whose log entries were lost may have skipped ahead by a random
-//     distance.
+// Set leasesJump if leaders may have skipped a random number of keys in log entries that were lost. If
+// version is at least cmdset.CoveredAliases, the field FloorAliases must be up to date in every row
+// ([WithFloorAliases]).
 func (f Floors) Limit(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, margin Margin, leasesJump bool, version uint32) (uint64, Margin) {
 	isAuto := f.IsAuto(row.Name)
 	if isAuto {
 		margin = margin.Widened(isAuto).WithJumps(leasesJump)
 	}
 
-	// Add the safety margin to the end of the generated positions. Leases in lost log entries may have
-	// reached further, because they skip aliases (keys that users chose themselves). So also add one position
-	// for each alias beyond that end. OwnMargin means that no entries were lost, so it needs no addition.
+	// Start with the number of keys that are known to be generated, and add the safety margin.
 	limit := row.HighWaterMark + margin.For(row, version)
+	// Any margin but OwnMargin means that this cluster lacks some log entries. While those entries issued
+	// keys, they skipped the keys that users had chosen for their links (aliases), and so got further. So
+	// burn one more key for each alias among the keys not yet generated. This addition never uses up a key
+	// length that has more free keys than the margin.
 	if version >= cmdset.CoveredAliases && margin != OwnMargin() {
 		limit += spacerow.ClaimedAhead(row)
 	}
@@ -279,8 +286,10 @@ func (f Floors) Limit(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, 
 		limit = max(limit, floorInRow)
 	}
 
-	// Lost leases also passed over excluded keys. Use the higher of the estimated and the exact allowance,
-	// because the admin has accepted the estimate.
+	// Lost log entries also skipped the keys that an admin has excluded (banned), so raise the limit for
+	// them. The estimate assumes that they are spread evenly, as keys imported from another system are. But
+	// keys that this key space issued itself are adjacent, so make an exact count too. Never go below the
+	// estimate, because the admin has accepted it.
 	estimate := aboveExclusions(limit, row, rows)
 	exact := excluded.pass(keyspace.Run{From: row.HighWaterMark, To: limit}, row, rows)
 	return max(estimate, exact), margin

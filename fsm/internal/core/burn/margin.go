@@ -1,42 +1,36 @@
-// Package burn decides how many keys a restore or a recovery burns.
+// Package burn decides how many keys a restore or a recovery must discard.
 //
 // After a restore or a recovery, callers may hold keys that the cluster's log knows nothing about. To avoid
-// issuing such a key again, the cluster burns every key that may have been issued: it marks the key's
-// position (its number) as used, for good.
+// issuing such a key again, the cluster burns every key that may have been issued: it marks the key as used,
+// for good.
 //
-// The cluster burns the free positions below a burn limit, although a restore may spare those that are known
-// never to have been leased. The limit is the higher of two values:
+// Keys are generated in the order of their numbers, called positions. The cluster burns the free keys below a
+// limit, although a restore may spare those that it knows were never reserved. The limit is the higher of two
+// values:
 //
-//   - The high-water mark, which is the end of the positions known to be generated, plus a safety [Margin].
-//   - The floor, a position that the admin can give for one key space or for all ([Floors]).
+//   - the number of keys known to be generated (the high-water mark), plus a safety [Margin];
+//   - the floor, a position that the admin can give if the margin may be too small ([Floors]).
 //
 // For example, with a high-water mark of 20 million and a margin of 10 million, the limit is 30 million. A
-// floor of 50 million raises the limit to at least 50 million. With --floor auto, the admin gives no
-// position, and gets a very wide margin instead.
+// floor of 50 million raises the limit to at least 50 million. If the limit exceeds the number of keys of the
+// current length, the burn continues among the keys of the next length.
 //
-// A key space has one tier for each key length. Floors and margins count through the tiers as one sequence,
-// so a burn limit can lie in a tier that does not exist yet.
+// Invariant: the limit also covers the positions that kgs skipped while it issued keys. Margins and floors
+// count issued keys, but issuing 1,000 keys can take more than 1,000 positions. So the limit is raised for
+// four kinds of skipped keys:
 //
-// Invariant: the limit also covers the positions that leases skipped. An admin chooses a floor by counting
-// issued keys, but issuing 1,000 keys can take more than 1,000 positions. So floors and margins are raised
-// for four kinds of skipped positions:
+//   - keys that users chose for their links, called aliases ([AboveAliases]);
+//   - keys that an admin has banned ([Excluded]);
+//   - keys that contain a blocked word ([Margin.For]);
+//   - keys that a new leader skipped at random ([AboveJumps]).
 //
-//   - Aliases, the keys that users chose themselves. They can lie close together, because imported links lie
-//     where their keys were once issued. So every alias above the high-water mark is added to a floor, and
-//     also to a margin if log entries were lost. This never exhausts a tier that has more free keys than the
-//     margin.
-//   - Excluded keys, which an admin has banned. They can lie close together too, so [Excluded] looks up each
-//     one.
-//   - Keys with a blocked word. [Margin.For] assumes the worst case, that a tenth of all keys have one.
-//   - The random distance that a new leader skips ahead. Package jump limits that distance.
-//
-// The limit does not allow for keys that leaders had reserved but not issued when they crashed, because there
+// The limit is not raised for keys that a leader had reserved but not issued when it crashed, because there
 // may have been any number of crashes. The admin must include those keys in the floor.
 //
 // Tests: TestP1_BurnsCoverAdjacentExclusions and TestP1_MarginsCoverBlockedWords in package fsm.
 //
-// This package only computes. Package restore burns the positions in a restored state, and package
-// [github.com/kgs-cluster/kgs/fsm/internal/core/keytable] burns them in the current state.
+// This package only computes the limit. Packages restore and
+// [github.com/kgs-cluster/kgs/fsm/internal/core/keytable] burn the keys.
 package burn
 
 import (
@@ -99,12 +93,12 @@ func (m Margin) For(row *pb.Keyspace, version uint32) uint64 {
 // entries.
 func OwnMargin() Margin { return Margin{positions: ownKeys, share: smallShare} }
 
-// AdoptedMargin returns how many extra positions to burn if keys may have been issued without this cluster's
-// knowledge, either by another cluster or in lost log entries.
+// AdoptedMargin returns how many extra keys a restore or a recovery discards, in case they were issued
+// without this cluster's knowledge: by another cluster, or in log entries that were lost.
 //
-// The margin is 10 million positions, but less in a small key space: at most a hundredth of the keys of the
-// current length, or a tenth if mayGrow is set. mayGrow says whether the restore or recovery may grow key
-// spaces to longer keys.
+// The margin is 10 million keys, but at most a hundredth of all keys of the current length. That cap is a
+// tenth instead if mayGrow is set, which means that the restore or recovery may switch a key space to longer
+// keys.
 func AdoptedMargin(mayGrow bool) Margin {
 	if mayGrow {
 		return GrowingMargin()
@@ -112,12 +106,12 @@ func AdoptedMargin(mayGrow bool) Margin {
 	return Margin{positions: AdoptedKeys, share: smallShare}
 }
 
-// GrowingMargin returns how many extra positions to burn after log entries were lost, in a cluster whose key
-// spaces can grow to longer keys. The margin is 10 million positions, but at most a tenth of the keys of the
-// current length.
+// GrowingMargin returns how many extra keys to discard after a loss of log entries, in case those entries
+// issued them. It is for clusters whose key spaces can grow to longer keys. The margin is 10 million keys,
+// but at most a tenth of all keys of the current length.
 //
-// A tenth suffices for a small key space, because there the leader generates only a hundredth of the keys at
-// a time. So a tenth covers several such steps and the largest request.
+// A tenth is considered enough for a small key space, because there the leader prepares only a hundredth of
+// the keys at a time. The margin thus covers several such rounds, plus the largest possible request.
 func GrowingMargin() Margin { return Margin{positions: AdoptedKeys, share: largeShare} }
 
 // WithJumps returns m with or without the positions that jumps can skip.
@@ -148,24 +142,28 @@ func FloorAliases(row *pb.Keyspace) uint64 {
 	return max(row.GetFloorAliases(), spacerow.ClaimedAhead(row))
 }
 
-// AboveAliases raises an admin's floor (the position below which keys get burned) by the number of aliases in
-// the key space. Aliases are keys that users chose themselves. Leases skip them, but the admin counts only
-// issued keys. For example, 1,000 issued keys with 30 aliases among them reach position 1,030.
+// AboveAliases raises an admin's floor, the key number below which no more keys may be issued, to allow for
+// aliases (keys that users chose themselves). The admin chooses the floor by counting issued keys, but kgs
+// skips aliases when it issues keys. For example, 1,000 issued keys with 30 aliases among them reach number
+// 1,030, so a floor of 1,000 would let some be issued again.
 //
-// The number of aliases comes from the field FloorAliases in the key space's rows. A floor of 0 means no
-// floor, and stays 0.
+// A floor of 0 means that the admin gave none, and stays 0.
 func AboveAliases(floor uint64, space string, rows []*pb.Keyspace) uint64 {
 	for _, row := range rows {
 		if row.Name == space && floor > 0 {
+			// Add every alias, not an average share. Aliases can be adjacent, because imported links lie
+			// where their keys were once issued.
 			floor += min(row.FloorAliases, math.MaxUint64-floor)
 		}
 	}
 	return floor
 }
 
-// WithFloorAliases returns copies of rows in which the field FloorAliases is up to date. That field counts
-// the aliases (keys that users chose themselves) by which [AboveAliases] raises an admin's floor. The stored
-// count can be too low, because it misses aliases that were created after keys were last burned.
+// WithFloorAliases returns copies of the given rows, with the field FloorAliases brought up to date.
+//
+// That field counts aliases, the keys that users chose themselves. A restore or a recovery needs the count to
+// work out which keys may have been issued, because kgs skips aliases when it issues keys. The stored count
+// can be too low, because it is not updated when a user creates an alias.
 func WithFloorAliases(rows ...*pb.Keyspace) []*pb.Keyspace {
 	copies := make([]*pb.Keyspace, len(rows))
 	for i, row := range rows {
@@ -175,12 +173,12 @@ func WithFloorAliases(rows ...*pb.Keyspace) []*pb.Keyspace {
 	return copies
 }
 
-// NextTier returns a new row for the keys that are one character longer than row's, or a refusal if the key
-// space cannot grow. all has the rows of all key spaces. The caller must set the id and the creation time of
-// the new row.
+// NextTier returns the row that a key space needs in order to grow to keys that are one character longer, or
+// a refusal if it cannot grow. Pass the key space's row with the longest keys, and the rows of all key
+// spaces. The caller must set the id and the creation time of the new row.
 //
-// The new row need not start at position 0. If an earlier burn reached beyond the end of row, the new row
-// starts after the keys that remain to be burned (row.NextBurned), plus any excluded keys among them.
+// The new row may skip its first keys, because log entries that were lost may have issued them already.
+// row.NextBurned says how many to skip, not counting the keys that an admin has excluded (banned).
 func NextTier(row *pb.Keyspace, all []*pb.Keyspace, excluded Excluded) (*pb.Keyspace, *pb.Result) {
 	if refused := spacerow.RefuseGrowth(row, all); refused != nil {
 		return nil, refused
@@ -199,9 +197,12 @@ func NextTier(row *pb.Keyspace, all []*pb.Keyspace, excluded Excluded) (*pb.Keys
 	return next, nil
 }
 
-// BeginAt burns the positions below limit in a newly created row, by making the row start at limit. Those
-// positions count as generated and as leased, because lost log entries may have issued their keys. If limit
-// lies beyond the row's last position, the excess is burned at the next key length, once the key space grows.
+// BeginAt makes a newly created row start issuing keys at the number limit instead of 0. The keys with lower
+// numbers are never issued, because they may have been issued before, for example in log entries that were
+// lost.
+//
+// A row covers the keys of one length. If limit exceeds the number of those keys, BeginAt records the excess,
+// so that the key space also skips the first keys of the next length when it grows.
 func BeginAt(row *pb.Keyspace, limit uint64) {
 	if limit > 0 {
 		SpillOver(row, limit, GrowingMargin())
@@ -210,12 +211,14 @@ func BeginAt(row *pb.Keyspace, limit uint64) {
 	}
 }
 
-// SpillOver handles a burn that reaches the end of the current key length. The burn must then continue among
-// the keys that are one character longer, but those keys have no row yet. So SpillOver records in
-// row.NextBurned how many of them to burn when the key space grows.
+// SpillOver records how many keys of the next longer length must never be issued. After a loss of log
+// entries, kgs burns (marks as used) all keys numbered below limit, because they may have been issued. If
+// limit reaches the end of the current key length, keys of the next length may have been issued too. The key
+// space does not have those keys yet, so SpillOver stores their count in row.NextBurned, to be burned when it
+// grows.
 //
-// limit is the position at which the burn ends. For example, if row has 1 million positions and limit is 3.5
-// million, NextBurned becomes at least 2.5 million.
+// For example, if the current length has 1 million keys and limit is 3.5 million, NextBurned becomes at least
+// 2.5 million.
 func SpillOver(row *pb.Keyspace, limit uint64, margin Margin) {
 	size := spacerow.Space(row).Size()
 	if limit < size {

@@ -58,12 +58,12 @@ func (t *Table) find(tiers []spacerow.Tier, text string) *issuedCode {
 	return t.ledger.code(id)
 }
 
-// RevokeExcluded revokes every issued voucher code that an admin has also excluded, that is, banned from
-// being issued. Merging a backup can produce such codes. For example, the cluster issued a code that is
-// excluded only in the backup. rows has one row for each key space and key length, shorter keys first.
+// RevokeExcluded revokes every issued voucher code that is on the admin's list of excluded (banned) keys. A
+// restore can produce such codes, for example if the cluster issued a code that only the backup excludes.
+// Pass the rows of all key spaces, ordered by id, and call [Merger.Finish] first.
 //
-// A restore calls RevokeExcluded after Finish, but only if the backup has log entries that the cluster has
-// lost, and the cluster's command set is older than cmdset.SparedCodes.
+// This method exists for compatibility: restores stop calling it once the cluster is upgraded to
+// cmdset.SparedCodes. Before that, they call it if the backup has log entries that the cluster has lost.
 func (m *Merger) RevokeExcluded(rows []*pb.Keyspace) error {
 	for _, row := range rows {
 		if !row.Redeemable {

@@ -20,9 +20,9 @@ import (
 // aside every row with a change that the cluster lacks. The log entry that completes the restore then merges
 // those rows.
 //
-// Replicas read the backup at different times, so a lagging replica may set aside more rows than the others.
-// But it has applied the changes in the extra rows by the time of the merge. So those rows have no effect,
-// and all replicas end in the same state.
+// Each replica does the first step on its own. A lagging replica may set aside extra rows, for changes that
+// are in the log but that it has not applied yet. That is harmless: the replica applies those changes before
+// it reaches the entry that completes the restore, so merging the extra rows changes nothing.
 
 // PendingKey returns the temporary key under which a restore stores a row of the backup, until
 // [Merger.Finish] merges the row. It returns nil if the row can be dropped, because it adds nothing to
@@ -96,13 +96,13 @@ func NewMerger(draft *store.Draft) *Merger {
 // maxLoadedRows bounds the memory of a merge.
 const maxLoadedRows = 10_000
 
-// Finish merges the backup's rows for voucher codes into the restored state. The restore has stored those
-// rows under temporary keys (PendingKey). spaces has the ids of the voucher key spaces in the restored state,
-// and rows of any other key space are dropped.
+// Finish merges the backup's voucher codes into the restored state. It reads the rows that the restore has
+// set aside under temporary keys ([PendingKey]), and drops any row whose key space is not listed in the first
+// argument.
 //
-// If log entries were lost, they may have redeemed codes that still look valid. So Finish then makes all
-// these key spaces refuse redemptions until an admin resumes them. It assumes such a loss if logLost is set,
-// or if the backup had a change that the cluster lacked.
+// If logLost is set, or if the backup had a change that the cluster lacked, Finish assumes that log entries
+// were lost. Those entries may have redeemed codes, which could now be spent twice. Finish therefore makes
+// all listed key spaces refuse redemptions until an admin resumes them.
 func (m *Merger) Finish(spaces []uint32, logLost bool) error {
 	m.draft.Scan(store.Codes, []byte{pendingRows}, nil, func(pendingKey, value []byte) bool {
 		key := pendingKey[1:]

@@ -147,13 +147,13 @@ func locate(tiers []spacerow.Tier, text string) (_ codeID, code string, refused 
 	return codeID{space: tiers[0].ID, tier: tier.ID, pos: pos}, code, nil
 }
 
-// validity returns Code_OK if a voucher code can be redeemed at the time clock, and otherwise the reason why
+// validity returns Code_OK if a voucher code can be redeemed at the given time, and otherwise the reason why
 // not. Redeeming and verifying share these rules.
 //
-// If you add a rule that depends on the time, extend Node.VerifyCode too. clock is the time that all nodes
-// agree on, and it advances only with writes. In an idle cluster, an expired code would therefore still look
-// valid. So Node.VerifyCode advances that clock if the node's own time says that a code has started or
-// expired.
+// The time comes from the replicated clock, which advances only when a log entry is written. In an idle
+// cluster, an expired code would therefore still look valid. To prevent that, Node.VerifyCode writes an entry
+// whenever the node's own clock says that the code has started or expired. If you add a rule here that
+// depends on the time, make Node.VerifyCode check it too.
 func validity(batch *pb.Take, use *pb.CodeUse, clock int64) pb.Code {
 	switch {
 	case use.Revoked || batch.RevokedAt != 0:

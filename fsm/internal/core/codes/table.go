@@ -97,10 +97,10 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 		return result
 	}
 
-	// If a repair has skipped an unreadable log entry, the leases after it can get other positions than they
-	// originally did. So this batch may have just leased the codes of another batch. Do not record it, and
-	// leave its codes invalid. Otherwise a spent code could become valid again: for example, a single-use
-	// code could land in a batch that allows 500 uses per code.
+	// BehindGap means that a damaged log is being replayed, and that an earlier entry was unreadable and was
+	// skipped. This command may therefore have received other codes than it did the first time, even codes
+	// that belong to another batch. Do not record the batch, and so leave its codes invalid. Otherwise a
+	// spent single-use code could become valid again, for example in a batch that allows 500 uses per code.
 	if t.tx.BehindGap {
 		return result
 	}
@@ -135,11 +135,12 @@ func (t *Table) nextBatchID(space uint32) uint64 {
 	return max(t.ledger.space(space).LastTake+1, uint64(t.now())*1000)
 }
 
-// lease reserves the positions for op.Count voucher codes of the key space's longest length. It returns the
-// positions in two forms:
+// lease reserves op.Count keys as voucher codes. Keys are numbered, and lease returns the reserved numbers as
+// two lists of ranges, which differ in how they treat keys that contain a blocked word:
 //
-//   - result.Grants are the ranges from which the client's codes are computed.
-//   - spans are the ranges to store. They are not split at keys with a blocked word, so they need fewer rows.
+//   - result.Grants is for computing the client's codes. Its ranges are normally split to leave out such
+//     keys.
+//   - spans is for storage. Its ranges include such keys, so there are fewer ranges to store.
 func (t *Table) lease(op *pb.TakeCodes, last spacerow.Tier) (result *pb.Result, spans []keyspace.Run) {
 	leaseOmitsBlocked := t.tx.Uses(cmdset.Exclusions)
 	result = &pb.Result{}
@@ -346,10 +347,10 @@ func (t *Table) SuspendAll() {
 	for _, space := range t.keys.Redeemable() {
 		t.ledger.suspend(space)
 
-		// Record which of the surviving node's log entries may never have been committed. Retries of the
-		// redemptions in those entries are refused until Resume, because the lost nodes may have let another
-		// order spend the same code. For example, if the log ends at index 105, but is known to be committed
-		// only up to 100, a redemption at 103 is in doubt.
+		// The last entries in the surviving node's log may never have been committed. If one of them redeemed
+		// a code, the lost nodes may have let another order spend the same code. So record the range of these
+		// entries. Until the admin resumes the key space, a client that retries a redemption from this range
+		// is refused, instead of being told that it succeeded.
 		row := t.ledger.spaceToChange(space)
 		// If an earlier recovery recorded a range, keep it: the key space has redeemed nothing since.
 		if row.UnconfirmedBefore == 0 && t.tx.Uses(cmdset.UnconfirmedRedemptions) {
@@ -373,9 +374,9 @@ func isUnconfirmed(space *pb.CodeSpace, r *pb.Redemption) bool {
 	return space.UnconfirmedAfter < r.Index && r.Index < space.UnconfirmedBefore
 }
 
-// Resume lets a key space redeem codes again after it was suspended because redemptions may have been lost.
-// An admin calls it to accept that risk. Retries of the redemptions that a recovery left in doubt succeed
-// again too. Resume does nothing if the key space is not suspended.
+// Resume lets a suspended key space redeem voucher codes again. kgs suspends a key space when records of
+// redemptions may have been lost, because a code could then be spent twice. By resuming, an admin accepts
+// that risk. Resume does nothing if the key space is not suspended.
 func (t *Table) Resume(name string) {
 	tiers, refused := t.keys.CodeTiers(name)
 	if refused != nil {
@@ -390,6 +391,7 @@ func (t *Table) Resume(name string) {
 
 	row := t.ledger.spaceToChange(space)
 	row.RedemptionsLost = false
+	// Also stop refusing retries of the redemptions that may never have been committed (see SuspendAll).
 	row.UnconfirmedAfter = 0
 	row.UnconfirmedBefore = 0
 }

@@ -1,26 +1,18 @@
-// Package jump computes where a new leader starts to lease positions, the numbers from which kgs computes
-// keys. It is pure arithmetic.
+// Package jump computes where a new leader starts to issue keys. Keys are numbered, and a key's number is
+// called its position. The package is pure arithmetic.
 //
-// If all nodes of a cluster are rolled back, for example to VM snapshots, the cluster forgets its latest
-// leases. It would lease the same positions again, and repeat their keys. So a new leader first jumps: it
-// skips a random number of positions.
+// If all nodes of a cluster are rolled back, for example to VM snapshots, the cluster forgets which keys it
+// issued last. If it simply continued with the next position, it would issue those keys again. So a new
+// leader first jumps: it skips a random number of positions.
 //
 // For example, a leader jumps to position 10,000 and issues 500 keys. Then the cluster is rolled back to
-// before that jump, and the next leader jumps to 37,000. The 500 keys repeat only if a later lease reaches
+// before that jump, and the next leader jumps to 37,000. The 500 keys repeat only if a leader later reaches
 // the positions 10,000 to 10,499, as it could after an unlucky jump.
 //
-// Jumps must not go arbitrarily far. When log entries are lost, the cluster has to give up (burn) every
-// position that those entries may have leased. If jumps only went forward, enough elections could have
-// reached any position. So jumps wrap around within a [Ring], which consists of the lowest free positions.
-// The ring holds 5 % of all positions, but at most 50 billion ([Range]).
-//
-// This gives the bound on which package [github.com/kgs-cluster/kgs/fsm/internal/core/burn] relies. Suppose
-// that the lost entries never had more than n additional keys in use. Then, however many jumps there were,
-// their leases ended at most n + Range free positions beyond the last position that the cluster remembers
-// generating.
-//
-// The code measures distances in steps, of which a full ring has 50. For example, a million positions give a
-// ring of 50,000 and a step of 1,000.
+// Jumps must not go arbitrarily far. When log entries are lost, the cluster has to discard every key that
+// those entries may have issued. If jumps only went forward, enough elections could have reached any
+// position, and all keys would have to be discarded. So jumps wrap around within the lowest free positions,
+// called the [Ring]. The ring holds 5 % of all positions, but at most 50 billion ([Range]).
 package jump
 
 import "math"
@@ -37,21 +29,30 @@ const (
 	maxAliases = 2048
 )
 
-// Range returns the number of positions in a full ring of a key space of this size.
+// Range returns how many free keys ahead the random jumps of new leaders can get, however many jumps there
+// are, in a key space of the given size. It is the size of a full [Ring], within which the jumps wrap around.
+//
+// Package burn relies on this bound to decide which keys lost log entries may have issued. If those entries
+// never had more than n additional keys in use, they got at most n + Range free keys beyond the last key that
+// the cluster remembers generating.
 func Range(size uint64) uint64 { return stepsPerRing * step(size) }
 
-// step returns the unit in which jumps and rings are measured, for a key space of this size.
+// step returns the unit in which jumps and rings are measured, for a key space of this size. For example, a
+// million positions give a step of 1,000 and a ring of 50,000.
 func step(size uint64) uint64 { return min(size/stepsPerSpace, maxStep) }
 
-// Distance turns a random number into the number of positions that a new leader skips. size is the number of
-// positions in the key space. Jumps wrap around after Range(size) positions, and the result is normally
-// between 1 % and 99 % of that, for example 500 to 49,500 if size is a million. This keeps the leader away
-// from its starting point, where keys may have been issued before a rollback.
+// Distance turns a random number into the number of keys that a new leader skips. The skip makes it unlikely
+// that the leader repeats keys which the cluster issued and then forgot in a rollback.
 //
-// The distance is shorter if the jump would pass many aliases (keys that users chose themselves), because
-// each one costs a write. ungenerated is the number of positions that are not generated yet, and aliases is
-// the number of aliases among them.
+// size is the number of keys in the key space. The result is normally between 1 % and 99 % of Range(size),
+// for example 500 to 49,500 if size is a million.
+//
+// The result is smaller if the leader would skip many aliases (keys that users chose themselves), because
+// each costs a write. The last two arguments say how many keys are not generated yet, and how many of those
+// are aliases.
 func Distance(random, size, ungenerated, aliases uint64) uint64 {
+	// A jump wraps around after Range(size) positions. Avoid distances near 0 and near Range(size), because
+	// both would land close to the starting point, where the forgotten keys are most likely to be.
 	longest := limitByAliases(Range(size)-step(size)/2, ungenerated, aliases)
 	shortest := min(step(size), longest) / 2
 	return shortest + random%(longest-shortest+1)
@@ -78,15 +79,16 @@ func limitByAliases(distance, ungenerated, aliases uint64) uint64 {
 	return min(distance, positionsPerAlias*maxAliases)
 }
 
-// Above raises an admin's floor, the position below which no more keys may be issued, by the most that new
-// leaders can have skipped ([Range]). The admin chooses the floor by counting issued keys, and that count
-// misses the skipped positions. For example, if size is a million, a floor of 300,000 becomes 350,000.
+// Above raises an admin's floor, the key number below which no more keys may be issued, to allow for the keys
+// that new leaders skip at random. The admin chooses the floor by counting issued keys. But after a skip,
+// those keys have higher numbers than their count suggests, and could be issued again.
 //
-// size is the number of keys of the length at which the floor starts counting, and radix is the size of the
-// alphabet. A floor above size lies among longer keys, so Above then adds the Range for that key length.
+// So Above adds the most that leaders can have skipped. That is normally Range(size), where size is the
+// number of keys of the current length. For example, if size is a million, a floor of 300,000 becomes
+// 350,000. radix is the number of characters in the alphabet.
 func Above(floor, size, radix uint64) uint64 {
-	// Find the size of the tier in which the floor lies. The search can stop once the step has reached
-	// maxStep, because longer keys have the same Range.
+	// A floor above size lies among longer keys, where leaders can skip further. Find how many keys that
+	// length has. Stop once the step has reached maxStep, because all longer keys have the same Range.
 	rest := floor
 	for rest > size && step(size) < maxStep {
 		rest -= size

@@ -17,14 +17,12 @@ type Ring struct {
 	MaxRuns int
 }
 
-// Land returns the position that lies distance free positions after from, wrapping around at the end of the
-// ring. For example, if the ring has the positions 0 to 49,999, a jump of 8,000 from 45,000 lands at 3,000.
+// Land returns the position (a key's number) at which a new leader arrives when it skips ahead by the given
+// distance. Only free positions count towards the distance, and the skip wraps around at the end of the ring.
+// For example, if the ring has the positions 0 to 49,999, skipping 8,000 from 45,000 lands at 3,000.
 //
-// from must be at most r.Frontier. If from lies beyond the ring, the jump starts at the ring's first
-// position. If the ring is empty, Land returns from.
-//
-// If the free positions are too fragmented to count (more than r.MaxRuns ranges), Land picks a position
-// without counting.
+// The starting position, from, must be at most r.Frontier. If the free positions are too fragmented to count
+// quickly, Land picks a position without counting.
 func (r Ring) Land(from, distance uint64) uint64 {
 	allFree := r.Free + (r.Size - r.Frontier)
 	ringSize := min(Range(r.Size), allFree)
@@ -42,7 +40,7 @@ func (r Ring) Land(from, distance uint64) uint64 {
 	}
 	toEnd := max(freeAhead, aboveRing) - aboveRing
 
-	// A jump that passes the end of the ring continues at its start.
+	// A jump that passes the end of the ring, or begins beyond that end, continues at the start of the ring.
 	toPass := distance
 	if distance >= toEnd {
 		from = 0
@@ -74,11 +72,12 @@ func (r Ring) passFree(from, n uint64) (pos uint64, ok bool) {
 	return r.Frontier + n, true
 }
 
-// fallback picks the position at which a jump lands, when the free positions are too fragmented to count
-// quickly. Speed matters, because all writes wait for the jump.
+// fallback picks the position (key number) at which a new leader starts to issue keys, when the free
+// positions are too fragmented to count quickly. Speed matters, because all writes wait for the result.
 //
-// The result may be a used position, but it never has ringSize or more free positions below it. A recovery
-// relies on that limit when it decides how many keys to burn.
+// The result may be a used position, but fewer than ringSize free positions lie below it. That bound prevents
+// duplicate keys: when log entries are lost, the recovery discards the keys that they may have issued, and
+// assumes that no leader skipped further than this.
 func (r Ring) fallback(distance, ringSize uint64) uint64 {
 	// Prefer Frontier+distance, which is always free. It has Free+distance free positions below it. If that
 	// is too many, land at an offset from the lowest free position instead.

@@ -18,15 +18,16 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Record notes in state that log entries may have been lost just before the current entry. During a restore,
-// inBackup has the losses that the backup has on record.
+// Record notes in the cluster's state that log entries may have been lost just before the current entry.
+// During a restore, pass the losses that the backup has recorded as inBackup.
 //
-// The lost entries may have created a key space and issued its first keys. To avoid repeating those keys,
-// every key space that is created later burns some positions at its start, for each recorded loss. It burns
-// more if either flag is set:
+// The record prevents duplicate keys. The lost entries may have created a key space and issued its first
+// keys, and an admin may create the same key space again. So from now on, every new key space skips its first
+// keys, and skips more for each recorded loss.
 //
-//   - jumps: the leaders that wrote the lost entries may have skipped ahead by a random distance.
-//   - autoFloor: the admin asked for a very wide safety margin, with --floor auto.
+// Two flags make new key spaces skip further. Set jumps if the leaders that wrote the lost entries may
+// themselves have skipped a random number of keys. Set autoFloor if the admin asked for a very wide safety
+// margin, with --floor auto.
 func Record(tx *txn.Txn, state *pb.ClusterState, inBackup []*pb.Recovery, jumps, autoFloor bool) {
 	// The entry's time distinguishes two breaks at the same index. state.Clock might not, because
 	// it stands still while it is ahead of the entries' times.
@@ -51,12 +52,12 @@ func Record(tx *txn.Txn, state *pb.ClusterState, inBackup []*pb.Recovery, jumps,
 	state.Recoveries = append(state.Recoveries, recovery)
 }
 
-// RecordOther notes a loss of log entries in state, as Record does, but for a different case: this cluster
-// has lost nothing, and merges in a backup of another log. What is missing is whatever that other log wrote
-// after the backup.
+// RecordOther is the variant of [Record] for a restore that merges a backup of another log into this cluster.
+// This cluster has lost no entries of its own. But it lacks whatever was appended to the other log after the
+// backup, and that counts as a loss of log entries too.
 //
-// The number of losses becomes the backup's number plus one, unless it is higher already. So restoring
-// several backups of the same cluster counts as only one loss.
+// RecordOther raises the cluster's count of losses to the backup's count plus one, unless it is higher
+// already. Restoring several backups of the same log therefore adds only one loss.
 func RecordOther(tx *txn.Txn, state *pb.ClusterState, backup []*pb.Recovery, jumps, autoFloor bool) {
 	count := max(Losses(state.Recoveries).Count, Losses(backup).Count+1)
 	Record(tx, state, backup, jumps, autoFloor)
@@ -77,8 +78,9 @@ func Losses(all []*pb.Recovery) *pb.Losses {
 // LastRecovery returns the log index of the latest recovery or restore that may have lost log entries, or 0
 // if there was none.
 //
-// Keys that were leased before that index must never become unused again, because a lost entry may have
-// issued them or created links under them.
+// Callers use it to decide whether a key may be made available again. A key that was reserved before this
+// index must stay used. A lost entry may have issued the key or created a link under it, so reusing the key
+// could issue it twice.
 func LastRecovery(state *pb.ClusterState) uint64 {
 	if n := len(state.Recoveries); n > 0 {
 		return state.Recoveries[n-1].Index
@@ -103,9 +105,10 @@ func SharedUntil(state *pb.ClusterState, backup *pb.BackupHeader) uint64 {
 	}
 	if own != nil {
 		until = min(until, own.LastIndex)
-		// The backup's last entry is from a later raft term than this log had reached when it lost entries.
-		// So this log cannot contain that entry, even if it has an entry at the same index: the node that
-		// survived may have had an uncommitted entry there, which a later leader replaced on the other nodes.
+		// The cluster's log may have a different entry at the index of the backup's last entry. This happens
+		// if the cluster was recovered from a node with an uncommitted entry there, which a later leader had
+		// replaced on the other nodes. The terms reveal this case: the backup's last entry has a later term
+		// than the cluster's log had reached before the recovery.
 		if backup.Term > own.LastTerm {
 			until = min(until, backup.Index-1)
 		}
@@ -135,12 +138,12 @@ func recoveryAt(all []*pb.Recovery, i int) *pb.Recovery {
 	return nil
 }
 
-// IsAhead reports whether a backup of this cluster contains log entries that the cluster has since lost. If
-// so, whatever the cluster wrote after the backup is lost too. index is the index of the cluster's last
-// entry.
+// IsAhead reports whether a backup of this cluster contains log entries that the cluster has since lost. In
+// that case, the cluster cannot know which keys it issued after the backup. The last argument is the index of
+// the cluster's last log entry.
 //
-// The backup is ahead if it has a higher log index than the cluster, if it has used more lease ids, or if the
-// two logs diverge before the backup's last entry.
+// Any of three signs shows such a loss: the backup has a higher log index than the cluster, its counter of
+// key reservations (NextLease) is higher, or the two logs diverge before the end of the backup.
 func IsAhead(backup *pb.BackupHeader, state *pb.ClusterState, index uint64) bool {
 	return backup.Index > index ||
 		backup.NextLease > state.NextLease ||

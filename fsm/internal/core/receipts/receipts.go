@@ -200,12 +200,12 @@ func ownedSecret(secret []byte, owner string) []byte {
 	return bytes.Join([][]byte{secret, []byte(owner)}, []byte{0})
 }
 
-// SealFor appends the signed receipt to dst, so that only owner can use it. The owner's name is mixed into
-// the signing secret, so the receipt does not verify for anybody else.
+// SealFor signs the receipt so that only the given owner can use it, and appends it to dst. It mixes the
+// owner's name into the signing secret, which makes verification fail for anybody else.
 //
-// Unlike SealOwned, SealFor works in every command set (version of the log commands). So clients get these
-// receipts until the cluster reaches command set 4. Package keytable also uses SealFor whenever it splits a
-// receipt into shorter ones.
+// Clients normally get receipts from SealOwned. SealFor is used in two cases: in a cluster that has not been
+// upgraded far enough for SealOwned (cmdset.OwnedReceipts), and when package keytable splits a receipt into
+// shorter ones.
 func (r Receipt) SealFor(owner string, dst, secret []byte) []byte {
 	return r.Seal(dst, ownedSecret(secret, owner))
 }

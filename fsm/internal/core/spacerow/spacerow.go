@@ -70,24 +70,25 @@ func ClaimStart(row *pb.Keyspace) string {
 	return "-" // the lowest character that a key can have
 }
 
-// ClaimedAhead returns the number of positions that are already used although kgs has not generated them yet.
-// This happens when a user chooses a link's key (an alias), and that key lies at or above row.HighWaterMark,
-// the next position to generate. Such a position still counts if a restore has burned it since.
+// ClaimedAhead returns how many keys users have taken before kgs got to them. kgs generates keys in the order
+// of their numbers, and has reached row.HighWaterMark. But a user can choose any key for a link (an alias),
+// including one with a higher number. Such a key still counts if a restore has discarded it since.
 //
-// Leases skip these positions, so any estimate of how far a lease reaches, or how much work it does, must
-// allow for them.
+// kgs skips these keys when it issues keys. So any estimate of how far a request will get, or of how much
+// work it takes, must allow for them.
 func ClaimedAhead(row *pb.Keyspace) uint64 {
 	// Each position below the high-water mark is unused or used, so any more must lie above it.
 	inTables := row.GetUnused() + row.GetUsed()
 	return inTables - min(inTables, row.GetHighWaterMark())
 }
 
-// Offset returns how many positions row's key space has at shorter key lengths, and whether row has the key
-// space's longest keys. rows has the rows of all key spaces, ordered by id.
+// Offset returns how many keys of a key space are shorter than the keys of the given row. A key space has one
+// row for each key length, and isLast reports whether the given row is the one with the longest keys. The
+// second argument must list the rows of all key spaces, ordered by id.
 //
-// Each key length numbers its positions from 0, but admins give positions that count through all lengths. The
-// offset converts between the two. For example, if the shortest keys have 1,000,000 positions, an admin's
-// position 1,200,000 is position 200,000 of the next length.
+// Each row numbers its keys from 0, but admins use one numbering across all lengths. The offset converts
+// between the two. For example, if there are 1,000,000 keys of the shortest length, the admin's number
+// 1,200,000 is number 200,000 in the second row.
 func Offset(row *pb.Keyspace, rows []*pb.Keyspace) (inShorterTiers uint64, isLast bool) {
 	for _, other := range rows {
 		if other.Name != row.Name {
@@ -167,9 +168,10 @@ func FuturePermutations(last *pb.Keyspace) (perms []*keyspace.Permutation) {
 // NextPermutationKey returns the secret that shuffles the keys of the next longer length, given the secret
 // for the current length.
 //
-// The secret is derived instead of random, so that a key space that grows twice to the same length gets the
-// same keys in the same order. That can happen if the log entry for the first growth is lost. Burning the
-// first positions of the new length then covers the keys that were issued before the loss.
+// The secret is derived, because a random one could cause duplicate keys. Suppose that a key space grows to
+// longer keys and issues a few, and that those log entries are then lost. When the key space grows again, it
+// skips the first of the longer keys, so as not to repeat the issued ones. That works only if the keys are
+// shuffled into the same order as before.
 func NextPermutationKey(key []byte) []byte {
 	mac := hmac.New(sha256.New, key)
 	mac.Write([]byte("one character more"))

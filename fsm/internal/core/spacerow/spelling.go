@@ -10,9 +10,9 @@ import (
 // This file corrects typing mistakes in keys that use Crockford's base 32 alphabet: O is read as 0, I and L
 // are read as 1, and hyphens are ignored.
 //
-// Where the correction happens depends on the command. A command that excludes keys or changes a voucher code
-// carries the text as typed, and the state machine corrects it with Locate. A command for a link must already
-// carry the corrected key. A key that a user chose (an alias) is never corrected.
+// There are two entry points. The state machine calls Locate when it applies a command that bans keys or
+// changes a voucher code. For links, the API calls Speller.Respell before it submits the command, because the
+// state machine does not correct the keys of links. A key that a user chose for a link is never corrected.
 
 // Speller corrects the spelling of typed keys. It is immutable. The zero value changes no text.
 type Speller struct {

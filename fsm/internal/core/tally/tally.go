@@ -1,17 +1,17 @@
 // Package tally computes how many keys a key space has issued, how many are left, and how fast they are used
-// up. It only does arithmetic on the key space's rows, of which there is one for each key length.
+// up. It only does arithmetic on stored counters.
 //
-// Issued keys are not counted directly. kgs counts the keys that are marked as used, and subtracts those that
-// no caller holds:
+// kgs does not count issued keys directly. It takes the number of keys that are marked as used, and subtracts
+// those that are not issued:
 //
-//   - burned keys, excluded keys, keys with a blocked word, and keys that users chose as aliases, which a
-//     [pb.Tally] in the first row counts;
-//   - keys that are in the leader's buffer, were lost in a crash, or were given back.
+//   - Some keys were discarded as a precaution (burned), were banned by an admin, contain a blocked word, or
+//     were chosen by users for their links. A [pb.Tally] counts these four kinds.
+//   - Other keys are still waiting in the leader's memory, were lost in a crash, or were given back.
 //
-// So the counts always add up to the size of the key space. If the key space was in use before its Tally was
-// started, some of the keys to subtract are unknown, and the count of issued keys is only an upper bound.
+// If a key space was in use before it had a Tally, some of the keys to subtract were never counted. The
+// number of issued keys is then only an upper bound.
 //
-// The rate of consumption comes from samples, one for every six hours.
+// The rate of consumption is computed from samples, one for every six hours.
 package tally
 
 import (
@@ -101,19 +101,20 @@ func Begin(tiers []*pb.Keyspace, now int64) *pb.Tally {
 	return tally
 }
 
-// AfterRestore returns a key space's usage counters, updated for a restore. before and after are the key
-// space's rows (one for each key length) before and after the restore.
+// AfterRestore returns a key space's usage counters, updated for a restore. The two slices hold the key
+// space's rows, one for each key length, as they were before the restore and as they are after it.
 //
-// A restore issues no keys, so every key that it marked as used counts as burned. So do the keys that callers
-// had given back and that were still waiting to be reused. The counts of excluded keys are cleared, and the
-// caller must recount them.
+// A restore marks keys as used without handing them to anybody. AfterRestore counts those keys as burned
+// (discarded), so that they do not appear to be issued. It also clears the counts of excluded (banned) keys,
+// which the caller must recount.
 func AfterRestore(before, after []*pb.Keyspace, now int64) *pb.Tally {
 	tally := proto.CloneOf(before[0].Tally)
 	if tally == nil {
 		tally = Begin(before, now)
 	}
 
-	// usedBefore leaves out the keys in quarantine (Returned), so that they count as burned.
+	// A restore also discards the keys that callers had given back and that were waiting to be reused
+	// (Returned). Leave them out of usedBefore, so that they count as burned.
 	var usedBefore, usedAfter uint64
 	for _, row := range before {
 		usedBefore += row.Used - row.Returned
@@ -137,12 +138,14 @@ func Exclusions(tally *pb.Tally, nth int) *pb.Exclusions {
 	return nil
 }
 
-// AddExclusions adds to the two counts of excluded keys, the keys that an admin has banned from being issued.
-// nth selects the key length, where 0 is the shortest.
+// AddExclusions updates the counts of excluded keys (keys that an admin has banned) for one key length. nth
+// selects the length, where 0 is the shortest. The last two arguments are added to these counts:
 //
-// rows is the number of newly excluded keys. ahead is the number of keys that have just become both excluded
-// and free, so that a future lease must skip them. For example, excluding a free key adds 1 to both counts.
-// If a key was excluded while it was leased, and becomes free later, that adds 1 only to ahead.
+//   - Rows counts all excluded keys.
+//   - Ahead counts only the excluded keys that are still free, which kgs has yet to skip when it issues keys.
+//
+// For example, excluding a free key adds 1 to both counts. If a key that is already excluded becomes free,
+// only Ahead grows by 1.
 func AddExclusions(tally *pb.Tally, nth int, rows, ahead uint64) {
 	for len(tally.Exclusions) <= nth {
 		tally.Exclusions = append(tally.Exclusions, &pb.Exclusions{})
