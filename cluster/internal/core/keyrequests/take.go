@@ -43,8 +43,8 @@ type Handler struct {
 	Spawn   func(func(context.Context)) // runs a task that the node awaits when it closes
 }
 
-// SpaceID returns the numeric id of the named key space, to pass to Receipt. A key space has one id for each
-// of its key lengths, and SpaceID returns the id for the first length.
+// SpaceID returns the numeric id of the named key space, to pass to Receipt. A key space that has grown to
+// longer keys has a further id for each new length, but SpaceID always returns the original id.
 //
 // The key space may just have been created through another node. So if this node does not know it, SpaceID
 // catches up with the leader and looks again.
@@ -104,9 +104,10 @@ func (h *Handler) TakeOnce(ctx context.Context, space string, count uint64, owne
 		// Add the new keys. A request gets keys of one length only, so if the key space has just switched to
 		// longer keys, SameTier drops the keys collected so far.
 		grants = keybuf.SameTier(grants, leased)
-		// Drop surplus keys, which only a retry can produce. For example, a request for 100 keys got 90 from
-		// its first command and 10 from its second. At the retry, the stored answer to the first command has
-		// expired, so it runs again and yields 95. The second still repeats its 10 keys: 5 too many.
+		// Drop surplus keys, which only a retried request can produce. For example, a request for 100 keys
+		// got 90 from its first command and 10 from its second. When the client retries, the first command's
+		// stored answer has expired, so that command runs again and yields 95 keys. The second command's
+		// stored answer still has 10 keys, which makes 5 too many.
 		grants = keybuf.First(grants, count)
 		missing = count - keybuf.CountKeys(grants)
 	}
@@ -155,9 +156,9 @@ func (h *Handler) Receipt(spaceID uint32, grants []keybuf.Grant, owner string) [
 		receipt.Grants = append(receipt.Grants, fsm.Grant{Lease: g.Lease, From: g.From, Count: g.Count})
 	}
 
-	// Prefer SealOwned, which lets anybody who has the receipt create links under its keys. A cluster that
-	// has not been upgraded far enough supports only SealFor, which lets only the owner create the links.
-	// With either signature, only the owner can give the keys back.
+	// Sign the receipt. With SealOwned, anybody who has the receipt may create links with the keys that it
+	// lists. With SealFor, only the owner may. Use SealFor only if the cluster has not been upgraded far
+	// enough for SealOwned. Either way, only the owner can give the keys back.
 	sign := receipt.SealOwned
 	if h.Machine.Version() < cmdset.OwnedReceipts {
 		sign = receipt.SealFor

@@ -100,10 +100,12 @@ func Usages(m *fsm.Machine, rows []*pb.Keyspace, buffers map[string]keybuf.Stats
 	return stats
 }
 
-// Usage returns the statistics of a key space. tiers has one row from the state machine for each key length
-// of the key space, shortest first. buffer has the statistics of the leader's key buffer.
+// Usage returns the statistics of a key space. It combines two sources. The parameter tiers holds the state
+// machine's rows for the key space: one row for each key length, shortest first. The parameter buffer
+// describes the keys that the leader has reserved in memory.
 //
-// Fetch buffer before tiers. Otherwise buffer could count keys that were leased after the rows were read.
+// The caller must ask the leader about its buffer first, and read the rows afterwards. Otherwise the buffer
+// could include newly reserved keys that the rows do not show yet.
 func Usage(m *fsm.Machine, tiers []*pb.Keyspace, buffer keybuf.Stats, now time.Time) KeyspaceStats {
 	newest := tiers[len(tiers)-1]
 	s := KeyspaceStats{
@@ -171,13 +173,12 @@ func growth(m *fsm.Machine, newest *pb.Keyspace) (grows bool, obstacle string) {
 	}
 }
 
-// withoutOldBuffer corrects a key space's rows after an election: it counts the keys that were in an earlier
-// leader's buffer as lost, rather than as buffered. Otherwise the statistics would show these keys as still
-// available. The state machine makes the same correction, but for an idle key space it does so only a second
-// or more after the election.
+// withoutOldBuffer corrects the statistics of a key space after an election. The keys that a previous leader
+// had in its buffer are lost, but the state machine may still count them as available. For an idle key space,
+// the state machine takes a second or more to correct its count.
 //
-// tiers has one row for each key length. Only the first row changes, because it holds the buffer's counts for
-// all lengths.
+// A key space has one row for each key length. withoutOldBuffer returns these rows with the keys counted as
+// lost. Only the first row differs, because it holds these counts for the whole key space.
 func withoutOldBuffer(tiers []*pb.Keyspace, term uint64) []*pb.Keyspace {
 	if tiers[0].Buffered == 0 || tiers[0].BufferTerm >= term {
 		return tiers
@@ -193,20 +194,20 @@ func withoutOldBuffer(tiers []*pb.Keyspace, term uint64) []*pb.Keyspace {
 // The leader reports its count through the log only now and then, so without this correction the statistics
 // could lag by a second.
 //
-// first is the key space's row for its shortest key length. That row holds the buffer's counts for all
-// lengths.
+// A key space has one row for each key length. Pass the first row, which holds the counts for the whole key
+// space.
 func unreported(first *pb.Keyspace, buffer keybuf.Stats) uint64 {
 	if buffer.Term != first.BufferTerm {
 		return 0
 	}
 
-	// Estimate the unreported keys in two ways. Each estimate can be too high but never too low, so use the
-	// smaller:
+	// Estimate in two ways how many keys the leader has handed out without telling the state machine yet.
+	// Each estimate can be too high but never too low, so use the smaller:
 	//
-	//   - sinceReport is the keys that the leader has handed out in this term, minus those that it has
-	//     reported (Tally). It is too high if the state machine began to sum up the reports in mid-term.
-	//   - gone is the keys that the state machine believes to be in the buffer, minus those that really
-	//     are. It is too high while newly leased keys are still on their way into the buffer.
+	//   - sinceReport is the leader's count of keys handed out in this term, minus the state machine's count.
+	//     It is too high if the state machine began counting only in the middle of the term.
+	//   - gone is the number of keys that the state machine believes to be in the leader's buffer, minus the
+	//     real number. It is too high while newly reserved keys are still on their way into the buffer.
 	sinceReport := buffer.HandedOut - min(buffer.HandedOut, first.Tally.GetHandedOut())
 	gone := first.Buffered - min(first.Buffered, uint64(buffer.Available))
 	return min(sinceReport, gone)
@@ -214,9 +215,10 @@ func unreported(first *pb.Keyspace, buffer keybuf.Stats) uint64 {
 
 // setCounts sets the counts that add up to the size, and the forecast.
 func (s *KeyspaceStats) setCounts(counts fsm.KeyCounts) {
-	// For voucher codes, take Issued from the key space's own counter of issued codes, which is exact. Unlike
-	// the general count, it was kept by every release of kgs, and includes codes that a restore brought back.
-	// The counts must still add up to the size of the key space, so Burned absorbs the difference.
+	// A key space of voucher codes has its own counter of issued codes. Prefer it, because it is exact:
+	// counts.Issued can be wrong about codes that were issued by an older release or restored from a backup.
+	// All counts must still add up to the size of the key space, so apply the opposite correction to Burned,
+	// the count of keys that were made unusable as a precaution.
 	if s.Codes != nil {
 		issuedOrBurned := counts.Issued + counts.Burned
 		counts.Issued = min(s.Codes.Counts.GetIssued(), issuedOrBurned)
@@ -255,9 +257,9 @@ func forecast(left uint64, rate float64) time.Duration {
 // maxForecast limits how far ahead KeyspaceStats.Exhausted looks.
 const maxForecast = 100 * 365 * 24 * time.Hour
 
-// LeaderBuffers asks the leader for the statistics of its buffers, by key space. The result is empty if the
-// leader is unreachable. Usage needs these statistics, because only the leader knows how many leased keys
-// it has not handed out yet.
+// LeaderBuffers asks the leader for the statistics of its key buffers, by key space. The result is empty if
+// the leader is unreachable. Usage needs these statistics, because only the leader knows how many of the keys
+// that it reserved are still waiting to be handed out.
 func LeaderBuffers(ctx context.Context, leader forward.Ref, poller *peers.Poller) map[string]keybuf.Stats {
 	if leader.ID == "" {
 		return nil

@@ -8,9 +8,9 @@
 //
 // Three things interrupt or end serving. The leader can be:
 //
-//   - Paused. It leases no keys and accepts no writes, so that the issuer can empty the key buffers. The
-//     leader pauses to transfer leadership, and for commands that forbid keys, such as restoring a backup or
-//     retiring a key space (see ProposePaused in package writes).
+//   - Paused. It accepts no writes and does not refill its key buffers, so that the buffers can be emptied.
+//     The leader pauses to transfer leadership, and for commands that forbid issuing certain keys, such as
+//     restoring a backup (see ProposePaused in package writes).
 //   - Resigned. It stopped serving on its own, because it is unhealthy.
 //   - Deposed. Raft says that the node no longer leads, for whatever reason.
 //
@@ -112,9 +112,9 @@ func (l *Leadership) IsElected(term uint64) bool {
 	return l.raft.State() == raft.Leader && l.raft.CurrentTerm() == term
 }
 
-// Pause makes the leader stop leasing keys and accepting writes, for example during a leadership transfer or
-// a restore. The leader still hands out the keys that are already in its buffers. To stop that too, call
-// Issuer.Release.
+// Pause makes the leader stop accepting writes and refilling its key buffers, for example during a leadership
+// transfer or a restore. The leader still hands out the keys that are already in its buffers. To stop that
+// too, call Issuer.Release.
 //
 // Pause reports false if the leader is already paused. The pause lasts until Unpause, or until this node next
 // starts serving as the leader.

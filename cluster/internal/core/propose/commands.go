@@ -26,15 +26,15 @@ func CheckVersion(m *fsm.Machine, needed uint32) error {
 		failure.ErrUpgrade, needed, m.Version())
 }
 
-// needsOwnEntry reports whether cmd must not share its call or its log entry with other commands. There are
-// three reasons:
+// needsOwnEntry reports whether cmd must be proposed alone, with no other command in its call or its log
+// entry. There are three reasons:
 //
-//   - The state machine refuses a restore or a RaiseVersion that shares its entry.
-//   - Some commands forbid issuing certain keys: a restore, ExcludeKeys, BurnKeys, retiring a key space,
-//     and setting a floor (the lowest key number that may be issued). The leader must first remove the
-//     forbidden keys from its buffers, and it does so only for a command that is alone in its call.
-//   - SetClock can be slow, because it may rewrite a thousand rows. The size limit of an entry does not
-//     account for that work.
+//   - The state machine refuses to restore a backup or to upgrade the cluster (RaiseVersion) in a shared
+//     entry.
+//   - Some commands forbid issuing certain keys, for example ExcludeKeys. The leader must first remove those
+//     keys from its buffers, and it does so only for a command that is alone in its call.
+//   - Correcting the cluster's clock (SetClock) is slow, because it may rewrite a thousand rows. The size
+//     limit of an entry does not account for that work.
 func needsOwnEntry(cmd *pb.Command) bool {
 	return IsRestore(cmd) ||
 		HasFloor(cmd) ||

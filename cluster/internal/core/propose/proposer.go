@@ -18,12 +18,13 @@
 //
 // The leader relies on this order in two places, to keep a key from being used twice:
 //
-//   - Some requests need certain keys to stay out of the leader's buffer, for example to exclude them or to
-//     use one as an alias. Refills of the buffer wait for such a request, but only until it times out. A
-//     later refill must still follow the request's entry in the log, or it could get one of those keys.
-//   - When the leader gives back keys that it buffered in the current term, the state machine marks them as
-//     unused without checking whether links use them. So that command must follow every link that was
-//     proposed with a buffered key.
+//   - Some requests need certain keys to stay out of the buffer from which the leader hands out keys. For
+//     example, an admin forbids issuing them. The leader delays refills of the buffer during such a request,
+//     but stops waiting if the request times out. A refill is a command too, so it still takes effect after
+//     the request, and cannot get those keys.
+//   - The leader can give the keys in its buffer back to the state machine, which marks them as unused. If
+//     the leader buffered them in the current term, the state machine does not check whether links use them.
+//     So that command must not overtake any new link that was proposed with a buffered key.
 package propose
 
 import (
@@ -179,14 +180,14 @@ func (p *Proposer) SubmitOwn(ctx context.Context, cmd *pb.Command, others ...*pb
 
 type termKey struct{}
 
-// InTerm returns a context whose calls the proposer accepts only in the given raft term. The proposer checks
-// the term just before it passes a call to raft. If the term has ended, the call fails with
+// InTerm returns a context that restricts a call to the given raft term. Use it for a command that is safe
+// only while the leader's key buffers are empty, because a later term fills them again. The proposer checks
+// the term just before it passes the call to raft. If the term has ended, the call fails with
 // failure.ErrNotLeader.
 //
-// If the term ends right after the check, the call may still enter the log in a later term. It is then the
-// first call of that term, so it takes effect before the leader can lease keys for new buffers. For example,
-// the proposer checks a call in term 5 and stalls until the node is elected again in term 7. All calls of
-// term 7 queue behind the stalled call.
+// The call can still enter the log in a later term, if this node loses and regains leadership right after the
+// check. That is harmless. The commands that fill the new term's buffers queue behind the call, so the
+// buffers are still empty when the call takes effect.
 func InTerm(ctx context.Context, term uint64) context.Context {
 	return context.WithValue(ctx, termKey{}, term)
 }

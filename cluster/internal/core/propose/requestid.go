@@ -24,9 +24,9 @@ const (
 // session's oldest unfinished sequence number, so that the state machine can forget all results below that
 // number.
 //
-// One slow command therefore holds back the cleanup. For example, while command 5 is unfinished, the state
-// machine must keep the results of 6, 7, 8 and so on. Once maxHeldBack results have piled up, new commands
-// get a new session.
+// One slow command can hold back that cleanup. For example, while command 5 is unfinished, the state machine
+// must keep the results of 6, 7, 8 and so on. So once maxHeldBack results have piled up, new commands get a
+// new session, whose results can be forgotten without waiting for the slow command.
 type RequestIDs struct {
 	heldBack int // maxHeldBack, except in tests
 

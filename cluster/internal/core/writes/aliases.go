@@ -11,8 +11,9 @@ import (
 // leader's buffer. The state machine counts buffered keys as used, and would refuse the alias. So
 // releaseAliases takes these keys out of the buffer, and has them marked as unused again.
 //
-// Refills of the buffer are then blocked until the caller calls done, which it must do after proposing the
-// commands. Call prepare first, because prepare may wait for a refill.
+// To keep the keys from getting back into the buffer, refills are blocked until the caller calls done. The
+// caller must do so after proposing the commands. It must not call prepare in between, because prepare may
+// wait for a refill.
 func (l *Leader) releaseAliases(ctx context.Context, p *prepared, wait issuer.WaitMode) (done func()) {
 	var aliases []string
 	var indexes []int

@@ -20,7 +20,8 @@ import (
 //
 //   - Restoring a backup burns the keys that may have been issued since the backup was made.
 //   - BurnKeys, after a split brain, burns the keys that the other side may have issued.
-//   - Setting a floor on an existing key space burns all free keys whose number is below the floor.
+//   - Setting a floor on an existing key space burns the free keys below the floor. A key space numbers its
+//     keys 0, 1, 2 and so on, and the floor is the lowest number that may still be issued.
 func (l *Leader) burnsKeys(cmd *pb.Command) bool {
 	if propose.IsRestore(cmd) || cmd.GetBurnKeys() != nil {
 		return true
@@ -72,18 +73,21 @@ func (l *Leader) ProposePaused(ctx context.Context, cmd *pb.Command) propose.Ans
 		return propose.Answer{Err: failure.ErrNotLeader}
 	}
 
-	// End the pause with Restart, not Unpause. If the proposal times out, the command may still commit later,
-	// and forbid keys that the leader has buffered by then. Restart prevents that: the leader resumes only
-	// after all entries in its log are applied. If the term is already over, Restart does nothing, and the
-	// pause ends when this node next becomes the leader.
+	// End the pause with Restart, not Unpause. A command whose proposal timed out may still commit later.
+	// After Unpause, the leader could refill its buffers too early, with keys that the command then forbids.
+	// After Restart, the leader first waits until every entry in its log is applied.
+	//
+	// If the term is already over, Restart does nothing. The pause then ends when this node is next elected.
 	defer l.Leadership.Restart(term)
 	return l.submitInTerm(ctx, cmd, term)
 }
 
-// submitInTerm proposes a command that forbids issuing certain keys, so that it takes effect only while the
-// leader's buffers are empty. The caller has emptied them in the given term, but a later term has new
-// buffers, which may hold the forbidden keys. So if the term ends before the command is proposed, the answer
-// is normally failure.ErrNotLeader.
+// submitInTerm proposes a command that forbids issuing certain keys. The caller must have emptied the
+// leader's key buffers in the given term, so that the leader cannot hand out those keys.
+//
+// The command is safe only while the buffers stay empty, and a later term fills them again, possibly with the
+// forbidden keys. So if the term ends before the command is proposed, the command normally fails with
+// failure.ErrNotLeader.
 func (l *Leader) submitInTerm(ctx context.Context, cmd *pb.Command, term uint64) propose.Answer {
 	// Change a copy, because an earlier attempt may still be sending the original to another node.
 	// The token has been checked, and the log does not need it.

@@ -12,9 +12,9 @@ import (
 // proposeExclusion proposes an ExcludeKeys command, which lists keys that must never be issued, and keeps
 // these keys out of the leader's buffer.
 //
-// If the buffer holds one of the keys, the leader empties the buffer first. It does not refill the buffer
-// during the proposal. So the next refill comes after the command in the log and skips the excluded keys,
-// even if the proposal times out.
+// If the buffer holds one of the keys, the leader empties the buffer first. It also delays refills until the
+// proposal has finished or timed out. A refill reserves its keys through a log entry, so the next refill
+// follows the command in the log. By then the state machine knows the excluded keys, and skips them.
 func (l *Leader) proposeExclusion(ctx context.Context, cmd *pb.Command) propose.Answer {
 	op := cmd.GetExcludeKeys()
 

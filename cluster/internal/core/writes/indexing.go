@@ -17,8 +17,9 @@ const fewLinks = 100_000
 // here, and not sent. Each of them would make the state machine index thousands more links first. That would
 // delay all other writes, and the command might still time out.
 //
-// The leader cannot make this refusal itself. A refusal promises that the command had no effect, and the
-// leader does not know whether an earlier attempt is still in flight.
+// A refusal promises the client that the command had no effect. This node can promise that, because it has
+// not sent the command yet. The leader could not: it might be looking at a resent command whose first copy is
+// still in flight.
 func (w *Writer) forwardUnlessIndexing(ctx context.Context, commands []*pb.Command) []propose.Answer {
 	if !slices.ContainsFunc(commands, needsURLIndex) || !w.isIndexingManyURLs() {
 		return w.forwardInParts(ctx, commands)

@@ -44,9 +44,9 @@ func (l *Leader) proposeAll(ctx context.Context, commands []*pb.Command, wait is
 		return []propose.Answer{l.ProposePaused(ctx, commands[0])}
 	}
 
-	// Enter registers this call as one that may take keys from the buffers for new links, and fails if the
-	// leader is paused. A leader that pauses in order to empty its buffers first waits briefly for the
-	// registered calls to Leave, so that they can put back the keys that they did not use.
+	// Register this call with Enter, which fails if the leader is paused. The call may borrow keys from the
+	// buffers for new links, and puts the unused keys back at its end. Before a paused leader empties its
+	// buffers, it waits briefly for the registered calls, so that those keys are not wasted.
 	if !l.Issuer.Enter() {
 		return propose.FailAll(len(commands), failure.ErrNotLeader)
 	}

@@ -15,10 +15,11 @@ const (
 	leftoversPerEntry = 4                // this many commands fit into one log entry
 )
 
-// ReleaseLeftovers gives back the keys that were still in this node's buffers when it lost leadership.
-// commands are the releases from Issuer.Leftovers, and self is this node's id. ReleaseLeftovers waits until
-// another node leads, and then sends the commands to that node. count is the number of keys that the
-// cluster took back, and is valid even with an error.
+// ReleaseLeftovers gives back the keys that were still in this node's buffers when it lost leadership, so
+// that they are not wasted. It waits until another node leads, and sends that node the given commands, which
+// mark the keys as unused again (see Issuer.Leftovers). self is this node's id.
+//
+// It returns how many keys the cluster took back, even if it also returns an error.
 func (w *Writer) ReleaseLeftovers(ctx context.Context, self string, commands []*pb.Command) (count uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, leftoversTimeout)
 	defer cancel()

@@ -25,11 +25,12 @@ const (
 	keyAlways
 )
 
-// searchesURL predicts whether the state machine, before it creates the link op, will search for an existing
-// link with the same URL to return instead. op may be nil.
+// searchesURL predicts whether a request for a new link will make the state machine search for an existing
+// link with the same URL. A client can ask for that search, to reuse a link instead of creating a duplicate.
+// op may be nil.
 //
-// A search happens only if the client asked for it. With the policy keyUnlessURLExists, searchesURL also
-// checks that some link may have the URL. With keyAlways, it assumes so.
+// If the client asked for the search, the result depends on the policy. With keyAlways, the result is true.
+// With keyUnlessURLExists, it is true only if a link with that URL may already exist.
 func (l *Leader) searchesURL(op *pb.CreateLink, policy keyPolicy) bool {
 	if !op.GetFindIfExists() || op.Alias != "" || op.TakenKey != "" {
 		return false
@@ -55,18 +56,20 @@ func (l *Leader) usesKey(op *pb.CreateLink) bool {
 	return op.Keyspace == "" || l.Machine.HasLinks(op.Keyspace)
 }
 
-// prepareTakenKey checks command i, which creates a link under a key that the client claims to have taken
-// earlier. The client may have guessed a key that is still in the leader's buffer. Only the leader can
-// detect that, because the state machine counts buffered keys as used, just like issued keys.
+// prepareTakenKey keeps a client from creating a link with a key that was never issued. In command i, the
+// client names a key that it claims to have received earlier. But it may have guessed a key that is still
+// waiting in the leader's buffer. Only the leader can detect that, because to the state machine, buffered
+// keys and issued keys look the same.
 func (l *Leader) prepareTakenKey(p *prepared, i int) {
 	cmd := p.original[i]
 	op := cmd.GetCreateLink()
-	// Check whether the key was in fact never issued: it may still be in the buffer (held), or be a word that
-	// kgs does not issue (blocked).
+	// Look for proof that the key was never issued: it is still in the buffer (held), or it is a word that
+	// kgs never issues (blocked).
 	//
-	// The check misses keys that the leader has just leased, but that have not reached the buffer yet. So the
-	// command carries bufferedTo, the log index of the newest lease that the check covered. The state machine
-	// refuses the key if a later lease reserved it for the buffer.
+	// The leader fills its buffer by reserving keys through log entries. This check misses a key that has
+	// just been reserved but has not reached the buffer yet. So bufferedTo, the log index of the last
+	// reservation that did reach the buffer, goes into the command. The state machine refuses the key if a
+	// later entry reserved it for the buffer.
 	held, blocked, bufferedTo, err := l.Issuer.Holds(op.Keyspace, op.TakenKey)
 	if err != nil {
 		p.refuse(i, propose.Answer{Err: err})
@@ -78,10 +81,12 @@ func (l *Leader) prepareTakenKey(p *prepared, i int) {
 		return
 	}
 
-	// The client has guessed a key that is still in the buffer, and its request has an idempotency key. The
-	// refusal must then come from the state machine, which stores it for retries. Otherwise a retry could
-	// succeed once the leader has issued the key to somebody else. Setting bufferedTo to 0 forces the
-	// refusal: it tells the state machine that no key that was buffered in this term counts as issued.
+	// If the key is still in the buffer at this point, the request has an idempotency key. Let the state
+	// machine refuse such a request, because it stores its answer for retries. Otherwise a retry could
+	// succeed after the leader has issued the key to somebody else.
+	//
+	// The state machine refuses a key that this leader reserved for its buffer after log index bufferedTo. So
+	// an index of 0 forces the refusal.
 	if held {
 		bufferedTo = 0
 	}
@@ -196,9 +201,9 @@ func appendKey(grants []keybuf.Grant, key *pb.GeneratedKey, loan *keybuf.Loan) [
 	})
 }
 
-// keyUnused reports whether the answer to a new link proves that the link did not use key, which the leader
-// took from its buffer for it. Without that proof, the key must not go back into the buffer, or it could be
-// issued twice.
+// keyUnused reports whether a key that the leader took from its buffer for a new link may go back into the
+// buffer. The answer to the link's command must prove that the link did not get this key. Without such proof,
+// putting the key back could issue it twice.
 func keyUnused(answer propose.Answer, key string) bool {
 	if answer.Err != nil {
 		// Every error except an unknown outcome means that the command was never proposed.

@@ -26,9 +26,10 @@ type prepared struct {
 const (
 	// keyBytes is about how much longer a command gets with a key.
 	keyBytes = 32
-	// workBytes converts the work of applying a command (fsm.Work) into bytes, so that the size limit of a
-	// log entry also limits how long the entry takes to apply. Creating a plain link is one unit of work. The
-	// value is chosen so that MaxEntryCommands plain links, with their keys, exactly fill an entry.
+	// workBytes is how many bytes one unit of work counts for in the size limit of a log entry. A unit
+	// (fsm.Work) is the cost of applying one plain new link. Counting work as bytes makes the size limit also
+	// bound the time that an entry takes to apply. With this value, MaxEntryCommands plain links and their
+	// keys exactly fill an entry.
 	workBytes = propose.MaxEntryBytes/propose.MaxEntryCommands - keyBytes
 )
 
@@ -40,11 +41,11 @@ type keyedLink struct {
 	key     pb.GeneratedKey
 }
 
-// copyFrom copies a command that creates a link into l, so that the leader can add a key or a key space. The
-// original must not change, because an earlier attempt may still be sending it.
+// copyFrom fills the receiver with a copy of a command that creates a link, so that the leader can add a key
+// or a key space. The leader must not modify the original, which another goroutine may still be sending.
 //
-// It does not copy the access token, or the fields that say which key the link gets: the caller sets those as
-// needed. Do not use it for a link with an alias, because the alias is not copied either.
+// The copy lacks the access token, the link's key and the link's alias. The caller sets the token and the key
+// as needed, and must not use copyFrom for a link with an alias.
 func (l *keyedLink) copyFrom(from *pb.Command) {
 	op := from.GetCreateLink()
 	l.create.Keyspace = op.Keyspace
@@ -143,12 +144,12 @@ func (p *prepared) mergeAnswers(accepted []propose.Answer) []propose.Answer {
 	return answers
 }
 
-// addLeaseJump replaces command i, which leases keys for one client, by a copy that carries jump and no
-// access token.
+// addLeaseJump adds the leader's random number, jump, to command i, which reserves keys for one client. It
+// replaces the command by a copy, which also lacks the access token.
 //
-// jump is a random number that the leader chose for its term. When a key space sees a new number, it skips
-// ahead by a distance derived from that number. So if the cluster has lost log entries, it is unlikely to
-// issue the keys of those entries again.
+// The number guards against issuing keys twice after the cluster has lost its latest log entries. A key space
+// issues its keys in a fixed order, so it would repeat the keys of the lost entries. But a new leader
+// normally draws a new number, which makes the key space skip ahead by a random distance.
 func (p *prepared) addLeaseJump(i int, jump uint64) {
 	cmd := p.original[i]
 	lease := cmd.GetLease()

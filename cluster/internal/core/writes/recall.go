@@ -77,9 +77,9 @@ func mayHaveStoredAnswer(ctx context.Context, cmd *pb.Command, answer propose.An
 		return hasIdempotencyKey(cmd) && refusedByNode
 
 	case errors.Is(answer.Err, fsm.ErrOutcomeUnknown):
-		// An attempt may have succeeded although its answer got lost, for example in an election. The state
-		// machine also stores answers by request id, so the lookup works without an idempotency key. It needs
-		// time to catch up with the leader, though, so skip it if ctx has ended.
+		// The command may have succeeded although its answer got lost, for example in an election. The answer
+		// can be found even without an idempotency key, because it is also stored under the request id. But
+		// the lookup must first wait for this node to catch up, which is impossible if ctx has ended.
 		return ctx.Err() == nil
 
 	case errors.Is(answer.Err, failure.ErrRevoked):
@@ -100,7 +100,7 @@ const recallTimeout = 200 * time.Millisecond
 
 // recallOrRefuse answers commands on a node that cannot apply new entries, for example because its disk is
 // completely full. If a command is a retry, and the state machine has stored the answer to an earlier
-// attempt, the command normally gets that answer. Every other command fails with refusal.
+// attempt, the command normally gets that answer. Every other command fails with the given error.
 func (w *Writer) recallOrRefuse(ctx context.Context, commands []*pb.Command, refusal error) []propose.Answer {
 	answers := propose.FailAll(len(commands), refusal)
 	if !slices.ContainsFunc(commands, hasIdempotencyKey) {

@@ -39,7 +39,7 @@ const replayTimeout = 2 * time.Second
 // first attempt, but its state may be outdated. The client may have given the keys back since, and then must
 // not get them again. Only an up-to-date node can tell.
 //
-// If the leader does not answer, the command fails with refusal.
+// If the leader does not answer, the command fails with the given error.
 func (w *Writer) replayAtLeader(ctx context.Context, cmd *pb.Command, refusal error) propose.Answer {
 	ctx, cancel := context.WithTimeout(ctx, replayTimeout)
 	defer cancel()

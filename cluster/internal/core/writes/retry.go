@@ -13,9 +13,9 @@ const (
 	// maxKeyRetries limits how often a link gets another generated key because the previous one was
 	// bound in the meantime.
 	maxKeyRetries = 3
-	// maxSearches limits how often the leader retries a command that waits for a scan of all links. Each
-	// retry advances the scan, but also delays the other requests in the same RPC. Such a scan builds the URL
-	// index, or finds the existing aliases that happen to be keys of a new key space.
+	// maxSearches limits how often the leader retries a command that cannot run until the state machine has
+	// scanned all links, for example to build the index of URLs. Each retry advances the scan by one step.
+	// The limit is needed because each retry also delays the other requests in the same RPC.
 	maxSearches = 10
 )
 
@@ -87,8 +87,9 @@ func (l *Leader) selectRetries(
 	return indexes, searching
 }
 
-// isSearching reports whether a command was refused because its search through the links is not
-// finished. Each retry continues the search; see maxSearches.
+// isSearching reports whether a command was refused because the state machine has not finished a scan of all
+// links. Such a scan either builds the index of URLs, or looks for aliases (link names that clients chose)
+// that happen to be keys of a new key space. Each retry of the command advances the scan.
 func isSearching(result *pb.Result) bool {
 	return result.Code == pb.Code_URLS_NOT_INDEXED || result.Code == pb.Code_ALIASES_NOT_CLAIMED
 }

@@ -31,17 +31,17 @@
 // A key in a successful answer goes to nobody else, unless the client gives the key back. A retry could break
 // this rule. For example, a job takes keys, fails, gives the keys back, and runs again with the same
 // idempotency key. The stored answer now lists keys that other clients can get. So the retry is refused if
-// any of its keys was given back, or if all its voucher codes were revoked (replays.go). See
-// TestP1_ReturnedKeysAreNotReplayed and the tests next to it.
+// any of its keys was given back. Likewise, a retried request for voucher codes is refused if all its codes
+// were revoked. See replays.go and TestP1_ReturnedKeysAreNotReplayed.
 //
-// Only an up-to-date node can know that keys were given back. So the leader makes that check, and the retry
-// need not wait for a lagging follower. A front end makes the check only after it has caught up.
+// A lagging node may not know that keys were given back. So the leader checks for that, and a front end does
+// so only after it has caught up with the leader.
 //
-// No buffer holds a key that must never be issued (a burned or excluded key). Before the leader proposes a
-// command that forbids keys, it removes them from its buffers. It also makes the command valid only in the
-// current term, because a later leader has other buffers (burn.go, exclude.go,
-// TestAFloorIsNotProposedInALaterTerm). For what these commands do to the keys, see
-// [github.com/kgs-cluster/kgs/fsm/internal/core/keytable].
+// The leader's buffers never hold a key that must not be issued, for example because an admin has excluded
+// it. So before the leader proposes a command that forbids keys, it removes those keys from its buffers. It
+// also makes the command valid only in the current term, because the next leader may have buffered the same
+// keys. See burn.go, exclude.go and TestAFloorIsNotProposedInALaterTerm. For what the state machine does with
+// forbidden keys, see [github.com/kgs-cluster/kgs/fsm/internal/core/keytable].
 package writes
 
 import (
@@ -220,9 +220,9 @@ func firstUnsupported(machine *fsm.Machine, commands []*pb.Command) error {
 	return nil
 }
 
-// writeOnlySupported writes those commands of a batch that the cluster supports, so that one command that
-// needs an upgrade does not fail the whole batch. The unsupported commands fail with refusal, which is the
-// error that checkSupported returned for the batch.
+// writeOnlySupported handles a batch in which some commands are too new for the cluster, which has not been
+// fully upgraded yet. It writes the other commands, so that one unsupported command does not fail the whole
+// batch. Each unsupported command fails with the given error, which comes from checkSupported.
 func (w *Writer) writeOnlySupported(ctx context.Context, commands []*pb.Command, refusal error) []propose.Answer {
 	answers := propose.FailAll(len(commands), refusal)
 
