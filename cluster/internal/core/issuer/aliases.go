@@ -14,17 +14,18 @@ import (
 // The state machine counts buffered keys as used, so it would refuse the alias, although nobody has the key
 // yet. The leader therefore first releases the key: it writes a log entry that marks the key as unused again.
 //
-// The key still cannot go to two owners (promises P1 and P4 in docs/testing):
+// The key still cannot go both to the alias and to a client that requests keys (docs/testing lists this
+// guarantee as P1 and P4):
 //
-//   - If a key request takes the key from the buffer first, the key stays used, and the alias is refused.
-//     Otherwise the key leaves the buffer, and no request can get it there.
+//   - If a client takes the key from the buffer first, the key stays used, and the alias is refused.
+//     Otherwise the leader removes the key from the buffer before the release, so no client can take it.
 //   - If a client guesses the key during the release, the leader refuses to create a link under it.
-//   - If the release fails, the key goes back into the buffer only if the failure is certain.
-//   - The state machine frees the key only if the release names the key's lease and term. It accepts the
-//     alias only if the key is unused.
+//   - The key goes back into the buffer only if the release has definitely failed.
+//   - The state machine frees the key only if the release matches the lease (the log entry that reserved the
+//     key) and its term. It accepts the alias only if the key is unused.
 //
-// At worst, bad timing gets the alias refused. For example, a new lease may take the released key before the
-// alias reaches the log.
+// At worst, bad timing gets the alias refused. For example, the key may be reserved again before the alias
+// reaches the log.
 
 // leaseWait limits how long an alias waits for a lease that might contain its key. A lease can take long,
 // because a key space that has just grown must first search all links for aliases.

@@ -1,14 +1,13 @@
-// Package issuer issues keys on the leader. It owns the key buffers. It reads the state machine, and
-// changes it only through the log.
+// Package issuer hands out unique keys on the raft leader.
 //
-// A log entry for each key would be slow. So the leader leases keys in bulk: one log entry moves many keys
-// from the table unused_keys to used_keys. The leader keeps the leased keys in a [keybuf.Buffer], one for
-// each key space, and hands them out from memory. A release is the opposite of a lease: it moves keys that
-// nobody received back to unused_keys.
+// The state machine tracks keys in two tables, unused_keys and used_keys. Writing a log entry for each key
+// would be slow. So the leader moves many keys to used_keys with one entry, called a lease. It keeps these
+// keys in a [keybuf.Buffer], and hands them out from memory. A release is the opposite of a lease: it moves
+// keys that nobody received back to unused_keys.
 //
-// When a buffer runs low, the issuer refills it with another lease. If unused_keys has too few keys, the
-// issuer first proposes to generate more, or to grow the key space by a tier of longer keys. (A key space
-// has one tier for each key length.) If neither is possible, the key space is exhausted.
+// Each key space (a named set of possible keys) has its own buffer. When a buffer runs low, the issuer
+// refills it with another lease. If unused_keys has too few keys, the issuer first has the state machine
+// generate more, or continue with longer keys. If neither is possible, the key space is exhausted.
 //
 // For what these commands do to the tables, see [github.com/kgs-cluster/kgs/fsm/internal/core/keytable]. In
 // this package, a string named space is the name of a key space, and "" is the default one.
@@ -21,31 +20,30 @@
 //  2. A buffer accepts a lease only if this process proposed the lease, and the lease was applied in the
 //     buffer's term. The buffer hands out each key once. It is never written to disk, and it starts each
 //     term empty.
-//  3. A key is reused only if nobody can have it. The leader removes keys from the buffer before it
-//     releases them (Release, Leftovers, ReleaseAliases). A key that was lent to a new link goes back into
-//     the buffer only if the link definitely did not get it (Lend). A client that guesses a buffered key
-//     cannot create a link under it (Holds). An issued key is reused only if its holder returns it, and
-//     then only after a quarantine.
-//  4. When in doubt, the leader abandons keys. If the outcome of a lease or release is unknown, or the
-//     process dies, the keys involved are not handed out under that lease. At worst they stay in used_keys
-//     forever. The size of the buffers limits this loss.
-//  5. Restoring a backup burns all keys that may have been issued since the backup: it marks them as used for
-//     good (fsm/internal/core/burn). Buffered keys may be among them. So the leader releases all buffers
-//     first, and leases again only after it has applied the restore.
-//  6. Leases skip the keys that an admin has excluded. If the buffer holds one of the keys of a new
-//     exclusion, the leader empties the buffer first. It leases no keys until the exclusion is in the log
-//     (WithoutKeys).
+//  3. A key is reused only if nobody can have it. The leader removes keys from the buffer before it releases
+//     them. A key that the leader picked for a new short link goes back into the buffer only if the link
+//     definitely did not get it. A client that guesses a buffered key cannot create a link under it. An
+//     issued key is reused only if its holder gives it back, and then only after a waiting period.
+//  4. When in doubt, the leader abandons keys. If the process dies, or cannot tell whether a lease or release
+//     succeeded, it does not hand out the keys involved. At worst they stay in used_keys forever. The size of
+//     the buffers limits this loss.
+//  5. Restoring a backup marks all keys that may have been issued since the backup as used for good. Buffered
+//     keys may be among them. So the leader releases all buffers first, and leases again only after it has
+//     applied the restore.
+//  6. An admin can exclude keys from being issued, and leases skip these keys. If such a key is already in
+//     the buffer, the leader empties the buffer first. It leases no keys until the exclusion is in the log.
 //
-// These steps assume that the log never loses an entry. But if all nodes are rolled back to stale copies of
-// their data, the cluster forgets its latest leases, and would lease the same keys again. So a newly
-// elected leader jumps: it skips a random number of keys, which makes an overlap with the forgotten leases
-// unlikely. After a handover no entry is lost, so the new leader normally does not jump (see DrawJump).
+// These rules assume that the log never loses an entry. But if all nodes are rolled back to stale copies of
+// their data, the cluster forgets its latest leases, and would lease the same keys again. To make that
+// unlikely, a newly elected leader skips a random number of keys. After a planned leadership transfer no
+// entry is lost, so the new leader normally skips none.
 //
 // # A raft term
 //
-// DrawJump and Open begin a term, and Close ends it. Before a planned end, the caller pauses the leader and
-// calls Release, so that no key is lost. If the node still leads afterwards, Resume continues the term. For
-// terms, barriers and pauses, see [github.com/kgs-cluster/kgs/cluster/internal/core/leadership].
+// When the node becomes leader, the caller calls DrawJump and Open. When the term ends, it calls Close.
+// Before a planned end, the caller pauses the leader and calls Release, so that no buffered key is wasted. If
+// the node still leads afterwards, Resume continues the term. For how a leader is paused, see
+// [github.com/kgs-cluster/kgs/cluster/internal/core/leadership].
 //
 // # Locks
 //

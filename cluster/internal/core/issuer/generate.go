@@ -14,9 +14,9 @@ import (
 type Demand struct {
 	Keyspace string
 	Count    uint64
-	// Unusable is how many of the free keys cannot be leased, because they contain a blocked word or an admin
-	// has excluded them. The state machine reports this number when it refuses the lease. The number covers
-	// all keys of the longest length, even those that are not generated yet.
+	// Unusable is the number of keys that are unused but must never be issued, because they contain a blocked
+	// word or an admin has excluded them. It comes from the state machine's refusal. It counts only keys of
+	// the key space's longest length, including those that the state machine has not generated yet.
 	Unusable uint64
 }
 
@@ -25,13 +25,12 @@ func (d Demand) usable(newest *pb.Keyspace) uint64 {
 	return newest.Unused - min(newest.Unused, d.Unusable)
 }
 
-// Generate makes more keys available after a request found too few in the table unused_keys. The caller then
-// retries the request. Generate is for requests that do not use the leader's buffer: those with an
-// idempotency key, and those for voucher codes.
+// Generate adds keys to the table unused_keys after a request found too few there. It is for requests that
+// take their keys straight from that table instead of from the leader's buffer, for example those with an
+// idempotency key. The caller then retries the request, but other requests may take the new keys first.
 //
-// If the key space cannot generate enough keys, not even longer ones, Generate moves the buffered keys back
-// to unused_keys. If even those would not be enough, it returns fsm.ErrKeyspaceExhausted. After a success,
-// other requests may still take the keys before the retry does.
+// If the key space cannot provide enough new keys, not even longer ones, Generate moves the buffered keys
+// back to the table. If there would still be too few, it returns fsm.ErrKeyspaceExhausted instead.
 func (is *Issuer) Generate(ctx context.Context, demand Demand) error {
 	_, err := is.generateFor(ctx, demand, needAll)
 	// Only the leader's own entry is in doubt. The caller's request had no effect.

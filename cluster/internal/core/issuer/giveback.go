@@ -8,14 +8,15 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// WithoutKeys calls propose at a time when the buffer holds none of the given keys. It is for an admin who
-// excludes these keys from being issued: propose writes the exclusion to the log.
+// WithoutKeys lets an admin exclude keys from being issued, even if they are already in the leader's buffer.
+// It makes sure that the buffer holds none of the given keys, and then runs the propose callback, which
+// writes the exclusion to the log.
 //
-// If the buffer holds any of the keys, WithoutKeys first empties it, and marks all its keys as unused again.
-// The buffer is not refilled until propose returns.
+// If the buffer holds any of the keys, WithoutKeys empties it, and marks all its keys as unused again. The
+// buffer is not refilled until the callback returns.
 //
-// propose receives the current term. The exclusion must take effect only in that term, because the next
-// leader's buffer may hold the keys.
+// The callback receives the current term. It must make the exclusion take effect only in that term, because
+// the next leader's buffer may hold the keys.
 func (is *Issuer) WithoutKeys(ctx context.Context, space string, keys []string, propose func(term uint64)) error {
 	space = SpaceName(space)
 

@@ -98,10 +98,11 @@ func (is *Issuer) dropUnknownBuffers() {
 	})
 }
 
-// Prefill opens the buffer of the default key space, so that the first request need not wait for a lease.
+// Prefill starts filling the buffer of the default key space, so that the first request need not wait for
+// keys.
 //
-// In a new cluster, Prefill may do nothing until the nodes have switched to a newer set of log commands. Call
-// it again after each such switch.
+// In a new cluster, Prefill may do nothing at first, because it needs a feature of the log that the cluster
+// has not enabled yet. So call Prefill again whenever the cluster enables newer log commands.
 func (is *Issuer) Prefill() {
 	// The other nodes may be stopping too, and then nobody would take the keys back.
 	if is.cfg.Stopping() {
@@ -111,9 +112,10 @@ func (is *Issuer) Prefill() {
 	is.mu.Lock()
 	defer is.mu.Unlock()
 
-	// A new cluster can take over another cluster's backup only while its log proves that it has issued no
-	// key. An ordinary lease would destroy that proof. So wait until the cluster supports the "sealed" kind
-	// of lease, which preserves it.
+	// A new cluster can restore an unrelated cluster's backup only while its log proves that it has issued no
+	// key. An ordinary refill of the buffer destroys that proof, because buffered keys are issued without a
+	// log entry. So wait until the cluster supports "sealed" refills, in which the leader promises to write
+	// to the log before it issues the first key.
 	if is.cannotSealYet() || is.open == nil {
 		return
 	}

@@ -16,16 +16,15 @@ import (
 // machine sees a different number than in the key space's previous lease, it derives a distance from the new
 // number, and skips that far (fsm/internal/core/jump).
 
-// DrawJump chooses the random number that makes a new leader skip some keys ("jump") at its first lease in
-// each key space. Skipping makes it unlikely that keys are issued twice if the log has lost its latest
-// leases.
+// DrawJump makes a new leader skip ahead ("jump") in each key space's sequence of keys, by choosing the
+// random number that determines the distance. If the log has lost the entries for the most recently issued
+// keys, the jump makes it unlikely that these keys are issued again.
 //
-// Set handedOver if the previous leader asked this node to take over. No lease is lost then, so DrawJump
-// normally reuses the previous leader's number. A key space that has already jumped for that number does not
-// jump again.
+// Set handedOver after a planned leadership transfer. Such a transfer loses no log entries, so the new leader
+// normally does not jump.
 //
-// In a new cluster, call DrawJump before the cluster gets its id. The missing id tells DrawJump that there
-// are no earlier leases, and so no need to jump.
+// In a new cluster, call DrawJump before the cluster gets its id. The missing id tells DrawJump that no key
+// was ever issued, so the leader need not jump.
 func (is *Issuer) DrawJump(term uint64, handedOver bool) {
 	is.jump.Store(is.nextJump(term, handedOver))
 }
@@ -39,6 +38,7 @@ func (is *Issuer) nextJump(term uint64, handedOver bool) uint64 {
 		return 0
 	}
 
+	// A key space jumps only when the number changes. So reusing the previous leader's number avoids a jump.
 	if handedOver {
 		if jump := is.jumpOfTerm(term - 1); jump != 0 {
 			return jump

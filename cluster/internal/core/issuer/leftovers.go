@@ -9,9 +9,9 @@ import (
 // This does not compile unless a chunk fits into one command, which lateReleases relies on.
 const _ = uint(fsm.MaxLate - keybuf.ChunkKeys)
 
-// Leftovers returns commands that mark the keys that were still buffered at Close as unused again. A node
-// that lost leadership sends these commands to the new leader, so that the keys are not wasted. A second call
-// returns no commands.
+// Leftovers returns commands that free the keys that Close removed from the buffers. A node that lost
+// leadership sends these commands to the new leader, so that the keys are not wasted. A second call returns
+// no commands.
 //
 // This cannot cause a key to be issued twice. The node never handed these keys out, and it never will,
 // because its buffers start each term empty. A command may even arrive late or twice: the state machine frees

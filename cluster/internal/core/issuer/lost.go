@@ -38,9 +38,12 @@ func (is *Issuer) CountLost(ctx context.Context) {
 	}
 }
 
-// proposeEmptyReleases makes the state machine count the keys that were left in an earlier leader's buffers
-// as lost. For each key space with such keys, it proposes a release of zero keys, which is enough to trigger
-// the count. allCounted is true if no key space had such keys.
+// proposeEmptyReleases updates the statistics of lost keys, that is, keys that an earlier leader had buffered
+// but never handed out.
+//
+// The state machine counts a key space's lost keys when the new leader first leases or releases keys there.
+// So proposeEmptyReleases proposes to release zero keys in each key space that still has uncounted ones.
+// allCounted is true if there was no such key space.
 func (is *Issuer) proposeEmptyReleases(ctx context.Context) (allCounted bool) {
 	term, err := is.cfg.Leadership.Leading()
 	if err != nil {

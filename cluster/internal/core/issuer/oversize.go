@@ -12,14 +12,15 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// A request for more than Buffer.MaxRequest keys is too large for the buffer. It gets a lease of its own,
-// called an oversize lease.
+// A request for more than Buffer.MaxRequest keys is too large for the buffer. So the leader reserves keys
+// just for that request, with a log entry called an oversize lease.
 //
 // A proposed lease cannot be withdrawn. If the client gives up, the leader still waits for the lease, and
 // then marks its keys as unused again.
 //
-// The leader holds the lock Buffer.Leasing throughout, which limits how many keys can be wasted. A crash
-// interrupts at most one oversize lease per key space, and a planned leadership transfer waits for the lock.
+// If the leader stops in the middle of this work, the keys are wasted. To limit such waste, the leader holds
+// the lock Buffer.Leasing throughout. A crash then interrupts at most one such request per key space, and a
+// planned leadership transfer can wait for the request by taking the lock.
 
 // takeOversize gets keys with an oversize lease. The log counts them as buffered until the leader
 // reports that they were issued. If the leader crashes before that, they count as lost.
@@ -99,9 +100,9 @@ func (is *Issuer) serveOversize(ctx context.Context, call *oversizeCall) {
 
 	callerWaits := call.claim.Take()
 	if callerWaits && err == nil {
-		// These keys bypass the buffer, but the buffer does the bookkeeping for them. Tell it how many keys
-		// were handed out, or the statistics would show them as lost after a crash. Also tell it the lease's
-		// log index, or the client's links under these keys would be refused as guesses.
+		// These keys bypass the buffer, but the buffer must still learn about them. It must count them, or
+		// the statistics would show them as lost after a crash. It must also record their lease, because a
+		// client cannot create a link under a key whose lease is newer than any that the buffer knows.
 		call.to.recordOversize(call.buffer, lease.OversizeLease)
 		call.buffer.RecordLease(call.term, lease.index, 0, nil)
 		call.grants = lease.Keys
@@ -157,12 +158,13 @@ func (is *Issuer) leaseOversize(ctx context.Context, call *oversizeCall) (oversi
 // It returns ErrNotLeader if it cannot tell whether the lease succeeded, or if the node lost leadership after
 // the request began. Nobody gets the keys of such a lease, and the client's node retries the request.
 func (is *Issuer) leaseOversizeOnce(ctx context.Context, call *oversizeCall, count uint64) (*pb.Result, error) {
-	// LastLength tells the state machine that the lease serves a single request. That matters in two cases:
+	// This flag (Lease.LastLength) tells the state machine that the keys are for one request, not for the
+	// buffer. Set it if either of its two effects is needed:
 	//
-	//   - The key space has several key lengths. The lease then uses the longest, so that all keys of the
-	//     request are equally long.
-	//   - The cluster supports excluding keys. The lease then fails if too few keys remain after skipping
-	//     the excluded keys and those with a blocked word.
+	//   - All keys of a request must be equally long. If the key space has several key lengths, the flag
+	//     makes the lease use the longest.
+	//   - The request needs all its keys. If the cluster supports excluding keys, the flag makes the lease
+	//     fail when too few keys remain, not counting excluded keys and keys with a blocked word.
 	newestTierOnly := is.hasGrown(call.space) || is.cfg.Machine.Version() >= cmdset.Exclusions
 	op := &pb.Lease{Keyspace: call.space, Count: count, LastLength: newestTierOnly}
 
@@ -178,11 +180,13 @@ func (is *Issuer) leaseOversizeOnce(ctx context.Context, call *oversizeCall, cou
 	return result, nil
 }
 
-// releaseUnissued marks keys as unused again that were leased for one large request, but never delivered to
-// it. If that definitely fails, releaseUnissued retries until the term ends or the disk is completely full.
+// releaseUnissued frees keys that were leased for one large request but never delivered. If the log entry
+// that frees them definitely fails, releaseUnissued retries until the term ends or the disk is completely
+// full.
 //
-// The caller must have held Buffer.Leasing since the lease. Otherwise a client could guess one of the keys
-// and create a link under it, and releaseUnissued would free a key that is in use.
+// The caller must have held the lock Buffer.Leasing since the lease, which keeps clients from creating links
+// under these keys. Otherwise a client could guess a key and use it, and releaseUnissued would free a key
+// that is in use.
 func (is *Issuer) releaseUnissued(ctx context.Context, term uint64, space string, grants []*pb.Grant) {
 	if len(grants) == 0 {
 		return

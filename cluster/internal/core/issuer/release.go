@@ -219,9 +219,9 @@ func releaseCommand(op *pb.Release) *pb.Command {
 // and keys that were borrowed for new links but not used. Both waits have a timeout. The caller must have
 // paused the leader.
 //
-// A leadership transfer calls Quiesce first, because a leader with a slow disk may then resign without
-// calling Release. Such a leader can still pass its buffered keys to the next leader, but any keys outside
-// the buffers would be wasted.
+// Call Quiesce before a leadership transfer, to avoid wasting keys. A leader whose disk is slow may step down
+// without freeing its keys through the log. It can still send the keys in its buffers to the next leader, but
+// not keys that arrive later.
 func (is *Issuer) Quiesce(ctx context.Context, term uint64) error {
 	is.awaitBorrowers(ctx, term)
 

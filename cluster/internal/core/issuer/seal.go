@@ -25,11 +25,13 @@ const (
 	sealBreaking               // new leases are not sealed, but earlier ones may be
 )
 
-// startSeal decides at the start of a term whether the leader "seals" its leases. A sealed lease promises
-// that the leader will write to the log again before it hands out the first key. That lets a new cluster fill
-// its buffer and still prove that it has never issued a key.
+// startSeal decides at the start of a term whether the leader must announce its first issued key in the log.
+// It must do so if the log shows that the default key space has never issued a key. The leader then marks the
+// log entries that fill its buffer as "sealed", which means that their keys are not issued before that
+// announcement.
 //
-// The leader seals its leases only while the log shows that the default key space has issued no key.
+// This lets a new cluster fill its buffer and still prove that it has issued no key. Without that proof, it
+// could not restore the backup of an unrelated cluster.
 func (is *Issuer) startSeal() {
 	state := sealBroken
 	row, err := is.cfg.Machine.Keyspace(fsm.DefaultKeyspace)

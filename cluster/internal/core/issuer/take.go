@@ -161,13 +161,15 @@ func (is *Issuer) reportIssued(space string, grants []keybuf.Grant, to recipient
 	}
 }
 
-// Holds checks a key under which a client wants to create a link. The client claims that the key was issued
-// to it, but may have guessed it. The link must be refused in three cases:
+// Holds helps to detect a client that wants to create a link under a key that it has guessed, instead of one
+// that was issued to it. The link must be refused if either of these results is true:
 //
-//   - held is true: the leader has leased the key, but not handed it out.
-//   - blocked is true: the key is a reserved word or contains a blocked word, so it is never issued.
-//   - The key was leased for the buffer after log index knownTo, so it has not reached the buffer yet. Only
-//     the state machine can check this case, so the caller passes knownTo on.
+//   - held means that the leader has reserved the key, but not handed it out.
+//   - blocked means that the key is a reserved word or contains a blocked word, so it is never issued.
+//
+// Holds knows only the keys that were reserved up to log index knownTo. Keys that were reserved for the
+// buffer later cannot have been handed out either. So the caller must pass knownTo to the state machine,
+// which refuses links under those keys.
 func (is *Issuer) Holds(space, key string) (held, blocked bool, knownTo uint64, err error) {
 	b, err := is.bufferOf(space)
 	// An unknown key space or an invalid key is no error here, because the state machine refuses the link.

@@ -13,12 +13,13 @@ import (
 // ranges that lie close together. The encoder computes all keys from the start of the batch to its end, and
 // then drops the keys in the gaps.
 
-// cutBatch splits runs, which are ranges of key numbers, into the next batch to compute and the rest. It may
-// modify runs in place.
+// cutBatch picks the ranges of key numbers whose keys are computed next, as one batch. It returns these
+// ranges and the remaining ones, and may modify the given slice. The size argument limits the distance from
+// the start of the batch to its end.
 //
-// A batch spans at most size numbers. The gaps inside a batch are computed too, which is wasted work. So a
-// batch ends at any gap that is longer than the run before it. For example, [0,10) and [12,20) share a batch,
-// but a third run [50,60) starts a new one.
+// Keys in the gaps between a batch's ranges are computed too, and then thrown away. To limit this waste, a
+// batch ends at any gap that is longer than the range before it. For example, [0,10) and [12,20) share a
+// batch, but a third range [50,60) starts a new one.
 func cutBatch(runs []keyspace.Run, size uint64) (batch, rest []keyspace.Run) {
 	end := runs[0].From + size
 

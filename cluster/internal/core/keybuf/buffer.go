@@ -79,7 +79,8 @@ type Buffer struct {
 	burst      uint64    // keys handed out while the demand has stayed at or above hotRate
 	hot        hotPermutation
 
-	// The next report to the log.
+	// The next report to the log. A key is unconfirmed if it went to another node, or to a link whose outcome
+	// is unknown.
 	handedOut   uint64 // keys handed out since the last report
 	unconfirmed uint64 // how many of them may not have reached a client
 	reportDue   bool   // see ReportSoon
@@ -95,8 +96,8 @@ type termCount struct{ term, keys uint64 }
 
 // New returns a closed buffer; call Open before using it.
 //
-// The buffer adapts its size to demand, between minKeys and maxKeys. It starts at minKeys. Whenever a request
-// finds too few keys, the size rises to at least initial.
+// The number of keys that the buffer tries to hold starts at minKeys, and follows demand up to maxKeys.
+// Whenever a request finds too few keys, that number is raised to at least the value of the initial argument.
 func New(encoder Encoder, initial, minKeys, maxKeys int) *Buffer {
 	// A crash loses the buffered keys, so a buffer holds only a share of its key space. Even the
 	// smallest key space, with half a million keys, allows a buffer of 5,000.
@@ -116,11 +117,12 @@ func New(encoder Encoder, initial, minKeys, maxKeys int) *Buffer {
 	}
 }
 
-// Inherit prepares b to replace the buffer old, which may be nil. The issuer replaces a buffer after its key
-// space got longer keys or was restored from a backup, possibly in the middle of a term.
+// Inherit copies the bookkeeping, but no keys, from the buffer that b replaces. old may be nil. A buffer is
+// replaced after its key space got longer keys or was restored from a backup.
 //
-// Inherit copies the statistics, but no keys. It also copies old's record of the newest lease. Without that
-// record, the keys issued earlier in the term would look unissued, and links under them would be refused.
+// The bookkeeping consists of the statistics, and the log index up to which the old buffer has seen keys
+// being reserved. Keys that were reserved after that index count as not issued yet. So without the index,
+// clients could not create links under keys that they got earlier in the same term.
 func (b *Buffer) Inherit(old *Buffer) {
 	if old == nil {
 		return

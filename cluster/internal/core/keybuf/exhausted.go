@@ -27,9 +27,11 @@ type Supply struct {
 	OwnGrow bool   // whether the key space has that setting at all
 }
 
-// ExhaustedRetry is how long the leader waits before it tries again to lease from a key space that ran out of
-// keys and looks unchanged. A retry can succeed even then: keys that clients gave back become reusable after
-// a waiting period, but only the next lease frees them.
+// ExhaustedRetry is how long the leader waits before it asks again for keys from a key space that has run
+// out. It asks sooner if it sees a change, such as more unused keys.
+//
+// Asking is worthwhile even without a visible change. Keys that clients gave back become reusable after a
+// waiting period, but the state machine frees them only when it is asked for keys.
 const ExhaustedRetry = 10 * time.Second
 
 // Exhaust records that a refill failed because the key space has no keys left. Refills stop, and requests

@@ -5,20 +5,21 @@ import "github.com/kgs-cluster/kgs/fsm/keyspace"
 // A client may create a link only under a key that it has taken. The state machine knows which keys are
 // leased, but not which leased keys are still in the buffer. The leader learns that from Holds.
 
-// knownLease identifies the newest lease that the buffer has been told about. If the log has a later lease
-// for this buffer, its keys cannot have been handed out yet, so links under those keys are refused.
+// knownLease identifies the newest lease (a log entry that reserves keys) that the buffer has been told
+// about. It helps to detect guessed keys. The buffer cannot have handed out a key of a later lease, so a
+// client that wants a link under such a key is refused.
 //
-// The value survives when the buffer closes, because the buffer may reopen in the same term, for example
-// after a failed leadership transfer. Clients must then still be able to create links under the keys that
-// they got earlier.
+// The buffer keeps this value when it closes, because it may reopen in the same term, for example after a
+// failed leadership transfer. Without the value, keys that clients got earlier in the term would look
+// guessed.
 type knownLease struct{ term, index uint64 }
 
-// RecordLease tells the buffer about a lease that was applied at the given log index. Call it before any key
-// of the lease is handed out, because links under these keys are refused until then.
+// RecordLease tells the buffer that the log entry at the given index has reserved (leased) keys. Call it
+// before handing out any of these keys. Until the call, the leader assumes that a client who presents one of
+// them has guessed it, and refuses to create a link under it.
 //
-// incoming lists the leased key numbers that the caller is about to pass to Add. The buffer remembers them as
-// not issued, so that nobody can create a link under a guessed key while Add computes the keys. The buffer
-// keeps the slice and modifies it.
+// The incoming argument lists the numbers of the keys that the caller will pass to Add next. While Add
+// computes these keys, the buffer treats them as not issued. The buffer keeps the slice and modifies it.
 func (b *Buffer) RecordLease(term, index uint64, tierID uint32, incoming []keyspace.Run) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -33,12 +34,12 @@ func (b *Buffer) RecordLease(term, index uint64, tierID uint32, incoming []keysp
 	b.leases++
 }
 
-// trimIncoming removes all key numbers up to the end of the range [from, to) from b.incoming, the list of
-// leased keys that have not reached the buffer yet. Call it, with the lock held, when that range enters the
-// buffer. Otherwise the keys would still look unissued after they were handed out.
+// trimIncoming records that the keys with the numbers [from, to) have entered the buffer. It removes them
+// from b.incoming, the list of keys that are still expected. Otherwise they would look unissued even after
+// they were handed out. The caller holds the lock.
 //
-// For example, if incoming is [100,200), trimIncoming(101, 150) leaves [150,200). Number 100 goes too: its
-// key was skipped, perhaps as a reserved word, and will never arrive.
+// Keys arrive in order, so any earlier number in the list was skipped, and is removed too. For example, if
+// b.incoming is [100,200), trimIncoming(101, 150) leaves [150,200).
 func (b *Buffer) trimIncoming(from, to uint64) {
 	for len(b.incoming) > 0 && !b.incoming[0].Contains(from) {
 		b.incoming = b.incoming[1:]

@@ -1,11 +1,14 @@
 package keybuf
 
-// A request that is too large for the buffer gets a lease of its own, called an oversize lease. Its keys go
-// straight to the request.
+// If a request is too large for the buffer, the leader reserves keys just for that request. This reservation
+// is called an oversize lease. Its keys bypass the buffer, but the buffer must still count them as handed
+// out.
 //
-// The buffer must still count these keys. The leader regularly writes the buffer's count of handed-out keys
-// to the log, and after a crash the statistics show all other leased keys as lost. So after an oversize
-// lease, the issuer calls one of the Record methods below. They do nothing if the lease's term has ended.
+// The count is needed for the statistics. The leader regularly writes the count to the log. After a crash,
+// the statistics show a reserved key as lost unless it was counted there.
+//
+// So after an oversize lease, the issuer calls one of the Record methods below. They do nothing if the
+// lease's raft term has ended.
 
 // OversizeLease describes the keys that were leased for a single request, bypassing the buffer.
 type OversizeLease struct {
@@ -25,9 +28,12 @@ func (b *Buffer) RecordOversizeForClient(lease OversizeLease) {
 	}
 }
 
-// RecordOversizeForPeer counts the keys of a lease that bypassed the buffer as handed out to another node.
-// The response with the keys may never reach that node. So if this node loses leadership before it has
-// written the count to the log, the statistics show the keys as lost, not as issued.
+// RecordOversizeForPeer updates the count of handed-out keys after another node requested so many keys that
+// they bypassed the buffer.
+//
+// This node cannot tell whether its response arrived, so it also marks the keys as unconfirmed. That affects
+// only the statistics: if this node loses leadership before it writes the count to the log, unconfirmed keys
+// show up as lost instead of issued.
 func (b *Buffer) RecordOversizeForPeer(lease OversizeLease) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -53,10 +59,11 @@ func (b *Buffer) RecordOversizeForLoan(loan *Loan, lease OversizeLease) {
 	}
 }
 
-// countOversize counts the keys of a lease that bypassed the buffer as handed out, for the next report to the
-// log. lent is how many of the keys to leave out, because they are only lent to new links and may come back.
-// The keys do not count as demand, so one huge request does not make the buffer grow. The caller holds the
-// lock.
+// countOversize adds keys that bypassed the buffer to the count of handed-out keys. It subtracts the lent
+// argument, which is the number of keys that may still be given back. The caller holds the lock.
+//
+// Unlike countHandedOut, countOversize does not raise the measured demand. Otherwise one huge request would
+// make the buffer grow.
 func (b *Buffer) countOversize(lease OversizeLease, lent uint64) {
 	handedOut := lease.Positions - min(lease.Positions, lent)
 	b.handedOut += handedOut

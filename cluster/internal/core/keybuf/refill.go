@@ -96,11 +96,11 @@ func (b *Buffer) measureDemand(now time.Time) {
 	b.measuredAt = now
 }
 
-// missingKeys returns how many keys the buffer should lease now. hasEnough reports whether the buffer can do
-// without a lease for the moment. The caller holds the lock.
+// missingKeys returns how many keys the leader should lease for the buffer now. hasEnough reports whether the
+// buffer can do without more keys for the moment. The caller holds the lock.
 //
-// A buffer that lacks keys may still have nothing to lease. For example, an empty buffer of an exhausted key
-// space returns 0 and false.
+// count can be 0 even if hasEnough is false. For example, the buffer may be empty while the key space has no
+// keys left to lease.
 func (b *Buffer) missingKeys() (count int, hasEnough bool) {
 	if b.isExhausted() {
 		return 0, b.available > 0
