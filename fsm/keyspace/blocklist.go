@@ -12,9 +12,10 @@ const (
 	MaxBlocklist = 1000
 	// minWord is the minimum number of characters in a word.
 	minWord = 3
-	// maxBlockedOneIn limits a blocklist to blocking one key in ten. The leader reserves keys through the log
-	// before it filters them, so blocked keys cost extra log entries. They also make receipts longer: a
-	// receipt lists the issued keys as ranges, and each blocked key splits a range.
+	// maxBlockedOneIn limits a blocklist to blocking one key in ten, because skipping blocked keys has a
+	// cost. The leader reserves keys through the raft log before it filters them, so it needs more log
+	// entries. And the client's receipt, which lists the issued keys as ranges, grows because each skipped
+	// key splits a range.
 	maxBlockedOneIn = 10
 )
 

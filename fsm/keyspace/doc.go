@@ -1,5 +1,5 @@
 // Package keyspace does the arithmetic of key spaces: it maps numbers to keys and back, and
-// stores sets of numbers as runs.
+// stores sets of numbers as ranges. A key space is a set of possible keys, such as all strings of six digits.
 //
 // The package is pure: no I/O, no clock, no randomness and no logging. The replicated state machine in
 // package fsm depends on getting the same results on every replica. The state machine also stores the texts
@@ -18,8 +18,8 @@
 //
 //   - Two positions never give the same key, because FF1 is a bijection. There are no
 //     collisions to check for, and no retries.
-//   - A key can be mapped back to its position ([Permutation.Position]), so finding the row
-//     that holds a key needs no index.
+//   - A key can be mapped back to its position ([Permutation.Position]), so kgs can look up
+//     a key without an index of strings.
 //   - Without the secret K, keys look random: someone who knows some of them can neither guess
 //     the next one nor tell how many there are.
 //
@@ -55,19 +55,20 @@
 // space, so a key is as hard to guess as its length suggests ([Space.Combinations]).
 //
 // The other strings of a long form are unnumbered ([Permutation.IsUnnumbered]): they are well-formed, but
-// have no position. kgs never issues an unnumbered string, so it need not record that the string is an alias
-// or is excluded. A caller who presents an unnumbered string must get the same answer as for any key that was
-// not issued. A different answer would tell a guesser which strings have positions.
+// have no position. kgs never issues an unnumbered string, so it need not reserve one that a user picks as
+// the name of a short link, or that an admin excludes. A caller who presents an unnumbered string must get
+// the same answer as for any key that was not issued. A different answer would tell a guesser which strings
+// have positions.
 //
 // # Tables are runs
 //
-// Positions are generated, leased and returned in bulk, so each row of the key tables holds a
-// [Run], the half-open range [From, To). Leasing a million keys changes one or two rows instead
-// of a million.
+// kgs keeps one table of unused positions and one of used positions. It reserves positions in bulk, and calls
+// such a reservation a lease. So each row of these tables holds a whole range of positions, a [Run]. Leasing
+// a million keys changes one or two rows instead of a million.
 //
-//   - [Set] implements `unused_keys`. Its runs have no values, and adjacent runs are merged.
-//   - [Table] implements `used_keys`. Each run has a value, its lease, so runs are never merged. Removing the
-//     middle of a run splits the run, and both parts keep the value.
+//   - [Set] implements the table `unused_keys`. Its runs have no values, and adjacent runs are merged.
+//   - [Table] implements the table `used_keys`. Each run has its own value, which describes its lease, so runs
+//     are never merged. Removing the middle of a run splits the run, and both parts keep the value.
 //
 // Set and Table hold no data themselves. They work on [Rows], an ordered map from the start of a run to the
 // run, which the caller supplies. The state machine implements Rows with its store, and the tests use a

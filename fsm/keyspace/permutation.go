@@ -16,12 +16,13 @@ const CipherKeySize = 32
 // ErrCipherKey is returned by [NewPermutation] for a secret of the wrong length.
 var ErrCipherKey = errors.New("invalid cipher key")
 
-// Permutation maps the positions 0 to Size()-1 to the keys of a space, one to one. To compute a key, it
-// writes the position as a string over the alphabet, and encrypts that string with FF1 (NIST SP 800-38G,
-// AES-256, empty tweak). For example, with six digits, the key at position 42 is the encryption of "000042".
+// Permutation maps the numbers 0 to Size()-1 to the keys of a space, one to one. A key's number is called its
+// position. To compute a key, the permutation writes the position as a string over the alphabet, and encrypts
+// that string with the format-preserving cipher FF1 (NIST SP 800-38G, AES-256, empty tweak). For example,
+// with six digits, the key at position 42 is the encryption of "000042".
 //
-// In a space without leading zeros, position 0 is written as "100000" instead of "000000", and a result with
-// a leading zero is encrypted again (see walkPastZeros).
+// If the space forbids leading zeros, counting starts at "100000" instead of "000000", and an encrypted
+// string with a leading zero is encrypted again until it has none.
 //
 // A Permutation is immutable and safe for concurrent use.
 type Permutation struct {
@@ -93,9 +94,9 @@ func (p *Permutation) AppendKey(dst []byte, pos uint64) []byte {
 	return p.AppendKeys(dst, pos, 1)
 }
 
-// AppendKeys appends the keys at positions from to from+n-1 to dst without separators:
-// n*Space().KeyLength() bytes. It is much faster than n calls of AppendKey, and does not
-// allocate if dst has enough capacity. It panics if from+n exceeds Size().
+// AppendKeys appends n consecutively numbered keys to dst, without separators. The parameter from is the
+// number (position) of the first key. AppendKeys is much faster than n calls of AppendKey, and does not
+// allocate if dst has room for n*Space().KeyLength() more bytes. It panics if from+n exceeds Size().
 func (p *Permutation) AppendKeys(dst []byte, from, n uint64) []byte {
 	if from > p.size || n > p.size-from {
 		panic(fmt.Sprintf("keyspace: %d positions from %d are out of range: the space has %d", n, from, p.size))
@@ -142,13 +143,14 @@ func (p *Permutation) encryptKeys(out []byte, from uint64) {
 	scratchPool.Put(work)
 }
 
-// walkPastZeros takes an encrypted string with a leading zero, as its halves a and b. It encrypts the string
-// repeatedly, and returns the first result without a leading zero. This is cycle walking (Black and Rogaway,
-// "Ciphers with Arbitrary Finite Domains").
+// walkPastZeros replaces an encrypted string that has a leading zero, in a space whose keys must not have
+// one. It encrypts the string again and again, and returns the first result without a leading zero. a and b
+// are the two halves of the string. This technique is called cycle walking (Black and Rogaway, "Ciphers with
+// Arbitrary Finite Domains").
 //
 // The loop ends because repeated encryption eventually returns to the original plaintext, which has no
-// leading zero. Two positions never get the same key, because decrypting repeatedly leads from a key back to
-// exactly one plaintext.
+// leading zero. Keys stay unique, because repeated decryption leads from a key back to exactly one such
+// plaintext.
 func (p *Permutation) walkPastZeros(a, b uint64) (uint64, uint64) {
 	work := scratchPool.Get().(*scratch)
 	defer scratchPool.Put(work)
@@ -160,9 +162,9 @@ func (p *Permutation) walkPastZeros(a, b uint64) (uint64, uint64) {
 	return work.a[0], work.b[0]
 }
 
-// Position returns the position of key; it is the inverse of AppendKey. In a case-insensitive space, it
-// accepts letters of either case. ok is false if no position has this key, because the key is malformed or
-// unnumbered (see [Permutation.IsUnnumbered]). Position does not allocate.
+// Position returns the number (position) from which AppendKey produces the given key. In a case-insensitive
+// space, it accepts letters of either case. ok is false if the key is malformed, or if no number produces it,
+// as can happen in a very large space (see [Permutation.IsUnnumbered]). Position does not allocate.
 func (p *Permutation) Position(key string) (pos uint64, ok bool) {
 	a, b, ok := p.halves(key)
 	if !ok {
@@ -171,9 +173,10 @@ func (p *Permutation) Position(key string) (pos uint64, ok bool) {
 	return p.positionOf(a, b)
 }
 
-// IsUnnumbered reports whether key is well-formed, but is not the key of any position, so that kgs never
-// issues it. This happens only in a space with 2^63 strings or more, which is too large to give every string
-// a position. Canonical and Fault still treat such a key as valid.
+// IsUnnumbered reports whether key is a well-formed string that kgs can never issue. kgs produces each key by
+// encrypting a number below Size(). A space with 2^63 strings or more has more strings than such numbers, so
+// most of its strings are "unnumbered". Smaller spaces have no such strings. Canonical and Fault treat an
+// unnumbered string as valid.
 func (p *Permutation) IsUnnumbered(key string) bool {
 	a, b, ok := p.halves(key)
 	if !ok {

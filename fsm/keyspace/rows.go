@@ -1,14 +1,14 @@
 package keyspace
 
-// Rows is the storage behind a [Set] or a [Table], which the caller implements. It holds disjoint, non-empty
-// runs, each with a value, ordered by From.
+// Rows is the storage behind a [Set] or a [Table], which the caller implements. Each row is a range of
+// numbers (a [Run]) with a value. The ranges are non-empty, do not overlap, and are ordered by their start.
 //
 // Each call must cost O(log rows), and must see all earlier writes, even uncommitted ones. Calls are never
 // concurrent.
 //
 // The methods return no errors, because a replica that cannot read its own state cannot continue anyway. If
-// the storage fails, the implementation must record the first error and find no rows from then on. Its owner
-// must then discard the writes.
+// the storage fails, the implementation must record the first error, and from then on behave as if it had no
+// rows. The caller must check for that error afterwards, and discard all writes if there is one.
 type Rows[V any] interface {
 	// Floor returns the row with the greatest From <= pos. ok is false if there is none, and
 	// the Run is empty.
@@ -21,12 +21,12 @@ type Rows[V any] interface {
 	Delete(from uint64)
 }
 
-// neighbours finds the rows on both sides of r, which must not be empty. free is true if no row overlaps r.
-// In that case, left is the nearest row before r. right is the row that starts exactly where r ends. If there
-// is no such row, left or right is the empty Run.
+// neighbours reports whether the range r is free, which means that no stored row overlaps it. r must not be
+// empty. If r is free, neighbours also returns two rows: left is the nearest row before r, and right is the
+// row that starts exactly where r ends. Each is the empty Run if there is no such row.
 //
-// A row further to the right is not reported, because the store might have to step over many deleted rows to
-// find it.
+// neighbours does not search further to the right, because the store might have to step over many deleted
+// rows to find the next one.
 func neighbours[V any](rows Rows[V], r Run) (left, right Run, free bool) {
 	left, _, _ = rows.Floor(r.To)
 	if left.From == r.To {

@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// Run is the half-open range of positions [From, To). For example, Run{5, 8} contains 5, 6 and 7. A run is
-// empty if From >= To, and [Set] and [Table] reject empty runs. A run cannot contain math.MaxUint64, but no
-// space has that many positions.
+// Run is the half-open range [From, To) of key numbers (positions). For example, Run{5, 8} contains 5, 6 and
+// 7. A run is empty if From >= To, and [Set] and [Table] reject empty runs. A run cannot contain
+// math.MaxUint64, but no key has so high a number.
 type Run struct{ From, To uint64 }
 
 // Len returns the number of positions in r.

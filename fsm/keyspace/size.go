@@ -14,9 +14,9 @@ const (
 	// 2^53, so JavaScript and Prometheus count the keys exactly, and the sum over a thousand key spaces fits
 	// in an int64.
 	//
-	// The value must never change. kgs assumes that the other strings are never issued, so it does not
-	// reserve one when a user chooses it for a link or excludes it. With a larger value, kgs could issue such
-	// a string.
+	// The value must never change. When a user picks a string as the name of a short link, kgs reserves that
+	// string only if it is among these issuable keys. A larger value would make more strings issuable, so kgs
+	// could issue a string that is already in use.
 	longSize = 9_000_000_000_000_000
 )
 

@@ -19,11 +19,12 @@ func (p *Permutation) spell(key []byte, a, b uint64) {
 	}
 }
 
-// spellHalf writes one half of a key to out, by converting the number half to characters of the alphabet.
+// spellHalf writes the left or right half of a key to out. The half is given as a number, and spellHalf
+// converts its digits to characters of the alphabet.
 //
 // It also returns what these characters add to the key's Luhn checksum, which saves a second pass over the
-// key. Luhn doubles every second character, counting from the right. So spellHalf needs the parameter
-// following: the number of characters between out and the check character.
+// key. Luhn doubles every second character, counting from the right. So the last parameter must say how many
+// characters follow this half, not counting the check character.
 func (p *Permutation) spellHalf(out []byte, half uint64, following int) (sum uint64) {
 	radix, alphabet := p.radix, p.space.Alphabet
 	for i := len(out) - 1; i >= 0; i-- {

@@ -30,12 +30,13 @@ func (t Table[V]) Insert(r Run, v V) bool {
 	return true
 }
 
-// Cut removes the positions of r, which may span several rows. A row that extends beyond r keeps its
-// remaining positions and its value. For example, cutting [3, 5) from the row [0, 10) leaves [0, 3) and
+// Cut removes the range r from the table. The range may span several rows. A row that extends beyond r keeps
+// the remainder, with the same value. For example, cutting [3, 5) from the row [0, 10) leaves [0, 3) and
 // [5, 10).
 //
-// Cut first calls ok with the value of each affected row, in ascending order. It returns false and changes
-// nothing if ok returns false, if r is empty, or if a position of r is in no row.
+// Before Cut changes anything, it passes the value of each affected row to the callback ok, in ascending
+// order. Cut returns false and changes nothing if the callback rejects a value, if r is empty, or if the rows
+// do not cover all of r.
 func (t Table[V]) Cut(r Run, ok func(V) bool) bool {
 	rows, covered := t.covering(r, ok)
 	if !covered {

@@ -123,11 +123,12 @@ func (b *Batcher[T]) run(ctx context.Context) {
 	}
 }
 
-// awaitSlot waits until another batch may be sent, normally until fewer than Limits.InFlight batches are in
-// flight. ok is false if ctx ends first.
+// awaitSlot waits until another batch may be sent. Normally that is when fewer than Limits.InFlight batches
+// are unanswered. ok is false if ctx ends first.
 //
-// If the nodes are far apart, waiting for an answer would take too long. So awaitSlot may also allow an extra
-// batch once the interval Limits.Gap has passed since the previous one. mayOverlap reports that case.
+// Between distant nodes, answers take long to arrive. So if Limits.Gap sets an interval, awaitSlot may also
+// stop waiting once that much time has passed since the previous batch was sent. It then returns mayOverlap =
+// true, and the batch goes out in addition to the normal limit.
 func (b *Batcher[T]) awaitSlot(ctx context.Context) (mayOverlap, ok bool) {
 	for int(b.inFlight.Load()) >= b.limits.InFlight {
 		select {

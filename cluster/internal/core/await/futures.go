@@ -52,9 +52,10 @@ func (f *Futures) Await(request func() raft.Future) error {
 // never answer if the disk hangs, or if its main goroutine exited after a disk failure.
 func (f *Futures) Bind(future raft.Future) { failOn(future, f.abandoned) }
 
-// failOn makes the future fail with raft.ErrRaftShutdown once abort is closed. It sets the future's
-// ShutdownCh field by reflection, because the field belongs to an unexported type (raft's future.go). The
-// file raftnet/doc.go lists all raft internals that kgs depends on.
+// failOn makes a raft future fail with raft.ErrRaftShutdown once the channel abort is closed. This frees a
+// caller whom raft might never answer. Raft's API cannot cancel a future, so failOn sets the future's
+// ShutdownCh field. That takes reflection, because the field belongs to an unexported type (in raft's
+// future.go). The file raftnet/doc.go lists all raft internals that kgs depends on.
 func failOn(future raft.Future, abort chan struct{}) {
 	field := reflect.Indirect(reflect.ValueOf(future)).FieldByName("ShutdownCh")
 	if field.CanSet() {

@@ -148,9 +148,9 @@ func (r *remoteLeader) Change(ctx context.Context, method rpc.Method, request, r
 }
 
 // call makes an RPC to the leader, and cancels it if the leader changes. This node waits for the response
-// until deadline, but tells the leader to give up at leaderDeadline. An earlier leaderDeadline leaves time
-// for a refusal to travel back. Without a response, the callers could not know whether their requests took
-// effect.
+// until deadline. It tells the leader to stop working on the request at leaderDeadline, which may be earlier,
+// so that the leader's refusal can still arrive in time. If no response arrived, this node could not know
+// whether the request took effect.
 func (r *remoteLeader) call(deadline, leaderDeadline time.Time, method rpc.Method, request, response proto.Message) error {
 	current := r.router.Current()
 	if current.Leader != Leader(r) {

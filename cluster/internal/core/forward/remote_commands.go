@@ -75,9 +75,10 @@ func (r *remoteLeader) proposeBySpace(ctx context.Context, commands []*pb.Comman
 	}
 }
 
-// spaceOf returns the key space from which the command needs keys. The result only selects the queue in
-// which the command waits. For a new link it is a guess, because this node may not have applied the latest
-// change to the link's domain. The leader determines the real key space.
+// spaceOf returns the key space from which the command needs keys, so that the command can wait in that key
+// space's queue. A new short link may get its key space from the settings of its domain, and this node's copy
+// of those settings may be out of date. A wrong result affects only the queueing, because the leader
+// determines the key space again.
 func (c Config) spaceOf(cmd *pb.Command) string {
 	if op := cmd.GetLease(); op != nil {
 		return op.Keyspace
@@ -141,14 +142,14 @@ func (r *remoteLeader) proposeRPC(calls []*propose.Call, wait issuer.WaitMode) e
 	return nil
 }
 
-// finishCalls gives each call its share of the leader's answers, which are in the same order as the calls'
-// commands. The leader stops waiting for keys at the earliest deadline among the calls. A call that still has
-// time then gets failure.ErrWouldWait instead of a timeout, so that Propose retries it.
+// finishCalls hands out the leader's answers to the calls that shared one RPC. There is one answer for each
+// command, in the order in which the commands were sent.
 func finishCalls(calls []*propose.Call, received []*clusterpb.ProposeAnswer, deadlines *rpcDeadlines) {
 	for _, call := range calls {
 		answers := make([]propose.Answer, len(call.Commands))
 		for i := range answers {
 			answers[i] = decodeProposeAnswer(received[i])
+			// A call must not time out merely because another call in the RPC had a shorter deadline.
 			answers[i].Err = deadlines.errorFor(answers[i].Err, call.Deadline)
 		}
 		received = received[len(call.Commands):]

@@ -226,10 +226,9 @@ func answerGroup(group []*keyCall, answer *clusterpb.TakeAnswer, deadlines *rpcD
 }
 
 // finishKeyCalls answers the calls with err, which is nil if they got their keys, and wakes their callers.
-// The leader stops waiting for keys at the earliest deadline in the RPC. A call that still has time then gets
-// failure.ErrWouldWait instead of a timeout, so that TakeKeys retries it.
 func finishKeyCalls(calls []*keyCall, err error, deadlines *rpcDeadlines) {
 	for _, call := range calls {
+		// A call must not time out merely because another call in the RPC had a shorter deadline.
 		call.err = deadlines.errorFor(err, call.deadline)
 		close(call.done)
 	}

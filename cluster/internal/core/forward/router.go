@@ -1,18 +1,17 @@
-// Package forward sends requests to the leader, whichever node that is. It tracks who leads, and owns the
-// queues of requests to a leader on another node. It touches neither the log nor the state machine.
+// Package forward sends requests to the leader, whichever node that is. It tracks who leads, and queues the
+// requests for a leader on another node. It touches neither the log nor the state machine.
 //
 // A [Router] offers the same interface whether this node or another node leads, and retries requests across
-// elections. Each attempt goes to a [Ref], which is the leader of one term. The router distinguishes
-// requests that definitely failed from requests that may have succeeded. For example, a caller that gives
-// up while its request is still queued learns that the request had no effect ([await.Claim]).
+// elections. If a request does not succeed, the router tells the caller whether it may still have taken
+// effect. For example, a request that times out while it is still queued has definitely had no effect.
 //
-// There are two main kinds of request: commands for the log, and key requests, which take keys from the
-// leader's buffer.
+// There are two main kinds of request. Commands go into the raft log. Key requests are served from a buffer
+// of keys that the leader keeps in memory.
 //
-// Many requests share one RPC, which the leader's [Server] answers. A request that has to wait for a refill
-// of the buffer would delay the whole RPC. So a shared RPC has the flag AtOnce, which tells the leader to
-// answer such a request with Later ([failure.ErrWouldWait]) instead of waiting. The router then resends the
-// request in an RPC for its key space alone, in which the leader may wait.
+// Many requests share one RPC, which the leader's [Server] answers. If the buffer runs out, a request that
+// waited for more keys would delay all others in its RPC. So the leader answers such a request with "later"
+// ([failure.ErrWouldWait]). The router then resends the request in a separate RPC for its key space, and
+// there the leader does wait for more keys.
 package forward
 
 import (

@@ -17,9 +17,10 @@ const (
 	minSpaceCalls = 64
 )
 
-// spaceQueue holds forwarded calls for which the leader has no keys ready, and resends them in RPCs in which
-// the leader may wait for keys. Each key space gets its own RPCs, so a slow key space delays only its own
-// calls. Calls that arrive while an RPC for their key space is in flight share the next RPC.
+// spaceQueue resends the forwarded calls that the leader could not serve at once, because it had no keys
+// ready. This time the leader may hold the RPC until it has keys. Each key space gets its own RPCs, so a slow
+// key space delays only its own calls. Calls that arrive while an RPC for their key space is in flight share
+// the next RPC.
 type spaceQueue[T any] struct {
 	maxCount int // limits the sum of the counts in one RPC
 	maxBytes int // limits the sum of the bytes in one RPC

@@ -11,15 +11,14 @@ import (
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
-// A forwarded request carries its id (WithRequestID) to the leader, which logs the id at debug level. If
-// Config.Tracer is set, a traced request also gets these spans, below the span of its HTTP request:
+// This file lets an operator follow a request from one node to the next. A forwarded request carries its id
+// (WithRequestID) to the leader, which logs the id at debug level.
 //
-//	forward              on the client's node, unless that node leads
-//	  propose or take    on the leader
-//	    queue            until the log entry is proposed
-//	    commit           until the entry is committed and applied
-//
-// Each request gets its own spans, even if it shares an RPC or a log entry with other requests.
+// If Config.Tracer is set, a traced request also gets OpenTelemetry spans. The forwarding node records the
+// span "forward". Inside it, the leader records "propose" for a write, or "take" for a key request. A request
+// that needs a log entry has two more spans: "queue" lasts until the leader proposes the log entry, and
+// "commit" lasts until the entry is applied. Each request gets its own spans, even if it shares an RPC or a
+// log entry with other requests.
 
 type requestIDKey struct{}
 

@@ -10,19 +10,21 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
 )
 
-// This file computes the age of a follower's state: the time since the state was last known to contain every
-// committed entry. The time since the last contact with the leader would be too optimistic, because the
-// follower may not have applied all committed entries then. Asking the leader would cost a round trip.
+// This file lets a follower compute how out of date its state may be, without a round trip to the leader. The
+// result is called the age. An age of 2 s means that the follower has applied everything that was committed
+// more than 2 s ago.
 //
-// Instead, the follower uses the commit index in appends (raft's AppendEntries requests), which the leader
-// sends regularly even without writes. For example, append A arrives at 10.0 s, and append B arrives at 10.1
-// s with commit index 42. The leader read that index after the follower had answered A. So once the follower
-// has applied entry 42, it has everything that was committed at 10.0 s, and its age counts from then.
+// The follower relies on appends (raft's AppendEntries requests). The leader sends them regularly even
+// without writes, and each carries the leader's commit index. For example:
 //
-// This method never underestimates the age. A slow network or a paused process only makes the age higher. And
-// if the leader cannot be sure that B has the latest commit index, it marks B as "partial", and the follower
-// does not use B. In particular, the leader marks B unless a majority has confirmed its leadership since A
-// arrived, because a newer leader might have committed more.
+//   - At 10.0 s, append A arrives, and the follower answers it.
+//   - The leader gets that answer, reads its commit index, 42, and sends it in append B.
+//   - The leader read the index after 10.0 s. So once the follower has applied entry 42, it has everything
+//     that was committed at 10.0 s, and its age counts from then.
+//
+// The age is never too low; a slow network or a paused process only makes it higher. Sometimes the leader
+// cannot vouch for its commit index, for example because a newer leader may exist and have committed more.
+// The leader then marks the append as "partial", and the follower leaves that append out of the calculation.
 
 // freshness tracks the age of a follower's state.
 type freshness struct {
@@ -56,12 +58,12 @@ func (f *freshness) age() time.Duration {
 	return time.Since(f.start) - time.Duration(f.currentAt.Load())
 }
 
-// observe updates the age of a follower's state from an append (raft's AppendEntries request) that arrives at
-// time now. isApplied reports whether this node has applied a log index.
+// observe uses an append (raft's AppendEntries request) to update the time at which this follower was last
+// known to be up to date. now is when the append arrived, and isApplied reports whether this node has applied
+// a log index.
 //
 // The leader read this append's commit index after the previous append had arrived here. So once this node
-// has applied that index, it has everything that was committed at that earlier arrival. The age then counts
-// from that arrival.
+// has applied that index, it has everything that was committed when the previous append arrived.
 func (f *freshness) observe(req *raft.AppendEntriesRequest, now time.Time, isApplied func(index uint64) bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -123,13 +125,13 @@ func (r *Reader) hasApplied(index uint64) bool {
 	return err == nil && r.cfg.Machine.Applied() >= commandIndex
 }
 
-// StepDown sets the age of this node's state when the node stops being the leader. The age counts from the
-// last time that a majority followed this node, because until then no other leader can have committed
-// anything.
+// StepDown records, when this node stops being the leader, up to what time its state is known to be complete.
+// Age then tells readers how long ago that was. StepDown uses the last time that a majority followed this
+// node, because until then no other leader can have committed anything.
 //
-// Counting from now could make the age far too low. A leader normally steps down within a heartbeat timeout
-// of losing its majority, but much later if its disk hangs, its process is suspended, or delayed responses
-// arrive.
+// Using the current time could make stale data look fresh. A leader normally steps down within a heartbeat
+// timeout of losing its majority, but much later if its disk hangs, its process is suspended, or delayed
+// responses arrive.
 func (r *Reader) StepDown(term uint64) {
 	servers := r.cfg.Raft.GetConfiguration().Configuration().Servers
 	followedUntil, known := r.cfg.Transport.FollowedUntil(raft.ServerID(r.cfg.Node), servers, term)

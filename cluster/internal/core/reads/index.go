@@ -33,9 +33,10 @@ func (r *Reader) confirmedIndex() (uint64, error) {
 		return 0, err
 	}
 
-	// VerifyLeader serves only to send a heartbeat to every peer. Its success proves too little, because it
-	// also counts answers to heartbeats that were sent before the call. Such old answers could confirm a
-	// leader that was replaced while its process was suspended.
+	// Call VerifyLeader to make raft send a heartbeat to every peer; majorityConfirms below counts the
+	// answers. VerifyLeader's own success is no proof of leadership, because it also counts answers to
+	// heartbeats that were sent before the call. Such old answers could confirm a leader that was replaced
+	// while its process was suspended.
 	if err := r.cfg.Futures.Verify(r.cfg.Raft.VerifyLeader); err != nil {
 		return 0, failure.ErrNotLeader
 	}
@@ -69,12 +70,12 @@ func (r *Reader) lastCommand(index uint64) (uint64, error) {
 	return r.cfg.Machine.Applied(), nil
 }
 
-// majorityConfirms waits until a majority of the voters has confirmed that this node leads in term. round
-// comes from Transport.BeginRound, and only answers to messages sent after that call count. These answers
-// prove that no newer leader had been elected when the round began.
+// majorityConfirms waits until a majority of the voters has confirmed that this node leads in the given term.
+// The caller gets the argument round from Transport.BeginRound. Only answers to messages that were sent after
+// BeginRound count, so success proves that no newer leader had been elected when BeginRound was called.
 //
-// majorityConfirms reports false after one heartbeat timeout, because a leader steps down if no majority
-// answers for that long.
+// majorityConfirms gives up and reports false after one heartbeat timeout, because a leader steps down if no
+// majority answers for that long.
 func (r *Reader) majorityConfirms(term, round uint64) bool {
 	servers, err := r.cfg.Peers.Servers(peers.All)
 	if err != nil {

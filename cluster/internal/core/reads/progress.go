@@ -20,26 +20,14 @@ const (
 	catchUpRetry = 20 * time.Millisecond
 )
 
-// Progress tracks whether a node has caught up with the leader since the node started. Create it with
-// NewProgress.
+// Progress tracks whether a node has caught up with the leader since the node started. The node has caught up
+// once it has asked the leader how far the log is committed, and has applied the log that far. Create a
+// Progress with NewProgress.
 //
-// A node that has just started may lack writes that it acknowledged before the restart. Its state on disk is
-// only as new as the last flush, and it needs a leader to learn which of its newest log entries are
-// committed. The node has caught up once it has asked the leader for the index of the last committed command,
-// and has applied the log that far. Until then, the node distrusts its own state:
-//
-//   - It does not report itself as ready.
-//   - Reads from its own state wait, and so do their access token checks. The wait ends startTimeout after
-//     the start, so that short links redirect even without a majority.
-//   - The token checks of writes wait until the request's deadline. On a new node, all token checks do.
-//   - If a peer claims to have joined the cluster in a log entry that this node lacks, the node believes it.
-//   - It does not check whether the cluster's record of this node is correct.
-//
-// Even after catching up, a node asks the leader before it reports a link as missing or deleted, or refuses a
-// command because the cluster has not been upgraded.
-//
-// To catch up sooner, a starting node first applies the entries that its own disk shows to be committed
-// (datadir.Dir.Replay).
+// A node that has just started may lack writes that it acknowledged before the restart, because only a leader
+// can tell it which of its newest log entries are committed. So until it has caught up, the node does not
+// rely on its own state. For example, it does not report itself as ready, and it briefly delays reads (see
+// AwaitStart).
 type Progress struct {
 	caughtUp     atomic.Bool
 	everCaughtUp atomic.Bool
@@ -159,10 +147,12 @@ func (r *Reader) CatchUpIfBehind(ctx context.Context) error {
 	return r.awaitApplied(ctx, index)
 }
 
-// CatchUpAfterStart calls CatchUp, and on success records that the node has caught up since it started
-// (Progress.EverCaughtUp). Use it for checks that ask the leader only until then, such as whether the cluster
-// requires access tokens. Later checks can then skip the leader, even if Run has not finished its own attempt
-// to catch up.
+// CatchUpAfterStart waits until this node has caught up with the leader, as CatchUp does. On success it also
+// sets Progress.EverCaughtUp.
+//
+// Some checks need to ask the leader only once after the node starts, such as whether the cluster requires
+// access tokens. They call CatchUpAfterStart while EverCaughtUp is false, so the first success spares later
+// checks the round trip.
 func (r *Reader) CatchUpAfterStart(ctx context.Context) error {
 	err := r.CatchUp(ctx)
 	if err == nil {

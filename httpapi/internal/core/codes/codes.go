@@ -222,9 +222,10 @@ func (h *Handler) changeCode(
 		h.chargeGuess(budget, r.keyspace)
 	}
 
-	// This error means that an earlier attempt to redeem the code may or may not have been committed before a
-	// recovery. So skip MarkOutcome, which would add a log index to the response. Clients take an error with
-	// a log index as proof that their earlier attempts had no effect.
+	// This error answers a retry. The first attempt redeemed the code, but the cluster then lost a majority
+	// of its nodes and cannot tell whether that redemption was committed. Return without MarkOutcome, which
+	// would add a log index to the response: clients take an error with a log index as proof that their
+	// earlier attempts had no effect.
 	if errors.Is(outcome.Err, fsm.ErrRedemptionUnconfirmed) {
 		return nil, outcome.Err
 	}

@@ -76,11 +76,11 @@ func (h *Handler) sendCSV(c echo.Context, query fsm.CodeQuery) error {
 	}
 }
 
-// readRedemptions reads one page of redemptions from this node's local state. That state is recent enough,
-// because the node caught up as far as the request demands before the first page.
+// readRedemptions reads one page of redemptions for a CSV file. It reads this node's own state without asking
+// the leader, because the handler already waited for fresh enough state at the start of the request.
 //
-// readRedemptions opens a new reader for each page, because a reader knows only the code lengths that existed
-// when it was opened. The key space may have moved on to longer codes since the last page.
+// Each page gets a new reader. During a long download, the key space may begin to issue longer voucher codes,
+// and a reader that was opened earlier would not know them.
 func (h *Handler) readRedemptions(
 	ctx context.Context, space string, query fsm.CodeQuery,
 ) (page []fsm.Redemption, next string, err error) {

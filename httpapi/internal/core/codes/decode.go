@@ -35,9 +35,9 @@ type codeRequest struct {
 	reference string  // only set by decodeWithReference
 }
 
-// decode parses a request body with the fields "keyspace" and "code", and any further fields in more. It
-// checks that the token may use the key space, and removes white space from the code. If the body has no
-// code, r.code is nil.
+// decode parses a JSON request body with the fields "keyspace" and "code", plus any further fields that the
+// caller passes. It checks that the request's access token may use the key space, and removes white space
+// from the voucher code. If the body has no code, r.code is nil.
 func (h *Handler) decode(
 	ctx context.Context, c echo.Context, more ...strictjson.Field,
 ) (r codeRequest, err error) {

@@ -62,12 +62,12 @@ func (g *Guesses) budgetOf(client limits.Client, space string) limits.Client {
 	return client
 }
 
-// guessPrice returns how much a wrong guess at a voucher code takes from the client's budget. The price is 1,
-// unless the limit is adaptive.
+// guessPrice returns how much a wrong guess at a voucher code takes from the client's budget of guesses. With
+// a fixed rate limit, the price is always 1.
 //
-// With an adaptive limit, the price is proportional to the chance that a guess in this key space hits a valid
-// code, up to fullPrice. For example, a chance of one in a billion or more costs 1,000, and one in ten
-// billion costs 100. Below one in a trillion, guesses are free.
+// With an adaptive limit, guesses are cheaper where they are less likely to hit a valid code. If the chance
+// of a hit in this key space is one in a billion or more, a guess costs fullPrice (1,000). Below that, the
+// price falls in proportion: one in ten billion costs 100, and less than one in a trillion is free.
 func (h *Handler) guessPrice(space string) int {
 	if !h.guesses.adaptive {
 		return 1

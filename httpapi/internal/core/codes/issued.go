@@ -99,7 +99,7 @@ func parseState(name string) (*pb.Code, error) {
 	return nil, problem.Field("state").Value("%.40q", name).Invalidf("want valid, redeemed, expired, not_yet or revoked")
 }
 
-// isCode reports whether position, a decoded page cursor, has the right form for the list of voucher codes.
-// Such a cursor identifies a code in 12 bytes. The first 4 bytes are an id for all codes of that length, and
-// always begin with 0. The other 8 bytes are the code's number among those codes.
+// isCode reports whether a decoded page cursor is well-formed for the list of voucher codes. Such a cursor
+// identifies one code in 12 bytes. The first 4 bytes are an id that stands for the code's length, and always
+// begin with a zero byte. The other 8 bytes are the code's serial number among the codes of that length.
 func isCode(position string) bool { return len(position) == 4+8 && position[0] == 0 }

@@ -160,12 +160,12 @@ var orderedName = regexp.MustCompile(`^(` + strings.Join([]string{
 	`(?i:any|bin|bits?|int)\d*`, // a few common words
 }, "|") + `)$`)
 
-// looksLikeName reports whether text is probably a mistyped name rather than a list of characters.
-// parseAlphabet refuses such a text.
+// looksLikeName reports whether text is probably a mistyped name of an alphabet, such as "hexa" for "hex",
+// rather than a list of the alphabet's characters.
 //
-// People list letters in alphabetical order, as in "abcdef", while the letters of a word such as "hexa" are
-// rarely in order. So a short text counts as a name if its letters are out of order. It also counts as a name
-// if it matches orderedName, as "b58" does.
+// People list letters in alphabetical order, as in "abcdef", while the letters of a word are rarely in order.
+// So a short text counts as a name if its letters are out of order. The pattern orderedName catches likely
+// names whose letters happen to be in order, such as "b58".
 func looksLikeName(text string) bool {
 	if len(text) > longestName {
 		return false

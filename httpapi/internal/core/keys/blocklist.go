@@ -11,8 +11,8 @@ import (
 // shortestWord is the shortest word that keyspace.CleanBlocklist accepts.
 const shortestWord = 3
 
-// parseBlocklist returns the words of list that the key space can use as blocked words. note tells the admin
-// which words were dropped, and why. space must be valid.
+// parseBlocklist filters the admin's list of blocked words, and returns those that the key space can use.
+// note is a message for the admin that says which words were dropped, and why. space must be valid.
 //
 // Admins often upload a published list of offensive words. Such a list contains phrases and non-Latin words,
 // and may be longer than a key space can store. Without this filter, keyspace.CleanBlocklist would refuse the
@@ -50,9 +50,12 @@ func parseBlocklist(space keyspace.Space, grows bool, list []string, spell spell
 	return words, skipped.note()
 }
 
-// dropLookAlikes shortens a blocklist, words, by dropping up to n of the spellings that kgs added itself,
-// such as "b00t" for "boot". It drops the longest first, because they block the fewest keys. It never drops
-// the admin's own words, which the caller passes in written. written must be sorted, and kept is sorted too.
+// dropLookAlikes removes up to n look-alike spellings from a blocklist that is too long. kgs adds such
+// spellings itself, for example "b00t" when the admin blocks "boot". The longest go first, because they block
+// the fewest keys.
+//
+// The first slice is the whole blocklist. The second holds the admin's own words, which are never removed,
+// and must be sorted. The result kept is sorted too.
 func dropLookAlikes(words, written []string, n int) (kept, dropped []string) {
 	kept, respelled := partition(words, func(word string) bool {
 		_, found := slices.BinarySearch(written, word)

@@ -106,9 +106,9 @@ func decodeExclusion(c echo.Context) (r exclusionRequest, err error) {
 }
 
 // withoutLongTexts returns a copy of keys in which "" replaces every entry that is far too long to be a key.
-// That keeps long texts out of the raft log. The node then reports each "" as an invalid key, and still
-// excludes the other keys. The entries are blanked rather than removed, because the node's report refers to
-// keys by index.
+// That keeps long texts out of the raft log, without failing the whole request: each "" is later reported as
+// an invalid key. The entries are blanked rather than removed, because the result of the request identifies
+// invalid keys by their index in this slice.
 func withoutLongTexts(keys []string) []string {
 	short := make([]string, len(keys))
 	for i, text := range keys {

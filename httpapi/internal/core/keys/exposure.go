@@ -13,10 +13,11 @@ const guessableWarning = "these codes can be guessed, because the key space is t
 
 // Exposure tells how easy the voucher codes of a key space are to guess. It is an upper bound on the number
 // of valid codes per billion possible codes. For example, 5,000 valid codes among 10^12 possible ones have an
-// exposure of 5. Above 1, the codes count as guessable.
+// exposure of 5.
 //
-// If m is nil or the number is unknown, Exposure returns exactly 1. That is high enough for the strictest
-// limit on wrong guesses, but too low for a warning to the client.
+// If m is nil or the number is unknown, Exposure returns exactly 1, which is a safe default for both callers.
+// The rate limit on wrong guesses is at its strictest from 1 upward, and clients are warned of guessable
+// codes only above 1.
 func Exposure(m *fsm.Machine, space string) float64 {
 	if m == nil {
 		return 1

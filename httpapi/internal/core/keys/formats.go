@@ -26,10 +26,11 @@ const (
 	// Node.js allows 16 KiB.
 	maxReceipt = 12_000
 
-	// maxTextKeys is the most keys that a plain-text response with a receipt may have, if the key space has
-	// blocked words. The receipt goes into a header, and must not exceed maxReceipt. A receipt lists the keys
-	// as ranges of key numbers, so it grows with each key that is skipped for a blocked word. The limit
-	// allows for the worst case, in which a tenth of all keys are skipped.
+	// maxTextKeys keeps the receipt of a plain-text response short enough for an HTTP header. A receipt is a
+	// signed list of the issued keys, stored as ranges of key numbers. Each key that is skipped for a blocked
+	// word splits a range, which makes the receipt longer. So in a key space with blocked words, such a
+	// response may have at most this many keys. The limit allows for the worst case, in which a tenth of all
+	// keys are skipped.
 	maxTextKeys = 10_000
 )
 
@@ -58,9 +59,10 @@ func prefersText(header http.Header) bool {
 	return false
 }
 
-// checkReceiptFitsHeader refuses a large plain-text request for keys if its receipt might not fit into the
-// response header. That can happen if the key space has blocked words, because each key that is skipped for
-// such a word makes the receipt longer.
+// checkReceiptFitsHeader refuses a large plain-text request for keys if the response might need too long a
+// header. A plain-text response carries its receipt, a signed list of the issued keys, in an HTTP header.
+// Each key that is skipped for a blocked word makes the receipt longer, so the risk arises in key spaces with
+// blocked words.
 //
 // Call it only for requests of more than maxTextKeys keys. Call it before taking the keys, so that a refusal
 // wastes none.

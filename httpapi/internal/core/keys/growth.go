@@ -16,9 +16,10 @@ const blockedGrowthNote = "%q cannot grow to length %d when its keys run out, " 
 // growthNotes returns a warning for the admin about each key space that can no longer grow because of the
 // newly created key space.
 //
-// A key space that runs out of keys grows by making its keys one character longer. It may not grow if the
-// longer keys could equal keys of another key space, unless one of the two is standalone. For example, a new
-// key space of 8-digit keys keeps a key space of 7-digit keys from growing.
+// A key space that runs out of keys grows by making its keys one character longer. That is forbidden if the
+// longer keys could equal keys of another key space. For example, a new key space of 8-digit keys keeps a key
+// space of 7-digit keys from growing. Standalone key spaces are exempt, because their keys need only be
+// unique within their own key space.
 func (h *Handler) growthNotes(ctx context.Context, created cluster.KeyspaceStats) (notes []string) {
 	if created.Standalone {
 		return nil

@@ -51,9 +51,9 @@ type keyJSON struct {
 	Unnumbered bool `json:"unnumbered,omitempty"`
 }
 
-// newKeyJSON converts the state of a key to the response of Inspect. askedSpace is the key space that the
-// request named. The response falls back to askedSpace if state.Keyspace is empty, as it may be with a custom
-// httpapi.Service.
+// newKeyJSON converts the state of a key to the JSON response of Inspect. askedSpace is the key space that
+// the request named. The response shows that name if state.Keyspace is empty, which can happen if a program
+// that embeds kgs supplies its own implementation of httpapi.Service.
 func newKeyJSON(state fsm.KeyState, askedSpace string) keyJSON {
 	answer := keyJSON{
 		Key:        state.Key,

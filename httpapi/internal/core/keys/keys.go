@@ -174,8 +174,8 @@ func decodeKeyRequest(body []byte, wanted *cluster.TakeRequest) error {
 }
 
 // wantsCodes reports whether a request asks for voucher codes rather than ordinary keys. That is the case if
-// the request sets a field that only codes have, such as a label, or if its key space holds codes. Checking
-// the key space alone would not be enough, because this node may lag and not know it yet.
+// the requested key space holds codes. A lagging node may not know a new key space yet, so wantsCodes also
+// reports true if the request sets a field that only codes have, such as a label.
 func (h *Handler) wantsCodes(wanted cluster.TakeRequest) bool {
 	if hasCodeTerms(wanted) {
 		return true

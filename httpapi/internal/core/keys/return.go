@@ -129,12 +129,13 @@ func DecodeReceipt(text string) ([]byte, error) {
 	return receipt, nil
 }
 
-// checkKeyspaceOfToken keeps a token that is limited to one key space from giving back keys of another. It
-// fails if key does not belong to the token's key space. It also fails if that key space holds voucher codes,
-// which cannot be given back. A token without such a limit always passes.
+// checkKeyspaceOfToken checks that the request's access token may give back the given key. A token that is
+// not limited to one key space always passes. For a limited token, the key must belong to the token's key
+// space. That key space must not hold voucher codes, because codes cannot be given back.
 //
-// Checking the key space in the request's receipt would not be enough, because this node cannot always read
-// the receipt. For example, the node may lag and not know the key space yet.
+// The request also has a receipt (the signed proof that the client took the keys), which names a key space.
+// Checking only the receipt would not be enough, because a lagging node cannot read the receipt of a key
+// space that it does not know yet.
 func (h *Handler) checkKeyspaceOfToken(ctx context.Context, c echo.Context, key string) error {
 	onlySpace := access.Bearer(c).Keyspace
 	if onlySpace == "" {
