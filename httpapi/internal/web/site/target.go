@@ -2,6 +2,7 @@ package site
 
 import (
 	"context"
+	"net"
 	"net/http"
 	"net/url"
 	"path"
@@ -70,6 +71,17 @@ func (s *Site) CheckNewTarget(raw string, r *http.Request) error {
 // IsShortURLOf reports whether a target is the short URL of the link with this ID, at any address of
 // this service. A query, a fragment and the characters that a visit ignores after a key do not count.
 func (s *Site) IsShortURLOf(id, raw string, r *http.Request) bool {
+	// With a base URL, the request's Host may be another site that passes only API calls on. For
+	// example, example.com/kgs leads to the API, but example.com/pricing is that site's own page.
+	// So only the address at which the node has accepted the connection counts in its place.
+	if s.baseURL != "" {
+		r = r.WithContext(r.Context()) // a copy
+		r.Host = ""
+		if local, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr); ok {
+			r.Host = local.String()
+		}
+	}
+
 	target, err := weburl.ParseTarget(raw)
 	domain, key := fsm.SplitID(id)
 	if err != nil || !s.isOwn(raw, target, r) || domainAt(s.node.DomainSet(), target.Host) != domain {

@@ -1,6 +1,9 @@
 package site
 
 import (
+	"context"
+	"net"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -199,14 +202,18 @@ func TestAShortURLBelowAPath(t *testing.T) {
 	})
 	check.NoError(t, err)
 
-	r := httptest.NewRequest("PATCH", "http://n3.test/v1/links/abc", nil)
+	// The request comes through another site, which passes API calls on and keeps the Host header.
+	local := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 8083}
+	ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, local)
+	r := httptest.NewRequestWithContext(ctx, "PATCH", "http://company.test/v1/links/abc", nil)
 	for target, want := range map[string]bool{
 		"https://kgs.example/go/abc":   true,
 		"https://KGS.example/go/%61bc": true,
 		"https://kgs.example/go/abc).": true,
 		"http://proxy.test/n1/abc":     true,
 		"http://n2.test:8080/abc":      true,
-		"http://n3.test/abc":           true,
+		"http://127.0.0.1:8083/abc":    true,
+		"http://company.test/abc":      false,
 		"https://kgs.example/abc":      false,
 		"https://kgs.example/go/ABC":   false,
 		"http://proxy.test/abc":        false,
