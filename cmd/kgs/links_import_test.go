@@ -200,3 +200,19 @@ func TestTheAdviceForACorrectedURLWorks(t *testing.T) {
 	links("", "update "+key+" --url https://a.example/sale", cli.ExitOK, "")
 	links(header+corrected, "import - --anew", cli.ExitOK, "imported 1, refused 0")
 }
+
+// Releases up to 0.12.0 did not recognize the column "title;;", so they created links without titles.
+// With --ignore, the first import sends the same requests as they did.
+func TestAnImportFindsLinksThatLackThePaddedColumn(t *testing.T) {
+	links := linksAt(t, oneNode(t))
+	const sheet = "url,title;;\nhttps://a.example/menu,Menu;;\n"
+	links(sheet, "import - --ignore title", cli.ExitOK, "")
+
+	for range 2 {
+		links(sheet+"https://a.example/jobs,Jobs;;\n", "import -", cli.ExitOK, "")
+	}
+
+	exported := links("", "export", cli.ExitOK, "")
+	check.Equal(t, strings.Count(exported, "\n"), 2)
+	check.Contains(t, exported, `"title":"Jobs"`)
+}

@@ -113,6 +113,38 @@ func TestAnEndingOfTheHeaderIsPadding(t *testing.T) {
 	}
 }
 
+// Releases up to 0.12.0 read the padding as a part of the last column. A row must keep the idempotency key
+// that they gave it, also in a file of rejected rows, or another import would create a second link.
+func TestPaddingStaysInTheIdempotencyKey(t *testing.T) {
+	for file, wantRest := range map[string]string{
+		"url,note;;\nhttps://a.test/x,row 1;;\n":      "note;;=row 1;;",
+		"url,note;;\r\nhttps://a.test/x,a;b;\r\n":     "note;;=a;b;",
+		"url,note;;\nhttps://a.test/x,;;\n":           "note;;=;;",
+		"url,title;;\nhttps://a.test/x,A;;\n":         "title;;=A;;",
+		"Ziel,title;;\nhttps://a.test/x,A;;\n":        "title;;=A;;",
+		"note,url;;\nrow 1,https://a.test/x;;\n":      "note=row 1",
+		"url,password;;\nhttps://a.test/x,secret12;;": "",
+	} {
+		t.Run(file, func(t *testing.T) {
+			f, rows, err := readRows(strings.NewReader(file), Options{})
+			check.NoError(t, err)
+
+			var rejects strings.Builder
+			check.NoError(t, f.Rejects(&rejects).Add(rows[0], "busy"))
+			_, rejected, err := readRows(strings.NewReader(rejects.String()), Options{})
+			check.NoError(t, err)
+
+			for _, row := range append(rows, rejected...) {
+				check.NoError(t, row.Fault)
+				check.Equal(t, row.Link.URL, "https://a.test/x")
+				check.Equal(t, row.Basis().URL, "https://a.test/x")
+				check.Equal(t, row.Basis().Title, "")
+				check.Equal(t, strings.Join(row.Rest, "|"), wantRest)
+			}
+		})
+	}
+}
+
 func TestAQuotedHeaderWithOneKnownNameHasPadding(t *testing.T) {
 	got := describe("\"url,note\";;\n\"https://a.test/x,new\";;\n", Options{})
 	check.Contains(t, got, `"url":"https://a.test/x"`)
@@ -140,7 +172,7 @@ func TestPaddingIsNoLongerThanThatOfTheHeader(t *testing.T) {
 			check.NoError(t, err)
 			check.Equal(t, rows[0].Link.URL, want)
 
-			// The file of rejected rows has no padding, so its import removes nothing more.
+			// An import of the file of rejected rows removes nothing more.
 			var rejects strings.Builder
 			check.NoError(t, f.Rejects(&rejects).Add(rows[0], "busy"))
 			check.Contains(t, describe(rejects.String(), Options{}), fmt.Sprintf(`"url":%q`, want))

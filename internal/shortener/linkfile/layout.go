@@ -65,6 +65,7 @@ func (m *mapping) openText(l *lineReader, start []byte) (source, error) {
 	}
 
 	header, above := m.findHeader(p, try)
+	paddedHeader := header
 	padding := header.padding(p)
 	if padding == "" && (header == nil || !header.isSure()) {
 		padding = m.quotedPadding(p, try)
@@ -102,12 +103,22 @@ func (m *mapping) openText(l *lineReader, start []byte) (source, error) {
 	t.findDialect(p)
 	t.rejected = t.reasons
 	t.r = nil // it reads from t, not from the copy below
-	t.pasted = t.product == generic && !t.exact && !t.has(fieldShort) && m.Format != "urls"
+	t.pasted = m.mayBePasted(t.columns)
 	m.bind(t.columns)
 	if t.reasons {
 		m.excuseNames()
 	}
-	return &tableRows{layout: *t, m: m, lines: l}, m.checkColumns()
+
+	rows := &tableRows{layout: *t, m: m, lines: l}
+	if padding != "" && paddedHeader != nil {
+		rows.padded = m.paddedRows(paddedHeader.layout, t)
+	}
+	return rows, m.checkColumns()
+}
+
+// mayBePasted reports whether a person may have filled in the URLs of a table, rather than a program.
+func (m *mapping) mayBePasted(c *columns) bool {
+	return c.product == generic && !c.exact && !c.has(fieldShort) && m.Format != "urls"
 }
 
 // findTable returns the layout of a table and the number of lines before its first row. It

@@ -101,7 +101,12 @@ type Row struct {
 	// LastEdit is when the link had last been edited as the row was written: the zero time for
 	// never, and nil if the row does not tell. It is only set with Options.DomainAt.
 	LastEdit *time.Time
+	// Former is the link that releases up to 0.12.0 made of a row without an alias, if the lines of
+	// the table end with padding such as ";;". It lacks the value of the last column, whose name they
+	// did not recognize. It is nil for all other rows, and if those releases read a wrong target.
+	Former *client.NewLink
 
+	padding string          // removed from Source; a rejected row gets it back, to keep its idempotency key
 	basis   *client.NewLink // nil: the same as Link
 	targets targets         // see RulesOver
 	doubts  []prefix        // of the short URLs that give the row its keys
@@ -179,6 +184,12 @@ func (f *File) Next() (row Row, err error) {
 	}
 	if m.Owner != "" {
 		row.Link.History.Owner = &m.Owner
+	}
+	if row.Former != nil {
+		m.tidyLink(row.Former)
+		if m.Owner != "" {
+			row.Former.History.Owner = &m.Owner
+		}
 	}
 
 	if len(row.Source) > MaxLine { // a JSON object; with ignored members, its link may still fit

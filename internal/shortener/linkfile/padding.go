@@ -3,6 +3,7 @@ package linkfile
 import (
 	"bytes"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -72,6 +73,67 @@ func (p preview) withoutPadding(padding string) (bare preview) {
 		}
 	}
 	return bare
+}
+
+// paddedRows returns a reader that takes the padding for a part of the last column, as releases up to
+// 0.12.0 did: "url,note;;" has the column "note;;". A row's idempotency key must come from that reading.
+// Otherwise a file that such a release has imported would get a second link for each row.
+//
+// padded and bare are the header with and without its padding. The result is nil if they have different
+// columns, or if the last column has passwords, which must not enter an idempotency key.
+func (m *mapping) paddedRows(padded, bare *layout) *tableRows {
+	last := len(bare.names) - 1
+	if padded.comma != bare.comma || len(padded.names) != len(bare.names) || bare.fields[last] == fieldPassword {
+		return nil
+	}
+
+	if !padded.has(fieldURL) && bare.has(fieldURL) {
+		padded.use(bare.column(fieldURL), fieldURL)
+	}
+	padded.about[last].ignored = padded.fields[last] == "" // so that the unknown name refuses no row
+	padded.dialect = bare.dialect
+	padded.rejected = bare.rejected
+	padded.pasted = m.mayBePasted(padded.columns)
+
+	quiet, _ := newMapping(m.Options) // the options are valid; nobody reads its notes
+	return &tableRows{layout: *padded, m: quiet}
+}
+
+// identify replaces the Basis and Rest of a row with those that its lines have with their padding. t is
+// a result of paddedRows, and bareCells are the row's cells without the padding.
+func (t *tableRows) identify(row *Row, lines []fileLine, bareCells []string) {
+	row.padding = lines[len(lines)-1].padding
+	if row.Fault != nil || row.Link.Alias != "" { // such a row gets no idempotency key
+		return
+	}
+
+	var record []byte
+	for _, line := range lines {
+		end := len(bytes.TrimRight(line.text, "\r\n"))
+		record = slices.Concat(record, line.text[:end], []byte(line.padding), line.text[end:])
+	}
+	cells, err := t.cells(record)
+
+	// A file of rejected rows has quotes around a cell with a separator, which the original file lacked.
+	if last := len(bareCells) - 1; t.rejected && strings.ContainsAny(bareCells[last], ";\t") {
+		cells, err = append(bareCells[:last:last], bareCells[last]+row.padding), nil
+	}
+	if err != nil {
+		return
+	}
+
+	var former Row
+	t.m.convert(t.columns, cells, &former)
+	t.m.more = nil
+	if former.Fault != nil {
+		return
+	}
+
+	row.basis = new(former.Basis())
+	row.Rest = former.Rest
+	if former.Link.URL == row.Link.URL && former.Link.Alias == "" {
+		row.Former = &former.Link
+	}
 }
 
 // paddedHost matches a URL without a path that ends with separators, which no host or port has.

@@ -38,16 +38,18 @@ type layout struct {
 // encoding/csv then splits the record.
 type tableRows struct {
 	layout
-	m     *mapping
-	lines *lineReader
-	ahead []fileLine // lines that were read but do not belong to a returned record yet
+	m      *mapping
+	lines  *lineReader
+	ahead  []fileLine // lines that were read but do not belong to a returned record yet
+	padded *tableRows // converts each record again with its padding, for the idempotency key; or nil
 }
 
 // fileLine is a line of the file, or the error from reading it.
 type fileLine struct {
-	text []byte
-	line int
-	err  error
+	text    []byte // without the padding
+	padding string // the separators that were removed from its end
+	line    int
+	err     error
 }
 
 var (
@@ -83,9 +85,13 @@ func (t *tableRows) nextRecord() (Row, error) {
 			row.Fault = errOpenQuote
 		} else if err == nil || err == errEmptyRow || lines == 1 {
 			row.Source = t.withoutReason(record)
+			recordLines := t.ahead[:lines]
 			t.ahead = t.ahead[lines:]
 			if err == nil {
 				t.m.convert(t.columns, cells, &row)
+			}
+			if t.padded != nil {
+				t.padded.identify(&row, recordLines, cells)
 			}
 			if row.Fault == nil && t.endsWithSeparator(row.Source) {
 				t.m.count(row.Line, noteTrimmed)
@@ -105,8 +111,9 @@ func (t *tableRows) nextRecord() (Row, error) {
 func (t *tableRows) line(i int) fileLine {
 	for len(t.ahead) <= i {
 		text, err := t.lines.nextLine()
-		text = t.unwrapRow(withoutPadding(text, t.padding))
-		t.ahead = append(t.ahead, fileLine{bytes.Clone(text), t.lines.line, err})
+		bare := withoutPadding(text, t.padding)
+		removed := t.padding[len(t.padding)-(len(text)-len(bare)):]
+		t.ahead = append(t.ahead, fileLine{bytes.Clone(t.unwrapRow(bare)), removed, t.lines.line, err})
 	}
 	return t.ahead[i]
 }
@@ -344,6 +351,9 @@ func (t *tableRows) Header() []byte {
 	if header == nil {
 		header = bytes.TrimSuffix(textfile.CSVLine(t.comma, t.names...), []byte("\n"))
 	}
+	if t.padded != nil {
+		header = slices.Concat(header, []byte(t.padding))
+	}
 	return t.prefixed(reasonColumn, header)
 }
 
@@ -353,7 +363,7 @@ func (t *tableRows) Reject(row Row, reason string) []byte {
 	if t.comma != '\t' { // between tabs, quotes may have no meaning
 		record = quoteSeparators(record, t.comma)
 	}
-	return t.prefixed(textfile.Inert(reason), record)
+	return t.prefixed(textfile.Inert(reason), append(record, row.padding...))
 }
 
 func (t *tableRows) prefixed(cell string, rest []byte) []byte {
