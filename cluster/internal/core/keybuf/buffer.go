@@ -96,8 +96,9 @@ type termCount struct{ term, keys uint64 }
 
 // New returns a closed buffer; call Open before using it.
 //
-// The number of keys that the buffer tries to hold starts at minKeys, and follows demand up to maxKeys.
-// Whenever a request finds too few keys, that number is raised to at least the value of the initial argument.
+// The buffer's target, the number of keys that it tries to hold, follows demand between minKeys and maxKeys.
+// For example, with minKeys = 100 and initial = 1000, the target starts at 100. Whenever a request has to
+// wait for keys, the target rises to at least 1000.
 func New(encoder Encoder, initial, minKeys, maxKeys int) *Buffer {
 	// A crash loses the buffered keys, so a buffer holds only a share of its key space. Even the
 	// smallest key space, with half a million keys, allows a buffer of 5,000.
@@ -117,12 +118,12 @@ func New(encoder Encoder, initial, minKeys, maxKeys int) *Buffer {
 	}
 }
 
-// Inherit copies the bookkeeping, but no keys, from the buffer that b replaces. old may be nil. A buffer is
-// replaced after its key space got longer keys or was restored from a backup.
+// Inherit copies the statistics and b.known, but no keys, from the buffer that b replaces. old may be nil. A
+// buffer is replaced after its key space got longer keys or was restored from a backup.
 //
-// The bookkeeping consists of the statistics, and the log index up to which the old buffer has seen keys
-// being reserved. Keys that were reserved after that index count as not issued yet. So without the index,
-// clients could not create links under keys that they got earlier in the same term.
+// b.known is the last log entry that reserved keys for the buffer. The leader refuses to create a link under
+// a key from a later entry, because the client must have guessed that key. If b started without b.known, the
+// leader would also refuse the keys that the old buffer handed out in the same term.
 func (b *Buffer) Inherit(old *Buffer) {
 	if old == nil {
 		return
@@ -221,12 +222,10 @@ type drained struct {
 }
 
 // Drain closes and empties the buffer while the node still leads, for example before a leadership transfer.
-// It returns two things that the caller must write to the log:
+// It returns the keys that were left, and the number of handed-out keys that the log does not know about yet.
 //
-//   - left, the remaining keys, which become unused again.
-//   - handedOut, the number of keys handed out since the last such report.
-//
-// If that write definitely fails, Undrain can put the keys back.
+// The caller must write both results to the log in a Release command, which makes the remaining keys unused
+// again. If that write definitely fails, Undrain can put the keys back.
 func (b *Buffer) Drain() (left []*pb.Grant, handedOut uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -241,8 +240,9 @@ func (b *Buffer) Drain() (left []*pb.Grant, handedOut uint64) {
 // Undrain undoes Drain: it reopens the buffer with the keys that Drain removed. It reports false, and does
 // nothing, if the node has lost leadership since.
 //
-// Call Undrain only if the command to mark these keys as unused definitely never reached the log. Otherwise
-// the keys could be issued twice: from this buffer, and again from a later lease.
+// After Drain, the caller tries to write a log entry that marks the removed keys as unused. Call Undrain only
+// if that entry definitely never reached the log. Otherwise the keys could be issued twice: once from this
+// buffer, and again when a leader reserves them as unused keys.
 func (b *Buffer) Undrain() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -10,20 +10,23 @@ import (
 // cluster has two sides with different logs: a split brain. One side must yield, which means that its nodes
 // stop for good. Normally that is the side that has written less since the logs forked.
 //
-// Each node decides alone when it meets a peer of the other side, while both sides go on writing. So that the
-// sides do not both yield, the comparison is lopsided: a node counts all entries that it has stored, but only
-// the entries that the peer has applied. For example, n1 has stored 10 entries since the fork. It yields to a
-// peer that has applied 12, but not to a peer that has stored 12 and applied 8.
+// Each node decides alone when it meets a peer of the other side. Both sides may still be writing, so each
+// could find itself behind at a different moment, and both could yield. To prevent that, a node counts every
+// entry in its own log, even uncommitted ones, but counts only the entries that the peer has applied. For
+// example, n1 has stored 10 entries since the fork, and n2 on the other side has stored 12. If n2 has applied
+// all 12, n1 yields. If n2 has applied only 8, n1 keeps running.
 
 // splitBrainRules decide whether this node must stop because a recovery has split the cluster into two sides
 // with different logs. Normally a node stops if a peer on the other side has applied more changes than the
 // node itself has stored.
 //
-// Although each node decides alone, the two sides never both lose a majority of their nodes. Suppose that a
-// majority of side A has stopped. Every committed change is stored on a majority, so one of the stopped nodes
-// had all of A's committed changes. That node stopped because a node of side B had applied more, so B has
-// committed more than A. For B to lose a majority too, A would need to have committed more than B. Ties do
-// not break this argument, because they always go to the same side.
+// Although each node decides alone, the two sides never both lose a majority of their nodes:
+//
+//  1. Suppose that side A has committed 10 changes since the logs forked, and side B only 8.
+//  2. Nodes apply only committed changes, so no node of B has applied more than 8.
+//  3. A majority of A has stored all 10 changes, because they are committed. So that majority keeps running.
+//
+// If both sides have committed equally many changes, the last rule always favors the same side.
 var splitBrainRules = table[sides, bool]{
 	{"an admin has chosen one side", sides.hasChoice, sides.peerIsChosen},
 	{"an older release yields to any recovery in use", sides.peerYieldsToAnyUse, sides.hasWrittenNothing},
@@ -66,12 +69,12 @@ func loses(self, peer Hello, peerChange raftlog.Position) bool {
 // mustYield reports whether this node must stop for good now, because a recovery has split the cluster in two
 // and the peer is a member of the winning side.
 func mustYield(self, peer Hello) bool {
-	// A recovery abandons the other members, and it is normal for one of them to have a few more log entries
-	// than the recovered node. That alone must not stop the recovered cluster. So this node stops in favor of
-	// an abandoned peer only if the peer's side still has a leader.
+	// A peer on the side of the latest recovery can win even while its side has no leader. A peer that the
+	// recovery gave up for lost can win only if its side has a leader (peer.Serves). Such a peer often has a
+	// few more log entries than the recovered node, and that alone must not stop the recovered cluster.
 	//
-	// If the peer runs an older release, its side needs a leader even if it is the recovered side. Older
-	// releases pick the winner by another rule, so both nodes could otherwise stop at the same time.
+	// A peer that runs an older release never wins without a leader. That peer stops itself if only our side
+	// has a leader, so both nodes could end up stopped.
 	winsWithoutLeader := peer.Lineage.after(self.Lineage) && !peer.HasOlderRule
 	return loses(self, peer, peer.Applied) && (peer.Serves || winsWithoutLeader)
 }
