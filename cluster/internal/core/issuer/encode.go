@@ -44,11 +44,11 @@ func (is *Issuer) newestEncoder(space string) (keybuf.Encoder, error) {
 	return is.encoder(space, tierID, perm), nil
 }
 
-// grantEncoder returns the encoder that computes the keys of one lease. grants are the ranges of key numbers
-// that the lease reserved.
+// grantEncoder returns the encoder that turns the key numbers in grants into keys. The grants are the ranges of
+// numbers that one Lease command has reserved.
 //
-// Call grantEncoder only after this node has applied the lease. Before that, the node may have an outdated
-// view of the key space: an earlier log entry may have added a longer key length, or restored a backup.
+// Call grantEncoder only after this node has applied that command. Until then, the node may also lack earlier
+// log entries that change how numbers map to keys, for example by adding a key length or restoring a backup.
 func (is *Issuer) grantEncoder(space string, grants []*pb.Grant) (keybuf.Encoder, error) {
 	var tierID uint32
 	if len(grants) > 0 {

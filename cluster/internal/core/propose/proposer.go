@@ -16,15 +16,14 @@
 // later call can overtake its commands, even if their outcome is unknown.
 // TestACallCannotOvertakeOneThatTimedOut checks this.
 //
-// The leader relies on this order in two places, to keep a key from being used twice:
+// The leader hands out keys from a buffer in memory, and both refills and empties that buffer with commands.
+// It relies on their order in two places, to keep a key from being used twice:
 //
-//   - Some requests need certain keys to stay out of the buffer from which the leader hands out keys. For
-//     example, an admin forbids issuing them. The leader delays refills of the buffer during such a request,
-//     but stops waiting if the request times out. A refill is a command too, so it still takes effect after
-//     the request, and cannot get those keys.
-//   - The leader can give the keys in its buffer back to the state machine, which marks them as unused. If
-//     the leader buffered them in the current term, the state machine does not check whether links use them.
-//     So that command must not overtake any new link that was proposed with a buffered key.
+//   - Refilling. Suppose that an admin forbids issuing a key, and the request times out while its command is
+//     still on the way. The leader's next refill takes effect after that command, so it cannot get the key.
+//   - Emptying. The leader gives back the keys that it buffered in this term, and the state machine marks them
+//     as unused without looking for links that use them. This shortcut requires that all links already
+//     proposed with keys from the buffer take effect first.
 package propose
 
 import (
@@ -180,14 +179,15 @@ func (p *Proposer) SubmitOwn(ctx context.Context, cmd *pb.Command, others ...*pb
 
 type termKey struct{}
 
-// InTerm returns a context that restricts a call to the given raft term. Use it for a command that is safe
-// only while the leader's key buffers are empty, because a later term fills them again. The proposer checks
-// the term just before it passes the call to raft. If the term has ended, the call fails with
-// failure.ErrNotLeader.
+// InTerm returns a context that makes Submit fail with failure.ErrNotLeader if the given raft term has ended
+// when the commands are about to be passed to raft.
 //
-// The call can still enter the log in a later term, if this node loses and regains leadership right after the
-// check. That is harmless. The commands that fill the new term's buffers queue behind the call, so the
-// buffers are still empty when the call takes effect.
+// For example, before a leader proposes to forbid some keys, it empties its in-memory buffers of keys, so that
+// it cannot hand out a forbidden one. If the node is elected again meanwhile, it refills the buffers, perhaps
+// with those very keys. The command must then fail.
+//
+// If the node is elected again just after the term was checked, the command can still enter the log. That is
+// harmless: refills are commands too and queue behind it, so the buffers are empty when it takes effect.
 func InTerm(ctx context.Context, term uint64) context.Context {
 	return context.WithValue(ctx, termKey{}, term)
 }

@@ -12,14 +12,14 @@ import (
 // fewLinks is how many links two requests can add to the URL index; see maxSearches.
 const fewLinks = 100_000
 
-// forwardUnlessIndexing sends the commands to the leader and returns their answers, with one exception. While
-// the leader is building a large index of URLs, commands that look for an existing link by URL are refused
-// here, and not sent. Each of them would make the state machine index thousands more links first. That would
-// delay all other writes, and the command might still time out.
+// forwardUnlessIndexing sends the commands to the leader and returns their answers. But while the leader is
+// building a large index of URLs, it holds back commands that look for an existing link by URL, and refuses
+// them with URLS_NOT_INDEXED. Such a search needs the complete index, so the state machine would first work on
+// the index. That would delay all other writes, and the search might still time out.
 //
-// A refusal promises the client that the command had no effect. This node can promise that, because it has
-// not sent the command yet. The leader could not: it might be looking at a resent command whose first copy is
-// still in flight.
+// The refusal must come from this node, before anything is sent, because it promises the client that the
+// command had no effect. The leader could not promise that: a command may be sent twice, and if the leader
+// refused one copy, the other might still succeed.
 func (w *Writer) forwardUnlessIndexing(ctx context.Context, commands []*pb.Command) []propose.Answer {
 	if !slices.ContainsFunc(commands, needsURLIndex) || !w.isIndexingManyURLs() {
 		return w.forwardInParts(ctx, commands)

@@ -26,10 +26,11 @@ type prepared struct {
 const (
 	// keyBytes is about how much longer a command gets with a key.
 	keyBytes = 32
-	// workBytes is how many bytes one unit of work counts for in the size limit of a log entry. A unit
-	// (fsm.Work) is the cost of applying one plain new link. Counting work as bytes makes the size limit also
-	// bound the time that an entry takes to apply. With this value, MaxEntryCommands plain links and their
-	// keys exactly fill an entry.
+	// workBytes converts the time that a command takes to apply into bytes, so that the size limit of a log
+	// entry also keeps the entry quick to apply. For example, a command that takes as long as creating three
+	// plain links (its fsm.Work is 3) counts as at least 3*workBytes, however short the command is.
+	//
+	// The value is chosen so that MaxEntryCommands plain links, with their keys, exactly fill an entry.
 	workBytes = propose.MaxEntryBytes/propose.MaxEntryCommands - keyBytes
 )
 
@@ -144,12 +145,12 @@ func (p *prepared) mergeAnswers(accepted []propose.Answer) []propose.Answer {
 	return answers
 }
 
-// addLeaseJump adds the leader's random number, jump, to command i, which reserves keys for one client. It
-// replaces the command by a copy, which also lacks the access token.
+// addLeaseJump replaces command i, which reserves keys for one client, by a copy that has the given jump value
+// and no access token.
 //
-// The number guards against issuing keys twice after the cluster has lost its latest log entries. A key space
-// issues its keys in a fixed order, so it would repeat the keys of the lost entries. But a new leader
-// normally draws a new number, which makes the key space skip ahead by a random distance.
+// jump is a random number that a leader normally draws anew when it is elected. When the state machine sees a
+// new value, it skips ahead in the key space's fixed sequence of keys by a random distance. This matters if
+// all nodes were reset to old copies of their data: without the skip, they would issue their latest keys again.
 func (p *prepared) addLeaseJump(i int, jump uint64) {
 	cmd := p.original[i]
 	lease := cmd.GetLease()

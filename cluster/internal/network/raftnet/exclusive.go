@@ -10,9 +10,9 @@ import (
 // two on different goroutines, and treats whichever finishes last as the newest (setLastSnapshot).
 //
 // For example, a node begins its own snapshot at index 100, installs the leader's snapshot at index 900, and
-// then finishes its own. Raft now believes that its newest snapshot ends at 100, so it rejects entry 901. The
-// node would stay stuck if the leader then sent a snapshot that ends before 900, because the snapshot store
-// refuses to go back.
+// then finishes its own. Raft now believes that the node has reached only index 100, so it rejects entry 901.
+// The leader may try to repair that by sending another snapshot, say at index 800. But the node's snapshot
+// store refuses anything older than the snapshot at 900 that it already has, so the node is stuck.
 
 var errInstalling = errors.New("a snapshot from another node is being installed")
 

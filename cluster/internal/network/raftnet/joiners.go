@@ -9,13 +9,15 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// This file keeps a new node from using the vote of an earlier member that had the same id. While the new
-// node catches up, it replays old member lists that name its id as a voter, and raft takes these lists to
-// mean the new node. So the transport keeps such a node from voting and from asking for votes.
+// This file keeps a new node from voting in the place of an earlier member that had the same id.
 //
-// If an old list names the id as the only voter, the node could still elect itself, because that needs no
-// messages. For example, n1 founded the cluster alone, and a new n1 has received only the first log entry. To
-// prevent that election, the transport shows raft such a list with no voter at all.
+// For example, n1 is removed from the cluster, and an empty node joins under the id n1. While the new n1 copies
+// the log, it receives old member lists in which "n1" is a voter, and raft concludes that the new n1 may vote.
+// So the transport keeps the new n1 from granting or requesting votes until it has caught up with its own join.
+//
+// Blocking votes is not enough if the old n1 founded the cluster alone. The first member list then has n1 as
+// the only voter, and an only voter elects itself without sending any message. So when raft reads that list,
+// the transport changes n1 into a non-voter.
 
 // Electorate says who may take part in elections.
 type Electorate struct {
@@ -56,8 +58,9 @@ func (t *Transport) withoutSoleVote(list []byte) []byte {
 // of an earlier member, an old member list in the log may name that id as the only voter. The wrapper shows
 // raft such a list with this node as a non-voter. The stored entries do not change.
 //
-// The parameter last is the end of the node's log or snapshot. The caller must call the returned function
-// once raft has started, because raft reads the stored member lists only during its start.
+// Raft reads the stored member lists only while it starts, so call the returned function, started, afterwards.
+// Until that call, the wrapper changes the lists that raft reads, unless [Electorate.Supports] lets this node
+// vote for itself. For that check, pass the position at which the node's log or snapshot ends as last.
 func (t *Transport) HideSoleVote(log raft.LogStore, last raftlog.Position) (_ raft.LogStore, started func()) {
 	l := &joinerLog{LogStore: log, transport: t}
 	l.hidesOnRead.Store(!t.supports(last.Index, last.Term))
@@ -78,10 +81,12 @@ func (l *joinerLog) GetLog(index uint64, entry *raft.Log) error {
 	return err
 }
 
-// StoreLogs stores the entries unchanged. But if an entry is a member list in which this node is the only
-// voter, StoreLogs makes this node a non-voter in the caller's copy. On a follower, raft adopts the list from
-// that copy after the call (appendEntries in raft.go), so the node cannot elect itself. A leader is not
-// affected, because it does not read the copy.
+// StoreLogs stores the entries, and keeps a follower from electing itself because of an old member list in
+// which it is the only voter.
+//
+// Such a list goes to disk unchanged, but StoreLogs modifies the entry that raft passed in, to make this node a
+// non-voter. This works because a follower's raft takes its new member list from that entry after StoreLogs
+// returns (appendEntries in raft.go). A leader's raft does not, so a real one-node cluster keeps its voter.
 func (l *joinerLog) StoreLogs(entries []*raft.Log) error {
 	stored := entries
 	for i, entry := range entries {
