@@ -25,14 +25,14 @@ const (
 	hotKeys = 250_000
 )
 
-// NextRefill returns what the leader should write to the log next for this buffer:
+// NextRefill tells the leader what to write to the log next for this buffer:
 //
-//   - count is the number of keys to lease, or 0.
-//   - handedOut is the number of keys handed out since the leader last wrote that number to the log. It is 0
-//     if that report can wait.
+//   - count is how many more keys to reserve for the buffer, or 0.
+//   - handedOut is how many keys the buffer has handed out since its last report, for the cluster's
+//     statistics. It is 0 if the next report can wait.
 //
-// NextRefill counts each handed-out key only once. If the caller definitely fails to write handedOut to the
-// log, it must pass the number to Unreport.
+// NextRefill reports each handed-out key only once. So if the caller knows that handedOut did not reach the
+// log, it must pass handedOut to Unreport.
 func (b *Buffer) NextRefill(now time.Time) (count int, handedOut uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -96,11 +96,11 @@ func (b *Buffer) measureDemand(now time.Time) {
 	b.measuredAt = now
 }
 
-// missingKeys returns how many keys the leader should lease for the buffer now. hasEnough reports whether the
-// buffer can do without more keys for the moment. The caller holds the lock.
+// missingKeys returns how many more keys the leader should reserve now to refill the buffer. hasEnough reports
+// whether the buffer can do without more keys for the moment. The caller holds the lock.
 //
-// count can be 0 even if hasEnough is false. For example, the buffer may be empty while the key space has no
-// keys left to lease.
+// count can be 0 even if hasEnough is false, for example if the buffer is empty but there are no keys left to
+// reserve.
 func (b *Buffer) missingKeys() (count int, hasEnough bool) {
 	if b.isExhausted() {
 		return 0, b.available > 0

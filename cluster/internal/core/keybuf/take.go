@@ -99,7 +99,8 @@ func Await(ctx context.Context, pop func() ([]Grant, <-chan struct{}, error)) ([
 // The caller of the following methods holds the lock.
 
 // findKeys looks for n buffered keys of the same length, and returns the index in b.chunks where the keys of
-// that length begin. ok is false if there are too few, or if the buffer is closed.
+// that length begin. ok is false if there are too few, or if the buffer is not serving keys, for example
+// because this node is not the leader.
 //
 // findKeys also requests a refill if taking n keys would leave the buffer less than half full.
 func (b *Buffer) findKeys(n int) (start int, ok bool) {

@@ -136,13 +136,13 @@ func (f Floors) RefuseTooHigh(rows []*pb.Keyspace, version uint32) *pb.Result {
 	return nil
 }
 
-// refuseTooHighFor returns a refusal if the admin's floor is too high for one key space. A floor is a key
-// number below which kgs never issues a key again, so a mistyped floor could use up all keys. The key space
-// is given by its row with the longest keys.
+// refuseTooHighFor checks one key space for a mistyped floor, the key number below which an admin wants no
+// more keys to be issued. It returns a refusal if the floor is too high. A key space has one row for each key
+// length; pass the row with the longest keys as the first argument.
 //
-// A floor that applies to all key spaces must leave some keys of the existing lengths. A floor for this key
-// space alone (--floor NAME=POSITION) may be higher, and also cover longer keys that the key space does not
-// have yet.
+// For example, a key space has 1 million keys now, and can get more by growing to longer keys. --floor
+// 2000000 applies to every key space, and is refused because it would use up this one. --floor NAME=2000000
+// is accepted, because the admin clearly means this key space, which may have grown since the backup.
 func (f Floors) refuseTooHighFor(last *pb.Keyspace, rows []*pb.Keyspace, version uint32) *pb.Result {
 	floor, named := f.Of(last.Name)
 	canGrow := spacerow.RefuseGrowth(last, rows) == nil
@@ -163,10 +163,9 @@ func (f Floors) refuseTooHighFor(last *pb.Keyspace, rows []*pb.Keyspace, version
 		return refused
 	}
 
-	// The admin's floor, the key number below which no more keys may be issued, leaves some keys. But kgs
-	// will raise that floor, to allow for the keys that it skipped while issuing. So check that the raised
-	// floor leaves keys too. This matters only if the key space cannot grow to longer keys, and the floor
-	// lies among its longest ones.
+	// The admin's number (floor) fits within the key space. But the admin counts only issued keys, so a
+	// restore or a recovery will add the keys that kgs may have skipped, and discard all keys below the sum.
+	// Refuse if that would leave no keys, unless the key space can get more by growing to longer keys.
 	raised := AboveAliases(floor, last.Name, rows)
 	if canGrow || version < cmdset.Jumps || raised <= inShorterTiers {
 		return nil
@@ -247,16 +246,16 @@ func RefuseUnknown(name string) *pb.Result {
 	return refusal.New(pb.Code_RESTORE_REFUSED, "a floor is named for key space %q, which there is not", name)
 }
 
-// Limit decides how many keys a restore or a recovery must burn (mark as used for good), because they may
-// have been issued without the cluster's knowledge. Keys are numbered, and the first result is the number
-// below which the free keys must be burned. The second result is the safety margin that Limit applied.
+// Limit decides which keys a restore or a recovery must discard, because callers may have received them
+// without this cluster's knowledge. Keys are numbered, and all free keys below the first result must be
+// discarded. The second result is the safety margin that Limit applied.
 //
 // A key space has one row for each key length. Pass the row with the longest keys as the first argument, and
-// the rows of all key spaces as the second. The result may exceed the number of keys of that length.
+// the rows of all key spaces as the second. The first result may exceed the number of keys of that length.
+// From version cmdset.CoveredAliases on, the rows must be up to date as [WithFloorAliases] describes.
 //
-// Set leasesJump if leaders may have skipped a random number of keys in log entries that were lost. If
-// version is at least cmdset.CoveredAliases, the field FloorAliases must be up to date in every row
-// ([WithFloorAliases]).
+// A new leader may skip a random number of keys. Set leasesJump if that may have happened without this
+// cluster's knowledge.
 func (f Floors) Limit(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, margin Margin, leasesJump bool, version uint32) (uint64, Margin) {
 	isAuto := f.IsAuto(row.Name)
 	if isAuto {
@@ -265,10 +264,12 @@ func (f Floors) Limit(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, 
 
 	// Start with the number of keys that are known to be generated, and add the safety margin.
 	limit := row.HighWaterMark + margin.For(row, version)
-	// Any margin but OwnMargin means that this cluster lacks some log entries. While those entries issued
-	// keys, they skipped the keys that users had chosen for their links (aliases), and so got further. So
-	// burn one more key for each alias among the keys not yet generated. This addition never uses up a key
-	// length that has more free keys than the margin.
+	// Users can choose keys for their links (aliases), and kgs skips those keys when it issues keys. For
+	// example, issuing 1,000 keys with 30 aliases among them uses 1,030 key numbers. So add one to the limit
+	// for each alias that kgs has not reached yet. This uses up a key length only if the margin covers all
+	// the free keys that kgs has not reached.
+	//
+	// OwnMargin needs no such addition: it means that the cluster has lost no record of issued keys.
 	if version >= cmdset.CoveredAliases && margin != OwnMargin() {
 		limit += spacerow.ClaimedAhead(row)
 	}
@@ -286,10 +287,12 @@ func (f Floors) Limit(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, 
 		limit = max(limit, floorInRow)
 	}
 
-	// Lost log entries also skipped the keys that an admin has excluded (banned), so raise the limit for
-	// them. The estimate assumes that they are spread evenly, as keys imported from another system are. But
-	// keys that this key space issued itself are adjacent, so make an exact count too. Never go below the
-	// estimate, because the admin has accepted it.
+	// kgs skips banned keys when it issues keys, so it may have got beyond limit. Allow for that in two ways,
+	// and use the higher result:
+	//
+	//   - estimate assumes that the banned keys are spread evenly. The admin has accepted this figure, so
+	//     never go below it.
+	//   - exact counts the banned keys one by one. It can be higher if many of them lie together below limit.
 	estimate := aboveExclusions(limit, row, rows)
 	exact := excluded.pass(keyspace.Run{From: row.HighWaterMark, To: limit}, row, rows)
 	return max(estimate, exact), margin

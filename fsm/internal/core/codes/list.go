@@ -12,17 +12,16 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// This file lists voucher codes. kgs does not store the codes, only the ranges of positions (runs) that each
-// batch has issued. So a list walks the runs in ascending order, and computes the code at each position. It
-// leaves out keys with a blocked word, which were never issued. A code is thus listed if and only if Verify
-// finds it.
+// This file lists voucher codes, which kgs issues in batches. Each code is computed from a number, and kgs
+// stores only the ranges of numbers that each batch used. So List walks these ranges in ascending order, and
+// computes the codes again. It leaves out codes that contain a blocked word, because they were never issued.
+// A code is thus listed if and only if Verify finds it.
 //
-// A batch's codes are listed in the order in which they were issued. The exception is a batch from before
-// cmdset.OrderedCodes whose positions wrapped around. For example, it issued positions 990 to 999 and then 0
-// to 9, but its list starts at 0.
+// A batch's codes are normally listed in the order in which they were issued. But before cluster version
+// cmdset.OrderedCodes, a batch could issue the numbers 990 to 999 and then 0 to 9. Its list starts at 0.
 //
-// To list one batch, List scans past the runs of all other batches, which takes milliseconds per page. There
-// is no index from a batch to its runs, because older releases wrote none.
+// To list one batch, List scans past the ranges of all other batches, which takes milliseconds per page. There
+// is no index from a batch to its ranges, because older releases wrote none.
 
 // listStep is the number of positions that a list spells at a time.
 const listStep = 1000

@@ -56,9 +56,11 @@ func (tr *tier) countHandedOut(handedOut uint64) {
 	tr.row.Buffered -= min(handedOut, tr.row.Buffered)
 }
 
-// countEarlierBufferAsLost updates the key counts after a change of leader. If the raft term has changed, the
-// keys that remained in the previous leader's buffer now count as lost, and the count of buffered keys
-// restarts at 0. tr must be the first tier, which holds the counts for the whole key space.
+// countEarlierBufferAsLost updates the statistics after a change of leader (a new raft term). For example, if
+// the previous leader still had 7,000 keys in memory, Lost rises by 7,000 and Buffered restarts at 0.
+//
+// A key space has one row for each key length, but keeps these statistics only in the row of its shortest
+// keys. tr must hold that row.
 func (tr *tier) countEarlierBufferAsLost() {
 	// The callers go on to change the counts, so the row must be written even if the term is the same.
 	tr.dirty = true

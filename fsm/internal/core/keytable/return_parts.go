@@ -16,10 +16,10 @@ import (
 const MaxReturn = 1000
 
 // ReturnParts splits a request to give back many keys into commands of at most MaxReturn keys, so that no
-// command delays other writes for long. It uses secret to verify the request's receipt, and to sign a shorter
-// receipt for each command.
+// command delays other writes for long. The request includes a receipt, the signed proof that the caller was
+// given these keys. ReturnParts verifies the receipt with secret, and signs a new one for each command.
 //
-// If ReturnParts finds a key that cannot be given back, it puts only that key in the first command. The state
+// If ReturnParts finds a key that cannot be given back, the first command consists of just that key. The state
 // machine will refuse that command, so the request fails before it has changed anything.
 func (s *Spaces) ReturnParts(db *store.DB, secret []byte, op *pb.ReturnKeys) ([]*pb.ReturnKeys, error) {
 	withOnly := func(keys ...string) *pb.ReturnKeys {
@@ -58,9 +58,11 @@ func (s *Spaces) ReturnParts(db *store.DB, secret []byte, op *pb.ReturnKeys) ([]
 	return parts, err
 }
 
-// splitReturn builds the commands that give back keys. Each command has at most MaxReturn keys, and a receipt
-// for those keys. If a key cannot be given back, the first command fails as a whole, but a later command just
-// skips that key: once the first command has taken effect, it is too late to refuse the request.
+// splitReturn builds the commands that give back keys. Each command has at most MaxReturn keys, and a signed
+// proof (receipt) that the caller was given those keys.
+//
+// If a key in the first command cannot be given back, that whole command fails. Later commands normally just
+// skip such a key, because once the first command has taken effect, it is too late to refuse the request.
 func (p *Proof) splitReturn(keys []grantedKey) (parts []*pb.ReturnKeys) {
 	for chunk := range slices.Chunk(keys, MaxReturn) {
 		part := &pb.ReturnKeys{As: p.owner, Partly: len(parts) > 0}
@@ -77,9 +79,10 @@ func (p *Proof) splitReturn(keys []grantedKey) (parts []*pb.ReturnKeys) {
 }
 
 // findUnreturnable checks in advance whether a caller can give back the listed keys, which must be sorted by
-// position. If it finds a problem, it returns a minimal list of keys that [Tables.Return] is sure to refuse:
+// their number (pos). If it finds a problem, it returns a minimal list that [Tables.Return] is sure to refuse:
 //
-//   - a single key that has or had a link, or no longer belongs to the lease on the caller's receipt; or
+//   - one key that a link uses or has used;
+//   - one key that is no longer the caller's, for example because it was given back already; or
 //   - the same key twice, if the request repeats that key.
 //
 // Otherwise it returns nil. Return may still refuse the keys, because it makes further checks.

@@ -23,12 +23,12 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// ID returns the primary key of the row in foreign_keys that stores a tier's reported keys. A tier is all
-// keys of one length in a key space.
+// ID returns the primary key of a row in the table foreign_keys. That row lists the keys of one length that
+// the other side of a split brain may have issued. The argument describes the keys of that length.
 //
-// The ID depends only on the format of the keys and on the secret that shuffles them. So two tiers that turn
-// each position into the same key get the same ID, even if their key spaces have different names or started
-// at different key lengths.
+// The row lists keys by number, so the ID depends only on what turns a number into a key: the key format and
+// the secret that shuffles the keys. The two sides thus find the same row for the same keys, even if their key
+// spaces have different names or started at different key lengths.
 func ID(tier *pb.Keyspace) []byte {
 	mac := hmac.New(sha256.New, tier.PermutationKey)
 	fmt.Fprintf(mac, "%s %s %d %t %t", tier.Alphabet, tier.Prefix, tier.Length, tier.Check, tier.NoLeadingZero)
