@@ -131,9 +131,9 @@ func (c *attemptContext) Err() error {
 	}
 }
 
-// Value implements context.Context. Once the joined context exists, Value must delegate to it. Package
-// context calls Value to find the cancelable context behind a Done channel. If that lookup fails, package
-// context starts an extra goroutine for every child context.
+// Value implements context.Context. Once Done has been called, the Done channel belongs to c.joined, so Value
+// must ask c.joined too. When a child context is derived from c, package context calls Value to find the
+// owner of that channel. If it does not find the owner, it starts an extra goroutine to watch the channel.
 func (c *attemptContext) Value(key any) any {
 	c.mu.Lock()
 	joined := c.joined

@@ -44,9 +44,10 @@ func (l *Leader) proposeAll(ctx context.Context, commands []*pb.Command, wait is
 		return []propose.Answer{l.ProposePaused(ctx, commands[0])}
 	}
 
-	// Register this call with Enter, which fails if the leader is paused. The call may borrow keys from the
-	// buffers for new links, and puts the unused keys back at its end. Before a paused leader empties its
-	// buffers, it waits briefly for the registered calls, so that those keys are not wasted.
+	// Enter fails while the leader accepts no commands, for example during a leadership transfer. Otherwise
+	// it registers this call, which may borrow keys for new links from the leader's stock in memory. Before
+	// the leader gives its stock back to the cluster, it waits briefly for registered calls to return the
+	// keys that they did not use, so that those keys are not wasted.
 	if !l.Issuer.Enter() {
 		return propose.FailAll(len(commands), failure.ErrNotLeader)
 	}

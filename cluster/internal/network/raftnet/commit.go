@@ -8,16 +8,19 @@ import (
 )
 
 // This file is the leader's part in telling a follower how stale the follower's state may be. The leader puts
-// its latest commit index into each append (AppendEntries request). For example, it sends append A, gets the
-// answer, and then sends append B with commit index 42. Once the follower has applied entry 42, it knows that
-// it has everything that was committed when A arrived.
+// its latest commit index into each append (AppendEntries request).
 //
-// Sometimes that conclusion could be wrong. The leader then marks B as "partial", which tells the follower to
-// conclude nothing from B. It does so in two cases:
+// For example, append A reaches the follower at 12:00. After the follower has answered, the leader reads its
+// commit index, 42, and sends it in append B. That index was read after 12:00. So once the follower has
+// applied entry 42, it knows that it has everything that was committed by 12:00.
+//
+// When this reasoning could be wrong, the leader marks B as "partial", and the follower concludes nothing
+// from B. There are two such cases:
 //
 //   - More entries may be committed than B says.
-//   - B could overtake an earlier append. That is possible while an unmarked append to the follower is in
-//     flight, and after a timeout, until the follower answers again.
+//   - A may still be on its way, so the index in B may have been read before A arrives. The leader assumes so
+//     while it awaits the answer to an append that is not partial, and after a timeout, until the follower
+//     answers again.
 
 // partial is the value of the field Leader in a partial append. Raft reads that field only if the header
 // lacks the leader's address. Older releases never send this value.
@@ -60,13 +63,13 @@ func (t *Transport) endClaim(id raft.ServerID, marked bool) {
 	t.unmarked.Delete(id)
 }
 
-// followedSinceUnmarked reports whether a majority has confirmed this node's leadership since its previous
-// append to the peer ended. If not, a newer leader may have committed entries that this node does not know
-// of. The caller must then mark the next append as "partial", which warns the peer that the commit index may
-// be too low. Otherwise the peer would think that its state is more recent than it is.
+// followedSinceUnmarked reports whether a majority has confirmed this node as leader recently enough for the
+// peer to trust the commit index in the next append (AppendEntries request). If not, the caller must mark
+// that append as "partial", which warns the peer that the index may be too low.
 //
-// Only an unmarked append counts as the previous one, because the peer ignores marked appends when it works
-// out the age of its state.
+// For example, the peer answered the last append without that mark at 12:00. It will assume that the next
+// commit index covers everything committed when that append arrived. If no majority has confirmed this node
+// since 12:00, a newer leader may have committed more, and the peer would think its state fresher than it is.
 func (t *Transport) followedSinceUnmarked(id raft.ServerID, args *raft.AppendEntriesRequest) bool {
 	servers := t.servers.Load()
 	last, ok := t.unmarkedAt.Load(id)

@@ -102,8 +102,10 @@ func costOf(last *pb.Keyspace, before, after []*pb.Keyspace) Cost {
 }
 
 // keysLeft estimates how many keys of one length can still be issued: the free keys, minus those that an
-// admin has excluded (banned). It assumes that the excluded keys are spread evenly. The first argument is the
-// row for that length, and the second lists the rows of all key spaces.
+// admin has banned. It assumes that the banned keys are spread evenly over free and used keys.
+//
+// row is the stored record for that key length. rows must include the key space's record for its shortest
+// length, which holds the counts of banned keys for all lengths.
 func keysLeft(row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	size := spacerow.Space(row).Size()
 	issuable := size - min(size, excludedIn(row, rows))

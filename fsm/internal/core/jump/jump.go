@@ -29,12 +29,12 @@ const (
 	maxAliases = 2048
 )
 
-// Range returns how many free keys ahead the random jumps of new leaders can get, however many jumps there
-// are, in a key space of the given size. It is the size of a full [Ring], within which the jumps wrap around.
+// Range returns the most free keys that new leaders can leave behind by skipping, in a key space with size
+// keys. Each new leader skips ahead at random, but the skips wrap around within the lowest free keys (the
+// [Ring]), so the limit holds for any number of elections. For example, Range is 50,000 if size is a million.
 //
-// Package burn relies on this bound to decide which keys lost log entries may have issued. If those entries
-// never had more than n additional keys in use, they got at most n + Range free keys beyond the last key that
-// the cluster remembers generating.
+// When log entries are lost, the cluster must discard every key that they may have issued. If the leaders
+// that wrote those entries may have skipped keys, package burn adds Range to the number of keys to discard.
 func Range(size uint64) uint64 { return stepsPerRing * step(size) }
 
 // step returns the unit in which jumps and rings are measured, for a key space of this size. For example, a
@@ -64,11 +64,12 @@ func ShortDistance(random, size, ungenerated, aliases uint64) uint64 {
 	return longest/2 + random%(longest-longest/2+1)
 }
 
-// limitByAliases shortens the distance that a new leader skips ahead, so that the skipped positions include
-// at most about maxAliases aliases (keys that users chose themselves).
+// limitByAliases returns how many keys a new leader may skip: distance, or fewer if the leader would skip
+// more than about maxAliases aliases (keys that users chose themselves). The last two arguments say how many
+// keys are not generated yet, and how many of those are aliases.
 //
-// Otherwise the skip could hold up all other writes for too long. The skipped positions are stored as ranges
-// of unused keys, and each alias splits a range, which costs one more row to write.
+// Without this limit, a skip could hold up all other writes for too long. The skipped keys are stored as
+// ranges, and each alias splits a range, which costs one more row to write.
 func limitByAliases(distance, ungenerated, aliases uint64) uint64 {
 	if aliases <= maxAliases {
 		return distance

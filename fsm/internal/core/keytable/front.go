@@ -6,18 +6,20 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// This file speeds up log entries that contain hundreds of small leases. Such entries arise because each
-// request with an idempotency key gets a lease of its own (a direct lease).
+// This file speeds up log entries that contain hundreds of small leases (reservations of keys). Such entries
+// arise because each request with an idempotency key gets a lease of its own, called a direct lease.
 //
-// These leases take consecutive positions, so each would rewrite the same row of unused_keys. Instead, the
-// row's range is read once and kept in memory, where it is called the front. The row is updated when the
-// entry ends, or as soon as other code accesses unused_keys, so no code sees a stale row.
+// The table unused_keys stores ranges of key numbers, one range per row. For example, if a row holds 100 to
+// 999, one lease takes 100, the next takes 101, and so on. Each would rewrite that row. Instead, the leases
+// take their keys from a copy of the range in memory, called the front. The row is updated when the entry
+// ends, or as soon as other code accesses unused_keys, so no code sees a stale row.
 
-// front is a range of unused positions that is kept in memory while one log entry is applied. Leases for
-// single requests take their keys from it, so that they need not each rewrite unused_keys.
+// front is a range of unused keys that is kept in memory while one log entry is applied. The entry may
+// reserve keys for hundreds of requests. Taking those keys from the front avoids rewriting the table
+// unused_keys for each request.
 //
-// Unlike a cache, the front must be the same on all replicas. It affects the order of writes to the store,
-// and the replicas compare a hash of those writes.
+// The front is not an optional cache: all replicas must have the same front. It affects the order of writes
+// to the store, and the replicas compare a hash of those writes.
 type front struct {
 	tier   *tier  // nil if there is no front
 	cursor uint64 // the cursor of tier when the front was opened
@@ -30,9 +32,11 @@ type front struct {
 // maxFront limits the size of a front, and with it the range that openFront checks in used_keys.
 const maxFront = 4096
 
-// moveFromFront is the fast path for a lease that serves a single request. It takes count positions from the
-// front, a range of unused positions that is kept in memory, and so avoids rewriting unused_keys for each
-// lease. If ok is false, no key has moved, and the caller must use the slow path.
+// moveFromFront is the fast path of moveToUsed, for keys that are reserved for a single request. It marks
+// count keys as used. It takes them from the front, a range of unused keys that is kept in memory, and so
+// avoids rewriting the table unused_keys for each request.
+//
+// If ok is false, no key was marked, and the caller must use the slow path.
 func (tr *tier) moveFromFront(count uint64, row *pb.Used) (_ leasedRuns, ok bool) {
 	if !row.Direct || count > maxFront || !tr.tx.Uses(cmdset.SharedFront) {
 		return leasedRuns{}, false
@@ -62,12 +66,12 @@ func (tr *tier) moveFromFront(count uint64, row *pb.Used) (_ leasedRuns, ok bool
 	return grantAll([]keyspace.Run{run}, skipped), true
 }
 
-// openFront loads a range of unused positions into memory, so that the next leases need not each rewrite the
-// table unused_keys. This range is called the front. openFront first writes the previous front back to the
-// table.
+// openFront loads the next range of unused keys into memory, so that requests can take keys without each
+// rewriting the table unused_keys. This range is called the front. openFront first brings the table up to
+// date with the keys that were taken from the previous front.
 //
-// The new front is the first unused range at or above row.Cursor, where leases start, and is empty if there
-// is none. It ends after maxFront positions, or before the first key that an admin has excluded.
+// The new front starts at the first unused key whose number is at least tr.row.Cursor, and is empty if there
+// is no such key. It holds at most maxFront keys, and stops before any key that an admin has banned.
 func (tr *tier) openFront() {
 	// firstUnusedAtCursor calls tr.unused, which closes the current front.
 	run, ok := tr.firstUnusedAtCursor()

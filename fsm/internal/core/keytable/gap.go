@@ -8,34 +8,36 @@ import (
 )
 
 // This file handles the log entries that follow a gap: a place in a damaged log where entries are unreadable.
-// A repair skips the unreadable entries, and applies the later ones with the flag pb.Entry.BehindGap. It ends
-// with a recovery, which burns all keys that may have been issued.
+// A repair skips the unreadable entries, and applies the later ones again, with the flag pb.Entry.BehindGap.
+// The repair ends with a recovery, which discards all keys that may have been issued.
 //
-// The difficulty is that an entry refers to the same keys only if all earlier entries were applied. A Lease
-// command says how many keys to lease, not which, and lease ids come from a counter. For example, lease 7 got
-// positions 0 to 99, and lease 8 got 100 to 199. If the entry of lease 7 is unreadable, the second lease now
-// gets the id 7 and positions 0 to 99.
+// The difficulty is that skipping an entry changes the meaning of later ones. A lease (a reservation of keys)
+// says only how many keys it wants, and gets the next keys and the next id. For example, lease 7 originally
+// got the keys numbered 0 to 99, and lease 8 got 100 to 199. If the entry of lease 7 is unreadable, the
+// second lease now gets the id 7 and the keys 0 to 99.
 //
 // So after a gap, commands work differently:
 //
-//   - A lease is applied only so that its keys count as used, and the final recovery burns enough. It is
-//     applied even if the key space is retired, and any missing keys are generated first. No caller gets
-//     these keys: the recovery deletes the answer that is stored for retries, and no batch of voucher codes
-//     is recorded.
-//   - A command that creates a link or releases keys says which keys it means. It is applied even if those
-//     keys now have a different lease id.
+//   - A lease only marks keys as used, so that the final recovery discards enough keys. It does so even if
+//     the key space no longer issues keys (is retired), and it first generates any keys that are missing. No
+//     caller gets these keys: the recovery deletes the answer that is stored for retries, and no batch of
+//     voucher codes is recorded.
+//   - A command that creates a link or gives keys back names its keys. It is applied even if those keys now
+//     belong to a lease with a different id.
 //
-// Nothing could make up for an unreadable entry that created a key space or set a floor. So the state machine
-// flushes its state to disk after such an entry.
+// A repair could not make up for an unreadable entry that created a key space, or that forbade all keys below
+// some number (a floor). So the state machine flushes its state to disk after such an entry, and a repair
+// does not need the entry.
 //
 // Test: TestP1_EntriesBehindAGap in package fsm.
 
-// generateBehindGap makes count keys available to a lease during the repair of a damaged log. It generates
-// keys, and adds longer keys (a new tier) if necessary. It returns the tiers of the key space.
+// generateBehindGap generates keys during the repair of a damaged log, so that op, a command that reserves
+// keys, finds as many as it needs (count). If the keys of the current length run out, it tries to add longer
+// keys. It returns the key space's tiers, one for each key length.
 //
 // A repair applies the log a second time, and skips unreadable entries. If a skipped entry had generated
-// keys, a later lease that succeeded the first time could now fail for lack of keys. The keys that callers
-// got from that lease would then look free, and could be issued twice.
+// keys, op could now fail for lack of keys, although it succeeded the first time. The keys that callers got
+// from op would then look free, and could be issued twice.
 func (t *Tables) generateBehindGap(space string, op *pb.Lease, count uint64) []*tier {
 	for t.tx.Err() == nil {
 		last := lastOf(t.byName[space])

@@ -52,12 +52,14 @@ func Record(tx *txn.Txn, state *pb.ClusterState, inBackup []*pb.Recovery, jumps,
 	state.Recoveries = append(state.Recoveries, recovery)
 }
 
-// RecordOther is the variant of [Record] for a restore that merges a backup of another log into this cluster.
-// This cluster has lost no entries of its own. But it lacks whatever was appended to the other log after the
-// backup, and that counts as a loss of log entries too.
+// RecordOther is the variant of [Record] for merging a backup into this cluster, normally a backup of another
+// cluster. The entries that the other cluster wrote after the backup are missing here, and may have issued
+// keys. So they count as one loss of log entries, in addition to the losses that the backup lists. The more
+// losses a cluster has counted, the more keys its new key spaces skip.
 //
-// RecordOther raises the cluster's count of losses to the backup's count plus one, unless it is higher
-// already. Restoring several backups of the same log therefore adds only one loss.
+// Unlike Record, RecordOther does not count the same loss again when several backups of one cluster are
+// merged. For example, a backup that lists 2 losses raises this cluster's count to 3, unless it is higher
+// already. A second such backup leaves the count unchanged.
 func RecordOther(tx *txn.Txn, state *pb.ClusterState, backup []*pb.Recovery, jumps, autoFloor bool) {
 	count := max(Losses(state.Recoveries).Count, Losses(backup).Count+1)
 	Record(tx, state, backup, jumps, autoFloor)
@@ -105,10 +107,9 @@ func SharedUntil(state *pb.ClusterState, backup *pb.BackupHeader) uint64 {
 	}
 	if own != nil {
 		until = min(until, own.LastIndex)
-		// The cluster's log may have a different entry at the index of the backup's last entry. This happens
-		// if the cluster was recovered from a node with an uncommitted entry there, which a later leader had
-		// replaced on the other nodes. The terms reveal this case: the backup's last entry has a later term
-		// than the cluster's log had reached before the recovery.
+		// Two entries with the same index can still differ. For example, the backup ends with entry 50 of
+		// term 3. The cluster was recovered from n3, which had missed term 3 and still had an uncommitted
+		// entry 50 of term 2 (own.LastTerm). The two logs then share at most the entries up to 49.
 		if backup.Term > own.LastTerm {
 			until = min(until, backup.Index-1)
 		}
