@@ -4,8 +4,8 @@
 //
 //   - A [Batcher] combines requests into a batch, which becomes one log entry or one RPC. A limited number
 //     of batches can be in flight, that is, sent but not yet answered.
-//   - [Rounds] serves all waiting readers with one request for a read index. That request is called a
-//     round.
+//   - [Rounds] lets all waiting readers share one query for the log index that their node must apply before
+//     they can read up-to-date data. Each such query is called a round.
 //   - A [SharedTimer] gives all waiting requests one timer.
 //
 // A new batch or round normally waits until earlier ones are answered. If the nodes are far apart, that wait

@@ -6,15 +6,16 @@
 // entries. Once the barrier is applied, the node serves, which means that it answers requests as the
 // leader. Barriers are the only entries that this package writes.
 //
-// Three things interrupt or end serving. The leader can be:
+// A serving leader hands out keys from buffers in its memory. Three things interrupt or end serving. The
+// leader can be:
 //
-//   - Paused. It accepts no writes and does not refill its key buffers, so that the buffers can be emptied.
-//     The leader pauses to transfer leadership, and for commands that forbid issuing certain keys, such as
-//     restoring a backup (see ProposePaused in package writes).
+//   - Paused. It accepts no writes and does not refill its buffers. The leader pauses when it must empty the
+//     buffers and keep them empty: to transfer leadership, or to run a command that may forbid some of the
+//     buffered keys, such as restoring a backup (see ProposePaused in package writes).
 //   - Resigned. It stopped serving on its own, because it is unhealthy.
 //   - Deposed. Raft says that the node no longer leads, for whatever reason.
 //
-// When a term ends, the node first stops serving and closes its key buffers. Then [Work] cleans up: for
+// When a term ends, the node first stops serving and hands out no more keys. Then [Work] cleans up: for
 // example, it sends the keys that were left in the buffers to the new leader, so that they are not wasted.
 package leadership
 
@@ -127,10 +128,11 @@ func (l *Leadership) Unpause() { l.paused.Store(false) }
 func (l *Leadership) Paused() bool { return l.paused.Load() }
 
 // Restart makes the leader stop serving and start again in the same term, as if it had just been elected. Use
-// it when the leader must not issue keys until the outcome of all its proposals is settled.
+// it when the leader must not hand out keys until it knows which of its proposed commands took effect. For
+// example, a restore that has timed out may still commit, and forbid some keys.
 //
-// The leader closes its key buffers, appends an empty log entry, and waits until that entry is applied. By
-// then, every earlier proposal has been applied or has failed. The leader then serves again, even if it was
+// The leader stops handing out keys, appends an empty log entry, and waits until that entry is applied. By
+// then, every earlier command has been applied or has failed. The leader then serves again, even if it was
 // paused before.
 //
 // Restart returns without waiting for these steps. It does nothing unless the node serves in the given term.
@@ -144,9 +146,9 @@ func (l *Leadership) Restart(term uint64) {
 // Resign makes an unhealthy leader stop serving right away, without waiting for raft, which may hang. The
 // node does not serve again in this term.
 //
-// The node also stops appending the empty log entries with which a leader prepares to serve. Raft elects only
-// a node whose log is up to date, so an entry that no other node has could get the unhealthy node elected
-// again.
+// Unlike Restart, Resign appends no empty entry to the log. If such an entry reached no other node, the
+// unhealthy node would have the most up-to-date log. Raft's elections favor such a log, so that node could be
+// elected again.
 func (l *Leadership) Resign(term uint64, why *Reason) {
 	l.log.Error("this leader cannot serve, and resigns", "term", term, "reason", why.detail)
 	l.resignedTerm.Store(term)

@@ -71,8 +71,9 @@ func (t *Transport) HandedOver() bool { return t.handedOver.Swap(false) }
 //   - The node is not a voter in its latest member list.
 //   - A snapshot has emptied the log, but raft still counts the deleted entries. The node would claim a longer
 //     log than it has.
-//   - Electorate.Supports forbids the node to vote for itself, for example because its id may still stand for
-//     an earlier member.
+//   - Electorate.Supports forbids the node to vote for itself. For example, a new node joins under the id n3,
+//     which a removed member used to have. While the new node replays the log, it sees old member lists in
+//     which n3 is a voter. That vote belonged to the removed member, so the new node must not use it.
 func (t *Transport) MayCampaign() bool {
 	if !t.isVoter() {
 		return false
@@ -97,9 +98,10 @@ func (t *Transport) ElectNow(ctx context.Context, term uint64) bool {
 			return false
 		}
 
-		// Give up if another election has begun, because this one would depose its winner. A new election
-		// raises CurrentTerm, but only after raft's main loop has written the new term to disk. To wait for
-		// such a write, first hand the main loop a request that it ignores: a heartbeat of term 0.
+		// Give up if the term has changed: an election has then begun, and a second one would depose its
+		// winner. CurrentTerm is out of date while raft's main loop is still writing a new term to disk. So
+		// first send the main loop a dummy request (a heartbeat of term 0). The loop takes that request only
+		// when it has finished any such write.
 		if !t.inject(ctx, &raft.AppendEntriesRequest{RPCHeader: anonymous}) || r.CurrentTerm() != term {
 			return false
 		}

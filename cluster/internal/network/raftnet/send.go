@@ -74,8 +74,9 @@ func (s *sender) find(to raft.ServerID) (*transfer, Progress) {
 // SendSnapshots configures how this node sends snapshots: the rate limit, and the logger for their progress.
 // Call it before raft starts.
 //
-// room(n) must return an error if the disk has fewer than n bytes free. The leader keeps extra log entries
-// for the receiver of a snapshot, and uses room to stop before they fill the disk.
+// The function room must return an error if the disk has fewer than the given bytes free. While a peer
+// receives a snapshot, the leader keeps the log entries that the peer will need afterwards. The leader calls
+// room as these entries pile up, and gives up keeping them if the disk is getting full.
 func (t *Transport) SendSnapshots(bytesPerSecond int64, room func(bytes int64) error, log hclog.Logger) {
 	t.sender.pace.SetLimit(rate.Limit(bytesPerSecond))
 	t.sender.log = log
@@ -108,13 +109,15 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	return nil
 }
 
-// askForSnapshot avoids sending a snapshot that the peer does not need. It uses an empty append to ask
-// whether the peer already has the snapshot's last entry. If so, it sets resp.Success.
+// askForSnapshot asks whether the peer needs the snapshot, because a needless one would be transferred in full
+// and then discarded. The question is an empty append, which succeeds if the peer already has the snapshot's
+// last entry. In that case askForSnapshot sets resp.Success, and the caller sends nothing.
 //
-// Raft can underestimate how much of the log a peer has, for two reasons. It does not know which entries the
-// transport has sent ahead of it. And it lowers its estimate after each refused append, even if the peer
-// refused only because its disk was full. The peer would discard a needless snapshot, but only after the
-// whole transfer.
+// Raft may choose to send a needless snapshot because it can underestimate the peer's log, for two reasons:
+//
+//   - The transport sends new entries to peers early, without telling raft.
+//   - Raft lowers its estimate after each refused append, even if the peer refused only because its disk was
+//     full.
 func (t *Transport) askForSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse) error {
 	if t.commit.Load() == nil { // not attached
 		return nil

@@ -11,13 +11,14 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// This file keeps old log entries from outliving the installation of a snapshot. A follower's log may hold
-// uncommitted entries from a deposed leader, and raft does not delete them all when it installs a snapshot.
-// The node could later treat them as valid: it could replicate them as a leader, adopt a member list from
-// them at its next start, or commit them when an admin makes it the only member.
+// This file supports deleting a follower's whole log when the follower installs a snapshot (Raft paper,
+// figure 13). Raft alone would keep part of the log, which may hold uncommitted entries from a deposed leader.
+// The node could later treat those entries as valid: it could replicate them as a leader, adopt a member list
+// from them at its next start, or commit them when an admin makes it the only member.
 //
-// So kgs deletes the whole log after restoring a snapshot (Raft paper, figure 13). That loses no committed
-// entry, because a node installs a snapshot only if its log lacks the snapshot's last entry.
+// The deletion loses no committed entry. Suppose that the snapshot ends with entry 100, and so covers all
+// committed entries up to there. The follower installs it only if its own entry 100 is missing or differs. In
+// both cases, its log cannot hold a committed entry after 100.
 //
 // Raft does not notice the deletion. It would try to compare new entries with the deleted ones, fail to read
 // them, and reject every append. The leader would then resend the snapshot forever (raft#697).
@@ -48,11 +49,14 @@ func (t *Transport) Restored(snapshot raft.SnapshotMeta) {
 	t.listChanged()
 }
 
-// emptiedLog wraps the log store so that raft accepts new entries after an installed snapshot has emptied the
-// log. Raft may still believe that it has the deleted entries, and would reject every append when it cannot
-// read them. So while the log is empty, emptiedLog makes up the first entry after the snapshot, with term 0.
-// That term conflicts with the leader's entry, so raft drops what it remembers and stores the leader's
-// entries.
+// emptiedLog wraps the log store so that raft accepts new entries after kgs has deleted the whole log, which
+// kgs does when it installs a snapshot.
+//
+// For example, a follower's log ends at entry 120, and the follower installs a snapshot that ends at 100. Raft
+// still believes that it has entries up to 120. When the leader sends entry 101, raft reads its own entry 101
+// to compare the two. That read would fail, and raft would reject the append. So while the log is empty,
+// GetLog returns a fake entry 101 with term 0. Raft sees that the terms differ, forgets entries 101 to 120,
+// and stores the leader's entries.
 type emptiedLog struct {
 	raft.LogStore
 	snapshot *atomic.Pointer[raftlog.Position]
@@ -75,9 +79,12 @@ func (l emptiedLog) GetLog(index uint64, entry *raft.Log) error {
 // SetSnapshot records the end of the newest snapshot that the state machine contains.
 func (t *Transport) SetSnapshot(end raftlog.Position) { t.snapshot.Store(&end) }
 
-// beginsWithin reports whether an append overlaps or directly follows this node's snapshot, whose last entry
-// is end. It also checks that the append agrees with the snapshot: an entry at end.Index must have the term
-// end.Term, and no earlier entry may have a later term.
+// beginsWithin reports whether the append r connects to this node's snapshot without a gap or a conflict. If
+// so, the caller can drop from r the entries that the snapshot already covers. The parameter end is the
+// snapshot's last entry.
+//
+// For example, the snapshot ends with entry 100 of term 3. The append must then begin at entry 101 or earlier.
+// It conflicts with the snapshot if it gives entry 100 a term other than 3, or an earlier entry a term above 3.
 func beginsWithin(r *raft.AppendEntriesRequest, end raftlog.Position) bool {
 	fits := func(index, term uint64) bool { return term == end.Term || index < end.Index && term < end.Term }
 	return r.PrevLogEntry <= end.Index && fits(r.PrevLogEntry, r.PrevLogTerm) &&
@@ -86,10 +93,13 @@ func beginsWithin(r *raft.AppendEntriesRequest, end raftlog.Position) bool {
 		})
 }
 
-// installed returns the index and term at which the newest snapshot ends. It returns nil if there is no
-// snapshot, or if its installation is incomplete: the state machine has restored the snapshot, but raft has
-// not recorded it. An installation can fail between these steps. The node must then accept the snapshot
-// again, or raft would look for log entries that the restore has deleted.
+// installed returns the index and term of the last entry in this node's newest snapshot, or nil if there is no
+// snapshot.
+//
+// A half-installed snapshot counts as none. An installation has two steps, and can fail between them: first
+// the node loads the data and deletes its log, and then raft records the snapshot. If installed reported such
+// a snapshot, the node would refuse the leader's next attempt as redundant, and raft would keep looking for
+// the deleted log entries.
 func (t *Transport) installed() *raftlog.Position {
 	end, r := t.snapshot.Load(), t.raft.Load()
 	if end != nil && r != nil && r.AppliedIndex() < end.Index {

@@ -9,17 +9,18 @@
 //
 // # Storage
 //
-// The codes themselves are not stored, because each code can be computed from its number, called its
-// position. The table only stores which ranges of positions, called runs, each batch has issued. A code is
-// issued if its position lies in a run and the code contains no blocked word. A code gets a row of its own
-// only when it is redeemed, undone or revoked. The type ledger reads and writes all rows.
+// kgs does not store the codes themselves, because it can compute each code from its number. The table stores
+// only ranges of numbers: for example, that batch 7 has issued the numbers 1000 to 1999. Every code in such a
+// range counts as issued, unless it contains a blocked word. A code gets a row of its own only when a caller
+// redeems it, undoes a redemption or revokes it. The type ledger reads and writes all rows.
 //
-// Only the runs decide whether a code is issued. So a restore that marks positions as used (burns them)
-// neither issues a code nor invalidates one. If an admin bans an issued code from being issued (excludes it),
-// the code is revoked only on request.
+// Marking a key as used or forbidden does not in itself affect a voucher code. A restore may mark a code's
+// number as used for good, but that neither issues the code nor invalidates it. And if an admin puts an issued
+// code on the list of forbidden keys, the code is revoked only if the admin asks for that too.
 //
-// A key space has one tier for each code length, and new codes come from the tier with the longest codes. In
-// this package, a variable named space holds the id of the first tier, which stands for the whole key space.
+// A key space can grow to longer codes, and new codes always have the longest length so far. The codes of one
+// length are called a tier, and each tier has an id. In this package, a variable named space identifies a
+// whole key space by the id of its first tier.
 //
 // # Restores
 //

@@ -17,10 +17,10 @@ import (
 // generated yet.
 
 // An admin can exclude keys, so that kgs never issues them. Each excluded key gets a permanent row in the
-// table excluded_keys, and leases leave out the keys in that table.
+// table excluded_keys. When the leader reserves keys to hand out, the keys in that table are skipped.
 //
-// Excluding a key does not remove it from unused_keys. That table stores one row per range of keys, so
-// removing millions of scattered keys would split it into millions of rows.
+// An excluded key is not removed from the table of available keys, unused_keys. That table stores one row per
+// range of keys, so removing millions of scattered keys would split it into millions of rows.
 
 const (
 	// MaxExclude is the maximum number of keys in one ExcludeKeys.
@@ -178,11 +178,15 @@ func addExclusion(first *tier, place keyPlace, row exclusion) {
 	first.front.close()
 }
 
-// exclusionFor returns the status to store if an admin excludes the key at pos now. The status says whether
-// somebody may already have the key. isFree reports whether pos is unused or not generated yet.
+// exclusionFor returns the status to record for a key that an admin bans from being issued (excludes). pos is
+// the key's number. The status is one of:
 //
-// If the key is already the name of a link that a user chose (an alias), the status is NotExcluded. There is
-// nothing to store then, because kgs never issues such a key anyway.
+//   - NeverIssued: kgs has not handed out the key.
+//   - MaybeIssued: somebody may already have the key.
+//   - NotExcluded: a user has chosen the key as the name of a link (an alias). kgs never issues such a key
+//     anyway, so there is nothing to record.
+//
+// isFree is true if the key is not marked as used.
 func (tr *tier) exclusionFor(pos uint64) (status schema.Exclusion, isFree bool) {
 	// Only aliases are used above the high-water mark. If there are none, this saves a lookup.
 	aboveHighWater := pos >= tr.row.HighWaterMark
