@@ -49,9 +49,9 @@ func (s watchedStable) SetUint64(key []byte, value uint64) error {
 // example, n3 votes for n1, n1 crashes, and n2 restarts at the address of n1. With plain addresses, n3 would
 // vote for n2 as well.
 //
-// Adding only the id would not do, because a new node can reuse the id of a removed one. But the two nodes
-// never campaign with the same log: the log records which of them owns the id, and only the owner may
-// campaign.
+// The id alone would not tell all candidates apart, because a new node can reuse the id of a removed one. The
+// last log entry tells these two apart: a node campaigns only if its own log says that the id belongs to its
+// data directory, and one log cannot say that of both nodes.
 func nameCandidacy(r *raft.RequestVoteRequest) {
 	candidacy := fmt.Sprintf("%s/%d/%d", r.ID, r.LastLogIndex, r.LastLogTerm)
 	// A node's vote for itself, and a vote stored by an older release, have a plain address. That never

@@ -6,17 +6,17 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// forgetLeader turns a candidate that still knows a leader into a follower without one. term is the
-// candidate's current term.
+// forgetLeader makes this node forget its leader if the node is a candidate, so that it can vote for other
+// nodes again. term is the node's current term.
 //
-// A node refuses all votes while it knows a leader, and raft forgets a silent leader only in a follower
-// (runFollower in raft.go). But a candidate can learn of a leader without becoming a follower. For example,
-// n1 and n2 lose power while n3 writes a snapshot from the leader n1. n3 becomes a candidate, and then
-// installs the snapshot, which records n1 as its leader. When only n2 returns, n3 refuses to vote for n2
-// forever, and n2 refuses n3's shorter log.
+// A node that knows a leader normally votes for nobody else. A follower forgets a silent leader after a
+// timeout, but a candidate never does. For example, n3 is receiving a snapshot from the leader n1 when n1 and
+// n2 lose power. n3 becomes a candidate, and then installs the snapshot, which records n1 as its leader. If
+// only n2 returns, neither node can win: n3 refuses to vote for n2, and n2 refuses n3's shorter log.
 //
-// forgetLeader sends raft a heartbeat without a sender. That changes neither the term nor the vote, so it
-// cannot cause a second leader.
+// So forgetLeader hands raft a heartbeat with an empty sender. Raft records the sender of a heartbeat as its
+// leader, so the node ends up as a follower without a leader. Its term and vote stay the same, so this cannot
+// cause a second leader.
 //
 // Test: TestACandidateForgetsADeadLeader in test/cluster/leadership.
 func (t *Transport) forgetLeader(term uint64) {

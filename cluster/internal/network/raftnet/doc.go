@@ -24,9 +24,11 @@ package raftnet
 
 // Elections are safe only while hashicorp/raft behaves as follows:
 //
-//   - Raft checks a vote request's ID field against its member list, but remembers the vote by the Addr
-//     field. So the transport can rewrite the two fields independently. It changes ID to let a newly added
-//     voter get votes (candidates.go), and Addr to tell apart two candidates that use the same address
+//   - Raft uses a vote request's ID field to check that the candidate is a voter. A node that lags may not
+//     know a new voter yet, so the transport puts a known voter's id there if the candidate has the longer
+//     log (candidates.go). Test: TestRaftAdmitsByIDAndVotesByAddress.
+//   - Raft remembers whom it voted for by the request's Addr field. Two candidates can have the same address,
+//     so the transport adds the candidate's identity to Addr, and only one of them gets the vote
 //     (ballots.go). Test: TestRaftAdmitsByIDAndVotesByAddress.
 //   - A candidate computes how many votes it needs only once, before the pre-vote. If its member list changes
 //     afterwards, that number may be too low, so the transport makes the election fail (forfeit.go). Test:
@@ -37,13 +39,15 @@ package raftnet
 
 // Membership changes are safe only while hashicorp/raft behaves as follows:
 //
-//   - A follower stores a log entry with a member list first, and decodes the list afterwards. In between,
-//     the transport edits the list in memory if it names this node as the only voter. Such a list is
-//     outdated, and would let the node elect itself (joiners.go). Test:
+//   - A follower stores a log entry with a member list before it decodes the list, so the transport can edit
+//     the list in between. For example, n1 founded the cluster alone, and a new node that reuses the id n1
+//     receives that first list. The new node would take itself for the only voter and elect itself, so the
+//     transport makes it a non-voter in raft's copy of the list (joiners.go). Test:
 //     TestRaftAdoptsMembersAfterStoringThem.
-//   - A follower stores a new member list before it sends requests to the members on that list. In between,
-//     kgs marks its open connections for a new check, because they may lead to a removed node (mux/bind.go).
-//     Test: TestRaftAdoptsMembersAfterStoringThem.
+//   - A follower stores a new member list before it sends requests to the members on that list. So kgs learns
+//     of the list in time to recheck whether each connection that it has dialed still leads to a member.
+//     Otherwise raft could count the vote of a removed node (mux/bind.go). Test:
+//     TestRaftAdoptsMembersAfterStoringThem.
 //   - When raft bootstraps a cluster, it writes the first log entry with StoreLog, not StoreLogs. Package
 //     identity intercepts that call, and records in the entry which data directory each first member has.
 //     Test: TestP1_AClusterIsNotFormedAgainWithAnEmptiedFounder in test/cluster/membership.
@@ -59,10 +63,11 @@ package raftnet
 //   - A follower does not check an append's previous entry if PrevLogEntry is 0. The transport sets the field
 //     to 0 when a snapshot has replaced that entry, so that raft accepts the append (truncate.go). Test:
 //     TestRaftComparesNoPreviousEntryAtIndexZero.
-//   - When a follower's entry has another term than the leader's, the follower drops that entry and all later
-//     ones. kgs empties the log after installing a snapshot, and provokes such a conflict to make raft forget
-//     the deleted entries (truncate.go). Test: TestP8_AStartAppliesNoEntryOfADeposedLeader in package
-//     cluster.
+//   - When a follower's entry has another term than the leader's, raft forgets that entry and all later ones.
+//     kgs uses this after installing a snapshot: it deletes the whole log, but raft still believes that it
+//     has the entries. So when raft reads the first entry after the snapshot, kgs returns a made-up entry of
+//     term 0, and raft forgets the deleted entries (truncate.go). Test:
+//     TestP8_AStartAppliesNoEntryOfADeposedLeader in package cluster.
 //   - When raft takes a snapshot, it calls FSMSnapshot.Release last. The transport waits for that call before
 //     it installs a snapshot from the leader, so that the two never overlap (exclusive.go). Test:
 //     TestRaftReleasesASnapshotLast.
@@ -75,23 +80,28 @@ package raftnet
 //   - If no heartbeat handler is set, heartbeats go to raft's main loop like other requests. The transport
 //     sets none, because a handler could change the term while the main loop writes entries (transport.go).
 //     Test: TestTransportHeartbeatsTakeTheConsumer.
-//   - Raft raises CurrentTerm before it stores a vote in the new term. So while raft is busy writing, the
-//     transport can see that the node has not voted for a newer leader, and can answer heartbeats itself
-//     (elect.go). Test: TestRaftStoresAVoteInThreeSteps.
-//   - When a follower rejects an append, the leader searches backwards for a common entry, and skips no index
-//     that the follower has. So the follower notices that the leader lacks an applied entry before that entry
-//     is overwritten (fork.go). Test: TestP1_AnOutrunNodeKeepsItsLog in test/cluster/membership.
+//   - Raft raises CurrentTerm before it stores a vote in the new term. While raft waits for the disk, the
+//     transport answers heartbeats in its place, and each answer promises that the node has not voted in a
+//     later term. The transport checks that promise by reading CurrentTerm (elect.go). Test:
+//     TestRaftStoresAVoteInThreeSteps.
+//   - When a follower rejects an append, the leader goes back through the follower's log one entry at a time,
+//     until the logs match. For example, a follower has applied the entries up to 50, but the leader was
+//     restored from an old disk image and has different entries from 21 on. The leader asks about entry 50
+//     before it overwrites anything, so the follower sees the conflict and stops (fork.go). Test:
+//     TestP1_AnOutrunNodeKeepsItsLog in test/cluster/membership.
 
 // Elections finish quickly only while hashicorp/raft behaves as follows. A change would not make them unsafe.
 //
-//   - A node that knows a leader normally votes only for that leader, and recognizes it by passing the
-//     request's Addr to DecodePeer. The transport adds data to Addr, and removes the data again in DecodePeer
+//   - A node that knows a leader normally votes only for that leader. To see whether a vote request comes
+//     from the leader, raft passes the request's Addr field to the transport's DecodePeer. The transport has
+//     added the candidate's identity to that field, and relies on this call to restore the plain address
 //     (ballots.go). Test: TestAVoteBelongsToOneCandidacy.
 //   - Raft obeys a heartbeat or a TimeoutNow request that names no sender. The transport makes up such
 //     requests to start an election at once (elect.go). Test: TestACandidateStartsAnElectionWhenAsked.
-//   - A heartbeat or a pre-vote request of term 0 changes nothing in raft. The transport uses such a
-//     heartbeat to wait for raft's main loop, and such a pre-vote to open a connection before an election
-//     (elect.go). Test: TestRaftIgnoresTermZero.
+//   - A heartbeat or a pre-vote request of term 0 changes nothing in raft, so the transport uses both as
+//     harmless probes. Once the local raft takes such a heartbeat, its main loop has finished all earlier
+//     work. And sending such a pre-vote to a peer opens a connection ahead of an election (elect.go). Test:
+//     TestRaftIgnoresTermZero.
 
 // The transport relies on the following behavior of hashicorp/raft to save messages, and to tell followers
 // how stale their state is. A change would not endanger the log.
@@ -99,19 +109,23 @@ package raftnet
 //   - A heartbeat names no previous entry and no commit index. The transport recognizes heartbeats by that,
 //     and in an idle cluster replaces them with empty appends, which do carry the commit index (idle.go).
 //     Test: TestRaftSendsHeartbeatsWithoutIndexes.
-//   - The leader ignores the Addr field in the answer to an append. Followers use the field to report their
-//     heartbeat timeout (idle.go). Test: TestIdleFollowersGetOneAppendPerHeartbeat.
-//   - A follower ignores an append's Leader field if Addr is set. The transport uses Leader to warn that the
-//     commit index may be too low (commit.go), and to report the progress of a snapshot transfer
-//     (progress.go). Test: TestRaftIgnoresTheLeaderField.
+//   - The leader ignores the Addr field in the answer to an append. Followers use the field to report how
+//     long they wait for a heartbeat before they start an election. An idle leader goes on sending frequent
+//     appends to a follower whose timeout is shorter than its own (idle.go). Test:
+//     TestIdleFollowersGetOneAppendPerHeartbeat.
+//   - A follower ignores an append's Leader field if Addr is set, so the transport uses Leader for two notes
+//     of its own. One tells the follower not to conclude from this append that it is up to date, because more
+//     entries may be committed than the append says (commit.go). The other reports the progress of a snapshot
+//     transfer (progress.go). Test: TestRaftIgnoresTheLeaderField.
 //   - Raft puts at most 64 entries into an append. The transport takes an append of that size as a sign that
 //     the follower lags, and adds more entries (parts.go). Test: TestADistantPeerCatchesUpInFewRoundTrips.
 
 // Snapshot transfers and shutdowns rely on the following behavior of hashicorp/raft. A change could make them
 // slow or make them fail, but would not endanger the log.
 //
-//   - The leader passes a snapshot's reader to the transport unwrapped, and does not check the snapshot's
-//     size. So the transport can compute the size itself, just before it sends the data (send.go). Test:
+//   - When the leader sends a snapshot, raft hands the transport the very reader that SnapshotStore.Open
+//     returned, and does not check the size that Open reported. Finding the size is slow, so Open normally
+//     reports 0, and the transport asks the reader for the real size just before sending (send.go). Test:
 //     TestP16_NewNodesNeedOneSlowSnapshot in package cluster.
 //   - On the wire, a snapshot request begins with the byte 2. The receiver looks for that byte, because it
 //     allows longer pauses in a snapshot than in other requests (receive.go). Test:

@@ -12,15 +12,16 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 )
 
-// This file resets a data directory that cannot be a member again, so that its node can rejoin as a new
-// member. The directory ends up empty, with a new disk id. It may be a mount point, which cannot be renamed,
-// so the old data moves into a subdirectory. The steps are:
+// This file lets a node start over as a new member when its data is no longer usable, for example after
+// damage. The cluster recognizes a data directory by a random "disk id", so the directory gets a new one. The
+// old data is kept in a subdirectory, because the directory itself may be a mount point, which cannot be
+// renamed. The steps are:
 //
 //  1. Successor chooses the new disk id, and saves it in planFile. A retry reuses the saved id, because the
 //     cluster may already know it.
 //  2. The caller asks the cluster to replace the member. Nothing else changes until the cluster agrees.
 //  3. Replace notes the subdirectory in planFile, and moves the data there. Then it renames planFile to
-//     NameFile, which gives the directory its new id. After a crash in this step, Open completes it.
+//     NameFile, the file that holds the directory's disk id. After a crash in this step, Open completes it.
 
 const planFile = "rejoin.json"
 

@@ -19,11 +19,12 @@ type Proof struct {
 	secret  []byte
 }
 
-// OpenProof verifies a signed receipt, with which the caller named owner wants to create links. It returns
-// nil if the receipt is invalid. secret is the cluster's secret for signing receipts.
+// OpenProof checks the signature of a receipt, and returns nil if the receipt is invalid. A receipt is a list
+// of issued keys that the cluster has signed with secret. A client presents it to show that it may create
+// links under those keys. The parameter owner is that client's name.
 //
-// The receipt need not have been issued to owner, unless its signature ties it to one caller, as
-// [receipts.Receipt.SealFor] does.
+// Normally any client may present a receipt, even one that was issued to somebody else. The exception is a
+// receipt from [receipts.Receipt.SealFor], which is valid only for the client that it was signed for.
 func (s *Spaces) OpenProof(owner string, secret, signed []byte) *Proof {
 	receipt, err := receipts.OpenAny(owner, secret, signed)
 	if err != nil {

@@ -9,8 +9,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// A redeemable key space holds voucher codes. Only LeaseCodes leases these codes, so they never enter the
-// leader's buffer. A voucher code cannot be given back, or serve as the key of a link.
+// A redeemable key space is one whose keys are voucher codes. The leader reserves ordinary keys in advance
+// and hands them out from memory, but it never does that with codes: each batch of codes is reserved on
+// request, by LeaseCodes. A code cannot be given back for reuse, or serve as the key of a link.
 //
 // A user may still choose a name for a link (an alias) that happens to equal a voucher code. Refusing that
 // name would tell the user that the code has been issued.
@@ -30,12 +31,13 @@ func (t *Tables) CodeTiers(name string) ([]spacerow.Tier, *pb.Result) {
 // Redeemable returns the ids of the first tiers of all redeemable key spaces.
 func (t *Tables) Redeemable() []uint32 { return spacerow.Redeemable(rowsOf(t.all)) }
 
-// LeaseCodes leases up to count positions for a batch of voucher codes, and generates the positions first if
-// necessary. The key space must exist.
+// LeaseCodes reserves up to count voucher codes for one batch, and marks them as used. If too few unused
+// codes are ready, it generates more first. The key space must exist.
 //
-// The leased positions come back in two forms. The result's Grants list exactly the codes that may be issued.
-// spans is a compact form for storing with the batch: it also covers the codes that were skipped because they
-// contain a blocked word, so it needs far fewer ranges. Neither form covers codes that an admin has excluded.
+// Every code has a number, and LeaseCodes returns ranges of these numbers in two forms. For example, it
+// reserves the codes 100 to 199, but code 150 contains a blocked word. The result's Grants list only the
+// codes to issue: 100 to 149, and 151 to 199. spans, which is stored with the batch, saves space by ignoring
+// that gap: 100 to 199. Both forms leave out codes that an admin has excluded.
 func (t *Tables) LeaseCodes(op *pb.TakeCodes, count uint64) (_ *pb.Result, spans []keyspace.Run) {
 	if refused := t.refuseRetired(op.Keyspace); refused != nil {
 		return refused, nil
