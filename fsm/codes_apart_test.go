@@ -17,6 +17,17 @@ func (d *driver) redeemOften(code string, orders int) {
 	}
 }
 
+func codeReports(m *Machine, unapplied ...LogEntry) (pages []*pb.CodeReport) {
+	for page, err := range m.CodeReportsAfter(slices.Values(unapplied)) {
+		pages = append(pages, check.Must(page, err))
+	}
+	return pages
+}
+
+func lacksAny(m *Machine, pages []*pb.CodeReport) bool {
+	return slices.ContainsFunc(pages, func(page *pb.CodeReport) bool { return check.Must(m.LacksCodeChanges(page)) })
+}
+
 // Two histories share ten gifts, of which the first is redeemed. Then each side goes on alone.
 func TestP11_AClusterSeesWhichChangesOfCodesItLacks(t *testing.T) {
 	type side func(d *driver, codes []string)
@@ -84,8 +95,7 @@ func TestP11_AClusterSeesWhichChangesOfCodesItLacks(t *testing.T) {
 				return d.m
 			}
 
-			reports := check.Must(after(c.apart).CodeReportsAfter(slices.Values([]LogEntry{})))
-			check.Equal(t, check.Must(after(c.cluster).LacksCodeChanges(reports[0])), c.lacks)
+			check.Equal(t, lacksAny(after(c.cluster), codeReports(after(c.apart))), c.lacks)
 		})
 	}
 }
@@ -101,11 +111,38 @@ func TestAReportHasTheNewestRedemptions(t *testing.T) {
 
 	// The last redemption is only in the log.
 	apart.now++
-	unapplied := slices.Values([]LogEntry{apart.entry(redeem(code, "a"))})
-	report := check.Must(apart.m.CodeReportsAfter(unapplied))[0]
+	report := codeReports(apart.m, apart.entry(redeem(code, "a")))[0]
 
 	check.Equal(t, len(report.Rows), 10_000)
 	check.Equal(t, check.Must(cluster.m.LacksCodeChanges(report)), true)
+}
+
+// Both sides have revoked the same 110,000 codes. Then one side revokes a code whose row comes last.
+func TestP11_AnyNumberOfRevocationsIsCompared(t *testing.T) {
+	cluster, _ := shop(t)
+	apart, _ := shop(t)
+	var last string
+	for _, d := range []*driver{cluster, apart} {
+		for range 11 {
+			d.ok(cmd(&pb.ExcludeKeys{Keyspace: gifts.Name, Term: d.term, Keys: d.gifts(10_000), RevokeIssued: true}))
+		}
+		last = d.gifts(1)[0]
+	}
+
+	pages := codeReports(apart.m)
+	check.Equal(t, lacksAny(cluster.m, pages), false)
+
+	rows := 0
+	for _, page := range pages {
+		rows += len(page.Rows)
+		if size := proto.Size(page); size > 1<<20 {
+			t.Errorf("a page has %d bytes, want at most 1 MiB", size)
+		}
+	}
+	check.Equal(t, rows, 110_000)
+
+	apart.ok(revoke(last))
+	check.Equal(t, lacksAny(cluster.m, codeReports(apart.m)), true)
 }
 
 func TestAReportOfOtherCodesSuspendsNothing(t *testing.T) {
@@ -114,7 +151,7 @@ func TestAReportOfOtherCodesSuspendsNothing(t *testing.T) {
 	apart := newDriver(t)
 	apart.ok(createKeyspace(unrelated))
 	apart.redeemOften(apart.keysOf(gifts.Name, apart.ok(takeCodes(gifts.Name, 1, 20_000)))[0], 10_500)
-	report := check.Must(apart.m.CodeReportsAfter(slices.Values([]LogEntry{})))[0]
+	report := codeReports(apart.m)[0]
 
 	cluster, _ := shop(t)
 	check.Equal(t, check.Must(cluster.m.LacksCodeChanges(report)), false)

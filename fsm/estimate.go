@@ -93,27 +93,36 @@ func (m *Machine) UsedKeysAfter(entries iter.Seq[LogEntry], visit func(tier *pb.
 	return tiers, batch.Err()
 }
 
-// CodeReportsAfter is like UsedKeysAfter, but returns the redemptions and revocations of each key
-// space that has any. Another history checks them with [Machine.LacksCodeChanges].
-func (m *Machine) CodeReportsAfter(entries iter.Seq[LogEntry]) (reports []*pb.CodeReport, err error) {
-	batch := m.db.NewBatch() // it is never committed
-	defer batch.Close()
+// CodeReportsAfter is like UsedKeysAfter, but yields the redemptions and revocations of all key spaces, in
+// pages of bounded size. Another history checks each page with [Machine.LacksCodeChanges]. An error ends the
+// sequence.
+func (m *Machine) CodeReportsAfter(entries iter.Seq[LogEntry]) iter.Seq2[*pb.CodeReport, error] {
+	return func(yield func(*pb.CodeReport, error) bool) {
+		batch := m.db.NewBatch() // it is never committed
+		defer batch.Close()
 
-	tiers, err := m.tryEntries(batch, entries, nil)
-	if err != nil && !errors.Is(err, ErrDiverged) {
-		return nil, err
-	}
+		tiers, err := m.tryEntries(batch, entries, nil)
+		if err != nil && !errors.Is(err, ErrDiverged) {
+			yield(nil, err)
+			return
+		}
 
-	redeemable := spacerow.Redeemable(tiers)
-	for _, tier := range tiers {
-		if !slices.Contains(redeemable, tier.Id) {
-			continue
+		redeemable := spacerow.Redeemable(tiers)
+		for _, tier := range tiers {
+			if !slices.Contains(redeemable, tier.Id) {
+				continue
+			}
+			for page := range codes.Reports(batch, tier) {
+				if !yield(page, nil) {
+					return
+				}
+			}
 		}
-		if report := codes.Report(batch, tier); len(report.Rows) > 0 {
-			reports = append(reports, report)
+
+		if err := batch.Err(); err != nil {
+			yield(nil, err)
 		}
 	}
-	return reports, batch.Err()
 }
 
 // ResultsAfter is like KeyspacesAfter, but calls visit with the results that each entry would have.

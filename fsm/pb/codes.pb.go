@@ -969,13 +969,13 @@ func (x *Redemption) GetIndex() uint64 {
 }
 
 // CodeReport has rows of the table codes that make codes of one key space invalid. A node that may have served apart
-// from its cluster sends it there. It is never part of the log.
+// from its cluster sends it there. The rows of a key space may fill several reports, and the cluster checks each on
+// its own. A report is never part of the log.
 type CodeReport struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Keyspace string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
 	Rows     []*CodeRow             `protobuf:"bytes,2,rep,name=rows,proto3" json:"rows,omitempty"`
-	// There were too many rows of these kinds to send.
-	MoreRevocations bool `protobuf:"varint,3,opt,name=more_revocations,json=moreRevocations,proto3" json:"more_revocations,omitempty"`
+	// The node has more redemptions than these, which are its newest.
 	MoreRedemptions bool `protobuf:"varint,4,opt,name=more_redemptions,json=moreRedemptions,proto3" json:"more_redemptions,omitempty"`
 	// As in ForeignKeys, for the first tier. Another cluster may have other codes under the same name.
 	Permutation   []byte `protobuf:"bytes,5,opt,name=permutation,proto3" json:"permutation,omitempty"`
@@ -1025,13 +1025,6 @@ func (x *CodeReport) GetRows() []*CodeRow {
 		return x.Rows
 	}
 	return nil
-}
-
-func (x *CodeReport) GetMoreRevocations() bool {
-	if x != nil {
-		return x.MoreRevocations
-	}
-	return false
 }
 
 func (x *CodeReport) GetMoreRedemptions() bool {
@@ -1197,12 +1190,11 @@ const file_fsm_pb_codes_proto_rawDesc = "" +
 	"\x04time\x18\x01 \x01(\x03R\x04time\x12\x1b\n" +
 	"\tuses_left\x18\x02 \x01(\x04R\busesLeft\x12\x1b\n" +
 	"\tundone_at\x18\x03 \x01(\x03R\bundoneAt\x12\x14\n" +
-	"\x05index\x18\x04 \x01(\x04R\x05index\"\xc9\x01\n" +
+	"\x05index\x18\x04 \x01(\x04R\x05index\"\x9e\x01\n" +
 	"\n" +
 	"CodeReport\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12'\n" +
 	"\x04rows\x18\x02 \x03(\v2\x13.kgs.fsm.v1.CodeRowR\x04rows\x12)\n" +
-	"\x10more_revocations\x18\x03 \x01(\bR\x0fmoreRevocations\x12)\n" +
 	"\x10more_redemptions\x18\x04 \x01(\bR\x0fmoreRedemptions\x12 \n" +
 	"\vpermutation\x18\x05 \x01(\fR\vpermutation\"1\n" +
 	"\aCodeRow\x12\x10\n" +

@@ -295,6 +295,24 @@ func TestP11_RedemptionsApartSuspendTheKeySpace(t *testing.T) {
 	}
 }
 
+// The shared revocation and the lost redemption travel in different pages of the report.
+func TestP11_EveryPageOfAReportCounts(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 1, nil)
+		code := openShop(t, c)[1]
+		leaked, _ := harness.MustTakeOf(t, c.Node("n1"), "gifts", 1)
+		revocation := &pb.ChangeCode{Action: pb.ChangeCode_REVOKE, Keyspace: "gifts", Code: leaked[0]}
+		_, outcome := c.Node("n1").ChangeCode(harness.Patient(t), revocation, nil)
+		check.NoError(t, outcome.Err)
+
+		old := serveFromAnOldCopy(t, c, func(apart *cluster.Node) { check.NoError(t, redeem(t, apart, code, "order-1")) })
+		rejoinAsUsual(t, c, old)
+
+		check.ErrorIs(t, redeem(t, c.Node("n2"), code, "order-2"), fsm.ErrRedemptionsLost)
+	})
+}
+
 func resume(t *testing.T, n *cluster.Node) {
 	t.Helper()
 	_, err := n.ChangeKeyspace(harness.Patient(t), cluster.KeyspaceChange{Name: "gifts", AcceptLostRedemptions: true}, nil)

@@ -86,9 +86,12 @@ func settle(ctx context.Context, m Member) (answer identity.Answer, err error) {
 	if err != nil {
 		return answer, err
 	}
+	if err := cmp.Or(history.sendCodes(send, response)); err != nil {
+		return answer, err
+	}
 
 	answer = describeAnswer(request, response)
-	if len(request.Codes) > 0 && !response.ReadsCodes {
+	if !response.ReadsCodes {
 		answer.Burned += ". That side " + uncheckedCodes
 	}
 	if missing := m.notWithWinner(id.Hello(), history.members.Servers, fenced); len(missing) > 0 {
@@ -161,7 +164,7 @@ func isEmpty(report *clusterpb.BurnRequest) bool {
 	return len(report.GetKeys()) == 0 && len(report.GetCodes()) == 0 && len(report.GetLeases()) == 0
 }
 
-// describeAnswer puts the winner's response into words. The response of an older release may be nil.
+// describeAnswer puts the winner's response into words. The response of an older release may be empty.
 func describeAnswer(request *clusterpb.BurnRequest, response *clusterpb.BurnResponse) (answer identity.Answer) {
 	if refused := response.GetRefused(); len(refused) > 0 {
 		answer.Unburned = "it has refused " + strings.Join(refused, " and ")
@@ -194,12 +197,16 @@ func describeAnswer(request *clusterpb.BurnRequest, response *clusterpb.BurnResp
 // the request to join, which has no further effect.
 func reportAtRejoin(ctx context.Context, m Member, id *identity.File, why *identity.Refusal, request *clusterpb.JoinRequest) error {
 	send := func(report *clusterpb.BurnRequest) (*clusterpb.BurnResponse, error) {
+		if isEmpty(report) {
+			return &clusterpb.BurnResponse{Counted: true}, nil
+		}
+
 		request.Floors = report.Floors
 		request.Keys = report.Keys
 		request.Codes = report.Codes
 		request.Leases = report.Leases
 		response, err := askToReplace(ctx, m, id, request)
-		return response.GetBurn(), err
+		return cmp.Or(response.GetBurn(), &clusterpb.BurnResponse{}), err
 	}
 
 	history, closeDir, err := openHistory(ctx, m, id)
@@ -213,14 +220,19 @@ func reportAtRejoin(ctx context.Context, m Member, id *identity.File, why *ident
 		return err
 	}
 	report, err := history.readReport(ctx, why, past)
-	if err := m.tolerateDamage(ctx, err); err != nil || isEmpty(report) {
+	if err := m.tolerateDamage(ctx, err); err != nil {
 		return err
 	}
-
 	response, err := send(report)
 	if err != nil {
 		return err
 	}
+
+	readErr, sendErr := history.sendCodes(send, response)
+	if err := cmp.Or(sendErr, m.tolerateDamage(ctx, readErr)); err != nil {
+		return err
+	}
+
 	m.logAnswer(report, response)
 	return nil
 }
@@ -246,7 +258,7 @@ const uncheckedCodes = "runs an older release, and cannot tell whether it lacks 
 func (m Member) logAnswer(request *clusterpb.BurnRequest, response *clusterpb.BurnResponse) {
 	answer := describeAnswer(request, response)
 	m.Dir.Log.Info("this node has reported its keys to the cluster", "burned", answer.Burned)
-	if len(request.Codes) > 0 && !response.GetReadsCodes() {
+	if !response.GetReadsCodes() {
 		m.Dir.Log.Warn("the cluster " + uncheckedCodes)
 	}
 	for _, name := range response.GetSuspended() {

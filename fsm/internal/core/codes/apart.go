@@ -2,6 +2,7 @@ package codes
 
 import (
 	"bytes"
+	"iter"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -26,32 +27,59 @@ const (
 	// The weak spot is that "newest" goes by timestamp. If a leader's clock ran ahead for 10,000 redemptions,
 	// they can push a later redemption out of the report.
 	maxReportedRedemptions = 10_000
-	// maxReportedRevocations limits the other rows in a report, to a few megabytes. They have no order
-	// in time.
-	maxReportedRevocations = 100_000
+	// reportPageBytes is the size of the keys and values at which a page of revocations is full. It
+	// bounds the memory of both nodes, and the time that the cluster needs for one page.
+	reportPageBytes = 256 << 10
 )
 
-// Report returns the rows of a key space that make codes invalid: the newest redemptions, the
-// revoked codes, and the batches that were revoked or changed. first is the row of its first tier.
-func Report(rows schema.Reader, first *pb.Keyspace) *pb.CodeReport {
-	report := &pb.CodeReport{Keyspace: first.Name, Permutation: reported.ID(first)}
-	scan := func(kind byte, visit func(key, value []byte) bool) {
-		rows.Scan(store.Codes, rowPrefix(kind, first.Id), rowPrefix(kind, first.Id+1), visit)
-	}
-
-	for _, kind := range []byte{batchRows, useRows} {
-		scan(kind, func(key, value []byte) bool {
-			isChanged := isRevokedOrUndone(key, value) || kind == batchRows && hasLaterChange(value, nil)
-			if isChanged {
-				report.Rows = append(report.Rows, &pb.CodeRow{Key: bytes.Clone(key), Value: bytes.Clone(value)})
+// Reports returns the rows of a key space that make codes invalid, in pages that the cluster can check one
+// by one. The pages have all revoked codes, and all batches that were revoked or changed. The newest
+// redemptions follow in a page of their own. first is the row of the key space's first tier.
+func Reports(rows schema.Reader, first *pb.Keyspace) iter.Seq[*pb.CodeReport] {
+	return func(yield func(*pb.CodeReport) bool) {
+		for _, kind := range []byte{batchRows, useRows} {
+			if !yieldRevocations(rows, first, kind, yield) {
+				return
 			}
-			report.MoreRevocations = len(report.Rows) >= maxReportedRevocations
-			return !report.MoreRevocations
-		})
+		}
+
+		if report := newestRedemptions(rows, first); len(report.Rows) > 0 {
+			yield(report)
+		}
 	}
+}
+
+func newReport(first *pb.Keyspace) *pb.CodeReport {
+	return &pb.CodeReport{Keyspace: first.Name, Permutation: reported.ID(first)}
+}
+
+// yieldRevocations yields the revoked or changed rows of one kind in pages. It returns false as soon as
+// yield does.
+func yieldRevocations(rows schema.Reader, first *pb.Keyspace, kind byte, yield func(*pb.CodeReport) bool) bool {
+	page, size := newReport(first), 0
+	wantsMore := true
+	rows.Scan(store.Codes, rowPrefix(kind, first.Id), rowPrefix(kind, first.Id+1), func(key, value []byte) bool {
+		isChanged := isRevokedOrUndone(key, value) || kind == batchRows && hasLaterChange(value, nil)
+		if isChanged {
+			page.Rows = append(page.Rows, &pb.CodeRow{Key: bytes.Clone(key), Value: bytes.Clone(value)})
+			size += len(key) + len(value)
+		}
+
+		if size >= reportPageBytes {
+			wantsMore = yield(page)
+			page, size = newReport(first), 0
+		}
+		return wantsMore
+	})
+	return wantsMore && (len(page.Rows) == 0 || yield(page))
+}
+
+// newestRedemptions returns a report with up to maxReportedRedemptions rows.
+func newestRedemptions(rows schema.Reader, first *pb.Keyspace) *pb.CodeReport {
+	report := newReport(first)
 
 	var newest [][]byte
-	scan(timeRows, func(key, _ []byte) bool {
+	rows.Scan(store.Codes, rowPrefix(timeRows, first.Id), rowPrefix(timeRows, first.Id+1), func(key, _ []byte) bool {
 		id, reference := decodeID(key, prefixSize+8)
 		newest = append(newest, id.redemptionKey(reference))
 		if len(newest) > maxReportedRedemptions {
@@ -77,7 +105,7 @@ func (r Reader) Lacks(report *pb.CodeReport) (lacks bool, err error) {
 
 	err = r.view(func(_ *viewRows, l *ledger) {
 		mayLackOlder := report.MoreRedemptions && !slices.ContainsFunc(rows, l.hasRedemption)
-		lacks = report.MoreRevocations || mayLackOlder || slices.ContainsFunc(rows, l.lacks)
+		lacks = mayLackOlder || slices.ContainsFunc(rows, l.lacks)
 	})
 	return lacks, err
 }
