@@ -8,6 +8,8 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -260,4 +262,21 @@ func TestRepairsNeedNoTokenFile(t *testing.T) {
 
 	got = kgs.Run(t, "", "cluster", "rejoin", "--data-dir", dir).Want(t, cli.ExitLocal)
 	clitest.CheckContains(t, got.Stderr, "no other node")
+}
+
+// An admin forces the only member to rejoin by mistake, and takes the printed way back.
+func TestAForcedRejoinSaysHowToUndoIt(t *testing.T) {
+	dir := t.TempDir()
+	node := kgs.Start(t, clitest.ServeArgs(t, dir))
+	node.AwaitReady()
+	node.Stop()
+
+	request := filepath.Join(dir, "rejoin.json")
+	got := kgs.Run(t, "", "cluster", "rejoin", "--data-dir", dir, "--force").Want(t, cli.ExitOK)
+	clitest.CheckContains(t, got.Stderr, "add --join", "delete "+request)
+
+	check.NoError(t, os.Remove(request))
+	node = kgs.Start(t, clitest.ServeArgs(t, dir))
+	node.AwaitReady()
+	node.Stop()
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"path/filepath"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/cobra"
@@ -47,13 +48,15 @@ To keep a side that has stopped, and give up the other, see 'kgs help cluster re
 		Args:    cli.Args(),
 		RunE: f.RunWithoutToken(func(_ context.Context, s *remote.Session, _ []string) error {
 			request := cluster.RequestRejoin
+			advice := ""
 			if force {
 				request = cluster.ForceRejoin
+				advice = forcedRejoinAdvice(dataDir)
 			}
 
 			return cli.Local(inDataDir(s, dataDir, func(cfg cluster.Config) error {
 				node, err := request(cfg)
-				return s.Confirm(err, "Start %s with its usual settings. It then rejoins its cluster, and keeps its old data in damaged-TIME.", node)
+				return s.Confirm(err, "Start %s with its usual settings. It then rejoins its cluster, and keeps its old data in damaged-TIME.%s", node, advice)
 			}))
 		}),
 	}
@@ -61,6 +64,12 @@ To keep a side that has stopped, and give up the other, see 'kgs help cluster re
 	cmd.Flags().StringVar(&dataDir, "data-dir", "", "data `DIR` of the stopped node")
 	cmd.Flags().BoolVar(&force, "force", false, "rejoin even if the other members were rolled back, and give up the changes that they lack")
 	return cmd
+}
+
+// forcedRejoinAdvice returns the extra lines for --force, which also accepts a node that has no cluster to rejoin.
+func forcedRejoinAdvice(dataDir string) string {
+	return "\nIf the node knows no other member, add --join with the address of one, or the node refuses to start." +
+		"\nTo undo this request before the node has rejoined, delete " + filepath.Join(dataDir, "rejoin.json")
 }
 
 // inDataDir lets a command work on the directory of a stopped node, and leaves all files to the
