@@ -35,6 +35,10 @@ import (
 //   - Its voters that no longer run in the cluster are a majority, and so could serve on their own. That
 //     holds for a copy of n1 from the time when n1 was the only voter, but not for one follower of three.
 //
+// So a stale copy that never served may report too. Its terms and its voters cannot prove that it has nothing to
+// report: after a majority was rolled back, an intact follower can look just like such a copy, although only
+// that follower knows the keys that were issued before the rollback.
+//
 // Tests: TestP1_AnOldCopyReportsItsKeys, TestP1_AnOutrunNodeKeepsItsLog, TestP1_ADivergedNodeReportsItsKeys and
 // TestP14_AnOrdinaryRejoinCostsNothing in test/cluster/membership.
 
