@@ -51,11 +51,12 @@ func (is *Issuer) fill(ctx context.Context, term uint64, space string, b *keybuf
 	}
 }
 
-// refill leases more keys if the buffer is low. It also writes to the log how many keys the buffer has handed
-// out, if such a report is due. proposed is false if refill had nothing to write.
+// refill tops up the buffer if it is low, by reserving more keys with a log entry. From time to time, refill
+// also records in the log how many keys the buffer has handed out. proposed is false if refill had nothing to
+// write to the log.
 //
-// If refill cannot tell whether the lease succeeded, it adds no keys to the buffer. That may waste the keys,
-// but never issues one twice.
+// If refill cannot tell whether the reservation succeeded, it adds no keys to the buffer. That may waste the
+// keys, but never issues one twice.
 func (is *Issuer) refill(ctx context.Context, term uint64, space string, b *keybuf.Buffer) (proposed bool, err error) {
 	// A transfer of leadership waits for this lock, so that it also returns the keys of a lease in
 	// progress.
@@ -201,12 +202,11 @@ func (is *Issuer) supply(space string) keybuf.Supply {
 	return supply
 }
 
-// limitToOlderTier shrinks a lease of count keys so that the key space's remaining short keys are used up
-// first. It returns how many keys to lease.
+// limitToOlderTier returns how many keys the leader should reserve next, normally count. It returns fewer if
+// the key space has moved on to longer keys but still has a few short ones, which should be used up first.
 //
-// The state machine serves a lease from the shortest key length that has enough keys for the whole lease. For
-// example, if 30 short keys are left, a lease of 1,000 would skip them and take longer keys. So
-// limitToOlderTier returns 30.
+// For example, count is 1,000 and 30 short keys are left. The state machine never mixes key lengths in one
+// reservation, so a request for 1,000 would get only long keys. limitToOlderTier therefore returns 30.
 func (is *Issuer) limitToOlderTier(space string, count uint64) uint64 {
 	rows, err := is.cfg.Machine.Lengths(space)
 	if err != nil {
@@ -235,11 +235,13 @@ const (
 	needAll
 )
 
-// leaseKeys proposes a lease. If the state machine has too few unused keys, leaseKeys generates more and
-// retries. The caller holds b.Leasing.
+// leaseKeys reserves op.Count keys with a log entry. The keys come from the state machine's table of unused
+// keys, which holds only part of the key space. If that table runs short, leaseKeys has more keys added to
+// it, and retries. The caller holds b.Leasing.
 //
-// Near the end of a key space, fewer keys may be left than op asks for. With mode acceptFewer, the lease then
-// takes those keys. With needAll, it fails unless the key space can continue with longer keys.
+// The mode matters when the key space itself runs short. For example, op asks for 100 keys and only 30 are
+// left. With acceptFewer, leaseKeys reserves those 30. With needAll, it fails, unless it can get the 100 by
+// switching to longer keys or by taking keys back from the buffer b.
 func (is *Issuer) leaseKeys(ctx context.Context, b *keybuf.Buffer, op *pb.Lease, mode leaseMode) (*pb.Result, error) {
 	cmd := &pb.Command{Op: &pb.Command_Lease{Lease: op}}
 	for {
@@ -270,8 +272,8 @@ func (is *Issuer) leaseKeys(ctx context.Context, b *keybuf.Buffer, op *pb.Lease,
 }
 
 // proposeInTerm proposes a command and waits for the answer, until ctx or the leader's term ends. It adds no
-// timeout on purpose: a slow lease can still commit, and its keys would be wasted if the leader had stopped
-// waiting for them.
+// timeout on purpose. A slow command that reserves keys can still commit, and if the leader had stopped
+// waiting, those keys would be marked as used but never handed out.
 func (is *Issuer) proposeInTerm(ctx context.Context, cmd *pb.Command) propose.Answer {
 	commands := []*pb.Command{cmd}
 	return is.cfg.Proposer.Submit(ctx, commands, propose.Size(commands))[0]

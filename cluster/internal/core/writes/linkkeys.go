@@ -25,12 +25,12 @@ const (
 	keyAlways
 )
 
-// searchesURL predicts whether a request for a new link will make the state machine search for an existing
-// link with the same URL. A client can ask for that search, to reuse a link instead of creating a duplicate.
-// op may be nil.
+// searchesURL predicts whether op will make the state machine search for an existing link with the same URL,
+// which is slow. A client can ask for that search, to reuse a link instead of creating a duplicate. op may be
+// nil.
 //
-// If the client asked for the search, the result depends on the policy. With keyAlways, the result is true.
-// With keyUnlessURLExists, it is true only if a link with that URL may already exist.
+// With the policy keyUnlessURLExists, searchesURL first looks the URL up, and predicts no search if the URL
+// is unknown. With keyAlways, it skips that lookup.
 func (l *Leader) searchesURL(op *pb.CreateLink, policy keyPolicy) bool {
 	if !op.GetFindIfExists() || op.Alias != "" || op.TakenKey != "" {
 		return false
@@ -45,10 +45,11 @@ func (l *Leader) mayExist(url string) bool {
 	return err == nil && found
 }
 
-// usesKey reports whether op creates a link under a key from a key space, as opposed to an alias that the
-// client chose. The leader must then supply the key, or check the key that the client names. op may be nil.
+// usesKey reports whether op creates a link whose name is a key that kgs generated: either a new key, or one
+// that the client received earlier (op.TakenKey). The leader must supply a new key, and check an earlier one.
 //
-// If the key space allows no links, usesKey reports false, because the state machine refuses the link anyway.
+// usesKey reports false if op is nil, or if the client made up the name (op.Alias). It also reports false if
+// the key space allows no links, because the state machine refuses such a link anyway.
 func (l *Leader) usesKey(op *pb.CreateLink) bool {
 	if op == nil || op.Alias != "" {
 		return false
@@ -63,13 +64,13 @@ func (l *Leader) usesKey(op *pb.CreateLink) bool {
 func (l *Leader) prepareTakenKey(p *prepared, i int) {
 	cmd := p.original[i]
 	op := cmd.GetCreateLink()
-	// Look for proof that the key was never issued: it is still in the buffer (held), or it is a word that
-	// kgs never issues (blocked).
+	// Look for proof that the key was never issued: it still waits in the leader's buffer (held), or it is a
+	// word that kgs never issues (blocked).
 	//
-	// The leader fills its buffer by reserving keys through log entries. This check misses a key that has
-	// just been reserved but has not reached the buffer yet. So bufferedTo, the log index of the last
-	// reservation that did reach the buffer, goes into the command. The state machine refuses the key if a
-	// later entry reserved it for the buffer.
+	// This check misses keys that are on their way to the buffer, so the state machine checks for those. For
+	// example, the leader has reserved keys with log entries 50 and 60, but only the keys of entry 50 have
+	// reached the buffer. Then bufferedTo is 50. The command carries that number, and the state machine
+	// refuses any key of entry 60.
 	held, blocked, bufferedTo, err := l.Issuer.Holds(op.Keyspace, op.TakenKey)
 	if err != nil {
 		p.refuse(i, propose.Answer{Err: err})
@@ -81,24 +82,24 @@ func (l *Leader) prepareTakenKey(p *prepared, i int) {
 		return
 	}
 
-	// If the key is still in the buffer at this point, the request has an idempotency key. Let the state
-	// machine refuse such a request, because it stores its answer for retries. Otherwise a retry could
-	// succeed after the leader has issued the key to somebody else.
+	// A request with an idempotency key must get the same answer on every retry, even if the leader has
+	// issued the guessed key to somebody else by then. Only the state machine stores answers for retries, so
+	// the refusal must come from there.
 	//
-	// The state machine refuses a key that this leader reserved for its buffer after log index bufferedTo. So
-	// an index of 0 forces the refusal.
+	// Setting bufferedTo to 0 forces that refusal. It tells the state machine that none of the keys that this
+	// leader reserved has reached the buffer, so no client can have received one.
 	if held {
 		bufferedTo = 0
 	}
 	p.addKey(i, &keyedLink{create: pb.CreateLink{TakenKey: op.TakenKey, BufferedTo: bufferedTo}})
 }
 
-// addGeneratedKeys gives a key to each new link at the given indexes. It borrows the keys from the buffers,
-// and repayLoans later puts back any key that its link did not use.
+// addGeneratedKeys gives a key to each new link at the given indexes. The keys come from the leader's
+// in-memory buffers, one per key space. They are only borrowed: repayLoans later puts back the unused ones.
 //
-// It borrows from the key spaces in the order of their names, to avoid a deadlock. A call keeps its loans
-// while it waits for more keys, and a refill may wait for loans to end. Without a fixed order, one call could
-// borrow from key space A and wait for B, while another call borrows from B and waits for A.
+// Like locks, the buffers must be visited in a fixed order, here by name, because an empty buffer may get no
+// new keys until its borrowers have finished. Otherwise two calls could deadlock: one borrows from buffer A
+// and waits for B, while the other borrows from B and waits for A.
 func (l *Leader) addGeneratedKeys(ctx context.Context, p *prepared, indexes []int, wait issuer.WaitMode) {
 	spaceAt := func(i int) string { return issuer.SpaceName(p.original[i].GetCreateLink().Keyspace) }
 	slices.SortStableFunc(indexes, func(a, b int) int { return cmp.Compare(spaceAt(a), spaceAt(b)) })

@@ -117,13 +117,13 @@ func (h *history) beginLineage(id uint64, from raftlog.Position) {
 	}
 }
 
-// RecoveryRounds returns how many ranges of keys the next recovery of this node must skip. A recovery makes
-// one node the only member. It normally skips one range, because the other nodes may have issued those keys.
+// RecoveryRounds returns how many ranges of keys the next recovery of this node must skip, so that no key is
+// issued twice. A recovery makes this node the cluster's only member. It normally skips one range: the keys
+// that the other members may have issued without this node's knowledge.
 //
-// One range is too few if this node has lost a split brain to nodes that went through more recoveries. Those
-// nodes skipped one range in each recovery, and now issue keys from the range after that. This node must skip
-// all these ranges, or it would issue the same keys. For example, if the other nodes were recovered twice and
-// this node never, the result is 3.
+// It must skip more if this node has learned that the others carried on without it, and went through more
+// recoveries than it did. For example, n1 was never recovered, while n2 was recovered twice. n2 has skipped
+// ranges 1 and 2, and now issues keys from range 3. So on n1, RecoveryRounds returns 3.
 func (f *File) RecoveryRounds() int {
 	own := f.Hello().Lineage.Count
 	fenced := f.FenceReason()
