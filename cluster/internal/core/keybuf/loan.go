@@ -2,17 +2,15 @@ package keybuf
 
 import "slices"
 
-// The leader picks a key for a new link before the state machine decides whether to create the link. So the
-// key is only lent: if the link is refused, the key goes back into the buffer. Otherwise a client could use
-// up a key space by sending requests that are refused.
+// The leader takes a key for a new link from its buffer before the state machine decides whether to create the
+// link. If refused links kept their keys, a client could use up a key space with invalid requests. So the key
+// is only lent: if the link is refused, the key normally goes back into the buffer (repay has the exceptions).
 //
 // Reusing the key is safe, because nobody else can have it:
 //
-//   - No link has it. The key was in at most one log entry, and the leader knows that entry's outcome.
-//   - No client saw it, because a refusal does not contain the key.
-//   - A client that guesses it during the loan cannot create a link under it: the leader refuses lent keys.
-//
-// If the buffer was closed or emptied during the loan, it does not take the key back.
+//   - No link has the key. The leader put it in at most one log entry, and knows that the link was refused.
+//   - No client saw the key, because a refusal does not contain it.
+//   - A client that guesses the key cannot take it as a link's name: the leader refuses keys that are on loan.
 
 // Loan is a set of keys that were taken for new links and may return to the buffer.
 type Loan struct {

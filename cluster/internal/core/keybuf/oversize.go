@@ -59,11 +59,12 @@ func (b *Buffer) RecordOversizeForLoan(loan *Loan, lease OversizeLease) {
 	}
 }
 
-// countOversize adds keys that bypassed the buffer to the count of handed-out keys. It subtracts the lent
-// argument, which is the number of keys that may still be given back. The caller holds the lock.
+// countOversize counts keys as handed out that were reserved for one request too large for the buffer. lent
+// says how many of those keys to leave out for now, because they are meant for new links and come back if the
+// links are refused. The caller holds the lock.
 //
-// Unlike countHandedOut, countOversize does not raise the measured demand. Otherwise one huge request would
-// make the buffer grow.
+// The buffer sizes itself by recent demand. These keys do not count as demand, or one huge request would make
+// the buffer grow.
 func (b *Buffer) countOversize(lease OversizeLease, lent uint64) {
 	handedOut := lease.Positions - min(lease.Positions, lent)
 	b.handedOut += handedOut

@@ -77,9 +77,9 @@ func mayHaveStoredAnswer(ctx context.Context, cmd *pb.Command, answer propose.An
 		return hasIdempotencyKey(cmd) && refusedByNode
 
 	case errors.Is(answer.Err, fsm.ErrOutcomeUnknown):
-		// The command may have succeeded although its answer got lost, for example in an election. The answer
-		// can be found even without an idempotency key, because it is also stored under the request id. But
-		// the lookup must first wait for this node to catch up, which is impossible if ctx has ended.
+		// The command may have succeeded although its answer got lost, for example in an election. The state
+		// machine also stores answers by request id, so look even if the command has no idempotency key. Skip
+		// the lookup only if ctx has ended, which leaves this node no time to catch up with the leader first.
 		return ctx.Err() == nil
 
 	case errors.Is(answer.Err, failure.ErrRevoked):

@@ -11,9 +11,11 @@ import (
 
 var errDeposed = errors.New("this node no longer leads in the term of the entries")
 
-// AppendEntries implements raft.Transport: it sends a heartbeat or log entries to a peer. Entries that the
-// transport has already sent ahead of raft are not sent again. On return, args.Entries holds the entries that
-// the response covers, which may be fewer or more than raft passed in.
+// AppendEntries implements raft.Transport: it sends a heartbeat or log entries to a peer. To save time, the
+// transport often sends new entries before raft asks for that (see pipelines). AppendEntries then returns the
+// peer's answer to that earlier send, instead of sending the entries again.
+//
+// AppendEntries may shorten or extend args.Entries, so that it lists the entries that resp answers.
 func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if IsHeartbeat(args) {
 		return t.heartbeat(id, target, args, resp)

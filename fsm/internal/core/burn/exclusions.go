@@ -19,12 +19,11 @@ import (
 // are excluded, and in command sets before PassedKeys.
 type Excluded schema.ScanFunc
 
-// pass extends a range of key numbers to make up for the excluded (banned) keys in it, and returns the new
-// end. kgs skips excluded keys, so the result is how far kgs would get if it issued as many keys as the
-// original range holds. For example, if the numbers 100 to 599 are excluded, issuing 100 keys from number 50
-// ends at 650 instead of 150.
+// pass returns the key number that kgs would reach if it started at run.From and issued run.Len() keys. That
+// is normally run.To, but kgs skips the keys that an admin has excluded (banned). For example, if the numbers
+// 100 to 599 are excluded, issuing 100 keys from number 50 ends at 650 instead of 150.
 //
-// The result may exceed the number of keys in the given row.
+// row describes the keys of one length, and the result may lie beyond the last of them.
 func (x Excluded) pass(run keyspace.Run, row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	if x == nil || run.Len() == 0 {
 		return run.To
@@ -42,13 +41,15 @@ func (x Excluded) pass(run keyspace.Run, row *pb.Keyspace, rows []*pb.Keyspace) 
 	return run.To
 }
 
-// aboveExclusions raises limit to allow for excluded (banned) keys. limit is the key number that lost log
-// entries could have reached if no keys were excluded. kgs skips excluded keys when it issues keys, so those
-// entries may have got further. Without the raise, the keys beyond limit could be issued twice.
+// aboveExclusions raises limit to make up for the keys that an admin has excluded (banned). After a loss of
+// data, kgs gives up all keys numbered below limit, because they may have been issued. But kgs skips excluded
+// keys when it issues keys, so it may have got further than limit, and could issue those later keys twice.
 //
-// The result is an estimate, which assumes that excluded keys are spread evenly. For example, if half of all
-// keys are excluded, the stretch between the last known key (row.HighWaterMark) and limit doubles. The result
-// may exceed the number of keys in the given row.
+// The result is an estimate, which assumes that excluded keys are spread evenly. For example, the surviving
+// data ends at key number 1,000 (row.HighWaterMark), and limit is 1,100. If every second key is excluded,
+// issuing those 100 keys takes 200 numbers, so the result is 1,200.
+//
+// row describes the keys of one length, and the result may lie beyond the last of them.
 func aboveExclusions(limit uint64, row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	size := spacerow.Space(row).Size()
 	issuable := size - min(size, excludedIn(row, rows))
