@@ -9,12 +9,13 @@ import (
 )
 
 // This file protects against a rollback. If all nodes are reset to old copies of their data, the cluster
-// forgets its latest leases, and would issue the same keys again. To make that unlikely, a newly elected
-// leader "jumps": it skips ahead in the sequence of keys by a random distance.
+// forgets which keys it issued last, and would issue them again. To make that unlikely, a newly elected leader
+// "jumps": it skips ahead in the sequence of keys by a random distance.
 //
-// The leader draws a random number, the jump number, and puts it into each of its leases. When the state
-// machine sees a different number than in the key space's previous lease, it derives a distance from the new
-// number, and skips that far (fsm/internal/core/jump).
+// The leader draws one random number, and puts it into every log entry with which it reserves keys. For
+// example, the old leader's entries carried 17, and the new leader's carry 42. At a key space's first entry
+// with 42, the state machine notices the change, and skips a distance that it derives from 42
+// (fsm/internal/core/jump).
 
 // DrawJump makes a new leader skip ahead ("jump") in each key space's sequence of keys, by choosing the
 // random number that determines the distance. If the log has lost the entries for the most recently issued

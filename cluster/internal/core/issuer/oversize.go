@@ -100,9 +100,10 @@ func (is *Issuer) serveOversize(ctx context.Context, call *oversizeCall) {
 
 	callerWaits := call.claim.Take()
 	if callerWaits && err == nil {
-		// These keys bypass the buffer, but the buffer must still learn about them. It must count them, or
-		// the statistics would show them as lost after a crash. It must also record their lease, because a
-		// client cannot create a link under a key whose lease is newer than any that the buffer knows.
+		// These keys go straight to the caller, but the buffer (the leader's stock of keys in memory) keeps the
+		// records for them too. recordOversize counts the keys as handed out, or the statistics would show them
+		// as lost after a crash. RecordLease lets clients create links under the keys. Until that call, the
+		// leader assumes that a client who presents one of these keys has guessed it.
 		call.to.recordOversize(call.buffer, lease.OversizeLease)
 		call.buffer.RecordLease(call.term, lease.index, 0, nil)
 		call.grants = lease.Keys
@@ -124,11 +125,12 @@ type oversizeLease struct {
 	index  uint64      // the log index of the last entry
 }
 
-// leaseOversize leases call.count keys for a request that is too large for the buffer. That may take several
-// leases: the state machine may grant fewer keys than requested, and keys that are reserved words or contain
-// a blocked word are dropped.
+// leaseOversize reserves call.count keys for one request that is too large to serve from the leader's stock of
+// keys in memory. That may take several log entries: an entry may grant fewer keys than requested, and keys
+// that are reserved words or contain a blocked word are dropped.
 //
-// After an error, leaseOversize returns the keys that it has leased so far. The caller must release them.
+// After an error, leaseOversize returns the keys that it has reserved so far. The caller must free them with
+// releaseUnissued.
 func (is *Issuer) leaseOversize(ctx context.Context, call *oversizeCall) (oversizeLease, error) {
 	var lease oversizeLease
 	lease.Term = call.term
@@ -153,18 +155,19 @@ func (is *Issuer) leaseOversize(ctx context.Context, call *oversizeCall) (oversi
 	return lease, nil
 }
 
-// leaseOversizeOnce proposes one lease of up to count keys, for a request that is too large for the buffer.
+// leaseOversizeOnce proposes one log entry that reserves up to count keys for a single large request.
 //
-// It returns ErrNotLeader if it cannot tell whether the lease succeeded, or if the node lost leadership after
-// the request began. Nobody gets the keys of such a lease, and the client's node retries the request.
+// It returns ErrNotLeader if it cannot tell whether the entry took effect, or if the node lost leadership
+// after the request began. The client's node then retries the request, and nobody gets any keys that the entry
+// did reserve.
 func (is *Issuer) leaseOversizeOnce(ctx context.Context, call *oversizeCall, count uint64) (*pb.Result, error) {
-	// This flag (Lease.LastLength) tells the state machine that the keys are for one request, not for the
-	// buffer. Set it if either of its two effects is needed:
+	// newestTierOnly becomes the flag LastLength, which tells the state machine that all the keys go to one
+	// request. The flag has two effects, and is set if either is needed:
 	//
-	//   - All keys of a request must be equally long. If the key space has several key lengths, the flag
-	//     makes the lease use the longest.
-	//   - The request needs all its keys. If the cluster supports excluding keys, the flag makes the lease
-	//     fail when too few keys remain, not counting excluded keys and keys with a blocked word.
+	//   - The state machine grants only keys of the longest length. Once a key space has grown to several
+	//     lengths, that keeps the keys of one request equally long.
+	//   - The state machine refuses the command if too few usable keys remain. This check needs
+	//     cmdset.Exclusions. A key is not usable if an admin excluded it, or if it contains a blocked word.
 	newestTierOnly := is.hasGrown(call.space) || is.cfg.Machine.Version() >= cmdset.Exclusions
 	op := &pb.Lease{Keyspace: call.space, Count: count, LastLength: newestTierOnly}
 
@@ -180,13 +183,13 @@ func (is *Issuer) leaseOversizeOnce(ctx context.Context, call *oversizeCall, cou
 	return result, nil
 }
 
-// releaseUnissued frees keys that were leased for one large request but never delivered. If the log entry
-// that frees them definitely fails, releaseUnissued retries until the term ends or the disk is completely
-// full.
+// releaseUnissued frees keys that were reserved for one large request but never delivered. If the log entry
+// that frees them definitely fails, releaseUnissued retries. It gives up when the node stops being the leader,
+// or when the disk is completely full.
 //
-// The caller must have held the lock Buffer.Leasing since the lease, which keeps clients from creating links
-// under these keys. Otherwise a client could guess a key and use it, and releaseUnissued would free a key
-// that is in use.
+// The caller must have held the lock Buffer.Leasing ever since it reserved the keys. As long as it holds that
+// lock, no client can create a link under these keys. Otherwise a client could guess a key and use it, and
+// releaseUnissued would free a key that is in use.
 func (is *Issuer) releaseUnissued(ctx context.Context, term uint64, space string, grants []*pb.Grant) {
 	if len(grants) == 0 {
 		return

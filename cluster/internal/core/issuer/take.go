@@ -167,9 +167,10 @@ func (is *Issuer) reportIssued(space string, grants []keybuf.Grant, to recipient
 //   - held means that the leader has reserved the key, but not handed it out.
 //   - blocked means that the key is a reserved word or contains a blocked word, so it is never issued.
 //
-// Holds knows only the keys that were reserved up to log index knownTo. Keys that were reserved for the
-// buffer later cannot have been handed out either. So the caller must pass knownTo to the state machine,
-// which refuses links under those keys.
+// Holds can miss a key that was reserved a moment ago, so the caller must pass knownTo on to the state
+// machine. For example, log entry 51 has just reserved keys for the leader to hand out, but Holds knows only
+// the entries up to 50. For a key of entry 51, held is false and knownTo is 50. The state machine sees that
+// the key was reserved after entry 50, and refuses the link.
 func (is *Issuer) Holds(space, key string) (held, blocked bool, knownTo uint64, err error) {
 	b, err := is.bufferOf(space)
 	// An unknown key space or an invalid key is no error here, because the state machine refuses the link.

@@ -6,12 +6,12 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// This file computes keys from their numbers (positions) in batches, because one long range is faster to
-// compute than many short ones.
+// Every key is computed from its number, and one long range of numbers is faster to compute than many short
+// ranges. But the numbers that the leader reserves come in many short ranges if they have to skip keys that an
+// admin excluded.
 //
-// A lease consists of many short ranges if it had to skip keys that an admin excluded. So a batch combines
-// ranges that lie close together. The encoder computes all keys from the start of the batch to its end, and
-// then drops the keys in the gaps.
+// So this file combines ranges that lie close together into a batch. For example, for [0,10) and [12,20), it
+// computes all keys of [0,20) in one go, and then drops keys 10 and 11.
 
 // cutBatch picks the ranges of key numbers whose keys are computed next, as one batch. It returns these
 // ranges and the remaining ones, and may modify the given slice. The size argument limits the distance from

@@ -154,9 +154,12 @@ func (l *ledger) batch(space uint32, id uint64) *pb.Take {
 	return batch
 }
 
-// runBefore returns the last run in the code's tier that starts at or before the code's position, or an empty
-// run. A run is a range of positions that one batch has issued. The run may end before the code, so the
-// caller must check that it contains the code.
+// runBefore helps to find the request that issued a voucher code. The codes of each length are numbered, and
+// each request stores the ranges of numbers (runs) that it issued. runBefore returns the last run that starts
+// at or before this code's number, or an empty run if there is none.
+//
+// The caller must check that the run contains the code. For example, with the runs [0,100) and [500,600),
+// runBefore returns [0,100) for number 50, but also for number 300, which was never issued as a code.
 func (l *ledger) runBefore(id codeID) run {
 	key, value, ok := l.rows.Floor(store.Codes, id.runPrefix(), id.key(runRows))
 	if !ok {
@@ -247,10 +250,11 @@ type issuedCode struct {
 // isRevoked reports whether the code or its whole batch is revoked.
 func (c *issuedCode) isRevoked() bool { return c.use.Revoked || c.batch.RevokedAt != 0 }
 
-// code returns the issued voucher code with this id, or nil if its position lies in no batch.
+// code returns the voucher code with this id, or nil if no request has issued it.
 //
-// The caller must first check that the code contains no blocked word, as locate does. Such keys are never
-// issued, but they can lie within a batch's range of positions, so this method would return them.
+// The caller must first rule out codes that contain a blocked word, as locate does. A request skips such
+// codes, but stores only the ranges of code numbers that it went through. So this method would mistake a
+// skipped code for an issued one.
 func (l *ledger) code(id codeID) *issuedCode {
 	run, isCached := l.runs.find(id)
 	if !isCached {
@@ -318,11 +322,12 @@ func (l *ledger) redeem(code *issuedCode, reference string, redemption *pb.Redem
 	l.add(code.timeKey(redemption.Time, reference), batchAndLabel)
 }
 
-// undo cancels the redemption that the caller named reference (such as an order id), and gives the use back
-// to the code. redemption is its stored row, and must not be undone yet. at is the time of the undo.
+// undo cancels one redemption of a voucher code, which gives the code that use back. The parameter reference
+// is the client's name for the redemption, such as an order id, and the parameter at is the time of the undo.
+// The caller passes the redemption's stored row, after checking that the row is not already marked as undone.
 //
-// redemption is nil if no such redemption has arrived. undo then only records the reference as undone, so
-// that the redemption is refused if it arrives late.
+// If the undo arrives before the redemption itself, the caller passes a nil row. undo then only marks the
+// reference as undone, so that the redemption is refused when it arrives.
 func (l *ledger) undo(code *issuedCode, reference string, redemption *pb.Redemption, at int64) {
 	if redemption != nil {
 		l.changeCounts(code.space, code.batch, func(counts *pb.CodeCounts) {

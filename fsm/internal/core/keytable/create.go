@@ -162,11 +162,11 @@ func (t *Tables) marginForLostTwin(row *pb.Keyspace) (uint64, *pb.Result) {
 }
 
 // derivePermutationKey computes the secret that determines the order of a new key space's keys. The result is
-// deliberately not random. If a key space is lost and an admin creates it again, its keys must come in the
-// same order, so that burning the first positions covers the keys that were already issued.
+// deliberately not random. Suppose that a key space issues 1,000 keys, is lost in a disaster, and is created
+// again. Because the order is the same, the new key space can avoid those keys by skipping its first 1,000.
 //
-// The inputs are the key format in row, and secret, the permutation key of the cluster's first key space.
-// Every backup contains that secret, and every recovery keeps it.
+// The result depends on the key format in row, and on the parameter secret, which is the PermutationKey of the
+// cluster's first key space. That secret survives a disaster: every backup and every recovery keeps it.
 func derivePermutationKey(secret []byte, row *pb.Keyspace) []byte {
 	mac := hmac.New(sha256.New, secret)
 	fmt.Fprintf(mac, "%s %s %t %t", row.Alphabet, row.Prefix, row.Check, row.CaseInsensitive)
