@@ -14,9 +14,10 @@ import (
 type Demand struct {
 	Keyspace string
 	Count    uint64
-	// Unusable is the number of keys that are unused but must never be issued, because they contain a blocked
-	// word or an admin has excluded them. It comes from the state machine's refusal. It counts only keys of
-	// the key space's longest length, including those that the state machine has not generated yet.
+	// Unusable is the number of unused keys that must never be issued, because they contain a blocked word or
+	// an admin has banned them. It covers all keys of the key space's longest length, even those that are not
+	// generated yet. The state machine may report this number when it refuses a request for lack of keys.
+	// If it does not, Unusable is 0.
 	Unusable uint64
 }
 
@@ -54,13 +55,12 @@ func (is *Issuer) Generate(ctx context.Context, demand Demand) error {
 	return is.releaseLastKeys(ctx, b, demand, short)
 }
 
-// generateFor proposes log entries that generate keys, until a lease of demand.Count keys can succeed. It
-// returns how many keys that lease can get.
+// generateFor proposes log entries that generate keys, until at least demand.Count keys are available. It
+// returns the number of available keys.
 //
-// If all keys of the longest length are generated and there are still too few, generateFor tries to grow the
-// key space, that is, to continue with longer keys. With mode acceptFewer, it does so only when no keys are
-// left at all. For example, if 100 keys are wanted and 30 are left, acceptFewer returns 30, while needAll
-// grows the key space.
+// If the key space runs out first, generateFor tries to grow it, that is, to continue with longer keys. In
+// mode acceptFewer, the remaining keys are used up before that. For example, if 100 keys are wanted and only
+// 30 are left, generateFor returns 30 in mode acceptFewer, but grows the key space in mode needAll.
 func (is *Issuer) generateFor(ctx context.Context, demand Demand, mode leaseMode) (usable uint64, err error) {
 	// Each log entry generates a limited number of keys, so this may take many rounds. Stop if the leader is
 	// paused, so that a leadership transfer need not wait for them all.

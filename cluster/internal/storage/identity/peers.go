@@ -80,10 +80,11 @@ func (f *File) RecordAck(member *Hello, index uint64) {
 // maxHelloAge is the longest time from the making of a hello to its check.
 const maxHelloAge = 5 * time.Second
 
-// Progress returns how far this node knows a peer to have come, such as the highest committed log index seen
-// there. The caller compares the result with what the peer says in its handshake message. If the message
-// shows less, the peer's data directory was rolled back. A zero result means that there is nothing to
-// compare.
+// Progress returns what this node has recorded about a peer's progress, such as the highest committed log
+// index seen on that peer. The argument is the peer's handshake message. If that message shows less progress
+// than the record, the caller knows that the peer's data directory was rolled back to an older copy.
+//
+// A zero result means that there is no record that the message can be checked against.
 func (f *File) Progress(of Hello) Progress {
 	f.mu.Lock()
 	defer f.mu.Unlock()

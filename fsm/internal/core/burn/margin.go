@@ -4,19 +4,18 @@
 // issuing such a key again, the cluster burns every key that may have been issued: it marks the key as used,
 // for good.
 //
-// Keys are generated in the order of their numbers, called positions. The cluster burns the free keys below a
-// limit, although a restore may spare those that it knows were never reserved. The limit is the higher of two
-// values:
+// Keys are generated in the order of their numbers, called positions. The cluster normally burns all unused
+// keys below a limit. The limit is the higher of two values:
 //
-//   - the number of keys known to be generated (the high-water mark), plus a safety [Margin];
-//   - the floor, a position that the admin can give if the margin may be too small ([Floors]).
+//   - the number of keys known to be generated, plus a safety [Margin];
+//   - the floor: the admin's own estimate of how many keys were issued, if the admin gives one ([Floors]).
 //
-// For example, with a high-water mark of 20 million and a margin of 10 million, the limit is 30 million. A
-// floor of 50 million raises the limit to at least 50 million. If the limit exceeds the number of keys of the
-// current length, the burn continues among the keys of the next length.
+// For example, with 20 million generated keys and a margin of 10 million, the limit is 30 million. A floor of
+// 50 million raises the limit to at least 50 million. If the limit exceeds the number of keys of the current
+// length, the burn continues among the keys of the next length.
 //
-// Invariant: the limit also covers the positions that kgs skipped while it issued keys. Margins and floors
-// count issued keys, but issuing 1,000 keys can take more than 1,000 positions. So the limit is raised for
+// Invariant: the limit also covers the keys that kgs skipped while it issued keys. For example, if kgs issued
+// 1,000 keys and skipped 30 along the way, a limit of 1,000 would be 30 too low. So the limit is raised for
 // four kinds of skipped keys:
 //
 //   - keys that users chose for their links, called aliases ([AboveAliases]);
@@ -30,7 +29,8 @@
 // Tests: TestP1_BurnsCoverAdjacentExclusions and TestP1_MarginsCoverBlockedWords in package fsm.
 //
 // This package only computes the limit. Packages restore and
-// [github.com/kgs-cluster/kgs/fsm/internal/core/keytable] burn the keys.
+// [github.com/kgs-cluster/kgs/fsm/internal/core/keytable] burn the keys. A restore may leave some keys below
+// the limit unused, if it knows that nobody ever had them.
 package burn
 
 import (
@@ -197,12 +197,11 @@ func NextTier(row *pb.Keyspace, all []*pb.Keyspace, excluded Excluded) (*pb.Keys
 	return next, nil
 }
 
-// BeginAt makes a newly created row start issuing keys at the number limit instead of 0. The keys with lower
-// numbers are never issued, because they may have been issued before, for example in log entries that were
-// lost.
+// BeginAt makes a newly created row skip its first keys, because they may have been issued before, for
+// example in log entries that were lost. With limit = 500, the keys numbered 0 to 499 are never issued.
 //
-// A row covers the keys of one length. If limit exceeds the number of those keys, BeginAt records the excess,
-// so that the key space also skips the first keys of the next length when it grows.
+// A row covers the keys of one length. If there are fewer such keys than must be skipped, BeginAt records the
+// excess, so that the key space also skips the first keys of the next length when it grows.
 func BeginAt(row *pb.Keyspace, limit uint64) {
 	if limit > 0 {
 		SpillOver(row, limit, GrowingMargin())

@@ -104,9 +104,9 @@ func (t *Tables) lastTier(name string) (*tier, *pb.Result) {
 	return lastOf(tiers), nil
 }
 
-// tierFor returns the tier of the named key space whose keys are as long as key. It refuses only an unknown
-// key space. If no tier has that key length, it returns the longest tier, in which the caller's lookup of the
-// key will then fail.
+// tierFor returns the tier in which to look up the given key. A tier holds a key space's keys of one length,
+// so the key's length decides. If no tier matches, tierFor returns the tier with the longest keys, and the
+// caller's lookup fails there. tierFor returns a refusal only if no key space has the given name.
 func (t *Tables) tierFor(name, key string) (*tier, *pb.Result) {
 	tiers, refused := t.tiersOf(name)
 	if refused != nil {

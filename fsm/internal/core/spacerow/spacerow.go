@@ -70,12 +70,12 @@ func ClaimStart(row *pb.Keyspace) string {
 	return "-" // the lowest character that a key can have
 }
 
-// ClaimedAhead returns how many keys users have taken before kgs got to them. kgs generates keys in the order
-// of their numbers, and has reached row.HighWaterMark. But a user can choose any key for a link (an alias),
-// including one with a higher number. Such a key still counts if a restore has discarded it since.
+// ClaimedAhead returns how many keys are already used although kgs has not generated them yet. This happens
+// because a user can choose any key for a link. For example, kgs has generated the keys numbered 0 to 999
+// (row.HighWaterMark is 1,000), and a user chooses the key numbered 5,000. ClaimedAhead then returns 1.
 //
-// kgs skips these keys when it issues keys. So any estimate of how far a request will get, or of how much
-// work it takes, must allow for them.
+// kgs skips these keys when it reaches them, so callers need the count to estimate which key numbers a request
+// will use. A chosen key stays in the count even if a restore later blocks it for good.
 func ClaimedAhead(row *pb.Keyspace) uint64 {
 	// Each position below the high-water mark is unused or used, so any more must lie above it.
 	inTables := row.GetUnused() + row.GetUsed()
@@ -144,10 +144,11 @@ func Overlap(a, b *pb.Keyspace) bool {
 // key spaces.
 func HasLinks(row *pb.Keyspace) bool { return !row.Redeemable && !row.Standalone }
 
-// FuturePermutations returns the permutations (the mappings between positions and keys) for the longer keys
-// that a key space would get as it grows, shortest first. With them, an admin can ban a key from being issued
-// before the key space has reached that key's length. last is the row for the current longest keys. The
-// result is nil if growth is off.
+// FuturePermutations returns one permutation for each longer key length that a key space can still grow to,
+// shortest first. A permutation converts between a key and its number. kgs needs that number when an admin
+// bans a key that is longer than the current keys.
+//
+// Pass the key space's row with the longest keys. The result is nil if the key space is not set to grow.
 func FuturePermutations(last *pb.Keyspace) (perms []*keyspace.Permutation) {
 	form, secret := Space(last), last.PermutationKey
 

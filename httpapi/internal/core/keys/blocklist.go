@@ -54,8 +54,8 @@ func parseBlocklist(space keyspace.Space, grows bool, list []string, spell spell
 // spellings itself, for example "b00t" when the admin blocks "boot". The longest go first, because they block
 // the fewest keys.
 //
-// The first slice is the whole blocklist. The second holds the admin's own words, which are never removed,
-// and must be sorted. The result kept is sorted too.
+// The words argument is the whole blocklist. The written argument lists the admin's own words, which are
+// never removed, and must be sorted. The remaining blocklist is returned in sorted order.
 func dropLookAlikes(words, written []string, n int) (kept, dropped []string) {
 	kept, respelled := partition(words, func(word string) bool {
 		_, found := slices.BinarySearch(written, word)
