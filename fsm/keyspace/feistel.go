@@ -32,13 +32,13 @@ type feistel struct {
 	wide   bool       // y uses the first d = 12 bytes of the PRF block; otherwise d = 8
 }
 
-// newFeistel prepares FF1 for strings of length characters from an alphabet of radix characters.
-// block is AES with the secret.
+// newFeistel prepares FF1 for strings of the given length, over an alphabet of radix characters. The argument
+// block is the AES cipher, keyed with the secret.
 //
-// It precomputes enough that each round of FF1 costs one AES call. In the standard, a round computes a
-// CBC-MAC over a fixed header P and a string Q, which holds the round number and one half of the input. Here
-// a half has at most 7 bytes, so Q fits in one AES block, and the MAC is AES(AES(P) xor Q). AES(P) never
-// changes. The resulting block also covers the at most 12 bytes that a round needs (step 6iii).
+// In the standard, each round computes a CBC-MAC over a fixed header P and a string Q, which holds the round
+// number and one half of the input. Here Q always fits in one AES block, so the MAC is AES(AES(P) xor Q).
+// newFeistel computes AES(P) in advance, so a round costs only one AES call. Step 6iii, which extends the
+// MAC, needs no further call, because a round uses at most 12 of the MAC's 16 bytes.
 func newFeistel(block cipher.Block, radix uint64, length int) feistel {
 	u := length / 2 // step 1
 	v := length - u

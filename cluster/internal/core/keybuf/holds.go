@@ -6,20 +6,22 @@ import "github.com/kgs-cluster/kgs/fsm/keyspace"
 // leased, but not which leased keys are still in the buffer. The leader learns that from Holds.
 
 // knownLease identifies the newest lease (a log entry that reserves keys) that the buffer has been told
-// about. It helps to detect guessed keys. The buffer cannot have handed out a key of a later lease, so a
-// client that wants a link under such a key is refused.
+// about. It helps to detect guessed keys. For example, if index is 50, the buffer cannot have handed out a
+// key that entry 60 reserved. A client that wants to use that key as a link's name has guessed it, and is
+// refused.
 //
-// The buffer keeps this value when it closes, because it may reopen in the same term, for example after a
-// failed leadership transfer. Without the value, keys that clients got earlier in the term would look
-// guessed.
+// Close empties the buffer but keeps this value, because the node may go on leading in the same term, for
+// example after a failed leadership transfer. Without the value, keys that clients got earlier in the term
+// would look guessed.
 type knownLease struct{ term, index uint64 }
 
 // RecordLease tells the buffer that the log entry at the given index has reserved (leased) keys. Call it
-// before handing out any of these keys. Until the call, the leader assumes that a client who presents one of
-// them has guessed it, and refuses to create a link under it.
+// before handing out any of these keys. Otherwise a client that uses its key as the name of a new link would
+// be refused, as if it had guessed the key.
 //
-// The incoming argument lists the numbers of the keys that the caller will pass to Add next. While Add
-// computes these keys, the buffer treats them as not issued. The buffer keeps the slice and modifies it.
+// The argument incoming lists the keys, by number, that the caller is about to put into the buffer with Add.
+// Add takes time, and the list lets Holds report meanwhile that no client has these keys. The buffer keeps
+// the slice and modifies it.
 func (b *Buffer) RecordLease(term, index uint64, tierID uint32, incoming []keyspace.Run) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -55,13 +57,13 @@ func (b *Buffer) trimIncoming(from, to uint64) {
 	}
 }
 
-// Holds reports whether the leader has leased the key with number pos, but not handed it out yet. That
-// includes keys that are still being computed, are being given back to the state machine, or are lent to a
-// new link. A client that presents such a key has guessed it, and must not get a link under it: the key could
-// later be issued to somebody else.
+// Holds reports whether the leader has reserved the key with number pos, but not handed it out yet. A client
+// that presents such a key has guessed it. The client must not use the key as a link's name, because the key
+// could later be issued to somebody else.
 //
-// The answer covers only the leases up to log index knownTo. The buffer has not heard of later leases yet, so
-// held is false for their keys. knownTo is 0 if the buffer has seen no lease in this term.
+// The leader reserves keys through log entries, and knownTo is the index of the latest such entry that the
+// buffer has been told about in this term, or 0 if there is none. For a key that a later entry reserved, held
+// is false although no client got the key from the buffer.
 func (b *Buffer) Holds(tierID uint32, pos uint64) (held bool, knownTo uint64, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -73,6 +75,8 @@ func (b *Buffer) Holds(tierID uint32, pos uint64) (held bool, knownTo uint64, er
 		knownTo = b.known.index
 	}
 
+	// The key may be in the buffer, on its way back to the state machine, on its way into the buffer, or set
+	// aside for a link that is being created.
 	held = b.chunks.holds(tierID, pos) ||
 		b.surrendered.holds(tierID, pos) ||
 		b.isIncoming(tierID, pos) ||

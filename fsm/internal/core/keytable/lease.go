@@ -35,10 +35,12 @@ func (t *Tables) Lease(op *pb.Lease) *pb.Result {
 	return result
 }
 
-// lease does the work of Lease and LeaseCodes. It picks one tier (the keys of one length), and moves
-// positions for up to op.Count keys to used_keys. The first result is the answer to the command: the ranges
-// that may be issued, or a refusal. The second result also lists the positions that were moved but must not
-// be issued.
+// lease does the work of Lease and LeaseCodes. It chooses a key length, and reserves up to op.Count keys of
+// that length by marking them as used. It returns the answer to the command: the keys that may be issued, or
+// a refusal.
+//
+// A key that is excluded, or contains a blocked word, is marked as used too, but is left out of the answer.
+// The second result lists all marked keys, including those.
 func (t *Tables) lease(tiers []*tier, op *pb.Lease) (*pb.Result, leasedRuns) {
 	// The lease tries to move count keys. The uncapped op.Count only appears in refusals.
 	count := min(op.Count, MaxLease)
@@ -62,9 +64,9 @@ func (t *Tables) lease(tiers []*tier, op *pb.Lease) (*pb.Result, leasedRuns) {
 
 	result := tier.leaseResult(row.Lease, leased.granted)
 
-	// Update the count of keys in the leader's buffer, which the first tier holds for the whole key space.
-	// op.HandedOut keys have left the buffer since the leader's previous report. The new keys enter the
-	// buffer, unless they go straight to one request (op.Direct).
+	// Update the count of keys that the leader holds in memory. Subtract the keys that it has handed out
+	// since its previous report, and add the new keys, unless they go straight to one request (op.Direct).
+	// All key lengths of a key space share one count, which is stored in tier.first.
 	tier.first.countHandedOut(op.HandedOut)
 	if !op.Direct {
 		tier.first.row.Buffered += result.Count
@@ -103,12 +105,12 @@ func (tr *tier) moveToUsed(count uint64, row *pb.Used) leasedRuns {
 	return grantAll(runs, skipped)
 }
 
-// takeUnused removes count positions (key numbers) from unused_keys, which must hold at least that many. It
-// starts at row.Cursor, where leases currently begin. It may take fewer positions, to limit the work of one
-// command: it returns at most MaxLeaseRuns ranges, and generates only a limited number of new positions.
+// takeUnused removes count key numbers from the table unused_keys, which must hold at least that many. It
+// goes upward from the number row.Cursor. It may take fewer than count, to limit the work of one command: for
+// example, it stops after MaxLeaseRuns separate ranges.
 //
-// The first result lists all taken positions, as ascending ranges. The second result lists those among them
-// that were skipped earlier, for example when a new leader started its leases at a random distance ahead.
+// The result runs lists all taken numbers, as ascending ranges. Some of them may have been passed over
+// earlier, for example because a new leader starts a random distance ahead. The result skipped lists those.
 func (tr *tier) takeUnused(count uint64) (runs, skipped []keyspace.Run) {
 	taken := takenRuns{missing: count}
 	tr.takeFromCursor(&taken)
@@ -116,9 +118,9 @@ func (tr *tier) takeUnused(count uint64) (runs, skipped []keyspace.Run) {
 		return taken.runs, taken.skipped
 	}
 
-	// The lease found too few unused positions above the cursor, where leases start, so generate more now.
-	// Normally the leader generates positions in advance, when the total of unused positions runs low. But
-	// that total includes the positions below the cursor, so the leader may not notice this shortage.
+	// unused_keys has too few numbers from row.Cursor upward, so add new numbers to the table now. Normally
+	// the leader refills the table before it runs out. But the table can look full to the leader although
+	// most of its numbers lie below row.Cursor.
 	tr.generateSome(max(taken.missing, GenerateAhead(tr.perm.Size())))
 	tr.takeFromCursor(&taken)
 
@@ -225,12 +227,13 @@ func (tr *tier) refuseLease(op *pb.Lease, count uint64) *pb.Result {
 	return nil
 }
 
-// updateSeal records, for a new lease, whether the tier is still known to have issued no key. Such a tier is
-// called sealed. This matters because restoring a backup may change the order of a tier's keys only if none
-// of them was issued.
+// updateSeal updates the tier's seal for a new lease (a reservation of keys). The seal is a flag that proves
+// that the tier has never issued a key. The proof matters because a restore may replace the secret from which
+// keys are computed, and the new secret could produce an issued key again.
 //
-// A lease normally ends the sealed state, because the leader may hand out the keys at any time. But with
-// op.Sealed, the leader promises to write another log entry first, so the tier can stay sealed until then.
+// A lease normally breaks the seal, because the leader may hand out the reserved keys at any time. With
+// op.Sealed, the seal stays intact: the leader promises to break it with a separate log entry before it hands
+// out the first key.
 func (tr *tier) updateSeal(op *pb.Lease) {
 	if op.Sealed && spacerow.MaySeal(tr.row) {
 		tr.row.Seal = pb.Keyspace_SEALED

@@ -16,20 +16,22 @@ import (
 )
 
 // After a split brain, the side that lost reports the keys that it may have issued, and this cluster must
-// never issue them again. The table foreign_keys stores their positions. Each reported key is burned (marked
-// as used for good) as soon as possible:
+// never issue them again. The table foreign_keys remembers the reported keys. Each one is burned (marked as
+// used for good) as soon as possible:
 //
-//   - A key that is free, or waits in quarantine, is burned when the report arrives.
-//   - A key that is leased here is burned if the leader or a caller gives it back.
-//   - If the key's tier does not exist yet, or is still scanning the existing links for its keys, the key is
-//     burned when that scan ends. Every new tier completes the scan before its first lease.
+//   - A key that is free, or was returned and is waiting to become free, is burned when the report arrives.
+//   - A key that this cluster has already reserved or issued is burned if the leader or a caller gives it
+//     back.
+//   - A key may have a length that this cluster is not ready to issue yet. Before the cluster issues keys of
+//     a new length, it checks which of them are already the names of links. The reported key is burned when
+//     that check ends.
 
-// Burn makes sure that this cluster never issues the keys in op. After a split brain, the side that lost
-// sends these keys because it may have issued them already. Burn does not change where the next lease starts.
+// Burn marks the keys in op as used for good, so that this cluster never issues them. After a split brain,
+// the side that lost sends these keys because it may have issued them already.
 //
-// None of the keys may remain in the leader's buffer, so the leader empties its buffers before it proposes
-// the command. If the raft term has changed since then (op.Term), Burn refuses, because a new leader may have
-// buffered the keys.
+// Burn cannot reach the keys that the leader holds in memory, ready to hand out. So the leader gives those
+// keys back before it proposes the command, and puts its raft term in op.Term. Burn refuses if the term has
+// changed since, because a new leader may hold some of the keys in memory again.
 func (t *Tables) Burn(op *pb.BurnKeys) *pb.Result {
 	if op.Term != t.tx.Term {
 		return refusal.New(pb.Code_NOT_STOPPED, "the buffers were emptied in term %d, this is term %d", op.Term, t.tx.Term)
