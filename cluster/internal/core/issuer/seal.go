@@ -9,12 +9,13 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Sealed leases let a new cluster fill its buffer and still prove that it has never issued a key. The cluster
-// needs that proof to take over the data of another cluster from a backup.
+// This file lets a new cluster prove that it has never issued a key. Only such a cluster may restore the
+// backup of an unrelated cluster, because that restore replaces the record of which keys are used.
 //
-// An ordinary lease destroys the proof, because the log does not show whether the leased keys were handed
-// out. A sealed lease carries a promise: before the leader hands out the first key, it will write another log
-// entry, which "breaks the seal". As long as the log has no such entry, no key was issued.
+// The leader reserves keys in advance, with a log entry called a lease. The log normally does not show whether
+// those keys were then handed out. So the leader of a new cluster marks its leases as "sealed". Before it
+// hands out the first key, it writes one more log entry, which "breaks the seal". While the seal is intact,
+// none of the reserved keys was issued.
 //
 // Only the leases that fill the default key space's buffer are sealed.
 
@@ -25,13 +26,12 @@ const (
 	sealBreaking               // new leases are not sealed, but earlier ones may be
 )
 
-// startSeal decides at the start of a term whether the leader must announce its first issued key in the log.
-// It must do so if the log shows that the default key space has never issued a key. The leader then marks the
-// log entries that fill its buffer as "sealed", which means that their keys are not issued before that
-// announcement.
+// startSeal checks at the start of a term whether the default key space has never issued a key. If so, the
+// leader must write a log entry before it hands out the first key (breakSeal).
 //
-// This lets a new cluster fill its buffer and still prove that it has issued no key. Without that proof, it
-// could not restore the backup of an unrelated cluster.
+// Until that entry exists, the log proves that no key was issued, even if the leader has reserved some. A
+// cluster needs that proof to restore the backup of an unrelated cluster, because such a restore replaces the
+// record of which keys are used.
 func (is *Issuer) startSeal() {
 	state := sealBroken
 	row, err := is.cfg.Machine.Keyspace(fsm.DefaultKeyspace)

@@ -14,24 +14,24 @@ import (
 //
 // So a candidate whose member list changes forfeits its next election: it asks for no votes in that term.
 
-// A candidate forfeits an election by asking for no votes, but it may still vote for itself. Its own vote
-// would be enough if it began the election with a member list of only one voter. Even so, it cannot win
-// wrongly after the list has changed:
+// A candidate that gives up an election asks no other node for a vote, but raft may still count the
+// candidate's own vote. That one vote could only win if the election began with a single voter in the member
+// list. This case is safe too, whichever node is the single voter:
 //
-//   - If the candidate is that one voter, its list cannot change, because no other node can lead and send it
-//     a new list.
-//   - If another node is that voter, the candidate is a non-voter that got a late leadership transfer
-//     (TimeoutNow). A non-voter does not vote for itself, and the transport sends no vote or pre-vote
-//     requests for it.
+//   - If it is the candidate, the win is legitimate. The list cannot have changed, because no other node can
+//     lead and send a new list.
+//   - If it is another node, the candidate gets no vote at all. The candidate is then a non-voter, which
+//     campaigns only because a leadership transfer (TimeoutNow) reached it late. A non-voter does not vote for
+//     itself, and the transport sends no vote or pre-vote requests for it.
 
 // forfeitIfCandidate must be called when the member list changes. Raft's main loop waits for the call, so
 // the role and the term are settled.
 func (t *Transport) forfeitIfCandidate() {
 	if r := t.raft.Load(); r != nil && r.State() == raft.Candidate {
-		// The node gives up the next term's election even if it becomes a follower in between. If it later
-		// campaigns in that term, the election fails, and the cluster needs a second one. That cost is rare,
-		// because a candidate rarely stores a member list or installs a snapshot (which always counts as a
-		// new list).
+		// Ask for no votes in the next term, because raft may have computed the majority from the old member
+		// list. This stays in force even if the node becomes a follower and only later campaigns in that term.
+		// The cluster then needs one extra election. That is rare, because a candidate seldom receives a member
+		// list or a snapshot (which always counts as a new list).
 		t.forfeited.Store(r.CurrentTerm() + 1)
 	}
 }

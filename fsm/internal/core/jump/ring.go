@@ -17,12 +17,13 @@ type Ring struct {
 	MaxRuns int
 }
 
-// Land returns the position (a key's number) at which a new leader arrives when it skips ahead by the given
-// distance. Only free positions count towards the distance, and the skip wraps around at the end of the ring.
-// For example, if the ring has the positions 0 to 49,999, skipping 8,000 from 45,000 lands at 3,000.
+// Land returns the number of the key at which a new leader starts to issue keys. The leader skips ahead, so
+// that it is unlikely to repeat keys which the cluster issued and then forgot in a rollback.
 //
-// The starting position, from, must be at most r.Frontier. If the free positions are too fragmented to count
-// quickly, Land picks a position without counting.
+// Land starts at the key number from, which must not exceed r.Frontier, and skips distance free keys. The skip
+// wraps around within the lowest free keys (the ring). For example, if the ring is the keys 0 to 49,999,
+// Land(45000, 8000) returns 3,000. If the free keys are too scattered to count quickly, Land picks a number
+// without counting.
 func (r Ring) Land(from, distance uint64) uint64 {
 	allFree := r.Free + (r.Size - r.Frontier)
 	ringSize := min(Range(r.Size), allFree)
@@ -72,12 +73,12 @@ func (r Ring) passFree(from, n uint64) (pos uint64, ok bool) {
 	return r.Frontier + n, true
 }
 
-// fallback picks the position (key number) at which a new leader starts to issue keys, when the free
-// positions are too fragmented to count quickly. Speed matters, because all writes wait for the result.
+// fallback picks the number of the key at which a new leader starts to issue keys, without counting the free
+// keys on the way. Land calls it when counting would take too long, because all writes wait for the result.
 //
-// The result may be a used position, but fewer than ringSize free positions lie below it. That bound prevents
-// duplicate keys: when log entries are lost, the recovery discards the keys that they may have issued, and
-// assumes that no leader skipped further than this.
+// The chosen key may be used already. What matters is that the leader does not skip too far: if ringSize is
+// 50,000, fewer than 50,000 free keys lie below the chosen key. A recovery from lost log entries relies on
+// this limit to work out which keys may have been issued. A longer skip could lead to duplicate keys.
 func (r Ring) fallback(distance, ringSize uint64) uint64 {
 	// Prefer Frontier+distance, which is always free. It has Free+distance free positions below it. If that
 	// is too many, land at an offset from the lowest free position instead.
