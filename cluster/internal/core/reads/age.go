@@ -59,11 +59,12 @@ func (f *freshness) age() time.Duration {
 }
 
 // observe uses an append (raft's AppendEntries request) to update the time at which this follower was last
-// known to be up to date. now is when the append arrived, and isApplied reports whether this node has applied
-// a log index.
+// known to be up to date. Pass the append's arrival time, and a function that reports whether this node has
+// applied a log index.
 //
-// The leader read this append's commit index after the previous append had arrived here. So once this node
-// has applied that index, it has everything that was committed when the previous append arrived.
+// For example, append A arrives at 10.0 s. The leader waits for the answer to A, then reads its commit index,
+// 42, and sends it in append B. So everything that was committed at 10.0 s is in the entries up to 42. Once
+// this node has applied entry 42, it counts as up to date as of 10.0 s: the arrival of A, not of B.
 func (f *freshness) observe(req *raft.AppendEntriesRequest, now time.Time, isApplied func(index uint64) bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

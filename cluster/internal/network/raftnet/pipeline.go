@@ -250,9 +250,12 @@ func (ps *pipelines) isLate(p *pipeline, c *appendCall) bool {
 	return time.Since(c.queued) >= 2*ps.t.RoundTrips.To(p.id)
 }
 
-// merge helps a peer whose disk has become slow. Each append in the pipeline costs the peer one disk sync. So
-// merge resends all their entries as a single append, on another connection. The peer stores the entries with
-// one sync, and can then answer the queued appends without writing.
+// merge helps a follower with a slow disk to catch up. Suppose that five appends (AppendEntries requests) are
+// waiting for the follower, which would sync its disk once for each. merge resends the entries of all five as
+// a single request, on another connection, so the follower stores them with one sync. When the follower gets
+// to the five appends, it already has their entries, and answers without writing.
+//
+// acked is the last entry that the follower has confirmed.
 func (ps *pipelines) merge(p *pipeline, acked raftlog.Position) {
 	entries := ps.after(p.term, acked.Index, int(p.sent.Index-acked.Index))
 	p.merged = p.sent.Index

@@ -24,13 +24,13 @@ type reading struct {
 	err     error
 }
 
-// resolveKeyspace parses the alphabet and the blocklist of a request to create a key space. note tells the
-// admin which words of the blocklist were skipped.
+// resolveKeyspace parses the alphabet and the blocklist of a request to create a key space. It also returns a
+// note for the admin, which says, for example, which words of the blocklist were skipped.
 //
-// A setup script may repeat its request after an upgrade, and must not fail because the new release parses
-// the request differently. For example, older releases did not add "b00t" to a blocklist with "boot", and the
-// first releases did not expand ranges such as a-z. So if the key space already exists, and matches the
-// request only as an older release parsed it, resolveKeyspace returns that release's result.
+// Repeating a request must succeed even after an upgrade has changed the parsing rules, because setup scripts
+// do that. For example, a script created a key space with the blocklist "boot". This release would also block
+// "b00t", so the same request would now conflict with the existing key space. Therefore, if only the rules of
+// an older release give the existing alphabet and blocklist, resolveKeyspace uses those rules.
 func (h *Handler) resolveKeyspace(
 	ctx context.Context, raw cluster.KeyspaceRequest,
 ) (_ cluster.KeyspaceRequest, note string, _ error) {
