@@ -9,13 +9,13 @@ import (
 // This does not compile unless a chunk fits into one command, which lateReleases relies on.
 const _ = uint(fsm.MaxLate - keybuf.ChunkKeys)
 
-// Leftovers returns commands that free the keys that Close removed from the buffers. A node that lost
-// leadership sends these commands to the new leader, so that the keys are not wasted. A second call returns
-// no commands.
+// Leftovers returns commands that mark as unused again the keys that this node had reserved, but not handed
+// out, when it lost leadership (see [Issuer.Close]). The node sends the commands to the new leader, so that
+// the keys are not wasted. A second call returns no commands.
 //
-// This cannot cause a key to be issued twice. The node never handed these keys out, and it never will,
-// because its buffers start each term empty. A command may even arrive late or twice: the state machine frees
-// a key only if the key still belongs to the same lease and never had a link.
+// This cannot cause a key to be issued twice. The node will never hand these keys out from memory, because it
+// starts each term with empty buffers. A command may even arrive late or twice: the state machine skips any
+// key that has been reserved again in the meantime, or that ever had a link.
 func (is *Issuer) Leftovers() (commands []*pb.Command) {
 	is.mu.Lock()
 	defer is.mu.Unlock()

@@ -17,8 +17,8 @@ const lostDelay = time.Second
 // still in a leader's buffer when that leader's term ended. Every new leader runs CountLost. It returns when
 // all key spaces are up to date, or when ctx ends.
 //
-// A busy key space needs no help: the state machine counts its lost keys at the new leader's first lease or
-// release. An idle key space gets neither, so CountLost proposes a release of zero keys for it.
+// The state machine counts a key space's lost keys as soon as the new leader reserves keys there or gives
+// some back. In an idle key space neither happens, so CountLost triggers the count by giving back zero keys.
 func (is *Issuer) CountLost(ctx context.Context) {
 	for {
 		await.Sleep(ctx, lostDelay)
@@ -38,12 +38,11 @@ func (is *Issuer) CountLost(ctx context.Context) {
 	}
 }
 
-// proposeEmptyReleases updates the statistics of lost keys, that is, keys that an earlier leader had buffered
-// but never handed out.
+// proposeEmptyReleases makes the state machine count the keys that an earlier leader left in its buffers as
+// lost. For each key space that still shows such keys as buffered, it proposes a command that gives back zero
+// keys. The command frees nothing, but makes the state machine notice the change of leader.
 //
-// The state machine counts a key space's lost keys when the new leader first leases or releases keys there.
-// So proposeEmptyReleases proposes to release zero keys in each key space that still has uncounted ones.
-// allCounted is true if there was no such key space.
+// allCounted is true if no key space needed such a command.
 func (is *Issuer) proposeEmptyReleases(ctx context.Context) (allCounted bool) {
 	term, err := is.cfg.Leadership.Leading()
 	if err != nil {

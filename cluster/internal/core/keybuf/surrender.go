@@ -8,12 +8,14 @@ import "github.com/kgs-cluster/kgs/fsm/pb"
 //   - A client chose a name for its link that equals a buffered key.
 //   - A large request needs the last keys of the key space.
 //
-// The methods in this file take the keys out of the buffer, which is called a surrender. The buffer stays
-// open, and requests that find too few keys wait for the next refill.
+// The methods in this file take the keys out of the buffer, which is called a surrender. The buffer keeps
+// accepting requests meanwhile. A request that finds too few keys waits for the next refill.
 
 // Surrender takes all keys out of the buffer and returns them, so that the caller can mark them as unused in
-// the log. The buffer stays open. The caller must then call EndSurrender, and must hold the Leasing lock
-// throughout.
+// the log. Requests for keys do not fail meanwhile, but wait for a refill.
+//
+// If Surrender returns any keys, the caller must finish with EndSurrender. The caller must hold the mutex
+// b.Leasing from before Surrender until it has finished, so that no refill runs in between.
 func (b *Buffer) Surrender() []*pb.Grant {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -201,13 +201,13 @@ func unreported(first *pb.Keyspace, buffer keybuf.Stats) uint64 {
 		return 0
 	}
 
-	// Estimate in two ways how many keys the leader has handed out without telling the state machine yet.
-	// Each estimate can be too high but never too low, so use the smaller:
+	// Estimate the number of unreported keys in two ways. Neither estimate is ever too low, so use the smaller.
 	//
-	//   - sinceReport is the leader's count of keys handed out in this term, minus the state machine's count.
-	//     It is too high if the state machine began counting only in the middle of the term.
-	//   - gone is the number of keys that the state machine believes to be in the leader's buffer, minus the
-	//     real number. It is too high while newly reserved keys are still on their way into the buffer.
+	// sinceReport compares the counts of keys handed out in this term. If the leader counts 500 and the state
+	// machine 400, it is 100. It is too high if the state machine began counting in the middle of the term.
+	//
+	// gone compares the counts of keys in the leader's buffer. If the state machine counts 900 and the leader
+	// 800, it is 100. It is too high while newly reserved keys are still on their way into the buffer.
 	sinceReport := buffer.HandedOut - min(buffer.HandedOut, first.Tally.GetHandedOut())
 	gone := first.Buffered - min(first.Buffered, uint64(buffer.Available))
 	return min(sinceReport, gone)

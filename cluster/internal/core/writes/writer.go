@@ -12,11 +12,12 @@
 //
 // A new link gets its key in one of three ways:
 //
-//   - The leader borrows a key from its buffer (package issuer), and puts the key back if the link does not
-//     use it.
-//   - The client names a key that it took earlier. The receipt from that key request can serve as proof.
-//   - The client chooses an alias. If the alias happens to be a buffered key, the leader first releases
-//     that key (aliases.go).
+//   - The leader picks a key from its buffer, the keys that it has reserved and keeps in memory (package
+//     issuer). It puts the key back if the link does not use it.
+//   - The client names a key that it took earlier. To prove that it did not guess the key, the client can
+//     send the receipt that came with the key.
+//   - The client chooses a name of its own, an alias. If the alias happens to be a buffered key, the leader
+//     first removes that key from the buffer and has it marked as unused again (aliases.go).
 //
 // A command may carry the id of the client's access token, which the leader checks. It may also carry an
 // idempotency key. The state machine stores its answer under that key, and replays the answer if the client

@@ -20,21 +20,27 @@ import (
 // merely issued keys, redemptions continue.
 
 const (
-	// maxReportedRedemptions is how many of its newest redemptions a node reports to the cluster after a
-	// split brain. Older ones are normally not needed: if the cluster has any reported redemption, it shared
-	// the node's log up to that point, so it has all earlier ones too.
+	// maxReportedRedemptions limits how many redemptions a node reports after a split brain, so that the
+	// cluster can check whether it missed any. The node reports only its newest ones, which is normally
+	// enough. If the cluster has even one of them, that one was made before the split, so the cluster has all
+	// older ones too. If the cluster has none of them, it assumes that it missed some.
 	//
-	// The weak spot is that "newest" goes by timestamp. If a leader's clock ran ahead for 10,000 redemptions,
-	// they can push a later redemption out of the report.
+	// The weak spot is that "newest" goes by timestamp. If a leader's clock ran ahead while 10,000 codes were
+	// redeemed, those redemptions look newer than later ones, which the report may then leave out.
 	maxReportedRedemptions = 10_000
 	// reportPageBytes is the size of the keys and values at which a page of revocations is full. It
 	// bounds the memory of both nodes, and the time that the cluster needs for one page.
 	reportPageBytes = 256 << 10
 )
 
-// Reports returns the rows of a key space that make codes invalid, in pages that the cluster can check one
-// by one. The pages have all revoked codes, and all batches that were revoked or changed. The newest
-// redemptions follow in a page of their own. first is the row of the key space's first tier.
+// Reports lists what this node has done to the voucher codes of a key space, so that after a split brain the
+// cluster can check whether it missed any of it. The list comes in pages that can be checked one by one:
+//
+//   - all batches of codes that were revoked, or whose start or expiry was changed
+//   - all codes that were revoked individually
+//   - the newest redemptions, on one last page
+//
+// A key space has one row for each key length. Pass the row of the shortest keys as first.
 func Reports(rows schema.Reader, first *pb.Keyspace) iter.Seq[*pb.CodeReport] {
 	return func(yield func(*pb.CodeReport) bool) {
 		for _, kind := range []byte{batchRows, useRows} {

@@ -15,9 +15,11 @@ import (
 // To bind a key is to create a link under it. A position is the number of a key. A tier is the keys of one
 // length in a key space. To burn a key is to mark it as used for good.
 
-// Assign returns the key for a new link, or a refusal. If the link has an alias (a name that a user chose),
-// Assign claims the alias, so that no lease issues it as a key. Otherwise Assign checks that the key is
-// leased and never had a link. The caller must then create the link.
+// Assign returns the key under which the caller must create a new link, or a refusal.
+//
+// If the user chose the link's name (an alias), Assign reserves that name, so that kgs never issues it as a
+// key. Otherwise the command brings a key that kgs issued. Assign then checks that a leader really reserved
+// that key, and that the key never had a link. For a link that an admin restores, see reclaim.
 func (t *Tables) Assign(op *pb.CreateLink) (key string, refused *pb.Result) {
 	switch {
 	case op.Alias == "":
@@ -33,9 +35,9 @@ func (t *Tables) assignAlias(op *pb.CreateLink) (key string, refused *pb.Result)
 	key = t.folding.Canonical(op.Alias)
 	refused = t.claimAlias(op.Domain, op.Alias, key)
 
-	// In a case-insensitive key space, a second domain may use this alias only in exactly the same spelling.
-	// canShareAlias checks that by looking for the existing link, but it finds a link outside the default
-	// domain only through a marker row. So write that marker. Other aliases need none.
+	// If the alias is a key of a case-insensitive key space, record its exact spelling. For example, once
+	// a.example has a link "SALE24", b.example may get a link of that name too. But canShareAlias allows that
+	// only if it finds the first link, and it searches only the default domain and these records.
 	if refused == nil && t.folding.Has(key) {
 		t.recordOutsideDefault(op.Domain, key)
 	}
@@ -150,13 +152,13 @@ func (tr *tier) refuseNotInTier(code pb.Code, key string) *pb.Result {
 	return refusal.New(code, "%s is not a key of %q: %s", key, tr.row.Name, tr.perm.Fault(key))
 }
 
-// issuingLease returns the id of the lease from which a caller may have received the key at pos. ok is false
-// if no caller can have received the key.
+// issuingLease checks that a client can have received the key with number pos, and so need not have guessed
+// it. If so, it returns the id of the key's lease: the reservation of keys through which a leader got the key.
 //
-// A key that still waits in the leader's in-memory buffer has not been handed out. The leader checks for that
-// before it proposes the command, but more leases may reach the buffer after the check. To let issuingLease
-// reject their keys too, the parameter bufferedTo gives the log index of the last lease that the check
-// covered.
+// Reserved keys wait in the leader's memory until they are handed out. The leader itself refuses a key that
+// still waits there, but it misses keys that have not arrived yet. The parameter bufferedTo closes that gap.
+// For example, log entries 50 and 60 reserve keys, and only the keys of entry 50 had arrived when the leader
+// checked. Then bufferedTo is 50, and issuingLease rejects the keys of entry 60.
 func (tr *tier) issuingLease(pos, bufferedTo uint64) (lease uint64, ok bool) {
 	_, row, ok := tr.used().Find(pos)
 	if !ok {
@@ -240,11 +242,13 @@ func (tr *tier) hasKeyAt(pos uint64, key string) bool {
 	return pos < tr.perm.Size() && string(tr.perm.AppendKey(buf[:0], pos)) == key
 }
 
-// recordLink records that key, at position pos of tier, now has a link. It only updates the in-memory bitmaps
-// that speed up the check for existing links.
+// recordLink notes in memory that key now has a link, which speeds up later checks for an existing link. It
+// writes nothing to the store. tier is the group of equally long keys that key belongs to, and pos is the
+// key's number in that group.
 //
-// If other key spaces contain the same key, their bitmaps are updated too. That can happen because
-// [Tables.Init] does not check a new cluster's key spaces for overlap.
+// A key normally belongs to only one key space. But the key spaces that a cluster starts with may overlap,
+// because [Tables.Init] does not check them. So recordLink also notes the link in the other key spaces that
+// contain the key.
 func (t *Tables) recordLink(tier *tier, pos uint64, key string) {
 	t.bound.markPosition(tier, pos)
 

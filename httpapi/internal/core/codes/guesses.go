@@ -33,12 +33,12 @@ type Guesses struct {
 	limited  prometheus.Counter
 }
 
-// NewGuesses returns a limiter that allows each client perSecond wrong guesses at voucher codes per second.
-// Each refused request increments the counter limited.
+// NewGuesses returns a limiter for wrong guesses at voucher codes. perSecond is the rate at which each client
+// may guess. limited is the metric that counts refused requests.
 //
-// If adaptive is true, each key space has its own limit, which is higher where codes are harder to guess.
-// perSecond then applies if at least one in a billion possible codes is valid. For example, if only one in
-// ten billion is valid, a client may guess ten times as fast.
+// If adaptive is true, the limit applies to each key space separately, and is relaxed where fewer than one in
+// a billion possible codes is valid. For example, if only one in ten billion is valid, a client may guess ten
+// times as fast.
 func NewGuesses(perSecond float64, adaptive bool, limited prometheus.Counter) *Guesses {
 	// An adaptive budget counts fullPrice units per guess, so that a price can be a fraction of a
 	// guess and still be an integer.
@@ -62,12 +62,13 @@ func (g *Guesses) budgetOf(client limits.Client, space string) limits.Client {
 	return client
 }
 
-// guessPrice returns how much a wrong guess at a voucher code takes from the client's budget of guesses. With
-// a fixed rate limit, the price is always 1.
+// guessPrice returns how many units a wrong guess at a voucher code takes from the client's budget. With a
+// fixed rate limit, the budget counts whole guesses, so the price is 1.
 //
-// With an adaptive limit, guesses are cheaper where they are less likely to hit a valid code. If the chance
-// of a hit in this key space is one in a billion or more, a guess costs fullPrice (1,000). Below that, the
-// price falls in proportion: one in ten billion costs 100, and less than one in a trillion is free.
+// With an adaptive limit, the budget counts thousandths of a guess, so that a guess can cost less where it is
+// unlikely to hit a valid code. If the chance of a hit in this key space is at least one in a billion, the
+// price is fullPrice (1,000). Below that, the price falls in proportion to the chance, and is rounded down,
+// possibly to 0.
 func (h *Handler) guessPrice(space string) int {
 	if !h.guesses.adaptive {
 		return 1
