@@ -40,10 +40,10 @@
 //
 // # A raft term
 //
-// When the node becomes leader, the caller calls DrawJump and Open. When the term ends, it calls Close.
-// Before a planned end, the caller pauses the leader and calls Release, so that no buffered key is wasted. If
-// the node still leads afterwards, Resume continues the term. For how a leader is paused, see
-// [github.com/kgs-cluster/kgs/cluster/internal/core/leadership].
+// When the node becomes leader, the caller calls DrawJump, which decides how many keys to skip, and Open. When
+// the term ends, it calls Close. Before a planned end, the caller pauses the leader and calls Release, so that
+// no buffered key is wasted. If the node still leads afterwards, Resume continues the term. For how a leader
+// is paused, see [github.com/kgs-cluster/kgs/cluster/internal/core/leadership].
 //
 // # Locks
 //

@@ -108,12 +108,13 @@ func (a admission) isWinningMember() bool {
 	return a.isOtherSide() && a.hasReachedMember() && mustYield(a.self, a.Peer)
 }
 
-// hasReachedMember reports whether the peer is known to be a real member: this node dialed a current member,
-// or one that a recovery dropped, and that member answered.
+// hasReachedMember reports whether the peer is known to be a real member, current or from before a recovery:
+// this node dialed that member, and the member answered. A peer that dialed this node never counts.
 //
-// If a recovery has split the cluster in two, only such a peer can make this node stop in favor of the other
-// side. Otherwise somebody could copy a member's data to a laptop and run a recovery there. The copy would
-// then connect as the other side, and could stop the real cluster.
+// An admin runs a recovery to restart the cluster from one surviving node. If the other nodes are in fact
+// alive, there are now two clusters, and the nodes of one must stop when they meet the other. Only a real
+// member may cause that stop. Otherwise somebody could run a recovery on a laptop with a copy of a member's
+// data, connect, and stop the real cluster.
 func (a admission) hasReachedMember() bool {
 	if !a.ReachedTarget() || a.view.Address == "" {
 		return false
@@ -164,9 +165,9 @@ func (a admission) peerIsAhead() bool {
 		return false
 	}
 
-	// The peer's last applied entry is newer than the entry that this node's information about the peer comes
-	// from. If the peer's entry has a higher index, the peer is ahead. If it only has a later term, the two
-	// logs conflict. The peer then counts as ahead only if this node has not applied its own entry, because a
-	// new leader can overwrite only uncommitted entries.
+	// The peer has applied an entry with a higher index or a later term than record.At. A higher index means
+	// that the peer is ahead. A later term alone means that the two logs conflict: for example, record.At is
+	// entry 50 of term 2, and the peer has applied entry 48 of term 3. If this node has not applied entry 50, a
+	// new leader may have overwritten it, so the peer counts as ahead. An applied entry 50 is final.
 	return a.Peer.MemberAt > record.At.Index || !record.Applied
 }

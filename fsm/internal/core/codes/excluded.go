@@ -59,11 +59,11 @@ func (t *Table) find(tiers []spacerow.Tier, text string) *issuedCode {
 }
 
 // RevokeExcluded revokes every issued voucher code that is on the admin's list of excluded (banned) keys. A
-// restore can produce such codes, for example if the cluster issued a code that only the backup excludes.
+// restore merges the backup's list into the cluster's, so it may ban a code that the cluster has issued.
 // Pass the rows of all key spaces, ordered by id, and call [Merger.Finish] first.
 //
-// This method exists for compatibility: restores stop calling it once the cluster is upgraded to
-// cmdset.SparedCodes. Before that, they call it if the backup has log entries that the cluster has lost.
+// Only a cluster that is not yet upgraded to cmdset.SparedCodes uses this method, when it restores a backup
+// that is newer than its own log. In an upgraded cluster, a restore leaves such codes valid.
 func (m *Merger) RevokeExcluded(rows []*pb.Keyspace) error {
 	for _, row := range rows {
 		if !row.Redeemable {

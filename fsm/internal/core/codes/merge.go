@@ -41,9 +41,10 @@ func PendingKey(current schema.Reader, key, value []byte) []byte {
 	return append([]byte{pendingRows}, key...)
 }
 
-// isNewer reports whether the backup's row, theirs, has a change that the cluster's row, own, lacks. Only
-// three kinds of change count: a revocation, an undo, and a later change of a batch's start or expiry.
-// isNewer ignores other differences, such as different counts.
+// isNewer reports whether the backup's row, theirs, has a change that the cluster's row, own, lacks. It looks
+// for three changes: codes were revoked, a redemption was undone, or the start or expiry of a batch of codes
+// was changed more recently. It ignores counters, such as how often a code was used, because the merge
+// derives them from the other rows.
 func isNewer(key, theirs, own []byte) bool {
 	if bytes.Equal(theirs, own) {
 		return false

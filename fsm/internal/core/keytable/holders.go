@@ -14,12 +14,12 @@ import (
 
 // A tier is the keys of one length in a key space. To burn a key is to mark it as used for good.
 
-// IsHandedOut reports whether a caller may have received the given key. It checks only key spaces whose keys
-// can get links.
+// IsHandedOut reports whether a caller may have received key for use as a short link. It ignores key spaces
+// that are not meant for links, such as those of voucher codes.
 //
-// A leased key counts even if it still waits in the leader's buffer, because the tables do not show which
-// keys have left the buffer. The key normally still counts after a backup has been restored, because a
-// restore keeps a record of earlier leases.
+// The leader reserves keys in bulk, and later hands them out from memory. The tables record only the
+// reservation, so IsHandedOut also reports true for a reserved key that nobody has received yet. Restoring a
+// backup normally preserves the record of these reservations.
 func (s *Spaces) IsHandedOut(db *store.DB, key string) (bool, error) {
 	view, err := db.View()
 	if err != nil {
@@ -93,13 +93,13 @@ func WasReturned(db *store.DB, firstID uint32, result *pb.Result) (bool, error) 
 	return false, nil
 }
 
-// mayHideLease reports whether restoring a backup may have erased the record of a key's lease. If so, the
-// missing lease does not prove that the caller gave the key back. row is the key's current row of used_keys,
-// or nil, and leasedAt is the log index of the lease.
+// mayHideLease reports whether restoring a backup may have erased the record that a key was leased (reserved
+// for a caller). A missing record normally means that the caller gave the key back, but after such a restore
+// it proves nothing. row is the key's current row of used_keys, or nil. leasedAt is the lease's log index.
 //
-// A restore overwrites the rows of leased keys with rows that say "burned": never to be issued again. It
-// normally saves the leases in another table first, so mayHideLease looks for signs of a restore that did
-// not. A false positive is harmless, because no other caller can get a burned key.
+// When in doubt, mayHideLease reports true. At worst, a caller that retries its request then gets back a key
+// that it had returned. That is harmless: mayHideLease reports true only for a "burned" key, which no other
+// caller can ever get.
 func mayHideLease(row *pb.Used, leasedAt uint64, state *pb.ClusterState) bool {
 	if row.GetPurpose() != schema.PurposeBurned {
 		return false
@@ -109,10 +109,12 @@ func mayHideLease(row *pb.Used, leasedAt uint64, state *pb.ClusterState) bool {
 		return true
 	}
 
-	// A restore that erases leases without saving them records an event in state.Recoveries, so look for an
-	// event after the lease. A recovery from lost log entries records an event too, but erases no leases, so
-	// ignore a row that a recovery wrote. A recovery's rows have the same log index as its event, whereas a
-	// restore's rows have an earlier index.
+	// A restore burns leased keys, but normally saves their leases in held_keys. If it does not, it adds itself
+	// to state.Recoveries. So the lease may have been erased if that list has grown since the lease.
+	//
+	// The list also has the disaster recoveries, which erase no leases. If one of those wrote row, the lease was
+	// already gone. A recovery's row has the same log index as its item in the list, whereas a restore's row
+	// normally has an earlier one.
 	byRecovery := slices.ContainsFunc(state.Recoveries, func(r *pb.Recovery) bool { return r.Index == row.Index })
 	return leasedAt < lostlog.LastRecovery(state) && !byRecovery
 }

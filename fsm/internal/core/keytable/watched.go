@@ -110,11 +110,12 @@ func (b *boundKeys) putDomainRow(domain, key string) {
 	b.hasDomainRows = true
 }
 
-// watchLease starts in-memory bitmaps that track which keys of a new lease get a link. A bitmap starts empty,
-// so it may cover only keys that cannot have a link yet: those that are leased for the first time.
+// watchLease starts in-memory bitmaps that track which keys of a newly reserved range (a lease) get a link.
+// A bitmap starts empty, so it may cover only keys that cannot have a link yet: those that are leased for
+// the first time.
 //
-// watchLease recognizes these keys by row.LeasedTo, the position at which all earlier leases end. So call it
-// before the new lease raises LeasedTo.
+// Call watchLease before updating tier.row.LeasedTo, which says how far the earlier leases reached.
+// Afterwards, the new keys would look as if they had been leased before.
 func (b *boundKeys) watchLease(tier *tier, op *pb.Lease, leased leasedRuns) {
 	// Two kinds of positions were never leased before: those that a jump of the cursor skipped, and those
 	// from LeasedTo on.
@@ -138,9 +139,9 @@ func (b *boundKeys) watch(added watchedRun) {
 		return
 	}
 
-	// Make room for the new bitmap. A burst of leases for single requests (direct leases) must not evict all
-	// the bitmaps for keys in the leader's buffer. So direct leases together may fill only half of the slots.
-	// The same limit applies to the buffer's leases for each tier.
+	// Make room for the new bitmap. No kind of lease may fill more than half of the slots, so that a burst of
+	// one kind cannot evict all other bitmaps. Leases for single requests (direct leases) are one kind. Leases
+	// that refill the leader's buffer form a separate kind for each key space and key length.
 	var sameKind, oldestOfKind int
 	for i, other := range slices.Backward(b.watched) {
 		if other.direct == added.direct && (added.direct || other.tier == added.tier) {
@@ -178,11 +179,12 @@ func (b *boundKeys) markPosition(tier *tier, pos uint64) {
 	}
 }
 
-// watchedRun is a range of leased positions, with a bitmap that says which of their keys have or had a link.
+// watchedRun is a range of consecutively numbered keys, with a bitmap that says which of them have or had a
+// link.
 //
-// A clear bit proves that an issued key never had a link: the bitmap starts when the range is leased for the
-// first time, and every later link under such a key sets its bit. That stays true if the keys are released
-// and leased again.
+// A clear bit proves that an issued key never had a link. The bitmap starts when the leader first reserves
+// the range, before anybody has received these keys, and every later link sets its key's bit. That stays true
+// if the keys are given back and reserved again.
 type watchedRun struct {
 	tier   *tier
 	direct bool // whether the lease was direct

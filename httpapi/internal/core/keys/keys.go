@@ -2,8 +2,8 @@
 // manage key spaces. Start reading at [Handler.Take], which decodes a request for keys and passes it to
 // [cluster.Node.TakeKeys].
 //
-// The keys of a redeemable key space are voucher codes, or "codes" for short. This package issues them too,
-// and package codes serves everything that follows.
+// A key space can be marked as redeemable. Its keys are then voucher codes, or "codes" for short. This package
+// issues codes too, but the routes that verify, redeem and revoke them are in package codes.
 package keys
 
 import (
