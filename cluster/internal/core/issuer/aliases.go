@@ -10,19 +10,22 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
 )
 
-// An alias is a name that a client chooses for its link. It may happen to equal a key in the leader's buffer.
-// The state machine counts buffered keys as used, so it would refuse the alias, although nobody has the key
-// yet. The leader therefore first releases the key: it writes a log entry that marks the key as unused again.
+// An alias is a name that a client chooses for its link, such as "summer". The same string may happen to be
+// among the keys that the leader has reserved in advance and keeps in its buffer. The state machine counts
+// reserved keys as used, so it would refuse the alias, although nobody has the key yet. The leader therefore
+// first releases the key: it writes a log entry that marks the key as unused again.
 //
-// The key still cannot go both to the alias and to a client that requests keys (docs/testing lists this
+// "summer" still cannot go both to the alias and to a client that requests keys (docs/testing lists this
 // guarantee as P1 and P4):
 //
 //   - If a client takes the key from the buffer first, the key stays used, and the alias is refused.
 //     Otherwise the leader removes the key from the buffer before the release, so no client can take it.
-//   - If a client guesses the key during the release, the leader refuses to create a link under it.
+//   - During the release, the key still looks used. A client might pretend that it was given the key, and ask
+//     for a link under it. The leader knows that it gave the key to nobody, and refuses.
 //   - The key goes back into the buffer only if the release has definitely failed.
-//   - The state machine frees the key only if the release matches the lease (the log entry that reserved the
-//     key) and its term. It accepts the alias only if the key is unused.
+//   - The release names the reservation that it undoes. The state machine frees the key only if the key still
+//     belongs to that reservation, and the reservation was made in the current raft term.
+//   - The state machine accepts the alias only if the key is unused.
 //
 // At worst, bad timing gets the alias refused. For example, the key may be reserved again before the alias
 // reaches the log.
@@ -31,12 +34,13 @@ import (
 // because a key space that has just grown must first search all links for aliases.
 const leaseWait = time.Second
 
-// ReleaseAliases prepares for new links with aliases, which are names that clients choose. An alias may
-// happen to equal a buffered key, and the state machine would refuse it as already used. So ReleaseAliases
-// takes such keys out of the buffers, and marks them as unused again.
+// ReleaseAliases makes sure that aliases (link names that clients choose) are not refused merely because the
+// leader has reserved the same strings as keys. The leader reserves keys in advance and keeps them in buffers,
+// and a reserved key counts as used. ReleaseAliases takes each key that equals an alias out of its buffer, and
+// marks the key as unused again.
 //
-// The caller then proposes the links. It must call done afterwards, even after an error. Until then, the
-// affected buffers are not refilled, so the caller must not wait for keys.
+// The caller then submits the links to the raft log, and must call done afterwards, even after an error. Until
+// done is called, the affected buffers are not refilled, so the caller must not wait for keys.
 func (is *Issuer) ReleaseAliases(ctx context.Context, aliases []string, wait WaitMode) (done func(), err error) {
 	locked := map[string]*keybuf.Buffer{}
 	done = func() { unlockBuffers(locked) }

@@ -6,12 +6,12 @@ import (
 	"sort"
 )
 
-// chunks holds the keys of a buffer. Each chunk is a run of consecutive positions (key numbers) with their
-// keys. The chunks are sorted by tier (key length), then by lease, then by position. Keys normally arrive and
-// are issued in this order.
+// chunks holds the keys that the leader has reserved and not yet handed out. Every key has a number, and each
+// chunk is a run of keys with consecutive numbers. The chunks are sorted by key length, then by lease (the
+// reservation that the keys came from), then by key number. Keys normally arrive and leave in this order.
 //
-// There may be a million chunks: if clients returned scattered keys, each of these keys is a chunk of its
-// own when it is leased again. So no method that serves a request scans all chunks.
+// No method that serves a request scans all chunks, because there may be a million. That happens when clients
+// give back scattered keys and the leader reserves those keys again: each key is then a chunk of its own.
 type chunks []Grant
 
 // indexFor returns the index at which a grant belongs. The field Space identifies its tier.
@@ -107,11 +107,10 @@ const (
 )
 
 // findConsecutive looks for n keys with consecutive numbers, and returns the index of the chunk where they
-// begin. It searches a limited number of chunks from start onwards, all of one key length. If it finds no
-// such keys, it returns start.
+// begin. Such keys keep the client's receipt short, because a receipt lists the keys as ranges of numbers.
 //
-// Consecutive keys are preferable because the client gets a receipt that lists its keys as ranges of numbers.
-// Fewer ranges make a shorter receipt.
+// The search begins at cs[start], and gives up after a limited number of chunks or when the key length
+// changes. In that case, the result is the unchanged index start.
 func (cs chunks) findConsecutive(start, n int) int {
 	end := min(len(cs), start+searchChunks+searchPerKey*n)
 
@@ -158,18 +157,20 @@ func (cs *chunks) cut(dst []Grant, start, n int) []Grant {
 }
 
 const (
-	// maxRestoredChunks keeps it cheap to put unused keys back into the buffer. Inserting a chunk shifts the
-	// whole slice, so a buffer with this many chunks drops the keys instead.
+	// maxRestoredChunks limits the cost of putting unused keys back into the buffer. The buffer is a sorted
+	// slice of chunks (runs of keys with consecutive numbers), and inserting a chunk shifts all later ones. So
+	// once there are this many chunks, restore throws keys away rather than insert another chunk.
 	//
-	// The limit is above 10,000 so that a small key space does not waste keys this way. Its buffer holds up
-	// to 10,000 keys, and in the worst case each key is a separate chunk.
+	// A small key space cannot afford to lose keys. Its buffer holds up to 10,000 keys, and so at most 10,000
+	// chunks, which is below this limit.
 	maxRestoredChunks = 1 << 14
 	// restore joins chunks up to maxJoinedKeys keys.
 	maxJoinedKeys = 1000
 )
 
-// restore puts back keys that were lent to new links but not used. It merges them into an adjacent chunk if
-// possible, and otherwise inserts a new chunk.
+// restore puts the keys of g back into the buffer. They were taken out for new links, but no link got them, for
+// example because the request was refused. restore adds the keys to an adjacent chunk (a run of keys with
+// consecutive numbers) if possible, and otherwise inserts a new chunk.
 //
 // If a new chunk is needed but there are maxRestoredChunks already, restore drops the keys and reports false.
 // Dropped keys are never issued.

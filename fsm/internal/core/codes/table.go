@@ -97,10 +97,10 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 		return result
 	}
 
-	// BehindGap means that a damaged log is being replayed, and that an earlier entry was unreadable and was
-	// skipped. This command may therefore have received other codes than it did the first time, even codes
-	// that belong to another batch. Do not record the batch, and so leave its codes invalid. Otherwise a
-	// spent single-use code could become valid again, for example in a batch that allows 500 uses per code.
+	// BehindGap means that a damaged log is being replayed, and that an unreadable earlier entry was skipped.
+	// If that entry took codes, those codes now look unused, and this command may just have taken them. For
+	// example, a spent single-use code could end up in this batch, which allows 500 uses per code, and be valid
+	// again. So do not record the batch, which leaves its codes invalid.
 	if t.tx.BehindGap {
 		return result
 	}
@@ -347,10 +347,10 @@ func (t *Table) SuspendAll() {
 	for _, space := range t.keys.Redeemable() {
 		t.ledger.suspend(space)
 
-		// The last entries in the surviving node's log may never have been committed. If one of them redeemed
-		// a code, the lost nodes may have let another order spend the same code. So record the range of these
-		// entries. Until the admin resumes the key space, a client that retries a redemption from this range
-		// is refused, instead of being told that it succeeded.
+		// The surviving node's last log entries may never have been committed. For example, its entry 50
+		// redeems a single-use code for Alice, but the lost nodes never got that entry, and let Bob spend the
+		// code. If Alice retries, she must not be told that she succeeded. So record the range of these
+		// doubtful entries. Retries of their redemptions are refused until the admin resumes the key space.
 		row := t.ledger.spaceToChange(space)
 		// If an earlier recovery recorded a range, keep it: the key space has redeemed nothing since.
 		if row.UnconfirmedBefore == 0 && t.tx.Uses(cmdset.UnconfirmedRedemptions) {

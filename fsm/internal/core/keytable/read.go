@@ -102,11 +102,13 @@ func (s *Spaces) Blocklist(perm *keyspace.Permutation) *keyspace.Blocklist {
 	return s.blocklists[perm]
 }
 
-// Obstacles returns the tiers that may keep a key space from growing, because they could share keys with its
-// next, longer tier. last is the row of the key space's current last tier.
+// Obstacles helps to decide whether a key space can grow, that is, move on to keys that are one character
+// longer. Growth is normally refused if one of the longer keys could also be a key of another key space.
+// Obstacles returns the rows of the key spaces with which that could happen. A key space has one row for each
+// of its key lengths, and the argument is the row for the longest keys so far.
 //
-// The result lists candidates only. For example, it includes standalone key spaces, which are allowed to
-// share keys. It is cached, so the caller must not modify it.
+// The caller must still check each row, because some key spaces (Standalone) may share keys with others. The
+// result is cached, so the caller must not modify it.
 func (s *Spaces) Obstacles(last *pb.Keyspace) (rows []*pb.Keyspace) {
 	next := spacerow.Space(last)
 	next.Length++
@@ -124,14 +126,15 @@ func (s *Spaces) Obstacles(last *pb.Keyspace) (rows []*pb.Keyspace) {
 	return rows
 }
 
-// HasLink reports whether a key has a link that is not deleted, in any domain. tierID is the id of the key's
-// tier, and used is the key's row of used_keys, or nil.
+// HasLink reports whether a key has a link that is not deleted, in any domain. tierID identifies the key's key
+// space and length. The argument used is the key's row in the table used_keys, or nil.
 //
-// A key that kgs issued has at most one link. If that link is outside the default domain, a marker row names
-// the link's domain. So HasLink has to try all domains in only two cases:
+// Two lookups are normally enough, because a key that kgs issued has at most one link. Either that link is in
+// the default domain, or an extra row, stored for the key, says which domain has the link. HasLink has to try
+// all domains in only two cases:
 //
 //   - The key may be a name that users chose (an alias), which any number of domains can have.
-//   - The marker is in the older format, which does not name the domain.
+//   - The extra row is in an older format, which does not name the domain.
 func HasLink(rows schema.Reader, tierID uint32, key string, used *pb.Used, domains iter.Seq[string]) (has bool, err error) {
 	domainRow := &pb.Link{}
 	tier := &pb.Keyspace{}
@@ -174,9 +177,12 @@ func mayBeAlias(used *pb.Used, tier *pb.Keyspace) bool {
 	return purpose == pb.Purpose_ALIAS || purpose == schema.PurposeBurned || tier.ClaimFrom != ""
 }
 
-// Lookup returns the state of position pos in the tier with this id. For a used position, it returns the row
-// of used_keys. For an unused position, it returns nil and true. For a position that is not generated yet, it
-// returns nil and false.
+// Lookup tells whether a key is used. id identifies the key's key space and length, and pos is the key's
+// number. There are three answers:
+//
+//   - The key is used: Lookup returns the key's row in the table used_keys, and false.
+//   - The key is in the table unused_keys, ready to be reserved: Lookup returns nil and true.
+//   - The key is in neither table, because kgs fills unused_keys only as needed: Lookup returns nil and false.
 func Lookup(view *store.View, id uint32, pos uint64) (used *pb.Used, unused bool, err error) {
 	used, err = readUsedRow(view, id, pos)
 	if used != nil || err != nil {

@@ -15,13 +15,16 @@ import (
 // lease: each position may need a lookup of its link.
 const MaxLate = 8192
 
-// Release takes back keys that the leader leased for its buffer but never handed out: it moves the ranges in
-// op.Grants back to unused_keys. It skips any range that may not be freed, and the result lists the freed
-// ranges.
+// Release takes back keys that the leader reserved in advance but never handed out: it moves the ranges in
+// op.Grants back to the table unused_keys. It skips any range that is not safe to free, and the result lists
+// the freed ranges.
 //
-// The command can also carry two reports from the leader. op.HandedOut, which only updates statistics, is the
-// number of keys handed out since the last report. op.Unseal says that the leader is about to hand out the
-// key space's very first key, after which restoring a backup must not change the order of the keys.
+// The command can also carry two reports from the leader:
+//
+//   - op.HandedOut is the number of keys handed out since the last report. It only updates statistics.
+//   - op.Unseal says that the leader is about to hand out the key space's very first key. From then on, the
+//     cluster can no longer prove that it has issued no key, which it must do to restore the backup of an
+//     unrelated cluster.
 func (t *Tables) Release(op *pb.Release) *pb.Result {
 	tiers, refused := t.tiersOf(op.Keyspace)
 	if refused != nil {
@@ -57,16 +60,16 @@ func (t *Tables) Release(op *pb.Release) *pb.Result {
 	return result
 }
 
-// releaseLate frees the keys that a former leader leased but never handed out. That node is still running,
-// and has sent its release through the new leader. op.Term is the raft term in which the node leased the
-// keys.
+// releaseLate frees keys that a former leader reserved but never handed out. For example, n1 reserves keys in
+// raft term 5, and then n2 becomes the leader. n1 is still running, so it gives back its remaining keys through
+// n2, with op.Term set to 5.
 //
 // Freeing a key that somebody has would issue the key twice. So releaseLate frees a range of keys only if all
 // of these hold:
 //
-//   - The range still belongs to the former leader's lease: used_keys shows the same lease id and term.
+//   - The table used_keys still shows the range under n1's reservation, with the same id and term.
 //   - No key in the range ever had a link. Somebody could have guessed a key and created a link under it.
-//   - The log has lost no entries since the lease. Lost entries may have freed the keys and issued them.
+//   - The log has lost no entries since the reservation. Lost entries may have freed the keys and issued them.
 func (t *Tables) releaseLate(tiers []*tier, op *pb.Release) *pb.Result {
 	if op.Term >= t.tx.Term {
 		return refusal.New(pb.Code_INVALID, "term %d is not over in term %d", op.Term, t.tx.Term)
@@ -101,9 +104,11 @@ func (tr *tier) containsGrant(grant *pb.Grant) bool {
 	return grant.From < size && grant.Count <= size-grant.From
 }
 
-// freeGrant moves a range of leased positions from used_keys back to unused_keys, and reports whether it did.
-// It frees the whole range or nothing. Every position must still belong to the lease that grant names, and
-// mayFree must accept each of their rows in used_keys.
+// freeGrant makes a range of reserved keys available again, by moving it from the table used_keys back to
+// unused_keys. It frees the whole range or nothing, and reports whether it freed the range.
+//
+// Every key must still belong to the reservation grant.Lease. The caller adds its own condition with mayFree,
+// which must return true for each row of used_keys that overlaps the range.
 func (tr *tier) freeGrant(grant *pb.Grant, mayFree func(*pb.Used) bool) bool {
 	// A key below the floor may have been issued without this log knowing, so it stays used.
 	if grant.From < tr.row.Floor {
@@ -113,6 +118,7 @@ func (tr *tier) freeGrant(grant *pb.Grant, mayFree func(*pb.Used) bool) bool {
 	// A direct lease serves one request. Its keys went to the caller, and were never in a buffer.
 	run := keyspace.Run{From: grant.From, To: grant.From + grant.Count}
 	removed := tr.used().Cut(run, func(row *pb.Used) bool {
+		// If a repair has skipped an unreadable log entry (BehindGap), any reservation will do.
 		isOfGrant := isLeasedAs(row, grant.Lease) || tr.tx.BehindGap && row.Purpose == pb.Purpose_LEASE
 		return isOfGrant && !row.Direct && mayFree(row)
 	})
