@@ -27,12 +27,13 @@ func (tr *tier) mustFilter() bool {
 	return tr.tx.Uses(cmdset.Exclusions) && (tr.blocklist != nil || tr.exclusions() != nil)
 }
 
-// moveFiltered leases count keys from a tier in which some keys must not be issued, because an admin excluded
-// them or they contain a blocked word. Such keys move to used_keys too, but do not count towards count. row
-// is the record to store in used_keys.
+// moveFiltered reserves keys for a lease when some keys are forbidden, because an admin excluded them or they
+// contain a blocked word. It moves keys from unused_keys to used_keys until it has the requested number of
+// allowed keys. Forbidden keys on the way move too, but are not handed out. row is the record to store in
+// used_keys.
 //
-// The lease gets fewer keys if the tier runs out, if it has skipped maxPassed keys, or if it would need more
-// than MaxLeaseRuns ranges.
+// The lease gets fewer keys than requested if the free keys run out, if it has met maxPassed forbidden keys, or
+// if it would need more than MaxLeaseRuns separate ranges.
 func (tr *tier) moveFiltered(count uint64, row *pb.Used) leasedRuns {
 	filter := keyFilter{tier: tr, missing: count, maxPassed: maxPassed}
 	var taken, skipped []keyspace.Run
@@ -68,11 +69,12 @@ func (tr *tier) moveFiltered(count uint64, row *pb.Used) leasedRuns {
 	return leased
 }
 
-// nextUnused returns the next range of unused positions for a lease: the first one at or above the tier's
-// cursor. If there is none, nextUnused generates more positions, or restarts from position 0 if all are
-// generated. ok is false if the tier has no free position left.
+// nextUnused returns the next range of key numbers that a lease can take. That is normally the first range in
+// the table unused_keys at or above the number row.Cursor. ok is false if no free key is left.
 //
-// missing is the number of keys that the lease still needs, and guides how many positions are generated.
+// The table is filled in portions, so it may have no such range yet. nextUnused then adds a portion, whose size
+// depends on how many keys the lease is still missing. If there is nothing left to add, nextUnused searches
+// again from number 0.
 func (tr *tier) nextUnused(missing uint64) (_ keyspace.Run, ok bool) {
 	// A batch with an error finds no rows, so the loop must not go on after one.
 	for tr.tx.Err() == nil {
@@ -93,10 +95,11 @@ func (tr *tier) nextUnused(missing uint64) (_ keyspace.Run, ok bool) {
 }
 
 // countGrantable counts the free keys that a lease could issue, leaving out keys that an admin has excluded
-// or that contain a blocked word. It lets a request that needs all its keys or none be refused before any key
-// moves.
+// or that contain a blocked word. With this count, a request that needs all its keys or none can be refused
+// before any key is reserved.
 //
-// Counting may stop early once it has reached enough, so the result is exact only if it is less than enough.
+// The argument is the number of keys needed, and counting may stop there. For example, countGrantable(100)
+// returns 70 if only 70 keys qualify, but may return just 100 if thousands do.
 func (tr *tier) countGrantable(enough uint64) uint64 {
 	size := tr.perm.Size()
 	free := size - tr.row.Used

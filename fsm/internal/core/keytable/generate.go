@@ -15,17 +15,22 @@ import (
 // among its positions splits a run of unused_keys.
 const maxGenerateRuns = 1024
 
-// GenerateAhead returns how many positions to add to unused_keys when that table runs low: 10 million, or 1 %
-// of the tier's size if that is less. Adding more could waste keys, because restoring a backup marks the
-// positions in unused_keys as used for good.
+// GenerateAhead returns how many keys to add to the table unused_keys when it runs low. size is the number of
+// possible keys. The result is 1 % of size, but at most 10 million.
+//
+// A larger stock could waste keys. A restored backup cannot tell which keys were issued after it was taken, so
+// a restore normally discards the keys in unused_keys.
 func GenerateAhead(size uint64) uint64 { return min(10_000_000, size/100) }
 
-// Generate makes more keys available to leases: it adds up to op.Count new positions of the last tier to
-// unused_keys.
+// Generate refills unused_keys, the table from which leases take their keys. It adds up to op.Count new keys of
+// the key space's current length.
 //
-// It first does a share of two background jobs. It frees keys that callers gave back and whose quarantine is
-// over. And in a new or restored tier, it continues to reserve the keys that users have already chosen as
-// names for links. While either job is unfinished, Generate may succeed with a Count of 0.
+// Before that, Generate advances two background jobs. While either is unfinished, Generate may succeed without
+// adding a key:
+//
+//   - It frees keys that callers gave back, once their waiting period is over.
+//   - After a restore, or for a new key length, it searches the existing links for names that are also valid
+//     keys. It marks those keys as used, so that they are not issued.
 func (t *Tables) Generate(op *pb.Generate) *pb.Result {
 	tier, refused := t.lastTier(op.Keyspace)
 	if refused != nil {

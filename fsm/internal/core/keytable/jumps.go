@@ -10,17 +10,19 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// If all nodes are rolled back, for example to VM snapshots, the cluster forgets its latest leases and would
-// issue the same keys again. To make that unlikely, each new leader skips a random number of positions. This
-// is called a jump. Three fields of a tier's row keep track of jumps:
+// Keys are numbered, and a lease (a reservation of keys) normally takes the next unused numbers. If all nodes
+// are rolled back, for example to VM snapshots, the cluster forgets its latest leases and would issue the same
+// keys again. To make that unlikely, each new leader skips ahead by a random distance. This is called a jump.
 //
-//   - Cursor is where the last jump landed, or 0. A lease takes the lowest unused positions from there on.
-//   - Reached is where the next jump starts: normally the end of the leases since the last jump.
-//   - LeasedTo is the lowest position that no lease or jump has passed yet.
+// For example, the keys 0 to 999 are leased. A new leader jumps to 5000, and leases 100 keys. Then:
 //
-// For example, leases have taken positions 0 to 999, and a jump lands at 5000. Positions 1000 to 4999 stay in
-// unused_keys. They are also listed in skipped_keys, which records that they were never leased, so that
-// restoring a backup does not always have to burn them.
+//   - row.Cursor is 5000, where the jump landed. Leases take the lowest unused numbers from there on.
+//   - row.Reached is 5100, where the leases since that jump end. The next jump starts there.
+//   - row.LeasedTo is 5100 too: the furthest that any lease or jump has got. Unlike Reached, it stays there if
+//     a later jump wraps around to lower numbers.
+//
+// The keys 1000 to 4999 stay in the table unused_keys. The table skipped_keys records that they were never
+// leased, so that restoring a backup does not always have to discard them.
 
 // maxJumpRuns limits the runs that a jump reads, because it delays all writes. Each returned
 // key can add a run.
@@ -61,12 +63,11 @@ func (tr *tier) jumpCursor(random uint64) {
 	row.Reached = landing
 }
 
-// jumpDistance converts a random number into the number of free positions (key numbers) that a new leader
-// skips before its first lease.
+// jumpDistance turns a random number into the number of free keys that a new leader skips. Skipping makes it
+// unlikely that the leader repeats keys which the cluster issued and then forgot in a rollback.
 //
-// The distance is shortened if users have taken many of the keys ahead as names for links. The skipped
-// positions are stored as ranges, and each taken key splits a range in two. Writing too many ranges would
-// hold up other commands.
+// The distance is shorter if the leader would pass many aliases (keys that users chose themselves). Each alias
+// on the way costs one more row to write, and too many rows would hold up other commands.
 func (tr *tier) jumpDistance(random uint64) uint64 {
 	size := tr.perm.Size()
 	ungenerated := size - tr.row.HighWaterMark
@@ -78,12 +79,11 @@ func (tr *tier) jumpDistance(random uint64) uint64 {
 	return jump.Distance(random, size, ungenerated, aliases)
 }
 
-// skipTo advances row.LeasedTo, the position (key number) at which the leases so far end, to the given
-// position without leasing anything. The skipped positions are generated if necessary, and stay available to
-// later leases. skipTo does not change where the next lease starts.
+// skipTo records that a new leader skips keys that have never been leased. For example, if the keys numbered 0
+// to 999 are leased, skipTo(5000) raises row.LeasedTo from 1000 to 5000.
 //
-// Other code assumes that a position below LeasedTo may have been leased. So skipTo lists the skipped
-// positions in the table skipped_keys, to record that they never were.
+// The keys 1000 to 4999 remain available to later leases. skipTo lists them in the table skipped_keys, because
+// other code would otherwise assume that any key below LeasedTo may have been leased.
 func (tr *tier) skipTo(landing uint64) {
 	tr.generateUpTo(landing)
 
@@ -95,9 +95,9 @@ func (tr *tier) skipTo(landing uint64) {
 	tr.row.LeasedTo = landing
 }
 
-// ring returns the set of positions (key numbers) from which a new leader randomly picks the start of its
-// leases. The set consists of the tier's lowest free positions. It is called a ring because the leader counts
-// forward through the set, and wraps around at its end.
+// ring returns the keys among which a new leader picks a random starting point for its leases. Keys are
+// numbered, and only the free keys with the lowest numbers qualify: for example, 50,000 out of a million keys.
+// The set is called a ring because a leader that skips past its end continues at its beginning.
 func (tr *tier) ring() jump.Ring {
 	// A position is free if it is unused or not generated yet. Until the cluster is upgraded to
 	// cmdset.JumpsAmongUnused, a position that was leased and then released does not count.
@@ -118,14 +118,12 @@ func (tr *tier) ring() jump.Ring {
 	}
 }
 
-// rewindJumpStart tries to keep the next leader from starting its leases inside a range of keys that a leader
-// has just released. Those keys are risky: if the cluster was rolled back to this point, the old leader may
-// have issued them in log entries that are now forgotten.
+// rewindJumpStart steers the next leader away from the first keys of a range that a leader has given back
+// unused. Those keys are next in line to be issued. So if the cluster is later rolled back to this moment, they
+// are the likeliest to have been issued and forgotten.
 //
-// A new leader skips a random distance ahead from row.Reached, wrapping around in a circle of free positions.
-// The distance is chosen to avoid the positions just before and just after Reached. So rewindJumpStart moves
-// Reached back to the beginning of the range. From the end of the range, a long skip could come almost full
-// circle and land inside it.
+// A new leader starts at a random key number, chosen to avoid the numbers close to row.Reached. Reached is
+// normally the end of the latest lease, so rewindJumpStart moves it back to the start of the released range.
 func (tr *tier) rewindJumpStart(released keyspace.Run) {
 	if tr.tx.Uses(cmdset.JumpsAmongUnused) && released.From >= tr.row.Cursor {
 		tr.row.Reached = min(tr.row.Reached, released.From)
@@ -138,11 +136,11 @@ func (tr *tier) wrapCursor() {
 	tr.row.Reached = 0
 }
 
-// recordTaken updates the tier's records after a lease has taken all unused positions in the given range.
+// recordTaken does the bookkeeping after a lease has taken all unused keys in a range of key numbers.
 //
-// A new leader skips a random distance ahead of the latest leases, so recordTaken notes how far these now
-// reach. The lease may also have taken positions that were skipped earlier. recordTaken removes those
-// positions from the table skipped_keys, and returns them.
+// Each new leader skips some keys, starting at the number row.Reached. recordTaken raises Reached to the end of
+// the range, so that the next skip starts after this lease. If the lease took keys that an earlier leader had
+// skipped, recordTaken removes those keys from the table skipped_keys and returns them.
 func (tr *tier) recordTaken(run keyspace.Run) (skipped []keyspace.Run) {
 	if tr.row.Jump != 0 {
 		tr.row.Reached = max(tr.row.Reached, run.To)

@@ -69,11 +69,12 @@ func (t *Tables) bindSpent(op *pb.CreateLink, key string) *pb.Result {
 	return nil
 }
 
-// holderAt returns the row of used_keys for the key at pos, or nil.
+// holderAt returns the record that says what the key numbered pos is used for, or nil if there is none. That is
+// normally the key's row in the table used_keys.
 //
-// Restoring a backup overwrites the row of a leased key, but normally saves a copy. holderAt returns that
-// copy if there is one, because the caller who got the key may still create a link under it. (Until the
-// cluster is upgraded to cmdset.GuardedHeldKeys, holderAt ignores the copy.)
+// Restoring a backup marks leased keys as used for good, which makes them look as if nobody held them. But a
+// caller may still hold such a key, and create a link under it. So if the restore saved the key's earlier row,
+// holderAt returns that row instead (once the cluster is upgraded to cmdset.GuardedHeldKeys).
 func (tr *tier) holderAt(pos uint64) *pb.Used {
 	row := tr.usedAt(pos)
 	if row.GetPurpose() != schema.PurposeBurned || !tr.tx.Uses(cmdset.GuardedHeldKeys) {

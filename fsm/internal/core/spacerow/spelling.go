@@ -22,8 +22,9 @@ type Speller struct {
 }
 
 // NewSpeller returns a Speller, which corrects typing mistakes in keys that use Crockford's base 32 alphabet.
-// all must also include the key spaces with other alphabets. Otherwise the Speller could mistake one of their
-// valid keys for a typo, and change it. index must be NewIndex(all).
+//
+// Pass the key spaces of every alphabet, not only Crockford's. Otherwise the Speller could mistake a valid key
+// of another alphabet for a typo, and change it. index must be NewIndex(all).
 func NewSpeller(all []*keyspace.Permutation, index Index) Speller {
 	crockford := slices.DeleteFunc(slices.Clone(all), func(perm *keyspace.Permutation) bool {
 		return !isCrockford(perm.Space())
@@ -31,9 +32,11 @@ func NewSpeller(all []*keyspace.Permutation, index Index) Speller {
 	return Speller{all: all, index: index, crockford: crockford}
 }
 
-// Respell corrects a typed key of a key space that has Crockford's alphabet: O becomes 0, I and L
-// become 1, and extra hyphens are dropped. It returns the text unchanged if it is a key already,
-// matches no key, or is ambiguous.
+// Respell returns the key that a person meant to type. It only corrects keys in Crockford's base 32 alphabet,
+// which has no O, I or L: O becomes 0, I and L become 1, and extra hyphens are dropped.
+//
+// Respell returns text unchanged if text is a valid key already. It also does so if the correction gives no
+// valid key, or gives valid keys in two key spaces.
 func (s Speller) Respell(text string) string {
 	if len(s.crockford) == 0 || s.isKey(text) {
 		return text
@@ -89,9 +92,11 @@ func isCrockford(s keyspace.Space) bool {
 	return strings.EqualFold(s.Alphabet, keyspace.Alphabets["crockford32"])
 }
 
-// readCrockford corrects a typed key in Crockford's alphabet. It writes the prefix as the key space spells
-// it, drops all other hyphens, and replaces O with 0, and I and L with 1. For example, "ab-Ol-cd" becomes
-// "ab01cd". It returns "" if the prefix or the length does not fit the key space.
+// readCrockford corrects typing mistakes in a key that uses Crockford's base 32 alphabet. It drops hyphens, and
+// replaces O with 0, and I and L with 1. The key space's prefix is always returned in its configured spelling.
+// For example, with the prefix "GO-", the text "G0AB-Ol" becomes "GO-AB01".
+//
+// readCrockford returns "" if the text lacks the prefix, or if the corrected key has the wrong length.
 func readCrockford(space keyspace.Space, text string) string {
 	body, ok := cutTypedPrefix(space, text)
 	if !ok {

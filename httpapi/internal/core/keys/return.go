@@ -129,13 +129,12 @@ func DecodeReceipt(text string) ([]byte, error) {
 	return receipt, nil
 }
 
-// checkKeyspaceOfToken checks that the request's access token may give back the given key. A token that is
-// not limited to one key space always passes. For a limited token, the key must belong to the token's key
-// space. That key space must not hold voucher codes, because codes cannot be given back.
+// checkKeyspaceOfToken keeps an access token that is limited to one key space from giving back a key of another
+// key space. It also refuses the request if the token's key space holds voucher codes, which cannot be given
+// back. A token without such a limit always passes.
 //
-// The request also has a receipt (the signed proof that the client took the keys), which names a key space.
-// Checking only the receipt would not be enough, because a lagging node cannot read the receipt of a key
-// space that it does not know yet.
+// returnKeys also checks the token against the key space that the client's receipt names. But that check alone
+// would not do: it refuses nothing if this node lags behind and does not know the receipt's key space yet.
 func (h *Handler) checkKeyspaceOfToken(ctx context.Context, c echo.Context, key string) error {
 	onlySpace := access.Bearer(c).Keyspace
 	if onlySpace == "" {
