@@ -70,8 +70,8 @@ func New(cfg Config) *Issuer {
 // Open starts issuing keys in a new term. Call it once the leader has applied all log entries of earlier
 // terms.
 //
-// Each open buffer gets a goroutine that refills it until ctx ends. Open's caller can wait for these
-// goroutines with fillers.Wait.
+// From then on, each key space in use gets a goroutine that refills its buffer of keys until ctx ends. The
+// caller can wait for these goroutines with fillers.Wait.
 func (is *Issuer) Open(ctx context.Context, term uint64, fillers *sync.WaitGroup) {
 	is.startSeal()
 
@@ -101,8 +101,8 @@ func (is *Issuer) dropUnknownBuffers() {
 // Prefill starts filling the buffer of the default key space, so that the first request need not wait for
 // keys.
 //
-// In a new cluster, Prefill may do nothing at first, because it needs a feature of the log that the cluster
-// has not enabled yet. So call Prefill again whenever the cluster enables newer log commands.
+// A new cluster starts with an old version of the log's commands, and upgrades itself later. Prefill may do
+// nothing before that upgrade, so call Prefill again afterwards.
 func (is *Issuer) Prefill() {
 	// The other nodes may be stopping too, and then nobody would take the keys back.
 	if is.cfg.Stopping() {
@@ -112,10 +112,10 @@ func (is *Issuer) Prefill() {
 	is.mu.Lock()
 	defer is.mu.Unlock()
 
-	// A new cluster can restore an unrelated cluster's backup only while its log proves that it has issued no
-	// key. An ordinary refill of the buffer destroys that proof, because buffered keys are issued without a
-	// log entry. So wait until the cluster supports "sealed" refills, in which the leader promises to write
-	// to the log before it issues the first key.
+	// Do not fill the buffer of a new cluster too early. An admin may want to restore another cluster's
+	// backup here, which is allowed only if our log proves that we have issued no key. After an ordinary
+	// refill, the log cannot tell whether the keys were handed out. So wait until the cluster supports
+	// "sealed" refills, in which the leader promises to write a log entry before it hands out the first key.
 	if is.cannotSealYet() || is.open == nil {
 		return
 	}
@@ -219,9 +219,10 @@ func affordableBuffer(size uint64) int {
 	return int(min(max(always, size/lossOneIn), math.MaxInt32))
 }
 
-// newBuffer returns a closed buffer for the key space. The default key space gets a buffer of
-// Config.BufferMin to Config.BufferMax keys. There may be a thousand other key spaces, so their buffers
-// have no minimum size, and each gets only a share of BufferMax.
+// newBuffer returns an empty buffer for the key space. Call the buffer's Open method before using it.
+//
+// The default key space gets a buffer of Config.BufferMin to Config.BufferMax keys. There may be a thousand
+// other key spaces, so their buffers have no minimum size, and each gets only a share of BufferMax.
 func (is *Issuer) newBuffer(space string, encoder keybuf.Encoder) *keybuf.Buffer {
 	if space == fsm.DefaultKeyspace {
 		return keybuf.New(encoder, 0, is.cfg.BufferMin, is.cfg.BufferMax)

@@ -76,11 +76,13 @@ const (
 	WillStop
 )
 
-// Release empties all buffers, and proposes log entries that mark their keys as unused again. The caller must
-// have paused the leader. After a successful Release, the node issues no keys until Resume or a new term.
+// Release gives back the keys that the leader has reserved but not handed out. It empties all buffers, and
+// proposes log entries that mark their keys as unused again. The caller must first stop new requests by
+// pausing the leader. After a successful Release, the node issues no keys until Resume or a new term.
 //
-// If a command fails, its buffer gets the keys back only if the command definitely never reached the log.
-// Otherwise the keys could be issued twice: from this buffer, and again from a later lease.
+// If a proposal fails, Release puts its keys back into the buffers only if the proposal definitely never
+// reached the log. An entry that did reach the log may still mark the keys as unused, and they could then be
+// issued twice.
 func (is *Issuer) Release(ctx context.Context, term uint64, mode ReleaseMode) error {
 	is.awaitBorrowers(ctx, term)
 	buffers := is.buffersOf(term)
@@ -104,11 +106,12 @@ func (is *Issuer) Release(ctx context.Context, term uint64, mode ReleaseMode) er
 	return failed
 }
 
-// lockBuffers waits until no buffer has a lease in flight, by taking each buffer's Leasing lock. Otherwise a
-// lease could deliver keys after the buffers were emptied, and those keys would be wasted.
+// lockBuffers takes each buffer's Leasing lock, which waits for a refill in progress and blocks new refills.
+// Without the locks, a refill could deliver keys after Release has emptied the buffers, and those keys would
+// be wasted.
 //
-// If a lease takes too long, lockBuffers returns an error together with the buffers that it did lock. The
-// caller must unlock these buffers in either case.
+// If a refill takes too long, lockBuffers returns an error together with the buffers that it did lock. The
+// caller must unlock the returned buffers, with or without an error.
 func lockBuffers(ctx context.Context, buffers map[string]*keybuf.Buffer, mode ReleaseMode) (locked map[string]*keybuf.Buffer, err error) {
 	timeout := releaseTimeout
 	if mode == WillStop {
@@ -215,13 +218,13 @@ func releaseCommand(op *pb.Release) *pb.Command {
 	return &pb.Command{Op: &pb.Command_Release{Release: op}}
 }
 
-// Quiesce waits until the keys that are on their way into the buffers have arrived: keys of leases in flight,
-// and keys that were borrowed for new links but not used. Both waits have a timeout. The caller must have
-// paused the leader.
+// Quiesce waits until no more keys are on their way into the buffers. It waits for running requests to put
+// back the keys that they did not use, and then for refills in progress. Both waits have a timeout. The
+// caller must first stop new requests and refills by pausing the leader.
 //
-// Call Quiesce before a leadership transfer, to avoid wasting keys. A leader whose disk is slow may step down
-// without freeing its keys through the log. It can still send the keys in its buffers to the next leader, but
-// not keys that arrive later.
+// Call Quiesce before a leadership transfer, to avoid wasting keys. Normally Release then gives the buffered
+// keys back, but a leader with a slow disk may skip Release and send those keys to the next leader instead. A
+// key that has not reached a buffer by then is wasted.
 func (is *Issuer) Quiesce(ctx context.Context, term uint64) error {
 	is.awaitBorrowers(ctx, term)
 

@@ -63,13 +63,13 @@ func (f fencing) isRemoved() bool { return f.PeerRefusal.Has(Removed) && f.PeerR
 // cluster has replaced it. For example, n1 founded the cluster alone, n2 joined, and n1 was replaced. Then
 // somebody starts n1 from a disk image of the first day. That copy elects itself, and must be stopped.
 func (f fencing) isReplacedOnlyMember() bool {
-	// An outdated copy that leads alone writes log entries, so its log can look newer than the real
-	// cluster's. A peer therefore cannot be sure that the copy was removed, and says only that another member
-	// has its id (IDInUse).
+	// Suppose that this node is an old copy of n1, and n2 of the real cluster connects to it. The copy has
+	// written log entries of its own, so its log can look newer than n2's. n2 therefore cannot be sure that
+	// the copy was removed, and says only that another member has the id n1 (IDInUse).
 	//
-	// That answer proves this node to be such a copy, provided that this node accepts the peer. If this node
-	// really were the only member, its log would show the peer as removed, and it would have refused the
-	// peer.
+	// That is enough to stop this node, unless this node has refused n2's connection. If this node really
+	// were the only member, n2 would be a former member: this node's log would show n2's removal, and this
+	// node would have refused n2.
 	isOnlyMember := len(f.members) == 1 && f.members[f.self.NodeID] != "" && f.self.MemberAt > 0
 	acceptsPeer := f.OwnRefusal == nil && f.IsInbound() && !f.Peer.PredatesCommandSet7()
 	return f.PeerRefusal.Has(IDInUse) && isOnlyMember && acceptsPeer

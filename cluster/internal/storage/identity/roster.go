@@ -89,13 +89,13 @@ func (r *Roster) stateRow(id string) (row *pb.Node, at raftlog.Position, err err
 	return row, at, proto.Unmarshal(value, row)
 }
 
-// MemberAt returns the index and term of the last log entry that this node has applied, provided that the
-// applied state lists the node's data directory. Otherwise it returns zero. Peers use the result to tell a
-// current or former member from a new node.
+// MemberAt returns the index and term of the last log entry that this node has applied. It returns zero if
+// the state machine has no record that this node's data directory joined the cluster. Peers use the result to
+// tell a current or former member from a new node.
 //
-// A data directory counts even if the state lists it as removed, because its node id may belong to a newer
-// member by now. With a zero result, the removed node would look like a new one that wants that id, and the
-// peers would wrongly advise the admin to remove the newer member.
+// A removed member must not return zero. For example, n3 is removed, a new machine joins as n3, and then the
+// old n3 restarts. With zero, the old n3 would look like a new node that wants the id n3, and the peers would
+// wrongly advise the admin to replace the working n3.
 func (r *Roster) MemberAt(name Name) raftlog.Position {
 	row, at, err := r.stateRow(name.Node)
 	if err != nil || row.GetDiskId() != name.Disk {
@@ -139,22 +139,20 @@ func (r *Roster) Supports(f *File, joins bool, last raftlog.Position) bool {
 		return false
 	}
 
-	// Do not vote if this node's log does not yet say which data directory has this node's id. The node is
-	// then still catching up, so the cluster cannot have made it a voter. The candidate must be asking an
-	// earlier member that had the same id. This node has to refuse, because a candidate that runs an older
-	// release would count the vote without checking who cast it.
+	// Do not vote while this node is so far behind that its log records no data directory for its id. The
+	// cluster cannot have made such a node a voter yet, so the vote request is meant for an earlier member
+	// with the same id. A candidate that runs an older release would count our vote as that member's.
 	if joins && !r.hasRecord(name.Node) {
 		return false
 	}
 
-	// Vote only for a candidate whose log has everything that this node has applied. That matters if this
-	// node reuses the id of a removed member. The removal precedes this node's join in the log. So once this
-	// node has applied its join, every candidate that it votes for knows of the removal, and cannot mistake
-	// this node for the removed member.
+	// Vote only for a candidate whose log has everything that this node has applied. For example, entry 50
+	// removes n3, and at entry 60 this node joins under the same id. A candidate whose log ends at entry 40
+	// would count our vote as the old n3's. Once this node has applied entry 60, it refuses that candidate.
 	//
-	// It is not enough that this node's own log gives it the id. Raft's member list can be older than the
-	// applied state, and the id in that list may still mean the removed member. That can happen after a
-	// snapshot from an older release, or if uncommitted entries follow a snapshot.
+	// The checks above are not enough: even if our log gives us the id n3, raft may still use an older member
+	// list, in which n3 means the old n3. That can happen after a snapshot from an older release, or if
+	// uncommitted entries follow a snapshot.
 	state := r.db.Applied()
 	return last.Reaches(raftlog.Position{Index: state.Index, Term: state.Term})
 }
@@ -171,10 +169,12 @@ func (r *Roster) Lists(id, disk string) bool {
 	return err == nil && (record.Disk == "" || record.Disk == disk)
 }
 
-// Changed returns where in the log this node last changed data that matters to clients, for example by
-// creating a short link. The first result is the last such entry that the node has stored, and the second is
-// the last one that it has applied. If a recovery splits the cluster in two, each node compares its first
-// result with a peer's second result, and normally stops if it is behind.
+// Changed returns the index and term of the last log entry that changed data that matters to clients, for
+// example by creating a short link. It returns two such entries: the last that this node has stored, and the
+// last that it has applied.
+//
+// The results decide which side stops if a recovery has split the cluster in two. Normally a node stops if a
+// peer on the other side has applied more than the node itself has stored.
 //
 // After a read error, Changed returns the highest possible value (UnknownChange) and zero, so that neither
 // this node nor its peer seems to be behind.

@@ -10,12 +10,13 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// The kinds of rows in the table codes. The kind is the first byte of a row's key. The comment on each kind
-// shows the rest of the key (sizes in bytes), and then the value. "key space" stands for the id of the key
-// space's first row.
+// These constants are the kinds of rows in the table of voucher codes. The kind is the first byte of a row's
+// key. The comment on each kind shows the rest of the key (sizes in bytes), and then the value. A "tier" is
+// the id of one code length within a key space, and a "position" is a code's number. A "key space" is stored
+// as the id of its first tier.
 //
-// Do not reorder the kinds. A restore merges rows in key order, and a row of one code can be merged only
-// after the rows that say which batch issued the code.
+// Do not reorder the kinds. A restore merges a backup's rows in key order, and it must know which batch
+// issued a code (batchRows, runRows) before it can merge the rows about that code's use.
 const (
 	spaceRows      byte = iota // key space                              pb.CodeSpace
 	labelRows                  // key space, label                       pb.CodeCounts

@@ -2,8 +2,9 @@
 // Start reading at [Tables.Lease].
 //
 // The package also owns the tables keyspaces, skipped_keys, excluded_keys, foreign_keys and quarantine, and
-// assigns the ids of leases and key spaces. In the table links, the package only looks up keys, and writes a
-// marker for a key whose link is outside the default domain (see putDomainRow).
+// assigns the ids of leases and key spaces. It reads the table links to find out whether a key has a short
+// link. It writes to links only to note that a key has a link in a domain other than the default one (see
+// putDomainRow).
 //
 // # Positions and tiers
 //
@@ -43,9 +44,10 @@
 // A direct lease bypasses the buffer, and gives its keys to a single request. Requests for voucher codes use
 // direct leases, and so do requests whose retry must get the same keys.
 //
-// A restore may replace the permutation of a key space only if no key was issued from it. But a leader fills
-// its buffer before anybody asks for keys. So the leader may seal a lease: it promises to hand out none of
-// the keys until it has broken the seal with another log entry (Release with Unseal). A tier with only sealed
+// Restoring another cluster's backup changes which key each position stands for. That is safe only if no key
+// was issued yet. But a leader fills its buffer before anybody asks for keys, and the log does not show
+// whether those keys were handed out. So the leader may seal a lease: it promises to hand out none of the
+// keys until it has broken the seal with another log entry (Release with Unseal). A tier with only sealed
 // leases is known to have issued no key.
 //
 // # After a key is issued
@@ -59,9 +61,9 @@
 // generated yet.
 //
 // If the log has lost entries (package [lostlog]), those entries may have issued keys that look free here.
-// Such keys are burned: they move to used_keys for good. Package [burn] decides how many. The keys that the
-// loser of a split brain reports are burned too (package [reported]). Package [tally] counts the keys in all
-// these states.
+// Such keys are burned: they move to used_keys for good. Package [burn] decides how many. If two groups of
+// nodes have both acted as the cluster, the group that stops reports the keys that it may have issued, and
+// those are burned too (package [reported]). Package [tally] counts the keys in all these states.
 //
 // Restores and recoveries both burn keys. A restore loads a backup. A recovery restarts the cluster from one
 // node's log, for example after a majority of the nodes is lost.
@@ -102,10 +104,9 @@
 //     recovery can number the positions of all tiers as one sequence. A lease contains keys of one tier.
 //   - The default key space grows unless an admin turns growth off. Other key spaces grow only on request,
 //     because a ten-character voucher code should keep its length.
-//   - The permutation key of a new key space is derived, not random (see derivePermutationKey). If the log
-//     loses the creation and an admin repeats it, the same keys are at the same positions. After a recovery,
-//     a new key space therefore burns its first positions, which covers the keys that the lost key space
-//     issued.
+//   - A key space may issue keys, vanish with lost log entries, and then be created again by an admin. It
+//     must not repeat those keys. So the order of its keys is not random, but the same both times (see
+//     derivePermutationKey), and a key space that is created after a recovery burns its first positions.
 //
 // # Rules for commands
 //
