@@ -69,6 +69,11 @@ const (
 	// Pebble's default of 12 sublevels stalls writers during a long import. A stalled writer
 	// blocks the state machine, so accept slightly slower reads instead.
 	l0StopWrites = 64
+
+	// Pebble keeps nearly this many files open, and reopens any others when it reads them. A store with
+	// 1.7 million links has about 70 files, so a higher limit gains nothing. It would also take files from
+	// client connections where ulimit -n is 1,024.
+	maxOpenFiles = 512
 )
 
 // pebbleFormat is fixed, so that a library upgrade does not change the files. Nodes send them to each
@@ -129,7 +134,7 @@ func pebbleOptions(o Options, cache pebbleCache) *pebble.Options {
 		LBaseMaxBytes:               lBaseBytes,
 		L0StopWritesThreshold:       l0StopWrites,
 		FlushDelayDeleteRange:       time.Second, // Batch.Clear frees space only after a flush, also if no writes follow
-		MaxOpenFiles:                512,
+		MaxOpenFiles:                maxOpenFiles,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
 	}
 
