@@ -17,8 +17,8 @@ type row struct {
 
 // rows are the rows of the table.
 //
-// The targets are what kgs reaches in a slow round on the machine of docs/benchmarks.md. So a miss is a
-// regression or a slower machine. That page says what limits the rows in which kgs is behind.
+// The targets are what kgs reaches in a slow round on two cores of a 2 GHz Xeon. So a miss is a regression
+// or a slower machine. docs/benchmarks.md says what limits the rows in which kgs is behind.
 var rows = slices.Concat(
 	keyRows,
 	writeRows,
