@@ -242,9 +242,9 @@ func (tr *tier) hasKeyAt(pos uint64, key string) bool {
 	return pos < tr.perm.Size() && string(tr.perm.AppendKey(buf[:0], pos)) == key
 }
 
-// recordLink notes in memory that key now has a link, which speeds up later checks for an existing link. It
-// writes nothing to the store. tier is the group of equally long keys that key belongs to, and pos is the
-// key's number in that group.
+// recordLink notes in memory that key now has a link. The note is required, because later checks for an
+// existing link trust it instead of reading the store (see isBound). recordLink writes nothing to the store.
+// tier is the group of equally long keys that key belongs to, and pos is the key's number in that group.
 //
 // A key normally belongs to only one key space. But the key spaces that a cluster starts with may overlap,
 // because [Tables.Init] does not check them. So recordLink also notes the link in the other key spaces that

@@ -7,7 +7,8 @@ import (
 )
 
 // This file speeds up log entries that contain hundreds of small leases (reservations of keys). Such entries
-// arise because each request with an idempotency key gets a lease of its own, called a direct lease.
+// arise because each request for keys that has an idempotency key gets a lease of its own, called a direct
+// lease.
 //
 // The table unused_keys stores ranges of key numbers, one range per row. For example, if a row holds 100 to
 // 999, one lease takes 100, the next takes 101, and so on. Each would rewrite that row. Instead, the leases

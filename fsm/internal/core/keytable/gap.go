@@ -26,8 +26,8 @@ import (
 //     belong to a lease with a different id.
 //
 // A repair could not make up for an unreadable entry that created a key space, or that forbade all keys below
-// some number (a floor). So the state machine flushes its state to disk after such an entry, and a repair
-// does not need the entry.
+// some number (a floor). So the state machine starts to flush its state to disk right after such an entry.
+// Once that flush is complete, a repair does not need the entry.
 //
 // Test: TestP1_EntriesBehindAGap in package fsm.
 

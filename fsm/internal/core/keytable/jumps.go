@@ -11,8 +11,9 @@ import (
 )
 
 // Keys are numbered, and a lease (a reservation of keys) normally takes the next unused numbers. If all nodes
-// are rolled back, for example to VM snapshots, the cluster forgets its latest leases and would issue the same
-// keys again. To make that unlikely, each new leader skips ahead by a random distance. This is called a jump.
+// are rolled back, for example to VM snapshots, the cluster forgets its latest leases and would issue the
+// same keys again. To make that unlikely, a new leader skips ahead by a random distance, except after a
+// planned handover. This is called a jump.
 //
 // For example, the keys 0 to 999 are leased. A new leader jumps to 5000, and leases 100 keys. Then:
 //
@@ -32,7 +33,7 @@ const maxJumpRuns = 4096
 // cluster whose nodes were all rolled back would issue its latest keys again.
 //
 // random determines the distance, and 0 means no jump. A leader sends the same number with all its leases,
-// and the cursor moves only when the number changes. So it moves at most once per raft term.
+// and the cursor jumps only when the number changes. So it jumps at most once per raft term.
 func (tr *tier) jumpCursor(random uint64) {
 	if random == 0 {
 		return
@@ -79,11 +80,13 @@ func (tr *tier) jumpDistance(random uint64) uint64 {
 	return jump.Distance(random, size, ungenerated, aliases)
 }
 
-// skipTo records that a new leader skips keys that have never been leased. For example, if the keys numbered 0
-// to 999 are leased, skipTo(5000) raises row.LeasedTo from 1000 to 5000.
+// skipTo records that keys which have never been leased are skipped, as in a new leader's jump. It does not
+// move row.Cursor. For example, if the keys numbered 0 to 999 are leased, skipTo(5000) raises row.LeasedTo
+// from 1000 to 5000.
 //
-// The keys 1000 to 4999 remain available to later leases. skipTo lists them in the table skipped_keys, because
-// other code would otherwise assume that any key below LeasedTo may have been leased.
+// The keys 1000 to 4999 are generated if necessary, and remain available to later leases. skipTo lists them
+// in the table skipped_keys, because other code would otherwise assume that any key below LeasedTo may have
+// been leased.
 func (tr *tier) skipTo(landing uint64) {
 	tr.generateUpTo(landing)
 
@@ -138,9 +141,9 @@ func (tr *tier) wrapCursor() {
 
 // recordTaken does the bookkeeping after a lease has taken all unused keys in a range of key numbers.
 //
-// Each new leader skips some keys, starting at the number row.Reached. recordTaken raises Reached to the end of
-// the range, so that the next skip starts after this lease. If the lease took keys that an earlier leader had
-// skipped, recordTaken removes those keys from the table skipped_keys and returns them.
+// A new leader normally skips some keys, starting at the number row.Reached. recordTaken raises Reached to
+// the end of the range, so that the next skip starts after this lease. If the lease took keys that an earlier
+// leader had skipped, recordTaken removes those keys from the table skipped_keys and returns them.
 func (tr *tier) recordTaken(run keyspace.Run) (skipped []keyspace.Run) {
 	if tr.row.Jump != 0 {
 		tr.row.Reached = max(tr.row.Reached, run.To)

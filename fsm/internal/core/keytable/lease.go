@@ -106,11 +106,11 @@ func (tr *tier) moveToUsed(count uint64, row *pb.Used) leasedRuns {
 }
 
 // takeUnused removes count key numbers from the table unused_keys, which must hold at least that many. It
-// goes upward from the number row.Cursor. It may take fewer than count, to limit the work of one command: for
-// example, it stops after MaxLeaseRuns separate ranges.
+// goes upward from the number row.Cursor, and may wrap around to 0. It may take fewer than count, to limit
+// the work of one command: for example, it stops after MaxLeaseRuns separate ranges.
 //
-// The result runs lists all taken numbers, as ascending ranges. Some of them may have been passed over
-// earlier, for example because a new leader starts a random distance ahead. The result skipped lists those.
+// The result runs lists all taken numbers, as ascending ranges. Some of them may have been skipped earlier,
+// for example because a new leader starts a random distance ahead. The result skipped lists those.
 func (tr *tier) takeUnused(count uint64) (runs, skipped []keyspace.Run) {
 	taken := takenRuns{missing: count}
 	tr.takeFromCursor(&taken)
@@ -180,8 +180,8 @@ func (t *Tables) prepareLease(tiers []*tier, op *pb.Lease, count uint64) (*tier,
 // leases fill the leader's buffer, its in-memory stock of keys.
 //
 // Either of two flags marks a lease for a single request. op.Direct is set for voucher codes, and for a
-// request whose retry must get the same keys. op.LastLength is normally set for a request that is too large
-// for the buffer.
+// request whose retry must get the same keys. op.LastLength is set for a request that is too large for the
+// buffer (before cmdset.Exclusions, only if the key space has several key lengths).
 func isForOneCaller(op *pb.Lease) bool { return op.Direct || op.LastLength }
 
 // tierToLease chooses the tier, and so the key length, for a lease of count keys.

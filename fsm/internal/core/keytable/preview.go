@@ -10,9 +10,9 @@ import (
 // The caller passes the cluster's state and the rows of all existing key spaces. Preview writes nothing, so
 // any goroutine may call it.
 //
-// The returned row's count of used keys can be too low, because Preview reads no tables. Create also marks
-// keys as used if they are already names of links, or if the other side of a split brain may have issued
-// them.
+// After a recovery or with a floor, a new key space skips its first keys, and the returned row counts those
+// as used. That count can be too low, because Preview reads no tables. Create also marks keys as used if they
+// are already names of links, or if the other side of a split brain may have issued them.
 func Preview(state *pb.ClusterState, rows []*pb.Keyspace, op *pb.CreateKeyspace) (*pb.Result, error) {
 	t, err := readOnly(state, rows)
 	if err != nil {

@@ -15,7 +15,8 @@ import (
 // reclaim lets an admin restore a link under its old key, op.Alias. It returns the key, or a refusal. It
 // accepts three kinds of keys:
 //
-//   - A key that is still free. reclaim reserves it, like any name that a user chooses for a link.
+//   - A key that any user could choose as the name of a link in this domain. reclaim reserves it in the same
+//     way.
 //   - The key of a deleted link in the same domain.
 //   - A key that kgs may have issued but can never issue again, such as a key that was leased before the
 //     cluster lost log entries (see isSpent).
@@ -91,7 +92,8 @@ func (tr *tier) holderAt(pos uint64) *pb.Used {
 // issue them again. An admin may restore a link under such a key. row may be nil.
 //
 // A key is spent if it is marked as used for good (burned), or if it was leased before the cluster last lost
-// log entries. A key from a later lease is not spent, because its holder can still give it back for reuse.
+// log entries. A key from a later lease is not spent, however old it is, because its holder or a former
+// leader can still give it back for reuse.
 func (t *Tables) isSpent(row *pb.Used) bool {
 	switch {
 	case row == nil:

@@ -22,9 +22,9 @@ const MaxLate = 8192
 // The command can also carry two reports from the leader:
 //
 //   - op.HandedOut is the number of keys handed out since the last report. It only updates statistics.
-//   - op.Unseal says that the leader is about to hand out the key space's very first key. From then on, the
-//     cluster can no longer prove that it has issued no key, which it must do to restore the backup of an
-//     unrelated cluster.
+//   - op.Unseal says that the leader is about to hand out the key space's very first key (see updateSeal).
+//     From then on, the cluster can no longer prove that it has issued no key, which it must do to restore
+//     the backup of an unrelated cluster.
 func (t *Tables) Release(op *pb.Release) *pb.Result {
 	tiers, refused := t.tiersOf(op.Keyspace)
 	if refused != nil {
@@ -67,7 +67,8 @@ func (t *Tables) Release(op *pb.Release) *pb.Result {
 // Freeing a key that somebody has would issue the key twice. So releaseLate frees a range of keys only if all
 // of these hold:
 //
-//   - The table used_keys still shows the range under n1's reservation, with the same id and term.
+//   - The table used_keys still shows the range under n1's reservation, with the same id and term. A key that
+//     was freed and reserved again has a different id.
 //   - No key in the range ever had a link. Somebody could have guessed a key and created a link under it.
 //   - The log has lost no entries since the reservation. Lost entries may have freed the keys and issued them.
 func (t *Tables) releaseLate(tiers []*tier, op *pb.Release) *pb.Result {

@@ -27,7 +27,8 @@ import (
 //     that check ends.
 
 // Burn marks the keys in op as used for good, so that this cluster never issues them. After a split brain,
-// the side that lost sends these keys because it may have issued them already.
+// the side that lost sends these keys because it may have issued them already. Burn does not move the cursor,
+// where leases start.
 //
 // Burn cannot reach the keys that the leader holds in memory, ready to hand out. So the leader gives those
 // keys back before it proposes the command, and puts its raft term in op.Term. Burn refuses if the term has
