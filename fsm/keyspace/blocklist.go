@@ -13,9 +13,9 @@ const (
 	// minWord is the minimum number of characters in a word.
 	minWord = 3
 	// maxBlockedOneIn limits a blocklist to blocking one key in ten, because skipping blocked keys has a
-	// cost. The leader reserves keys through the raft log before it filters them, so it needs more log
-	// entries. And the client's receipt, which lists the issued keys as ranges, grows because each skipped
-	// key splits a range.
+	// cost. Blocked keys are generated and reserved through the raft log like all others, but never issued,
+	// so they cost extra log entries. And the client's receipt, which lists the issued keys as ranges, grows
+	// because each skipped key splits a range.
 	maxBlockedOneIn = 10
 )
 

@@ -36,9 +36,10 @@ type feistel struct {
 // block is the AES cipher, keyed with the secret.
 //
 // In the standard, each round computes a CBC-MAC over a fixed header P and a string Q, which holds the round
-// number and one half of the input. Here Q always fits in one AES block, so the MAC is AES(AES(P) xor Q).
-// newFeistel computes AES(P) in advance, so a round costs only one AES call. Step 6iii, which extends the
-// MAC, needs no further call, because a round uses at most 12 of the MAC's 16 bytes.
+// number and one half of the input. Here a half has at most 7 bytes (maxHalf), so Q fits in one AES block,
+// and the MAC is AES(AES(P) xor Q). newFeistel computes AES(P) in advance, so a round costs only one AES
+// call. Step 6iii, which extends the MAC, needs no further call, because a round uses at most 12 of the MAC's
+// 16 bytes.
 func newFeistel(block cipher.Block, radix uint64, length int) feistel {
 	u := length / 2 // step 1
 	v := length - u

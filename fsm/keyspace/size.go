@@ -8,15 +8,15 @@ import (
 const (
 	minSize   = 1_000_000 // SP 800-38G Revision 1: radix^minlen >= 1,000,000
 	sizeLimit = 1 << 63   // a form with so many strings is long
-	maxHalf   = 1 << 56   // the values of a half must fit in seven bytes, see feistel
+	maxHalf   = 1 << 56   // the values of a half must fit in seven bytes, see newFeistel
 
 	// longSize is the number of keys that kgs can issue from a space with 2^63 strings or more. It is below
 	// 2^53, so JavaScript and Prometheus count the keys exactly, and the sum over a thousand key spaces fits
 	// in an int64.
 	//
-	// The value must never change. When a user picks a string as the name of a short link, kgs reserves that
-	// string only if it is among these issuable keys. A larger value would make more strings issuable, so kgs
-	// could issue a string that is already in use.
+	// The value must never change. When a user picks a string as the name of a short link, or an admin bans
+	// a string, kgs reserves the string only if it is among these issuable keys. A larger value would make
+	// more strings issuable, so kgs could issue a string that is already in use or banned.
 	longSize = 9_000_000_000_000_000
 )
 

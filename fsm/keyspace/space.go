@@ -19,8 +19,8 @@ const (
 var ErrInvalidSpace = errors.New("invalid key space")
 
 // Space defines the format of keys. A key consists of Prefix, then Length characters of Alphabet, and then a
-// check character if Check is set. The order of the characters in Alphabet matters: "abc" and "cba" allow the
-// same keys, but number them differently.
+// check character if Check is set. The order of the characters in Alphabet matters: "abc" and "cba" give
+// different keys for the same numbers.
 type Space struct {
 	Alphabet string // 2 to 64 distinct characters of A-Z a-z 0-9 _ -
 	Length   int    // variable characters in a key, 1 to 64

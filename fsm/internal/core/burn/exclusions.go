@@ -49,6 +49,9 @@ func (x Excluded) pass(run keyspace.Run, row *pb.Keyspace, rows []*pb.Keyspace) 
 // data ends at key number 1,000 (row.HighWaterMark), and limit is 1,100. If every second key is excluded,
 // issuing those 100 keys takes 200 numbers, so the result is 1,200.
 //
+// The assumption holds for excluded keys that another system issued. It fails for keys that this key space
+// issued itself, because their numbers are adjacent. Excluded.pass covers that case.
+//
 // row describes the keys of one length, and the result may lie beyond the last of them.
 func aboveExclusions(limit uint64, row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	size := spacerow.Space(row).Size()

@@ -140,9 +140,10 @@ func (f Floors) RefuseTooHigh(rows []*pb.Keyspace, version uint32) *pb.Result {
 // more keys to be issued. It returns a refusal if the floor is too high. A key space has one row for each key
 // length; pass the row with the longest keys as the first argument.
 //
-// For example, a key space has 1 million keys now, and can get more by growing to longer keys. --floor
-// 2000000 applies to every key space, and is refused because it would use up this one. --floor NAME=2000000
-// is accepted, because the admin clearly means this key space, which may have grown since the backup.
+// For example, an admin restores a backup in which a key space has 1 million keys and may grow to longer
+// keys. --floor 2000000 is refused: it is meant for all key spaces, and would use up this one. --floor
+// NAME=2000000 is accepted: the admin clearly means this key space, which may have grown and issued longer
+// keys after that backup was made.
 func (f Floors) refuseTooHighFor(last *pb.Keyspace, rows []*pb.Keyspace, version uint32) *pb.Result {
 	floor, named := f.Of(last.Name)
 	canGrow := spacerow.RefuseGrowth(last, rows) == nil
@@ -248,7 +249,8 @@ func RefuseUnknown(name string) *pb.Result {
 
 // Limit decides which keys a restore or a recovery must discard, because callers may have received them
 // without this cluster's knowledge. Keys are numbered, and all free keys below the first result must be
-// discarded. The second result is the safety margin that Limit applied.
+// discarded. The second result is the safety margin that Limit applied: the given margin, or a much wider one
+// if the admin chose --floor auto.
 //
 // A key space has one row for each key length. Pass the row with the longest keys as the first argument, and
 // the rows of all key spaces as the second. The first result may exceed the number of keys of that length.

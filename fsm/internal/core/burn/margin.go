@@ -12,7 +12,7 @@
 //
 // For example, with 20 million generated keys and a margin of 10 million, the limit is 30 million. A floor of
 // 50 million raises the limit to at least 50 million. If the limit exceeds the number of keys of the current
-// length, the burn continues among the keys of the next length.
+// length, the burn continues among the keys of the next length, even if the key space gets those only later.
 //
 // Invariant: the limit also covers the keys that kgs skipped while it issued keys. For example, if kgs issued
 // 1,000 keys and skipped 30 along the way, a limit of 1,000 would be 30 too low. So the limit is raised for
@@ -44,6 +44,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
+
+// A tier is the keys of one length in a key space. The high-water mark is the first position that is not
+// generated yet.
 
 // The sizes of margins, in positions.
 const (

@@ -44,7 +44,7 @@
 //   - A restored backup comes from another cluster, or has entries that this cluster has lost. Again all are
 //     suspended ([Merger.Finish]).
 //   - A node served requests while it was cut off, as in a split brain. It reports its redemptions and
-//     revocations ([Report]). If the cluster lacks any of them, it suspends that key space.
+//     revocations ([Reports]). If the cluster lacks any of them, it suspends that key space.
 //
 // Tests: TestRecoveryConfirmsOnlyCommittedRedemptions and TestP11_AClusterSeesWhichChangesOfCodesItLacks in
 // package fsm, and TestP11_RedemptionsApartSuspendTheKeySpace in test/cluster/membership.

@@ -63,7 +63,7 @@ func (t *Table) find(tiers []spacerow.Tier, text string) *issuedCode {
 // Pass the rows of all key spaces, ordered by id, and call [Merger.Finish] first.
 //
 // Only a cluster that is not yet upgraded to cmdset.SparedCodes uses this method, when it restores a backup
-// that is newer than its own log. In an upgraded cluster, a restore leaves such codes valid.
+// with log entries that the cluster lacks. In an upgraded cluster, a restore leaves such codes valid.
 func (m *Merger) RevokeExcluded(rows []*pb.Keyspace) error {
 	for _, row := range rows {
 		if !row.Redeemable {

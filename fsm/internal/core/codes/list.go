@@ -15,7 +15,8 @@ import (
 // This file lists voucher codes, which kgs issues in batches. Each code is computed from a number, and kgs
 // stores only the ranges of numbers that each batch used. So List walks these ranges in ascending order, and
 // computes the codes again. It leaves out codes that contain a blocked word, because they were never issued.
-// A code is thus listed if and only if Verify finds it.
+// Keys that an admin had already banned when the batch was issued lie in none of the ranges. A code is thus
+// listed if and only if Verify finds it.
 //
 // A batch's codes are normally listed in the order in which they were issued. But before cluster version
 // cmdset.OrderedCodes, a batch could issue the numbers 990 to 999 and then 0 to 9. Its list starts at 0.

@@ -260,9 +260,9 @@ func (t *Table) isDone(op *pb.ChangeCode, code *issuedCode) bool {
 // redeem spends one use of a voucher code, and fills in change. It returns Code_OK, or the reason for the
 // refusal.
 //
-// A request with the same op.Reference as an earlier one is a retry: it spends nothing, and gets the original
-// answer. A retry is refused only if the redemption was undone, or if a recovery has left it unclear whether
-// the redemption was ever committed.
+// If op.Reference has redeemed this code before, the request is a retry: it spends nothing, and gets the
+// original answer. A retry is refused only if the redemption was undone, or if a recovery has left it unclear
+// whether the redemption was ever committed.
 func (t *Table) redeem(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChange) pb.Code {
 	// The reference comes first, so that a retry succeeds even if the code has expired, or been
 	// paused, revoked or used up since.
@@ -361,7 +361,7 @@ func (t *Table) SuspendAll() {
 }
 
 // Suspend makes one key space refuse new redemptions until [Table.Resume], because a node redeemed or revoked
-// some of its codes while it was apart from the cluster (see Report).
+// some of its codes while it was apart from the cluster (see [Reports]).
 func (t *Table) Suspend(name string) {
 	if tiers, refused := t.keys.CodeTiers(name); refused == nil {
 		t.ledger.suspend(tiers[0].ID)

@@ -35,6 +35,10 @@ const (
 //
 // When log entries are lost, the cluster must discard every key that they may have issued. If the leaders
 // that wrote those entries may have skipped keys, package burn adds Range to the number of keys to discard.
+//
+// That is enough, however often those leaders skipped, reserved and gave back keys. Suppose that the lost
+// entries never had more than n additional keys in use at a time. Then they reached at most n + Range free
+// keys beyond the last key that the cluster knows to be generated.
 func Range(size uint64) uint64 { return stepsPerRing * step(size) }
 
 // step returns the unit in which jumps and rings are measured, for a key space of this size. For example, a

@@ -23,7 +23,7 @@ type Ring struct {
 // Land starts at the key number from, which must not exceed r.Frontier, and skips distance free keys. The skip
 // wraps around within the lowest free keys (the ring). For example, if the ring is the keys 0 to 49,999,
 // Land(45000, 8000) returns 3,000. If the free keys are too scattered to count quickly, Land picks a number
-// without counting.
+// without counting. If the ring is empty, Land returns from.
 func (r Ring) Land(from, distance uint64) uint64 {
 	allFree := r.Free + (r.Size - r.Frontier)
 	ringSize := min(Range(r.Size), allFree)

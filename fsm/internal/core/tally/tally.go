@@ -5,7 +5,8 @@
 // those that are not issued:
 //
 //   - Some keys were discarded as a precaution (burned), were banned by an admin, contain a blocked word, or
-//     were chosen by users for their links. A [pb.Tally] counts these four kinds.
+//     were chosen by users for their links. A [pb.Tally] counts these four kinds. It is stored in the key
+//     space's row for its shortest keys.
 //   - Other keys are still waiting in the leader's memory, were lost in a crash, or were given back.
 //
 // If a key space was in use before it had a Tally, some of the keys to subtract were never counted. The
