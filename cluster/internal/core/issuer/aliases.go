@@ -21,20 +21,21 @@ import (
 //   - If a client takes the key from the buffer first, the key stays used, and the alias is refused.
 //     Otherwise the leader removes the key from the buffer before the release, so no client can take it.
 //   - During the release, the key still looks used. A client might pretend that it was given the key, and ask
-//     for a link under it. The leader knows that it gave the key to nobody, and refuses.
+//     for a link under it. The leader knows that it gave the key to nobody, and refuses. That matters because
+//     the release does not check for links.
 //   - The key goes back into the buffer only if the release has definitely failed.
 //   - The release names the reservation that it undoes. The state machine frees the key only if the key still
 //     belongs to that reservation, and the reservation was made in the current raft term.
 //   - The state machine accepts the alias only if the key is unused.
 //
-// At worst, bad timing gets the alias refused. For example, the key may be reserved again before the alias
-// reaches the log.
+// At worst, bad timing gets the alias refused. That happens if another new link has borrowed the key, or if
+// this leader or the next one reserves the key again before the alias reaches the log.
 
 // leaseWait limits how long an alias waits for a lease that might contain its key. A lease can take long,
 // because a key space that has just grown must first search all links for aliases.
 const leaseWait = time.Second
 
-// ReleaseAliases makes sure that aliases (link names that clients choose) are not refused merely because the
+// ReleaseAliases tries to keep aliases (link names that clients choose) from being refused merely because the
 // leader has reserved the same strings as keys. The leader reserves keys in advance and keeps them in buffers,
 // and a reserved key counts as used. ReleaseAliases takes each key that equals an alias out of its buffer, and
 // marks the key as unused again.

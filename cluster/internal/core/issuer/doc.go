@@ -1,4 +1,5 @@
-// Package issuer hands out unique keys on the raft leader.
+// Package issuer hands out unique keys on the raft leader. It reads the state machine, and changes it only
+// through the log.
 //
 // The state machine tracks keys in two tables, unused_keys and used_keys. Writing a log entry for each key
 // would be slow. So the leader moves many keys to used_keys with one entry, called a lease. It keeps these
@@ -25,8 +26,8 @@
 //     definitely did not get it. A client that guesses a buffered key cannot create a link under it. An
 //     issued key is reused only if its holder gives it back, and then only after a waiting period.
 //  4. When in doubt, the leader abandons keys. If the process dies, or cannot tell whether a lease or release
-//     succeeded, it does not hand out the keys involved. At worst they stay in used_keys forever. The size of
-//     the buffers limits this loss.
+//     succeeded, it does not hand out the keys involved, unless a later lease grants them again. At worst they
+//     stay in used_keys forever. The size of the buffers limits this loss.
 //  5. Restoring a backup marks all keys that may have been issued since the backup as used for good. Buffered
 //     keys may be among them. So the leader releases all buffers first, and leases again only after it has
 //     applied the restore.

@@ -10,7 +10,8 @@ import (
 // space. tierID is 0 for the first tier, and the tier's id otherwise. perm is the tier's mapping from numbers
 // to keys.
 //
-// The most recent encoder is cached, because creating one is slow, and some requests need one each time.
+// The most recent encoder is cached, because creating one is slow, and every key request with an idempotency
+// key needs one: such a request does not get its keys from the buffer.
 func (is *Issuer) encoder(space string, tierID uint32, perm *keyspace.Permutation) keybuf.Encoder {
 	cached := is.cachedEncoder.Load()
 	if cached != nil && cached.Perm == perm && cached.Space == tierID {

@@ -55,8 +55,8 @@ func (is *Issuer) Generate(ctx context.Context, demand Demand) error {
 	return is.releaseLastKeys(ctx, b, demand, short)
 }
 
-// generateFor proposes log entries that generate keys, until at least demand.Count keys are available. It
-// returns the number of available keys.
+// generateFor proposes log entries that generate keys, until at least demand.Count keys of the key space's
+// longest length are available. It returns the number of available keys of that length.
 //
 // If the key space runs out first, generateFor tries to grow it, that is, to continue with longer keys. In
 // mode acceptFewer, the remaining keys are used up before that. For example, if 100 keys are wanted and only

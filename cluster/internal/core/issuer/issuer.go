@@ -112,7 +112,7 @@ func (is *Issuer) Prefill() {
 	is.mu.Lock()
 	defer is.mu.Unlock()
 
-	// Do not fill the buffer of a new cluster too early. An admin may want to restore another cluster's
+	// Do not fill the buffer of a new cluster too early. An admin may want to restore an unrelated cluster's
 	// backup here, which is allowed only if our log proves that we have issued no key. After an ordinary
 	// refill, the log cannot tell whether the keys were handed out. So wait until the cluster supports
 	// "sealed" refills, in which the leader promises to write a log entry before it hands out the first key.
@@ -203,14 +203,16 @@ func (is *Issuer) openBuffer(space string) (*keybuf.Buffer, error) {
 
 // These constants size the buffers of all key spaces except the default one. Such a buffer starts with at
 // least spaceBufferInitial keys, and grows with demand. Its upper limit is an equal share of Config.BufferMax
-// among all key spaces, but that share is never less than spaceBufferMinShare.
+// among all key spaces, but that share is never less than spaceBufferMinShare. A small key space may get a
+// lower limit (see affordableBuffer).
 const (
 	spaceBufferInitial  = 100
 	spaceBufferMinShare = 1000
 )
 
 // affordableBuffer returns the largest buffer that a key space with size keys can afford: size/100,000, but
-// at least 10,000 keys. The limit exists because a crash wastes all buffered keys.
+// at least 10,000 keys. A larger buffer would be faster, because each refill waits for the log. But a crash
+// wastes all buffered keys.
 func affordableBuffer(size uint64) int {
 	const (
 		always    = 10_000

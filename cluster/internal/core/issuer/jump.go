@@ -21,8 +21,9 @@ import (
 // random number that determines the distance. If the log has lost the entries for the most recently issued
 // keys, the jump makes it unlikely that these keys are issued again.
 //
-// Set handedOver after a planned leadership transfer. Such a transfer loses no log entries, so the new leader
-// normally does not jump.
+// Set handedOver if the previous leader asked this node to take over, in a leadership transfer or because it
+// resigned. That loses no log entries, so the new leader normally reuses the previous leader's number. Then
+// only the key spaces that have not seen that number yet jump.
 //
 // In a new cluster, call DrawJump before the cluster gets its id. The missing id tells DrawJump that no key
 // was ever issued, so the leader need not jump.

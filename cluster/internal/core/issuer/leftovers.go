@@ -13,9 +13,10 @@ const _ = uint(fsm.MaxLate - keybuf.ChunkKeys)
 // out, when it lost leadership (see [Issuer.Close]). The node sends the commands to the new leader, so that
 // the keys are not wasted. A second call returns no commands.
 //
-// This cannot cause a key to be issued twice. The node will never hand these keys out from memory, because it
-// starts each term with empty buffers. A command may even arrive late or twice: the state machine skips any
-// key that has been reserved again in the meantime, or that ever had a link.
+// This cannot cause a key to be issued twice. Keys that were handed out, or lent to a new link, had left the
+// buffers before Close, and a closed buffer takes none back. The node will never hand the remaining keys out
+// from memory, because it starts each term with empty buffers. A command may even arrive late or twice: the
+// state machine skips any key that has been reserved again in the meantime, or that ever had a link.
 func (is *Issuer) Leftovers() (commands []*pb.Command) {
 	is.mu.Lock()
 	defer is.mu.Unlock()

@@ -40,8 +40,8 @@ const borrowersTimeout = 2 * time.Second
 // awaitBorrowers waits for the requests that may have borrowed keys for new links, that is, have called Enter
 // but not yet Leave. These requests put the keys that they did not use back into the buffers.
 //
-// awaitBorrowers gives up after borrowersTimeout. Keys that come back after the buffers were emptied are
-// wasted.
+// awaitBorrowers gives up after borrowersTimeout. If a request is still running when Release or Close empties
+// the buffers, the keys that it did not use are wasted.
 func (is *Issuer) awaitBorrowers(ctx context.Context, term uint64) {
 	// A paused leader does not refill its buffers, so fail the requests that wait for a refill.
 	for _, b := range is.buffersOf(term) {
@@ -223,8 +223,8 @@ func releaseCommand(op *pb.Release) *pb.Command {
 // caller must first stop new requests and refills by pausing the leader.
 //
 // Call Quiesce before a leadership transfer, to avoid wasting keys. Normally Release then gives the buffered
-// keys back, but a leader with a slow disk may skip Release and send those keys to the next leader instead. A
-// key that has not reached a buffer by then is wasted.
+// keys back, but a leader with a slow disk may skip Release and send those keys to the next leader instead
+// (see Leftovers). A key that has not reached a buffer by then is wasted.
 func (is *Issuer) Quiesce(ctx context.Context, term uint64) error {
 	is.awaitBorrowers(ctx, term)
 

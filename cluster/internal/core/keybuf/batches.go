@@ -17,9 +17,9 @@ import (
 // ranges and the remaining ones, and may modify the given slice. The size argument limits the distance from
 // the start of the batch to its end.
 //
-// Keys in the gaps between a batch's ranges are computed too, and then thrown away. To limit this waste, a
-// batch ends at any gap that is longer than the range before it. For example, [0,10) and [12,20) share a
-// batch, but a third range [50,60) starts a new one.
+// Keys in the gaps between a batch's ranges are computed too, and then thrown away. So that the gaps at most
+// double the work, a batch ends at any gap that is longer than the range before it. For example, [0,10) and
+// [12,20) share a batch, but a third range [50,60) starts a new one.
 func cutBatch(runs []keyspace.Run, size uint64) (batch, rest []keyspace.Run) {
 	end := runs[0].From + size
 

@@ -121,9 +121,10 @@ func New(encoder Encoder, initial, minKeys, maxKeys int) *Buffer {
 // Inherit copies the statistics and b.known, but no keys, from the buffer that b replaces. old may be nil. A
 // buffer is replaced after its key space got longer keys or was restored from a backup.
 //
-// b.known is the last log entry that reserved keys for the buffer. The leader refuses to create a link under
-// a key from a later entry, because the client must have guessed that key. If b started without b.known, the
-// leader would also refuse the keys that the old buffer handed out in the same term.
+// b.known is the last log entry that reserved keys for the buffer. The state machine refuses to create a link
+// under a key that a later entry reserved for the buffer, because the client must have guessed that key. If b
+// started without b.known, the state machine would also refuse the keys that the old buffer handed out in the
+// same term.
 func (b *Buffer) Inherit(old *Buffer) {
 	if old == nil {
 		return
@@ -225,7 +226,7 @@ type drained struct {
 // It returns the keys that were left, and the number of handed-out keys that the log does not know about yet.
 //
 // The caller must write both results to the log in a Release command, which makes the remaining keys unused
-// again. If that write definitely fails, Undrain can put the keys back.
+// again. If that command definitely never reached the log, Undrain can put the keys back.
 func (b *Buffer) Drain() (left []*pb.Grant, handedOut uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

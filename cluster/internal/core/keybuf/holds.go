@@ -6,12 +6,12 @@ import "github.com/kgs-cluster/kgs/fsm/keyspace"
 // leased, but not which leased keys are still in the buffer. The leader learns that from Holds.
 
 // knownLease identifies the newest lease (a log entry that reserves keys) that the buffer has been told
-// about. It helps to detect guessed keys. For example, if index is 50, the buffer cannot have handed out a
-// key that entry 60 reserved. A client that wants to use that key as a link's name has guessed it, and is
-// refused.
+// about. It helps to detect guessed keys. For example, if index is 50 and entry 60 reserved more keys for the
+// buffer, none of those keys can have been handed out yet. A client that wants to use one of them as a link's
+// name has guessed it, and is refused.
 //
-// Close empties the buffer but keeps this value, because the node may go on leading in the same term, for
-// example after a failed leadership transfer. Without the value, keys that clients got earlier in the term
+// Close and Drain empty the buffer but keep this value, because the node may go on leading in the same term,
+// for example after a failed leadership transfer. Without the value, keys that clients got earlier in the term
 // would look guessed.
 type knownLease struct{ term, index uint64 }
 

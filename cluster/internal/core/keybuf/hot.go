@@ -10,7 +10,8 @@ import (
 
 const (
 	// keysPerTurn is how many keys a worker goroutine computes before it yields its CPU core. Yielding lets
-	// client requests run while the workers compute a large batch of keys.
+	// client requests run while the workers compute a large batch of keys. If a worker does not get its core
+	// back soon, the other workers compute the rest of the batch.
 	keysPerTurn = 1024
 	// turnsPerWorker makes a batch last about 20 ms. At the end of a batch the workers wait for each other,
 	// so shorter batches leave cores idle. Longer batches make callers wait at an empty buffer.

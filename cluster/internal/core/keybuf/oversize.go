@@ -61,7 +61,8 @@ func (b *Buffer) RecordOversizeForLoan(loan *Loan, lease OversizeLease) {
 
 // countOversize counts keys as handed out that were reserved for one request too large for the buffer. lent
 // says how many of those keys to leave out for now, because they are meant for new links and come back if the
-// links are refused. The caller holds the lock.
+// links are refused. countOversize also wakes the goroutine that reports the count to the log. The caller
+// holds the lock.
 //
 // The buffer sizes itself by recent demand. These keys do not count as demand, or one huge request would make
 // the buffer grow.

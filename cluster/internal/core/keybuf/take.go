@@ -102,7 +102,7 @@ func Await(ctx context.Context, pop func() ([]Grant, <-chan struct{}, error)) ([
 // that length begin. ok is false if there are too few, or if the buffer is not serving keys, for example
 // because this node is not the leader.
 //
-// findKeys also requests a refill if taking n keys would leave the buffer less than half full.
+// findKeys also requests a refill if taking n keys would leave the buffer below half its target size.
 func (b *Buffer) findKeys(n int) (start int, ok bool) {
 	if b.term == 0 {
 		return 0, false

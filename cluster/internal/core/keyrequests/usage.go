@@ -175,7 +175,7 @@ func growth(m *fsm.Machine, newest *pb.Keyspace) (grows bool, obstacle string) {
 
 // withoutOldBuffer corrects the statistics of a key space after an election. The keys that a previous leader
 // had in its buffer are lost, but the state machine may still count them as available. For an idle key space,
-// the state machine takes a second or more to correct its count.
+// the state machine takes a second or more to correct its count (see Issuer.CountLost).
 //
 // A key space has one row for each key length. withoutOldBuffer returns these rows with the keys counted as
 // lost. Only the first row differs, because it holds these counts for the whole key space.
