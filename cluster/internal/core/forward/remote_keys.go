@@ -202,8 +202,9 @@ func (r *remoteLeader) callTake(request *clusterpb.TakeRequest, deadlines *rpcDe
 // answerGroup answers a group of calls that were merged into one key request, using the leader's answer to
 // that request. It reports whether it answered them.
 //
-// It leaves the calls unanswered if the leader's refusal is permanent, because some calls might still succeed
-// when sent separately. For example, calls for 3 and 4 keys were merged, and the key space has 5 keys left.
+// If the leader's refusal is permanent and the group has several calls, answerGroup leaves them unanswered,
+// because some might still succeed when sent separately. For example, calls for 3 and 4 keys were merged, and
+// the key space has 5 keys left.
 func answerGroup(group []*keyCall, answer *clusterpb.TakeAnswer, deadlines *rpcDeadlines) bool {
 	var err error
 	switch {

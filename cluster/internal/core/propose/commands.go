@@ -26,8 +26,9 @@ func CheckVersion(m *fsm.Machine, needed uint32) error {
 		failure.ErrUpgrade, needed, m.Version())
 }
 
-// needsOwnEntry reports whether cmd must be proposed alone, with no other command in its call or its log
-// entry. There are three reasons:
+// needsOwnEntry reports whether cmd must be proposed alone. Normally one request submits several commands
+// together (a [Call]), and the calls of many requests share one log entry. If needsOwnEntry is true, cmd may
+// share neither its call nor its entry with another command. There are three reasons:
 //
 //   - The state machine refuses to restore a backup or to upgrade the cluster (RaiseVersion) in a shared
 //     entry.

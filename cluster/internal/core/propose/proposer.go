@@ -17,13 +17,16 @@
 // TestACallCannotOvertakeOneThatTimedOut checks this.
 //
 // The leader hands out keys from a buffer in memory, and both refills and empties that buffer with commands.
-// It relies on their order in two places, to keep a key from being used twice:
+// It relies on their order in two places:
 //
 //   - Refilling. Suppose that an admin forbids issuing a key, and the request times out while its command is
 //     still on the way. The leader's next refill takes effect after that command, so it cannot get the key.
+//     The same holds for a buffered key that a client has chosen as the name of a link (an alias).
 //   - Emptying. The leader gives back the keys that it buffered in this term, and the state machine marks them
-//     as unused without looking for links that use them. This shortcut requires that all links already
-//     proposed with keys from the buffer take effect first.
+//     as unused without looking for links that use them. Suppose that this command times out. The leader
+//     forgets the keys, so it no longer stops a client that guesses one and asks for a link under it. The
+//     link takes effect after the command, so the state machine finds the key unused, and refuses the link.
+//     In the opposite order, the link would be created, and its key would then be freed and issued again.
 package propose
 
 import (

@@ -14,17 +14,22 @@ import (
 // result is called the age. An age of 2 s means that the follower has applied everything that was committed
 // more than 2 s ago.
 //
-// The follower relies on appends (raft's AppendEntries requests). The leader sends them regularly even
-// without writes, and each carries the leader's commit index. For example:
+// The time since the last contact with the leader would be too low: heartbeats carry no commit index, and
+// committed entries may not be applied yet. So the follower relies on appends (raft's AppendEntries requests
+// other than heartbeats). The leader sends them regularly even without writes, and each carries the leader's
+// commit index. For example:
 //
 //   - At 10.0 s, append A arrives, and the follower answers it.
 //   - The leader gets that answer, reads its commit index, 42, and sends it in append B.
 //   - The leader read the index after 10.0 s. So once the follower has applied entry 42, it has everything
 //     that was committed at 10.0 s, and its age counts from then.
 //
-// The age is never too low; a slow network or a paused process only makes it higher. Sometimes the leader
-// cannot vouch for its commit index, for example because a newer leader may exist and have committed more.
-// The leader then marks the append as "partial", and the follower leaves that append out of the calculation.
+// An age computed this way is never too low; a slow network or a paused process only makes it higher.
+// Sometimes the leader cannot vouch for its commit index. For example, if no majority has confirmed the leader
+// since A arrived, a newer leader may have committed more. The leader then marks B as "partial", and the
+// follower leaves B out of the calculation.
+//
+// A node that has just started has no appends to go by, so its first age is only an estimate (see New).
 
 // freshness tracks the age of a follower's state.
 type freshness struct {

@@ -13,9 +13,9 @@ import (
 const fewLinks = 100_000
 
 // forwardUnlessIndexing sends the commands to the leader and returns their answers. But while the leader is
-// building a large index of URLs, it holds back commands that look for an existing link by URL, and refuses
-// them with URLS_NOT_INDEXED. Such a search needs the complete index, so the state machine would first work on
-// the index. That would delay all other writes, and the search might still time out.
+// building a large index of URLs, this node does not send commands that look for an existing link by URL, and
+// refuses them with URLS_NOT_INDEXED. Such a search needs the complete index, so the state machine would first
+// index thousands more links. That would delay all other writes, and the search might still time out.
 //
 // The refusal must come from this node, before anything is sent, because it promises the client that the
 // command had no effect. The leader could not promise that: a command may be sent twice, and if the leader

@@ -151,6 +151,7 @@ func (p *prepared) mergeAnswers(accepted []propose.Answer) []propose.Answer {
 // jump is a random number that a leader normally draws anew when it is elected. When the state machine sees a
 // new value, it skips ahead in the key space's fixed sequence of keys by a random distance. This matters if
 // all nodes were reset to old copies of their data: without the skip, they would issue their latest keys again.
+// See fsm/internal/core/jump.
 func (p *prepared) addLeaseJump(i int, jump uint64) {
 	cmd := p.original[i]
 	lease := cmd.GetLease()
