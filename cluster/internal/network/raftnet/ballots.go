@@ -45,9 +45,9 @@ func (s watchedStable) SetUint64(key []byte, value uint64) error {
 // last log index and term to the Addr field of an incoming vote request, so that Addr identifies the
 // candidate.
 //
-// Raft remembers a vote only by Addr, and grants every further request with the same term and Addr. For
-// example, n3 votes for n1, n1 crashes, and n2 restarts at the address of n1. With plain addresses, n3 would
-// vote for n2 as well.
+// Raft remembers a vote only by Addr, and grants every further request with the same term and Addr, without
+// comparing logs. For example, n3 votes for n1, n1 crashes, and n2 restarts at the address of n1. With plain
+// addresses, n3 would vote for n2 as well.
 //
 // The id alone would not tell all candidates apart, because a new node can reuse the id of a removed one. The
 // last log entry tells these two apart: a node campaigns only if its own log says that the id belongs to its

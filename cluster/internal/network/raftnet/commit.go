@@ -15,7 +15,7 @@ import (
 // applied entry 42, it knows that it has everything that was committed by 12:00.
 //
 // When this reasoning could be wrong, the leader marks B as "partial", and the follower concludes nothing
-// from B. There are two such cases:
+// from B. (Nor does a partial append count as A in the example.) There are two such cases:
 //
 //   - More entries may be committed than B says.
 //   - A may still be on its way, so the index in B may have been read before A arrives. The leader assumes so

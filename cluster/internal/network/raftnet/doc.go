@@ -86,22 +86,24 @@ package raftnet
 //     TestRaftStoresAVoteInThreeSteps.
 //   - When a follower rejects an append, the leader goes back through the follower's log one entry at a time,
 //     until the logs match. For example, a follower has applied the entries up to 50, but the leader was
-//     restored from an old disk image and has different entries from 21 on. The leader asks about entry 50
+//     restored from an old disk image and has written new entries 21 to 120. The leader asks about entry 50
 //     before it overwrites anything, so the follower sees the conflict and stops (fork.go). Test:
 //     TestP1_AnOutrunNodeKeepsItsLog in test/cluster/membership.
 
 // Elections finish quickly only while hashicorp/raft behaves as follows. A change would not make them unsafe.
 //
-//   - A node that knows a leader normally votes only for that leader. To see whether a vote request comes
-//     from the leader, raft passes the request's Addr field to the transport's DecodePeer. The transport has
-//     added the candidate's identity to that field, and relies on this call to restore the plain address
-//     (ballots.go). Test: TestAVoteBelongsToOneCandidacy.
+//   - A node that knows a leader normally votes only for that leader. Raft passes a vote request's Addr field
+//     through the transport's DecodePeer, and compares the result with the leader's address. The transport
+//     has added the candidate's identity to that field, so DecodePeer removes the identity again. Otherwise
+//     the two addresses would never match, and the node would refuse to re-elect its own leader (ballots.go).
+//     Test: TestAVoteBelongsToOneCandidacy.
 //   - Raft obeys a heartbeat or a TimeoutNow request that names no sender. The transport makes up such
 //     requests to start an election at once (elect.go). Test: TestACandidateStartsAnElectionWhenAsked.
 //   - A heartbeat or a pre-vote request of term 0 changes nothing in raft, so the transport uses both as
-//     harmless probes. Once the local raft takes such a heartbeat, its main loop has finished all earlier
-//     work. And sending such a pre-vote to a peer opens a connection ahead of an election (elect.go). Test:
-//     TestRaftIgnoresTermZero.
+//     dummy requests (elect.go). To wait until this node's main loop has finished its current work, the
+//     transport sends it the heartbeat on an unbuffered channel: the send blocks until the loop asks for its
+//     next request. To open a connection ahead of an election, the transport sends a peer the pre-vote.
+//     Test: TestRaftIgnoresTermZero.
 
 // The transport relies on the following behavior of hashicorp/raft to save messages, and to tell followers
 // how stale their state is. A change would not endanger the log.

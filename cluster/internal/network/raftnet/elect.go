@@ -14,9 +14,9 @@ var anonymous = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
 // installing a snapshot. It reports whether it answered. Without these answers, followers with slow disks
 // would seem dead, and a healthy leader would step down.
 //
-// Answering without raft is safe. The answer only promises the leader that this node has not voted in a later
-// term. Raft raises CurrentTerm before it votes, so it is enough to check that CurrentTerm is not above the
-// heartbeat's term.
+// Answering without raft is safe, because it changes none of raft's state. The answer only promises the leader
+// that this node has not voted in a later term. Raft raises CurrentTerm before it votes, so it is enough to
+// check that CurrentTerm is not above the heartbeat's term.
 func (t *Transport) answerWhileWriting(rpc raft.RPC) bool {
 	request, ok := rpc.Command.(*raft.AppendEntriesRequest)
 	r := t.raft.Load()

@@ -11,8 +11,8 @@ import (
 //
 // For example, a node begins its own snapshot at index 100, installs the leader's snapshot at index 900, and
 // then finishes its own. Raft now believes that the node has reached only index 100, so it rejects entry 901.
-// The leader may try to repair that by sending another snapshot, say at index 800. But the node's snapshot
-// store refuses anything older than the snapshot at 900 that it already has, so the node is stuck.
+// The leader falls back to sending another snapshot. But the node's snapshot store already has the snapshot
+// at index 900, and refuses any that ends earlier, so the node can get stuck.
 
 var errInstalling = errors.New("a snapshot from another node is being installed")
 

@@ -8,9 +8,9 @@ import (
 
 // This file keeps a candidate from winning without a majority when its member list changes during an
 // election. Raft computes how many votes it needs before the pre-vote, but asks for the votes afterwards,
-// from its latest list (runCandidate in raft.go). In between, a snapshot or an append can bring a new list.
-// For example, a candidate needs two votes of three, receives a list of five voters, and wins with two of
-// five.
+// from its latest list (runCandidate in raft.go). In between, a snapshot can bring a new list. So can an
+// append, if a late leadership transfer (TimeoutNow) started the election. For example, a candidate needs two
+// votes of three, receives a list of five voters, and wins with two of five.
 //
 // So a candidate whose member list changes forfeits its next election: it asks for no votes in that term.
 

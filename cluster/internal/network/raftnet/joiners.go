@@ -58,9 +58,10 @@ func (t *Transport) withoutSoleVote(list []byte) []byte {
 // of an earlier member, an old member list in the log may name that id as the only voter. The wrapper shows
 // raft such a list with this node as a non-voter. The stored entries do not change.
 //
-// Raft reads the stored member lists only while it starts, so call the returned function, started, afterwards.
-// Until that call, the wrapper changes the lists that raft reads, unless [Electorate.Supports] lets this node
-// vote for itself. For that check, pass the position at which the node's log or snapshot ends as last.
+// Raft adopts a member list that it reads from the log only while it starts. Call the returned function,
+// started, afterwards, so that the lists that raft later reads and sends to followers are unchanged. Until that
+// call, the wrapper changes the lists that raft reads, unless [Electorate.Supports] lets this node vote for
+// itself. For that check, pass the position at which the node's log or snapshot ends as last.
 func (t *Transport) HideSoleVote(log raft.LogStore, last raftlog.Position) (_ raft.LogStore, started func()) {
 	l := &joinerLog{LogStore: log, transport: t}
 	l.hidesOnRead.Store(!t.supports(last.Index, last.Term))

@@ -20,11 +20,11 @@ import (
 // transport returns the answer that the follower gave on the pipeline. So raft still decides when an entry is
 // committed, and counts the leader toward the majority only after the leader's own write.
 //
-// Sending early is safe even if the leader never stores the entry, because a pipeline carries only entries
-// that this node created as the leader. For example, the leader sends entry 10 of term 3, and then crashes or
-// fails to write it. No different entry 10 of term 3 can ever exist: raft steps down after a failed write,
-// and no node leads twice in one term. A lost append does no harm either, because a follower refuses any
-// append that would leave a gap in its log.
+// Sending early is safe even if the leader never stores the entry, because the only entries sent early are
+// those that this node created as the leader, in order. For example, the leader sends entry 10 of term 3, and
+// then crashes or fails to write it. No different entry 10 of term 3 can ever exist: raft steps down after a
+// failed write, and no node leads twice in one term. A lost append does no harm either, because a follower
+// refuses any append that would leave a gap in its log.
 
 // tailBytes bounds the newest entries that are kept for pipelines. A peer that lags more is served
 // from the log; see extend.

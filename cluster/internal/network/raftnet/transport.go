@@ -252,7 +252,7 @@ func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 //
 // If this node should not become the leader, RequestPreVote sends nothing, and tells raft that the peer said
 // no. Raft offers no other way to keep a node from campaigning. The made-up answer is safe, because a node
-// may always decline to be a candidate.
+// may always decline to be a candidate, and a pre-vote changes no state.
 func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, request *raft.RequestPreVoteRequest, response *raft.RequestPreVoteResponse) error {
 	t.forgetLeader(request.Term - 1) // a pre-vote asks for the next term
 

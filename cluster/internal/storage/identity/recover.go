@@ -123,7 +123,8 @@ func (h *history) beginLineage(id uint64, from raftlog.Position) {
 //
 // It must skip more if this node has learned that the others carried on without it, and went through more
 // recoveries than it did. For example, n1 was never recovered, while n2 was recovered twice. n2 has skipped
-// ranges 1 and 2, and now issues keys from range 3. So on n1, RecoveryRounds returns 3.
+// ranges 1 and 2, and now issues keys from range 3. So on n1, RecoveryRounds returns 3, and the recovery
+// counts as three recoveries in Lineage.Count.
 func (f *File) RecoveryRounds() int {
 	own := f.Hello().Lineage.Count
 	fenced := f.FenceReason()

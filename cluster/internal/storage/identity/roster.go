@@ -139,9 +139,9 @@ func (r *Roster) Supports(f *File, joins bool, last raftlog.Position) bool {
 		return false
 	}
 
-	// Do not vote while this node is so far behind that its log records no data directory for its id. The
-	// cluster cannot have made such a node a voter yet, so the vote request is meant for an earlier member
-	// with the same id. A candidate that runs an older release would count our vote as that member's.
+	// Do not vote while this node is so far behind that its log records no data directory for its id. A
+	// joining node becomes a voter only after it has caught up, so the vote request is meant for an earlier
+	// member with the same id. A candidate that runs an older release would count our vote as that member's.
 	if joins && !r.hasRecord(name.Node) {
 		return false
 	}
@@ -149,6 +149,7 @@ func (r *Roster) Supports(f *File, joins bool, last raftlog.Position) bool {
 	// Vote only for a candidate whose log has everything that this node has applied. For example, entry 50
 	// removes n3, and at entry 60 this node joins under the same id. A candidate whose log ends at entry 40
 	// would count our vote as the old n3's. Once this node has applied entry 60, it refuses that candidate.
+	// Any log that reaches entry 60 has the removal, which was committed before the join was written.
 	//
 	// The checks above are not enough: even if our log gives us the id n3, raft may still use an older member
 	// list, in which n3 means the old n3. That can happen after a snapshot from an older release, or if

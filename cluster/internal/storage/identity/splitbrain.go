@@ -11,10 +11,11 @@ import (
 // stop for good. Normally that is the side that has written less since the logs forked.
 //
 // Each node decides alone when it meets a peer of the other side. Both sides may still be writing, so each
-// could find itself behind at a different moment, and both could yield. To prevent that, a node counts every
-// entry in its own log, even uncommitted ones, but counts only the entries that the peer has applied. For
-// example, n1 has stored 10 entries since the fork, and n2 on the other side has stored 12. If n2 has applied
-// all 12, n1 yields. If n2 has applied only 8, n1 keeps running.
+// could find itself behind at a different moment, and both could yield. To prevent that, a node counts its
+// own log up to the last change to clients' data, even if that is uncommitted. But it counts the peer's log
+// only up to the last such change that the peer has applied. For example, n1 has stored 10 changes since the
+// fork, and n2 on the other side has stored 12. If n2 has applied all 12, n1 yields. If n2 has applied only 8,
+// n1 keeps running.
 
 // splitBrainRules decide whether this node must stop because a recovery has split the cluster into two sides
 // with different logs. Normally a node stops if a peer on the other side has applied more changes than the
