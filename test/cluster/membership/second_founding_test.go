@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
@@ -14,6 +16,11 @@ import (
 // foundAgain lets the founder of a grown cluster boot first, without its volume. It returns once the others have
 // stopped it, with the settings of that second cluster.
 func foundAgain(t *testing.T) (*harness.Cluster, cluster.Config) {
+	return foundAgainAnd(t, func(*harness.Cluster) {})
+}
+
+// foundAgainAnd is like foundAgain, but calls serve while only the second cluster runs.
+func foundAgainAnd(t *testing.T, serve func(*harness.Cluster)) (*harness.Cluster, cluster.Config) {
 	c := harness.Start(t, 1, nil)
 	others := []string{"n2", "n3"}
 	for _, id := range others {
@@ -25,6 +32,7 @@ func foundAgain(t *testing.T) (*harness.Cluster, cluster.Config) {
 	second := onDir(c, "n1", t.TempDir())
 	c.RunWith(second)
 	c.WaitReady(t)
+	serve(c)
 
 	for _, id := range others {
 		c.Restart(id)
@@ -57,6 +65,39 @@ func TestASecondFounderStaysStoppedUntilItRejoins(t *testing.T) {
 		rejoinAsUsual(t, c, second)
 		c.CheckLinks(t, made)
 	})
+}
+
+// The real cluster has "orders" too, but shuffles its keys differently, so it cannot burn the founder's keys.
+func TestP1_ASecondFounderWarnsOfItsKeys(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c, second := foundAgainAnd(t, func(c *harness.Cluster) {
+			c.WaitNewestCommands(t)
+			harness.MustCreateKeyspace(t, c.Node("n1"), millionKeys("orders", "o-"))
+			harness.MustTakeOf(t, c.Node("n1"), "orders", 10)
+			time.Sleep(2 * time.Second) // until the leader has logged its count
+		})
+		c.WaitLeader()
+		harness.MustCreateKeyspace(t, c.Node("n2"), millionKeys("orders", "o-"))
+		c.Remove(t, "n1")
+
+		log := logOfRejoin(t, c, second)
+
+		check.Contains(t, log, "can issue keys of this node again")
+		check.Contains(t, log, "kgs keys exclude FILE --keyspace orders")
+		check.Equal(t, strings.Count(log, "can issue keys"), 1) // "default" has only filled its buffer
+		check.Equal(t, strings.Count(log, "as soon as it has such keys"), 0)
+	})
+}
+
+// logOfRejoin lets a node rejoin, and returns what the node logged before it started again.
+func logOfRejoin(t *testing.T, c *harness.Cluster, cfg cluster.Config) string {
+	var log strings.Builder
+	cfg.Logger = hclog.New(&hclog.LoggerOptions{Output: &log})
+	c.Net.Up(cfg.NodeID)
+	check.Must(cluster.RequestRejoin(cfg))
+	check.Must(cluster.Rejoin(harness.Patient(t), cfg))
+	return log.String()
 }
 
 // The callers may be what is left of a former cluster.

@@ -3,6 +3,7 @@ package membership
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -77,6 +78,21 @@ func TestP1_AnOldCopyReportsItsKeys(t *testing.T) {
 
 		checkBurned(t, c.Node("n1"), "orders", keys)
 		check.NoError(t, redeem(t, c.Node("n1"), codes[1], "order-1")) // the copy has redeemed nothing
+	})
+}
+
+// A report lists no exclusions, so those of the copy are lost.
+func TestAnOldCopyAdvisesToRepeatExclusions(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 1, nil)
+		openShop(t, c)
+		old := serveFromAnOldCopy(t, c, func(apart *cluster.Node) { harness.MustTakeOf(t, apart, "orders", 1) })
+
+		log := logOfRejoin(t, c, old)
+
+		check.Contains(t, log, "kgs keys exclude while it ran without the cluster, repeat that command")
+		check.Equal(t, strings.Count(log, "can issue keys"), 0)
 	})
 }
 

@@ -187,6 +187,10 @@ func describeAnswer(request *clusterpb.BurnRequest, response *clusterpb.BurnResp
 	addCounts("%s of %q", response.GetBurned())
 	addCounts("%s of %q as soon as it has such keys", response.GetWaiting())
 	answer.Burned = cmp.Or(strings.Join(parts, ", "), "none")
+	if len(response.GetWaiting()) > 0 {
+		answer.Burned += ". A key space with the same name but another key format burns none of them, " +
+			"so if that format allows the same keys, run kgs keys exclude with the keys that clients got"
+	}
 	if suspended := response.GetSuspended(); len(suspended) > 0 {
 		answer.Burned += ". The cluster may lack redemptions or revocations of this node, so it has stopped redeeming in " + strings.Join(suspended, ", ")
 	}
@@ -233,6 +237,9 @@ func reportAtRejoin(ctx context.Context, m Member, id *identity.File, why *ident
 		return err
 	}
 
+	if isUnrelated(why, past, report, response) {
+		return m.tolerateDamage(ctx, m.logUnrelated(history))
+	}
 	m.logAnswer(report, response)
 	return nil
 }
@@ -254,10 +261,13 @@ func (m Member) tolerateDamage(ctx context.Context, err error) error {
 const uncheckedCodes = "runs an older release, and cannot tell whether it lacks redemptions of this node; " +
 	"if it does, spent codes work again, so stop the shop, and redeem its orders again"
 
+// repeatExclusions is needed because a report does not list the keys that an admin has excluded.
+const repeatExclusions = "if this node accepted a kgs keys exclude while it ran without the cluster, repeat that command"
+
 // logAnswer logs the answer to the report of a node that rejoins.
 func (m Member) logAnswer(request *clusterpb.BurnRequest, response *clusterpb.BurnResponse) {
 	answer := describeAnswer(request, response)
-	m.Dir.Log.Info("this node has reported its keys to the cluster", "burned", answer.Burned)
+	m.Dir.Log.Info("this node has reported its keys to the cluster", "burned", answer.Burned, "next", repeatExclusions)
 	if !response.GetReadsCodes() {
 		m.Dir.Log.Warn("the cluster " + uncheckedCodes)
 	}

@@ -20,6 +20,10 @@ import (
 // (Hooks.Forked). The conflict shows before anything is overwritten, because the leader compares the logs
 // from the end backwards. But if the leader has already compacted that part of its log, it sends a snapshot
 // instead, and the node notices nothing.
+//
+// The check also misses the last writes before a crash. After a restart, the node applies only the entries
+// that it had saved in its state or noted as committed. Later entries look as if they were never committed, so
+// a leader may overwrite them. If the rollback lost only such entries, the node notices nothing either.
 
 var errForked = errors.New("this node has applied an entry that the leader lacks")
 

@@ -18,6 +18,11 @@ import (
 // node gives up its data, it reports its redemptions and revocations to the cluster. If the cluster lacks any
 // of them, it refuses further redemptions in that key space until an admin accepts the loss. If the node
 // merely issued keys, redemptions continue.
+//
+// A node reports only the redemptions that it has, and not that it is missing some. For example, n3 redeems a
+// code and rejoins n2, which suspends the key space. If n2 now rejoins a third side, n1, then n1 learns of
+// neither the redemption nor the suspension, and the code works again. So an admin must repeat the lost
+// redemptions at n2 before n2 rejoins.
 
 const (
 	// maxReportedRedemptions limits how many redemptions a node reports after a split brain, so that the
