@@ -24,6 +24,9 @@ import (
 // same frozen time. The report then leaves that lease out. Jumps (a random start for a leader's first lease)
 // make equal leases unlikely.
 //
+// A stale copy can also replay a stored answer with the keys of a shared lease, after the caller has returned
+// those keys to the cluster. The report leaves them out too.
+//
 // Tests: TestALoserLeavesOutTheLeasesFromBeforeTheFork and TestP1_ALoserReportsKeysFromBeforeTheRecovery
 // in test/cluster/membership.
 

@@ -223,7 +223,8 @@ func SecondBootstrap(self, peer Hello) *Refusal {
 	refusal := refuse(OtherCluster, "%s at %s expects %s in cluster %s, but %[3]s has founded cluster %[5]s, "+
 		"and has the only copy of the changes that it has accepted. Start it with its right data directory. "+
 		"If that is lost, run kgs cluster replace %[3]s; then %[6]s. "+
-		"Either way, if clients got keys from %[3]s's new cluster, exclude them in the real one with kgs keys exclude. "+
+		"Either way, if clients got keys from %[3]s's new cluster, exclude them in the real one with kgs keys exclude; "+
+		"if the new cluster redeemed or revoked vouchers, stop the shop, and repeat those changes in the real one. "+
 		"If %[1]s is a leftover, stop it, and run kgs cluster recover --data-dir DIR --yes here",
 		peer.NodeID, peer.Address, self.NodeID, peer.ClusterID, self.ClusterID, adviseRejoin).final()
 	refusal.Cluster = peer.ClusterID

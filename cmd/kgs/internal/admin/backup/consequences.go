@@ -18,7 +18,8 @@ func RecoveryWarnings(t *display.Table, costs []FloorCost) {
 		return
 	}
 	warningLines(t, costWarnings("recovery", costs))
-	t.Line("warning: recent exclusions may be lost; repeat 'kgs keys exclude' before clients take keys")
+	t.Line("warning: recent exclusions may be lost; repeat 'kgs keys exclude' before clients take keys, " +
+		"and count their keys as used when you decide on a --floor")
 	t.Line("")
 }
 
