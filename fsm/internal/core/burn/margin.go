@@ -23,8 +23,10 @@
 //   - keys that contain a blocked word ([Margin.For]);
 //   - keys that a new leader skipped at random ([AboveJumps]).
 //
-// The limit is not raised for keys that a leader had reserved but not issued when it crashed, because there
-// may have been any number of crashes. The admin must include those keys in the floor.
+// The admin must include all other skipped keys in the floor, because kgs cannot know how many there were.
+// Examples are the keys that a leader had reserved but not issued when it crashed, the keys that an earlier
+// recovery burned, and the short keys that were left over when the key space grew to longer keys.
+// docs/recovery-details.md has the whole list.
 //
 // Tests: TestP1_BurnsCoverAdjacentExclusions and TestP1_MarginsCoverBlockedWords in package fsm.
 //
