@@ -137,7 +137,8 @@ func (l *losses) lines() []string {
 	for _, name := range slices.Sorted(maps.Keys(l.positions)) {
 		lines = append(lines, fmt.Sprintf("the key space %q, which has used about %s keys in the readable entries: create it again with the same settings, "+
 			"and with a --floor of that number plus a tenth of all its keys, "+
-			"and plus one margin for each earlier recovery or restore of another cluster's backup; then repeat its exclusions", name, numtext.Grouped(l.positions[name])))
+			"plus the highest floor that it had, plus one margin for each earlier recovery and each restore that needed a floor; "+
+			"then repeat its exclusions", name, numtext.Grouped(l.positions[name])))
 	}
 	if l.err != nil {
 		lines = append(lines, fmt.Sprintf("perhaps more, because the later entries cannot be tried: %v", l.err))
