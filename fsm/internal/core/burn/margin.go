@@ -26,7 +26,8 @@
 // The admin must include all other skipped keys in the floor, because kgs cannot know how many there were.
 // Examples are the keys that a leader had reserved but not issued when it crashed, the keys that an earlier
 // recovery burned, and the short keys that were left over when the key space grew to longer keys.
-// docs/recovery-details.md has the whole list.
+// Likewise, a limit among longer keys is not raised for the excluded shorter keys, nor for longer keys that
+// another node issued on its own and then reported. docs/recovery-details.md has the whole list.
 //
 // Tests: TestP1_BurnsCoverAdjacentExclusions and TestP1_MarginsCoverBlockedWords in package fsm.
 //
