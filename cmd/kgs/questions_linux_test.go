@@ -223,11 +223,11 @@ func TestTheQuestionOfAFloorNamesTheKeysThatAreNotLeft(t *testing.T) {
 	t.Setenv("KGS_ADDR", oneNode(t))
 	const form = " --alphabet digits --length 6 --standalone"
 	wantRun(t, cli.ExitOK, "keyspace create pins"+form)
-	wantRun(t, cli.ExitOK, "keyspace update pins --floor 990000")
-	taken := kgs.Run(t, "", strings.Fields("keys take -n 10000 --keyspace pins --json")...).Want(t, cli.ExitOK)
+	wantRun(t, cli.ExitOK, "keyspace update pins --floor 999500")
+	taken := kgs.Run(t, "", strings.Fields("keys take -n 500 --keyspace pins --json")...).Want(t, cli.ExitOK)
 	wantRun(t, cli.ExitOK, "keys return --from "+clitest.WriteFile(t, taken.Stdout))
 
-	check.Contains(t, declined(t, "keyspace update pins --floor 995000"), "10000 returned keys")
+	check.Contains(t, declined(t, "keyspace update pins --floor 999750"), "500 returned keys")
 	check.Contains(t, declined(t, "keyspace create orders --grow --floor 5000000"+form), "first 4000000 longer keys")
 }
 
