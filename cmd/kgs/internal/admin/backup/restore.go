@@ -49,8 +49,9 @@ A backup of another cluster can be restored into a new one, and into one that ha
 a backup of that cluster before. It needs --floor, because the backup does not show how
 many keys the other cluster issued afterwards. So does a backup that includes log entries
 which this cluster lost in a recovery. --floor auto is safe unless more than a billion
-keys were issued, or more than a tenth of a smaller key space. It burns up to 21 % of a
-small key space; 'kgs snapshot inspect FILE --floor auto' shows what it costs.`,
+keys were used, or more than a tenth of a smaller key space. Issued, excluded and burned
+keys count, and so do new aliases. --floor auto burns up to 21 % of a small key space;
+'kgs snapshot inspect FILE --floor auto' shows what it costs.`,
 		Example: `  kgs snapshot restore kgs.backup
   kgs snapshot restore other.backup --floor auto
   kgs snapshot restore other.backup --floor 120000000 --floor vouchers=400000`,
