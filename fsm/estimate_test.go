@@ -173,5 +173,5 @@ func TestDocumentedSharesOfBurnedKeys(t *testing.T) {
 		}
 	}
 	wantIn(help, fmt.Sprintf("that is %s of a small key space, and %s of default", span(small, 0, recovery), span(large, 1, recovery)))
-	wantIn(help, fmt.Sprintf("It burns up to %.0f %% of a small key space", burnedPercent(t, small, true, autoRestore)))
+	wantIn(help, fmt.Sprintf("--floor auto burns up to %.0f %% of a small key space", burnedPercent(t, small, true, autoRestore)))
 }
