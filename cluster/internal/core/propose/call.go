@@ -31,9 +31,9 @@ func (a Answer) Get() (*pb.Result, error) {
 }
 
 // Call is a group of commands that one request is waiting for. A call waits in a queue, either for the next
-// log entry or for the next RPC to the leader. Whoever dequeues a call must first pass it to ClaimWaiting,
-// which drops the call if the request has given up. A call that remains must be answered exactly once, with
-// Finish or Fail.
+// log entry or for the next RPC to the leader. The goroutine that dequeues a call must first pass it to
+// ClaimWaiting, which drops the call if the request has given up. A call that remains must be answered exactly
+// once, with Finish or Fail.
 type Call struct {
 	Commands []*pb.Command
 	Deadline time.Time         // when the caller gives up

@@ -6,7 +6,7 @@ import (
 )
 
 // A new data directory can get the id and the address of a removed one, whose process may still run. Raft and
-// the RPC client keep their connections for ever, and take whoever answers on them for the member. So a
+// the RPC client keep their connections for ever, and would mistake the removed process for the member. So a
 // connection that this node has dialed is bound to the disk id in its handshake. After each change of the
 // member list, the connection fails unless this node's log still gives the node id to that disk id.
 //
