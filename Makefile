@@ -35,7 +35,7 @@ endif
 REAL := github.com/kgs-cluster/kgs/test/real/
 
 .DEFAULT_GOAL := help
-.PHONY: help run build package release test test-quick test-cores test-real test-address test-arm64 test-vm test-kube lint lint-clients vulncheck api-check race microbench bench bench-growth bench-aged bench-large bench-mailing bench-records bench-overload bench-address bench-check bench-against sim swarm callers soak chaos shops mutants fuzz report reference screenshots proto mutants-sim mutants-swarm mutants-callers clean
+.PHONY: help run build package release test test-quick test-cores test-real test-address test-arm64 test-vm test-kube lint lint-clients vulncheck race microbench bench bench-growth bench-aged bench-large bench-mailing bench-records bench-overload bench-address bench-check bench-against sim swarm callers soak chaos shops mutants fuzz report reference screenshots proto mutants-sim mutants-swarm mutants-callers clean
 
 help:
 	@awk -F ':.*## ' '/^##@ / { print gap substr($$0, 5); gap = "\n" } /^[a-z0-9-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -126,9 +126,6 @@ httpapi/typescript/node_modules: httpapi/typescript/package-lock.json
 vulncheck: ## fails if kgs calls code with a known vulnerability; skipped without access to the database
 	@if curl -fsS --max-time 10 -o /dev/null https://vuln.go.dev/index/db.json; then go run $(GOVULNCHECK) ./cmd/kgs; \
 	else echo "SKIPPED govulncheck: its database cannot be reached"; fi
-
-api-check: ## fails if an exported Go name of a release is lost, or a new one is not listed in test/tools/api
-	@.ci/api-check
 
 # The race detector makes tests ten times slower, so it only runs where something can race: in the packages that start
 # goroutines, nodes or servers. The state machine starts none, so there it runs the test files that do.

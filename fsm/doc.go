@@ -4,6 +4,8 @@
 // are grouped into batches. It reads no clock (each entry contains the leader's time), draws no
 // random numbers (commands contain the secrets), and knows nothing of networks or HTTP.
 //
+// Programs should not import this package: its names may change in any release.
+//
 // # From entry to rows
 //
 // A raft log entry contains a pb.Entry: the commands that arrived while the previous entry was
@@ -37,7 +39,7 @@
 // The packages beside these folders serve all commands: they decode an entry, recognize
 // retries, and encode rows and refusals.
 //
-// The module's internal/cmdset names the command sets: the numbered versions of the commands and their effects.
+// The module's fsm/cmdset names the command sets: the numbered versions of the commands and their effects.
 //
 // Package keyspace has the arithmetic of keys, and package refmodel a second, plain
 // implementation of all commands against which the tests compare this one. [Raft] is the only

@@ -145,12 +145,16 @@ var golden = map[string]struct {
 		check.Equal(t, d.m.Version(), uint32(17))
 	}},
 	// Random commands of version 18.
-	"testdata/v18.drawn.entries": {writeDrawn, func(t *testing.T, d *driver) {
+	"testdata/v18.drawn.entries": {nil, func(t *testing.T, d *driver) {
 		check.Equal(t, d.m.Version(), uint32(18))
 	}},
 	"testdata/v18.front.entries": {writeFront, func(t *testing.T, d *driver) {
 		check.Equal(t, d.m.Version(), uint32(18))
 		check.Equal(t, d.state(digits, d.key(digits, 500_000)), "ALIAS")
+	}},
+	// Random commands of version 19.
+	"testdata/v19.drawn.entries": {writeDrawn, func(t *testing.T, d *driver) {
+		check.Equal(t, d.m.Version(), uint32(19))
 	}},
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/admin/certificates"
 	"github.com/kgs-cluster/kgs/fsm/internal/admin/restore"
 	"github.com/kgs-cluster/kgs/fsm/internal/admin/tokens"
@@ -26,7 +27,6 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/webhooks"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
 )
 

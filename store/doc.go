@@ -1,6 +1,8 @@
 // Package store keeps the replicated state of one node on disk: a few tables in one Pebble
 // database.
 //
+// Programs should not import this package: its names may change in any release.
+//
 // One goroutine, that of the state machine, writes to it in batches of log entries. Any
 // goroutine can read. The package knows nothing about raft, HTTP or the meaning of its rows.
 //

@@ -18,8 +18,8 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/linkfile"
 	"github.com/kgs-cluster/kgs/internal/shelltext"
-	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
 	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/internal/shortener/visitcsv"
+	"github.com/kgs-cluster/kgs/httpapi/visitcsv"
 )
 
 func newVisits() *cobra.Command {

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kgs-cluster/kgs/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
 	"github.com/kgs-cluster/kgs/test/support/oracle"
 )

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/kgs-cluster/kgs/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 )
 
 // units are the services of n1, n2 and n3. The procedures are about n2, so it runs the installed unit. The others

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // Counters are what a node says of a key space, with the names of the HTTP API.

@@ -190,7 +190,7 @@ var assorted = []bug{
 		name:  "deleted-key-comes-back",
 		words: "a deletion leaves no tombstone",
 		edits: []edit{{"fsm/internal/shortener/linktable/change.go", "	t.put(changelog.Deleted, key, tombstone)\n", "	t.tx.Batch.Delete(store.Links, []byte(key))\n"},
-			{"fsm/internal/shortener/linktable/change.go", "	\"github.com/kgs-cluster/kgs/internal/cmdset\"\n", "	\"github.com/kgs-cluster/kgs/internal/cmdset\"\n	\"github.com/kgs-cluster/kgs/store\"\n"}},
+			{"fsm/internal/shortener/linktable/change.go", "	\"github.com/kgs-cluster/kgs/fsm/cmdset\"\n", "	\"github.com/kgs-cluster/kgs/fsm/cmdset\"\n	\"github.com/kgs-cluster/kgs/store\"\n"}},
 	},
 	{
 		name:    "visits-not-counted",

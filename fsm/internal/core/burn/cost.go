@@ -3,9 +3,9 @@ package burn
 import (
 	"slices"
 
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // A tier is the keys of one length in a key space. The high-water mark is the first position that is not

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // refuseDifferent refuses to create a key space again if the request differs from the one that

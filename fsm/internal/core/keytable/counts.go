@@ -1,10 +1,10 @@
 package keytable
 
 import (
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/tally"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // A tier is the keys of one length in a key space. To burn a key is to mark it as used for good.

@@ -1,9 +1,9 @@
 package keytable
 
 import (
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // Some keys must never be issued, because an admin excluded them or they contain a blocked word. A lease

@@ -1,9 +1,9 @@
 package keytable
 
 import (
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // This file speeds up log entries that contain hundreds of small leases (reservations of keys). Such entries

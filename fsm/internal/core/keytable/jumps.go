@@ -3,11 +3,11 @@ package keytable
 import (
 	"math"
 
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/jump"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
-	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // Keys are numbered, and a lease (a reservation of keys) normally takes the next unused numbers. If all nodes

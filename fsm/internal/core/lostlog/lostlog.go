@@ -13,9 +13,9 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // Record notes in the cluster's state that log entries may have been lost just before the current entry.

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/keytable"
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/changelog"
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/domains"
@@ -16,7 +17,6 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/webhooks"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn/txntest"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
 )
 

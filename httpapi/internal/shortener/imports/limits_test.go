@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
+	"github.com/kgs-cluster/kgs/httpapi/linkfile"
 )
 
 func gzipped(data []byte) []byte {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
-	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
+	"github.com/kgs-cluster/kgs/httpapi/linkfile"
 )
 
 // Rejects is POST /v1/imports/rejects.

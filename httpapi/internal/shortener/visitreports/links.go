@@ -18,7 +18,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
-	"github.com/kgs-cluster/kgs/internal/shortener/visitcsv"
+	"github.com/kgs-cluster/kgs/httpapi/visitcsv"
 )
 
 const (

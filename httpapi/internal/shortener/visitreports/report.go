@@ -14,7 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
-	"github.com/kgs-cluster/kgs/internal/shortener/visitcsv"
+	"github.com/kgs-cluster/kgs/httpapi/visitcsv"
 )
 
 // AllVisits is GET /v1/visits.

@@ -19,9 +19,9 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 var errDNS = acme.Problem{Type: acme.ProblemTypeDNS, Detail: "NXDOMAIN", Resource: acme.Authorization{}}

@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
+	"github.com/kgs-cluster/kgs/httpapi/linkfile"
 )
 
 // errDeleted means that an earlier import created the row's link, which was deleted since.

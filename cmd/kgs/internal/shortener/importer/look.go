@@ -10,7 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
-	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
+	"github.com/kgs-cluster/kgs/httpapi/linkfile"
 )
 
 // shownRows is how many links an import shows before it starts, and how many refused rows.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
+	"github.com/kgs-cluster/kgs/httpapi/linkfile"
 	"github.com/kgs-cluster/kgs/internal/shortener/tagname"
 	"github.com/kgs-cluster/kgs/internal/timetext"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/httpapi"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
+	"github.com/kgs-cluster/kgs/httpapi/linkfile"
 )
 
 // predictor tells which rows of a file a cluster would refuse, as far as that needs no node. It must

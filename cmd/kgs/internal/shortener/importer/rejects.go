@@ -8,7 +8,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
+	"github.com/kgs-cluster/kgs/httpapi/linkfile"
 )
 
 // rejects writes refused rows to the file of --rejects.

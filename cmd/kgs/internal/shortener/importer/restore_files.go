@@ -10,7 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
+	"github.com/kgs-cluster/kgs/httpapi/linkfile"
 )
 
 // savedFile is a backup or a file of links. A restore reads it twice if it asks first.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
+	"github.com/kgs-cluster/kgs/httpapi/linkfile"
 )
 
 // previewStore is a linkStore that changes nothing.

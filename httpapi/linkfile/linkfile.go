@@ -1,0 +1,307 @@
+// Package linkfile reads the links in a file: a list of URLs, a table, or JSON, as written by kgs,
+// spreadsheets, databases and other link shorteners.
+//
+// Programs should not import this package: its names may change in any release.
+//
+// Open determines the format from the start of the file, up to 1,000 lines. It either knows how
+// to read the whole file, or returns an error that says what the file looks like. In doubt it
+// refuses the file, so that a table row is never imported as a URL.
+//
+// In a table it finds the header row first, and then the column with the URLs. These guesses
+// are few on purpose: the user sees their result before the import, and corrects it with
+// Options.Map.
+//
+// Every value in a file is imported, or is harmless and its column listed once, or stops its
+// row. Tables and JSON objects take the same way: Fields and products map the names of columns
+// to fields, a draft reads the cells of these columns, and judge looks at all others, for a
+// second target and for the names in risks.
+//
+// The package also repairs short codes that a spreadsheet has converted, and keeps spreadsheets
+// from evaluating the cells of an export.
+//
+// A File needs bounded memory for any number of rows, and the size of a row is limited. The
+// package prints nothing and does not use the network.
+package linkfile
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+// MaxLine is the maximum size of a row in bytes. It is also the API's limit for a line of a batch.
+const MaxLine = 64 << 10
+
+// maxTitle is the API's limit for a title, in characters.
+const maxTitle = 512
+
+// reasonColumn is the column or member that contains the reason in a file of rejected rows.
+const reasonColumn = "reason"
+
+// Formats are the values of Options.Format.
+var Formats = []string{"jsonl", "csv", "shlink", "yourls", "bitly", "urls"}
+
+// Options tell Open what the caller knows about a file. With the zero value, Open detects
+// everything.
+type Options struct {
+	Format    string // one of Formats; "": detect it
+	KeepCodes bool   // use the short codes of other products as aliases
+
+	KeepDomains bool   // use the domains of other products
+	Domain      string // of rows that have none
+
+	// DomainAt must be set if rows may change links that exist. Then a row is refused if its short
+	// URL is that of another link. It returns the name of the domain that the cluster serves at a
+	// host, which may be client.DefaultDomain, or "" if the cluster does not know the host.
+	DomainAt func(host string) string
+
+	// Restore reads the file as a record of the cluster's own links, and needs KeepCodes and
+	// DomainAt. Each row must have a key. A column of domains counts in any file, and Domain
+	// moves no link out of the domain that its row tells.
+	Restore bool
+
+	// Map gives columns the name of one of Fields, and Ignore lets rows pass without the values
+	// of columns. Both take a Column.Name, in any case. A name that the file lacks is an error:
+	// of Open for a table, and of the last Next for JSON.
+	Map    map[string]string
+	Ignore []string
+
+	// KeepHistory keeps creation dates, owners and visit totals, which needs the role editor.
+	// Without it, a note says what is lost, and a visit limit shrinks by its used part.
+	KeepHistory bool
+	Owner       string // of all links, instead of the owners in the file; needs the role editor
+	KeepAuthors bool   // with KeepHistory: keeps who created and changed the links, which only an admin may set
+
+	Now time.Time // to tell the past from the future; default: the time of this machine
+
+	// Stop, unless it is nil, ends the work on a workbook by returning an error. A failing
+	// reader cannot do that, because Open reads all of a workbook first.
+	Stop func() error
+}
+
+// Row is one row of a file. If it cannot become a link, Fault is the reason. Link is then empty,
+// except that it may have the domain, the key and the tags that a restore chooses by. A row with
+// several short codes occurs once for each.
+type Row struct {
+	Line   int // the line on which it begins, from 1
+	Link   client.NewLink
+	Fault  error
+	Source []byte // the row as in the file, in UTF-8, without its line ending
+	// Rest has the cells that tell rows with the same Basis apart, such as the name of a guest,
+	// as sorted NAME=VALUE. A row with an alias needs none.
+	Rest []string
+	// Untold names the fields of a link about which the file says nothing, as the API spells them.
+	// It is only set with Options.Restore.
+	Untold []string
+	// LastEdit is when the link had last been edited as the row was written: the zero time for
+	// never, and nil if the row does not tell. It is only set with Options.DomainAt.
+	LastEdit *time.Time
+	// Former is the link that releases up to 0.12.0 made of a row without an alias, if the lines of
+	// the table end with padding such as ";;". It lacks the value of the last column, whose name they
+	// did not recognize. It is nil for all other rows, and if those releases read a wrong target.
+	Former *client.NewLink
+
+	padding string          // removed from Source; a rejected row gets it back, to keep its idempotency key
+	basis   *client.NewLink // nil: the same as Link
+	targets targets         // see RulesOver
+	doubts  []prefix        // of the short URLs that give the row its keys
+}
+
+// Basis returns the link from which every release derives the row's idempotency key, so it must
+// not change. It leaves out the history, and whatever the first release did not read.
+func (r Row) Basis() client.NewLink {
+	link := *cmp.Or(r.basis, &r.Link)
+	link.Alias = r.Link.Alias
+	link.History = client.LinkHistory{}
+	link.IdempotencyKey = ""
+	return link
+}
+
+// File is a file of links.
+type File struct {
+	source
+	m     *mapping
+	rows  int
+	links int        // rows without a fault
+	sheet *sheetText // nil unless the file is a workbook
+
+	held []heldRow // see settle
+	more []Row     // further links of the row that Next has returned last
+}
+
+// ErrNoLinks means that the file has no rows.
+var ErrNoLinks = errors.New("the file has no links")
+
+// source reads the rows of one kind of file.
+type source interface {
+	next() (Row, error)
+	// Header returns the first line of a file of rejected rows, if it needs one, and Reject
+	// returns a row for that file. Open reads such a file like the original one and ignores the
+	// reasons.
+	Header() []byte
+	Reject(row Row, reason string) []byte
+}
+
+// Next returns the next row, or io.EOF after the last one. After any other error, nothing more
+// can be read. If the file has no rows, the error is ErrNoLinks.
+func (f *File) Next() (row Row, err error) {
+	m := f.m
+	if len(f.more) > 0 {
+		row, f.more = f.more[0], f.more[1:]
+	} else {
+		next := f.nextChecked()
+		row, err = next.Row, next.err
+		f.more = next.more
+	}
+
+	if err == io.EOF && f.rows == 0 {
+		return row, ErrNoLinks
+	}
+	if err == io.EOF {
+		return row, cmp.Or(m.checkNames(), err)
+	}
+
+	f.rows++
+	if err != nil || row.Fault != nil {
+		f.more = nil
+		return row, err
+	}
+
+	f.links++
+	if m.tidyLink(&row.Link) {
+		m.count(row.Line, fmt.Sprintf("the title is shortened to %d characters", maxTitle))
+	}
+	if !f.IsExport() && hasTemplate(row.Link) {
+		m.count(row.Line, noteTemplate)
+	}
+	if row.basis != nil {
+		m.tidyLink(row.basis)
+	}
+	if m.Owner != "" {
+		row.Link.History.Owner = &m.Owner
+	}
+	if row.Former != nil {
+		m.tidyLink(row.Former)
+		if m.Owner != "" {
+			row.Former.History.Owner = &m.Owner
+		}
+	}
+
+	if len(row.Source) > MaxLine { // a JSON object; with ignored members, its link may still fit
+		if line, _ := json.Marshal(row.Link); len(line) > MaxLine {
+			row.Link, row.Fault = client.NewLink{}, errLongLink
+		}
+	}
+	return row, nil
+}
+
+var errLongLink = fmt.Errorf("the link has more than %d bytes", MaxLine)
+
+// Notes returns messages for the user: what Open has found out about the file, and what Next
+// has changed or left out. It returns each message once.
+func (f *File) Notes() []string {
+	var texts []string
+	for _, note := range f.NotesWithKinds() {
+		texts = append(texts, note.Text)
+	}
+	return texts
+}
+
+// NotesWithKinds is Notes for a front end that has to tell the messages apart.
+func (f *File) NotesWithKinds() []Note { return f.m.takeNotes(f.rows > 0) }
+
+// HasNames reports whether the file has shown all columns that Options.Map and Options.Ignore name.
+func (f *File) HasNames() bool { return len(f.m.missing) == 0 }
+
+// DropsCodes reports whether a row so far has lost its short code: for lack of
+// Options.KeepCodes, or because no column is known to have it.
+func (f *File) DropsCodes() bool { return f.m.lostCodes }
+
+var errNoCodes = errors.New("no column is known to have short codes: " +
+	"if one has them, use --map COLUMN=code; for new keys, leave out --keep-codes")
+
+// CheckCodes returns a *ColumnError if Options.KeepCodes has found no column of codes in the
+// rows so far, although another column could have them. The caller should ask before it creates
+// a link. An empty column of codes is no fault: a script's file may have no codes on some days.
+func (f *File) CheckCodes() error {
+	m := f.m
+	if !m.KeepCodes || !m.guessed || m.anyCode || m.isRejects || f.links == 0 || len(m.tallies) < 2 {
+		return nil
+	}
+	return &ColumnError{error: errNoCodes, Field: fieldCode, Columns: f.Columns()}
+}
+
+// IsGuessed reports whether the rows so far have columns whose meaning no known product
+// defines. Then the user should see them before the import.
+func (f *File) IsGuessed() bool { return f.m.guessed }
+
+// IsExport reports whether the file is an export of kgs. For JSON it is known after the first row.
+func (f *File) IsExport() bool { return f.m.last != nil && f.m.last.export }
+
+// Format returns the product that wrote the file, or else csv, jsonl or urls. For JSON it is
+// known after the first row.
+func (f *File) Format() string {
+	if _, isList := f.source.(urlList); isList {
+		return "urls"
+	}
+	if f.m.last == nil {
+		return "jsonl"
+	}
+	return f.m.last.format()
+}
+
+// Columns returns the columns in the order of the file, and what the rows so far have done with
+// them. Any row of JSON can add members. A list of URLs has no columns.
+func (f *File) Columns() (list []Column) {
+	for _, t := range f.m.tallies {
+		list = append(list, t.Column)
+	}
+	return list
+}
+
+// Open detects the format of a file. The result reads its links.
+func Open(r io.Reader, o Options) (*File, error) {
+	m, err := newMapping(o)
+	if err != nil {
+		return nil, err
+	}
+
+	raw := bufio.NewReaderSize(r, bufferSize)
+	if isWorkbook(raw) {
+		return openWorkbook(raw, o)
+	}
+
+	text, err := Decode(raw)
+	if err != nil {
+		return nil, err
+	}
+
+	l := &lineReader{r: text}
+	start, err := l.skipBlank()
+	if err == io.EOF {
+		return nil, errors.New("the file is empty")
+	} else if err != nil {
+		return nil, err
+	}
+
+	if name := textFormat(start); name != "" && o.Format == "" {
+		return nil, fmt.Errorf("the file is %s: want a list of URLs, CSV or JSON", name)
+	}
+
+	m.prefixes.refused = bytes.Contains(start, []byte(slashReason))
+
+	f := &File{m: m}
+	if isJSON(start) {
+		f.source = m.openJSON(l, start)
+	} else if f.source, err = m.openText(l, start); err != nil {
+		return nil, err
+	}
+	return f, nil
+}

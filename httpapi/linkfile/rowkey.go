@@ -1,0 +1,231 @@
+package linkfile
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/binary"
+	"encoding/json"
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/tempfile"
+)
+
+// RowsInMemory is how many distinct rows are counted in memory, where they take 64 MiB. Further
+// ones go to a temporary file, which costs four system calls for each.
+const RowsInMemory = 3 << 20
+
+const rowKeyBytes = 12 // bytes of the hash; the chance of a collision among 4 million rows is 1 in 10^16
+
+const sharedBytes = 2 // of the two keys of a row
+
+// RowKeys derives a row's idempotency key from its content and the number of identical rows
+// before it. So the key is the same in every run, even if rows are reordered. A row with an
+// alias needs none. The command line and the web page derive the same keys, so each recognizes
+// the rows that the other has imported.
+//
+// Before [cmdset.WholeRows], the key covered only the link, and a cluster may still remember
+// the row under that former key. So a row gets a pair of keys, "kgs-row:FORMER:KEY", of which
+// the node chooses one with [ChooseRowKey]. The search for former keys takes about a tenth of
+// that node's time in an import.
+type RowKeys struct {
+	salt        string
+	paired      bool
+	links, rows rowCounter
+}
+
+const pairPrefix = "kgs-row:"
+
+// NewRowKeys returns the keys for one run on a cluster with the given command set, which is 0 if it is
+// unknown. Runs with the same salt get the same keys.
+func NewRowKeys(salt string, commands uint32) *RowKeys {
+	return &RowKeys{salt: salt, paired: commands == 0 || commands >= cmdset.WholeRows}
+}
+
+// Of returns the key of the next row. rest are its cells besides the link.
+func (k *RowKeys) Of(link client.NewLink, rest []string) (string, error) {
+	if link.Alias != "" {
+		return "", nil
+	}
+	if link.Password != "" {
+		link.Password = "yes" // the cluster stores the key, which must not be a fast hash of the password
+	}
+
+	hash := sha256.New()
+	encoder := json.NewEncoder(hash)
+	encoder.SetEscapeHTML(false)
+	if err := encoder.Encode(link); err != nil {
+		return "", err
+	}
+
+	io.WriteString(hash, k.salt)
+	sum := hash.Sum(nil)
+	former, err := k.links.key(sum)
+	if err != nil || !k.paired {
+		return former, err
+	}
+
+	encoder.Encode(rest) // strings always encode
+	// The same start keeps the two keys of a row close to each other in a node's table, and a
+	// sorted batch sorted.
+	key, err := k.rows.key(hash.Sum(sum[:sharedBytes]))
+	return pairPrefix + former + ":" + key, err
+}
+
+// ChooseRowKey returns the key of a pair under which to create its link: the former one only if
+// the cluster remembers that, and not the other. It keeps the ending of a
+// [client.ReplacementKey], and returns any other key unchanged.
+func ChooseRowKey(pair string, remembers func(key string) bool) string {
+	keys, isPair := strings.CutPrefix(pair, pairPrefix)
+	former, whole, hasBoth := strings.Cut(keys, ":")
+	key, _, _ := strings.Cut(whole, "@")
+	switch {
+	case !isPair || !hasBoth || former == "" || key == "":
+		return pair
+	case remembers(former) && !remembers(key):
+		return former + whole[len(key):]
+	}
+	return whole
+}
+
+// Close removes the temporary files, if there are any.
+func (k *RowKeys) Close() {
+	k.links.close()
+	k.rows.close()
+}
+
+// rowCounter numbers the rows that have the same hash.
+type rowCounter struct {
+	seen     hashSet        // a part of each hash; a collision is harmless
+	repeated map[uint64]int // how often the rows in seen have occurred again
+	more     *countFile     // rows beyond RowsInMemory, or nil
+}
+
+// key returns the key of the next row with a hash.
+func (k *rowCounter) key(sum []byte) (string, error) {
+	key := base64.RawURLEncoding.EncodeToString(sum[:rowKeyBytes])
+	n, err := k.repeats(binary.BigEndian.Uint64(sum[sharedBytes:]))
+	if n > 0 {
+		key += "#" + strconv.Itoa(n)
+	}
+	return key, err
+}
+
+// repeats counts a row, and returns how often it has occurred before.
+func (k *rowCounter) repeats(row uint64) (int, error) {
+	if k.repeated == nil {
+		k.repeated = map[uint64]int{}
+	}
+
+	if k.seen.has(row) {
+		k.repeated[row]++
+		return k.repeated[row], nil
+	}
+	if k.seen.count < RowsInMemory {
+		k.seen.add(row)
+		return 0, nil
+	}
+
+	if k.more == nil {
+		file, err := tempfile.New("kgs-import-")
+		if err != nil {
+			return 0, err
+		}
+		k.more = &countFile{file: file, slots: countSlots}
+	}
+	return k.more.add(row)
+}
+
+func (k *rowCounter) close() {
+	if k.more != nil {
+		k.more.file.Close()
+	}
+}
+
+// hashSet is a hash table with linear probing. It needs less than half the memory of a map. It cannot
+// hold 0, which marks a free slot.
+type hashSet struct {
+	slots []uint64 // their number is a power of two
+	count int
+}
+
+func (s *hashSet) has(hash uint64) bool { return s.count > 0 && *s.slot(hash) != 0 }
+
+// add adds a hash that the set lacks.
+func (s *hashSet) add(hash uint64) {
+	if old := s.slots; s.count == len(old)/4*3 {
+		s.slots = make([]uint64, max(2*len(old), 64))
+		for _, known := range old {
+			if known != 0 {
+				*s.slot(known) = known
+			}
+		}
+	}
+
+	*s.slot(hash) = hash
+	s.count++
+}
+
+// slot returns the slot that has a hash, or else the free one for it.
+func (s *hashSet) slot(hash uint64) *uint64 {
+	for at := hash; ; at++ {
+		slot := &s.slots[at&uint64(len(s.slots)-1)]
+		if *slot == hash || *slot == 0 {
+			return slot
+		}
+	}
+}
+
+// countFile counts 64-bit numbers in a temporary file, so that memory does not grow with the
+// rows of an import. It is a hash table with linear probing in a sparse file. Once the table is
+// three quarters full, new numbers go to one of twice the size, which follows it in the file.
+type countFile struct {
+	file  *tempfile.File
+	first uint64 // number of slots before this table
+	slots uint64
+	used  uint64
+	next  *countFile // nil until this table is full
+}
+
+const (
+	countSlots = 1 << 24 // in the first table
+	countSize  = 16      // of a slot: the number and its count
+)
+
+func (c *countFile) add(number uint64) (before int, err error) {
+	var slot [countSize]byte
+	for at := number % c.slots; ; at = (at + 1) % c.slots {
+		offset := int64((c.first + at) * countSize)
+		clear(slot[:])
+		if _, err := c.file.ReadAt(slot[:], offset); err != nil && err != io.EOF {
+			return 0, err
+		}
+
+		count := binary.LittleEndian.Uint64(slot[8:])
+		if count > 0 && binary.LittleEndian.Uint64(slot[:]) != number {
+			continue
+		}
+
+		if count == 0 {
+			if c.next != nil {
+				return c.next.add(number)
+			}
+			c.useSlot()
+		}
+
+		binary.LittleEndian.PutUint64(slot[:], number)
+		binary.LittleEndian.PutUint64(slot[8:], count+1)
+		_, err := c.file.WriteAt(slot[:], offset)
+		return int(count), err
+	}
+}
+
+func (c *countFile) useSlot() {
+	c.used++
+	if c.used >= c.slots/4*3 {
+		c.next = &countFile{file: c.file, first: c.first + c.slots, slots: 2 * c.slots}
+	}
+}
