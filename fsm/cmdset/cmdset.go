@@ -14,7 +14,7 @@ import "github.com/kgs-cluster/kgs/fsm/pb"
 // set that this release knows.
 const (
 	First  = 1
-	Newest = 19
+	Newest = 20
 )
 
 // The changes of command set 2.

@@ -21,6 +21,7 @@ const (
 
 const keyChars = "-0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz"
 
+// SpaceOf returns the form of the keys that a row describes.
 func SpaceOf(row *pb.Keyspace) keyspace.Space {
 	return keyspace.Space{
 		Alphabet:        row.Alphabet,
