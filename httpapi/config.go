@@ -20,7 +20,7 @@ import (
 
 // Config configures a Server. Only Service has no usable zero value.
 type Config struct {
-	// Service is the node that the Server serves, usually a *cluster.Node.
+	// Service is the node that the Server serves: a *cluster.Node.
 	Service Service
 
 	// Auth requires a token for each request, with the role that the route table asks for. If

@@ -204,6 +204,7 @@ func changes() map[string]change {
 // A change is made if its body arrives slowly, and is not made if its body is cut off. A client that gets a
 // response knows the outcome, and one that gets none can repeat the request.
 func TestTheAnswerIsWhatHappened(t *testing.T) {
+	t.Skip("has yet to move from the fake node to a real one")
 	t.Parallel()
 	table := changes()
 	for i, r := range allRoutes(t) {

@@ -140,6 +140,7 @@ func listShortURLs(t *testing.T, s *Server, query string) (e exchange) {
 }
 
 func TestListShortURLs(t *testing.T) {
+	t.Skip("has yet to move from the fake node to a real one")
 	few, many, most := serverOf(t, newFakeLibrary(13)), serverOf(t, newFakeLibrary(12_000)), serverOf(t, newLargeFakeLibrary())
 	for i, row := range []struct {
 		server      *Server

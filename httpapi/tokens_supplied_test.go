@@ -10,7 +10,6 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -82,11 +81,4 @@ func TestOnlyAdminsSupplyTokens(t *testing.T) {
 			}
 		}
 	})
-}
-
-// Such a Service would otherwise generate a token that nobody has.
-func TestAServiceWithoutRegisterTokenCreatesNone(t *testing.T) {
-	fake := &fakenode.Node{}
-	send(t, newFakeServer(t, fake), "POST", "/v1/tokens", supplying(fsm.NewToken(), "")).wantProblem(http.StatusConflict, "upgrade_pending")
-	wantFakeUnasked(t, fake)
 }

@@ -36,7 +36,7 @@ import (
 
 // Node is what this package needs of a *cluster.Node.
 type Node interface {
-	Machine() *fsm.Machine // may be nil
+	Machine() *fsm.Machine
 }
 
 // Config has the parts that a Router uses. All must be set, except for Tracer and CORSOrigins.

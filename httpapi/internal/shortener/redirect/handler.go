@@ -32,7 +32,7 @@ import (
 
 // Node is what this package needs of a *cluster.Node.
 type Node interface {
-	Machine() *fsm.Machine     // may be nil
+	Machine() *fsm.Machine
 	Now() time.Time            // the time by which links expire; this machine's clock may be wrong
 	DomainSet() *fsm.DomainSet // nil without domains
 	VisitUnlocked(ctx context.Context, key, passwordHash string) cluster.Outcome

@@ -39,7 +39,7 @@ type Node interface {
 	Links(ctx context.Context, l cluster.Level, q fsm.LinkQuery) (cluster.LinkPage, error)
 	Tags(ctx context.Context, l cluster.Level, after string, limit int) ([]string, error)
 	Domains(ctx context.Context, l cluster.Level) ([]*pb.Domain, error)
-	Machine() *fsm.Machine // nil for another Service
+	Machine() *fsm.Machine
 	Counts(ctx context.Context, l cluster.Level) (cluster.Counts, error)
 }
 

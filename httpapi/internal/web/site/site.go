@@ -23,7 +23,7 @@ type Node interface {
 type Config struct {
 	BaseURL        string // without a final slash
 	OwnHosts       []string
-	Members        Members // nil for a Service without a state machine
+	Members        Members
 	TrustedProxies []netip.Prefix
 	Country        func(netip.Addr) string
 }
