@@ -52,7 +52,6 @@ func TestExclude(t *testing.T) {
 			t.Errorf("%q: got %+v, want a failure with %q", content, got, want)
 		}
 	}
-	wantRun(t, cli.ExitOK, "keys exclude --skip-invalid "+file, "without --keyspace", "keyspace default")
 	wantRun(t, cli.ExitLocal, exclude+" --csv --json", "either --csv or JSON")
 	wantRun(t, cli.ExitLocal, exclude+" --revoke-issued", "not redeemable")
 
@@ -61,6 +60,16 @@ func TestExclude(t *testing.T) {
 
 	taken := kgs.Run(t, "", "keys", "take", "--keyspace", "pins").Want(t, cli.ExitOK).Stdout
 	wantRun(t, cli.ExitOK, "keys exclude --keyspace pins "+clitest.WriteFile(t, taken), "maybe issued 1", "restart the programs that use pools")
+}
+
+func TestExcludeAsksForTheKeyspaceIfTheKeysFitTwo(t *testing.T) {
+	t.Setenv("KGS_ADDR", oneNode(t))
+	wantRun(t, cli.ExitOK, "keyspace create orders --alphabet digits --length 6 --standalone")
+	numbers := clitest.WriteFile(t, "446124\n770152\n")
+
+	wantRun(t, cli.ExitLocal, "keys exclude --skip-invalid "+numbers, "add --keyspace orders, or --keyspace default")
+	wantRun(t, cli.ExitOK, "keys exclude --keyspace default "+numbers, "keyspace default new 2")
+	wantRun(t, cli.ExitOK, "keys exclude "+clitest.WriteFile(t, "9KrSOU\nZDDlP5\n083311\n"), "keyspace default new 3")
 }
 
 // Only the cluster knows whether words are a code.
@@ -130,6 +139,7 @@ func TestP11_ExcludeRevokesIssuedCodesOnlyIfAsked(t *testing.T) {
 // serveExclusions serves a key space of six digits. It excludes the keys of a request unless intercept has answered it.
 func serveExclusions(t *testing.T, intercept func(w http.ResponseWriter, r *http.Request, firstKey string) bool) string {
 	return clitest.API(t, map[string]http.HandlerFunc{
+		"GET /v1/keyspaces":         clitest.Answer(200, `{"keyspaces":[]}`),
 		"GET /v1/keyspaces/default": clitest.Answer(200, `{"name":"default","alphabet":"0123456789","length":6}`),
 		"POST /v1/keys/exclude": func(w http.ResponseWriter, r *http.Request) {
 			var request struct{ Keys []string }
@@ -200,6 +210,7 @@ func TestExcludeAtAnOldNode(t *testing.T) {
 // Such a node would revoke the issued codes in the file.
 func TestExcludeKeepsCodesFromANodeWithoutRevokeIssued(t *testing.T) {
 	url := clitest.API(t, map[string]http.HandlerFunc{
+		"GET /v1/keyspaces":         clitest.Answer(200, `{"keyspaces":[]}`),
 		"GET /v1/keyspaces/default": clitest.Answer(200, `{"name":"default","alphabet":"0123456789","length":6,"redeemable":true}`),
 		"POST /v1/keys/exclude": func(w http.ResponseWriter, r *http.Request) {
 			if body, _ := io.ReadAll(r.Body); !strings.Contains(string(body), "revoke_issued") {

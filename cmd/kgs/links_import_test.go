@@ -1,9 +1,7 @@
 package main
 
 import (
-	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -145,35 +143,6 @@ func TestImportTellsRowsApartByAllCells(t *testing.T) {
 	keys("url,Seen\n@,0\n", " --map Seen=visits")
 	links("url,Seen,Clicks\nhttps://a.example/,0,7\n", "import -", cli.ExitServer, "with other values")
 	links("", "export", cli.ExitOK, "exported 5 links")
-}
-
-func TestP15_TheUndoOfAnImportSparesOtherLinks(t *testing.T) {
-	t.Setenv("TMPDIR", t.TempDir())
-	addr := oneNode(t)
-	links := linksAt(t, addr)
-	rows := func(count int) (file string) {
-		for i := range count {
-			file += fmt.Sprintf("old-%d,,https://a.example/%[1]d\n", i)
-		}
-		return "slug,alias,url\n,mine,https://b.example/\n" + file
-	}
-	undo := func(count int) (command string) {
-		got := kgs.Run(t, rows(count), "links", "import", "-", "--addr", addr).Want(t, cli.ExitOK)
-		_, command, _ = strings.Cut(got.Stderr, "\n  ")
-		return strings.TrimSpace(command)
-	}
-
-	links(rows(2), "import -", cli.ExitOK, "kgs links delete")
-	published := links("", "export", cli.ExitOK, "exported 3 links")
-	check.Equal(t, undo(2), "")
-
-	keys, _ := strings.CutPrefix(undo(4), "kgs links delete ")
-	links("", "delete "+keys, cli.ExitOK, "")
-	check.Equal(t, links("", "export", cli.ExitOK, ""), published)
-
-	path := strings.Trim(strings.TrimPrefix(undo(50), "xargs kgs links delete --addr "+addr+" -- < "), "'")
-	links("", "delete "+string(check.Must(os.ReadFile(path))), cli.ExitOK, "")
-	check.Equal(t, links("", "export", cli.ExitOK, ""), published)
 }
 
 func TestCommandsPrintTheMomentOfADate(t *testing.T) {

@@ -2,6 +2,7 @@ package linkfile
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -113,8 +114,8 @@ func (d *draft) usedVisits() (int, error) {
 		return 0, p.badCount
 	}
 
-	if c.product != generic && !c.has(fieldVisits) && !c.has(fieldTotal) {
-		d.addNote("the visit limit starts again, because the file does not say how much of it is used")
+	if d.hidesVisits() {
+		return 0, errNoVisits
 	}
 
 	// Only kgs tells the visits that count towards the limit from the total.
@@ -122,6 +123,23 @@ func (d *draft) usedVisits() (int, error) {
 		return p.total, nil
 	}
 	return p.visits, nil
+}
+
+var errNoVisits = errors.New("the link has a visit limit, but the row does not say how much of it is used, so a used-up link would work again: " +
+	"add a column visits, with 0 for an unused link")
+
+// hidesVisits reports whether a row is the record of a link that has existed, but lacks its visits.
+// The row of any other table describes a new link.
+func (d *draft) hidesVisits() bool {
+	c := d.c
+	if c.product != generic {
+		return isBlank(c.cell(d.cells, fieldVisits)) && isBlank(c.cell(d.cells, fieldTotal))
+	}
+
+	// An export of kgs leaves out a zero. A table that changes existing links leaves their visits alone.
+	isCutExport := c.export && !c.has(fieldVisits) && (!c.typed || d.m.isIgnored(fieldVisits))
+	wasNeverVisited := c.has(fieldTotal) && d.past.total == 0
+	return isCutExport && !wasNeverVisited && d.m.DomainAt == nil
 }
 
 // history returns the history of the link, without its authors.

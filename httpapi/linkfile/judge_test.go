@@ -194,7 +194,11 @@ func TestOutcomes(t *testing.T) {
 		// Limits and histories
 		{a + `,"maxClicks":10,"stats":{"clicks":9}}`, Options{}, `"stats.clicks" may be the visits`},
 		{a + `,"maxClicks":10,"scans":9}`, Options{}, `"scans" may be the visits`},
-		{`{"originalURL":"https://a.test/","path":"k","clicksLimit":10}`, Options{}, "the visit limit starts again"},
+		{`{"originalURL":"https://a.test/","path":"k","clicksLimit":10}`, Options{}, "refused: " + errNoVisits.Error()},
+		{"short_code,original_url,max_visits,visits\nk,https://a.test/,1,NULL\n", admin, "refused: " + errNoVisits.Error()},
+		{"short_code,original_url,max_visits,visits\nk,https://a.test/,1,0\n", Options{}, `"max_visits":1`},
+		{"key,url,alias,max_visits\nk,https://a.test/,true,1\n", admin, "refused: " + errNoVisits.Error()},
+		{"alias,url,max_visits\nk,https://a.test/,1\n", admin, `"max_visits":1`},
 		{"url,disabled\nhttps://a.test/,✓\n", Options{}, `"paused":true}`},
 		{"url,active\nhttps://a.test/,x\n", Options{}, `refused: active "x": ` + errFlag.Error()},
 		{"url,active\nhttps://a.test/,0.0\n", Options{}, `"paused":true}`},

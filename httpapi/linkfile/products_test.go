@@ -86,7 +86,7 @@ func TestFormats(t *testing.T) {
 }
 
 func TestLimits(t *testing.T) {
-	_, rows, err := readRows(strings.NewReader(`{"longUrl":"http://a/","meta":{"validSince":"2029-01-01T01:00:00+01:00","validUntil":"2030-01-01T00:00:00Z","maxVisits":5}}`), Options{Format: "shlink"})
+	_, rows, err := readRows(strings.NewReader(`{"longUrl":"http://a/","meta":{"validSince":"2029-01-01T01:00:00+01:00","validUntil":"2030-01-01T00:00:00Z","maxVisits":5},"visitsCount":0}`), Options{Format: "shlink"})
 	if err != nil || rows[0].Fault != nil {
 		t.Fatal(err, rows)
 	}

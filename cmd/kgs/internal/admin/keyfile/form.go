@@ -61,6 +61,9 @@ func (f Form) isKey(text string) bool {
 	return (f.fits(text) || f.mayForgive(text)) && !f.isTooShort(text)
 }
 
+// Accepts reports whether a text may be a key of the key space.
+func (f Form) Accepts(text string) bool { return f.isKey(text) }
+
 // isEmpty reports whether a cell has no value. NULL can be a key of four characters.
 func (f Form) isEmpty(cell string) bool {
 	return cell == "" || cell == `\N` || strings.EqualFold(cell, "NULL") && !f.isKey(cell)

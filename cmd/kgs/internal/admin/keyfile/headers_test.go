@@ -15,7 +15,7 @@ import (
 func TestWordsAboveTheFirstKeyAreHeaders(t *testing.T) {
 	want := []string{"9KrSOU", "ZDDlP5"}
 	for _, name := range []string{
-		"order-id", "Column 1", "Gutschein-Nr.", "?column?", "UID", "Order #", "old_id", "№ заказа",
+		"order-id", "Column 1", "Gutschein-Nr.", "?column?", "UID", "Order #", "old_id", "CUSTOMER_ID", "INVOICE NO", "customer number", "№ заказа",
 		"aBcdE", // a key that has lost a character looks no different
 	} {
 		for _, file := range []string{
@@ -73,4 +73,32 @@ func TestAListOfWordsHasOneHeader(t *testing.T) {
 		check.Equal(t, len(got.entries), count)
 		check.Contains(t, got.hints, "wrong case")
 	}
+}
+
+func TestALineWithAKeyInItIsNoHeader(t *testing.T) {
+	for _, tt := range []struct {
+		space      client.Keyspace
+		first, key string
+	}{
+		{pins, "446124 (refunded)", "770152"},
+		{pins, "refunded order 446124", "770152"},
+		{orders, "o-446124 was refunded", "O-770152"},
+		{letters, "qwertz", "QUCAVL"},
+		{letters, "qwertz (used)", "QUCAVL"},
+		{letters, "used by Ann: QWERTZ", "QUCAVL"},
+		{tickets, "abcdefg2", "ABCD2345"},
+		{gifts, "G ABCD 2345 (lost)", "G-ABCD2346"},
+		{links, "aB3xYz is our page", "9KrSOU"},
+		{links, "abcdef - our page", "9KrSOU"},
+	} {
+		file := "code\n" + tt.first + "\n" + tt.key + "\n"
+		refusesAll := Options{IsRefused: func(string) (bool, error) { return true, nil }}
+
+		got, err := readWith(strings.NewReader(file), FormOf(tt.space), refusesAll)
+		check.NoError(t, err)
+		check.DeepEqual(t, got.texts(), []string{tt.first, tt.key})
+		check.Contains(t, got.hints, "line 2 has a key in it")
+	}
+
+	check.DeepEqual(t, mustRead(t, "kunden\nQUCAVL\n", letters, "kunden").texts(), []string{"QUCAVL"})
 }

@@ -316,7 +316,7 @@ func TestImportIsBounded(t *testing.T) {
 }
 
 func TestImportNotesArePrintable(t *testing.T) {
-	got := kgs.Run(t, "longurl,shortcode,a\x1b[2Jb\nhttp://a/,x,\n", "links", "import", "-", "--addr", newLinkAPI(t, healthy).url).Want(t, cli.ExitOK)
+	got := kgs.Run(t, "longurl,shortcode,a\x1b[2Jb\nhttp://a/,x,\n", "links", "import", "--keep-codes=false", "-", "--addr", newLinkAPI(t, healthy).url).Want(t, cli.ExitOK)
 	if strings.Contains(got.Stderr, "\x1b") || !strings.Contains(got.Stderr, "a?[2Jb") {
 		t.Errorf(`got %+v, want no %q and "a?[2Jb" in Stderr`, got, "\x1b")
 	}

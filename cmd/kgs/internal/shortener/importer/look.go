@@ -108,6 +108,10 @@ func (l *firstLook) addRow(row linkfile.Row) {
 // confirm shows what is guessed, and lets a person decide. It sets o.KeepCodes if they accept
 // the codes.
 func (l *firstLook) confirm(s *remote.Session, o *options) error {
+	if l.dropsCodes && !o.codesChosen && !l.offersCodes {
+		return fmt.Errorf("nothing was imported: %w", errCodesUnchosen)
+	}
+
 	if l.isGuessed || l.asks {
 		t := display.NewTable(s.Stderr)
 		l.show(t)
@@ -132,6 +136,21 @@ func (l *firstLook) confirm(s *remote.Session, o *options) error {
 	}
 	o.KeepCodes = o.KeepCodes || l.offersCodes
 	return nil
+}
+
+var errCodesUnchosen = errors.New("the file has short codes: add --keep-codes, so that the old short links keep working, " +
+	"or --keep-codes=false for new keys")
+
+// rowsWithoutCodes ends a file before the first row that would lose its short code, which look may not
+// have reached. The rows before it become the same links whatever the user chooses.
+type rowsWithoutCodes struct{ file *linkfile.File }
+
+func (r rowsWithoutCodes) Next() (linkfile.Row, error) {
+	row, err := r.file.Next()
+	if err == nil && r.file.DropsCodes() {
+		return linkfile.Row{}, fmt.Errorf("line %d: %w", row.Line, errCodesUnchosen)
+	}
+	return row, err
 }
 
 // showChoices prints the columns of a file if err asks the user to name one.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // A script gets the preview on stderr, and no question.
@@ -53,5 +54,23 @@ func TestCodesFarDownInAFileCount(t *testing.T) {
 	got := kgs.Run(t, "", "links", "import", clitest.WriteFile(t, file), "--keep-codes", "--addr", newLinkAPI(t, healthy).url)
 	if got.Code != cli.ExitOK || !strings.HasSuffix(got.Stdout, "last\thttp://b/\n") {
 		t.Errorf("got exit code %d, want the last link with its code: %s", got.Code, got.Stderr)
+	}
+}
+
+func TestAScriptMustChooseWhetherToKeepCodes(t *testing.T) {
+	const coded = `{"url":"http://b/","slug":"sale"}` + "\n"
+	for _, before := range []int{0, batchLines + 1} {
+		file := strings.Repeat(`{"url":"http://a/"}`+"\n", before) + coded
+		for _, path := range []string{"-", clitest.WriteFile(t, file)} {
+			s := newLinkAPI(t, healthy)
+			args := []string{"links", "import", path, "--yes", "--addr", s.url}
+
+			got := kgs.Run(t, file, args...).Want(t, cli.ExitLocal)
+			check.Contains(t, got.Stderr, errCodesUnchosen.Error())
+			check.Equal(t, s.made(), before)
+
+			kgs.Run(t, file, append(args, "--keep-codes=false")...).Want(t, cli.ExitOK)
+			check.Equal(t, s.made(), before+1)
+		}
 	}
 }
