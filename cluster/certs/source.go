@@ -117,7 +117,7 @@ func (s *Source) read() (*content, error) {
 		if f.path == "" {
 			continue
 		}
-		data, err := textfile.Read(f.path)
+		data, err := textfile.ReadPEM(f.path)
 		if err != nil {
 			return nil, fmt.Errorf("TLS %s: %w; name a PEM file that this user can read", f.what, err)
 		}

@@ -60,5 +60,5 @@ func TestFilesFromWindows(t *testing.T) {
 	do("", "webhooks delete "+hook.ID)
 
 	got := kgs.Run(t, "gr\xfc\xdf\n", "links", "update", "locked", "--password-file", "-", "--addr", addr).Want(t, cli.ExitLocal)
-	clitest.CheckContains(t, got.Stderr, "line 1 is not UTF-8")
+	clitest.CheckContains(t, got.Stderr, "line 1 is not valid UTF-8")
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/httpapi/linkfile"
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 	"github.com/kgs-cluster/kgs/internal/shelltext"
 	"github.com/kgs-cluster/kgs/internal/textfile"
 )
@@ -316,7 +316,7 @@ func readWords(cmd *cobra.Command, path string) ([]string, error) {
 	}
 	defer file.Close()
 
-	text, err := linkfile.Decode(file)
+	text, err := rowfile.Decode(file)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}

@@ -95,8 +95,8 @@ func TestDepthIsBounded(t *testing.T) {
 		"open lists":      {strings.Repeat("[", 1<<20), "nested more than"},
 		"objects":         {nest(`{"data":`, 5000, "}"), "nested more than"},
 		"rules in rules":  {nest(`{"rules":`, 3000, "}"), "nested more than"},
-		"the most layers": {pack(maxGzip), ""},
-		"one more layer":  {pack(maxGzip + 1), "compressed more than 3 times"},
+		"the most layers": {pack(3), ""},
+		"one more layer":  {pack(4), "compressed more than 3 times"},
 	} {
 		rows, allocated, err := drain(c.file)
 		if c.refusal == "" && (err != nil || len(rows) != 1) ||

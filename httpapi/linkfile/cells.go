@@ -9,13 +9,13 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
 const (
 	blanks = " \t\r\n"
-	// spaces are trimmed from cells. Some are invisible: they come from web pages and word
-	// processors.
-	spaces = blanks + "\u00a0\u200b\u200c\u200d\u2060\u202f\ufeff"
+	spaces = rowfile.Spaces
 )
 
 var (

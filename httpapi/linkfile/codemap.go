@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/jsonscan"
 )
 
 // codeMap is a JSON object whose names are short codes, as in {"jobs": "https://example.com/jobs"}.
@@ -173,7 +175,7 @@ func (c *columns) hasText(members []member) bool {
 // membersOf returns the members of a valid JSON object that starts in line.
 func membersOf(text []byte, line int) (members []member) {
 	counted := 0
-	for name, value := range parts(text) {
+	for name, value := range jsonscan.Parts(text) {
 		offset := cap(text) - cap(value) // value is a part of text
 		line += bytes.Count(text[counted:offset], []byte("\n"))
 		counted = offset
@@ -185,9 +187,9 @@ func membersOf(text []byte, line int) (members []member) {
 // hasTarget reports whether a value is a URL, or an object with one.
 func hasTarget(value []byte) bool {
 	if value[0] != '{' {
-		return value[0] == '"' && startsURL.MatchString(cellOf(value))
+		return value[0] == '"' && startsURL.MatchString(jsonscan.Text(value))
 	}
-	for _, inner := range parts(value) {
+	for _, inner := range jsonscan.Parts(value) {
 		if inner[0] == '"' && hasTarget(inner) {
 			return true
 		}
@@ -203,7 +205,7 @@ func holdsList(m member) bool {
 		return isInside(m.name) || bytes.TrimLeft(m.value[1:], blanks)[0] == '{'
 	case '{':
 		isLink := hasTarget(m.value)
-		for name, value := range parts(m.value) {
+		for name, value := range jsonscan.Parts(m.value) {
 			if (!isLink || isInside(name)) && holdsList(member{name: name, value: value}) {
 				return true
 			}
@@ -215,8 +217,8 @@ func holdsList(m member) bool {
 // readCodeMap looks at the start of a document. If the file is one object with a codeMap, it
 // consumes that, and leaves the members to nextMember.
 func (d *document) readCodeMap() error {
-	text, line, depth := d.in.nextObject()
-	if text == nil || depth > maxDepth || !d.in.endsAfter(text) || !json.Valid(text) {
+	text, line, depth := d.in.NextObject()
+	if text == nil || depth > maxDepth || !d.in.EndsAfter(text) || !json.Valid(text) {
 		return nil
 	}
 

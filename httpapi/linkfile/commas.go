@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
 var (
@@ -51,8 +53,8 @@ func isTable(lines [][]byte, comma byte) bool {
 
 // cellsIn estimates whether a line has several cells: 2 means yes, 1 perhaps, 0 no.
 func cellsIn(line string, comma byte) int {
-	d := dialect{comma: comma}
-	cells, err := d.split([]byte(line))
+	d := rowfile.Dialect{Comma: comma}
+	cells, err := d.Split([]byte(line))
 	if err != nil || len(cells) < 2 || strings.Trim(strings.Join(cells[1:], ""), spaces) == "" {
 		return 0
 	}

@@ -10,6 +10,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/jsonscan"
+	"github.com/kgs-cluster/kgs/internal/rowfile"
+	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
 // document reads rows from JSON documents, one after the other: the objects with a URL, at any
@@ -17,7 +21,7 @@ import (
 // with all that it contains; any other object is entered, and its lists are streamed.
 type document struct {
 	objects *objects
-	in      *window
+	in      *jsonscan.Window
 	d       *json.Decoder
 	open    []level // the file, and the lists and objects around the current token
 	ready   []Row   // to return first
@@ -33,13 +37,13 @@ type document struct {
 // The bounds of a document. Exports have a few levels, and rows of a few kilobytes.
 const (
 	maxDepth   = 32
-	maxHeld    = 16 << 20 // bytes
-	maxWaiting = 100      // objects without a URL before the first row of a list
+	maxHeld    = jsonscan.MaxHeld
+	maxWaiting = 100 // objects without a URL before the first row of a list
 )
 
 var (
 	errDeep     = fmt.Errorf("the JSON is nested more than %d levels deep: want a list of objects, one for each link", maxDepth)
-	errLarge    = fmt.Errorf("a JSON object or string has more than %d MiB: want a list of objects, one for each link", maxHeld>>20)
+	errLarge    = jsonscan.ErrLarge
 	errNoMember = errors.New("no object has a target URL: add a member url, which starts with http:// or https://")
 	errWaiting  = fmt.Errorf("more than %d objects before this one have no URL: remove them, or name their member with --map NAME=url", maxWaiting)
 )
@@ -73,13 +77,9 @@ func isInside(name string) bool {
 	return slices.Contains(inside, normal(name)) || numberedLink.MatchString(name)
 }
 
-var jsonStart = regexp.MustCompile(`^\s*(\{\s*["}]|\[\s*[\[{"\]])`)
-
-func isJSON(start []byte) bool { return jsonStart.Match(start) }
-
 // openJSON reads JSON lines in the format of kgs one by one, so that a malformed line does not
 // affect the others. It reads everything else as documents.
-func (m *mapping) openJSON(l *lineReader, start []byte) source {
+func (m *mapping) openJSON(l *rowfile.Lines, start []byte) source {
 	s := &objects{m: m}
 	line, _, _ := bytes.Cut(bytes.TrimLeft(start, blanks), []byte("\n"))
 	if isRejects(line) {
@@ -92,7 +92,7 @@ func (m *mapping) openJSON(l *lineReader, start []byte) source {
 		}
 	}
 
-	d := &document{objects: s, in: &window{r: l.r, line: l.line + 1}, open: []level{{paging: true}}}
+	d := &document{objects: s, in: jsonscan.NewWindow(l.Text, l.Number+1), open: []level{{paging: true}}}
 	d.d = json.NewDecoder(d.in)
 	d.d.UseNumber()
 	return d
@@ -124,7 +124,7 @@ func (d *document) top() *level { return &d.open[len(d.open)-1] }
 
 // step reads a row or a token.
 func (d *document) step() error {
-	d.in.advance(d.d.InputOffset())
+	d.in.Advance(d.d.InputOffset())
 	top := d.top()
 	if top.isObject && top.member == "" {
 		return d.token(nil)
@@ -138,7 +138,7 @@ func (d *document) step() error {
 		return d.skip()
 	}
 
-	text, line, depth := d.in.nextObject()
+	text, line, depth := d.in.NextObject()
 	if len(d.open)-1+depth > maxDepth {
 		return errDeep
 	}
@@ -214,7 +214,7 @@ func (d *document) isRow(o object, text []byte) bool {
 
 // holdsRows reports whether an object has a list with a row in one of the members inside.
 func (d *document) holdsRows(text []byte) bool {
-	for name, value := range parts(text) {
+	for name, value := range jsonscan.Parts(text) {
 		switch {
 		case value[0] != '{' && value[0] != '[':
 		case text[0] == '{':
@@ -270,7 +270,7 @@ func (d *document) token(unread *Row) error {
 	case token == json.Delim('[') || token == json.Delim('{'):
 		return d.enter(token == json.Delim('{'), unread)
 	case isText && len(d.open) == 2 && !top.isObject:
-		row := Row{Line: d.in.advance(d.d.InputOffset()), Source: bytes.TrimSpace(jsonLine(map[string]string{fieldURL: text}))}
+		row := Row{Line: d.in.Advance(d.d.InputOffset()), Source: bytes.TrimSpace(jsonLine(map[string]string{fieldURL: text}))}
 		row.Link.URL, row.Fault = text, checkScheme(text)
 		d.ready, d.rows = append(d.ready, row), d.rows+1
 	case token != nil:
@@ -392,13 +392,16 @@ func (d *document) end() error {
 
 // fault returns err with the current line.
 func (d *document) fault(err error) error {
+	if errors.Is(err, textfile.ErrEncoding) { // it names its own line
+		return err
+	}
 	if err == io.EOF {
 		err = io.ErrUnexpectedEOF
 	}
 	if !slices.Contains([]error{errDeep, errLarge, errMembers, errWaiting}, err) {
 		err = fmt.Errorf("invalid JSON: %w", err)
 	}
-	return fmt.Errorf("line %d: %w", d.in.advance(d.d.InputOffset()), err)
+	return fmt.Errorf("line %d: %w", d.in.Advance(d.d.InputOffset()), err)
 }
 
 func (*document) Header() []byte { return nil }

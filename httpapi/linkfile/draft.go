@@ -114,9 +114,6 @@ func (d *draft) rest() (cells []string) {
 
 // fill reads all cells.
 func (d *draft) fill() error {
-	if slices.ContainsFunc(d.cells, func(cell string) bool { return !utf8.ValidString(cell) }) {
-		return errNotUTF8
-	}
 	if err := cmp.Or(d.setAll(false), d.setAll(true)); err != nil {
 		return err
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/httpapi/linkfile/internal/xlsx/xlsxtest"
+	"github.com/kgs-cluster/kgs/internal/rowfile/xlsx/xlsxtest"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 

@@ -3,6 +3,8 @@ package linkfile
 import (
 	"slices"
 	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
 // The fields that a column can contain.
@@ -138,9 +140,4 @@ func fieldNamed(name string) string {
 	return ""
 }
 
-// normal returns a name in normal form: Long URL, long_url and longUrl all become longurl.
-func normal(name string) string {
-	return noSeparators.Replace(strings.ToLower(strings.Trim(name, spaces)))
-}
-
-var noSeparators = strings.NewReplacer(" ", "", "_", "", "-", "", "\u00a0", "", "\r", "", "\n", "")
+func normal(name string) string { return rowfile.Normal(name) }

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/iotest"
 	"unicode/utf8"
+
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
 // readRows reads a whole file. The error is that of newEntryReader, or of a
@@ -73,7 +75,7 @@ func checkImport(t *testing.T, file string, o Options) {
 			}) {
 			t.Fatalf("as %q, after line %d: %+v", o.Format, last, e)
 		}
-		if e.Fault == errLongLine {
+		if e.Fault == rowfile.ErrLongLine {
 			return
 		}
 		last = e.Line
@@ -91,7 +93,7 @@ func checkImport(t *testing.T, file string, o Options) {
 		rejected = rejected && !slices.ContainsFunc(entries, func(e Row) bool {
 			return e.Fault != nil && bytes.ContainsRune(e.Source, '"')
 		})
-		if r.reasons || r.comma == '\t' {
+		if r.reasons || r.Comma == '\t' {
 			sources = ""
 		}
 	}

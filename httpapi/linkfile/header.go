@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
 // titleLines is the number of lines in which to look for the header row, without empty ones.
 // Only titleURLs of those above it may have URLs.
-const titleLines, titleURLs = 30, 5
+const titleLines, titleURLs = rowfile.HeaderRows, 5
 
 // candidate is a row at the start of a table, read as if it were the header.
 type candidate struct {
@@ -221,7 +223,7 @@ func (m *mapping) candidateAt(p preview, first int, try string, filled map[byte]
 		return best
 	}
 
-	row := unquoted(line)
+	row := rowfile.Unquoted(line)
 	for _, comma := range []byte(try) {
 		t := m.headerOf(row, comma)
 		if t == nil {
@@ -265,8 +267,8 @@ func (m *mapping) readNames(c *candidate) {
 
 // headerOf reads a row as a header. It returns nil if the row is malformed.
 func (m *mapping) headerOf(row []byte, comma byte) *layout {
-	t := &layout{dialect: dialect{comma: comma}, headerRow: bytes.Clone(row)}
-	names, err := t.split(row)
+	t := &layout{Dialect: rowfile.Dialect{Comma: comma}, headerRow: bytes.Clone(row)}
+	names, err := t.Split(row)
 	if err != nil {
 		return nil
 	}
@@ -274,7 +276,7 @@ func (m *mapping) headerOf(row []byte, comma byte) *layout {
 	names = slices.Clone(names)
 	if len(names) > 1 && normal(names[0]) == reasonColumn {
 		names, t.reasons = names[1:], true
-		t.headerRow = t.headerRow[fieldEnd(row, comma):]
+		t.headerRow = t.headerRow[rowfile.FieldEnd(row, comma):]
 	}
 	t.columns, _ = m.columnsOf(names, m.Format, false)
 	return t
@@ -285,13 +287,13 @@ func filledColumns(p preview, try string) map[byte]map[int]bool {
 	filled := map[byte]map[int]bool{}
 	for _, comma := range []byte(try) {
 		filled[comma] = map[int]bool{}
-		d := dialect{comma: comma}
+		d := rowfile.Dialect{Comma: comma}
 		for _, row := range p.records(0, comma) {
 			if !hasURL(row) {
 				continue
 			}
 
-			cells, _ := d.split(unquoted(row))
+			cells, _ := d.Split(rowfile.Unquoted(row))
 			for i, cell := range cells {
 				if strings.Trim(cell, spaces) != "" {
 					filled[comma][i] = true

@@ -6,17 +6,19 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
 // jsonLines reads one JSON object per line.
 type jsonLines struct {
-	lines   *lineReader
+	lines   *rowfile.Lines
 	objects *objects
 }
 
 func (j jsonLines) next() (Row, error) {
 	for {
-		row, err := j.lines.nextRow()
+		row, err := nextLine(j.lines)
 		if err != nil || row.Fault != nil {
 			return row, err
 		}

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/kgs-cluster/kgs/internal/jsonscan"
 )
 
 // maxStops limits the columns that the reason for a row names.
@@ -86,14 +88,14 @@ func (d *draft) riskIn(name, value string, depth int) (found *risk) {
 		return riskDeep
 	}
 
-	for member, raw := range parts([]byte(value)) {
+	for member, raw := range jsonscan.Parts([]byte(value)) {
 		inner := name
 		if value[0] == '{' {
 			inner += "." + member
 			d.m.markFound(inner)
 		}
 		if !d.m.isIgnored(inner) {
-			found = cmp.Or(found, d.riskIn(inner, strings.Trim(cellOf(raw), spaces), depth+1))
+			found = cmp.Or(found, d.riskIn(inner, strings.Trim(jsonscan.Text(raw), spaces), depth+1))
 		}
 	}
 

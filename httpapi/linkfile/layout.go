@@ -7,10 +7,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
-// commas are the characters that can separate cells.
-const commas = ",;\t|"
+const commas = rowfile.Separators
 
 // preview contains the lines at the start of a text, without blank ones.
 type preview struct {
@@ -45,9 +46,9 @@ func (p preview) records(from int, comma byte) (records [][]byte) {
 
 // recordEnd returns the last line of the row that starts in a line.
 func (p preview) recordEnd(first int, comma byte) int {
-	quotes := quoting{comma: comma}
+	quotes := rowfile.Quoting{Comma: comma}
 	for last := first; last < len(p.lines); last++ {
-		if !quotes.feed(p.lines[last]) {
+		if !quotes.Feed(p.lines[last]) {
 			return last
 		}
 	}
@@ -55,7 +56,7 @@ func (p preview) recordEnd(first int, comma byte) int {
 }
 
 // openText reads a text as a table if it is one, and otherwise as a list of URLs.
-func (m *mapping) openText(l *lineReader, start []byte) (source, error) {
+func (m *mapping) openText(l *rowfile.Lines, start []byte) (source, error) {
 	p, try := newPreview(start), commas
 	if m.Format == "urls" && !bytes.Equal(p.lines[0], bytes.TrimSpace(urlList{}.Header())) {
 		return urlList{m: m, lines: l, exact: true}, m.checkNames()
@@ -81,19 +82,19 @@ func (m *mapping) openText(l *lineReader, start []byte) (source, error) {
 	}
 	t, skip, err := m.findTable(p, try, header)
 	if header != nil && header.layout == t {
-		if err := m.checkSkipped(p, l.line, header, above); err != nil {
+		if err := m.checkSkipped(p, l.Number, header, above); err != nil {
 			return nil, err
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("line %d: %w", l.line+p.at[first]+1, err)
+		return nil, fmt.Errorf("line %d: %w", l.Number+p.at[first]+1, err)
 	}
 	if t == nil {
 		return m.openList(l, p)
 	}
 
 	for range skip {
-		l.nextLine()
+		l.Next()
 	}
 	if padding != "" {
 		t.padding = padding
@@ -102,14 +103,15 @@ func (m *mapping) openText(l *lineReader, start []byte) (source, error) {
 
 	t.findDialect(p)
 	t.rejected = t.reasons
-	t.r = nil // it reads from t, not from the copy below
+	t.Dialect = rowfile.Dialect{Comma: t.Comma, Plain: t.Plain, Escaped: t.Escaped} // a used one must not be copied
 	t.pasted = m.mayBePasted(t.columns)
 	m.bind(t.columns)
 	if t.reasons {
 		m.excuseNames()
 	}
 
-	rows := &tableRows{layout: *t, m: m, lines: l}
+	rows := &tableRows{layout: *t, m: m}
+	rows.records = rowfile.Records{Lines: l, Clean: rows.clean}
 	if padding != "" && paddedHeader != nil {
 		rows.padded = m.paddedRows(paddedHeader.layout, t)
 	}
@@ -127,10 +129,10 @@ func (m *mapping) mayBePasted(c *columns) bool {
 func (m *mapping) findTable(p preview, try string, header *candidate) (t *layout, skip int, err error) {
 	var rows [][]byte
 	if header != nil {
-		rows = p.records(header.last+1, header.comma)
+		rows = p.records(header.last+1, header.Comma)
 		if header.wrapped {
 			for i, row := range rows {
-				rows[i] = unquoted(row)
+				rows[i] = rowfile.Unquoted(row)
 			}
 		}
 	}
@@ -180,15 +182,15 @@ func (c *candidate) heads(rows [][]byte) bool {
 		return false
 	}
 
-	if c.known > 1 || c.comma == '\t' || isTable(links, c.comma) { // no sentence has tabs
+	if c.known > 1 || c.Comma == '\t' || isTable(links, c.Comma) { // no sentence has tabs
 		return true
 	}
 
 	// Each row has the separator, and something suggests that it is no part of the URL.
-	isSingle := func(row []byte) bool { return bytes.IndexByte(row, c.comma) < 0 }
+	isSingle := func(row []byte) bool { return bytes.IndexByte(row, c.Comma) < 0 }
 	mayHaveCells := func(row []byte) bool {
 		hasScheme := bytes.Contains(row, []byte(":/")) // a bare https:// in a row of hints counts too
-		return hasScheme && cellsIn(string(row), c.comma) > 0
+		return hasScheme && cellsIn(string(row), c.Comma) > 0
 	}
 	return !slices.ContainsFunc(links, isSingle) &&
 		(slices.Contains(c.means, true) || slices.ContainsFunc(rows, mayHaveCells))
@@ -200,7 +202,7 @@ func (m *mapping) checkTable(t *layout, rows [][]byte) error {
 		return fmt.Errorf("duplicate column %q", name)
 	}
 
-	fits := func(row []byte) bool { return bytes.IndexByte(row, t.comma) >= 0 || !t.hasOtherComma(row) }
+	fits := func(row []byte) bool { return bytes.IndexByte(row, t.Comma) >= 0 || !t.hasOtherComma(row) }
 	if len(rows) > 0 && !slices.ContainsFunc(rows, fits) {
 		return t.otherCommaError()
 	}
@@ -214,9 +216,9 @@ func (m *mapping) checkTable(t *layout, rows [][]byte) error {
 func (t *layout) splitAll(rows [][]byte) (all [][]string) {
 	for _, row := range rows {
 		if t.reasons {
-			row = row[fieldEnd(row, t.comma):]
+			row = row[rowfile.FieldEnd(row, t.Comma):]
 		}
-		cells, _ := t.split(row)
+		cells, _ := t.Split(row)
 		all = append(all, slices.Clone(cells))
 	}
 	return all
@@ -235,7 +237,7 @@ func (t *layout) isNarrow(rows [][]byte) bool {
 		return hasCells(rows)
 	}
 	return slices.ContainsFunc(rows, func(row []byte) bool {
-		cells, _ := t.split(row)
+		cells, _ := t.Split(row)
 		return len(cells) > named && slices.ContainsFunc(cells[named+1:], isNamed)
 	})
 }
@@ -273,8 +275,8 @@ func (m *mapping) headless(line []byte, try string, belowText bool) *layout {
 			continue
 		}
 		for _, comma := range []byte(try) {
-			t := layout{dialect: dialect{comma: comma}}
-			cells, err := t.split(line)
+			t := layout{Dialect: rowfile.Dialect{Comma: comma}}
+			cells, err := t.Split(line)
 			if err != nil || len(cells) != len(p.headless) || !hasURL([]byte(cells[1])) {
 				continue
 			}
@@ -292,12 +294,12 @@ func (m *mapping) headless(line []byte, try string, belowText bool) *layout {
 
 // findDialect determines how the program that wrote the table quotes and escapes cells.
 func (t *layout) findDialect(p preview) {
-	if t.comma != '\t' {
-		t.escaped = slices.ContainsFunc(p.lines, escapedQuote.Match)
+	if t.Comma != '\t' {
+		t.Escaped = slices.ContainsFunc(p.lines, escapedQuote.Match)
 		return
 	}
 	if t.headerRow == nil && t.product != generic { // a YOURLS keyword never begins with a quote
-		t.plain = !slices.ContainsFunc(p.lines, func(line []byte) bool { return line[0] == '"' })
+		t.Plain = !slices.ContainsFunc(p.lines, func(line []byte) bool { return line[0] == '"' })
 		return
 	}
 	if t.product == generic || bytes.IndexByte(t.headerRow, '"') >= 0 || !databaseHeader.Match(t.headerRow) {
@@ -307,12 +309,12 @@ func (t *layout) findDialect(p preview) {
 	matches := func(cell *regexp.Regexp) bool {
 		return slices.ContainsFunc(p.lines, func(line []byte) bool {
 			if t.reasons {
-				line = line[fieldEnd(line, t.comma):]
+				line = line[rowfile.FieldEnd(line, t.Comma):]
 			}
 			return cell.Match(line)
 		})
 	}
-	t.plain = !matches(spreadsheetCell) || matches(batchCell)
+	t.Plain = !matches(spreadsheetCell) || matches(batchCell)
 }
 
 var (
@@ -344,7 +346,7 @@ func (m *mapping) guessTable(p preview, try string) (*layout, error) {
 
 	rows := make([][]byte, 0, len(p.lines))
 	for _, line := range p.lines[first:] {
-		if row := unquoted(line); len(row) < len(line) {
+		if row := rowfile.Unquoted(line); len(row) < len(line) {
 			rows = append(rows, row)
 		}
 	}
@@ -355,8 +357,8 @@ func (m *mapping) guessTable(p preview, try string) (*layout, error) {
 	var comma byte
 	most := 0
 	for _, c := range []byte(try) {
-		d := dialect{comma: c}
-		if cells, err := d.split(p.lines[max(first-1, 0)]); err == nil &&
+		d := rowfile.Dialect{Comma: c}
+		if cells, err := d.Split(p.lines[max(first-1, 0)]); err == nil &&
 			len(cells) > most &&
 			isTable(p.lines[first:], c) {
 			comma, most = c, len(cells)
@@ -374,7 +376,7 @@ func (m *mapping) guessTable(p preview, try string) (*layout, error) {
 // withTitles returns the layout of a table that contains only URLs and titles. It returns nil
 // if the titles could be short codes.
 func (m *mapping) withTitles(lines [][]byte, comma byte) *layout {
-	t := layout{dialect: dialect{comma: comma}}
+	t := layout{Dialect: rowfile.Dialect{Comma: comma}}
 	var ok bool
 	if t.columns, ok = m.columnsOf([]string{fieldURL, fieldTitle}, "csv", false); !ok {
 		return nil
@@ -382,7 +384,7 @@ func (m *mapping) withTitles(lines [][]byte, comma byte) *layout {
 
 	areTitles := false
 	for _, line := range lines {
-		cells, err := t.split(line)
+		cells, err := t.Split(line)
 		if err != nil || len(cells) > 2 || !startsURL.MatchString(cells[0]) {
 			return nil
 		}

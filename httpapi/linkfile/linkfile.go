@@ -34,10 +34,12 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/rowfile"
+	"github.com/kgs-cluster/kgs/internal/rowfile/xlsx"
 )
 
 // MaxLine is the maximum size of a row in bytes. It is also the API's limit for a line of a batch.
-const MaxLine = 64 << 10
+const MaxLine = rowfile.MaxLine
 
 // maxTitle is the API's limit for a title, in characters.
 const maxTitle = 512
@@ -81,9 +83,7 @@ type Options struct {
 
 	Now time.Time // to tell the past from the future; default: the time of this machine
 
-	// Stop, unless it is nil, ends the work on a workbook by returning an error. A failing
-	// reader cannot do that, because Open reads all of a workbook first.
-	Stop func() error
+	Workbook xlsx.Limits
 }
 
 // Row is one row of a file. If it cannot become a link, Fault is the reason. Link is then empty,
@@ -273,35 +273,56 @@ func Open(r io.Reader, o Options) (*File, error) {
 		return nil, err
 	}
 
-	raw := bufio.NewReaderSize(r, bufferSize)
-	if isWorkbook(raw) {
+	raw := bufio.NewReaderSize(r, rowfile.BufferSize)
+	if rowfile.IsWorkbook(raw) {
 		return openWorkbook(raw, o)
 	}
 
-	text, err := Decode(raw)
+	text, err := rowfile.Decode(raw)
 	if err != nil {
 		return nil, err
 	}
+	return m.open(text)
+}
 
-	l := &lineReader{r: text}
-	start, err := l.skipBlank()
+// open reads a decoded text as JSON, as a table, or as a list.
+func (m *mapping) open(text *bufio.Reader) (*File, error) {
+	l := &rowfile.Lines{Text: text}
+	start, err := l.SkipBlank()
 	if err == io.EOF {
 		return nil, errors.New("the file is empty")
 	} else if err != nil {
 		return nil, err
 	}
 
-	if name := textFormat(start); name != "" && o.Format == "" {
+	if name := textFormat(start); name != "" && m.Format == "" {
 		return nil, fmt.Errorf("the file is %s: want a list of URLs, CSV or JSON", name)
 	}
 
 	m.prefixes.refused = bytes.Contains(start, []byte(slashReason))
 
 	f := &File{m: m}
-	if isJSON(start) {
+	if rowfile.IsJSON(start) {
 		f.source = m.openJSON(l, start)
 	} else if f.source, err = m.openText(l, start); err != nil {
 		return nil, err
 	}
 	return f, nil
+}
+
+// CheckEncoding reads a whole text, and returns an error if it has a wrong encoding beyond the start that Open
+// sees. It does not read on if Open refuses that start, and leaves the error to Open.
+func CheckEncoding(file io.ReadSeeker, o Options) error {
+	raw := bufio.NewReaderSize(file, rowfile.BufferSize)
+	if rowfile.IsWorkbook(raw) {
+		return nil
+	}
+	if _, err := Open(raw, o); err != nil {
+		return nil
+	}
+
+	if _, err := file.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	return rowfile.CheckEncoding(file)
 }

@@ -8,23 +8,24 @@ import (
 	"strings"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
 // urlList reads a list of URLs, one per line. It writes rejected rows as CSV.
 type urlList struct {
 	m     *mapping
-	lines *lineReader
+	lines *rowfile.Lines
 	exact bool // use each line unchanged
 	cells bool // the lines are the cells of a workbook
 }
 
-func (m *mapping) openList(l *lineReader, p preview) (source, error) {
+func (m *mapping) openList(l *rowfile.Lines, p preview) (source, error) {
 	urls := 0
 	for i, line := range p.lines {
 		// Indented JSON has only a bracket in its first line.
-		if i < titleLines && isJSON(bytes.Join(p.lines[i:min(i+2, len(p.lines))], nil)) {
-			return nil, fmt.Errorf("line %d: the JSON starts here: remove the text before it", l.line+p.at[i]+1)
+		if i < titleLines && rowfile.IsJSON(bytes.Join(p.lines[i:min(i+2, len(p.lines))], nil)) {
+			return nil, fmt.Errorf("line %d: the JSON starts here: remove the text before it", l.Number+p.at[i]+1)
 		}
 		if target := unwrap(string(line)); hasURL([]byte(target)) && !strings.ContainsAny(target, blanks) ||
 			hostName.MatchString(target) {
@@ -38,7 +39,7 @@ func (m *mapping) openList(l *lineReader, p preview) (source, error) {
 
 	if len(p.lines) > 1 && !hasURL(p.lines[0]) && !hostName.Match(p.lines[0]) && hasURL(p.lines[1]) {
 		for range p.at[0] + 1 {
-			l.nextLine()
+			l.Next()
 		}
 		m.note("the first line is a heading: " + strings.TrimSpace(string(p.lines[0])))
 	}
@@ -46,7 +47,7 @@ func (m *mapping) openList(l *lineReader, p preview) (source, error) {
 }
 
 func (u urlList) next() (Row, error) {
-	row, err := u.lines.nextRow()
+	row, err := nextLine(u.lines)
 	if err != nil || row.Fault != nil {
 		return row, err
 	}
@@ -62,7 +63,7 @@ func (u urlList) next() (Row, error) {
 
 	// Quotes around the whole line say where the URL ends, as in a table.
 	note := ""
-	if cell := string(unquoted([]byte(line))); u.cells || cell != line {
+	if cell := string(rowfile.Unquoted([]byte(line))); u.cells || cell != line {
 		row.Link.URL, note, row.Fault = cellURL(strings.Trim(cell, spaces))
 		row.basis = &client.NewLink{URL: trimmed}
 	}
@@ -190,4 +191,15 @@ func (urlList) Reject(row Row, reason string) []byte {
 		target = row.Link.URL
 	}
 	return inertRow(textfile.CSVLine(',', textfile.Inert(reason), target), ',', true)
+}
+
+// nextLine returns the next line that is not blank as a row without a link.
+func nextLine(lines *rowfile.Lines) (Row, error) {
+	text, err := lines.NextText()
+	row := Row{Line: lines.Number, Source: bytes.Clone(text)}
+	if err == rowfile.ErrLongLine {
+		row.Fault = err
+		return row, nil
+	}
+	return row, err
 }

@@ -30,7 +30,6 @@ func TestEntries(t *testing.T) {
 		"URLs":         {"http://a/\n\n  https://b/?x=1,url \r\nhttp://c/", []string{"1 http://a/", "3 https://b/?x=1,url", "4 http://c/"}},
 		"URL first":    {"http://a/?x,url\nurl", []string{"1 http://a/?x,url", "2 url"}},
 		"mark":         {"\ufeffhttp://a/\n", []string{"1 http://a/"}},
-		"not UTF-8":    {"http://a/\xff\nhttp://üüüüüüüüüü/", []string{"1 ! the line is not valid UTF-8", "2 http://üüüüüüüüüü/"}},
 		"long line":    {"http://a/\n" + long + "\nhttp://b/", []string{"1 http://a/", "2 ! the line has more", "3 http://b/"}},
 		"long first":   {long + "\nhttp://b/", []string{"1 ! the line has more", "2 http://b/"}},
 		"longest line": {long[:MaxLine] + "\r\nhttp://b/", []string{"1 http://xxx", "2 http://b/"}},
@@ -53,8 +52,8 @@ func TestEntries(t *testing.T) {
 		},
 		"CSV after blank lines": {"\n\nurl\nhttp://a/\n", []string{"4 http://a/"}},
 		"CSV faults": {
-			"url,redirect\nhttp://a/,301,x\nhttp://b/,x\nüüüüüüüüüü\xff,\nhttp://c/,\nhttp://e/,301\nhttp://f",
-			[]string{"2 ! 3 cells, but the header has 2", `3 ! redirect "x"`, "4 ! the line is not valid UTF-8", "5 http://c/", "6 http://e/ ||", "7 ! the file is cut off here"},
+			"url,redirect\nhttp://a/,301,x\nhttp://b/,x\n\nhttp://c/,\nhttp://e/,301\nhttp://f",
+			[]string{"2 ! 3 cells, but the header has 2", `3 ! redirect "x"`, "5 http://c/", "6 http://e/ ||", "7 ! the file is cut off here"},
 		},
 	} {
 		for _, reader := range []func(io.Reader) io.Reader{func(r io.Reader) io.Reader { return r }, iotest.OneByteReader} {

@@ -2,12 +2,11 @@ package linkfile
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
-	"iter"
 	"slices"
 	"strings"
-	"unicode/utf8"
+
+	"github.com/kgs-cluster/kgs/internal/jsonscan"
 )
 
 // The bounds of an object that is a row. Exports have a few dozen members.
@@ -31,19 +30,18 @@ type objects struct {
 type object struct {
 	*columns
 	cells    []string
-	valid    bool // its text is UTF-8
 	rejected bool // it has a reason
 }
 
 // read splits an object, which must be valid JSON.
 func (s *objects) read(text []byte) (object, error) {
-	o := object{valid: utf8.Valid(text)}
+	var o object
 	var names []string
 	flagAlias := false
 	s.shape = s.shape[:0]
 	var add func(prefix string, text []byte)
 	add = func(prefix string, text []byte) {
-		for name, value := range parts(text) {
+		for name, value := range jsonscan.Parts(text) {
 			name = prefix + name
 			switch {
 			case len(names) > maxMembers:
@@ -54,7 +52,7 @@ func (s *objects) read(text []byte) (object, error) {
 				add(name+".", value)
 			default:
 				flagAlias = flagAlias || name == fieldAlias && (value[0] == 't' || value[0] == 'f')
-				names, o.cells = append(names, name), append(o.cells, cellOf(value))
+				names, o.cells = append(names, name), append(o.cells, jsonscan.Text(value))
 				s.shape = append(append(s.shape, name...), 0xff) // no name has that byte
 			}
 		}
@@ -109,8 +107,6 @@ func (s *objects) convert(o object, row *Row) {
 		s.m.excuseNames()
 	}
 	switch {
-	case !o.valid:
-		row.Fault = errNotUTF8
 	case !o.hasURL():
 		s.m.bind(o.columns)
 		row.Fault = s.noURLError(o)
@@ -143,84 +139,4 @@ func (s *objects) noURLError(o object) error {
 		return errNoURL
 	}
 	return s.m.columnError(o.columns, [][]string{o.cells}, noColumnError(names...))
-}
-
-// parts returns the names and values of the members of an object, or the elements of a list.
-// text must be valid JSON.
-func parts(text []byte) iter.Seq2[string, []byte] {
-	return func(yield func(string, []byte) bool) {
-		rest := text[1:]
-		next := func() []byte {
-			rest = bytes.TrimLeft(rest, ",:"+blanks)
-			value := rest[:valueEnd(rest)]
-			rest = rest[len(value):]
-			return value
-		}
-
-		for value := next(); len(value) > 0; value = next() {
-			name := ""
-			if text[0] == '{' {
-				name, value = cellOf(value), next()
-			}
-			if !yield(name, value) {
-				return
-			}
-		}
-	}
-}
-
-// valueEnd returns the length of the value at the start of valid JSON, or 0 at the end of a
-// list or an object.
-func valueEnd(text []byte) int {
-	if !strings.ContainsRune(`"[{`, rune(text[0])) {
-		return bytes.IndexAny(text, ",]}"+blanks)
-	}
-	end, _ := new(nesting).scan(text)
-	return end
-}
-
-// nesting finds the end of a string, a list or an object.
-type nesting struct {
-	depth, deepest    int
-	inString, escaped bool
-}
-
-// scan continues with more text. It returns the length of the part that belongs to the value,
-// and whether that ends it.
-func (n *nesting) scan(text []byte) (length int, ended bool) {
-	for i, b := range text {
-		switch {
-		case n.escaped:
-			n.escaped = false
-		case n.inString && b == '\\':
-			n.escaped = true
-		case b == '"':
-			n.inString = !n.inString
-		case n.inString:
-		case b == '{' || b == '[':
-			n.depth++
-			n.deepest = max(n.deepest, n.depth)
-		case b == '}' || b == ']':
-			n.depth--
-		}
-		if n.depth == 0 && !n.inString {
-			return i + 1, true
-		}
-	}
-	return len(text), false
-}
-
-// cellOf returns a valid JSON value in the form of a table cell.
-func cellOf(value []byte) string {
-	switch {
-	case string(value) == "null":
-		return ""
-	case value[0] != '"':
-		return string(value)
-	case bytes.IndexByte(value, '\\') < 0 && utf8.Valid(value):
-		return string(value[1 : len(value)-1])
-	}
-	var text string
-	json.Unmarshal(value, &text) // it is a valid string
-	return text
 }

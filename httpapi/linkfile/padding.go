@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
 // A spreadsheet that expects semicolons opens a file with commas as one column. If any row has two
@@ -22,7 +24,7 @@ func (c *candidate) padding(p preview) string {
 	}
 
 	line := p.lines[c.last]
-	others := strings.ReplaceAll(commas, string(c.comma), "")
+	others := strings.ReplaceAll(commas, string(c.Comma), "")
 	names := bytes.TrimRight(line, others)
 	if len(bytes.Trim(names, blanks)) == 0 {
 		return ""
@@ -41,7 +43,7 @@ func (m *mapping) quotedPadding(p preview, try string) string {
 			continue
 		}
 
-		if isTitle := c.known == 1 && bytes.Contains(cell, []byte{c.comma, ' '}); !isTitle {
+		if isTitle := c.known == 1 && bytes.Contains(cell, []byte{c.Comma, ' '}); !isTitle {
 			return string(line[len(cell):])
 		}
 	}
@@ -83,7 +85,7 @@ func (p preview) withoutPadding(padding string) (bare preview) {
 // columns, or if the last column has passwords, which must not enter an idempotency key.
 func (m *mapping) paddedRows(padded, bare *layout) *tableRows {
 	last := len(bare.names) - 1
-	if padded.comma != bare.comma || len(padded.names) != len(bare.names) || bare.fields[last] == fieldPassword {
+	if padded.Comma != bare.Comma || len(padded.names) != len(bare.names) || bare.fields[last] == fieldPassword {
 		return nil
 	}
 
@@ -91,7 +93,7 @@ func (m *mapping) paddedRows(padded, bare *layout) *tableRows {
 		padded.use(bare.column(fieldURL), fieldURL)
 	}
 	padded.about[last].ignored = padded.fields[last] == "" // so that the unknown name refuses no row
-	padded.dialect = bare.dialect
+	padded.Dialect = bare.Dialect
 	padded.rejected = bare.rejected
 	padded.pasted = m.mayBePasted(padded.columns)
 
@@ -101,16 +103,16 @@ func (m *mapping) paddedRows(padded, bare *layout) *tableRows {
 
 // identify replaces the Basis and Rest of a row with those that its lines have with their padding. t is
 // a result of paddedRows, and bareCells are the row's cells without the padding.
-func (t *tableRows) identify(row *Row, lines []fileLine, bareCells []string) {
-	row.padding = lines[len(lines)-1].padding
+func (t *tableRows) identify(row *Row, lines []rowfile.Line, bareCells []string) {
+	row.padding = lines[len(lines)-1].Padding
 	if row.Fault != nil || row.Link.Alias != "" { // such a row gets no idempotency key
 		return
 	}
 
 	var record []byte
 	for _, line := range lines {
-		end := len(bytes.TrimRight(line.text, "\r\n"))
-		record = slices.Concat(record, line.text[:end], []byte(line.padding), line.text[end:])
+		end := len(bytes.TrimRight(line.Text, "\r\n"))
+		record = slices.Concat(record, line.Text[:end], []byte(line.Padding), line.Text[end:])
 	}
 	cells, err := t.cells(record)
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -116,7 +117,7 @@ func TestAKnownDomainNeedsNoProof(t *testing.T) {
 }
 
 func TestTheLastRowOfALongColumnCounts(t *testing.T) {
-	const rows = 3 * sampleLines
+	const rows = 3 * rowfile.SampleLines
 	for _, file := range shortURLFiles(strings.Fields(strings.Repeat("ad/auth ", rows) + "auth")...) {
 		check.Equal(t, strings.Count(keptCodes(t, file), "!"), rows)
 	}

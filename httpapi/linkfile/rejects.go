@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
@@ -51,7 +52,7 @@ func (r *Rejects) Extension() string {
 func inertRow(record []byte, comma byte, marked bool) []byte {
 	var row []byte
 	for len(record) > 0 {
-		cell := record[:fieldEnd(record, comma)]
+		cell := record[:rowfile.FieldEnd(record, comma)]
 		record = record[len(cell):]
 		if cell[0] == '"' {
 			row, cell = append(row, '"'), cell[1:]
@@ -68,13 +69,13 @@ func inertRow(record []byte, comma byte, marked bool) []byte {
 // quoteSeparators quotes the cells of a rejected row that a spreadsheet would split, see
 // textfile.CSVLine. It leaves a row of one cell alone, whose fault may be its separator.
 func quoteSeparators(record []byte, comma byte) []byte {
-	if fieldEnd(record, comma) == len(record) {
+	if rowfile.FieldEnd(record, comma) == len(record) {
 		return record
 	}
 
 	var row []byte
 	for len(record) > 0 {
-		end := fieldEnd(record, comma)
+		end := rowfile.FieldEnd(record, comma)
 		cell := bytes.TrimSuffix(record[:end], []byte{comma})
 
 		if bytes.ContainsAny(cell, ",;\t") && !bytes.ContainsAny(cell, "\"\r") {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/jsonscan"
 )
 
 // RulesCell returns redirect rules as a cell of JSON. It escapes semicolons, after which a
@@ -32,7 +33,7 @@ type importedRule struct {
 type jsonTime time.Time
 
 func (t *jsonTime) UnmarshalJSON(data []byte) (err error) {
-	*(*time.Time)(t), err = limitTimeOf(cellOf(data))
+	*(*time.Time)(t), err = limitTimeOf(jsonscan.Text(data))
 	return err
 }
 
@@ -92,8 +93,8 @@ func countryRules(cell string) (rules []client.Rule, err error) {
 		return nil, errCountries
 	}
 
-	for country, raw := range parts([]byte(cell)) {
-		target := cellOf(raw)
+	for country, raw := range jsonscan.Parts([]byte(cell)) {
+		target := jsonscan.Text(raw)
 		at := slices.IndexFunc(rules, func(r client.Rule) bool { return r.URL == target })
 		switch {
 		case target == "":

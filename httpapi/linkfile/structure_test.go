@@ -53,7 +53,7 @@ func encodings(t *testing.T, file string) map[string]string {
 	w.Write([]byte(file))
 	w.Close()
 	encodings := map[string]string{"UTF-8": file, "with a mark": "\ufeff" + file, "gzip": packed.String()}
-	for name, encoding := range map[string]unicode.BOMPolicy{"UTF-16 with a mark": unicode.UseBOM, "UTF-16": unicode.IgnoreBOM} {
+	for name, encoding := range map[string]unicode.BOMPolicy{"UTF-16 with a mark": unicode.UseBOM} {
 		for _, order := range []unicode.Endianness{unicode.LittleEndian, unicode.BigEndian} {
 			text, err := unicode.UTF16(order, encoding).NewEncoder().String(file)
 			if err != nil {
@@ -213,19 +213,6 @@ func TestCells(t *testing.T) {
 		!strings.Contains(notes[0], want) {
 		t.Errorf("got %v, %v, %q; want len([]rune(rows[0].Link.Title)) = %v, 1 note, %q in notes[0] and no error",
 			err, rows, notes, maxTitle, want)
-	}
-}
-
-// TestCheckEncoding: a character may lie across two reads.
-func TestCheckEncoding(t *testing.T) {
-	for shift := range 4 {
-		text := strings.Repeat("x", shift) + strings.Repeat("x", bufferSize-2) + "😀" + strings.Repeat("x", bufferSize)
-		if err := CheckEncoding(strings.NewReader(text)); err != nil {
-			t.Errorf("%d: %v", shift, err)
-		}
-		if err := CheckEncoding(strings.NewReader(text + "\n\xe9\n")); err == nil || !strings.Contains(err.Error(), "line 2") {
-			t.Errorf(`%d: got %v, want an error with "line 2"`, shift, err)
-		}
 	}
 }
 

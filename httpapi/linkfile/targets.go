@@ -225,7 +225,7 @@ func (m *mapping) findURLs(t *layout, rows [][]byte) error {
 
 	names := slices.Clone(t.names)
 	names[at] = fieldURL // a file of rejected rows may not contain URLs that identify the column
-	t.headerRow = bytes.TrimSuffix(textfile.CSVLine(t.comma, names...), []byte("\n"))
+	t.headerRow = bytes.TrimSuffix(textfile.CSVLine(t.Comma, names...), []byte("\n"))
 	return m.columnError(t.columns, all, t.checkURLs(all))
 }
 

@@ -2,39 +2,22 @@ package linkfile
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
-	"github.com/kgs-cluster/kgs/httpapi/linkfile/internal/xlsx"
+	"github.com/kgs-cluster/kgs/internal/rowfile"
+	"github.com/kgs-cluster/kgs/internal/rowfile/xlsx"
 )
-
-// A sheet of a workbook is read as the CSV that a spreadsheet would save, so that all rules for
-// tables apply to it.
-
-const (
-	zipMagic = "PK\x03\x04"
-	oleMagic = "\xd0\xcf\x11\xe0" // of .xls, and of the container of an encrypted .xlsx
-)
-
-// isWorkbook reports whether a file is in one of the containers that spreadsheets use.
-func isWorkbook(r *bufio.Reader) bool {
-	start, _ := r.Peek(len(zipMagic))
-	return string(start) == zipMagic || string(start) == oleMagic
-}
 
 // openWorkbook opens the sheet that is selected if it has links, and otherwise the first one
 // that has.
 func openWorkbook(r *bufio.Reader, o Options) (*File, error) {
-	book, err := readWorkbook(r, o.Stop)
+	sheets, err := rowfile.OpenWorkbook(r, o.Workbook)
 	if err != nil {
 		return nil, err
 	}
 
-	sheets := slices.DeleteFunc(book.Sheets, (*xlsx.Sheet).IsEmpty)
 	visible := slices.DeleteFunc(slices.Clone(sheets), func(s *xlsx.Sheet) bool { return s.Hidden })
 	if at := slices.IndexFunc(visible, func(s *xlsx.Sheet) bool { return s.Active }); at > 0 {
 		visible = slices.Concat(visible[at:at+1], visible[:at], visible[at+1:])
@@ -63,25 +46,6 @@ func openWorkbook(r *bufio.Reader, o Options) (*File, error) {
 	return nil, cmp.Or(first, fmt.Errorf("the workbook has no visible sheet with data%s", otherSheets(sheets, nil)))
 }
 
-func readWorkbook(r *bufio.Reader, stop func() error) (*xlsx.Workbook, error) {
-	start, _ := r.Peek(headSize)
-	name := binaryFormat(start)
-	switch {
-	case bytes.HasPrefix(start, []byte(oleMagic)):
-		return nil, errors.New("the file is an Excel workbook (.xls), or is encrypted: save it as .xlsx without a password, or as CSV")
-	case strings.Contains(name, ".ods"):
-		return nil, fmt.Errorf("the file is %s: save it as .xlsx or as CSV", name)
-	case strings.Contains(name, ".xlsx"): // so it seems from its start
-		name = "a ZIP archive"
-	}
-
-	book, err := xlsx.Open(r, stop)
-	if errors.Is(err, xlsx.ErrNotWorkbook) {
-		err = fmt.Errorf("the file is %s: want .xlsx, CSV, JSON or a list of URLs", name)
-	}
-	return book, err
-}
-
 // otherSheets returns the end of a message, which names the sheets that are not read.
 func otherSheets(sheets []*xlsx.Sheet, read *xlsx.Sheet) string {
 	var names []string
@@ -103,22 +67,14 @@ func otherSheets(sheets []*xlsx.Sheet, read *xlsx.Sheet) string {
 
 // sheetTable is what a first pass finds out about a sheet.
 type sheetTable struct {
-	sheet       *xlsx.Sheet
-	left, right int // the first column with a value, and the one after the last
-	rows, urls  int // urls counts the cells with a URL or a hyperlink
-	hidden      struct{ rows, first int }
+	rowfile.Extent
+	urls   int // the cells with a URL or a hyperlink
+	hidden struct{ rows, first int }
 }
 
-func scanSheet(sheet *xlsx.Sheet) (*sheetTable, error) {
-	t := &sheetTable{sheet: sheet}
-	err := sheet.Scan(func(row xlsx.Row) {
-		left := slices.IndexFunc(row.Cells, func(c xlsx.Cell) bool { return c.Text != "" })
-		t.rows++
-		if t.rows == 1 || left < t.left {
-			t.left = left
-		}
-
-		t.right = max(t.right, len(row.Cells))
+func scanSheet(sheet *xlsx.Sheet) (t *sheetTable, err error) {
+	t = &sheetTable{}
+	t.Extent, err = rowfile.Measure(sheet, func(row xlsx.Row) {
 		if row.Hidden {
 			t.hidden.rows++
 			t.hidden.first = cmp.Or(t.hidden.first, row.Number)
@@ -151,18 +107,18 @@ const (
 // open reads the start of the sheet to learn which column has the URLs, because only there does
 // a hyperlink replace the text of its cell. If the texts alone do not tell, the hyperlinks may.
 func (t *sheetTable) open(o Options) (*File, error) {
-	if t.rows == 1 && t.urls == 0 {
+	if t.Rows == 1 && t.urls == 0 {
 		return nil, ErrNoLinks
 	}
 
-	probe, err := Open(t.text(noColumn), o)
+	probe, err := t.read(&sheetText{urlColumn: noColumn}, o)
 	if err != nil || len(probe.Columns()) == 0 {
-		if probe, err = Open(t.text(anyColumn), o); err != nil {
+		if probe, err = t.read(&sheetText{urlColumn: anyColumn}, o); err != nil {
 			return nil, err
 		}
 	}
 
-	text := t.text(anyColumn)
+	text := &sheetText{left: t.Left, urlColumn: anyColumn}
 	if table, ok := probe.source.(*tableRows); ok {
 		text.urlColumn, text.harmless = table.positions()
 	}
@@ -170,7 +126,7 @@ func (t *sheetTable) open(o Options) (*File, error) {
 		text.firstLine = row.Line
 	}
 
-	f, err := Open(text, o)
+	f, err := t.read(text, o)
 	if err == nil {
 		f.sheet = text
 		if list, isList := f.source.(urlList); isList {
@@ -181,10 +137,12 @@ func (t *sheetTable) open(o Options) (*File, error) {
 	return f, err
 }
 
-func (t *sheetTable) text(urlColumn int) *sheetText {
-	text := &sheetText{rows: t.sheet.Rows(), left: t.left, right: t.right, urlColumn: urlColumn}
-	text.pending.WriteString("\ufeff") // so that no first cell is taken for the signature of a binary file
-	return text
+func (t *sheetTable) read(text *sheetText, o Options) (*File, error) {
+	m, err := newMapping(o)
+	if err != nil {
+		return nil, err
+	}
+	return m.open(t.CSV(text.textOf))
 }
 
 // positions returns where the rows of a table have their URL, and for each cell whether the

@@ -9,13 +9,13 @@ import (
 	"testing/iotest"
 	"time"
 
-	"github.com/kgs-cluster/kgs/httpapi/linkfile/internal/xlsx/xlsxtest"
+	"github.com/kgs-cluster/kgs/internal/rowfile/xlsx/xlsxtest"
 )
 
 // readBook returns the notes and the rows of a workbook that comes through a pipe, or the error of Open.
 func readBook(t *testing.T, book xlsxtest.Book) string {
 	book.Styles = `<cellXfs><xf/><xf numFmtId="14"/><xf numFmtId="22"/></cellXfs>`
-	if err := CheckEncoding(bytes.NewReader(book.File())); err != nil {
+	if err := CheckEncoding(bytes.NewReader(book.File()), Options{}); err != nil {
 		t.Fatal(err)
 	}
 	f, err := Open(iotest.HalfReader(bytes.NewReader(book.File())), Options{})
@@ -108,7 +108,7 @@ func TestWorkbookSheets(t *testing.T) {
 			t.Errorf("%s\nwant %s", got, want)
 		}
 	}
-	if _, err := Open(strings.NewReader(oleMagic), Options{}); err == nil ||
+	if _, err := Open(strings.NewReader("\xd0\xcf\x11\xe0"), Options{}); err == nil ||
 		!strings.Contains(err.Error(), "without a password") {
 		t.Errorf("an encrypted workbook: got %v, want an error with %q", err, "without a password")
 	}

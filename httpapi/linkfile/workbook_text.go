@@ -1,26 +1,22 @@
 package linkfile
 
 import (
-	"bytes"
 	"fmt"
 	"regexp"
 	"strings"
 	"unicode/utf8"
 
-	"github.com/kgs-cluster/kgs/httpapi/linkfile/internal/xlsx"
+	"github.com/kgs-cluster/kgs/internal/rowfile/xlsx"
 )
 
-// sheetText reads a sheet as CSV. Each row is in the line with its number.
+// sheetText chooses between the text and the hyperlink of each cell of a sheet.
 type sheetText struct {
-	rows        *xlsx.Rows
-	left, right int    // as in sheetTable
-	urlColumn   int    // counted from the column left
-	harmless    []bool // by column, counted in the same way; nil for a list of URLs
-	firstLine   int    // line of the first link
+	left      int    // the first column with a value
+	urlColumn int    // counted from the column left
+	harmless  []bool // by column, counted in the same way; nil for a list of URLs
+	firstLine int    // line of the first link
 
-	pending bytes.Buffer
-	line    int     // the last one that was written
-	doubts  []doubt // of the rows that have been written but not checked, which a reader's buffer bounds
+	doubts []doubt // of the rows that have been read but not checked, which a reader's buffer bounds
 }
 
 // doubt is a cell whose text may not be what it means.
@@ -29,46 +25,10 @@ type doubt struct {
 	xlsx.Cell
 }
 
-func (s *sheetText) Read(p []byte) (int, error) {
-	for s.pending.Len() == 0 {
-		row, err := s.rows.Next()
-		if err != nil {
-			return 0, err
-		}
-		s.write(row)
-	}
-	return s.pending.Read(p)
-}
-
-// oneLine keeps the line breaks in a cell from counting as lines of the file.
-var oneLine = strings.NewReplacer("\r\n", "\r", "\n", "\r")
-
-func (s *sheetText) write(row xlsx.Row) {
-	for s.line++; s.line < row.Number; s.line++ {
-		s.pending.WriteByte('\n')
-	}
-
-	for i := range s.right - s.left {
-		if i > 0 {
-			s.pending.WriteByte(',')
-		}
-		if s.left+i >= len(row.Cells) {
-			continue
-		}
-		text := s.textOf(row.Cells[s.left+i], i)
-		if strings.ContainsAny(text, ",\"\r\n") || strings.HasPrefix(text, " ") {
-			text = `"` + strings.ReplaceAll(oneLine.Replace(text), `"`, `""`) + `"`
-		}
-		s.pending.WriteString(text)
-	}
-
-	s.pending.WriteByte('\n')
-}
-
-// textOf returns the text for a cell of the current line, and notes any doubt about it.
-func (s *sheetText) textOf(cell xlsx.Cell, column int) string {
+// textOf returns the text for a cell, and notes any doubt about it.
+func (s *sheetText) textOf(cell xlsx.Cell, line, column int) string {
 	switch shown := strings.Trim(cell.Text, spaces); {
-	case s.line < s.firstLine || s.urlColumn != column && s.urlColumn != anyColumn:
+	case line < s.firstLine || s.urlColumn != column && s.urlColumn != anyColumn:
 		cell.Link, cell.LinkUnknown = "", false
 	case !isWebURL(cell.Link):
 		cell.Link = ""
@@ -77,14 +37,14 @@ func (s *sheetText) textOf(cell xlsx.Cell, column int) string {
 		cell.Link = ""
 	case isLabelOf(shown, cell.Link):
 		if isCutLink(cell.Link) {
-			s.doubts = append(s.doubts, doubt{s.line, column, cell})
+			s.doubts = append(s.doubts, doubt{line, column, cell})
 		}
 		return cell.Link
 	}
 
 	if cell.Link != "" || cell.LinkUnknown || cell.Converted || cell.Uncomputed {
 		cell.Link = fmt.Sprintf("%.200s", cell.Link) // the buffer bounds only the texts
-		s.doubts = append(s.doubts, doubt{s.line, column, cell})
+		s.doubts = append(s.doubts, doubt{line, column, cell})
 	}
 	return cell.Text
 }

@@ -1,14 +1,16 @@
 package load
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"strconv"
 	"strings"
 	"sync/atomic"
+
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
 // URLs provides URLs for new links. It is safe for concurrent use. After the last URL it starts
@@ -38,23 +40,40 @@ func NewURLs(lines []string) *URLs {
 	return u
 }
 
-// ReadURLs reads one URL per line.
-func ReadURLs(in io.Reader) (*URLs, error) {
-	var lines []string
-	scanner := bufio.NewScanner(in)
-	for scanner.Scan() {
-		if line := strings.TrimSpace(scanner.Text()); line != "" {
-			lines = append(lines, line)
-		}
+const maxURLBytes int64 = 4 << 30 // the URLs stay in memory
+
+// ReadURLs reads the lines of a list, or the column url of another file.
+func ReadURLs(file io.Reader) (*URLs, error) {
+	rows, err := rowfile.Open(file, "url")
+	if err != nil {
+		return nil, fmt.Errorf("%w; want one URL per line", err)
 	}
 
-	if err := scanner.Err(); err != nil {
-		return nil, err
+	var urls []string
+	for size := int64(0); size <= maxURLBytes; {
+		row, err := rows.Next()
+		switch {
+		case err == io.EOF && len(urls) == 0:
+			return nil, errors.New("the file contains no URL")
+		case err == io.EOF:
+			return NewURLs(urls), nil
+		case err != nil:
+			return nil, err
+		case row.Fault != nil:
+			return nil, fmt.Errorf("line %d: %w", row.Line, row.Fault)
+		}
+
+		url := row.Cell("url")
+		if row.Names == nil {
+			url = row.Cells[0]
+		}
+		if url == "" {
+			return nil, fmt.Errorf("line %d has no url", row.Line)
+		}
+		urls = append(urls, url)
+		size += int64(len(url))
 	}
-	if len(lines) == 0 {
-		return nil, fmt.Errorf("the file contains no URL")
-	}
-	return NewURLs(lines), nil
+	return nil, fmt.Errorf("the URLs have more than %d bytes, so it is not the right file", maxURLBytes)
 }
 
 // SomeURLs returns made-up URLs of about 60 bytes.

@@ -11,11 +11,11 @@ import (
 
 // KeyPair is tls.LoadX509KeyPair with decoded files.
 func KeyPair(certPath, keyPath string) (tls.Certificate, error) {
-	cert, err := Read(certPath)
+	cert, err := ReadPEM(certPath)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	key, err := Read(keyPath)
+	key, err := ReadPEM(keyPath)
 	if err != nil {
 		return tls.Certificate{}, err
 	}

@@ -1,86 +1,70 @@
-// Package textfile decodes text as editors and shells save it: with a byte-order mark, in
-// UTF-16 or UTF-32, and with the line ends of any system. Every text file that kgs reads passes
-// through it.
+// Package textfile decodes text as editors and shells save it: in UTF-8 with or without a byte-order
+// mark, in UTF-16 with one, and with the line ends of any system. Every text file that kgs reads passes
+// through it. It refuses other encodings, because the bytes do not tell which one a file has.
 //
 // It also escapes the cells of the CSV files that kgs writes, so that spreadsheets do not
 // evaluate or split them.
 package textfile
 
 import (
-	"bufio"
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"os"
-	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/encoding/unicode/utf32"
+	"golang.org/x/text/transform"
 )
 
 // ByteOrderMark at the start of a file tells Excel that it is in UTF-8.
 const ByteOrderMark = "\ufeff"
 
-// UTF8 returns the text of r in UTF-8, without a byte-order mark. It keeps the line ends. If r
-// is neither UTF-16 nor UTF-32, the result is r itself.
-func UTF8(r *bufio.Reader) io.Reader {
-	start, _ := r.Peek(4) // the next read returns the error again
-	if wide := wideEncoding(start); wide != nil {
-		return wide.NewDecoder().Reader(r)
-	}
-	if bytes.HasPrefix(start, []byte(ByteOrderMark)) {
-		r.Discard(len(ByteOrderMark))
-	}
-	return r
+// ErrEncoding means that a file is binary, or is text in an encoding that kgs does not read.
+var ErrEncoding = errors.New("is not valid UTF-8: save the file as UTF-8")
+
+// NewReader returns the text of r in UTF-8, without a byte-order mark. It keeps the line ends. At the first
+// byte that is not text, it fails with ErrEncoding and the number of the line.
+func NewReader(r io.Reader) io.Reader {
+	decoder := transform.Chain(unicode.BOMOverride(transform.Nop), encoding.UTF8Validator)
+	return &reader{text: transform.NewReader(r, decoder)}
 }
 
-// wideEncoding recognizes UTF-16 and UTF-32 in the first four bytes of a file: by a byte-order
-// mark, or by the zero bytes of ASCII characters. It returns nil for other encodings.
-func wideEncoding(start []byte) encoding.Encoding {
-	shape := bytes.Clone(start)
-	for i, b := range shape {
-		shape[i] = 'x'
-		if b == 0 {
-			shape[i] = '0'
-		}
-	}
-
-	starts := func(prefix string) bool { return bytes.HasPrefix(start, []byte(prefix)) }
-	switch shape := string(shape); {
-	case starts("\xff\xfe\x00\x00"):
-		return utf32.UTF32(utf32.LittleEndian, utf32.UseBOM)
-	case starts("\x00\x00\xfe\xff"):
-		return utf32.UTF32(utf32.BigEndian, utf32.UseBOM)
-	case starts("\xff\xfe"), shape == "x0x0", shape == "x0":
-		return unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)
-	case starts("\xfe\xff"), shape == "0x0x", shape == "0x":
-		return unicode.UTF16(unicode.BigEndian, unicode.UseBOM)
-	}
-
-	return nil
+type reader struct {
+	text     io.Reader
+	feeds    int // \n so far
+	returns  int // \r so far
+	notValid error
 }
 
-// Decode returns a whole file in UTF-8, without byte-order marks and with \n at the end of each
-// line. It keeps the bytes of a legacy code page, which do no harm in a comment; Check finds
-// them.
-func Decode(data []byte) []byte {
-	text, _ := io.ReadAll(UTF8(bufio.NewReader(bytes.NewReader(data)))) // decoders replace what is invalid
-	if !bytes.Contains(text, []byte("\n")) {
-		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
+func (r *reader) Read(p []byte) (int, error) {
+	if r.notValid != nil {
+		return 0, r.notValid
 	}
 
-	decoded := make([]byte, 0, len(text))
-	for line := range bytes.Lines(text) {
-		// Concatenated files, such as a chain of certificates, have a byte-order mark at the start of each
-		// part.
-		line, ended := bytes.CutSuffix(bytes.TrimPrefix(line, []byte(ByteOrderMark)), []byte("\n"))
-		decoded = append(decoded, bytes.TrimRight(line, "\r")...)
-		if ended {
-			decoded = append(decoded, '\n')
-		}
+	n, err := r.text.Read(p)
+	if zero := bytes.IndexByte(p[:n], 0); zero >= 0 { // as in UTF-16 without a mark
+		n = zero
+		err = encoding.ErrInvalidUTF8
 	}
-	return decoded
+	r.feeds += bytes.Count(p[:n], []byte("\n"))
+	r.returns += bytes.Count(p[:n], []byte("\r"))
+
+	if err == encoding.ErrInvalidUTF8 {
+		r.notValid = fmt.Errorf("line %d %w", max(r.feeds, r.returns)+1, ErrEncoding)
+		return n, r.notValid
+	}
+	return n, err
+}
+
+// Decode returns a whole file in UTF-8, without byte-order marks and with \n at the end of each line.
+func Decode(data []byte) ([]byte, error) {
+	text, err := io.ReadAll(NewReader(bytes.NewReader(data)))
+	if err != nil {
+		return nil, err
+	}
+	return tidyLines(text), nil
 }
 
 // MaxSize limits a file of settings, certificates or words, so that a wrong path cannot exhaust
@@ -89,14 +73,38 @@ const MaxSize = 4 << 20
 
 // Read returns the decoded content of a file of at most MaxSize bytes.
 func Read(path string) ([]byte, error) {
+	data, err := readSmall(path)
+	if err != nil {
+		return nil, err
+	}
+
+	text, err := Decode(data)
+	if err != nil {
+		return nil, &os.PathError{Op: "read", Path: path, Err: err}
+	}
+	return text, nil
+}
+
+// ReadPEM is Read for certificates and keys. It does not validate the text, because only the blocks count,
+// and the comments between them may be in any code page.
+func ReadPEM(path string) ([]byte, error) {
+	data, err := readSmall(path)
+	if err != nil {
+		return nil, err
+	}
+
+	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data)
+	return tidyLines(text), err
+}
+
+func readSmall(path string) ([]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
 
-	data, err := ReadAtMost(file, path, MaxSize)
-	return Decode(data), err
+	return ReadAtMost(file, path, MaxSize)
 }
 
 // ReadAtMost is io.ReadAll with a limit in bytes. The path is only for the error.
@@ -106,17 +114,4 @@ func ReadAtMost(r io.Reader, path string, most int64) ([]byte, error) {
 		return nil, fmt.Errorf("%s has more than %d bytes, so it is not the right file", path, most)
 	}
 	return data, err
-}
-
-// Check refuses a decoded text that is binary or in a legacy code page, because the bytes do
-// not tell which one it is.
-func Check(text []byte) error {
-	number := 0
-	for line := range bytes.Lines(text) {
-		number++
-		if !utf8.Valid(line) || bytes.IndexByte(line, 0) >= 0 {
-			return fmt.Errorf("line %d is not UTF-8: save the file in this encoding", number)
-		}
-	}
-	return nil
 }

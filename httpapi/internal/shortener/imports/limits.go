@@ -1,9 +1,7 @@
 package imports
 
 import (
-	"archive/zip"
 	"bytes"
-	"compress/gzip"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -11,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
 const (
@@ -19,8 +18,6 @@ const (
 	maxText    = 64 << 20         // bytes of a workbook's parts, and of all rows: a workbook stores a repeated text once
 	maxRows    = 250_000          // below linkfile.RowsInMemory, so that the node writes no temporary file
 	maxTime    = 20 * time.Second // to unpack and survey a file
-	maxParts   = 10_000           // of an archive, as in the parser
-	maxGzip    = 3                // layers of compression
 )
 
 func tooLarge(format string, args ...any) *problem.Error {
@@ -53,41 +50,17 @@ func readAtMost(r io.Reader, expected, limit int64, tooLong error) ([]byte, erro
 // unpack removes gzip, and refuses a file that would grow too large. The parser streams, and
 // has no such limits.
 func unpack(ctx context.Context, file []byte) ([]byte, error) {
-	for layers := 0; bytes.HasPrefix(file, []byte("\x1f\x8b")); layers++ {
-		if layers == maxGzip {
-			return nil, problem.Invalidf("the file is compressed more than %d times: decompress it with gunzip", maxGzip)
-		}
-		unpacked, err := gzip.NewReader(readerOf(ctx, file))
-		if err == nil {
-			size := binary.LittleEndian.Uint32(file[len(file)-4:]) // of the last member: RFC 1952, 2.3.1
-			file, err = readAtMost(unpacked, int64(size), maxFile, errUnpacked)
-		}
-		if err != nil {
-			return nil, refusal(ctx, fmt.Errorf("the file cannot be decompressed: %w", err))
-		}
-	}
-	return file, checkArchive(file)
-}
-
-// checkArchive adds up the sizes that a ZIP archive declares. Package zip fails if a part is
-// longer. The parser explains other faults, such as too many parts, for each of which package
-// zip would allocate an entry.
-func checkArchive(file []byte) error {
-	if !bytes.HasPrefix(file, []byte("PK")) || bytes.Count(file, []byte("PK\x01\x02")) > maxParts {
-		return nil
+	if !rowfile.IsGzip(file) {
+		return file, nil
 	}
 
-	archive, _ := zip.NewReader(bytes.NewReader(file), int64(len(file)))
-	if archive == nil {
-		return nil
+	unpacked, err := rowfile.Gunzip(readerOf(ctx, file))
+	if err == nil {
+		size := binary.LittleEndian.Uint32(file[len(file)-4:]) // of the last member: RFC 1952, 2.3.1
+		file, err = readAtMost(unpacked, int64(size), maxFile, errUnpacked)
 	}
-
-	left := uint64(maxText)
-	for _, part := range archive.File {
-		if part.UncompressedSize64 > left {
-			return errText
-		}
-		left -= part.UncompressedSize64
+	if err != nil {
+		return nil, refusal(ctx, fmt.Errorf("the file cannot be decompressed: %w", err))
 	}
-	return nil
+	return file, nil
 }

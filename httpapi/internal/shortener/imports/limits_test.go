@@ -22,23 +22,27 @@ func gzipped(data []byte) []byte {
 
 func TestUnpackIsBounded(t *testing.T) {
 	large := bytes.Repeat(gzipped(make([]byte, 1<<20)), maxFile>>20+1) // gzip joins its members
-	var workbook bytes.Buffer
-	w := zip.NewWriter(&workbook)
-	for _, name := range []string{"xl/a.xml", "xl/b.xml"} {
-		w.CreateRaw(&zip.FileHeader{Name: name, UncompressedSize64: maxText/2 + 1})
-	}
-	w.Close()
 	for _, test := range []struct {
 		file []byte
 		want string
 	}{
 		{gzipped(large), errUnpacked.Detail},
-		{gzipped(workbook.Bytes()), errText.Detail},
 		{gzipped(gzipped(gzipped(gzipped(nil)))), "more than 3 times"},
 	} {
 		if _, err := unpack(t.Context(), test.file); err == nil || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("got %v, want %s", err, test.want)
 		}
+	}
+}
+
+func TestAWorkbookIsBounded(t *testing.T) {
+	var workbook bytes.Buffer
+	w := zip.NewWriter(&workbook)
+	w.CreateRaw(&zip.FileHeader{Name: "_rels/.rels", UncompressedSize64: maxText + 1})
+	w.Close()
+
+	if _, err := (&upload{file: workbook.Bytes()}).survey(t.Context()); err != errText {
+		t.Errorf("got %v, want errText", err)
 	}
 }
 
@@ -75,13 +79,10 @@ func TestReadingEndsWithItsContext(t *testing.T) {
 func TestManyPartsAreNotListed(t *testing.T) {
 	var archive bytes.Buffer
 	w := zip.NewWriter(&archive)
-	for range maxParts + 1 {
+	for range 10_001 {
 		w.CreateRaw(&zip.FileHeader{Name: "a"})
 	}
 	w.Close()
-	if n := testing.AllocsPerRun(1, func() { checkArchive(archive.Bytes()) }); n > 100 {
-		t.Errorf("%v allocations, want at most 100", n)
-	}
 	if _, err := (&upload{file: archive.Bytes()}).survey(t.Context()); err == nil || !strings.Contains(err.Error(), "10000 parts") {
 		t.Errorf(`got %v, want an error with "10000 parts"`, err)
 	}

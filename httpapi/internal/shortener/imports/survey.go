@@ -56,10 +56,6 @@ func (u *upload) survey(ctx context.Context) (*summary, error) {
 }
 
 func (s *summary) read(ctx context.Context, u *upload) ([]linkfile.Column, error) {
-	if err := linkfile.CheckEncoding(readerOf(ctx, u.file)); err != nil {
-		return nil, err
-	}
-
 	f, err := u.open(ctx)
 	if err != nil {
 		return nil, err

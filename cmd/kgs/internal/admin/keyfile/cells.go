@@ -51,8 +51,8 @@ func soleValue(text string) string {
 	return unwrap(strings.TrimFunc(text, func(c rune) bool { return isSeparator(c) || isWrapping(c) }))
 }
 
-// splitCells returns the values of a row. It does not join lines: a stray quote would then hide
-// the keys that follow.
+// splitCells returns the values of a row. Unlike rowfile.Dialect, it knows the box character and ="0123", and
+// never fails, so that every line can be reported by its width.
 func splitCells(text string, separator rune) []string {
 	var cells []string
 	start := 0

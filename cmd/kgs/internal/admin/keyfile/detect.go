@@ -24,10 +24,11 @@ type detector struct {
 // evidence describes the values of a column. A value that repeats counts once, so a placeholder
 // such as "n/a" hides no keys.
 type evidence struct {
-	values int
-	keys   int  // the values that are clearly keys
-	lone   int  // those of them that do not repeat
-	hasKey bool // an intact one, in any spelling that the cluster accepts
+	values  int
+	keys    int    // the values that are clearly keys
+	lone    int    // those of them that do not repeat
+	damaged string // the first value that a spreadsheet or a script has made of a key
+	hasKey  bool   // an intact one, in any spelling that the cluster accepts
 
 	// The rest describes only the first maxValues.
 	seen    map[uint64]value // by hash
@@ -82,6 +83,9 @@ func (d *detector) addCell(e *evidence, cell string, row []string) {
 		isSimilar := d.form.resembles(cell) && (key == "" || !slices.Contains(row, key))
 		e.seen[hash] = value{isSimilar: isSimilar, isLoneKey: isKey}
 		e.similar += oneIf(isSimilar)
+		if isSimilar && e.damaged == "" && !d.form.isKey(d.form.pad(cell)) && !d.form.isTooShort(cell) {
+			e.damaged = shorten(cell)
+		}
 		e.words += oneIf(d.form.fitsByChance(cell))
 	}
 	e.hasKey = e.hasKey || e.isMostlySimilar() && d.form.isKey(d.form.pad(cell))
@@ -110,11 +114,24 @@ func (d *detector) column() (int, error) {
 	case len(candidates) > 1:
 		return 0, fmt.Errorf("the columns %s could all have keys: name one with --column, or write one key per line",
 			d.table.names(candidates))
+	case len(candidates) == 1 && d.damageOf(candidates[0]) != unknown:
+		e := d.columns[candidates[0]]
+		return 0, fmt.Errorf("none of the columns has intact keys: column %s has values like %q: %s; or name another column with --column",
+			d.table.names(candidates), e.damaged, d.form.advice(d.damageOf(candidates[0])))
 	case len(candidates) == 0 || !d.columns[candidates[0]].isConvincing():
 		return 0, fmt.Errorf("none of the columns %s clearly has distinct keys of this key space: "+
 			"check --keyspace, or name the column with --column", d.table.names(d.table.columns()))
 	}
 	return candidates[0], nil
+}
+
+// damageOf returns what has happened to the keys of a column that has no intact one.
+func (d *detector) damageOf(column int) cause {
+	e := d.columns[column]
+	if e.hasKey || e.damaged == "" {
+		return unknown
+	}
+	return d.form.diagnose(e.damaged)
 }
 
 func (e evidence) isMostlySimilar() bool { return 2*e.similar > len(e.seen) }

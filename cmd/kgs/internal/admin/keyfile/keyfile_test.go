@@ -15,6 +15,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/rowfile/xlsx/xlsxtest"
 )
 
 var (
@@ -115,6 +116,9 @@ func TestExportsGiveTheSameKeys(t *testing.T) {
 		"psql table":          " name | pin\n------+--------\n a, b | 001234\n      | 567890\n(2 rows)\n",
 		"mysql table":         "+---+--------+\n| n | pin    |\n+---+--------+\n| a | 001234 |\n| b | 567890 |\n+---+--------+\n",
 		"CSV":                 "name,pin,note\n\"Doe, \"\"J\"\"\",001234,\n5\" nail,=\"567890\",x\n",
+		"cells of two lines":  "address,pin\r\n\"Ada\n1 Main St, Rome\",001234\r\n\"Ben\r\n\r\n2 Elm St\",567890\r\n",
+		"a stray quote":       "pin,name\n001234,\"Ada\n567890,\"Ben\"\n",
+		"a workbook":          string(xlsxtest.Book{Sheets: []xlsxtest.Sheet{{Rows: xlsxtest.Rows("name|pin", "a|001234", "b|567890")}}}.File()),
 		"semicolons":          "Preis;PIN\n1,50 €;001234\n2,00 €;567890\n",
 		"tabs and no header":  "001234\ta, b\n567890\tc\n",
 		"table with a title":  "Our customers\n\nname,pin\na,001234\nb,567890\n",
@@ -222,7 +226,6 @@ func TestFaults(t *testing.T) {
 		text, fault string
 	}{
 		{"O-000001\r\n\r\nO\u2011000002\r\n", 3, "O\u2011000002", "it contains U+2011 '\u2011', which no key does"},
-		{many + "O-000002\xa0\n", 1001, "O-000002\xa0", "it is not UTF-8: save the file in this encoding"},
 		{many + strings.Repeat("x", 70_000), 1001, strings.Repeat("x", 64) + "...", "it is longer than any key"},
 		{many + "O-000002,O-000003\n", 1001, "O-000002,O-000003", ""},
 		{"n,no\na,O-000001\nb,O-000002\n\"c\n", 4, `"c`, "it has 0 separators, other rows have 1"},
@@ -277,7 +280,9 @@ func TestRefusals(t *testing.T) {
 		{"zip,pin\n560001,001234\n", "code", "want the name or the number"},
 		{"zip,pin\n560001,001234\n", "3", "want the name or the number"},
 		{"pin\n001234\n", "2", "only one column"},
-		{"PK\x03\x04xl/workbook.xml", "", "(.xlsx): save it as CSV"},
+		{"PK\x03\x04xl/workbook.xml", "", "(.xlsx), but is damaged"},
+		{"pin,name\n482913.0,Ada\n190274.0,Ben\n", "", `column 1 ("pin") has values like "482913.0": a formatted number`},
+		{strings.Repeat("001234\n", 2*sampleLines) + "00123\xa0\n", "", "line 2001 is not valid UTF-8"},
 		{"BZh91AY&SY", "", "bzip2: unpack it"},
 		{"Auftr\xe4ge\n001234\n", "", "save the file as UTF-8"},
 		{compressed[:len(compressed)-100], "", "cut off"},

@@ -101,7 +101,7 @@ func (f *acmeFlags) roots() (*x509.CertPool, error) {
 	if f.ca == "" {
 		return nil, nil
 	}
-	data, err := textfile.Read(f.ca)
+	data, err := textfile.ReadPEM(f.ca)
 	if err != nil {
 		return nil, fmt.Errorf("--acme-ca: %w", err)
 	}

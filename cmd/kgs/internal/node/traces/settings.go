@@ -193,7 +193,7 @@ func (c *collector) loadTLS() error {
 
 	c.tls = &tls.Config{}
 	if ca.value != "" {
-		pem, err := textfile.Read(ca.value)
+		pem, err := textfile.ReadPEM(ca.value)
 		if err == nil {
 			c.tls.RootCAs, err = certs.Roots(pem)
 		}

@@ -106,7 +106,7 @@ func precheck(file io.ReadSeeker, o linkfile.Options) error {
 		_, seekErr := file.Seek(0, io.SeekStart)
 		return errors.Join(err, seekErr)
 	}
-	if err := rewind(linkfile.CheckEncoding(file)); err != nil || !hasNames(o) {
+	if err := rewind(linkfile.CheckEncoding(file, o)); err != nil || !hasNames(o) {
 		return err
 	}
 

@@ -80,8 +80,8 @@ func TestImportRejects(t *testing.T) {
 	long := strings.Repeat("x", linkfile.MaxLine+1)
 	const openQuote = `a quote is opened and not closed within 65536 bytes: a quote in a cell is doubled, as """"`
 	for name, tt := range map[string]struct{ file, from, rejects, bad, good string }{
-		"URLs": {"http://a/üüüüüüüüüü\nftp://b/\n\xff\n", "", "reason,url\n" +
-			"line 2: invalid_url: Bad URL,ftp://b/\nline 3: the line is not valid UTF-8,\xff\n", "ftp://b/", "http://b/"},
+		"URLs": {"http://a/üüüüüüüüüü\nftp://b/\n", "", "reason,url\n" +
+			"line 2: invalid_url: Bad URL,ftp://b/\n", "ftp://b/", "http://b/"},
 		"JSON lines": {`{"url":"http://a/"}` + "\n" + `{"url":"ftp://b/","title":"B"}` + "\n{\"url\n{}\n", "",
 			`{"reason":"line 2: invalid_url: Bad URL","url":"ftp://b/","title":"B"}` + "\n" +
 				`{"reason":"line 3: not a JSON link: unexpected end of JSON input"}` + "\n{\"url\n" +

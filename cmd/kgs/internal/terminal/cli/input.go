@@ -71,8 +71,8 @@ func ReadText(cmd *cobra.Command, path string, most int64) (string, error) {
 		return "", err
 	}
 
-	text := textfile.Decode(data)
-	if err := textfile.Check(text); err != nil {
+	text, err := textfile.Decode(data)
+	if err != nil {
 		return "", fmt.Errorf("%s: %w", path, err)
 	}
 	return string(text), nil

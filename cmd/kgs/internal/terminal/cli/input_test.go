@@ -29,7 +29,7 @@ func TestReadSecret(t *testing.T) {
 		{longest, longest, ""},
 		{longest + "x", "", "more than 65536 bytes"},
 		{" \n", "", "is empty"},
-		{"gr\xfc\xdf", "", "line 1 is not UTF-8"},
+		{"gr\xfc\xdf", "", "line 1 is not valid UTF-8"},
 	} {
 		for _, path := range []string{"-", clitest.WriteFile(t, tt.content)} {
 			text, err := cli.ReadSecret(reading(t.Context(), strings.NewReader(tt.content)), path)

@@ -26,8 +26,8 @@ type fileEntry struct {
 // flags interpret the values. Names may have underscores and capitals, as in node_id. Duplicate
 // names are an error, because it would be unclear which value counts.
 func parseFile(data []byte) ([]fileEntry, error) {
-	data = textfile.Decode(data)
-	if err := textfile.Check(data); err != nil {
+	data, err := textfile.Decode(data)
+	if err != nil {
 		return nil, err
 	}
 
@@ -41,7 +41,7 @@ func parseFile(data []byte) ([]fileEntry, error) {
 	}
 
 	var more yaml.Node
-	err := decoder.Decode(&more)
+	err = decoder.Decode(&more)
 	for err == nil && isEmpty(&more) {
 		err = decoder.Decode(&more)
 	}

@@ -145,7 +145,7 @@ func TestSettingNames(t *testing.T) {
 		"node-id: '\"n1\"'":           `! node-id: the quotes of "n1" are part of the value`,
 		"node-id: “n1”":               "! node-id: the quotes of “n1”",
 		"node-id: ~":                  "! node-id: ~ means that there is no value",
-		"node-id: n1 # Gr\xfc\xdfe\n": "! line 1 is not UTF-8",
+		"node-id: n1 # Gr\xfc\xdfe\n": "! line 1 is not valid UTF-8",
 	} {
 		f, _, err := apply(t, content)
 		if fault, fails := strings.CutPrefix(want, "! "); fails && (err == nil || !strings.Contains(err.Error(), fault)) ||

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/httpapi/linkfile/internal/xlsx/xlsxtest"
+	"github.com/kgs-cluster/kgs/internal/rowfile/xlsx/xlsxtest"
 )
 
 // read returns the rows of the first sheet, one in each line.
 func read(file []byte) (string, error) {
-	book, err := Open(bytes.NewReader(file), nil)
+	book, err := Open(bytes.NewReader(file), Limits{})
 	if err != nil || len(book.Sheets) == 0 {
 		return "", err
 	}
@@ -175,7 +175,7 @@ func TestEmptyFormula(t *testing.T) {
 func TestKeptMemoryIsLimited(t *testing.T) {
 	book := withRows(xlsxtest.Rows("a"))
 	book.Sheets[0].Links = map[string]string{"A1": "https://a/" + strings.Repeat("x", 1000)}
-	w, err := Open(bytes.NewReader(book.File()), nil)
+	w, err := Open(bytes.NewReader(book.File()), Limits{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -190,7 +190,7 @@ func TestKeptMemoryIsLimited(t *testing.T) {
 func TestStringsAreAllocatedOnce(t *testing.T) {
 	book := withRows(xlsxtest.Rows("a"))
 	book.Strings = strings.Repeat("<si><t>"+strings.Repeat("x", 4000)+"</t></si>", 250)
-	w, err := Open(bytes.NewReader(book.File()), nil)
+	w, err := Open(bytes.NewReader(book.File()), Limits{})
 	if err != nil {
 		t.Fatal(err)
 	}

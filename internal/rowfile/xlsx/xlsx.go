@@ -50,16 +50,30 @@ type Workbook struct {
 
 	parts          map[string]*zip.File // by their names in lower case
 	unpacked, kept int                  // bytes so far
-	stop           func() error
+	limits         Limits
 	strings        sharedStrings
 	formats        []format // by the style of a cell
 	from1904       bool     // dates count from 1904
 	recalculate    bool     // the program that wrote the formulas has left their results to the next one
 }
 
-// Open reads r to its end, because the directory of an archive is there. Unless stop is nil,
-// the workbook calls it for every few KiB that it unpacks, and fails once it returns an error.
-func Open(r io.Reader, stop func() error) (*Workbook, error) {
+// Limits let a server spend less on a workbook than a command does. The zero value adds no limit.
+type Limits struct {
+	// Unpacked lowers the limit for the bytes of XML, and ErrUnpacked is then the error for more.
+	Unpacked    int
+	ErrUnpacked error
+	// Stop, unless it is nil, is called for every few KiB that are unpacked, and ends the work by returning an
+	// error. A failing reader cannot do that, because Open reads all of it first.
+	Stop func() error
+}
+
+// Open reads r to its end, because the directory of an archive is there.
+func Open(r io.Reader, limits Limits) (*Workbook, error) {
+	if limits.Unpacked == 0 {
+		limits.Unpacked = maxUnpacked
+		limits.ErrUnpacked = tooLarge("%d MiB when it is unpacked", maxUnpacked>>20)
+	}
+
 	data, err := io.ReadAll(io.LimitReader(r, maxFile+1))
 	switch {
 	case err != nil:
@@ -75,7 +89,7 @@ func Open(r io.Reader, stop func() error) (*Workbook, error) {
 		return nil, damaged(err)
 	}
 
-	w := &Workbook{parts: map[string]*zip.File{}, stop: stop}
+	w := &Workbook{parts: map[string]*zip.File{}, limits: limits}
 	for _, part := range archive.File {
 		w.parts[partName("", part.Name)] = part
 	}
@@ -153,8 +167,8 @@ func (w *Workbook) admit(name string) error {
 	if part == nil {
 		return damaged(fmt.Sprintf("it lacks %.80q", name))
 	}
-	if part.UncompressedSize64 > uint64(maxUnpacked-w.unpacked) {
-		return tooLarge("%d MiB when it is unpacked", maxUnpacked>>20)
+	if part.UncompressedSize64 > uint64(w.limits.Unpacked-w.unpacked) {
+		return w.limits.ErrUnpacked
 	}
 	w.unpacked += int(part.UncompressedSize64)
 	return nil

@@ -26,7 +26,7 @@ func (w *Workbook) scan(part string) *scanner {
 	if err != nil {
 		return &scanner{err: damaged(err)}
 	}
-	x := &scanner{part: partReader{Reader: r, stop: w.stop}}
+	x := &scanner{part: partReader{Reader: r, stop: w.limits.Stop}}
 	x.input.Reader = bufio.NewReader(&x.part)
 	x.decoder = xml.NewDecoder(&x.input)
 	return x

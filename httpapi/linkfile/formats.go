@@ -1,0 +1,33 @@
+package linkfile
+
+import (
+	"bytes"
+	"regexp"
+)
+
+// isRejects reports whether a file contains rejected rows.
+func isRejects(start []byte) bool {
+	return bytes.HasPrefix(start, []byte(reasonColumn)) || bytes.HasPrefix(start, []byte(`{"`+reasonColumn))
+}
+
+var (
+	bookmarks = regexp.MustCompile(`(?i)^<!DOCTYPE NETSCAPE-Bookmark-file`)
+	html      = regexp.MustCompile(`(?i)^<(!DOCTYPE html|!--|(html|head|body|table|div|ul|ol|p|a)\b)`)
+	xml       = regexp.MustCompile(`^<(\?xml|[a-z]+>)`)
+	sqlDump   = regexp.MustCompile("(?im)^(-- .*dump|/\\*!|(insert into|(create|drop) table( if( not)? exists)?) [\\w.`\"[\\]]+ *(\\(|;|values)|set sql_mode|pragma foreign_keys)")
+)
+
+// textFormat names a text format that cannot be a list of links, or returns "".
+func textFormat(start []byte) string {
+	switch {
+	case bookmarks.Match(start):
+		return "a file of browser bookmarks (HTML)"
+	case html.Match(start):
+		return "an HTML page"
+	case xml.Match(start):
+		return "XML"
+	case sqlDump.Match(start):
+		return "an SQL dump"
+	}
+	return ""
+}

@@ -1,0 +1,164 @@
+package rowfile
+
+import (
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/lazy"
+	"github.com/kgs-cluster/kgs/internal/textfile"
+)
+
+// The start of a file, from which readers learn its layout, ends at either limit.
+const (
+	BufferSize  = MaxLine + len("\r\n")
+	SampleLines = 1000
+)
+
+const (
+	headSize = 4096 // bytes that tell the type of a file; those of an archive contain file names
+	maxGzip  = 3    // layers of compression; a download can add one
+)
+
+// IsGzip reports whether a file that starts with these bytes is compressed with gzip.
+func IsGzip(start []byte) bool { return bytes.HasPrefix(start, []byte("\x1f\x8b")) }
+
+// Gunzip returns the content of a file, which may be compressed with gzip.
+func Gunzip(r io.Reader) (*bufio.Reader, error) {
+	for layers := 0; ; layers++ {
+		content := bufio.NewReaderSize(r, BufferSize)
+		if start, _ := content.Peek(2); !IsGzip(start) { // the next read returns the error again
+			return content, nil
+		}
+		if layers == maxGzip {
+			return nil, fmt.Errorf("the file is compressed more than %d times: decompress it with gunzip", maxGzip)
+		}
+
+		unpacked, err := gzip.NewReader(content)
+		if err != nil {
+			return nil, err
+		}
+		r = unpacked
+	}
+}
+
+// Decode returns the text of a file in UTF-8, with lines that end with \n or \r\n. It decompresses gzip,
+// and refuses a binary file by the name of its type. A wrong encoding beyond the Sample is an error of a
+// later read.
+func Decode(r io.Reader) (*bufio.Reader, error) {
+	raw, err := Gunzip(r)
+	if err != nil {
+		return nil, err
+	}
+
+	head, _ := raw.Peek(headSize)
+	if name := binaryFormat(head); strings.HasPrefix(name, "compressed") || strings.HasSuffix(name, "archive") {
+		return nil, fmt.Errorf("the file is %s: unpack it first", name)
+	} else if name != "" {
+		return nil, fmt.Errorf("the file is %s: save it as CSV or as text", name)
+	}
+
+	text := bufio.NewReaderSize(advisingReader{textfile.NewReader(raw)}, BufferSize)
+	start, err := peekLines(text)
+	if errors.Is(err, textfile.ErrEncoding) {
+		return nil, err
+	}
+	if textfile.EndsLinesWithCR(start) {
+		text = bufio.NewReaderSize(textfile.WithLF(text), BufferSize)
+	}
+	return text, nil
+}
+
+// advisingReader adds the words of a spreadsheet's menu to an error about the encoding.
+type advisingReader struct{ text io.Reader }
+
+func (r advisingReader) Read(p []byte) (int, error) {
+	n, err := r.text.Read(p)
+	if errors.Is(err, textfile.ErrEncoding) {
+		err = fmt.Errorf("%w, which spreadsheets call CSV UTF-8", err)
+	}
+	return n, err
+}
+
+// CheckEncoding reads a whole file, and returns an error if it is not valid text. It leaves other errors of
+// reading to the reader of the rows, which knows the line.
+func CheckEncoding(r io.Reader) error {
+	text, err := Decode(r)
+	if err != nil {
+		return err
+	}
+	if _, err := text.WriteTo(io.Discard); errors.Is(err, textfile.ErrEncoding) {
+		return err
+	}
+	return nil
+}
+
+// Sample returns the start of r, up to SampleLines lines, without consuming it. The result does
+// not depend on how many bytes each read returns.
+func Sample(r *bufio.Reader) []byte {
+	start, _ := peekLines(r)
+	return start
+}
+
+func peekLines(r *bufio.Reader) ([]byte, error) {
+	for n, lines := 1, 0; ; n++ {
+		start, err := r.Peek(n)
+		if err == nil && start[n-1] == '\n' {
+			lines++
+		}
+		if err != nil || lines == SampleLines || n == BufferSize {
+			return start, err
+		}
+	}
+}
+
+// bzip2Start includes the start of the first block, because a key can begin with BZh.
+var bzip2Start = lazy.Regexp(`^BZh[1-9]1AY&SY`)
+
+// binaryFormat names the type of a binary file, or returns "". The signatures are from
+// https://en.wikipedia.org/wiki/List_of_file_signatures.
+func binaryFormat(start []byte) string {
+	for _, f := range []struct{ magic, name string }{
+		{"\xd0\xcf\x11\xe0", "an Excel workbook (.xls)"},
+		{"SQLite format 3\x00", "an SQLite database"},
+		{"%PDF-", "a PDF document"},
+		{"7z\xbc\xaf\x27\x1c", "a 7z archive"},
+		{"Rar!", "a RAR archive"},
+		{"\xfd7zXZ\x00", "compressed with xz"},
+		{"\x28\xb5\x2f\xfd", "compressed with zstd"},
+		{"{\\rtf", "an RTF document"},
+		{"\x89PNG", "a picture"},
+		{"\xff\xd8\xff", "a picture"},
+	} {
+		if bytes.HasPrefix(start, []byte(f.magic)) {
+			return f.name
+		}
+	}
+
+	if bzip2Start().Match(start) {
+		return "compressed with bzip2"
+	}
+	if len(start) > 262 && string(start[257:262]) == "ustar" {
+		return "a tar archive"
+	}
+	if !bytes.HasPrefix(start, []byte("PK\x03\x04")) {
+		return ""
+	}
+
+	for _, f := range []struct{ part, name string }{
+		{"opendocument.spreadsheet", "an OpenDocument spreadsheet (.ods)"},
+		{"word/", "a Word document (.docx)"},
+		{"xl/", "an Excel workbook (.xlsx)"},
+		{"[Content_Types].xml", "an Excel workbook (.xlsx)"},
+	} {
+		if bytes.Contains(start, []byte(f.part)) {
+			return f.name
+		}
+	}
+
+	return "a ZIP archive"
+}

@@ -1,0 +1,77 @@
+package rowfile
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+)
+
+// ErrOpenQuote is the fault of a row that does not end.
+var ErrOpenQuote = fmt.Errorf(`a quote is opened and not closed within %d bytes: a quote in a cell is doubled, as ""`, MaxLine)
+
+// Records joins the lines of a table into records, because a quoted cell can have line breaks. The caller
+// decides how many lines to consume. So a quote that is never closed costs only its own line, whereas
+// encoding/csv would lose the rest of the file.
+type Records struct {
+	Lines *Lines
+	// Clean, unless it is nil, returns the part of a line that belongs to the table, and the padding
+	// that it has removed from the end.
+	Clean func(line []byte) (text []byte, padding string)
+
+	ahead []Line // read, but not consumed
+}
+
+// Line is a line of a table, or the error from reading it.
+type Line struct {
+	Text    []byte // with its line end
+	Padding string // see Records.Clean
+	Number  int
+	Err     error
+}
+
+// Peek returns the line with index i among those that are not consumed.
+func (r *Records) Peek(i int) Line {
+	for len(r.ahead) <= i {
+		text, err := r.Lines.Next()
+		line := Line{Number: r.Lines.Number, Err: err}
+		if r.Clean != nil {
+			text, line.Padding = r.Clean(text)
+		}
+		line.Text = bytes.Clone(text)
+		r.ahead = append(r.ahead, line)
+	}
+	return r.ahead[i]
+}
+
+// PeekRecord returns the record that begins with the next line, and its number of lines: 0 if a
+// quote is not closed within MaxLine.
+func (r *Records) PeekRecord(d *Dialect) (record []byte, lines int) {
+	quotes := Quoting{Comma: d.Comma}
+	for i := 0; ; i++ {
+		line := r.Peek(i)
+		if line.Err != nil || len(record)+len(line.Text) > BufferSize {
+			return nil, 0
+		}
+
+		if i == 0 {
+			record = slices.Clip(line.Text) // so that append leaves the line unchanged
+		} else {
+			record = append(record, line.Text...)
+		}
+		if d.Plain || !quotes.Feed(d.unescape(line.Text)) {
+			return record, i + 1
+		}
+	}
+}
+
+// Consume returns some lines that the caller has peeked at, and goes on after them. The result is valid until
+// the next call of a method.
+func (r *Records) Consume(count int) []Line {
+	lines := r.ahead[:count]
+	if count == len(r.ahead) {
+		r.ahead = r.ahead[:0] // most records reuse the memory
+	} else {
+		r.ahead = r.ahead[count:]
+	}
+	return lines
+}

@@ -1,0 +1,87 @@
+package rowfile
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"testing/iotest"
+
+	"github.com/kgs-cluster/kgs/internal/rowfile/xlsx/xlsxtest"
+)
+
+// readCodes returns the line, code and reference of each row, and then the error.
+func readCodes(file string) string {
+	var rows []string
+	f, err := Open(iotest.HalfReader(strings.NewReader(file)), "code", "reference")
+	for err == nil {
+		var row Row
+		row, err = f.Next()
+		switch {
+		case err != nil:
+		case row.Fault != nil:
+			rows = append(rows, fmt.Sprint(row.Line, " ", row.Fault))
+		case row.Names == nil:
+			rows = append(rows, fmt.Sprint(row.Line, " ", row.Cells[0]))
+		default:
+			rows = append(rows, fmt.Sprint(row.Line, " ", row.Cell("code"), "/", row.Cell("reference")))
+		}
+	}
+
+	if err != io.EOF {
+		rows = append(rows, err.Error())
+	}
+	return strings.Join(rows, "; ")
+}
+
+func workbook(sheets ...xlsxtest.Sheet) string { return string(xlsxtest.Book{Sheets: sheets}.File()) }
+
+func TestEveryFormatGivesRowsOfNamedCells(t *testing.T) {
+	sheet := xlsxtest.Sheet{Name: "A", Rows: xlsxtest.Rows("|Code|Reference", "|A|1", "|B")}
+	for file, want := range map[string]string{
+		"code,reference\nA,1\nB\n":                                  "2 A/1; 3 B/",
+		"\ufeffCode;Note;Reference\r\n A ;\"x;\ny\";1\r\n;;\r\nB;;": "2 A/1; 5 B/",
+		"code\treference\rA\t\"1\n2\"\rB\t\r":                       "2 A/1\n2; 4 B/",
+		"Our code, May\n\n| code | reference |\n|--|--|\n| A | 1 |": "5 A/1",
+		"A,1\n\n \"B\" \n":                                          "1 A,1; 3 B",
+		`{"code":"A","reference":1}` + "\n\n" + `{"Code":"B"}`:      "1 A/1; 3 B/",
+		"[\n{\"code\":\"A\",\n\"reference\":null},\n\"B\"]":         "2 A/; 4 B",
+		workbook(sheet): "2 A/1; 3 B/",
+	} {
+		if got := readCodes(file); got != want {
+			t.Errorf("%.80q: got %q, want %q", file, got, want)
+		}
+	}
+}
+
+func TestFaultsNameTheirLineAndCause(t *testing.T) {
+	sheet := xlsxtest.Sheet{Name: "A", Rows: xlsxtest.Rows("code", "A")}
+	for file, want := range map[string]string{
+		"code,reference\nA,\"1\nB,2\n":                  "2 " + ErrOpenQuote.Error() + "; 3 B/2",
+		"code,reference\nA,1,2\nB,2\n":                  "2 3 cells, but the header has 2",
+		"code,Code\n":                                   `line 1: duplicate column "code"`,
+		"code\nM\xfcller\n":                             "line 2 is not valid UTF-8",
+		strings.Repeat("A\n", SampleLines+1) + "\xfc\n": "1001 A; line 1002 is not valid UTF-8",
+		`[{"code":"A"},`:                                "1 A/; line 1: invalid JSON",
+		"%PDF-1.7":                                      "a PDF document",
+		"\n \n":                                         "the file is empty",
+		workbook(sheet, sheet):                          "2 sheets with data",
+	} {
+		if got := readCodes(file); !strings.Contains(got, want) {
+			t.Errorf("%.80q: got %.200q, want %q", file, got, want)
+		}
+	}
+}
+
+// A character may lie across two reads.
+func TestCheckEncoding(t *testing.T) {
+	for shift := range 4 {
+		text := strings.Repeat("x", shift+BufferSize-2) + "😀" + strings.Repeat("x", BufferSize)
+		if err := CheckEncoding(strings.NewReader(text)); err != nil {
+			t.Errorf("%d: %v", shift, err)
+		}
+		if err := CheckEncoding(strings.NewReader(text + "\n\xe9\n")); err == nil || !strings.Contains(err.Error(), "line 2") {
+			t.Errorf(`%d: got %v, want an error with "line 2"`, shift, err)
+		}
+	}
+}
