@@ -35,7 +35,7 @@ endif
 REAL := github.com/kgs-cluster/kgs/test/real/
 
 .DEFAULT_GOAL := help
-.PHONY: help run build package release test test-quick test-cores test-real test-address test-arm64 test-vm test-kube lint lint-clients vulncheck race microbench bench bench-growth bench-aged bench-large bench-mailing bench-records bench-overload bench-address bench-check bench-against sim swarm callers soak chaos shops mutants fuzz report reference screenshots proto mutants-sim mutants-swarm mutants-callers clean
+.PHONY: help run build package release test test-quick test-cores test-real test-address test-arm64 test-vm test-kube lint lint-clients vulncheck race microbench bench bench-growth bench-aged bench-large bench-mailing bench-records bench-overload bench-address bench-check bench-against sim swarm callers soak chaos freeze shops mutants fuzz report reference screenshots proto mutants-sim mutants-swarm mutants-callers clean
 
 help:
 	@awk -F ':.*## ' '/^##@ / { print gap substr($$0, 5); gap = "\n" } /^[a-z0-9-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -217,6 +217,9 @@ mutants-swarm: ## bugs in the use of raft, and how many seeds the swarm needs fo
 
 mutants-callers: ## bugs that give away a caller's keys, and how many seeds of make callers each needs; ARGS="-seeds 500 NAME..."
 	KGS_REPORT_DIR="$(REPORT)" go run ./test/tools/mutants -callers $(ARGS)
+
+freeze: ## record a cluster and a backup of each release that lacks them; needs Linux
+	KGS_UPDATE=1 go test -vet=off -count=1 -v -timeout 0 ./test/real/process -run TestFreezeReleases
 
 chaos: ## faults at random on real processes, for DURATION (60s)
 	KGS_REPORT_DIR="$(REPORT)" KGS_CHAOS_DURATION=$(DURATION) go test -vet=off ./test/real/chaos -run TestChaos -count=1 -v -timeout 0

@@ -1,33 +1,22 @@
 package process
 
 import (
-	"bytes"
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
-	"regexp"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/proc"
+	"github.com/kgs-cluster/kgs/test/support/proc/releases"
 )
-
-// releaseRow matches the number and the commit of a release in the table of formats.
-var releaseRow = regexp.MustCompile(`(?m)^\| \[?(\d+\.\d+\.\d+)\S* \| ([0-9a-f]{7,}) \|`)
 
 // A backup of every release can be restored, whole and as single links.
 func TestBackupsOfAllReleases(t *testing.T) {
 	t.Parallel()
-	table := check.Must(os.ReadFile("../../../docs/reference/older-releases.md"))
-	releases := releaseRow.FindAllStringSubmatch(string(table), -1)
-	check.Greater(t, len(releases), 8)
-
-	for _, row := range releases {
-		release, commit := row[1], row[2]
-		t.Run(release, func(t *testing.T) {
-			file := releasedBackup(t, release, commit)
+	for _, release := range releases.All(t) {
+		t.Run(release.Name, func(t *testing.T) {
+			file := release.Backup
 
 			whole := proc.Start(t, 1).Nodes[0].URL
 			kgs(t, "snapshot", "restore", file, "--floor", "auto", "--yes", "--addr", whole)
@@ -46,24 +35,11 @@ func TestBackupsOfAllReleases(t *testing.T) {
 	}
 }
 
-// releasedBackup returns the path of a backup that a release has written. If testdata has none, it builds the
-// release. KGS_UPDATE=1 then keeps the backup there.
-func releasedBackup(t *testing.T, release, commit string) string {
-	path := check.Must(filepath.Abs("testdata/" + release + ".backup"))
-	if _, err := os.Stat(path); err == nil {
-		return path
-	}
-	if os.Getenv("KGS_UPDATE") == "" {
-		path = filepath.Join(t.TempDir(), "backup")
-	}
-
-	c := proc.Layout{Nodes: 1, Binary: proc.BinaryOf(t, commit)}.Start(t)
-	createReleasedLinks(t, c.Nodes[0].URL)
-
-	var backup bytes.Buffer
-	check.NoError(t, connect(t, c.Nodes[0].URL).Backup(t.Context(), &backup))
-	check.NoError(t, os.WriteFile(path, backup.Bytes(), 0o644))
-	return path
+// freezeBackup saves a backup that the binary of a release has written.
+func freezeBackup(t *testing.T, binary, path string) {
+	url := proc.Layout{Nodes: 1, Binary: binary}.Start(t).Nodes[0].URL
+	createReleasedLinks(t, url)
+	runRelease(t, binary, "snapshot", "save", path, "--addr", url)
 }
 
 // createReleasedLinks uses only what the first release had.

@@ -98,6 +98,7 @@ type Layout struct {
 type Host struct {
 	IP     string
 	Prefix []string // command that runs the node's command line there
+	Port   int      // of the HTTP front end, and the cluster port is the next; 0 means 8080 and 9080
 }
 
 // Ports of a node that has a machine of its own.
@@ -202,6 +203,9 @@ func (c *Cluster) place(ids []string) {
 		debug := ""
 		if c.layout.Host != nil {
 			host = c.layout.Host(id)
+			if host.Port != 0 {
+				web, peer = host.Port, host.Port+1
+			}
 		} else {
 			web, peer = free[3*i], free[3*i+1]
 			if c.layout.Debug {

@@ -1,0 +1,17 @@
+package releases
+
+import (
+	"os"
+	"testing"
+)
+
+// The tests that open the frozen data need processes, so only make test-real runs them.
+func TestEveryReleaseHasFrozenData(t *testing.T) {
+	for _, release := range All(t) {
+		for _, path := range []string{release.Backup, release.Cluster} {
+			if _, err := os.Stat(path); err != nil {
+				t.Errorf("%s lacks frozen data; run make freeze: %v", release.Name, err)
+			}
+		}
+	}
+}
