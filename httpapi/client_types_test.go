@@ -115,7 +115,7 @@ func declaredType(t *testing.T, name string) ast.Expr {
 	return nil
 }
 
-// sourceFiles returns the client and the internal packages, without their tests.
+// sourceFiles returns the client, linkfile and the internal packages, without their tests.
 func sourceFiles(t *testing.T) []*ast.File {
 	t.Helper()
 	files, err := parsedSource()
@@ -124,7 +124,7 @@ func sourceFiles(t *testing.T) []*ast.File {
 }
 
 var parsedSource = sync.OnceValues(func() (files []*ast.File, err error) {
-	for _, pattern := range []string{"client/*.go", "internal/*/*.go", "internal/*/*/*.go"} {
+	for _, pattern := range []string{"client/*.go", "linkfile/*.go", "internal/*/*.go", "internal/*/*/*.go"} {
 		names, _ := filepath.Glob(pattern) // fails only for a bad pattern
 		for _, name := range names {
 			if strings.HasSuffix(name, "_test.go") {

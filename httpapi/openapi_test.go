@@ -173,6 +173,7 @@ func TestOpenAPISchemasAreTheTypes(t *testing.T) {
 	for name, goType := range map[string]string{
 		"Problem": "problem.Body", "Link": "linkjson.Link", "Rule": "linkjson.ruleJSON",
 		"Replay": "links.replayJSON", "LinkPage": "links.linkPage", "BulkStep": "links.BulkResult",
+		"ImportMessage": "linkfile.Message", "ImportAdvice": "linkfile.Advice",
 		"ImportColumn": "imports.columnJSON", "ImportField": "imports.fieldJSON", "ImportRow": "imports.rowJSON", "ImportStop": "imports.stopJSON",
 		"ListProgress": "links.progressJSON",
 		"KeyState":     "keys.keyJSON", "Lease": "keys.leaseJSON", "Row": "keys.rowJSON", "RowPage": "keys.rowPage",

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -18,6 +17,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/lazy"
 	"github.com/kgs-cluster/kgs/internal/rowfile"
 	"github.com/kgs-cluster/kgs/internal/shelltext"
 	"github.com/kgs-cluster/kgs/internal/textfile"
@@ -301,11 +301,11 @@ func noteDryRun(w io.Writer, k client.Keyspace) {
 var (
 	// wordsComment matches a comment. A # within a word, as in sh#t, ends only that word, because a
 	// whole list may be one line.
-	wordsComment = regexp.MustCompile(`(^|\s)#.*`)
+	wordsComment = lazy.Regexp(`(^|\s)#.*`)
 	// jsonObject matches the start of an object, unless it is in a comment.
-	jsonObject = regexp.MustCompile(`(?m)^[^#\n]*\{\s*("[^"]*"|'[^']*'|\w+)\s*:`)
+	jsonObject = lazy.Regexp(`(?m)^[^#\n]*\{\s*("[^"]*"|'[^']*'|\w+)\s*:`)
 	// bareWord matches a word without spaces or markup.
-	bareWord = regexp.MustCompile(`^[^\s<>:|=]*[\pL\d][^\s<>:|=]*$`)
+	bareWord = lazy.Regexp(`^[^\s<>:|=]*[\pL\d][^\s<>:|=]*$`)
 )
 
 // readWords reads the file of --blocklist.
@@ -335,12 +335,12 @@ func readWords(cmd *cobra.Command, path string) ([]string, error) {
 // parseWords splits a text with one word per line. Public lists also come as JSON arrays, or with
 // commas between the words. Other formats would block nothing, and a blocklist cannot be changed.
 func parseWords(text string) (words []string, err error) {
-	if jsonObject.MatchString(text) {
+	if jsonObject().MatchString(text) {
 		return nil, errors.New("the file has JSON objects")
 	}
 
 	for line := range strings.Lines(text) {
-		line = wordsComment.ReplaceAllString(line, "")
+		line = wordsComment().ReplaceAllString(line, "")
 		for word := range strings.FieldsFuncSeq(line, func(r rune) bool { return strings.ContainsRune(",;\t\r", r) }) {
 			word, _, _ = strings.Cut(word, "#")
 			word = strings.Trim(strings.TrimSpace(word), `"'[] `)
@@ -350,7 +350,7 @@ func parseWords(text string) (words []string, err error) {
 		}
 	}
 
-	if len(words) > 0 && !slices.ContainsFunc(words, bareWord.MatchString) {
+	if len(words) > 0 && !slices.ContainsFunc(words, bareWord().MatchString) {
 		return nil, fmt.Errorf("no entry is a single word; the first is %.40q", words[0])
 	}
 	return words, nil

@@ -11,7 +11,6 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/httpapi/linkfile"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -100,28 +99,29 @@ func TestImportByRole(t *testing.T) {
 	clitest.CheckContains(t, admin("", "export --to csv", cli.ExitOK, ""), ",eve,team")
 }
 
-// The keys of earlier releases cover less of a row. The rows that they have imported get no second link.
-func TestImportAfterAnEarlierRelease(t *testing.T) {
+// The command of 0.13.0 sends "kgs-row:FORMER:KEY" for a row. Whichever command imports a file first, the other
+// one finds its links.
+func TestAnImportIsRepeatedAcrossTheUpgrade(t *testing.T) {
+	const file = "url,Guest\nhttps://a.example/,Ann\nhttps://a.example/,Ann\nhttps://b.example/,\n"
 	addr := oneNode(t)
-	links, keys := linksAt(t, addr), linkfile.NewRowKeys("", cmdset.WholeRows-1)
-	earlier := []client.NewLink{{URL: "https://a.example/"}, {URL: "https://a.example/"}, {URL: "https://b.example/"}}
-	for i := range earlier {
-		earlier[i].IdempotencyKey, _ = keys.Of(earlier[i], nil)
+	links := linksAt(t, addr)
+	rows := []client.NewLink{
+		{URL: "https://a.example/", IdempotencyKey: "kgs-row:a:nYn44u_EdRDZnPdI"},
+		{URL: "https://a.example/", IdempotencyKey: "kgs-row:a#1:nYn44u_EdRDZnPdI#1"},
+		{URL: "https://b.example/", IdempotencyKey: "kgs-row:b:38s89ymu9Bbmh7Tp"},
 	}
-	made, err := clitest.NewClient(t, addr).CreateLinks(t.Context(), earlier)
-	if err != nil {
-		t.Fatal(err)
+	importAsBefore := func(rows []client.NewLink) (keys string) {
+		for _, result := range check.Must(clitest.NewClient(t, addr).CreateLinks(t.Context(), rows)) {
+			keys += result.Link.Key + "\n"
+		}
+		return keys
 	}
-	const file = "url,Guest,utm_source\nhttps://a.example/,Ann,\nhttps://a.example/,Bob,\nhttps://b.example/,,mail\n"
-	got := links(file, "import -", cli.ExitServer, "line 4: an earlier import created this link with other values")
-	if clitest.Column(got, 0) != made[0].Link.Key+"\n"+made[1].Link.Key+"\n" {
-		t.Errorf("got %q, want the keys %s and %s in the first column",
-			got, made[0].Link.Key, made[1].Link.Key)
-	}
-	links("", "delete "+made[1].Link.Key, cli.ExitOK, "")
-	for _, existed := range []string{"1 of them existed", "2 of them existed"} {
-		links(file, "import -", cli.ExitServer, existed)
-	}
+
+	first := importAsBefore(rows[:2])
+	all := clitest.Column(links(file, "import -", cli.ExitOK, "2 of them existed"), 0)
+	check.Contains(t, all, first)
+
+	check.Equal(t, importAsBefore(rows), all)
 	links("", "export", cli.ExitOK, "exported 3 links")
 }
 
@@ -168,20 +168,4 @@ func TestTheAdviceForACorrectedURLWorks(t *testing.T) {
 	check.Contains(t, links("", "list --query https://a.example/sale", cli.ExitOK, ""), key)
 	links("", "update "+key+" --url https://a.example/sale", cli.ExitOK, "")
 	links(header+corrected, "import - --anew", cli.ExitOK, "imported 1, refused 0")
-}
-
-// Releases up to 0.12.0 did not recognize the column "title;;", so they created links without titles.
-// With --ignore, the first import sends the same requests as they did.
-func TestAnImportFindsLinksThatLackThePaddedColumn(t *testing.T) {
-	links := linksAt(t, oneNode(t))
-	const sheet = "url,title;;\nhttps://a.example/menu,Menu;;\n"
-	links(sheet, "import - --ignore title", cli.ExitOK, "")
-
-	for range 2 {
-		links(sheet+"https://a.example/jobs,Jobs;;\n", "import -", cli.ExitOK, "")
-	}
-
-	exported := links("", "export", cli.ExitOK, "")
-	check.Equal(t, strings.Count(exported, "\n"), 2)
-	check.Contains(t, exported, `"title":"Jobs"`)
 }

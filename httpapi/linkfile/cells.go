@@ -3,13 +3,16 @@ package linkfile
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
+	"github.com/kgs-cluster/kgs/internal/lazy"
 	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
@@ -25,7 +28,7 @@ var (
 	errStatus  = errors.New("want 301, 302, 307 or 308")
 )
 
-var redirectStatus = regexp.MustCompile(`^30[1-8]$`)
+var redirectStatus = lazy.Regexp(`^30[1-8]$`)
 
 // statusOf reads the status of a redirect.
 func statusOf(cell string) (int, error) {
@@ -43,20 +46,47 @@ func statusOf(cell string) (int, error) {
 }
 
 // doubled matches a URL that was pasted after the start of another one, as in https://http://.
-var doubled = regexp.MustCompile(`(?i)^(https?:/*)+https?(:/|//)`)
+var doubled = lazy.Regexp(`(?i)^(https?:/*)+https?(:/|//)`)
 
-// checkScheme refuses a URL with two schemes: its host would be http or https.
-func checkScheme(target string) error {
+// checkTarget refuses a URL with a wrong host. One with two schemes has the host http or https.
+func checkTarget(target string) error {
 	const http = "http"
 	_, rest, _ := strings.Cut(target, "://")
-	if len(rest) > len(http) && strings.EqualFold(rest[:len(http)], http) && doubled.MatchString(target) {
+	if len(rest) > len(http) && strings.EqualFold(rest[:len(http)], http) && doubled().MatchString(target) {
 		return errors.New("the URL begins with http:// or https:// twice")
 	}
-	return nil
+	return checkHost(target)
 }
 
-// timeLayouts are the accepted time formats. None of them is ambiguous: among dates in digits,
-// only those with dots may begin with the day. A time without a zone is in UTC.
+// checkHost refuses a URL whose host has punctuation from the sentence around it, as in
+// https://example.com). The cluster would accept it, but no such host exists.
+func checkHost(target string) error {
+	if !isWebURL(target) {
+		return nil
+	}
+
+	_, host, _ := strings.Cut(target, "://")
+	if end := strings.IndexAny(host, "/?#"); end >= 0 {
+		host = host[:end]
+	}
+
+	at := strings.IndexFunc(host, isStrayInHost)
+	if at < 0 || strings.Contains(host, "@") { // the cluster says that it accepts no password
+		return nil
+	}
+	stray, _ := utf8.DecodeRuneInString(host[at:])
+	return fmt.Errorf("the host has the character %q, so the link would lead nowhere: remove it from the URL", stray)
+}
+
+func isStrayInHost(c rune) bool {
+	if c > ';' && c < utf8.RuneSelf || c == '.' || c == '-' {
+		return false
+	}
+	return strings.ContainsRune("()'!*,;…）！，；", c) || unicode.In(c, unicode.Pi, unicode.Pf)
+}
+
+// timeLayouts are the time formats that are not ambiguous: among dates in digits, only those with dots
+// may begin with the day. For the others, see timeIn. A time without a zone is in UTC.
 var timeLayouts = []string{
 	time.RFC3339, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05", "2006-01-02T15:04",
 	"2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05Z07", "2006-01-02 15:04:05 Z0700", "2006-01-02 15:04:05 UTC",
@@ -67,6 +97,7 @@ func init() {
 	for _, day := range []string{"2006-1-2", "2006/1/2", "2006.1.2", "2006. 1. 2.", "2.1.2006", "2. 1. 2006", "2 Jan 2006", "Jan 2, 2006", "2 January 2006", "January 2, 2006"} {
 		timeLayouts = append(timeLayouts, day+" 15:04:05", day+" 15:04", day)
 	}
+	timeLayouts = append(timeLayouts, "2006-1-2 3:04:05PM", "2006-1-2 3:04PM")
 }
 
 func timeOf(cell string) (time.Time, error) {
@@ -98,13 +129,13 @@ func limitTimeOf(cell string) (time.Time, error) {
 
 // number matches a whole number. It may have thousands separators, or one or two zeros as
 // decimals. It does not match 1.000, which can mean 1 or 1,000.
-var number = regexp.MustCompile(`^(\d+|\d{1,3}(?:[, '’\x{a0}\x{202f}]\d{3})+)(?:[.,]0{1,2})?$`)
+var number = lazy.Regexp(`^(\d+|\d{1,3}(?:[, '’\x{a0}\x{202f}]\d{3})+)(?:[.,]0{1,2})?$`)
 
-var noDigit = regexp.MustCompile(`\D`)
+var noDigit = lazy.Regexp(`\D`)
 
 // exponent matches scientific notation. countOf accepts it only if it shows all digits: a
 // spreadsheet also shows 100,400 as 1.00E+05.
-var exponent = regexp.MustCompile(`^(\d)[.,](\d+)[eE]\+?0*(\d+)$`)
+var exponent = lazy.Regexp(`^(\d)[.,](\d+)[eE]\+?0*(\d+)$`)
 
 func countOf(cell string) (int, error) {
 	if n, err := strconv.Atoi(cell); err == nil {
@@ -116,9 +147,9 @@ func countOf(cell string) (int, error) {
 		return *sums.Total, nil
 	}
 
-	if parts := number.FindStringSubmatch(cell); parts != nil {
-		cell = noDigit.ReplaceAllString(parts[1], "")
-	} else if parts := exponent.FindStringSubmatch(cell); parts != nil {
+	if parts := number().FindStringSubmatch(cell); parts != nil {
+		cell = noDigit().ReplaceAllString(parts[1], "")
+	} else if parts := exponent().FindStringSubmatch(cell); parts != nil {
 		if tens, _ := strconv.Atoi(parts[3]); tens == len(parts[2]) {
 			cell = parts[1] + parts[2]
 		}
@@ -131,10 +162,17 @@ func countOf(cell string) (int, error) {
 	return n, nil
 }
 
-// The words for yes and no in the languages of spreadsheets.
+// What spreadsheets show for true and false in their languages.
+const (
+	trueWords  = "wahr vrai verdadero verdadeiro vero waar prawda sant sand sann tosi pravda igaz doğru истина істина adevărat"
+	falseWords = "falsch faux falso onwaar fałsz falskt falsk usann epätosi nepravda hamis yanlış yanliş ложь хибність fals"
+)
+
+// The words for yes and no.
 var (
-	yesWords = wordSet("yes y on ja oui sí si sim tak wahr vrai verdadero verdadeiro vero waar prawda sant sand sann tosi pravda igaz doğru истина істина adevărat да 是 ✓ ✔ ✔️ ✅ ☑")
-	noWords  = wordSet("no n off nein aus non não nee nie falsch faux falso onwaar fałsz falskt falsk usann epätosi nepravda hamis yanlış yanliş ложь хибність fals нет 否 ❌")
+	truthWords = wordSet("true false " + trueWords + " " + falseWords)
+	yesWords   = wordSet("yes y on ja oui sí si sim tak да 是 ✓ ✔ ✔️ ✅ ☑ " + trueWords)
+	noWords    = wordSet("no n off nein aus non não nee nie нет 否 ❌ " + falseWords)
 )
 
 func flagOf(cell string) (bool, error) {
@@ -162,16 +200,16 @@ var (
 	blankWords = wordSet(`- – — n/a null nil nan undefined \n [] {}`)
 	unsetWords = wordSet("-1 none never unlimited infinite infinity ∞ default all any * public everyone anyone global worldwide nie keine")
 	liveWords  = wordSet("active activated enabled live published public online ok 200 approved valid working running posted sent launched aktiv actif activo ativo attivo")
-	zero       = regexp.MustCompile(`^0+([.,]0+)?$`)
+	zero       = lazy.Regexp(`^0+([.,]0+)?$`)
 	// noTime matches how MySQL, Go, Unix and people say that there is no time.
-	noTime = regexp.MustCompile(`^(0000-00-00|0001-01-01|1970-01-01[T ]00:00:00|(?i:no (expiry|expiration|end date|limit)|never expires)$)`)
+	noTime = lazy.Regexp(`^(0000-00-00|0001-01-01|1970-01-01[T ]00:00:00|(?i:no (expiry|expiration|end date|limit)|never expires)$)`)
 )
 
 // errorCell matches what spreadsheets show for a formula that has failed, in several languages.
-var errorCell = regexp.MustCompile(`^(#(N/[ABD]|NV|I/T|YOK|HIÁNYZIK|NENÍ_K_DISPOZICI|GETTING_DATA|Н/Д|[¡¿]?(DIV/0|REF|VALUE|NAME|NUM|NULL|SPILL|CALC|ERROR|FIELD|BLOCKED|BUSY|CONNECT|UNKNOWN|SAKNAS|PUUTTUU|N/D|ARG|ADR|BEZUG|WERT|ZAHL|VALEUR|VALORE?|NOM(E|BRE)?|RIF|WAARDE|VERW|NAAM|ЗНАЧ|ССЫЛКА|ИМЯ)[!?])|(Err|Fehler):\d{3})$`)
+var errorCell = lazy.Regexp(`^(#(N/[ABD]|NV|I/T|YOK|HIÁNYZIK|NENÍ_K_DISPOZICI|GETTING_DATA|Н/Д|[¡¿]?(DIV/0|REF|VALUE|NAME|NUM|NULL|SPILL|CALC|ERROR|FIELD|BLOCKED|BUSY|CONNECT|UNKNOWN|SAKNAS|PUUTTUU|N/D|ARG|ADR|BEZUG|WERT|ZAHL|VALEUR|VALORE?|NOM(E|BRE)?|RIF|WAARDE|VERW|NAAM|ЗНАЧ|ССЫЛКА|ИМЯ)[!?])|(Err|Fehler):\d{3})$`)
 
 func isErrorCell(cell string) bool {
-	return strings.ContainsAny(cell, "#:") && errorCell.MatchString(cell)
+	return strings.ContainsAny(cell, "#:") && errorCell().MatchString(cell)
 }
 
 // isBlank reports whether a cell is empty, or stands for an empty one.
@@ -179,7 +217,7 @@ func isBlank(cell string) bool {
 	return cell == "" || len(cell) < 10 && blankWords[strings.ToLower(cell)]
 }
 
-func isZero(cell string) bool { return strings.HasPrefix(cell, "0") && zero.MatchString(cell) }
+func isZero(cell string) bool { return strings.HasPrefix(cell, "0") && zero().MatchString(cell) }
 
 // isUnset reports whether a cell says that a feature is off, or that there is no limit.
 func isUnset(cell string) bool {
@@ -188,7 +226,7 @@ func isUnset(cell string) bool {
 		isBlank(cell) ||
 		isZero(cell) ||
 		unsetWords[strings.ToLower(cell)] ||
-		noTime.MatchString(cell)
+		noTime().MatchString(cell)
 }
 
 // isLive reports whether a cell says that a link works.

@@ -34,7 +34,7 @@ func (m *mapping) findCodeMap(text []byte, line, depth int) (*codeMap, error) {
 	s := m.newMapSearch(text, line, depth)
 	for i, member := range s.own.members {
 		// A page of results has URLs of its own, which lead to other pages.
-		if holdsList(member) || numberedLink.MatchString(member.name) {
+		if holdsList(member) || numberedLink().MatchString(member.name) {
 			return nil, nil
 		}
 
@@ -96,7 +96,7 @@ func (s *mapSearch) addInner(name string, found *codeMap) {
 func (s *mapSearch) countLink(i int, m member) {
 	// The object of one link has further URLs too, under names that say what they are.
 	isProperty := s.asRow.fields[i] != "" || s.asRow.about[i].ignored ||
-		len(s.names) <= maxListed && asides.MatchString(wordsOf(m.name))
+		len(s.names) <= maxListed && asides().MatchString(wordsOf(m.name))
 	mayBeCode := !isProperty || s.onlyURLs && !s.isRow
 	if !mayBeCode || !hasTarget(m.value) {
 		return
@@ -144,8 +144,10 @@ func (s *mapSearch) severalMapsError() error {
 	if len(shared) == 0 {
 		return fmt.Errorf("line %d: the file has several objects of short codes and URLs (%s): %s", s.line, joinNames(s.innerNames), split)
 	}
-	return fmt.Errorf("line %d: the objects (%s) each have several URLs: if each is one link, name its target with %s; if they are groups of links, %s",
-		s.line, joinNames(s.innerNames), urlFlags(shared[:min(len(shared), maxListed)]), split)
+
+	advice := urlAdvice(shared[:min(len(shared), maxListed)])
+	advice[0].When = "if each is one link"
+	return advise(fmt.Errorf("line %d: the objects (%s) each have several URLs: if they are groups of links, %s", s.line, joinNames(s.innerNames), split), advice...)
 }
 
 // sharedURLNames returns the names under which every inner codeMap has a URL.
@@ -187,7 +189,7 @@ func membersOf(text []byte, line int) (members []member) {
 // hasTarget reports whether a value is a URL, or an object with one.
 func hasTarget(value []byte) bool {
 	if value[0] != '{' {
-		return value[0] == '"' && startsURL.MatchString(jsonscan.Text(value))
+		return value[0] == '"' && startsURL().MatchString(jsonscan.Text(value))
 	}
 	for _, inner := range jsonscan.Parts(value) {
 		if inner[0] == '"' && hasTarget(inner) {
@@ -281,6 +283,6 @@ func (s *objects) sourceOf(m member) []byte {
 func (o object) hasOwnCode() bool {
 	return slices.ContainsFunc([]string{fieldKey, fieldAlias, fieldCode, fieldShort}, func(field string) bool {
 		cell := strings.Trim(o.cell(o.cells, field), "/")
-		return cell != "" && !redirectStatus.MatchString(cell) && !(field == fieldAlias && o.flagAlias)
+		return cell != "" && !redirectStatus().MatchString(cell) && !(field == fieldAlias && o.flagAlias)
 	})
 }

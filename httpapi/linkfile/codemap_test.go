@@ -37,8 +37,8 @@ func TestObjectOfCodes(t *testing.T) {
 
 	for file, want := range map[string]string{
 		`{"x":{"a":@a,"b":@b},"y":{"c":@a,"d":@b}}`:        "several objects of short codes and URLs (x, y)",
-		`{"x":{"a":@a,"b":@b},"y":{"a":@a,"b":@b}}`:        "with --map a=url or --map b=url; if they are groups",
-		`{"go":{"x":{"a":@a,"b":@b},"y":{"c":@a,"a":@b}}}`: "with --map a=url; if they are groups",
+		`{"x":{"a":@a,"b":@b},"y":{"a":@a,"b":@b}}`:        "if each is one link, use --map a=url or --map b=url",
+		`{"go":{"x":{"a":@a,"b":@b},"y":{"c":@a,"a":@b}}}`: "if each is one link, use --map a=url",
 		`[{"a":@a,"b":@a,"c":@a,"d":@a,"e":@a,"f":@a}]`:    "remove all that is around it",
 		`{"old":@a,"new":@b} {"old":@a,"new":@b}`:          "--map old=url or --map new=url",
 		`{"a":{"to":@a},"b":{"to":@b}}`:                    "--map to=url",

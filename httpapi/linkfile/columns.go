@@ -11,14 +11,16 @@ import (
 
 // columns describes the columns of a table, or the members of a JSON object.
 type columns struct {
-	product *product
-	names   []string
-	fields  []string // by column; "": it is not imported
-	about   []column // by column
-	used    []int    // the columns that have a field, in order; a sheet can have thousands of others
+	product   *product
+	lookalike *product // see product.typedSigns; usually nil
+	names     []string
+	fields    []string // by column; "": it is not imported
+	about     []column // by column
+	used      []int    // the columns that have a field, in order; a sheet can have thousands of others
 
 	exact     bool // kgs wrote the file, so every character counts
 	export    bool // it is an export of kgs; its domains are kept without --keep-domains
+	ownTags   bool // it is an export, or what is left of one, so a tag may have a comma
 	flagAlias bool // the column alias says whether the key is an alias
 	ruleCode  bool // the column code may contain HTTP statuses instead of short codes
 	typed     bool // JSON members, to which Inert was not applied
@@ -69,9 +71,10 @@ func (m *mapping) columnsIn(wrapper string, names []string, format string, flagA
 
 	// A column such as domain, note or clicks gives an export of kgs the signs of another product.
 	isExport := index.isExport(flagAlias)
-	c.product = productOf(index, format)
+	c.product, c.lookalike = productOf(index, format)
 	if format == "" && (isExport || index.isExportWithoutKeys() || m.Restore && index.mayBeCutExport()) {
 		c.product = generic
+		c.lookalike = nil
 	}
 	c.export = c.product == generic && isExport
 
@@ -86,6 +89,7 @@ func (m *mapping) columnsIn(wrapper string, names []string, format string, flagA
 		c.fields[index.column("code")] == fieldCode &&
 		slices.ContainsFunc(ruleNames, index.has)
 	c.exact = c.product == generic && c.has(fieldKey) && index.has("url")
+	c.ownTags = c.exact && (c.export || slices.ContainsFunc(exportNames, index.has))
 	c.markDerived(index)
 	c.correctBitlyLink()
 	return c
@@ -287,7 +291,7 @@ func (c *columns) fromInert(field, cell string) string {
 // tags returns the tags in a cell. Each product has its own separators. For kgs it is the
 // semicolon, but tables written by hand may use others in cells without a semicolon.
 func (c *columns) tags(cell string) []string {
-	if c.product == generic && (c.exact || strings.Contains(cell, ";")) {
+	if c.product == generic && (c.ownTags || strings.Contains(cell, ";")) {
 		return splitTags(cell, tagSeparator)
 	}
 	return splitTags(cell, cmp.Or(c.product.separators, anySeparator))

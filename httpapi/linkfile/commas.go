@@ -2,29 +2,29 @@ package linkfile
 
 import (
 	"bytes"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/kgs-cluster/kgs/internal/lazy"
 	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
 var (
-	scheme     = regexp.MustCompile(`(?i)(://|\bh..ps?:/)/*[^/\s.…)"',;|]`)
-	hostName   = regexp.MustCompile(`^\s*[\w-]+(\.[\w-]+)+(/\S*)?\s*$`)
-	startsURL  = regexp.MustCompile(`(?i)^["'<(\[\s]*(https?://|www\.)`)
-	coordinate = regexp.MustCompile(`@-?\d+\.\d+,-?\d`)
-	date       = regexp.MustCompile(`^\d{4}[-/]\d\d`)
-	mail       = regexp.MustCompile(`^[\w.+-]+@[\w-]+\.[\w.-]+`)
-	fileName   = regexp.MustCompile(`(?i)\.(jpe?g|png|gif|svg|webp|pdf|xml|txt|zip|mp4)$`)
+	scheme     = lazy.Regexp(`(?i)(://|\bh..ps?:/)/*[^/\s.…)"',;|]`)
+	hostName   = lazy.Regexp(`^\s*[\w-]+(\.[\w-]+)+(/\S*)?\s*$`)
+	startsURL  = lazy.Regexp(`(?i)^["'<(\[\s]*(https?://|www\.)`)
+	coordinate = lazy.Regexp(`@-?\d+\.\d+,-?\d`)
+	date       = lazy.Regexp(`^\d{4}[-/]\d\d`)
+	mail       = lazy.Regexp(`^[\w.+-]+@[\w-]+\.[\w.-]+`)
+	fileName   = lazy.Regexp(`(?i)\.(jpe?g|png|gif|svg|webp|pdf|xml|txt|zip|mp4)$`)
 	// urlRest matches text that can only continue a URL: an escape, a parameter, the name of a
 	// page, or that of a file in a folder.
-	urlRest = regexp.MustCompile(`(?i)%[0-9a-f]{2}|[?&][^=&]+=|\.(html?|php|aspx?|jsp)\b|/.*\.\w{2,4}$`)
+	urlRest = lazy.Regexp(`(?i)%[0-9a-f]{2}|[?&][^=&]+=|\.(html?|php|aspx?|jsp)\b|/.*\.\w{2,4}$`)
 )
 
 // hasURL reports whether a text contains a URL, perhaps with a mistyped scheme. A scheme alone, as
 // in "Address (with https://)", is none.
-func hasURL(text []byte) bool { return bytes.Contains(text, []byte(":/")) && scheme.Match(text) }
+func hasURL(text []byte) bool { return bytes.Contains(text, []byte(":/")) && scheme().Match(text) }
 
 // hasCells reports whether the lines are table rows, with any separator.
 func hasCells(lines [][]byte) bool {
@@ -58,19 +58,19 @@ func cellsIn(line string, comma byte) int {
 	if err != nil || len(cells) < 2 || strings.Trim(strings.Join(cells[1:], ""), spaces) == "" {
 		return 0
 	}
-	if comma == '\t' || strings.HasPrefix(line, `"`) || slices.ContainsFunc(cells[1:], startsURL.MatchString) {
+	if comma == '\t' || strings.HasPrefix(line, `"`) || slices.ContainsFunc(cells[1:], startsURL().MatchString) {
 		return 2
 	}
 
 	head, rest, _ := strings.Cut(line, string(comma))
 	switch {
-	case !startsURL.MatchString(head):
+	case !startsURL().MatchString(head):
 		return 0
-	case strings.ContainsAny(rest, ` "`) || date.MatchString(rest) || mail.MatchString(rest):
+	case strings.ContainsAny(rest, ` "`) || date().MatchString(rest) || mail().MatchString(rest):
 		return 2
-	case urlRest.MatchString(rest) || coordinate.MatchString(line):
+	case urlRest().MatchString(rest) || coordinate().MatchString(line):
 		return 0
-	case strings.ContainsAny(head, "?#") || strings.ContainsAny(rest, "/?&=%#") || fileName.MatchString(rest):
+	case strings.ContainsAny(head, "?#") || strings.ContainsAny(rest, "/?&=%#") || fileName().MatchString(rest):
 		return 1
 	}
 

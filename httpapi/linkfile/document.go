@@ -7,11 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/kgs-cluster/kgs/internal/jsonscan"
+	"github.com/kgs-cluster/kgs/internal/lazy"
 	"github.com/kgs-cluster/kgs/internal/rowfile"
 	"github.com/kgs-cluster/kgs/internal/textfile"
 )
@@ -45,7 +45,7 @@ var (
 	errDeep     = fmt.Errorf("the JSON is nested more than %d levels deep: want a list of objects, one for each link", maxDepth)
 	errLarge    = jsonscan.ErrLarge
 	errNoMember = errors.New("no object has a target URL: add a member url, which starts with http:// or https://")
-	errWaiting  = fmt.Errorf("more than %d objects before this one have no URL: remove them, or name their member with --map NAME=url", maxWaiting)
+	errWaiting  = advise(fmt.Errorf("more than %d objects before this one have no URL: remove them", maxWaiting), mapAdvice("", fieldURL))
 )
 
 // level is a list or an object that is not a row, or the file.
@@ -71,10 +71,10 @@ type level struct {
 // inside are members that contain rows, whatever other members their object has.
 var inside = []string{"data", "links", "shorturls", "result", "results", "response", "items", "children", "edges", "node"}
 
-var numberedLink = regexp.MustCompile(`^link_\d+$`) // as in the API of YOURLS
+var numberedLink = lazy.Regexp(`^link_\d+$`) // as in the API of YOURLS
 
 func isInside(name string) bool {
-	return slices.Contains(inside, normal(name)) || numberedLink.MatchString(name)
+	return slices.Contains(inside, normal(name)) || numberedLink().MatchString(name)
 }
 
 // openJSON reads JSON lines in the format of kgs one by one, so that a malformed line does not
@@ -271,7 +271,7 @@ func (d *document) token(unread *Row) error {
 		return d.enter(token == json.Delim('{'), unread)
 	case isText && len(d.open) == 2 && !top.isObject:
 		row := Row{Line: d.in.Advance(d.d.InputOffset()), Source: bytes.TrimSpace(jsonLine(map[string]string{fieldURL: text}))}
-		row.Link.URL, row.Fault = text, checkScheme(text)
+		row.Link.URL, row.Fault = text, checkTarget(text)
 		d.ready, d.rows = append(d.ready, row), d.rows+1
 	case token != nil:
 		path := join(top.path, top.member)

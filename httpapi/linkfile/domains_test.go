@@ -43,7 +43,7 @@ func TestDomainInLaterLine(t *testing.T) {
 		if row, err := f.Next(); err != nil ||
 			row.Fault != nil ||
 			(row.Link.Domain == "go.test") != keep ||
-			slices.Contains(f.Notes(), noteOneDomain) == keep {
+			slices.Contains(f.Notes(), noteOneDomain.String()) == keep {
 			t.Errorf("keeping %t: %+v, %v, %v", keep, row.Link, row.Fault, err)
 		}
 	}

@@ -30,7 +30,7 @@ type draft struct {
 	targets targets
 	foreign []int // the columns whose cell has nothing to do with their field
 	stops   []Stop
-	notes   []string // which count only if the row is not refused
+	notes   []Message // which count only if the row is not refused
 }
 
 var errNoURL = errors.New("the row has no URL")
@@ -51,8 +51,8 @@ func (m *mapping) convert(c *columns, cells []string, row *Row) {
 		return
 	}
 
-	for _, text := range d.notes {
-		m.count(row.Line, text)
+	for _, note := range d.notes {
+		m.countMessage(row.Line, note)
 	}
 
 	if d.basisURL != "" && d.basisURL != cmp.Or(d.basis, &d.link).URL {
@@ -60,10 +60,11 @@ func (m *mapping) convert(c *columns, cells []string, row *Row) {
 		d.basis.URL = d.basisURL
 	}
 
-	row.Link, row.basis = d.link, d.basis
 	if d.link.Alias == "" {
+		d.keepOldReading()
 		row.Rest = d.rest()
 	}
+	row.Link, row.basis = d.link, d.basis
 	if m.Restore {
 		row.Untold = d.untold()
 		row.targets = d.toldTargets()
@@ -155,7 +156,9 @@ func (d *draft) checkURL() (err error) {
 			d.addNote(note)
 		}
 	case !d.c.exact:
-		err = checkScheme(d.link.URL)
+		err = checkTarget(d.link.URL)
+	case !d.c.export && !d.m.Restore: // what kgs has stored must come back
+		err = checkHost(d.link.URL)
 	}
 
 	// The column of the URL may be an added one.
@@ -186,9 +189,9 @@ func (d *draft) setAll(added bool) error {
 
 		if err := d.set(at, field, cell); err != nil {
 			if !t.secret {
-				return fmt.Errorf("%s %q: %w, or use %s", clip(t.Name), clip(cell), err, ignoreFlag(t.Name))
+				return advise(fmt.Errorf("%s %q: %w", clip(t.Name), clip(cell), err), ignoreAdvice(t.Name))
 			}
-			return fmt.Errorf("%s: %w, or use %s", clip(t.Name), err, ignoreFlag(t.Name))
+			return advise(fmt.Errorf("%s: %w", clip(t.Name), err), ignoreAdvice(t.Name))
 		}
 	}
 	return nil
@@ -202,8 +205,47 @@ func (d *draft) keepBasis() {
 	}
 }
 
+// keepOldReading gives the basis the values that 0.13.0 has read in a typed table. That release took the
+// table for the export of a product, and stored idempotency keys that a repeated import must meet.
+func (d *draft) keepOldReading() {
+	c := d.c
+	if c.lookalike == nil && (!c.exact || c.ownTags) {
+		return
+	}
+
+	d.keepBasis()
+	old := *c
+	old.ownTags = c.exact
+	if c.lookalike != nil {
+		old.product = c.lookalike
+		old.exact = false
+		d.basis.ForwardQuery = old.product.forwards
+		d.basis.URL, _ = cutHostPadding(old.cell(d.cells, fieldURL))
+	}
+
+	d.basis.Tags = nil
+	for _, at := range c.used {
+		if at >= len(d.cells) || c.about[at].added {
+			continue
+		}
+
+		switch cell := old.tidy(c.fields[at], d.cells[at]); c.fields[at] {
+		case fieldTitle:
+			d.basis.Title = cell
+		case fieldTags:
+			d.basis.Tags = append(d.basis.Tags, old.tags(cell)...)
+		case fieldForward:
+			if cell != "" {
+				d.basis.ForwardQuery, _ = flagOf(cell) // set has accepted it
+			}
+		}
+	}
+}
+
 // addNote adds a note about the row.
-func (d *draft) addNote(text string) { d.notes = append(d.notes, text) }
+func (d *draft) addNote(cause string, advice ...Advice) {
+	d.notes = append(d.notes, Message{cause, advice})
+}
 
 var (
 	errFlag    = errors.New("want true or false")
@@ -229,7 +271,7 @@ func (d *draft) includeLastDay() {
 		strings.EqualFold(d.c.label(d.c.column(fieldExpires)), fieldExpires) {
 		return
 	}
-	if cell := d.c.cell(d.cells, fieldExpires); !strings.Contains(cell, ":") && !number.MatchString(cell) {
+	if cell := d.c.cell(d.cells, fieldExpires); !strings.Contains(cell, ":") && !number().MatchString(cell) {
 		d.keepBasis()
 		d.link.ExpiresAt = end
 		d.addNote("the link works until the end of its last day, 24:00 UTC")
@@ -243,7 +285,7 @@ func (d *draft) set(at int, field, cell string) (err error) {
 	}
 
 	link := &d.link
-	if field == fieldCode && d.c.ruleCode && redirectStatus.MatchString(cell) {
+	if field == fieldCode && d.c.ruleCode && redirectStatus().MatchString(cell) {
 		field = fieldRedirect
 	}
 
@@ -257,9 +299,9 @@ func (d *draft) set(at int, field, cell string) (err error) {
 	case fieldRedirect:
 		link.Redirect, err = statusOf(cell)
 	case fieldExpires:
-		link.ExpiresAt, err = limitTimeOf(cell)
+		link.ExpiresAt, err = d.timeIn(at, cell)
 	case fieldStarts:
-		link.NotBefore, err = limitTimeOf(cell)
+		link.NotBefore, err = d.timeIn(at, cell)
 	case fieldLimit:
 		if !isUnset(cell) {
 			link.MaxVisits, err = countOf(cell)

@@ -196,5 +196,5 @@ func TestASeparatorAfterAHostIsPadding(t *testing.T) {
 		}
 	}
 
-	check.Contains(t, describe(`{"url":"https://a.test,"}`, Options{}), `"url":"https://a.test,"`)
+	check.Contains(t, describe(`{"url":"https://a.test,"}`, Options{}), "the host has the character ','")
 }

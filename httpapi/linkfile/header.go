@@ -131,7 +131,7 @@ func (s *headerSearch) rankOf(c *candidate) rank {
 	if c.hasURL {
 		r := rank{covers: c.covers, width: c.width}
 		// Below a bare URL, "Links" is a heading in a list.
-		if c.width == 1 && startsURL.Match(c.headerRow) {
+		if c.width == 1 && startsURL().Match(c.headerRow) {
 			r.meaning = meansURL
 		}
 		return r
@@ -240,7 +240,7 @@ func (m *mapping) candidateAt(p preview, first int, try string, filled map[byte]
 	}
 
 	// Among known names, one may mention a URL.
-	best.hasURL = hasURL(row) && (best.known < 2 || slices.ContainsFunc(best.names, startsURL.MatchString))
+	best.hasURL = hasURL(row) && (best.known < 2 || slices.ContainsFunc(best.names, startsURL().MatchString))
 	return best
 }
 

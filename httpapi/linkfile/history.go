@@ -51,9 +51,9 @@ func (p *past) set(d *draft, at int, field, cell string) {
 			p.owner = cell
 		}
 	case field == fieldCreated:
-		p.created, err = pastTimeOf(cell, d.m.Now)
+		p.created, err = d.pastTimeIn(at, cell)
 	case field == fieldUpdated:
-		p.updated, err = pastTimeOf(cell, d.m.Now)
+		p.updated, err = d.pastTimeIn(at, cell)
 		p.badUpdate = err != nil
 	default:
 		var n int
@@ -76,9 +76,9 @@ func (p *past) set(d *draft, at int, field, cell string) {
 	}
 }
 
-func pastTimeOf(cell string, now time.Time) (time.Time, error) {
-	at, err := limitTimeOf(cell)
-	if err == nil && !at.IsZero() && (at.Unix() <= 0 || at.After(now.Add(clockSkew))) {
+func (d *draft) pastTimeIn(column int, cell string) (time.Time, error) {
+	at, err := d.timeIn(column, cell)
+	if err == nil && !at.IsZero() && (at.Unix() <= 0 || at.After(d.m.Now.Add(clockSkew))) {
 		return time.Time{}, errNotPast
 	}
 	return at, err

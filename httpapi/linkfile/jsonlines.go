@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 
+	"github.com/kgs-cluster/kgs/internal/lazy"
 	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
@@ -59,11 +59,11 @@ func (jsonLines) Reject(row Row, reason string) []byte {
 	return append(append(line, text...), '\n')
 }
 
-var reasonMember = regexp.MustCompile(`^\{"` + reasonColumn + `":"(?:[^"\\]|\\.)*",?`)
+var reasonMember = lazy.Regexp(`^\{"` + reasonColumn + `":"(?:[^"\\]|\\.)*",?`)
 
 // withoutReason undoes Reject. It returns nil if the line contains only a reason.
 func withoutReason(text []byte) []byte {
-	member := reasonMember.Find(text)
+	member := reasonMember().Find(text)
 	switch {
 	case member == nil:
 		return text

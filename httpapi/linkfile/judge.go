@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/kgs-cluster/kgs/internal/jsonscan"
+	"github.com/kgs-cluster/kgs/internal/lazy"
 )
 
 // maxStops limits the columns that the reason for a row names.
@@ -31,8 +31,8 @@ type StopError struct{ Stops []Stop }
 func (e *StopError) Error() string {
 	var reasons []string
 	for _, s := range e.Stops {
-		flags := mapFlag(s.name, cmp.Or(s.Field, "FIELD")) + " or " + ignoreFlag(s.name)
-		reasons = append(reasons, fmt.Sprintf("%q may be %s: use %s", s.Column, s.MayBe, flags))
+		m := Message{fmt.Sprintf("%q may be %s", s.Column, s.MayBe), []Advice{mapAdvice(s.name, s.Field), ignoreAdvice(s.name)}}
+		reasons = append(reasons, m.String())
 	}
 	return strings.Join(reasons, "; ")
 }
@@ -129,7 +129,7 @@ func (d *draft) riskOfText(name, value string) *risk {
 }
 
 // dateIn matches a Unix time, a spreadsheet's number of a day, and a text with a day or a year.
-var dateIn = regexp.MustCompile(`(?i)^(\d{10}(\d{3})?|20\d{6}|[45]\d{4}|\d\d?(/\d\d?|\.\d\d?\.))$|\d[-/.]\d\d?[-/.]\d|\b20\d\d\b|\d[- ]\pL{3}[- ]\d|` +
+var dateIn = lazy.Regexp(`(?i)^(\d{10}(\d{3})?|20\d{6}|[45]\d{4}|\d\d?(/\d\d?|\.\d\d?\.))$|\d[-/.]\d\d?[-/.]\d|\b20\d\d\b|\d[- ]\pL{3}[- ]\d|` +
 	`^(\d\d?\S{0,2}[- ]` + monthName + `|` + monthName + `[- ]\d\d?\pL{0,2})$`)
 
 const monthName = `(jan|feb|m[aä]r|apr|ma[iy]|ju[nl]|aug|sep|o[ck]t|nov|de[cz])\pL*\.?`
@@ -153,11 +153,11 @@ func (d *draft) passesStart(value string) (isPast bool) {
 		}
 	}
 
-	year := yearIn.FindString(value)
+	year := yearIn().FindString(value)
 	return isPast || year != "" && year < strconv.Itoa(d.m.Now.Year())
 }
 
-var yearIn = regexp.MustCompile(`\b(19|20)\d\d\b`)
+var yearIn = lazy.Regexp(`\b(19|20)\d\d\b`)
 
 // passesCount passes a number of visits, unless the link has a limit and no other column says
 // how much of it is used.
@@ -171,7 +171,7 @@ func (d *draft) passesCount(value string) bool {
 func (d *draft) passesDomain(value string) bool {
 	isDomain := !isUnset(value) && strings.ContainsAny(value, ".0123456789") // a name or an id, and not the host of a show
 	if isDomain && !d.m.keepsDomains(d.c) {
-		d.m.note(noteOneDomain)
+		d.m.noteMessage(noteOneDomain)
 	}
 	return !isDomain || !d.m.keepsDomains(d.c) || d.link.Domain != ""
 }

@@ -111,7 +111,7 @@ func TestOutcomes(t *testing.T) {
 		{"key,url,alias\nk,https://a.test/,other\n", Options{}, `refused: "alias" may be a short code`},
 		{"key,url,alias\nk,https://a.test/,k\n", Options{}, a + `,"alias":"k"}`},
 		{"key,url,alias\nk,https://a.test/,other\n", Options{KeepCodes: true, Map: map[string]string{"alias": "custom_codes"}}, a + `,"alias":"other"}`},
-		{a + `,"short_url":"https://s.test/k","alias":false,"clicks":1}`, Options{}, "1 " + a + "}\nnote: " + noteNewKeys},
+		{a + `,"short_url":"https://s.test/k","alias":false,"clicks":1}`, Options{}, "1 " + a + "}\nnote: " + noteNewKeys.String()},
 		{a + `,"short_url":"https://s.test/k","alias":false}`, codes, a + `,"alias":"k"}`},
 		{a + `,"alias":true,"note":""}`, Options{}, "1 " + a + "}"},
 		{"url,alias,redirect\nhttps://a.test/,FALSE,302\n", Options{}, a + `,"redirect":302}`},
@@ -121,7 +121,7 @@ func TestOutcomes(t *testing.T) {
 		{"slug,url\n/,https://a.test/\n", codes, errRoot.Error()},
 		{"key,url\n_root,https://a.test/\n", Options{}, errRoot.Error()},
 		{"slug,url\n,https://a.test/\n", codes, "in line 2, the link gets a new key"},
-		{"id,url\n7,https://a.test/\n", codes, noteNoCodes},
+		{"id,url\n7,https://a.test/\n", codes, noteNoCodes.String()},
 		{"id,url\nx7Kq,https://a.test/\n", codes, "ignored columns: id"},
 		{"slug,url,short_url\nnew,https://a.test/,https://s.test/old\n", codes, "has another short code"},
 		{"bitlink,custom bitlink,long url,max_visits\ns.test/a,s.test/b,https://a.test/,5\n", codes, "could not share its visit limit"},
@@ -220,7 +220,7 @@ func TestOutcomes(t *testing.T) {
 		{a + `,"rules":[{"if":"ios","url":"x"}]}`, Options{}, "or use --ignore rules"},
 
 		// Options
-		{`{"Kurz":"k","Ziel":"https://a.test/"}`, Options{}, "error: line 1: no known column contains the URLs: name it, as in --map Ziel=url"},
+		{`{"Kurz":"k","Ziel":"https://a.test/"}`, Options{}, "error: line 1: no known column contains the URLs: use --map Ziel=url"},
 		{`{"Kurz":"k","to":{"Ziel":"https://a.test/"}}`, mapping("kurz", "alias", "to.ziel", "URL"), a + `,"alias":"k"}`},
 		{"Link,URL\nhttps://a.test/,https://s.test/k\n", mapping("Link", "url"), "2 " + a + "}"},
 		{"url,,title\nhttps://a.test/,?utm_id=1,\n", Options{}, "--ignore 'column 2'"},

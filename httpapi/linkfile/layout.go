@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kgs-cluster/kgs/internal/lazy"
 	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
@@ -103,7 +104,7 @@ func (m *mapping) openText(l *rowfile.Lines, start []byte) (source, error) {
 
 	t.findDialect(p)
 	t.rejected = t.reasons
-	t.Dialect = rowfile.Dialect{Comma: t.Comma, Plain: t.Plain, Escaped: t.Escaped} // a used one must not be copied
+	t.Dialect = t.Dialect.Fresh()
 	t.pasted = m.mayBePasted(t.columns)
 	m.bind(t.columns)
 	if t.reasons {
@@ -112,6 +113,7 @@ func (m *mapping) openText(l *rowfile.Lines, start []byte) (source, error) {
 
 	rows := &tableRows{layout: *t, m: m}
 	rows.records = rowfile.Records{Lines: l, Clean: rows.clean}
+	m.cellsAhead = rows.cellsAhead
 	if padding != "" && paddedHeader != nil {
 		rows.padded = m.paddedRows(paddedHeader.layout, t)
 	}
@@ -152,9 +154,10 @@ func (m *mapping) findTable(p preview, try string, header *candidate) (t *layout
 
 	switch {
 	case m.Format == "jsonl":
-		err = errors.New("this is not JSON: leave out --from jsonl")
+		err = advise(errors.New("this is not JSON"), Advice{Option: "format", Value: m.Format, IsOff: true})
 	case m.Format != "":
-		err = fmt.Errorf("the header row is missing: want %s; or is the file not in the format --from %s?", wanted[m.Format], m.Format)
+		err = advise(fmt.Errorf("the header row is missing: want %s", wanted[m.Format]),
+			Advice{When: "if the file has another format", Option: "format", Value: m.Format, IsOff: true})
 	case header != nil && !namesURL && header.heads(rows):
 		return header.layout, p.at[header.last] + 1, m.findURLs(header.layout, rows)
 	default:
@@ -262,8 +265,8 @@ func (t *layout) duplicate() string {
 }
 
 var (
-	timestamp = regexp.MustCompile(`^(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d)?$`)
-	digits    = regexp.MustCompile(`^\d*$`)
+	timestamp = lazy.Regexp(`^(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d)?$`)
+	digits    = lazy.Regexp(`^\d*$`)
 )
 
 // headless reads a line as the first row of a table that a database wrote without a header row.
@@ -281,7 +284,7 @@ func (m *mapping) headless(line []byte, try string, belowText bool) *layout {
 				continue
 			}
 			if m.Format != "" ||
-				timestamp.MatchString(cells[3]) && (cells[3] != "" || !belowText) && digits.MatchString(cells[5]) {
+				timestamp().MatchString(cells[3]) && (cells[3] != "" || !belowText) && digits().MatchString(cells[5]) {
 				var ok bool
 				if t.columns, ok = m.columnsOf(p.headless, p.name, false); ok {
 					return &t
@@ -295,14 +298,14 @@ func (m *mapping) headless(line []byte, try string, belowText bool) *layout {
 // findDialect determines how the program that wrote the table quotes and escapes cells.
 func (t *layout) findDialect(p preview) {
 	if t.Comma != '\t' {
-		t.Escaped = slices.ContainsFunc(p.lines, escapedQuote.Match)
+		t.Escaped = slices.ContainsFunc(p.lines, escapedQuote().Match)
 		return
 	}
 	if t.headerRow == nil && t.product != generic { // a YOURLS keyword never begins with a quote
 		t.Plain = !slices.ContainsFunc(p.lines, func(line []byte) bool { return line[0] == '"' })
 		return
 	}
-	if t.product == generic || bytes.IndexByte(t.headerRow, '"') >= 0 || !databaseHeader.Match(t.headerRow) {
+	if t.product == generic || bytes.IndexByte(t.headerRow, '"') >= 0 || !databaseHeader().Match(t.headerRow) {
 		return
 	}
 
@@ -314,21 +317,23 @@ func (t *layout) findDialect(p preview) {
 			return cell.Match(line)
 		})
 	}
-	t.Plain = !matches(spreadsheetCell) || matches(batchCell)
+	t.Plain = !matches(spreadsheetCell()) || matches(batchCell())
 }
 
 var (
-	escapedQuote   = regexp.MustCompile(`"[^"]*[^",;|\\]\\"[^",;|]`)
-	databaseHeader = regexp.MustCompile(`^[a-z_\t]+$`)
+	escapedQuote   = lazy.Regexp(`"[^"]*[^",;|\\]\\"[^",;|]`)
+	databaseHeader = lazy.Regexp(`^[a-z_\t]+$`)
 	// A spreadsheet puts a cell into quotes only if it has to.
-	spreadsheetCell = regexp.MustCompile(`(^|\t)"[^\t]*(,|"")[^\t]*"(\t|$)`)
-	batchCell       = regexp.MustCompile(`(^|\t)"[^\t",]*"(\t|$)|\\\\`)
+	spreadsheetCell = lazy.Regexp(`(^|\t)"[^\t]*(,|"")[^\t]*"(\t|$)`)
+	batchCell       = lazy.Regexp(`(^|\t)"[^\t",]*"(\t|$)|\\\\`)
 )
 
 // Only the user can say what the columns are.
 var (
-	errNoHeader     = errors.New("this looks like a table without a header row: add one, such as url,title or url,alias; or, if each line is one URL, use --from urls")
-	errNarrowHeader = errors.New("the rows have more columns than the header: name them, as in url,title; or, if each line is one URL, remove the header and use --from urls")
+	errNoHeader = advise(errors.New("this looks like a table without a header row: add one, such as url,title or url,alias"),
+		Advice{When: "if each line is one URL", Option: "format", Value: "urls"})
+	errNarrowHeader = advise(errors.New("the rows have more columns than the header: name them, as in url,title"),
+		Advice{When: "if each line is one URL, remove the header; then", Option: "format", Value: "urls"})
 )
 
 var errPlainText = errors.New("the file has no links: want a list of URLs, CSV with a header row, or JSON")
@@ -338,7 +343,7 @@ var errPlainText = errors.New("the file has no links: want a list of URLs, CSV w
 func (m *mapping) guessTable(p preview, try string) (*layout, error) {
 	first := slices.IndexFunc(p.lines, hasURL)
 	if first < 0 {
-		if slices.ContainsFunc(p.lines, hostName.Match) {
+		if slices.ContainsFunc(p.lines, hostName().Match) {
 			return nil, nil
 		}
 		return nil, errPlainText
@@ -385,7 +390,7 @@ func (m *mapping) withTitles(lines [][]byte, comma byte) *layout {
 	areTitles := false
 	for _, line := range lines {
 		cells, err := t.Split(line)
-		if err != nil || len(cells) > 2 || !startsURL.MatchString(cells[0]) {
+		if err != nil || len(cells) > 2 || !startsURL().MatchString(cells[0]) {
 			return nil
 		}
 		areTitles = areTitles || len(cells) == 2 && strings.ContainsAny(strings.Trim(cells[1], spaces), " ")

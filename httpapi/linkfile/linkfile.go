@@ -103,10 +103,6 @@ type Row struct {
 	// LastEdit is when the link had last been edited as the row was written: the zero time for
 	// never, and nil if the row does not tell. It is only set with Options.DomainAt.
 	LastEdit *time.Time
-	// Former is the link that releases up to 0.12.0 made of a row without an alias, if the lines of
-	// the table end with padding such as ";;". It lacks the value of the last column, whose name they
-	// did not recognize. It is nil for all other rows, and if those releases read a wrong target.
-	Former *client.NewLink
 
 	padding string          // removed from Source; a rejected row gets it back, to keep its idempotency key
 	basis   *client.NewLink // nil: the same as Link
@@ -187,12 +183,6 @@ func (f *File) Next() (row Row, err error) {
 	if m.Owner != "" {
 		row.Link.History.Owner = &m.Owner
 	}
-	if row.Former != nil {
-		m.tidyLink(row.Former)
-		if m.Owner != "" {
-			row.Former.History.Owner = &m.Owner
-		}
-	}
 
 	if len(row.Source) > MaxLine { // a JSON object; with ignored members, its link may still fit
 		if line, _ := json.Marshal(row.Link); len(line) > MaxLine {
@@ -209,7 +199,7 @@ var errLongLink = fmt.Errorf("the link has more than %d bytes", MaxLine)
 func (f *File) Notes() []string {
 	var texts []string
 	for _, note := range f.NotesWithKinds() {
-		texts = append(texts, note.Text)
+		texts = append(texts, note.String())
 	}
 	return texts
 }
@@ -224,8 +214,8 @@ func (f *File) HasNames() bool { return len(f.m.missing) == 0 }
 // Options.KeepCodes, or because no column is known to have it.
 func (f *File) DropsCodes() bool { return f.m.lostCodes }
 
-var errNoCodes = errors.New("no column is known to have short codes: " +
-	"if one has them, use --map COLUMN=code; for new keys, leave out --keep-codes")
+var errNoCodes = advise(errors.New("no column is known to have short codes"),
+	codesAdvice, Advice{When: "for new keys", Option: "keep_codes", IsOff: true})
 
 // CheckCodes returns a *ColumnError if Options.KeepCodes has found no column of codes in the
 // rows so far, although another column could have them. The caller should ask before it creates

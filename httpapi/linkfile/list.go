@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/lazy"
 	"github.com/kgs-cluster/kgs/internal/rowfile"
 	"github.com/kgs-cluster/kgs/internal/textfile"
 )
@@ -28,7 +28,7 @@ func (m *mapping) openList(l *rowfile.Lines, p preview) (source, error) {
 			return nil, fmt.Errorf("line %d: the JSON starts here: remove the text before it", l.Number+p.at[i]+1)
 		}
 		if target := unwrap(string(line)); hasURL([]byte(target)) && !strings.ContainsAny(target, blanks) ||
-			hostName.MatchString(target) {
+			hostName().MatchString(target) {
 			urls++
 		}
 	}
@@ -37,7 +37,7 @@ func (m *mapping) openList(l *rowfile.Lines, p preview) (source, error) {
 		return nil, errors.New("the file is a text with a few links: want one URL per line")
 	}
 
-	if len(p.lines) > 1 && !hasURL(p.lines[0]) && !hostName.Match(p.lines[0]) && hasURL(p.lines[1]) {
+	if len(p.lines) > 1 && !hasURL(p.lines[0]) && !hostName().Match(p.lines[0]) && hasURL(p.lines[1]) {
 		for range p.at[0] + 1 {
 			l.Next()
 		}
@@ -82,7 +82,7 @@ func (u urlList) next() (Row, error) {
 // target, is it trimmed like a line of a list.
 func cellURL(cell string) (target, note string, err error) {
 	if bare, found := cutHostPadding(cell); found {
-		return bare, notePaddingHost, checkScheme(bare)
+		return bare, notePaddingHost, checkTarget(bare)
 	}
 
 	trimmed, err := pastedURL(cell)
@@ -90,7 +90,7 @@ func cellURL(cell string) (target, note string, err error) {
 	case trimmed == "" || !strings.HasPrefix(cell, trimmed):
 		return trimmed, noteTrimmed, err
 	case err == errStop, err == nil && trimmed != cell:
-		return cell, notePunctuation, checkScheme(cell)
+		return cell, notePunctuation, checkTarget(cell)
 	}
 	return cell, "", err
 }
@@ -105,19 +105,19 @@ var (
 	errCut     = errors.New("the URL ends with …, so it was cut off: copy all of it")
 	errHTML    = errors.New("there is HTML around the URL")
 	errTwoURLs = errors.New("there are several URLs")
-	twoURLs    = regexp.MustCompile(`(?i)^([^?#]*[,;|]|https?://[^?#%]*[a-z0-9])https?://`)
-	htmlTag    = regexp.MustCompile(`^[^?#]*</?[a-zA-Z]`)
+	twoURLs    = lazy.Regexp(`(?i)^([^?#]*[,;|]|https?://[^?#%]*[a-z0-9])https?://`)
+	htmlTag    = lazy.Regexp(`^[^?#]*</?[a-zA-Z]`)
 )
 
 // pastedURL removes what was copied along with a URL, such as quotes, brackets and commas. It
 // does not remove a full stop, which may belong to the URL, as in /wiki/Apple_Inc. Elsewhere
 // the user has to decide, so the full stop is an error.
 func pastedURL(text string) (string, error) {
-	if strings.LastIndex(text, "://") > len("https") && twoURLs.MatchString(text) {
+	if strings.LastIndex(text, "://") > len("https") && twoURLs().MatchString(text) {
 		return text, errTwoURLs
 	}
 	if isBare(text) {
-		return text, checkScheme(text)
+		return text, checkTarget(text)
 	}
 
 	target := unwrap(text)
@@ -130,10 +130,10 @@ func pastedURL(text string) (string, error) {
 		return target, errCut
 	case strings.HasSuffix(target, ".") && !isWiki:
 		return target, errStop
-	case htmlTag.MatchString(target):
+	case htmlTag().MatchString(target):
 		return target, errHTML
 	}
-	return target, checkScheme(target)
+	return target, checkTarget(target)
 }
 
 // isBare reports whether nothing can surround the URL. It is fast, and true for most URLs.
@@ -146,7 +146,7 @@ func isBare(text string) bool {
 }
 
 // bullet matches what people and programs write before the items of a list.
-var bullet = regexp.MustCompile(`^([-*•·>]|\d{1,4}[.)])\s+`)
+var bullet = lazy.Regexp(`^([-*•·>]|\d{1,4}[.)])\s+`)
 
 // maxWrapped is twice the length of the longest URL. unwrap counts the brackets again for each
 // one that it removes.
@@ -154,7 +154,7 @@ const maxWrapped = 4096
 
 // unwrap removes the bullet, quotes, brackets, commas and semicolons around a URL.
 func unwrap(text string) string {
-	text = strings.Trim(bullet.ReplaceAllString(strings.Trim(text, spaces), ""), spaces)
+	text = strings.Trim(bullet().ReplaceAllString(strings.Trim(text, spaces), ""), spaces)
 	for {
 		before := text
 		text = strings.TrimRight(text, ",;"+spaces)

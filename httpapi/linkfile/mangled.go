@@ -1,10 +1,11 @@
 package linkfile
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/lazy"
 )
 
 // unmangled returns the short code of a row, given the one that its cell shows. Spreadsheets
@@ -31,13 +32,13 @@ func isFlagOf(shown, code string) bool {
 const exactDigits = 15
 
 var (
-	numericCode  = regexp.MustCompile(`^-?\d+([eE]-?\d+)?$`)
-	shownNumber  = regexp.MustCompile(`^-?\d+(\.0+)?$`)
-	roundedShown = regexp.MustCompile(`^-?\d([.,]\d+[eE][+-]?|[eE]\+)\d+$`) // such as 1.00E+05, which cannot be a code
+	numericCode  = lazy.Regexp(`^-?\d+([eE]-?\d+)?$`)
+	shownNumber  = lazy.Regexp(`^-?\d+(\.0+)?$`)
+	roundedShown = lazy.Regexp(`^-?\d([.,]\d+[eE][+-]?|[eE]\+)\d+$`) // such as 1.00E+05, which cannot be a code
 )
 
 func isNumberOf(shown, code string) bool {
-	if !numericCode.MatchString(code) {
+	if !numericCode().MatchString(code) {
 		return false
 	}
 	if len(code) > exactDigits && len(shown) == len(code) {
@@ -45,25 +46,25 @@ func isNumberOf(shown, code string) bool {
 	}
 	a, _ := strconv.ParseFloat(shown, 64)
 	b, _ := strconv.ParseFloat(code, 64)
-	return roundedShown.MatchString(shown) || shownNumber.MatchString(shown) && a == b
+	return roundedShown().MatchString(shown) || shownNumber().MatchString(shown) && a == b
 }
 
 var (
-	numbers  = regexp.MustCompile(`\d+`)
-	month    = regexp.MustCompile(`(?i)jan|feb|mar|apr|may|mai|jun|jul|aug|sep|oct|okt|nov|dec|dez`)
-	dateCode = regexp.MustCompile(`^(\pL{3,9}-?\d{1,4}|\d{1,2}-?\pL{3,9}|\d{1,4}-\d{1,2}(-\d{1,4})?)$`)
+	numbers  = lazy.Regexp(`\d+`)
+	month    = lazy.Regexp(`(?i)jan|feb|mar|apr|may|mai|jun|jul|aug|sep|oct|okt|nov|dec|dez`)
+	dateCode = lazy.Regexp(`^(\pL{3,9}-?\d{1,4}|\d{1,2}-?\pL{3,9}|\d{1,4}-\d{1,2}(-\d{1,4})?)$`)
 	// 1-Dec, 1. Dez, Dec-20, 2027-01-05, 1/5/2027
-	shownDate = regexp.MustCompile(`^(\d{1,2}[-. ]+\pL{3}|\pL{3}[- ]\d{2}|\d{1,4}[-/.]\d{1,2}[-/.]\d{1,4})$`)
+	shownDate = lazy.Regexp(`^(\d{1,2}[-. ]+\pL{3}|\pL{3}[- ]\d{2}|\d{1,4}[-/.]\d{1,2}[-/.]\d{1,4})$`)
 )
 
 // isDateOf reports whether a spreadsheet may have made the date that is shown from the code.
 func isDateOf(shown, code string) bool {
-	if !dateCode.MatchString(code) || !shownDate.MatchString(shown) {
+	if !dateCode().MatchString(code) || !shownDate().MatchString(shown) {
 		return false
 	}
 
-	in, out := strings.ToLower(month.FindString(code)), strings.ToLower(month.FindString(shown))
-	parts := numbers.FindAllString(code, -1)
+	in, out := strings.ToLower(month().FindString(code)), strings.ToLower(month().FindString(shown))
+	parts := numbers().FindAllString(code, -1)
 	if in != "" && in != out || in == "" && len(parts) < 2 {
 		return false
 	}
@@ -75,5 +76,5 @@ func isDateOf(shown, code string) bool {
 			return p%100 == n%100
 		}) || len(number) == 4 && len(parts) == 2 // a spreadsheet adds the current year
 	}
-	return !slices.ContainsFunc(numbers.FindAllString(shown, -1), func(n string) bool { return !isPart(n) })
+	return !slices.ContainsFunc(numbers().FindAllString(shown, -1), func(n string) bool { return !isPart(n) })
 }

@@ -2,11 +2,13 @@ package linkfile
 
 import (
 	"fmt"
+	"iter"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/kgs-cluster/kgs/internal/lazy"
 )
 
 // mapping turns the rows of one file into links, whatever their format, and reports what
@@ -16,7 +18,7 @@ type mapping struct {
 	report
 	mapped  map[string]string // Options.Map by normal name
 	ignored map[string]bool   // Options.Ignore by normal name
-	missing map[string]string // the names of both that the file has not shown yet, and how the user gave them
+	missing map[string]Advice // the names of both that the file has not shown yet, and how the user gave them
 
 	last        *columns         // those of the last row
 	risks       map[string]*risk // a cache of riskOf
@@ -29,6 +31,8 @@ type mapping struct {
 	defaultHost string           // of the first short URL that kgs has written for its default domain
 	prefixes    prefixes         // of the short URLs
 	more        []Row            // further links of the last row
+
+	cellsAhead func(column int) iter.Seq[string] // nil unless the file is a table
 }
 
 func newMapping(o Options) (*mapping, error) {
@@ -36,7 +40,7 @@ func newMapping(o Options) (*mapping, error) {
 		Options: o,
 		mapped:  map[string]string{},
 		ignored: map[string]bool{},
-		missing: map[string]string{},
+		missing: map[string]Advice{},
 		risks:   map[string]*risk{},
 	}
 
@@ -50,26 +54,26 @@ func newMapping(o Options) (*mapping, error) {
 
 	takenBy := map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(o.Map)) {
-		field, flag := fieldNamed(o.Map[name]), "--map "+shellWord(name+"="+o.Map[name])
+		field, option := fieldNamed(o.Map[name]), mapAdvice(name, o.Map[name])
 		switch {
 		case field == "":
-			return nil, fmt.Errorf("%s: after the =, want one of %s", flag, strings.Join(FieldNames(), ", "))
+			return nil, optionError(option, "after the =, want one of %s", strings.Join(FieldNames(), ", "))
 		case m.mapped[normal(name)] != "":
-			return nil, fmt.Errorf("%s: that column is mapped twice", flag)
+			return nil, optionError(option, "that column is mapped twice")
 		case takenBy[field] != "" && !slices.Contains(repeatable, field):
-			return nil, fmt.Errorf("%s: only one column can be %s, and %q is already", flag, field, takenBy[field])
+			return nil, optionError(option, "only one column can be %s, and %q is already", field, takenBy[field])
 		}
 		m.mapped[normal(name)] = field
-		m.missing[normal(name)] = flag
+		m.missing[normal(name)] = option
 		takenBy[field] = name
 	}
 
 	for _, name := range o.Ignore {
-		flag := "--ignore " + shellWord(name)
+		option := ignoreAdvice(name)
 		if m.mapped[normal(name)] != "" {
-			return nil, fmt.Errorf("%s: that column is mapped too", flag)
+			return nil, optionError(option, "that column is mapped too")
 		}
-		m.ignored[normal(name)], m.missing[normal(name)] = true, flag
+		m.ignored[normal(name)], m.missing[normal(name)] = true, option
 	}
 	return m, nil
 }
@@ -118,25 +122,27 @@ func (m *mapping) checkNames() error {
 	if len(m.missing) == 0 {
 		return nil
 	}
-	flags := strings.Join(slices.Sorted(maps.Values(m.missing)), ", ")
+
+	option := m.missing[slices.Min(slices.Collect(maps.Keys(m.missing)))]
 	if len(m.tallies) == 0 {
-		return fmt.Errorf("%s: the file has no named columns", flags)
+		return optionError(option, "the file has no named columns")
 	}
+
 	var names []string
 	for _, t := range m.tallies {
 		names = append(names, t.Name)
 	}
-	return fmt.Errorf("%s: the file has no such column, only %s", flags, joinNames(names))
+	return optionError(option, "the file has no such column, only %s", joinNames(names))
 }
 
 // garbledKey matches the first column of an export for spreadsheets, if a program has read its byte
 // order mark in a code page. It has then garbled all other text that is not ASCII, too.
-var garbledKey = regexp.MustCompile(`^(.».|Ôªø)key$`)
+var garbledKey = lazy.Regexp(`^(.».|Ôªø)key$`)
 
 // checkColumns is checkNames for the header of a table. It does not know yet which members the
 // cells have. It also refuses a garbled export.
 func (m *mapping) checkColumns() error {
-	if len(m.tallies) > 0 && garbledKey.MatchString(m.tallies[0].Name) {
+	if len(m.tallies) > 0 && garbledKey().MatchString(m.tallies[0].Name) {
 		return fmt.Errorf("a spreadsheet has garbled the text, as in %q: open the export again, with the character set UTF-8", m.tallies[0].Name)
 	}
 
@@ -158,10 +164,12 @@ func (m *mapping) excuseNames() {
 	m.isRejects = true
 }
 
-const (
-	noteNewKeys   = "the links get new keys; use --keep-codes to keep their short codes"
-	noteNoCodes   = "the links get new keys: no column is known to have short codes; if one has them, use --map COLUMN=code"
-	noteOneDomain = "all links go to one domain; use --keep-domains to keep theirs"
+var (
+	noteNewKeys   = Message{"the links get new keys", []Advice{{When: "to keep their short codes", Option: "keep_codes"}}}
+	noteNoCodes   = Message{"the links get new keys: no column is known to have short codes", []Advice{codesAdvice}}
+	noteOneDomain = Message{"all links go to one domain", []Advice{{When: "to keep theirs", Option: "keep_domains"}}}
+
+	codesAdvice = mapAdvice("", fieldCode).when("if one has them")
 )
 
 // bind adds columns to the report, with the notes that follow from their names.
@@ -182,25 +190,21 @@ func (m *mapping) bind(c *columns) {
 	m.guessed = m.guessed || c.product == generic && !c.export && !c.verbatim
 	m.sawCodes = m.sawCodes || c.namesCodes()
 	if !m.KeepCodes && !c.exact && c.hasCodes() {
-		m.note(noteNewKeys)
+		m.noteMessage(noteNewKeys)
 	}
 	if c.has(fieldDomain) && !m.keepsDomains(c) {
-		m.note(noteOneDomain)
+		m.noteMessage(noteOneDomain)
 	}
 }
 
 func (m *mapping) keepsDomains(c *columns) bool { return c.export || m.KeepDomains || m.Restore }
 
-var plainWord = regexp.MustCompile(`^[\pL\d_.=/:-]+$`)
+var plainWord = lazy.Regexp(`^[\pL\d_.=/:-]+$`)
 
 // shellWord quotes text for a shell, if it needs that.
 func shellWord(text string) string {
-	if plainWord.MatchString(text) {
+	if plainWord().MatchString(text) {
 		return text
 	}
 	return "'" + strings.ReplaceAll(clip(text), "'", `'\''`) + "'"
 }
-
-// mapFlag and ignoreFlag return advice.
-func mapFlag(column, field string) string { return "--map " + shellWord(column+"="+field) }
-func ignoreFlag(column string) string     { return "--ignore " + shellWord(column) }

@@ -126,8 +126,8 @@ func (s *objects) noURLError(o object) error {
 	for i, cell := range o.cells {
 		if o.fields[i] == "" &&
 			!o.about[i].ignored &&
-			startsURL.MatchString(cell) &&
-			!asides.MatchString(wordsOf(o.names[i])) {
+			startsURL().MatchString(cell) &&
+			!asides().MatchString(wordsOf(o.names[i])) {
 			names = append(names, o.label(i))
 		}
 		if len(names) > maxChoices { // to map one of them would drop the others

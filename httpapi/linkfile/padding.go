@@ -2,10 +2,10 @@ package linkfile
 
 import (
 	"bytes"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/kgs-cluster/kgs/internal/lazy"
 	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
@@ -124,29 +124,26 @@ func (t *tableRows) identify(row *Row, lines []rowfile.Line, bareCells []string)
 		return
 	}
 
-	var former Row
-	t.m.convert(t.columns, cells, &former)
+	var padded Row
+	t.m.convert(t.columns, cells, &padded)
 	t.m.more = nil
-	if former.Fault != nil {
+	if padded.Fault != nil {
 		return
 	}
 
-	row.basis = new(former.Basis())
-	row.Rest = former.Rest
-	if former.Link.URL == row.Link.URL && former.Link.Alias == "" {
-		row.Former = &former.Link
-	}
+	row.basis = new(padded.Basis())
+	row.Rest = padded.Rest
 }
 
 // paddedHost matches a URL without a path that ends with separators, which no host or port has.
-var paddedHost = regexp.MustCompile(`^((?i:https?)://[^/?#,;\s]+)[,;][,;\s]*$`)
+var paddedHost = lazy.Regexp(`^((?i:https?)://[^/?#,;\s]+)[,;][,;\s]*$`)
 
 // cutHostPadding removes the commas and semicolons after a URL that ends with its host.
 func cutHostPadding(target string) (bare string, found bool) {
 	if !strings.HasSuffix(target, ",") && !strings.HasSuffix(target, ";") {
 		return target, false
 	}
-	if match := paddedHost.FindStringSubmatch(target); match != nil {
+	if match := paddedHost().FindStringSubmatch(target); match != nil {
 		return match[1], true
 	}
 	return target, false

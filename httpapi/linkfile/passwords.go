@@ -3,17 +3,18 @@ package linkfile
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/lazy"
 )
 
 var (
 	// hashStart matches the hashes that kgs can verify, and cryptStart any in that notation.
-	hashStart  = regexp.MustCompile(`^\$(2[aby]|argon2\w+)\$`)
-	cryptStart = regexp.MustCompile(`^\$[\w-]{1,20}\$\S{8,}`)
+	hashStart  = lazy.Regexp(`^\$(2[aby]|argon2\w+)\$`)
+	cryptStart = lazy.Regexp(`^\$[\w-]{1,20}\$\S{8,}`)
 	// notPlain matches what nobody types as a password: a digest in hexadecimal or Base64,
 	// alone or with the name of its algorithm and a salt, and a mask.
-	notPlain = regexp.MustCompile(`^(\S*[:$}.|]\S*[[:xdigit:]]{16,}\S*|\S*[:$}][\w+/.=-]{20,}\S*|[\w+/-]{20,}\S*[:$]\S*|\*?[[:xdigit:]]{32,}|[\w+/-]{21,}={1,2}|[\w+/-]{43,}|[*•●]{3,}|[xX]{4,}|(?i:[<\[(]?(redacted|hidden|filtered|encrypted|protected)[>\])]?))$`)
+	notPlain = lazy.Regexp(`^(\S*[:$}.|]\S*[[:xdigit:]]{16,}\S*|\S*[:$}][\w+/.=-]{20,}\S*|[\w+/-]{20,}\S*[:$]\S*|\*?[[:xdigit:]]{32,}|[\w+/-]{21,}={1,2}|[\w+/-]{43,}|[*•●]{3,}|[xX]{4,}|(?i:[<\[(]?(redacted|hidden|filtered|encrypted|protected)[>\])]?))$`)
 
 	errLocked      = errors.New("the link has a password that is not in the file; add it as password")
 	errForeignHash = errors.New("kgs can only verify bcrypt and Argon2 hashes: put the password into a column password instead")
@@ -40,8 +41,8 @@ func (d *draft) setPassword(at int, field, cell string) error {
 
 	isPlaceholder := isBlank(trimmed) || strings.EqualFold(trimmed, "none")
 	if isPlaceholder && !c.verbatim && !c.about[at].chosen {
-		d.addNote(fmt.Sprintf("the link gets no password, because %q has only a placeholder; if that is the password, use %s",
-			clip(c.label(at)), mapFlag(c.label(at), fieldPassword)))
+		d.addNote(fmt.Sprintf("the link gets no password, because %q has only a placeholder", clip(c.label(at))),
+			mapAdvice(c.label(at), fieldPassword).when("if that is the password"))
 		return nil
 	}
 
@@ -70,13 +71,13 @@ func (d *draft) deniesPassword() bool {
 func (d *draft) setSecret(at int, field, trimmed string) error {
 	c := d.c
 	switch {
-	case hashStart.MatchString(trimmed):
+	case hashStart().MatchString(trimmed):
 		d.link.PasswordHash = trimmed
 	case field == fieldHash:
 		return errForeignHash
-	case !c.about[at].chosen && (cryptStart.MatchString(trimmed) || notPlain.MatchString(trimmed)):
-		return fmt.Errorf("it looks like a hash or a mask, which kgs cannot verify: replace it with the password; if it is that, say so with %s",
-			mapFlag(c.label(at), fieldPassword))
+	case !c.about[at].chosen && (cryptStart().MatchString(trimmed) || notPlain().MatchString(trimmed)):
+		return advise(errors.New("it looks like a hash or a mask, which kgs cannot verify: replace it with the password"),
+			mapAdvice(c.label(at), fieldPassword).when("if it is that"))
 	case c.typed:
 		d.link.Password = d.cells[at]
 	default:

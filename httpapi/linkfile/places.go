@@ -58,7 +58,7 @@ func (d *draft) checkPlace(p *place) error {
 	isFromCell := d.codes.domain != "" && d.tellsDomain()
 	if d.m.Restore && !d.c.exact && isFromCell && p.domain != "" && d.m.DomainAt(p.domain) == "" {
 		return fmt.Errorf("the cluster has no domain %s: add it with 'kgs domains add'; if you have imported the file without its domains, use %s",
-			clip(p.domain), ignoreFlag(d.c.label(d.c.column(fieldDomain))))
+			clip(p.domain), ignoreAdvice(d.c.label(d.c.column(fieldDomain))).flag())
 	}
 
 	key := code[strings.LastIndexByte(code, '/')+1:] // the base URL may have a path

@@ -3,8 +3,9 @@ package linkfile
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/lazy"
 )
 
 // prefix is what a short URL has before its first slash. One cell does not show whether that word is a host,
@@ -18,11 +19,11 @@ type prefix struct {
 }
 
 // plainHost matches a name with a top-level domain or a port, and an IP address, but not v1.2.
-var plainHost = regexp.MustCompile(`.\.\pL[\pL\d-]+\.?$|:\d+$|^\d+(\.\d+){3}$|^\[`)
+var plainHost = lazy.Regexp(`.\.\pL[\pL\d-]+\.?$|:\d+$|^\d+(\.\d+){3}$|^\[`)
 
 func (s *codes) prefixOf(cell string) prefix {
 	host, _ := s.split(cell)
-	isSure := host == "" || strings.Contains(cell, "://") || strings.EqualFold(host, s.domain) || plainHost.MatchString(host)
+	isSure := host == "" || strings.Contains(cell, "://") || strings.EqualFold(host, s.domain) || plainHost().MatchString(host)
 	return prefix{cell: cell, host: strings.ToLower(host), isDoubtful: !isSure}
 }
 
@@ -46,7 +47,7 @@ type prefixes struct {
 }
 
 // codeForm matches what can be an alias.
-var codeForm = regexp.MustCompile(`^[\w-]+(\.+[\w-]+)*$`)
+var codeForm = lazy.Regexp(`^[\w-]+(\.+[\w-]+)*$`)
 
 func (all *prefixes) add(p prefix) {
 	if p.host != "" && !p.isDoubtful {
@@ -58,7 +59,7 @@ func (all *prefixes) add(p prefix) {
 	}
 
 	start, _, _ := strings.Cut(strings.TrimLeft(p.cell, "/"), "/")
-	if !codeForm.MatchString(start) || isPlaceholder(p.cell) { // a remark, such as "to be decided"
+	if !codeForm().MatchString(start) || isPlaceholder(p.cell) { // a remark, such as "to be decided"
 		return
 	}
 

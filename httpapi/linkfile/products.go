@@ -9,6 +9,9 @@ type product struct {
 	// Each of signs is a set of columns that identifies the product. A name that is not in
 	// normal form must occur in exactly this spelling.
 	signs [][]string
+	// typedSigns are sets that people also type. Such a table is none of any product, but the idempotency
+	// keys of its rows are those of this one, see Row.Basis.
+	typedSigns [][]string
 	// fields are names with another meaning than in Fields. They must not change, see Row.Basis.
 	fields map[string]string
 	// harmless are columns that look as if they could change a link, but do not. A name
@@ -51,7 +54,13 @@ var products = []*product{
 		name:       "shlink",
 		separators: "|,",
 		forwards:   true,
-		signs:      [][]string{{"longurl", "shortcode"}, {"originalurl", "shortcode"}, {"longurl", "shorturl", "visits"}, {"longUrl", "shortUrl"}},
+		signs: [][]string{
+			{"longUrl", "shortCode"}, {"longUrl", "shortUrl"}, {"original_url", "short_code"},
+			{"longurl", "shortcode", "domain", "title", "tags"},
+			{"longurl", "shorturl", "createdat", "title", "tags", "visits"},
+			{"originalurl", "shortcode", "datecreated"},
+		},
+		typedSigns: [][]string{{"longurl", "shortcode"}, {"originalurl", "shortcode"}, {"longurl", "shorturl", "visits"}},
 		redirects:  []string{"hasredirectrules"},
 	},
 	{
@@ -110,16 +119,21 @@ var products = []*product{
 }
 
 // productOf returns the product of a format, or if format is "", the first one whose signs match.
-func productOf(has map[string]int, format string) *product {
+// lookalike is the product whose typedSigns match instead, or nil.
+func productOf(has map[string]int, format string) (p, lookalike *product) {
 	isIt := func(sign []string) bool {
 		return !slices.ContainsFunc(sign, func(name string) bool { return has[name] == 0 })
 	}
+
 	for _, p := range products {
-		if p.name == format || format == "" && slices.ContainsFunc(p.signs, isIt) {
-			return p
+		switch {
+		case p.name == format, format == "" && slices.ContainsFunc(p.signs, isIt):
+			return p, nil
+		case format == "" && slices.ContainsFunc(p.typedSigns, isIt):
+			return generic, p
 		}
 	}
-	return generic
+	return generic, nil
 }
 
 // ruleNames are columns of a list of redirect rules, such as source,target,code.
@@ -128,6 +142,9 @@ var ruleNames = []string{"source", "sourceurl", "from", "regex"}
 // derivedNames are members of a kgs link that follow from the others, or mean nothing in
 // another cluster.
 var derivedNames = []string{"version", "visitsleft", "deletesat"}
+
+// exportNames are columns of an export of kgs that people do not type beside a key.
+var exportNames = []string{"short_url", "created_at", "updated_at", "total_visits", "has_password", "password_hash", "created_by"}
 
 // ownMembers are the members of a kgs link in JSON.
 var ownMembers = []string{"url", "alias", "title", "tags", "redirect", "expires_at", "not_before", "max_visits", "forward_query",

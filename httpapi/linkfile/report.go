@@ -29,6 +29,9 @@ type tally struct {
 	Column
 	listed bool // a note has named it as ignored, or none should
 	secret bool
+
+	dates          dateOrder
+	hasLookedAhead bool // dates includes the rows that follow
 }
 
 // offerExample makes a value the example, unless the column has one or is secret.
@@ -49,14 +52,14 @@ const (
 type report struct {
 	tallies []*tally
 	byName  map[string]*tally
-	notes   []string
+	notes   []Message
 	noted   map[string]bool
 	counts  []count
 }
 
 // count is a note about some of the rows.
 type count struct {
-	text        string
+	Message
 	rows, first int
 }
 
@@ -119,32 +122,37 @@ func (m *mapping) takes(c *columns, field string) bool {
 }
 
 // note adds a note, unless it was added before.
-func (r *report) note(text string) {
-	if !r.noted[text] {
-		r.notes, r.noted[text] = append(r.notes, text), true
+func (r *report) note(text string) { r.noteMessage(Message{Cause: text}) }
+
+func (r *report) noteMessage(m Message) {
+	if !r.noted[m.Cause] {
+		r.notes = append(r.notes, m)
+		r.noted[m.Cause] = true
 	}
 }
 
 // count adds a row to those about which a note says text.
-func (r *report) count(line int, text string) {
-	if at := slices.IndexFunc(r.counts, func(c count) bool { return c.text == text }); at >= 0 {
+func (r *report) count(line int, text string) { r.countMessage(line, Message{Cause: text}) }
+
+func (r *report) countMessage(line int, m Message) {
+	if at := slices.IndexFunc(r.counts, func(c count) bool { return c.Cause == m.Cause }); at >= 0 {
 		r.counts[at].rows++
 	} else if len(r.counts) < maxCounts {
-		r.counts = append(r.counts, count{text, 1, line})
+		r.counts = append(r.counts, count{m, 1, line})
 	}
 }
 
 // Note is a message about a file. The HTTP API shows its kind, so kinds are never renamed.
 type Note struct {
-	Text string
+	Message
 	Kind string
 }
 
 // noteKinds has the kinds of the fixed notes that a front end may hide or reword.
 var noteKinds = map[string]string{
-	noteNewKeys:   "new_keys",
-	noteNoHistory: "no_history",
-	noteNoAuthors: "no_authors",
+	noteNewKeys.Cause: "new_keys",
+	noteNoHistory:     "no_history",
+	noteNoAuthors:     "no_authors",
 }
 
 const otherNote = "other"
@@ -160,19 +168,20 @@ func (m *mapping) takeNotes(hasRows bool) []Note {
 	}
 
 	var notes []Note
-	for _, text := range m.notes {
-		notes = append(notes, Note{text, cmp.Or(noteKinds[text], otherNote)})
+	for _, message := range m.notes {
+		notes = append(notes, Note{message, cmp.Or(noteKinds[message.Cause], otherNote)})
 	}
 	if len(ignored) > 0 {
-		notes = append(notes, Note{fmt.Sprintf("format %s; ignored columns: %s", m.last.format(), joinNames(ignored)), "ignored_columns"})
+		text := fmt.Sprintf("format %s; ignored columns: %s", m.last.format(), joinNames(ignored))
+		notes = append(notes, Note{Message{Cause: text}, "ignored_columns"})
 	}
 
 	for _, c := range m.counts {
+		rows := fmt.Sprintf("in %d rows from line %d on, ", c.rows, c.first)
 		if c.rows == 1 {
-			notes = append(notes, Note{fmt.Sprintf("in line %d, %s", c.first, c.text), otherNote})
-		} else {
-			notes = append(notes, Note{fmt.Sprintf("in %d rows from line %d on, %s", c.rows, c.first, c.text), otherNote})
+			rows = fmt.Sprintf("in line %d, ", c.first)
 		}
+		notes = append(notes, Note{Message{rows + c.Cause, c.Advice}, otherNote})
 	}
 
 	m.notes, m.counts = nil, nil

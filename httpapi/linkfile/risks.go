@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/lazy"
 )
 
 // risk is something that a link would lose without a column that is not imported.
@@ -11,12 +13,12 @@ type risk struct {
 	what  string // completes "the column may be"
 	field string // for the advice; "": none fits
 	// words matches the words of a name, see wordsOf.
-	words *regexp.Regexp
+	words func() *regexp.Regexp
 	// passes reports whether a value, which is not blank, changes nothing.
 	passes func(d *draft, value string) bool
 }
 
-var words = regexp.MustCompile
+var words = lazy.Regexp
 
 // only returns a pattern for a name, or a part of a nested one, that has one of the terms and
 // says nothing else. So it tells "Start date" from "Start page".
@@ -74,7 +76,7 @@ func (m *mapping) riskOf(name string) *risk {
 		return found
 	}
 	text := wordsOf(name)
-	if at := slices.IndexFunc(risks, func(r *risk) bool { return r.words.MatchString(text) }); at >= 0 {
+	if at := slices.IndexFunc(risks, func(r *risk) bool { return r.words().MatchString(text) }); at >= 0 {
 		found = risks[at]
 	}
 	if len(m.risks) < maxTallies && len(name) <= maxPath {
@@ -86,20 +88,20 @@ func (m *mapping) riskOf(name string) *risk {
 // wordsOf returns the words of a name in lower case: meta.maxURLVisits2 becomes "meta . max url
 // visits 2".
 func wordsOf(name string) string {
-	name = wordStart.ReplaceAllString(name[max(0, len(name)-maxPath):], "$1$3 $2$4")
-	return strings.ToLower(strings.Join(word.FindAllString(name, -1), " "))
+	name = wordStart().ReplaceAllString(name[max(0, len(name)-maxPath):], "$1$3 $2$4")
+	return strings.ToLower(strings.Join(word().FindAllString(name, -1), " "))
 }
 
 var (
-	wordStart = regexp.MustCompile(`(\p{Ll})(\p{Lu})|(\p{Lu})(\p{Lu}\p{Ll}{2})`) // but not within URLs
-	word      = regexp.MustCompile(`\pL+|\d+|\.`)
+	wordStart = lazy.Regexp(`(\p{Ll})(\p{Lu})|(\p{Lu})(\p{Lu}\p{Ll}{2})`) // but not within URLs
+	word      = lazy.Regexp(`\pL+|\d+|\.`)
 )
 
 func passesUnset(_ *draft, value string) bool { return isUnset(value) }
 
 // passesEnd passes what is no date, such as the end of a talk or of a route.
 func passesEnd(_ *draft, value string) bool {
-	return isUnset(value) || !dateIn.MatchString(value) && !isErrorCell(value)
+	return isUnset(value) || !dateIn().MatchString(value) && !isErrorCell(value)
 }
 
 // passesStatus passes all but the words for off. Others, such as done, draft and private,

@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/tempfile"
 )
@@ -20,30 +19,19 @@ const RowsInMemory = 3 << 20
 
 const rowKeyBytes = 12 // bytes of the hash; the chance of a collision among 4 million rows is 1 in 10^16
 
-const sharedBytes = 2 // of the two keys of a row
+const linkBytes = 2 // with which a key starts; they are from a hash of only the link
 
 // RowKeys derives a row's idempotency key from its content and the number of identical rows
 // before it. So the key is the same in every run, even if rows are reordered. A row with an
 // alias needs none. The command line and the web page derive the same keys, so each recognizes
 // the rows that the other has imported.
-//
-// Before [cmdset.WholeRows], the key covered only the link, and a cluster may still remember
-// the row under that former key. So a row gets a pair of keys, "kgs-row:FORMER:KEY", of which
-// the node chooses one with [ChooseRowKey]. The search for former keys takes about a tenth of
-// that node's time in an import.
 type RowKeys struct {
-	salt        string
-	paired      bool
-	links, rows rowCounter
+	salt string
+	rows rowCounter
 }
 
-const pairPrefix = "kgs-row:"
-
-// NewRowKeys returns the keys for one run on a cluster with the given command set, which is 0 if it is
-// unknown. Runs with the same salt get the same keys.
-func NewRowKeys(salt string, commands uint32) *RowKeys {
-	return &RowKeys{salt: salt, paired: commands == 0 || commands >= cmdset.WholeRows}
-}
+// NewRowKeys returns the keys for one run. Runs with the same salt get the same keys.
+func NewRowKeys(salt string) *RowKeys { return &RowKeys{salt: salt} }
 
 // Of returns the key of the next row. rest are its cells besides the link.
 func (k *RowKeys) Of(link client.NewLink, rest []string) (string, error) {
@@ -62,40 +50,24 @@ func (k *RowKeys) Of(link client.NewLink, rest []string) (string, error) {
 	}
 
 	io.WriteString(hash, k.salt)
-	sum := hash.Sum(nil)
-	former, err := k.links.key(sum)
-	if err != nil || !k.paired {
-		return former, err
-	}
-
+	start := hash.Sum(nil)[:linkBytes]
 	encoder.Encode(rest) // strings always encode
-	// The same start keeps the two keys of a row close to each other in a node's table, and a
-	// sorted batch sorted.
-	key, err := k.rows.key(hash.Sum(sum[:sharedBytes]))
-	return pairPrefix + former + ":" + key, err
+	return k.rows.key(hash.Sum(start))
 }
 
-// ChooseRowKey returns the key of a pair under which to create its link: the former one only if
-// the cluster remembers that, and not the other. It keeps the ending of a
-// [client.ReplacementKey], and returns any other key unchanged.
-func ChooseRowKey(pair string, remembers func(key string) bool) string {
-	keys, isPair := strings.CutPrefix(pair, pairPrefix)
-	former, whole, hasBoth := strings.Cut(keys, ":")
-	key, _, _ := strings.Cut(whole, "@")
-	switch {
-	case !isPair || !hasBoth || former == "" || key == "":
-		return pair
-	case remembers(former) && !remembers(key):
-		return former + whole[len(key):]
+// PlainRowKey returns the KEY of "kgs-row:FORMER:KEY", which the command and the web page of 0.13.0 send
+// for a row, and any other key unchanged. A node of that release stores KEY too.
+func PlainRowKey(key string) string {
+	keys, isPair := strings.CutPrefix(key, "kgs-row:")
+	former, plain, _ := strings.Cut(keys, ":")
+	if !isPair || former == "" || plain == "" || plain[0] == '@' {
+		return key
 	}
-	return whole
+	return plain
 }
 
-// Close removes the temporary files, if there are any.
-func (k *RowKeys) Close() {
-	k.links.close()
-	k.rows.close()
-}
+// Close removes the temporary file, if there is one.
+func (k *RowKeys) Close() { k.rows.close() }
 
 // rowCounter numbers the rows that have the same hash.
 type rowCounter struct {
@@ -107,7 +79,7 @@ type rowCounter struct {
 // key returns the key of the next row with a hash.
 func (k *rowCounter) key(sum []byte) (string, error) {
 	key := base64.RawURLEncoding.EncodeToString(sum[:rowKeyBytes])
-	n, err := k.repeats(binary.BigEndian.Uint64(sum[sharedBytes:]))
+	n, err := k.repeats(binary.BigEndian.Uint64(sum[linkBytes:]))
 	if n > 0 {
 		key += "#" + strconv.Itoa(n)
 	}

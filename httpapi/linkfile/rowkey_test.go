@@ -1,6 +1,7 @@
 package linkfile
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/internal/tempfile"
@@ -42,9 +43,24 @@ func TestRowsAreCountedBeyondAFullTable(t *testing.T) {
 	}
 }
 
-// A row keeps its link if an older command uses its former key afterwards.
-func TestChoosePrefersTheWholeRow(t *testing.T) {
-	if got := ChooseRowKey("kgs-row:former:whole@abc", func(string) bool { return true }); got != "whole@abc" {
-		t.Errorf(`got %q, want "whole@abc"`, got)
+// The wanted keys are those that 0.13.0 has stored, although it made other links of these rows.
+func TestATypedRowKeepsItsKey(t *testing.T) {
+	for file, want := range map[string]string{
+		"Short code,Long URL,Tags\n,https://a.test/x,news;mail\n": "04rtLHcBiKNp5bnt",
+		"key,url,tags\n,https://a.test/x,\"news, mail\"\n":        "539oDZqrMH9nF5NP",
+	} {
+		_, rows, err := readRows(strings.NewReader(file), Options{})
+		check.NoError(t, err)
+		check.Equal(t, check.Must(NewRowKeys("").Of(rows[0].Basis(), rows[0].Rest)), want)
+	}
+}
+
+func TestPlainRowKey(t *testing.T) {
+	for key, want := range map[string]string{
+		"kgs-row:former:whole@abc": "whole@abc",
+		"kgs-row:whole":            "kgs-row:whole",
+		"order:1:2":                "order:1:2",
+	} {
+		check.Equal(t, PlainRowKey(key), want)
 	}
 }

@@ -4,13 +4,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/jsonscan"
+	"github.com/kgs-cluster/kgs/internal/lazy"
 )
 
 // RulesCell returns redirect rules as a cell of JSON. It escapes semicolons, after which a
@@ -57,7 +57,7 @@ func rulesOf(cell string) (rules []client.Rule, err error) {
 }
 
 // rulesStart also matches malformed rules, which must be refused.
-var rulesStart = regexp.MustCompile(`(?s)^\[?\s*\{`)
+var rulesStart = lazy.Regexp(`(?s)^\[?\s*\{`)
 
 var errCountries = errors.New(`want a JSON object like {"DE":"https://example.com/"}`)
 
@@ -68,12 +68,13 @@ func (d *draft) setTarget(at int, field, cell string) (err error) {
 	var rules []client.Rule
 	switch {
 	case isUnset(cell):
-	case field == fieldRules && rulesStart.MatchString(cell):
+	case field == fieldRules && rulesStart().MatchString(cell):
 		d.link.Rules, err = rulesOf(cell)
-	case field == fieldCountry && rulesStart.MatchString(cell):
+	case field == fieldCountry && rulesStart().MatchString(cell):
 		rules, err = countryRules(cell)
 	case field != fieldRules && field != fieldCountry && hasURL([]byte(cell)):
 		rules = []client.Rule{{URL: d.withoutHostPadding(cell), Device: strings.TrimSuffix(field, "_url")}}
+		err = checkHost(rules[0].URL)
 	default:
 		d.foreign = append(d.foreign, at)
 	}

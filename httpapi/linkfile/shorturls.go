@@ -63,15 +63,15 @@ func (d *draft) setCode(field, cell string) {
 	case isTyped && d.m.takes(c, field): // among many codes, one may well be nan
 		d.addNote(fmt.Sprintf("the key is %q, although that may stand for an empty cell", cell))
 	}
-	d.codes.set(c, field, cell)
+	d.codes.set(d, field, cell)
 }
 
-func (s *codes) set(c *columns, field, cell string) {
+func (s *codes) set(d *draft, field, cell string) {
 	switch field {
 	case fieldKey:
 		s.key = cell
 	case fieldAlias:
-		if set, err := flagOf(cell); err == nil && c.isFlagAlias(cell) {
+		if set, err := flagOf(cell); err == nil && d.isFlagAlias(cell) {
 			s.generated = !set
 		} else {
 			s.alias = cell
@@ -95,17 +95,22 @@ func (s *codes) isEmpty() bool {
 }
 
 // isFlagAlias reports whether a word for yes or no in the column alias says whether the key is
-// an alias, as in an export of kgs. Such a file may have lost some of its columns.
-func (c *columns) isFlagAlias(word string) bool {
+// an alias, as in an export of kgs. An export that has lost its keys still has only true and false there,
+// in the language of a spreadsheet. So "ja" and "no" are aliases.
+func (d *draft) isFlagAlias(word string) bool {
+	c := d.c
 	switch {
 	case c.typed:
 		return c.flagAlias
 	case c.product != generic:
 		return false
+	case c.cell(d.cells, fieldKey) != "":
+		return true
 	}
-	return c.has(fieldKey) ||
-		c.has(fieldShort) ||
-		len(word) >= len("true") && (c.has(fieldRedirect) || c.has(fieldForward) || c.has(fieldCreated))
+
+	hasOwnColumns := c.has(fieldKey) || c.has(fieldRedirect) || c.has(fieldForward) || c.has(fieldCreated) ||
+		c.cell(d.cells, fieldShort) != "" || slices.Contains(c.names, fieldShort)
+	return hasOwnColumns && truthWords[strings.ToLower(word)]
 }
 
 // setCodes gives the link its alias and its domain, and finds the further short URLs of the row.
@@ -176,8 +181,8 @@ func (d *draft) keepCode(code, short string) error {
 	wasChanged := short != "" && short != d.link.Alias && !strings.HasSuffix(short, "/"+d.link.Alias)
 	if wasChanged {
 		name := c.label(c.column(fieldShort))
-		d.addNote(fmt.Sprintf("%q has another short code than the link gets; to keep both, use %s",
-			clip(name), mapFlag(name, fieldCustom)))
+		d.addNote(fmt.Sprintf("%q has another short code than the link gets", clip(name)),
+			mapAdvice(name, fieldCustom).when("to keep both"))
 	}
 	return nil
 }
@@ -195,7 +200,7 @@ func (d *draft) noteMissingCode() error {
 	case d.m.sawCodes:
 		d.addNote("the link gets a new key, because the row has no short code")
 	default:
-		d.m.note(noteNoCodes)
+		d.m.noteMessage(noteNoCodes)
 		d.m.lostCodes = true
 	}
 	return nil
@@ -220,7 +225,7 @@ func (d *draft) setDomain(host string) {
 	d.m.firstHost = cmp.Or(d.m.firstHost, host)
 	if !d.m.keepsDomains(c) {
 		if host != "" && host != d.m.firstHost && !c.exact && !s.prefixOf(s.short).isDoubtful {
-			d.m.note(noteOneDomain)
+			d.m.noteMessage(noteOneDomain)
 		}
 		return
 	}
@@ -278,7 +283,8 @@ func (d *draft) setCustom(host, own string) error {
 	case len(all) == 0:
 		return errNoCode
 	case len(all) > 1 && d.link.MaxVisits > 0:
-		return fmt.Errorf("the row has several short codes, whose links could not share its visit limit: keep one, or use %s", ignoreFlag(d.c.label(d.c.column(fieldCustom))))
+		return advise(errors.New("the row has several short codes, whose links could not share its visit limit: keep one"),
+			ignoreAdvice(d.c.label(d.c.column(fieldCustom))))
 	case len(all) > 1:
 		d.addNote("each of several short codes gets a link of its own")
 	}

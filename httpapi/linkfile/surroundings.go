@@ -50,7 +50,7 @@ func (m *mapping) surroundingsOf(o object) (s surroundings) {
 			s.add(surroundingsOfName(name))
 		case statusNames[normal(name)] && deadWords[strings.ToLower(cell)]:
 			s.add(surroundingsOfName(cell))
-		case hostName.MatchString(cell) && m.riskOf(name) == riskDomain:
+		case hostName().MatchString(cell) && m.riskOf(name) == riskDomain:
 			s.domain = name
 		}
 	}
@@ -64,7 +64,8 @@ func (s surroundings) check(m *mapping, row *Row) {
 	case s.off != "":
 		row.Fault = fmt.Errorf("the link may be disabled, because of %q around it: leave it out, or move it to another list", clip(s.off))
 	case s.domain != "" && (m.KeepDomains || m.Restore) && row.Link.Domain == "" && m.Domain == "":
-		row.Fault = fmt.Errorf("%q around the link may be its domain: put the links of each domain into a file of their own, and use --domain", clip(s.domain))
+		row.Fault = advise(fmt.Errorf("%q around the link may be its domain: put the links of each domain into a file of their own", clip(s.domain)),
+			Advice{When: "for each file", Option: "domain"})
 	case s.paused && !row.Link.Paused:
 		m.count(row.Line, notePaused)
 		row.pause()

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/kgs-cluster/kgs/internal/lazy"
 	"github.com/kgs-cluster/kgs/internal/rowfile"
 	"github.com/kgs-cluster/kgs/internal/textfile"
 )
@@ -200,10 +200,10 @@ func isCut(target, next string) bool {
 	if strings.Contains(target, ",") { // so it had quotes around it
 		return false
 	}
-	return (strings.Contains(next, "=") || strings.Contains(target, "@")) && cutURL.MatchString(target+","+next)
+	return (strings.Contains(next, "=") || strings.Contains(target, "@")) && cutURL().MatchString(target+","+next)
 }
 
-var cutURL = regexp.MustCompile(`^[^,]*(@-?\d+\.\d+,-?\d+\.\d|\?[^,]*,[^ &=]*&[\w.-]+=)`)
+var cutURL = lazy.Regexp(`^[^,]*(@-?\d+\.\d+,-?\d+\.\d|\?[^,]*,[^ &=]*&[\w.-]+=)`)
 
 func (t *tableRows) Header() []byte {
 	header := t.headerRow

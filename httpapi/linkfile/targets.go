@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/kgs-cluster/kgs/internal/lazy"
 	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
@@ -16,8 +16,8 @@ var (
 	// references of an API.
 	asides = words(`\b(image|img|picture|photo|logo|(fav)?icon|avatar|thumb(nail)?|cover|screenshot|qr( ?code)?|referr?er|visited|webhook)s?( (url|link|src|\d+))*($| \.)|` +
 		`\b(note|comment|description|remark|notiz|bemerkung|kommentar|beschreibung)s?( \d+)?($| \.)|\b(self|user|author|creator|owner) \.|(^|\. )self$|^links \. (\w+ \. )?href$`)
-	linkStart = regexp.MustCompile(`^(www\.|[a-z\d-]+(\.[a-z\d-]+)*\.[a-z]{2,}/)\S+$`)
-	shortURL  = regexp.MustCompile(`^(?:https?://)?([^/]+)/[^/?]+/?$`)
+	linkStart = lazy.Regexp(`^(www\.|[a-z\d-]+(\.[a-z\d-]+)*\.[a-z]{2,}/)\S+$`)
+	shortURL  = lazy.Regexp(`^(?:https?://)?([^/]+)/[^/?]+/?$`)
 )
 
 // maxLinkWords tells a few URLs with their conditions from a sentence that mentions one.
@@ -27,12 +27,12 @@ const maxLinkWords = 3
 func isAddress(value string) bool {
 	return isWebURL(value) ||
 		strings.Count(value, " ") < maxLinkWords*strings.Count(value, "://") ||
-		strings.Contains(value, ".") && linkStart.MatchString(value)
+		strings.Contains(value, ".") && linkStart().MatchString(value)
 }
 
 // mayBeTarget reports whether the address in a column could be meant instead of target.
 func mayBeTarget(name, address, target string) bool {
-	return address != target && (isSamePage(address, target) || !asides.MatchString(wordsOf(name)))
+	return address != target && (isSamePage(address, target) || !asides().MatchString(wordsOf(name)))
 }
 
 func isSamePage(a, b string) bool {
@@ -66,7 +66,7 @@ func (t *layout) checkURLs(rows [][]string) error {
 // looksLikeTarget reports whether a cell has a URL or a host name. A number does not count,
 // because a column called Long may have a longitude.
 func looksLikeTarget(cell string) bool {
-	return hasURL([]byte(cell)) || hostName.MatchString(cell) && !digits.MatchString(letters(cell))
+	return hasURL([]byte(cell)) || hostName().MatchString(cell) && !digits().MatchString(letters(cell))
 }
 
 // doubtShortURL takes the field from a column of short URLs that has a vague name, if a row shows
@@ -102,7 +102,7 @@ func rivalsError(name string, others []string, hasTargets bool) error {
 		if len(others) == 1 {
 			verb = "does"
 		}
-		return fmt.Errorf("%q contains no URLs, but %s %s: use %s", name, quoteNames(others), verb, urlFlags(others))
+		return advise(fmt.Errorf("%q contains no URLs, but %s %s", name, quoteNames(others), verb), urlAdvice(others)...)
 	}
 
 	all := slices.Insert(others, 0, name)
@@ -110,7 +110,9 @@ func rivalsError(name string, others []string, hasTargets bool) error {
 	if len(all) == 2 {
 		subject = "both " + subject
 	}
-	return fmt.Errorf("%s contain URLs: name the one with the targets: use %s", subject, urlFlags(all))
+	advice := urlAdvice(all)
+	advice[0].When = "to name the one with the targets"
+	return advise(fmt.Errorf("%s contain URLs", subject), advice...)
 }
 
 // otherURLs returns the names of the columns that the user can choose instead of the one with the
@@ -145,28 +147,19 @@ func quoteNames(names []string) string {
 	return text.String()
 }
 
-// urlFlags returns the advice to take the targets from one of some columns.
-func urlFlags(names []string) string {
-	var flags []string
-	for _, name := range names {
-		flags = append(flags, mapFlag(name, fieldURL))
-	}
-	return strings.Join(flags, " or ")
-}
-
 // isRival reports whether a cell could be meant instead of the target of its row.
 func (c *columns) isRival(column int, cell, target string) bool {
 	if about := c.about[column]; about.chosen || about.ignored || !isAddress(cell) {
 		return false
 	}
 	if c.fields[column] == fieldShort && isVague(c.label(column)) {
-		short := shortURL.FindStringSubmatch(cell)
+		short := shortURL().FindStringSubmatch(cell)
 		return short == nil ||
 			strings.Contains(target, short[1]+"/") ||
 			isVague(c.label(c.column(fieldURL))) ||
 			!strings.Contains(target, ".") && target != ""
 	}
-	return (c.fields[column] == "" || c.fields[column] == fieldCode && !shortURL.MatchString(cell)) &&
+	return (c.fields[column] == "" || c.fields[column] == fieldCode && !shortURL().MatchString(cell)) &&
 		mayBeTarget(c.label(column), cell, target)
 }
 
@@ -182,7 +175,7 @@ var (
 
 // noColumnError returns errNoColumn with the advice to map one of some columns.
 func noColumnError(names ...string) error {
-	return fmt.Errorf("%w: name it, as in %s", errNoColumn, urlFlags(names))
+	return advise(errNoColumn, urlAdvice(names)...)
 }
 
 // findURLs gives the field url to a column of a table whose header has no known name for it. It
@@ -196,7 +189,7 @@ func (m *mapping) findURLs(t *layout, rows [][]byte) error {
 			switch {
 			case !hasURL([]byte(cell)):
 			case i >= len(t.names), !isAddress(strings.Trim(cell, spaces)):
-				fault = noColumnError("COLUMN")
+				fault = noColumnError("")
 			case t.fields[i] == fieldShort || t.fields[i] == fieldCustom:
 				fault = fmt.Errorf("the file has short URLs (%s), but not their targets", t.names[i])
 			case m.DomainAt != nil && slices.Contains(ruleFields, t.fields[i]): // it would replace the target for all
@@ -204,9 +197,9 @@ func (m *mapping) findURLs(t *layout, rows [][]byte) error {
 					partial = i
 				}
 				fault = fmt.Errorf("%q has the targets of only some visitors: add a column url for all others, or send all visitors there with %s",
-					t.label(partial), mapFlag(t.label(partial), fieldURL))
-			case t.about[i].ignored || t.about[i].chosen || asides.MatchString(wordsOf(t.names[i])):
-				fault = noColumnError("COLUMN")
+					t.label(partial), mapAdvice(t.label(partial), fieldURL).flag())
+			case t.about[i].ignored || t.about[i].chosen || asides().MatchString(wordsOf(t.names[i])):
+				fault = noColumnError("")
 			case at < 0 || t.fields[at] != "" && t.fields[i] == "": // a title may be a URL too
 				at = i
 			}

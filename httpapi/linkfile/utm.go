@@ -27,7 +27,8 @@ func (d *draft) addUTM() error {
 		page, _, _ := strings.Cut(d.link.URL, "#")
 		if _, rest, has := strings.Cut(strings.ToLower(strings.ReplaceAll(d.link.URL, "?", "&")), "&"+field+"="); has {
 			if own := rest[:strings.IndexAny(rest+"&", "&#")]; letters(own) != letters(value) {
-				return fmt.Errorf("%s %q: the URL has %s=%s: correct one of them, or use %s", clip(d.c.label(at)), clip(value), field, clip(own), ignoreFlag(d.c.label(at)))
+				return advise(fmt.Errorf("%s %q: the URL has %s=%s: correct one of them", clip(d.c.label(at)), clip(value), field, clip(own)),
+					ignoreAdvice(d.c.label(at)))
 			}
 			continue
 		}

@@ -32,7 +32,8 @@ func openWorkbook(r *bufio.Reader, o Options) (*File, error) {
 
 		f, err := t.open(o)
 		if err == nil {
-			f.m.notes = slices.Concat([]string{fmt.Sprintf("the links are those of the sheet %q%s", sheet.Name, otherSheets(sheets, sheet))}, t.notes(), f.m.notes)
+			choice := Message{Cause: fmt.Sprintf("the links are those of the sheet %q%s", sheet.Name, otherSheets(sheets, sheet))}
+			f.m.notes = slices.Concat([]Message{choice}, t.notes(), f.m.notes)
 			return f, nil
 		}
 
@@ -91,11 +92,11 @@ func scanSheet(sheet *xlsx.Sheet) (t *sheetTable, err error) {
 	return t, err
 }
 
-func (t *sheetTable) notes() []string {
+func (t *sheetTable) notes() []Message {
 	if t.hidden.rows == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("rows that are hidden or filtered out are imported too: %d, the first in line %d", t.hidden.rows, t.hidden.first)}
+	return []Message{{Cause: fmt.Sprintf("rows that are hidden or filtered out are imported too: %d, the first in line %d", t.hidden.rows, t.hidden.first)}}
 }
 
 // The values of sheetText.urlColumn other than a column.

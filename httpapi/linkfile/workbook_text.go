@@ -2,10 +2,10 @@ package linkfile
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/kgs-cluster/kgs/internal/lazy"
 	"github.com/kgs-cluster/kgs/internal/rowfile/xlsx"
 )
 
@@ -79,15 +79,15 @@ func (s *sheetText) check(m *mapping, row *Row) {
 func isCutLink(link string) bool { return utf8.RuneCountInString(link) == 255 }
 
 // bareURL matches a URL without its scheme, but not a mere name such as Node.js.
-var bareURL = regexp.MustCompile(`^(www\.\S+|[\w-]+(\.[\w-]+)*\.[a-zA-Z]{2,}/\S*)$`)
+var bareURL = lazy.Regexp(`^(www\.\S+|[\w-]+(\.[\w-]+)*\.[a-zA-Z]{2,}/\S*)$`)
 
 // isLabelOf reports whether a text stands for its hyperlink. Otherwise it is another URL: a
 // cell keeps its hyperlink when somebody edits its text.
 func isLabelOf(text, link string) bool {
-	if bareURL.MatchString(text) && strings.Contains(plainURL(link), strings.Trim(plainURL("://"+text), ":/")) {
+	if bareURL().MatchString(text) && strings.Contains(plainURL(link), strings.Trim(plainURL("://"+text), ":/")) {
 		return true
 	}
-	return !isWebURL(text) && !bareURL.MatchString(text) ||
+	return !isWebURL(text) && !bareURL().MatchString(text) ||
 		strings.HasSuffix(text, "…") ||
 		strings.HasSuffix(text, "...")
 }

@@ -22,6 +22,9 @@ type Dialect struct {
 	cells  []string // the last result of splitBare
 }
 
+// Fresh returns the same dialect with buffers of its own. A Dialect that has been used must not be copied.
+func (d *Dialect) Fresh() Dialect { return Dialect{Comma: d.Comma, Plain: d.Plain, Escaped: d.Escaped} }
+
 // Split returns the cells of a record. It forgives quotes that are not doubled. The slice is valid until the next call.
 func (d *Dialect) Split(record []byte) ([]string, error) {
 	if d.Plain {

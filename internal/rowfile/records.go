@@ -45,10 +45,13 @@ func (r *Records) Peek(i int) Line {
 
 // PeekRecord returns the record that begins with the next line, and its number of lines: 0 if a
 // quote is not closed within MaxLine.
-func (r *Records) PeekRecord(d *Dialect) (record []byte, lines int) {
+func (r *Records) PeekRecord(d *Dialect) (record []byte, lines int) { return r.PeekRecordAt(0, d) }
+
+// PeekRecordAt is PeekRecord for the record that begins with Peek(first).
+func (r *Records) PeekRecordAt(first int, d *Dialect) (record []byte, lines int) {
 	quotes := Quoting{Comma: d.Comma}
 	for i := 0; ; i++ {
-		line := r.Peek(i)
+		line := r.Peek(first + i)
 		if line.Err != nil || len(record)+len(line.Text) > BufferSize {
 			return nil, 0
 		}
@@ -64,14 +67,9 @@ func (r *Records) PeekRecord(d *Dialect) (record []byte, lines int) {
 	}
 }
 
-// Consume returns some lines that the caller has peeked at, and goes on after them. The result is valid until
-// the next call of a method.
+// Consume returns some lines that the caller has peeked at, and goes on after them.
 func (r *Records) Consume(count int) []Line {
-	lines := r.ahead[:count]
-	if count == len(r.ahead) {
-		r.ahead = r.ahead[:0] // most records reuse the memory
-	} else {
-		r.ahead = r.ahead[count:]
-	}
+	lines := r.ahead[:count:count]
+	r.ahead = r.ahead[count:]
 	return lines
 }

@@ -1,21 +1,22 @@
 package textfile
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/lazy"
 )
 
 // formula matches cells that a spreadsheet evaluates as a formula, and cells that Inert has
 // changed.
-var formula = regexp.MustCompile(`^'*[-=+@＝＋－＠]`)
+var formula = lazy.Regexp(`^'*[-=+@＝＋－＠]`)
 
 // IsFormula reports whether Inert would put a ' at the start of the cell.
-func IsFormula(cell []byte) bool { return formula.Match(cell) }
+func IsFormula(cell []byte) bool { return formula().Match(cell) }
 
 // In many locales, spreadsheets split rows at semicolons and ignore quotes in the middle of a cell.
 var (
-	formulaAfterSemicolon = regexp.MustCompile(`;('*[ "]*[-=+@＝＋－＠])`)
-	inertAfterSemicolon   = regexp.MustCompile(`;'('*[ "]*[-=+@＝＋－＠])`)
+	formulaAfterSemicolon = lazy.Regexp(`;('*[ "]*[-=+@＝＋－＠])`)
+	inertAfterSemicolon   = lazy.Regexp(`;'('*[ "]*[-=+@＝＋－＠])`)
 )
 
 // Inert prefixes a cell with ' if a spreadsheet would evaluate it as a formula, see
@@ -23,9 +24,9 @@ var (
 // An import undoes both.
 func Inert(cell string) string {
 	if strings.Contains(cell, ";") {
-		cell = formulaAfterSemicolon.ReplaceAllString(cell, ";'$1")
+		cell = formulaAfterSemicolon().ReplaceAllString(cell, ";'$1")
 	}
-	if formula.MatchString(cell) {
+	if formula().MatchString(cell) {
 		return "'" + cell
 	}
 	return cell
@@ -33,7 +34,7 @@ func Inert(cell string) string {
 
 // FromInert removes the ' that Inert puts at the start of a cell.
 func FromInert(cell string) string {
-	if formula.MatchString(cell) {
+	if formula().MatchString(cell) {
 		return strings.TrimPrefix(cell, "'")
 	}
 	return cell
@@ -44,7 +45,7 @@ func FromInertSemicolons(cell string) string {
 	if !strings.Contains(cell, ";'") {
 		return cell
 	}
-	return inertAfterSemicolon.ReplaceAllString(cell, ";$1")
+	return inertAfterSemicolon().ReplaceAllString(cell, ";$1")
 }
 
 // urlEscape replaces a semicolon in a URL if a spreadsheet could read the text after the semicolon as a
@@ -52,22 +53,22 @@ func FromInertSemicolons(cell string) string {
 // for the escape, and releases that do not know the escape refuse the row.
 const urlEscape = "; '"
 
-var formulaInURL = regexp.MustCompile(`;("*[-=+@＝＋－＠])`)
+var formulaInURL = lazy.Regexp(`;("*[-=+@＝＋－＠])`)
 
 // InertURL is Inert for a URL.
 func InertURL(url string) string {
 	if !strings.Contains(url, ";") {
 		return url
 	}
-	return formulaInURL.ReplaceAllString(url, urlEscape+"$1")
+	return formulaInURL().ReplaceAllString(url, urlEscape+"$1")
 }
 
-var inertInURL = regexp.MustCompile(urlEscape + `("*[-=+@＝＋－＠])`)
+var inertInURL = lazy.Regexp(urlEscape + `("*[-=+@＝＋－＠])`)
 
 // FromInertURL undoes InertURL.
 func FromInertURL(cell string) string {
 	if !strings.Contains(cell, urlEscape) {
 		return cell
 	}
-	return inertInURL.ReplaceAllString(cell, ";$1")
+	return inertInURL().ReplaceAllString(cell, ";$1")
 }

@@ -2163,6 +2163,7 @@ components:
         due: {type: integer, format: int64, minimum: 1, description: 'With `links_due`, how many links would be deleted.'}
         more_due: {type: boolean, description: 'Counting has stopped at `due`, so there may be more.'}
         link: {$ref: '#/components/schemas/Link', description: 'In a batch, with `alias_taken`: the link that has the alias, if it is exactly what the line asks for, for example because an earlier request created it.'}
+        message: {$ref: '#/components/schemas/ImportMessage', description: 'For a file to import: `detail` as data, if it names flags.'}
         invalidElements: {type: array, items: {type: string}, description: 'In the Shlink API, the invalid fields.'}
         shortCode: {type: string, description: 'In the Shlink API, the short code that was not found.'}
         customSlug: {type: string, description: 'In the Shlink API, the slug that is taken.'}
@@ -2487,8 +2488,10 @@ components:
         fields: {type: array, items: ImportField, description: What `map` can make of a column.}
         notes: {type: array, items: {type: string}, description: What is not imported or was changed. For people.}
         note_kinds: {type: array, items: {type: string}, description: 'For each of `notes`, its kind for programs: `ignored_columns`, `new_keys`, `no_history`, `no_authors` or `other`. More may be added.'}
+        note_messages: {type: array, items: ImportMessage, description: Each of `notes` as data.}
         guessed: {type: boolean, description: 'No known product defines the columns, so a person should check them before the import.'}
         fault: {type: string, description: 'Set if kgs cannot tell which column has the URLs, or, with `keep_codes`, which has the short codes. There are no rows until `map` names that column.'}
+        message: {$ref: '#/components/schemas/ImportMessage', description: '`fault` as data.'}
         missing: {type: string, enum: [url, code], description: 'With `fault`: the field that needs a column.'}
         rows: {type: array, items: ImportRow}
     ImportColumn:
@@ -2515,7 +2518,24 @@ components:
         link: {type: object, additionalProperties: true, description: 'A line for a batch: a NewLink, with an `idempotency_key` unless it has an alias.'}
         problem: {$ref: '#/components/schemas/Problem', description: 'The problem with which a batch is expected to refuse `link`. Only the batch finds aliases that are in use.'}
         reason: {type: string, description: Why the row cannot become a link.}
+        message: {$ref: '#/components/schemas/ImportMessage', description: '`reason` as data, if it names flags and there are no `stops`.'}
         stops: {type: array, items: ImportStop, description: 'The columns that `reason` names, if the row is refused until `map` or `ignore` names them.'}
+    ImportMessage:
+      type: object
+      description: A message about a file, without the flags of the command.
+      required: [cause]
+      properties:
+        cause: {type: string, description: 'What has happened, and perhaps how to correct the file.'}
+        advice: {type: array, items: ImportAdvice, description: The options that help. Each is an alternative.}
+    ImportAdvice:
+      type: object
+      required: [option]
+      properties:
+        when: {type: string, description: The case in which it helps.}
+        option: {type: string, description: 'A member of the options, such as `map`, `ignore` or `keep_codes`.'}
+        column: {type: string, description: 'For `map` and `ignore`. It is absent if the user must choose.'}
+        value: {type: string, description: 'The field for `map`, or the format. It is absent if the user must choose.'}
+        "off": {type: boolean, description: The option should be left out.}
     ImportStop:
       type: object
       description: A column whose value may matter, so that kgs does not drop it without being told to.

@@ -1,8 +1,9 @@
 package xlsx
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/lazy"
 )
 
 // A cell with the formula HYPERLINK(target, text) stores only the text. So this package
@@ -17,7 +18,7 @@ type term struct {
 // maxTerms bounds the work for a formula that many rows share.
 const maxTerms = 32
 
-var firstTerm = regexp.MustCompile(`^\s*(?:"((?:[^"]|"")*)"|\$?([A-Z]+\d+))\s*([&,)])`)
+var firstTerm = lazy.Regexp(`^\s*(?:"((?:[^"]|"")*)"|\$?([A-Z]+\d+))\s*([&,)])`)
 
 // cutHyperlink returns what follows the opening parenthesis, if a formula starts with a call of
 // HYPERLINK.
@@ -56,7 +57,7 @@ func parseHyperlink(formula string, row int) (terms []term) {
 	}
 
 	for len(terms) < maxTerms {
-		match := firstTerm.FindStringSubmatch(rest)
+		match := firstTerm().FindStringSubmatch(rest)
 		if match == nil {
 			return nil
 		}

@@ -2,11 +2,12 @@ package xlsx
 
 import (
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 	"unicode/utf16"
+
+	"github.com/kgs-cluster/kgs/internal/lazy"
 )
 
 // sharedStrings are the texts to which cells refer by number.
@@ -50,14 +51,14 @@ func (s *sharedStrings) get(number string) (text string, ok bool) {
 	return s.text[s.ends[i-1]:s.ends[i]], true
 }
 
-var escapes = regexp.MustCompile(`(_x[0-9A-Fa-f]{4}_)+`)
+var escapes = lazy.Regexp(`(_x[0-9A-Fa-f]{4}_)+`)
 
 // unescape decodes the UTF-16 units that are written like _x000D_.
 func unescape(text string) string {
 	if !strings.Contains(text, "_x") {
 		return text
 	}
-	return escapes.ReplaceAllStringFunc(text, func(run string) string {
+	return escapes().ReplaceAllStringFunc(text, func(run string) string {
 		var units []uint16
 		for ; run != ""; run = run[len("_x0000_"):] {
 			unit, _ := strconv.ParseUint(run[2:6], 16, 16)
@@ -113,10 +114,10 @@ func builtinFormat(id int) format {
 
 // literals matches the parts of a format that show no part of the number: texts, colors,
 // locales and padding.
-var literals = regexp.MustCompile(`"[^"]*"|\[[^\]]*\]|[\\_*].`)
+var literals = lazy.Regexp(`"[^"]*"|\[[^\]]*\]|[\\_*].`)
 
 func parseFormat(code string) format {
-	code, _, _ = strings.Cut(literals.ReplaceAllString(strings.ToLower(code), ""), ";")
+	code, _, _ = strings.Cut(literals().ReplaceAllString(strings.ToLower(code), ""), ";")
 	switch {
 	case strings.Contains(code, "e+"), strings.Contains(code, "e-"):
 		return format{scientific: true}

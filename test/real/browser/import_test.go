@@ -79,7 +79,7 @@ func importLikeTheCommand(p *page, node *proc.Node) {
 	const foreign = "Alt,Neu,Usage Cap\nhttps://go.dev/old,https://go.dev/new,5\n"
 	command(t, node, "", "links", "import", "--map", "Neu=url", "--ignore", "Usage Cap", tempFile(t, foreign))
 	p.preview(foreign)
-	p.shows("dialog .fault", "import “Alt” as Long URL or “Neu” as Long URL")
+	p.shows("dialog .fault", "import “Alt” as Long URL or import “Neu” as Long URL")
 	p.fill("[data-column=Neu]", "url")
 	p.shows(".rejected", "or ignore it")
 	p.fill("[data-column='Usage Cap']", "")
@@ -87,6 +87,18 @@ func importLikeTheCommand(p *page, node *proc.Node) {
 	p.until(`$(".import").ariaBusy === "false"`)
 	p.click("dialog .primary")
 	p.shows("dialog .report", "Imported 1 link.")
+}
+
+// A form adds a missing scheme, but an import does not. So its advice must differ from that of a form.
+func TestImportAdvisesAScheme(t *testing.T) {
+	t.Parallel()
+	p := open(t, 1100, single(t).URL+"/ui/#links")
+
+	p.preview("url,title\nexample.com/page,A\n")
+	p.shows(".rejected", "must begin with https://")
+
+	p.preview("https://go.dev/,start\n")
+	p.shows("dialog .fault", "if each line is one URL, choose the format “One URL per line”")
 }
 
 // A sheet whose codes kgs does not find gets new keys only after the page has said so.

@@ -11,14 +11,16 @@ import (
 
 // summary is what is known of a file after its last row.
 type summary struct {
-	Format  string       `json:"format,omitempty"`
-	Columns []columnJSON `json:"columns"`
-	Fields  []fieldJSON  `json:"fields"`
-	Notes   []string     `json:"notes"`
-	Kinds   []string     `json:"note_kinds,omitempty"` // of Notes
-	Guessed bool         `json:"guessed,omitempty"`    // no known product defines the columns
-	Fault   string       `json:"fault,omitempty"`      // why there are no rows until the options name a column
-	Missing string       `json:"missing,omitempty"`    // the field of that column
+	Format   string             `json:"format,omitempty"`
+	Columns  []columnJSON       `json:"columns"`
+	Fields   []fieldJSON        `json:"fields"`
+	Notes    []string           `json:"notes"`
+	Kinds    []string           `json:"note_kinds,omitempty"`    // of Notes
+	Messages []linkfile.Message `json:"note_messages,omitempty"` // of Notes
+	Guessed  bool               `json:"guessed,omitempty"`       // no known product defines the columns
+	Fault    string             `json:"fault,omitempty"`         // why there are no rows until the options name a column
+	Message  *linkfile.Message  `json:"message,omitempty"`       // of Fault
+	Missing  string             `json:"missing,omitempty"`       // the field of that column
 
 	rows int
 }
@@ -41,6 +43,7 @@ func (u *upload) survey(ctx context.Context) (*summary, error) {
 	columns, err := s.read(ctx, u)
 	if undecided, ok := errors.AsType[*linkfile.ColumnError](err); ok && ctx.Err() == nil {
 		columns, s.Fault, s.Missing = undecided.Columns, err.Error(), undecided.Field
+		s.Message = new(linkfile.MessageOf(err))
 	} else if err != nil {
 		return nil, refusal(ctx, err)
 	}
@@ -88,7 +91,8 @@ func (s *summary) read(ctx context.Context, u *upload) ([]linkfile.Column, error
 	}
 
 	for _, note := range f.NotesWithKinds() {
-		s.Notes = append(s.Notes, note.Text)
+		s.Notes = append(s.Notes, note.String())
+		s.Messages = append(s.Messages, note.Message)
 		s.Kinds = append(s.Kinds, note.Kind)
 	}
 

@@ -2,15 +2,15 @@
 import { button, h, icon } from "./dom.js";
 import { hostNamed } from "./domain-names.js";
 import { bare, count, plural, tint, when } from "./format.js";
-import { fieldLabel, historyNotes, inPageWords, stopWords } from "./import-words.js";
+import { fieldLabel, historyNotes, messageWords, stopWords } from "./import-words.js";
 
 const mostShown = 5; // links, and rejected rows
 
 // notes leaves out the one that lists the ignored columns, because the dialog shows these.
 export function notes({ notes: list, options }) {
   const shown = list.filter((note) => note.kind !== "ignored_columns")
-    .map(({ text, kind }) => (options.keep_history === false ? historyNotes[kind] ?? text : text));
-  return shown.length > 0 && h("ul", { className: "notice import-notes" }, shown.map((note) => h("li", {}, inPageWords(note))));
+    .map((note) => (options.keep_history === false && historyNotes[note.kind] ? { cause: historyNotes[note.kind] } : note));
+  return shown.length > 0 && h("ul", { className: "notice import-notes" }, shown.map((note) => h("li", {}, messageWords(note))));
 }
 
 const part = (title, action, ...content) => h("section", { "data-key": title },
@@ -59,7 +59,7 @@ export function rejections(title, rows, save) {
   const hidden = groups.slice(mostShown).flat().length;
   return rows.length > 0 && part(title, button({ className: "small", onclick: save }, icon("download"), "Download"),
     h("ul", { className: "rejected" },
-      groups.slice(0, mostShown).map(([{ line, reason, stops }, ...more]) =>
-        h("li", {}, h("strong", {}, `Line ${line}${more.length ? ` and ${count(more.length)} more` : ""}. `), stops ? stopWords(stops) : inPageWords(reason)))),
+      groups.slice(0, mostShown).map(([{ line, reason, message, stops }, ...more]) =>
+        h("li", {}, h("strong", {}, `Line ${line}${more.length ? ` and ${count(more.length)} more` : ""}. `), stops ? stopWords(stops) : messageWords(message ?? { cause: reason })))),
     h("small", {}, hidden > 0 && `${plural(hidden, "more row")}. `, "The download has each row with its reason. Correct it, and import it with the same choices."));
 }

@@ -8,7 +8,7 @@ import { fault } from "./forms.js";
 import { load, readRejects, readRows } from "./import-file.js";
 import * as show from "./import-preview.js";
 import { reasonOf, Run, salt } from "./import-run.js";
-import { choiceLabels, formats, inPageWords, noCodes, origin } from "./import-words.js";
+import { choiceLabels, formats, messageWords, noCodes, origin } from "./import-words.js";
 import { download } from "./save.js";
 import { may } from "./session.js";
 
@@ -110,7 +110,7 @@ class ImportView {
     const isFirst = !this.#read;
     if (!read.error) this.#keepCodes.checked = read.options.keep_codes;
     if (!read.error) [this.#read, this.#current] = [read, !read.fault];
-    this.#preview(read.error ?? (read.fault && new Error(read.fault)));
+    this.#preview(read.error ?? (read.fault && Object.assign(new Error(read.fault), { parts: read.message })));
     if (isFirst && read.guessed) this.#status.scrollIntoView(); // the question is about what follows
   }
 
@@ -124,10 +124,10 @@ class ImportView {
     if (read.missing !== "code") return read;
 
     const plain = await readWith({ ...options, keep_codes: false });
-    return { ...plain, notes: [{ text: noCodes }, ...plain.notes.filter((note) => note.kind !== "new_keys")] };
+    return { ...plain, notes: [{ cause: noCodes }, ...plain.notes.filter((note) => note.kind !== "new_keys")] };
   }
 
-  #fault(error) { fault(this.el.closest("form"), error && new Error(inPageWords(error.message))); }
+  #fault(error) { fault(this.el.closest("form"), error && new Error(messageWords(error.parts ?? { cause: error.message }))); }
 
   // #preview keeps the columns after an error, because a correction may have caused it.
   #preview(error) {
@@ -155,7 +155,7 @@ class ImportView {
   // #rejections shows the rows that the parser refuses, and those in reasons.
   #rejections(title, reasons) {
     const { file, options, rows } = this.#read;
-    const rejected = rows.flatMap(({ line, reason, stops }, i) => (reason || reasons.has(i) ? [{ line, stops, reason: reason ?? reasons.get(i) }] : []));
+    const rejected = rows.flatMap(({ line, reason, message, stops }, i) => (reason || reasons.has(i) ? [{ line, message, stops, reason: reason ?? reasons.get(i) }] : []));
     return show.rejections(title, rejected, async () => {
       this.#fault(null);
       await readRejects(file, options, reasons).then(({ name, content }) => download(name, [content]), (error) => this.#fault(error));

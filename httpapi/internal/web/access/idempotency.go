@@ -44,17 +44,12 @@ func (a *Checker) IsRepeat(idem *cluster.Idempotency) bool {
 	return idem != nil && a.node.Remembers(idem.Key)
 }
 
-// Remembers reports whether the node has an answer under an owner's idempotency key.
-func (a *Checker) Remembers(owner, key string) bool {
-	return a.node.Remembers(ownedKey(owner, key))
-}
-
 // Replacements returns how many of the keys that client.ReplacementKey derives from idem and
 // from the key of its deleted link are in use. Clients use them in order, so it takes a
 // logarithmic number of lookups.
 func (a *Checker) Replacements(idem *cluster.Idempotency, deleted string) int {
 	key, owner, _ := strings.Cut(idem.Key, ownerSeparator)
-	isUsed := func(n int) bool { return a.Remembers(owner, client.ReplacementKey(key, deleted, n)) }
+	isUsed := func(n int) bool { return a.node.Remembers(ownedKey(owner, client.ReplacementKey(key, deleted, n))) }
 	free := 1
 	for free < maxReplacements && isUsed(free) {
 		free *= 2

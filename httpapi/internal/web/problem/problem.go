@@ -28,6 +28,7 @@ type Error struct {
 	Rule     int    // the invalid redirect rule, from 1
 	Domain   string // the domain that is missing, or exists already
 	Reserved bool   // the alias belongs to a deleted link
+	Message  any    // why a file of links is refused: a *linkfile.Message
 	due      int    // the expired links that would be deleted
 	moreDue  bool   // counting has stopped at due
 
@@ -63,6 +64,7 @@ func (p *Error) Body() Body {
 	body.Rule = p.Rule
 	body.Domain = p.Domain
 	body.Reserved = p.Reserved
+	body.Message = p.Message
 	body.Due = p.due
 	body.MoreDue = p.moreDue
 
@@ -146,6 +148,7 @@ type Body struct {
 	Due      int    `json:"due,omitempty"`
 	MoreDue  bool   `json:"more_due,omitempty"`
 
+	Message         any      `json:"message,omitempty"`
 	Link            any      `json:"link,omitempty"`            // in a batch, the existing link with this alias
 	InvalidElements []string `json:"invalidElements,omitempty"` // this and the next two only in Shlink's API
 	ShortCode       string   `json:"shortCode,omitempty"`

@@ -1,9 +1,10 @@
 package keyfile
 
 import (
-	"regexp"
 	"strings"
 	"unicode"
+
+	"github.com/kgs-cluster/kgs/internal/lazy"
 )
 
 // separators can be between the cells of a line. The last one is from tables that are drawn
@@ -14,7 +15,7 @@ const separators = "\t|;,│"
 const footerEnd = `(, \d+ warnings?)?( in [\d.,]+ ?m?s)?( \([\d., a-z]+\))?\.?`
 
 // frame matches the lines that programs print around rows.
-var frame = regexp.MustCompile(`^(` + strings.Join([]string{
+var frame = lazy.Regexp(`^(` + strings.Join([]string{
 	`[-+=|:,;\s\x{2500}-\x{257f}]+`,             // rules
 	`\(\d+ \pL[\pL ]*\)`,                        // psql and sqlcmd, in any language: (3 rows)
 	`\d+ rows? (selected|returned)` + footerEnd, // sqlplus

@@ -1,12 +1,12 @@
 package keyfile
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/lazy"
 )
 
 // Form is what the keys of a key space look like.
@@ -91,7 +91,7 @@ func (f Form) diagnose(text string) cause {
 	prefix := f.space.Prefix
 	missing := f.space.KeyLength() - len(text)
 	switch {
-	case f.hasNumbers() && decimalNumber.MatchString(text):
+	case f.hasNumbers() && decimalNumber().MatchString(text):
 		return formatted
 	case f.redeemable && f.mayForgive(text):
 		return unknown
@@ -99,9 +99,9 @@ func (f Form) diagnose(text string) cause {
 		return wrongCase
 	case prefix != "" && f.fits(prefix+text):
 		return noPrefix
-	case missing > 0 && digitsOnly.MatchString(text) && f.hasNumbers() && f.fits(strings.Repeat("0", missing)+text):
+	case missing > 0 && digitsOnly().MatchString(text) && f.hasNumbers() && f.fits(strings.Repeat("0", missing)+text):
 		return noZeros
-	case f.hasNumbers() && groupedNumber.MatchString(text):
+	case f.hasNumbers() && groupedNumber().MatchString(text):
 		return formatted
 	case f.keyInURL(text) != "":
 		return inURL
@@ -131,17 +131,17 @@ func (f Form) keyInURL(text string) string {
 	return last
 }
 
-var plainWord = regexp.MustCompile(`^\pL\p{Ll}+$`)
+var plainWord = lazy.Regexp(`^\pL\p{Ll}+$`)
 
 // isRatherAWord reports whether a text is written like a word, although few keys are.
 func (f Form) isRatherAWord(text string) bool {
 	hasUpperCase := f.space.Alphabet != strings.ToLower(f.space.Alphabet)
-	return hasUpperCase && plainWord.MatchString(text)
+	return hasUpperCase && plainWord().MatchString(text)
 }
 
 // fitsByChance reports whether a text fits, but is a word or a number although few keys are.
 func (f Form) fitsByChance(text string) bool {
-	return f.fits(text) && (f.isRatherAWord(text) || digitsOnly.MatchString(text) && !f.isNumeric())
+	return f.fits(text) && (f.isRatherAWord(text) || digitsOnly().MatchString(text) && !f.isNumeric())
 }
 
 // words splits a text at the characters that no key contains.

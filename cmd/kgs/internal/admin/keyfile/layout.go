@@ -90,7 +90,7 @@ func (r *Reader) findLayout() (layout, error) {
 func areGroupedNumbers(sample []line) bool {
 	count := 0
 	for _, l := range sample {
-		if groupedNumber.MatchString(soleValue(l.text)) {
+		if groupedNumber().MatchString(soleValue(l.text)) {
 			count++
 		}
 	}

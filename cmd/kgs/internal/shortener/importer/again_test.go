@@ -123,7 +123,7 @@ func TestImportOwnAliases(t *testing.T) {
 		im := &importer{
 			api:     a,
 			timeout: defaultTimeout,
-			keys:    linkfile.NewRowKeys("", 0),
+			keys:    linkfile.NewRowKeys(""),
 			waiting: func(error) {},
 			checks:  make(chan struct{}, 1),
 		}
@@ -335,7 +335,7 @@ func TestBatchOfLongRows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if b, err := (&importer{keys: linkfile.NewRowKeys("", 0)}).readBatch(file); err != nil || len(b.rows) != batchBytes/cell+1 {
+	if b, err := (&importer{keys: linkfile.NewRowKeys("")}).readBatch(file); err != nil || len(b.rows) != batchBytes/cell+1 {
 		t.Errorf("%d rows, %v; want %v and no error", len(b.rows), err, batchBytes/cell+1)
 	}
 }

@@ -294,7 +294,7 @@ func TestImportIsBounded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		im := &importer{api: s, timeout: time.Hour, keys: linkfile.NewRowKeys("", 0)}
+		im := &importer{api: s, timeout: time.Hour, keys: linkfile.NewRowKeys("")}
 		run := im.start(t.Context(), entries, input.count.Load)
 		synctest.Wait()
 		if n := s.inFlight.Load(); n != maxInFlight {
@@ -376,7 +376,7 @@ func TestImportOfPasswords(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		b, err := (&importer{keys: linkfile.NewRowKeys("", 0)}).readBatch(file)
+		b, err := (&importer{keys: linkfile.NewRowKeys("")}).readBatch(file)
 		if err != nil && err != io.EOF {
 			t.Fatalf("got %v, want no error or io.EOF", err)
 		}

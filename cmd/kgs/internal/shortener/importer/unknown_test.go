@@ -63,7 +63,7 @@ func TestRowIsUnknownAfterAnyLostAnswer(t *testing.T) {
 
 			im := &importer{
 				api:     &scriptedStore{attempts: tt.attempts},
-				keys:    linkfile.NewRowKeys("", 0),
+				keys:    linkfile.NewRowKeys(""),
 				timeout: time.Minute,
 				waiting: func(error) {},
 			}
