@@ -1,7 +1,6 @@
 package settings
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -31,32 +30,22 @@ func parseFile(data []byte) ([]fileEntry, error) {
 		return nil, err
 	}
 
-	data = bytes.ReplaceAll(data, []byte("\u00a0"), []byte(" ")) // from a web page
-	decoder := yaml.NewDecoder(bytes.NewReader(data))
-	var file yaml.Node
-	if err := decoder.Decode(&file); errors.Is(err, io.EOF) {
-		return nil, nil // only comments
-	} else if err != nil {
-		return nil, yamlError(err)
+	text := strings.ReplaceAll(string(data), "\u00a0", " ") // from a web page
+	documents, err := parseDocuments(text)
+	if err != nil {
+		return nil, syntaxError(text, err)
 	}
 
-	var more yaml.Node
-	err = decoder.Decode(&more)
-	for err == nil && isEmpty(&more) {
-		err = decoder.Decode(&more)
+	for _, more := range documents[min(1, len(documents)):] {
+		if !isEmpty(more) {
+			return nil, fmt.Errorf("line %d: a second YAML document starts here; want only one", more.Line)
+		}
 	}
-
-	if err == nil {
-		return nil, fmt.Errorf("line %d: a second YAML document starts here; want only one", more.Line)
-	} else if !errors.Is(err, io.EOF) {
-		return nil, yamlError(err)
-	}
-
-	if isEmpty(&file) {
+	if len(documents) == 0 || isEmpty(documents[0]) { // only comments
 		return nil, nil
 	}
 
-	mapping := file.Content[0]
+	mapping := documents[0].Content[0]
 	if mapping.Kind != yaml.MappingNode {
 		return nil, fmt.Errorf("line %d: want one setting per line, such as node-id: n1", mapping.Line)
 	}
@@ -73,11 +62,24 @@ func parseFile(data []byte) ([]fileEntry, error) {
 		if name == "initial-cluster" && value.Kind == yaml.MappingNode {
 			value = memberList(value)
 		}
-		text, err := settingText(value)
-		entries = append(entries, fileEntry{key.Value, name, text, key.Line, err})
+		setting, err := settingText(value)
+		entries = append(entries, fileEntry{key.Value, name, setting, key.Line, err})
 	}
 
 	return entries, nil
+}
+
+func parseDocuments(text string) (documents []*yaml.Node, err error) {
+	decoder := yaml.NewDecoder(strings.NewReader(text))
+	for {
+		document := &yaml.Node{}
+		if err := decoder.Decode(document); errors.Is(err, io.EOF) {
+			return documents, nil
+		} else if err != nil {
+			return nil, err
+		}
+		documents = append(documents, document)
+	}
 }
 
 // isEmpty reports whether a document has nothing but comments after its ---.
@@ -94,11 +96,6 @@ func memberList(members *yaml.Node) *yaml.Node {
 		list.Content = append(list.Content, &member)
 	}
 	return list
-}
-
-// yamlError removes the name of the library.
-func yamlError(err error) error {
-	return errors.New(strings.TrimPrefix(err.Error(), "yaml: "))
 }
 
 // settingText returns a value as written on the command line.

@@ -1,0 +1,36 @@
+package settings
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+func TestAMistakeInYAMLIsNamed(t *testing.T) {
+	for line, want := range map[string]string{
+		"cors-origins: *":                     "line 3: YAML gives the * at the start of the value a meaning: put the value in quotes",
+		"cors-origins: *.secret.test":         "line 3: YAML gives the *",
+		"cors-origins:\n  - a\n  - *":         "line 5: YAML gives the *",
+		"cors-origins: [a, *]":                "line 3: put each item of the list in quotes",
+		"http-addr: [::1]:8080":               "line 3: YAML gives the [",
+		"cors-origins: [a,\n  b]\nname: @a":   "line 5: YAML gives the @",
+		"cors-origins:\n\t- https://a.test":   "line 4: the line is indented with a tab",
+		"\thttp-addr: :8080":                  "line 3: the line is indented with a tab",
+		"  http-addr: :8080":                  "line 3: the line is indented, so",
+		"http-addr:127.0.0.1:8080":            "line 3: put a space after the colon",
+		"auth=on":                             "line 3: write a colon and a space",
+		`tls-key: "C:\kgs\secret"`:            "line 3: in double quotes, a backslash",
+		`tls-key: "secret`:                    "line 3: the quote is not closed",
+		"name: secret: b":                     "line 3: YAML gives the colon",
+		"cors-origins: [a,\n  b,,\n  secret]": "did not find expected",
+	} {
+		_, err := parseFile([]byte("# settings\nnode-id: n1\n" + line + "\ndata-dir: data\n"))
+		got := fmt.Sprint(err)
+		check.Contains(t, got, want)
+		if strings.Contains(got, "secret") {
+			t.Errorf("got %q, want a message without the value", got)
+		}
+	}
+}
