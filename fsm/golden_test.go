@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -165,14 +167,8 @@ func TestEntriesOfEarlierVersions(t *testing.T) {
 	t.Parallel()
 	for name, g := range golden {
 		t.Run(name, func(t *testing.T) {
-			if _, err := os.Stat(name); err != nil && os.Getenv("KGS_UPDATE") != "" {
-				l := &goldenLog{driver: emptyDriver(t), t: t}
-				t.Cleanup(l.close)
-				g.write(l)
-				_, chain := l.m.Position()
-				l.file = binary.BigEndian.AppendUint32(l.file, 0)
-				check.NoError(t, os.WriteFile(name, binary.BigEndian.AppendUint64(l.file, chain), 0o644))
-			}
+			recordIfMissing(t, name, g.write)
+
 			d := emptyDriver(t)
 			t.Cleanup(d.close)
 			d.replayGolden(t, name)
@@ -181,8 +177,40 @@ func TestEntriesOfEarlierVersions(t *testing.T) {
 	}
 }
 
+// A file that no test replays would only seem to freeze its command set.
+func TestEveryFrozenLogIsReplayed(t *testing.T) {
+	for _, path := range check.Must(filepath.Glob("testdata/*.entries")) {
+		name := filepath.ToSlash(path)
+		_, isGolden := golden[name]
+		isRuleLog := slices.ContainsFunc(ruleLogs, func(l ruleLog) bool { return l.path() == name })
+		if !isGolden && !isRuleLog {
+			t.Errorf("%s is neither in golden nor in ruleLogs", name)
+		}
+	}
+}
+
+// recordIfMissing writes the file of a log if it does not exist and KGS_UPDATE is set.
+func recordIfMissing(t *testing.T, name string, write func(g *goldenLog)) {
+	if _, err := os.Stat(name); err == nil || os.Getenv("KGS_UPDATE") == "" {
+		return
+	}
+
+	g := &goldenLog{driver: emptyDriver(t), t: t}
+	t.Cleanup(g.close)
+	write(g)
+
+	_, chain := g.m.Position()
+	g.file = binary.BigEndian.AppendUint32(g.file, 0)
+	check.NoError(t, os.WriteFile(name, binary.BigEndian.AppendUint64(g.file, chain), 0o644))
+}
+
 // replayGolden applies the entries of a file, and returns them with their results.
-func (d *driver) replayGolden(t *testing.T, name string) (h history) {
+func (d *driver) replayGolden(t *testing.T, name string) history {
+	return d.replayGoldenWith(t, name, func(int) {})
+}
+
+// replayGoldenWith is replayGolden, but calls afterEntry with the number of entries that it has applied so far.
+func (d *driver) replayGoldenWith(t *testing.T, name string, afterEntry func(applied int)) (h history) {
 	file, err := os.ReadFile(name)
 	check.NoError(t, err)
 	r := bytes.NewReader(file)
@@ -202,6 +230,7 @@ func (d *driver) replayGolden(t *testing.T, name string) (h history) {
 		check.NoError(t, err)
 		h.entries = append(h.entries, entry)
 		h.results = append(h.results, results[0])
+		afterEntry(len(h.entries))
 	}
 	var want uint64
 	check.NoError(t, binary.Read(r, binary.BigEndian, &want))
@@ -244,24 +273,54 @@ func TestBackupOfVersion2(t *testing.T) {
 	}
 }
 
-// goldenLog is a log that is being written.
+// goldenLog is a log that is being written. Only its own methods add entries to the file; those of driver do not.
 type goldenLog struct {
 	*driver
 	t    *testing.T
 	file []byte
 }
 
-func (g *goldenLog) apply(commands ...*pb.Command) []*pb.Result {
+// append adds an entry, and returns its results.
+func (g *goldenLog) append(commands ...*pb.Command) []*pb.Result {
 	e := g.entry(commands...)
 	g.file = append(binary.BigEndian.AppendUint32(g.file, uint32(len(e.Data))), e.Data...)
 	results, err := g.m.Apply([]LogEntry{e})
 	check.NoError(g.t, err)
-	for _, r := range results[0] {
+	return results[0]
+}
+
+// apply adds an entry whose commands must succeed.
+func (g *goldenLog) apply(commands ...*pb.Command) []*pb.Result {
+	g.t.Helper()
+	results := g.append(commands...)
+	for _, r := range results {
 		if r.Code != pb.Code_OK {
 			g.t.Fatalf("got %v, want Code = %v", r, pb.Code_OK)
 		}
 	}
-	return results[0]
+	return results
+}
+
+// expect adds an entry with one command, which must end with the wanted code. The command gets a request id, so
+// that the state stores its result, and the hash chain covers the result too.
+func (g *goldenLog) expect(want pb.Code, c *pb.Command) *pb.Result {
+	g.t.Helper()
+	r := g.append(request(c, 1, g.index, g.index))[0]
+	if r.Code != want {
+		g.t.Fatalf("got %v, want Code = %v", r, want)
+	}
+	return r
+}
+
+// restore adds the entries of a restore without a job, which must end with the wanted code. op has its floors.
+func (g *goldenLog) restore(want pb.Code, file []byte, op *pb.RestoreBackup) {
+	g.t.Helper()
+	op.Restore = fmt.Sprint("r", g.index)
+	op.Parts = 1
+	op.Term = g.term
+
+	g.apply(cmd(&pb.StageBackup{Restore: op.Restore, Data: file}))
+	g.expect(want, cmd(op))
 }
 
 // writeDrawn writes a random log of the newest version.
