@@ -18,10 +18,11 @@ type Release struct {
 	Commit  string
 	Backup  string // path of its frozen backup
 	Cluster string // path of its frozen cluster
+	Log     string // path of the frozen log of its command set
 }
 
-// row matches the name of a release, and its cell in the column of commits.
-var row = regexp.MustCompile(`(?m)^\| *\[?(\d+\.\d+\.\d+)\S* *\| *([^|]*?) *\|`)
+// row matches the name of a release, and its cells in the columns of commits and of command sets.
+var row = regexp.MustCompile(`(?m)^\| *\[?(\d+\.\d+\.\d+)\S* *\| *([^|]*?) *\| *([^|]*?) *\|`)
 
 // All returns the releases, oldest first. The coming release is not among them.
 func All(tb testing.TB) []Release {
@@ -32,7 +33,7 @@ func All(tb testing.TB) []Release {
 
 	var all []Release
 	for _, match := range slices.Backward(row.FindAllStringSubmatch(string(page), -1)) {
-		name, commit := match[1], match[2]
+		name, commit, commandSet := match[1], match[2], match[3]
 		if commit == "not yet released" {
 			continue
 		}
@@ -42,6 +43,7 @@ func All(tb testing.TB) []Release {
 			Commit:  commit,
 			Backup:  filepath.Join(testdata, name+".backup"),
 			Cluster: filepath.Join(testdata, name+".cluster.tar.zst"),
+			Log:     filepath.Join(root, "fsm/testdata", "v"+commandSet+".drawn.entries"),
 		})
 	}
 

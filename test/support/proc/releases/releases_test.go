@@ -13,5 +13,8 @@ func TestEveryReleaseHasFrozenData(t *testing.T) {
 				t.Errorf("%s lacks frozen data; run make freeze: %v", release.Name, err)
 			}
 		}
+		if _, err := os.Stat(release.Log); err != nil {
+			t.Errorf("%s lacks a frozen log; add one with writeDrawn to golden in fsm/golden_test.go: %v", release.Name, err)
+		}
 	}
 }
