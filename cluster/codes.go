@@ -104,7 +104,7 @@ func (n *Node) advanceClock(ctx context.Context, space string) error {
 // ChangeCode redeems a code, undoes a redemption, or revokes the code. The code may be spelled as
 // somebody has typed it. A change that has succeeded is safe to repeat, so only a refusal is stored
 // under the idempotency key.
-func (n *Node) ChangeCode(ctx context.Context, op *pb.ChangeCode, idem *Idempotency) (*pb.CodeChange, Outcome) {
+func (n *Node) ChangeCode(ctx context.Context, op *pb.ChangeCode, idem *pb.IdempotencyKey) (*pb.CodeChange, Outcome) {
 	// This node corrects the spelling, such as look-alike characters, before it writes the command. That must
 	// not happen while the command is applied, because Unicode's tables differ between releases. Unless the
 	// code has its canonical spelling already, the node catches up first: the key space may be new, or have
@@ -130,13 +130,13 @@ func (n *Node) ChangeCode(ctx context.Context, op *pb.ChangeCode, idem *Idempote
 
 // RevokeTake revokes all voucher codes of a batch. The API calls a batch a take. Outcome.Count is their
 // number.
-func (n *Node) RevokeTake(ctx context.Context, op *pb.RevokeTake, idem *Idempotency) Outcome {
+func (n *Node) RevokeTake(ctx context.Context, op *pb.RevokeTake, idem *pb.IdempotencyKey) Outcome {
 	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_RevokeTake{RevokeTake: op}})
 }
 
 // UpdateTake changes when the voucher codes of a batch (a take) start or expire. It returns their expiry in
 // Unix milliseconds, or 0 for never. Outcome.Count is their number, and Outcome.NotBefore their start.
-func (n *Node) UpdateTake(ctx context.Context, op *pb.UpdateTake, idem *Idempotency) (expiresAt int64, _ Outcome) {
+func (n *Node) UpdateTake(ctx context.Context, op *pb.UpdateTake, idem *pb.IdempotencyKey) (expiresAt int64, _ Outcome) {
 	answer := n.write(ctx, idem, &pb.Command{Op: &pb.Command_UpdateTake{UpdateTake: op}})
 	outcome := outcomeOf(answer)
 	outcome.NotBefore = answer.Result.GetNotBefore()

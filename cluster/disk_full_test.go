@@ -91,7 +91,7 @@ func TestARepeatIsAnsweredOnACompletelyFullDisk(t *testing.T) {
 		create := func(ctx context.Context, n *cluster.Node, key, fingerprint string) cluster.Outcome {
 			return n.CreateLinks(ctx, []cluster.CreateRequest{{
 				Create:      &pb.CreateLink{Link: &pb.Link{Url: "https://a.example/"}},
-				Idempotency: &cluster.Idempotency{Key: key, Fingerprint: []byte(fingerprint)},
+				Idempotency: &pb.IdempotencyKey{Key: key, Fingerprint: []byte(fingerprint)},
 			}})[0]
 		}
 		ctx, n := t.Context(), c.Node(id)

@@ -8,13 +8,13 @@ import (
 )
 
 // PutDomain adds or changes a domain, and returns its row.
-func (n *Node) PutDomain(ctx context.Context, put *pb.PutDomain, idem *Idempotency) (*pb.Domain, Outcome) {
+func (n *Node) PutDomain(ctx context.Context, put *pb.PutDomain, idem *pb.IdempotencyKey) (*pb.Domain, Outcome) {
 	answer := n.write(ctx, idem, &pb.Command{Op: &pb.Command_PutDomain{PutDomain: put}})
 	return answer.Result.GetDomain(), outcomeOf(answer)
 }
 
 // DeleteDomain deletes a domain that has no links, tokens or webhooks.
-func (n *Node) DeleteDomain(ctx context.Context, name string, idem *Idempotency) Outcome {
+func (n *Node) DeleteDomain(ctx context.Context, name string, idem *pb.IdempotencyKey) Outcome {
 	op := &pb.DeleteDomain{Name: name}
 	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_DeleteDomain{DeleteDomain: op}})
 }

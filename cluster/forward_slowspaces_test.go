@@ -46,7 +46,7 @@ func TestSlowKeySpacesDoNotHoldUpOthers(t *testing.T) {
 		var releases []func()
 		for _, length := range []int{5, 7, 8, 9, 10} {
 			space := fmt.Sprintf("new%d", length)
-			if _, err := through.CreateKeyspace(ctx, cluster.KeyspaceRequest{Name: space, Space: keyspace.Space{Alphabet: keyspace.Base62, Length: length}}, nil); err != nil {
+			if _, err := through.CreateKeyspace(ctx, &pb.CreateKeyspace{Keyspace: &pb.Keyspace{Name: space, Alphabet: keyspace.Base62, Length: uint32(length)}}, nil); err != nil {
 				t.Fatal(err)
 			}
 			release, err := leader.HoldLeases(space)

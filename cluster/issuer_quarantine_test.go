@@ -26,7 +26,7 @@ func TestScatteredKeysAreHandedOutAgain(t *testing.T) {
 		return func(n *Node) (int, error) {
 			r := TakeRequest{Keyspace: "vouchers", Count: count}
 			if idempotent {
-				r.Idempotency = &Idempotency{Key: rand.Text(), Fingerprint: []byte("f")}
+				r.Idempotency = &pb.IdempotencyKey{Key: rand.Text(), Fingerprint: []byte("f")}
 			}
 			_, err := n.TakeKeys(n.ctx, r)
 			return count, err
@@ -69,11 +69,9 @@ func TestScatteredKeysAreHandedOutAgain(t *testing.T) {
 				defer n.Close()
 				space := keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: "V-"}
 				const scattered = 6000
-				if _, err := n.CreateKeyspace(t.Context(), KeyspaceRequest{
-					Name:  "vouchers",
-					Space: space,
-					Floor: 1_000_000 - 2*scattered,
-				}, nil); err != nil {
+				if _, err := n.CreateKeyspace(t.Context(), &pb.CreateKeyspace{Keyspace: withForm(space, &pb.Keyspace{
+					Name: "vouchers",
+				}), Floor: 1_000_000 - 2*scattered}, nil); err != nil {
 					t.Fatal(err)
 				}
 				for range 4 {

@@ -57,7 +57,7 @@ func TestARefusedGuessIsRemembered(t *testing.T) {
 		guess := func() Outcome {
 			return n.CreateLinks(t.Context(), []CreateRequest{{
 				Create:      &pb.CreateLink{TakenKey: next, Link: &pb.Link{Url: "https://a.example/"}},
-				Idempotency: &Idempotency{Key: "guess", Fingerprint: []byte("guess")},
+				Idempotency: &pb.IdempotencyKey{Key: "guess", Fingerprint: []byte("guess")},
 			}})[0]
 		}
 		if o := guess(); !errors.Is(o.Err, fsm.ErrKeyNotTaken) {

@@ -33,7 +33,7 @@ func scattered(t *testing.T, n *Node, count int) (receipt []byte, keys []string)
 
 // returnAtOnce returns keys with one command, under this idempotency key.
 func returnAtOnce(t *testing.T, n *Node, op *pb.ReturnKeys, key string) Outcome {
-	return n.mutate(t.Context(), &Idempotency{Key: key, Fingerprint: []byte("f")}, &pb.Command{Op: &pb.Command_ReturnKeys{ReturnKeys: op}})
+	return n.mutate(t.Context(), &pb.IdempotencyKey{Key: key, Fingerprint: []byte("f")}, &pb.Command{Op: &pb.Command_ReturnKeys{ReturnKeys: op}})
 }
 
 // Many keys are returned by one request: others write in between, and a repeat, also of a
@@ -80,7 +80,7 @@ func TestReturnManyKeys(t *testing.T) {
 		}
 
 		receipt, keys = scattered(t, n, count)
-		idem := &Idempotency{Key: "k", Fingerprint: []byte("f")}
+		idem := &pb.IdempotencyKey{Key: "k", Fingerprint: []byte("f")}
 		parts, err := n.machine.ReturnParts(&pb.ReturnKeys{Receipt: receipt, Keys: keys})
 		if err != nil {
 			t.Fatal(err)

@@ -35,7 +35,7 @@ func TestANewLeaderServesOnlyAfterItsBarrier(t *testing.T) {
 		c.WaitEqual(t)
 		fast.Store(old)
 		url := "http://example.com/new"
-		if o := c.Node(old).UpdateLink(t.Context(), &pb.UpdateLink{Key: "known", Url: &url}, nil); o.Err != nil {
+		if o := harness.Update(t.Context(), c.Node(old), &pb.UpdateLink{Key: "known", Url: &url}, nil); o.Err != nil {
 			t.Fatal(o.Err)
 		}
 		c.Kill(old)

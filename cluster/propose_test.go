@@ -80,7 +80,7 @@ func TestLeaderAnswersAtOnceIfAsked(t *testing.T) {
 	defer cancel()
 	for i, length := range []int{6, 7, 8} {
 		space := fmt.Sprintf("new%d", i)
-		if _, err := n.CreateKeyspace(ctx, KeyspaceRequest{Name: space, Space: keyspace.Space{Alphabet: keyspace.Base62, Length: length}}, nil); err != nil {
+		if _, err := n.CreateKeyspace(ctx, &pb.CreateKeyspace{Keyspace: &pb.Keyspace{Name: space, Alphabet: keyspace.Base62, Length: uint32(length)}}, nil); err != nil {
 			t.Fatal(err)
 		}
 		release, err := n.HoldLeases(space) // or the keys may arrive before the leader looks for them

@@ -86,7 +86,7 @@ func TestTheAgeOfAnswers(t *testing.T) {
 				back := hold(c, slow, id)
 				for i := range 20 {
 					url := fmt.Sprint("http://example.com/", i+1)
-					if o := leader.UpdateLink(t.Context(), &pb.UpdateLink{Key: "known", Url: &url}, nil); o.Err != nil {
+					if o := harness.Update(t.Context(), leader, &pb.UpdateLink{Key: "known", Url: &url}, nil); o.Err != nil {
 						t.Fatal(o.Err)
 					}
 					changed = append(changed, time.Now())

@@ -46,7 +46,7 @@ func TestARestoredLinkIsNotDeletedAnywhere(t *testing.T) {
 		if err := leader.Backup(t.Context(), &backup); err != nil {
 			t.Fatal(err)
 		}
-		if o := follower.DeleteLink(t.Context(), "", "price-list", nil); o.Err != nil {
+		if o := harness.Delete(t.Context(), follower, "price-list"); o.Err != nil {
 			t.Fatal(o.Err)
 		}
 		lag(follower.ID())
@@ -70,7 +70,7 @@ func TestARevokedTokenChangesNothingThroughANodeThatLags(t *testing.T) {
 		c, lag := startLagging(t)
 		leader := c.Node(c.WaitLeader())
 		follower := c.Node(c.Followers(leader.ID())[0])
-		token, err := follower.CreateToken(t.Context(), cluster.TokenRequest{Role: pb.Role_WRITE})
+		token, err := follower.CreateToken(t.Context(), &pb.CreateToken{Role: pb.Role_WRITE})
 		if err != nil {
 			t.Fatal(err)
 		}

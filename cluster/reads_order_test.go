@@ -35,7 +35,9 @@ func TestLinearizableReadsNeverGoBackInTime(t *testing.T) {
 		slow.Store(leader.ID())
 		url := "http://example.com/new"
 		changed := make(chan error, 1)
-		go func() { changed <- leader.UpdateLink(t.Context(), &pb.UpdateLink{Key: "known", Url: &url}, nil).Err }()
+		go func() {
+			changed <- harness.Update(t.Context(), leader, &pb.UpdateLink{Key: "known", Url: &url}, nil).Err
+		}()
 		read := func(n *cluster.Node, l cluster.Level) string {
 			_, link, err := n.Link(t.Context(), l, "known")
 			if err != nil {

@@ -33,7 +33,7 @@ func TestFindLinksOnASlowNode(t *testing.T) {
 				t.Fatal(o.Err)
 			}
 		}
-		if o := c.Node(leader).DeleteLink(t.Context(), "", "deleted", nil); o.Err != nil {
+		if o := harness.Delete(t.Context(), c.Node(leader), "deleted"); o.Err != nil {
 			t.Fatal(o.Err)
 		}
 		var links []*pb.Link

@@ -6,6 +6,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
@@ -21,7 +22,7 @@ func TestAWinnerWithAnOlderCommandSetTakesFloors(t *testing.T) {
 		})
 		create := func(n *cluster.Node, name string) {
 			form := keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: name}
-			harness.MustCreateKeyspace(t, n, cluster.KeyspaceRequest{Name: name, Space: form})
+			harness.MustCreateKeyspace(t, n, &pb.CreateKeyspace{Keyspace: harness.WithForm(form, &pb.Keyspace{Name: name})})
 		}
 		check.AwaitTrue(t, "the version is raised", func() bool { return c.Node("n3").Machine().Version() == cmdset.ReportedKeys-1 })
 		create(c.Node("n3"), "orders")

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/kgs-cluster/kgs/cluster/internal/admin/tokens"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/writes"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -36,34 +38,26 @@ func WithToken(ctx context.Context, token string) context.Context {
 	return writes.WithToken(ctx, id)
 }
 
-// CreateToken creates a token. If the outcome is unknown, the secret is lost: the caller should
-// create another token, and revoke this one if Tokens lists it.
-func (n *Node) CreateToken(ctx context.Context, r TokenRequest) (CreatedToken, error) {
-	return n.createToken(ctx, fsm.NewToken(), r, false)
+// CreateToken creates a token with the terms in op. The node chooses its id and its secret. If the
+// outcome is unknown, the secret is lost: the caller should create another token, and revoke this
+// one if Tokens lists it.
+func (n *Node) CreateToken(ctx context.Context, op *pb.CreateToken) (CreatedToken, error) {
+	return n.createToken(ctx, fsm.NewToken(), op, false)
 }
 
 // RegisterToken creates a token whose text the caller has chosen; see fsm.CheckSuppliedToken. If the
 // token exists with the same terms, it succeeds and changes nothing, so the caller can retry it.
 // Otherwise the error is fsm.ErrTokenExists, fsm.ErrTokenRevoked or fsm.ErrTokenExpired.
-func (n *Node) RegisterToken(ctx context.Context, text string, r TokenRequest) (CreatedToken, error) {
+func (n *Node) RegisterToken(ctx context.Context, text string, op *pb.CreateToken) (CreatedToken, error) {
 	if err := fsm.CheckSuppliedToken(text); err != nil {
 		return CreatedToken{}, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
-	return n.createToken(ctx, text, r, true)
+	return n.createToken(ctx, text, op, true)
 }
 
-func (n *Node) createToken(ctx context.Context, text string, r TokenRequest, supplied bool) (CreatedToken, error) {
-	op := &pb.CreateToken{
-		Role:     r.Role,
-		Name:     r.Name,
-		Ttl:      r.TTL.Milliseconds(),
-		MaxLinks: r.MaxLinks,
-		Domain:   r.Domain,
-		Keyspace: r.Keyspace,
-		Person:   r.Person,
-		Checkout: r.Checkout,
-		Supplied: supplied,
-	}
+func (n *Node) createToken(ctx context.Context, text string, op *pb.CreateToken, supplied bool) (CreatedToken, error) {
+	op = proto.CloneOf(op)
+	op.Supplied = supplied
 
 	// tokens.Create sets op.Id and op.Hash from the text. The text itself never enters the log.
 	created, err := n.writes.WriteOne(ctx, tokens.Create(text, op))
@@ -75,7 +69,7 @@ func (n *Node) createToken(ctx context.Context, text string, r TokenRequest, sup
 
 // RevokeToken makes a token invalid for good, unless it is the last valid one of
 // an admin.
-func (n *Node) RevokeToken(ctx context.Context, id string, idem *Idempotency) Outcome {
+func (n *Node) RevokeToken(ctx context.Context, id string, idem *pb.IdempotencyKey) Outcome {
 	op := &pb.RevokeToken{Id: id}
 	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_RevokeToken{RevokeToken: op}})
 }

@@ -29,7 +29,7 @@ func TestATokenIsValidOnANodeThatLags(t *testing.T) {
 		leader := c.WaitLeader()
 		c.WaitEqual(t)
 		fast.Store(leader)
-		made, err := c.Node(leader).CreateToken(t.Context(), cluster.TokenRequest{Role: pb.Role_KEYS, Name: "ci"})
+		made, err := c.Node(leader).CreateToken(t.Context(), &pb.CreateToken{Role: pb.Role_KEYS, Name: "ci"})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -19,19 +19,19 @@ func TestPeopleDuringAnUpgrade(t *testing.T) {
 		n := harness.Start(t, 1, func(cfg *cluster.Config) { cfg.KnowCommands(cmdset.Editors - 1) }).Node("n1")
 		n.CreateLinks(ctx, []cluster.CreateRequest{{Create: &pb.CreateLink{Alias: "abc", Link: &pb.Link{Url: "u", Owner: "ann"}}}})
 		edit := &pb.UpdateLink{Key: "abc", By: "ann"}
-		for _, o := range append(n.ChangeLinks(ctx, []cluster.LinkChange{{Update: edit}}), n.UpdateLink(ctx, edit, nil)) {
+		for _, o := range append(n.ChangeLinks(ctx, []cluster.LinkChange{{Update: edit}}), harness.Update(ctx, n, edit, nil)) {
 			if o.Err != nil || o.Link.UpdatedBy != "" {
 				t.Errorf("an edit: got %+v, want no Link.UpdatedBy and no error", o)
 			}
 		}
-		_, session := n.CreateToken(ctx, cluster.TokenRequest{
+		_, session := n.CreateToken(ctx, &pb.CreateToken{
 			Role:   pb.Role_READ,
 			Name:   "ann",
 			Person: "Ann",
-			TTL:    time.Hour,
+			Ttl:    time.Hour.Milliseconds(),
 		})
-		_, editor := n.CreateToken(ctx, cluster.TokenRequest{Role: pb.Role_EDITOR})
-		for i, err := range []error{session, editor, n.UpdateLink(ctx, &pb.UpdateLink{Key: "abc", Owner: new("bob")}, nil).Err} {
+		_, editor := n.CreateToken(ctx, &pb.CreateToken{Role: pb.Role_EDITOR})
+		for i, err := range []error{session, editor, harness.Update(ctx, n, &pb.UpdateLink{Key: "abc", Owner: new("bob")}, nil).Err} {
 			if !errors.Is(err, cluster.ErrUpgrade) {
 				t.Errorf("change %d: got %v, want ErrUpgrade", i, err)
 			}

@@ -15,7 +15,7 @@ func TestTheLogHoldsNoTokens(t *testing.T) {
 	n := alone(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
-	token, err := n.CreateToken(ctx, TokenRequest{Role: pb.Role_WRITE})
+	token, err := n.CreateToken(ctx, &pb.CreateToken{Role: pb.Role_WRITE})
 	if err != nil {
 		t.Fatal(err)
 	}

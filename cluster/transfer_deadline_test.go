@@ -130,7 +130,7 @@ func TestAHandOverOfManyKeySpaces(t *testing.T) {
 			spaces[i] = fmt.Sprintf("s%d", i)
 			used.Go(func() {
 				space := keyspace.Space{Alphabet: keyspace.Base62, Length: 8, Prefix: fmt.Sprintf("p%03d-", i)}
-				_, err := n.CreateKeyspace(t.Context(), cluster.KeyspaceRequest{Name: spaces[i], Space: space}, nil)
+				_, err := n.CreateKeyspace(t.Context(), &pb.CreateKeyspace{Keyspace: harness.WithForm(space, &pb.Keyspace{Name: spaces[i]})}, nil)
 				if err == nil {
 					_, err = n.TakeKeys(t.Context(), cluster.TakeRequest{Keyspace: spaces[i], Count: 1})
 				}

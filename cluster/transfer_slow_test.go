@@ -101,7 +101,7 @@ func TestALeaderStopsDuringALease(t *testing.T) {
 func createSpace(t *testing.T, n *cluster.Node, name string) {
 	t.Helper()
 	space := keyspace.Space{Alphabet: keyspace.Base62, Length: 8}
-	if _, err := n.CreateKeyspace(t.Context(), cluster.KeyspaceRequest{Name: name, Space: space}, nil); err != nil {
+	if _, err := n.CreateKeyspace(t.Context(), &pb.CreateKeyspace{Keyspace: harness.WithForm(space, &pb.Keyspace{Name: name})}, nil); err != nil {
 		t.Fatal(err)
 	}
 }

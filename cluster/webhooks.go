@@ -14,13 +14,13 @@ import (
 
 // PutWebhook adds or changes a webhook, and returns its row. The row has a secret only if op
 // has one.
-func (n *Node) PutWebhook(ctx context.Context, op *pb.PutWebhook, idem *Idempotency) (*pb.Webhook, Outcome) {
+func (n *Node) PutWebhook(ctx context.Context, op *pb.PutWebhook, idem *pb.IdempotencyKey) (*pb.Webhook, Outcome) {
 	answer := n.write(ctx, idem, &pb.Command{Op: &pb.Command_PutWebhook{PutWebhook: op}})
 	return answer.Result.GetWebhook(), outcomeOf(answer)
 }
 
 // DeleteWebhook deletes a webhook and its queue.
-func (n *Node) DeleteWebhook(ctx context.Context, id string, idem *Idempotency) Outcome {
+func (n *Node) DeleteWebhook(ctx context.Context, id string, idem *pb.IdempotencyKey) Outcome {
 	op := &pb.DeleteWebhook{Id: id}
 	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_DeleteWebhook{DeleteWebhook: op}})
 }

@@ -11,13 +11,13 @@ import (
 
 // write sends one command through the log, and returns its answer once this node has applied it.
 // While there is no leader, it waits until ctx ends. idem may be nil.
-func (n *Node) write(ctx context.Context, idem *Idempotency, cmd *pb.Command) propose.Answer {
-	cmd.Idempotency = idem.toProto()
+func (n *Node) write(ctx context.Context, idem *pb.IdempotencyKey, cmd *pb.Command) propose.Answer {
+	cmd.Idempotency = idem
 	return n.writes.Write(ctx, []*pb.Command{cmd})[0]
 }
 
 // mutate is write for a caller that needs only the outcome.
-func (n *Node) mutate(ctx context.Context, idem *Idempotency, cmd *pb.Command) Outcome {
+func (n *Node) mutate(ctx context.Context, idem *pb.IdempotencyKey, cmd *pb.Command) Outcome {
 	return outcomeOf(n.write(ctx, idem, cmd))
 }
 
@@ -28,14 +28,6 @@ func (n *Node) mutateAll(ctx context.Context, commands []*pb.Command) []Outcome 
 		outcomes[i] = outcomeOf(answer)
 	}
 	return outcomes
-}
-
-// toProto returns the idempotency key as a command carries it, or nil if i is nil.
-func (i *Idempotency) toProto() *pb.IdempotencyKey {
-	if i == nil {
-		return nil
-	}
-	return &pb.IdempotencyKey{Key: i.Key, Fingerprint: i.Fingerprint}
 }
 
 // outcomeOf returns the public form of an answer. A refusal by the state machine becomes its Err.

@@ -27,7 +27,7 @@ func TestBatchesOfTwoKeySpacesGetTheirKeys(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 				defer cancel()
 				for i, space := range []string{"a", "b"} {
-					if _, err := n.CreateKeyspace(ctx, cluster.KeyspaceRequest{Name: space, Space: keyspace.Space{Alphabet: keyspace.Base62, Length: 7 + i}}, nil); err != nil {
+					if _, err := n.CreateKeyspace(ctx, &pb.CreateKeyspace{Keyspace: &pb.Keyspace{Name: space, Alphabet: keyspace.Base62, Length: uint32(7 + i)}}, nil); err != nil {
 						t.Fatal(err)
 					}
 				}

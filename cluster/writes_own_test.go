@@ -34,7 +34,7 @@ func TestOwnWritesAreSeenOnASlowNode(t *testing.T) {
 		}
 		for i := range 5 {
 			url := fmt.Sprintf("http://example.com/%d", i)
-			if o := n.UpdateLink(t.Context(), &pb.UpdateLink{Key: "known", Url: &url}, nil); o.Err != nil {
+			if o := harness.Update(t.Context(), n, &pb.UpdateLink{Key: "known", Url: &url}, nil); o.Err != nil {
 				t.Fatal(o.Err)
 			}
 			if _, link, err := n.Link(t.Context(), cluster.Local, "known"); err != nil || link.Url != url {

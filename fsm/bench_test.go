@@ -139,7 +139,8 @@ func BenchmarkLinksPastTombstones(b *testing.B) {
 	}
 	d.ok(alias("last"))
 	for b.Loop() {
-		page, _, err := d.m.Links(LinkQuery{Limit: 1})
+		list, err := d.m.List(ListQuery{Limit: 1})
+		page := list.Links
 		check.NoError(b, err)
 		check.Equal(b, len(page), 1)
 	}

@@ -81,7 +81,8 @@ func (f *follower) again(m *Machine) {
 	var err error
 	f.watch, err = m.Watch(Through(m.Applied()))
 	check.NoError(f.t, err)
-	page, _, err := m.Links(LinkQuery{Limit: math.MaxInt})
+	list, err := m.List(ListQuery{Limit: math.MaxInt})
+	page := list.Links
 	check.NoError(f.t, err)
 	f.table = map[string]*pb.Link{}
 	for _, l := range page {

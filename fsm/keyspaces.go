@@ -14,6 +14,16 @@ import (
 // SpaceOf returns the form of the keys that a row of the table keyspaces describes.
 func SpaceOf(row *pb.Keyspace) keyspace.Space { return spacerow.Space(row) }
 
+// SetSpace gives a row the form of space. It is the inverse of SpaceOf.
+func SetSpace(row *pb.Keyspace, space keyspace.Space) {
+	row.Alphabet = space.Alphabet
+	row.Length = uint32(space.Length)
+	row.Prefix = space.Prefix
+	row.Check = space.Check
+	row.CaseInsensitive = space.CaseInsensitive
+	row.NoLeadingZero = space.NoLeadingZero
+}
+
 // IsRetired reports whether a key space is retired, and so issues no keys. It returns false for an
 // unknown key space.
 func (m *Machine) IsRetired(space string) bool {

@@ -48,7 +48,8 @@ func (d *driver) link(key string) *pb.Link {
 // tagged returns the keys of the links with a tag.
 func (d *driver) tagged(tag string) string {
 	d.t.Helper()
-	page, next, err := d.m.Links(LinkQuery{Limit: 100, Tag: tag})
+	list, err := d.m.List(ListQuery{LinkFilter: LinkFilter{Tags: []string{tag}}, Limit: 100})
+	page, next := list.Links, list.Next
 	check.NoError(d.t, err)
 	check.Equal(d.t, next, "")
 	var keys []string

@@ -14,10 +14,11 @@ import (
 )
 
 // pages reads all pages of a query.
-func (d *driver) pages(q LinkQuery) (keys []string, pages int) {
+func (d *driver) pages(q ListQuery) (keys []string, pages int) {
 	d.t.Helper()
 	for {
-		page, next, err := d.m.Links(q)
+		list, err := d.m.List(q)
+		page, next := list.Links, list.Next
 		check.NoError(d.t, err)
 		pages++
 		for _, l := range page {
@@ -42,19 +43,19 @@ func TestLinksInPages(t *testing.T) {
 	d.ok(deleteLink("k4"))
 	d.ok(deleteLink("k9"))
 	for name, c := range map[string]struct {
-		q    LinkQuery
+		q    ListQuery
 		want string
 	}{
-		"all":            {LinkQuery{}, "[k0 k1 k2 k3 k5 k6 k7 k8]"},
-		"after":          {LinkQuery{After: "k3"}, "[k5 k6 k7 k8]"},
-		"tag":            {LinkQuery{Tag: "odd1"}, "[k1 k3 k5 k7]"},
-		"tag, after":     {LinkQuery{Tag: "odd1", After: "k3"}, "[k5 k7]"},
-		"no such tag":    {LinkQuery{Tag: "odd"}, "[]"},
-		"text in a key":  {LinkQuery{Text: "K7"}, "[k7]"},
-		"text in a URL":  {LinkQuery{Text: "COM/3"}, "[k3]"},
-		"text in titles": {LinkQuery{Text: "title b"}, "[k1]"},
-		"text in tags":   {LinkQuery{Text: "ODD0", Tag: "all"}, "[k0 k2 k6 k8]"},
-		"no such text":   {LinkQuery{Text: "nothing"}, "[]"},
+		"all":            {ListQuery{}, "[k0 k1 k2 k3 k5 k6 k7 k8]"},
+		"after":          {ListQuery{After: "k3"}, "[k5 k6 k7 k8]"},
+		"tag":            {ListQuery{LinkFilter: LinkFilter{Tags: []string{"odd1"}}}, "[k1 k3 k5 k7]"},
+		"tag, after":     {ListQuery{LinkFilter: LinkFilter{Tags: []string{"odd1"}}, After: "k3"}, "[k5 k7]"},
+		"no such tag":    {ListQuery{LinkFilter: LinkFilter{Tags: []string{"odd"}}}, "[]"},
+		"text in a key":  {ListQuery{LinkFilter: LinkFilter{Texts: []string{"K7"}}}, "[k7]"},
+		"text in a URL":  {ListQuery{LinkFilter: LinkFilter{Texts: []string{"COM/3"}}}, "[k3]"},
+		"text in titles": {ListQuery{LinkFilter: LinkFilter{Texts: []string{"title b"}}}, "[k1]"},
+		"text in tags":   {ListQuery{LinkFilter: LinkFilter{Texts: []string{"ODD0"}, Tags: []string{"all"}}}, "[k0 k2 k6 k8]"},
+		"no such text":   {ListQuery{LinkFilter: LinkFilter{Texts: []string{"nothing"}}}, "[]"},
 	} {
 		for _, limit := range []int{1, 3, 100} {
 			c.q.Limit = limit
@@ -92,11 +93,12 @@ func TestLinksVisitBoundedRows(t *testing.T) {
 		cmds[i] = alias(fmt.Sprintf("a%06d", i))
 	}
 	d.apply(cmds...)
-	page, next, err := d.m.Links(LinkQuery{Limit: 10, Text: "a020003"})
+	list, err := d.m.List(ListQuery{LinkFilter: LinkFilter{Texts: []string{"a020003"}}, Limit: 10})
+	page, next := list.Links, list.Next
 	check.NoError(t, err)
 	check.Equal(t, len(page), 0)
 	check.Equal(t, next, "a019999")
-	keys, pages := d.pages(LinkQuery{Limit: 10, Text: "a020003"})
+	keys, pages := d.pages(ListQuery{LinkFilter: LinkFilter{Texts: []string{"a020003"}}, Limit: 10})
 	check.Equal(t, fmt.Sprint(keys, pages), "[a020003] 2")
 
 	last := len(cmds) - 1 // deleted links hardly count
@@ -104,7 +106,7 @@ func TestLinksVisitBoundedRows(t *testing.T) {
 		cmds[i] = deleteLink(fmt.Sprintf("a%06d", i))
 	}
 	d.apply(cmds[:last]...)
-	keys, pages = d.pages(LinkQuery{Limit: 1})
+	keys, pages = d.pages(ListQuery{Limit: 1})
 	check.Equal(t, fmt.Sprint(keys, pages), "[a020004] 1")
 }
 
@@ -180,7 +182,8 @@ func TestReadersWhileApplying(t *testing.T) {
 	var readers sync.WaitGroup
 	for name, read := range map[string]func() error{
 		"links": func() error {
-			page, _, err := d.m.Links(LinkQuery{Limit: 1000})
+			list, err := d.m.List(ListQuery{Limit: 1000})
+			page := list.Links
 			if err == nil && len(page)%2 != 0 {
 				err = fmt.Errorf("%d links, but each entry creates two", len(page))
 			}

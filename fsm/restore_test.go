@@ -87,7 +87,8 @@ func TestRestoreBringsTheLinksBack(t *testing.T) {
 		}
 	}
 	for tag, want := range map[string]int{"a": 1, "b": 1, "new": 0} {
-		page, _, err := d.m.Links(LinkQuery{Tag: tag, Limit: 10})
+		list, err := d.m.List(ListQuery{LinkFilter: LinkFilter{Tags: []string{tag}}, Limit: 10})
+		page := list.Links
 		if err != nil || len(page) != want {
 			t.Errorf("tag %s: got %v, %v; want len(page) = %d and no error", tag, page, err, want)
 		}

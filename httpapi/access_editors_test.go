@@ -21,7 +21,7 @@ type team map[string]string
 func newTeam(n *listedNode) team {
 	n.t.Helper()
 	people := team{}
-	for name, r := range map[string]cluster.TokenRequest{
+	for name, r := range map[string]*pb.CreateToken{
 		"reader": {Role: pb.Role_READ}, "taker": {Role: pb.Role_KEYS}, "bob": {Role: pb.Role_WRITE, MaxLinks: 1}, "ann": {Role: pb.Role_WRITE},
 		"editor": {Role: pb.Role_EDITOR}, "root": {Role: pb.Role_ADMIN},
 		"local": {Role: pb.Role_EDITOR, Domain: "go.example"}, "foreign": {Role: pb.Role_EDITOR, Domain: fsm.DefaultDomain},

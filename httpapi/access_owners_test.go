@@ -19,7 +19,7 @@ func TestRequestsAreTheirBearers(t *testing.T) {
 		node := newNode(t)
 		s := guardedServer(t, node)
 		for name, role := range map[string]pb.Role{"ann": pb.Role_WRITE, "root": pb.Role_ADMIN} {
-			token, _ := node.addToken(cluster.TokenRequest{Role: role, Name: name, MaxLinks: 7})
+			token, _ := node.addToken(&pb.CreateToken{Role: role, Name: name, MaxLinks: 7})
 			change := func(method, path, body string) exchange {
 				t.Helper()
 				node.asked()
@@ -42,9 +42,9 @@ func TestRequestsAreTheirBearers(t *testing.T) {
 			}
 
 			change("PATCH", "/v1/links/"+key, `{"title":"t"}`)
-			check.Equal(t, node.argsOf("UpdateLink")[0].(*pb.UpdateLink).As, as)
+			check.Equal(t, node.lastChange().Update.As, as)
 			change("DELETE", "/v1/links/"+key, "")
-			check.Equal(t, node.argsOf("DeleteLink")[0].(string), as)
+			check.Equal(t, node.lastChange().Delete.As, as)
 
 			var taken client.Keys
 			change("POST", "/v1/keys", "").decode(&taken)
@@ -91,6 +91,6 @@ func TestTokenWithALimitOfLinks(t *testing.T) {
 		s := guardedServer(t, node)
 		with := "X-Api-Key: " + admin
 		send(t, s, "POST", "/v1/tokens", `{"role":"write","max_links":5}`, with).wantStatus(201)
-		check.Equal(t, node.argsOf("CreateToken")[0].(cluster.TokenRequest), cluster.TokenRequest{Role: pb.Role_WRITE, MaxLinks: 5})
+		check.DeepEqual(t, node.argsOf("CreateToken")[0].(*pb.CreateToken), &pb.CreateToken{Role: pb.Role_WRITE, MaxLinks: 5})
 	})
 }

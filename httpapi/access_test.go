@@ -179,10 +179,10 @@ func (n *testNode) credentials() []credential {
 		all = append(all, credential{access.RoleName(role), n.tokenFor(role), role})
 	}
 
-	expired, _ := n.addToken(cluster.TokenRequest{Role: pb.Role_ADMIN, TTL: time.Second})
+	expired, _ := n.addToken(&pb.CreateToken{Role: pb.Role_ADMIN, Ttl: time.Second.Milliseconds()})
 	time.Sleep(time.Second)
 
-	revoked, id := n.addToken(cluster.TokenRequest{Role: pb.Role_ADMIN})
+	revoked, id := n.addToken(&pb.CreateToken{Role: pb.Role_ADMIN})
 	check.NoError(n.t, n.RevokeToken(n.t.Context(), id, nil).Err)
 
 	wrongSecret := n.tokenFor(pb.Role_ADMIN)[:13] + expired[13:]
@@ -319,7 +319,7 @@ func TestOwnToken(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		node := newNode(t)
-		text, id := node.addToken(cluster.TokenRequest{Role: pb.Role_WRITE})
+		text, id := node.addToken(&pb.CreateToken{Role: pb.Role_WRITE})
 		s := guardedServer(t, node)
 		send(t, s, "GET", "/v1/tokens/self", "", "X-Api-Key: "+text).wantStatus(200).wantHeader("Cache-Control", "no-store").
 			wantBody(`{"auth":true,"role":"write","owner":"` + id + `"}` + "\n")

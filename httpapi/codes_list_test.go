@@ -9,7 +9,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -86,7 +85,7 @@ func TestOnlyAdminsListCodes(t *testing.T) {
 	t.Parallel()
 	withShop(t, 1, func(t *testing.T, s *shop) {
 		tokens := map[string]string{}
-		for name, request := range map[string]cluster.TokenRequest{
+		for name, request := range map[string]*pb.CreateToken{
 			"read":                    {Role: pb.Role_READ},
 			"keys":                    {Role: pb.Role_KEYS},
 			"write":                   {Role: pb.Role_WRITE},

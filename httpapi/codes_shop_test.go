@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/support/harness"
@@ -18,8 +17,8 @@ const order = `,"reference":"order"`
 func TestRestrictedKeyspace(t *testing.T) {
 	t.Parallel()
 	withShop(t, 3, func(t *testing.T, s *shop) {
-		editor := "X-Api-Key: " + s.token(cluster.TokenRequest{Role: pb.Role_EDITOR})
-		own := "X-Api-Key: " + s.token(cluster.TokenRequest{Role: pb.Role_KEYS, Keyspace: "gifts"})
+		editor := "X-Api-Key: " + s.token(&pb.CreateToken{Role: pb.Role_EDITOR})
+		own := "X-Api-Key: " + s.token(&pb.CreateToken{Role: pb.Role_KEYS, Keyspace: "gifts"})
 		for id := range s.servers { // n1 knows at once what any node has changed
 			for _, status := range []int{201, 403} {
 				if _, err := s.client(id).UpdateKeyspace(harness.Patient(t), "gifts", client.KeyspaceChanges{Restricted: new(status == 403)}); err != nil {
@@ -54,8 +53,8 @@ func TestRestrictionStopsReturns(t *testing.T) {
 	t.Parallel()
 	withShop(t, 1, func(t *testing.T, s *shop) {
 		s.send("POST /v1/keyspaces", `{"name":"ids","alphabet":"digits","length":9}`).wantStatus(201)
-		writer := "X-Api-Key: " + s.token(cluster.TokenRequest{Role: pb.Role_WRITE, Name: "app"})
-		own := "X-Api-Key: " + s.token(cluster.TokenRequest{Role: pb.Role_KEYS, Name: "app", Keyspace: "ids"})
+		writer := "X-Api-Key: " + s.token(&pb.CreateToken{Role: pb.Role_WRITE, Name: "app"})
+		own := "X-Api-Key: " + s.token(&pb.CreateToken{Role: pb.Role_KEYS, Name: "app", Keyspace: "ids"})
 		taken := s.send("POST /v1/keys", `{"keyspace":"ids"}`, writer, "Accept: text/plain").wantStatus(201)
 		body := `{"receipt":"` + taken.Header().Get("X-Kgs-Receipt") + `","keys":["` + strings.TrimSpace(taken.Body.String()) + `"]}`
 		s.send("PATCH /v1/keyspaces/ids", `{"restricted":true}`).wantStatus(200)
@@ -68,7 +67,7 @@ func TestRestrictionDuringASlowBatch(t *testing.T) {
 	t.Parallel()
 	withShop(t, 3, func(t *testing.T, s *shop) {
 		s.send("POST /v1/keyspaces", `{"name":"ids","alphabet":"digits","length":9}`).wantStatus(201)
-		writer := "X-Api-Key: " + s.token(cluster.TokenRequest{Role: pb.Role_WRITE})
+		writer := "X-Api-Key: " + s.token(&pb.CreateToken{Role: pb.Role_WRITE})
 		line := func(space string) string {
 			return `{"url":"https://a.example/` + space + `","keyspace":"` + space + "\"}\n"
 		}
@@ -105,7 +104,7 @@ func TestTokensOfACheckoutAndOfADomain(t *testing.T) {
 		s.about("undo", code, order, till).wantStatus(200)
 		s.about("revoke", code, "", till).wantProblem(403, "forbidden")
 		s.send("POST /v1/keys", "", till).wantProblem(403, "forbidden")
-		tenant := "X-Api-Key: " + s.token(cluster.TokenRequest{Role: pb.Role_WRITE, Domain: "default"})
+		tenant := "X-Api-Key: " + s.token(&pb.CreateToken{Role: pb.Role_WRITE, Domain: "default"})
 		for _, list := range []string{"takes", "labels", "redemptions"} {
 			s.send("GET /v1/keyspaces/gifts/"+list, "", till).wantProblem(403, "forbidden")
 			s.send("GET /v1/keyspaces/gifts/"+list, "", tenant).wantProblem(403, "wrong_domain")

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -34,14 +33,14 @@ func withShop(t *testing.T, nodes int, test func(t *testing.T, s *shop)) {
 		for _, id := range s.Up() {
 			s.servers[id] = serverWith(t, Config{Service: s.Node(id), Auth: true})
 		}
-		s.admin = "X-Api-Key: " + s.token(cluster.TokenRequest{Role: pb.Role_ADMIN})
+		s.admin = "X-Api-Key: " + s.token(&pb.CreateToken{Role: pb.Role_ADMIN})
 		s.send("POST /v1/keyspaces", `{"name":"gifts","alphabet":"crockford32","length":10,"prefix":"G-","check":true,"case_insensitive":true,
 			"blocklist":["bad"],"redeemable":true}`).wantStatus(201)
 		test(t, s)
 	})
 }
 
-func (s *shop) token(r cluster.TokenRequest) string {
+func (s *shop) token(r *pb.CreateToken) string {
 	made, err := s.Node("n1").CreateToken(harness.Patient(s.t), r)
 	check.NoError(s.t, err)
 	return made.Text
@@ -161,7 +160,7 @@ func TestTokenOfOneKeyspace(t *testing.T) {
 			t.Errorf("got %s, want only the token's key space", list)
 		}
 
-		other := "X-Api-Key: " + s.token(cluster.TokenRequest{Role: pb.Role_KEYS, Name: "till", Keyspace: "default"})
+		other := "X-Api-Key: " + s.token(&pb.CreateToken{Role: pb.Role_KEYS, Name: "till", Keyspace: "default"})
 		s.send("POST /v1/keys", "", other, "Idempotency-Key: k").wantProblem(422, "idempotency_mismatch")
 		s.about("verify", taken.Keys[0], "", other).wantProblem(403, "wrong_keyspace")
 		for _, target := range []string{"/v1/keyspaces/gifts/redemptions", "/v1/links", "/v1/watch", "/v1/cluster/watch", "/metrics"} {
@@ -175,10 +174,10 @@ func TestRightsOverLinksDoNotExtendToCodes(t *testing.T) {
 	withShop(t, 1, func(t *testing.T, s *shop) {
 		taken := s.take("")
 		revoke := `{"keyspace":"gifts","take":"` + taken.Take + `"}`
-		editor := "X-Api-Key: " + s.token(cluster.TokenRequest{Role: pb.Role_EDITOR})
+		editor := "X-Api-Key: " + s.token(&pb.CreateToken{Role: pb.Role_EDITOR})
 		s.send("POST /v1/codes/revoke", revoke, editor).wantProblem(403, "forbidden")
 
-		tenant := "X-Api-Key: " + s.token(cluster.TokenRequest{Role: pb.Role_WRITE, Domain: "default"})
+		tenant := "X-Api-Key: " + s.token(&pb.CreateToken{Role: pb.Role_WRITE, Domain: "default"})
 		s.send("POST /v1/keys", "", tenant).wantStatus(201)
 		s.send("POST /v1/keys", `{"keyspace":"gifts"}`, tenant).wantProblem(403, "wrong_domain")
 		s.send("GET /v1/keyspaces/gifts/redemptions", "", tenant).wantProblem(403, "wrong_domain")

@@ -10,6 +10,8 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
 // leadsTo returns the status with which a visitor is answered, and the target if there is one.
@@ -136,11 +138,9 @@ func TestTheKeySpaceOfADomainIsExhausted(t *testing.T) {
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		const target, link = "/v1/links?domain=go.example", `{"url":"https://a.example/"}`
 		few := keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: "f-"}
-		if _, err := n.CreateKeyspace(t.Context(), cluster.KeyspaceRequest{
-			Name:  "few",
-			Space: few,
-			Floor: 960_000,
-		}, nil); err != nil {
+		if _, err := n.CreateKeyspace(t.Context(), &pb.CreateKeyspace{Keyspace: harness.WithForm(few, &pb.Keyspace{
+			Name: "few",
+		}), Floor: 960_000}, nil); err != nil {
 			t.Fatal(err)
 		}
 		n.send("PATCH", "/v1/domains/go.example", `{"keyspace":"few"}`).wantStatus(200)

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -21,7 +20,7 @@ func TestExcludeKeys(t *testing.T) {
 		typed := " " + strings.ToLower(issued) + " "
 		body := fmt.Sprintf(`{"keyspace":"gifts","keys":[%q,"G-1",%q,%q,%q]}`, typed, other, other, strings.Repeat("ö", 500))
 
-		writer := "X-Api-Key: " + s.token(cluster.TokenRequest{Role: pb.Role_WRITE})
+		writer := "X-Api-Key: " + s.token(&pb.CreateToken{Role: pb.Role_WRITE})
 		s.send("POST /v1/keys/exclude", body, writer).wantStatus(403)
 		s.send("POST /v1/keys/exclude", body).wantStatus(200).wantText(
 			`"new":1,"known":2,"invalid":2`,

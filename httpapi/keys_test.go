@@ -121,7 +121,7 @@ type returningNode struct {
 	failure error
 }
 
-func (n returningNode) ReturnKeys(ctx context.Context, _ string, _ []byte, keys []string, _ *cluster.Idempotency) cluster.Outcome {
+func (n returningNode) ReturnKeys(ctx context.Context, _ string, _ []byte, keys []string, _ *pb.IdempotencyKey) cluster.Outcome {
 	err := cmp.Or(n.enter(ctx, "ReturnKeys"), n.failure)
 	return cluster.Outcome{Count: min(n.count, len(keys)), Index: 9, Err: err}
 }
@@ -237,13 +237,13 @@ func TestUpdateKeyspace(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		node := newNode(t)
 		s := newServer(t, node)
-		for body, want := range map[string]cluster.KeyspaceChange{
-			`{"grow":false}`: {Name: "default", Grow: new(bool)}, `{"require_receipt":false}`: {Name: "default", RequireReceipt: new(bool)}, `{}`: {Name: "default"},
+		for body, want := range map[string]*pb.UpdateKeyspace{
+			`{"grow":false}`: {Keyspace: "default", Grow: new(bool)}, `{"require_receipt":false}`: {Keyspace: "default", RequireReceipt: new(bool)}, `{}`: {Keyspace: "default"},
 		} {
 			send(t, s, "PATCH", "/v1/keyspaces/default", body, "Idempotency-Key: k"+body).wantStatus(200).wantIndexOf(node)
-			args := node.argsOf("ChangeKeyspace")
-			check.DeepEqual(t, args[0].(cluster.KeyspaceChange), want)
-			check.Equal(t, args[1].(*cluster.Idempotency).Key, "k"+body)
+			args := node.argsOf("UpdateKeyspace")
+			check.DeepEqual(t, args[0].(*pb.UpdateKeyspace), want)
+			check.Equal(t, args[1].(*pb.IdempotencyKey).Key, "k"+body)
 		}
 		send(t, s, "PATCH", "/v1/keyspaces/nope", `{"grow":true}`).wantProblem(404, "keyspace_not_found")
 	})
@@ -262,14 +262,17 @@ func TestCreateKeyspace(t *testing.T) {
 
 		args := node.argsOf("CreateKeyspace")
 		grow := true
-		want := cluster.KeyspaceRequest{
+		want := &pb.CreateKeyspace{Keyspace: &pb.Keyspace{
 			Name:      "vouchers",
 			Blocklist: []string{"fab"},
 			Grow:      &grow,
-			Space:     keyspace.Space{Alphabet: keyspace.Alphabets["crockford32"], Length: 10, Prefix: "V-", Check: true},
-		}
-		check.DeepEqual(t, args[0].(cluster.KeyspaceRequest), want)
-		check.Equal(t, args[1].(*cluster.Idempotency).Key, "k")
+			Alphabet:  keyspace.Alphabets["crockford32"],
+			Length:    10,
+			Prefix:    "V-",
+			Check:     true,
+		}}
+		check.DeepEqual(t, args[0].(*pb.CreateKeyspace), want)
+		check.Equal(t, args[1].(*pb.IdempotencyKey).Key, "k")
 		for err, code := range map[error]string{
 			fsm.ErrKeyspaceExists: "keyspace_exists", fsm.ErrKeyspacesMeet: "keyspaces_meet", fsm.ErrTooManyKeyspaces: "too_many_keyspaces",
 		} {
@@ -292,7 +295,7 @@ func TestCreateCaseInsensitiveKeyspace(t *testing.T) {
 				`"size":11881376,"issued":0,"left":11881376,"burned":0,"excluded":0,"blocked":0,"aliases":0,` +
 				`"generated":0,"unused":0,"used":0,"returned":0,"buffered":0,"lost":0,"rate":0,"exhausted_in_seconds":null}` + "\n")
 		want := keyspace.Space{Alphabet: keyspace.Alphabets["lowercase"], Length: 5, CaseInsensitive: true}
-		check.Equal(t, node.argsOf("CreateKeyspace")[0].(cluster.KeyspaceRequest).Space, want)
+		check.Equal(t, fsm.SpaceOf(node.argsOf("CreateKeyspace")[0].(*pb.CreateKeyspace).Keyspace), want)
 	})
 }
 

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
@@ -24,12 +24,13 @@ func TestTheSameWordsCreateAKeyspaceOfAnyReleaseAgain(t *testing.T) {
 			"exact":   {"bad"},
 			"current": {"bad", "p1g"},
 		} {
-			_, err := s.Node("n1").CreateKeyspace(harness.Patient(t), cluster.KeyspaceRequest{
+			_, err := s.Node("n1").CreateKeyspace(harness.Patient(t), &pb.CreateKeyspace{Keyspace: &pb.Keyspace{
 				Name:       name,
-				Space:      keyspace.Space{Alphabet: keyspace.Alphabets["crockford32"], Length: 8},
+				Alphabet:   keyspace.Alphabets["crockford32"],
+				Length:     8,
 				Standalone: true,
 				Blocklist:  stored,
-			}, nil)
+			}}, nil)
 			check.NoError(t, err)
 
 			again := create(name, `"pig","bad"`).wantStatus(200)

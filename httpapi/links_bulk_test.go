@@ -17,6 +17,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
 const bulkPath = "/v1/links/bulk/delete"
@@ -24,9 +25,9 @@ const bulkPath = "/v1/links/bulk/delete"
 // bulkNode lists the stored links. It ignores the tag, like an outdated index.
 type bulkNode struct{ *fakenode.Node }
 
-func (n bulkNode) Links(_ context.Context, _ cluster.Level, q fsm.LinkQuery) (page cluster.LinkPage, err error) {
+func (n bulkNode) List(_ context.Context, _ cluster.Level, q fsm.ListQuery) (page fsm.List, err error) {
 	for _, key := range slices.Sorted(maps.Keys(n.Stored)) {
-		if key > q.After && strings.Contains(key, q.Text) {
+		if key > q.After && strings.Contains(key, strings.Join(q.Texts, "")) {
 			if page.Links = append(page.Links, fsm.KeyedLink{Key: key, Link: n.Stored[key]}); len(page.Links) == q.Limit {
 				page.Next = key
 				break
@@ -56,7 +57,7 @@ func bulkServer(t *testing.T, links linksByKey) (s *Server, node *testNode, head
 
 	headers = map[string]string{}
 	for name, role := range map[string]pb.Role{"root": pb.Role_ADMIN, "ann": pb.Role_WRITE} {
-		token, _ := node.addToken(cluster.TokenRequest{Role: role, Name: name})
+		token, _ := node.addToken(&pb.CreateToken{Role: role, Name: name})
 		headers[name] = "X-Api-Key: " + token
 	}
 	return guardedServer(t, node), node, headers
@@ -104,7 +105,7 @@ func TestBulkDeleteFilters(t *testing.T) {
 				t.Errorf("%s: got %+v, want %+v", e.request, got, want)
 			}
 
-			page, err := node.Links(t.Context(), cluster.Linearizable, fsm.LinkQuery{Limit: 10})
+			page, err := node.List(t.Context(), cluster.Linearizable, fsm.ListQuery{Limit: 10})
 			check.NoError(t, err)
 			left := ""
 			for _, link := range page.Links {
@@ -201,7 +202,7 @@ func TestBulkDeleteReadsBeforeEachEntry(t *testing.T) {
 		node.hook = func(ctx context.Context, method string) {
 			if method == "ChangeLinks" {
 				extend := &pb.UpdateLink{Key: "z", ExpiresAt: new(int64(strictjson.LastTime))}
-				check.NoError(t, node.Node.UpdateLink(ctx, extend, nil).Err)
+				check.NoError(t, harness.Update(ctx, node.Node, extend, nil).Err)
 			}
 		}
 

@@ -11,6 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
 func TestAPausedLinkNeverRedirects(t *testing.T) {
@@ -130,7 +131,7 @@ func TestRetarget(t *testing.T) {
 		}
 		n.beforeChange = func() {
 			n.beforeChange = func() {}
-			if err := n.UpdateLink(t.Context(), &pb.UpdateLink{Key: "d", Url: new("https://theirs.example/")}, nil).Err; err != nil {
+			if err := harness.Update(t.Context(), n.Node, &pb.UpdateLink{Key: "d", Url: new("https://theirs.example/")}, nil).Err; err != nil {
 				t.Error(err)
 			}
 		}

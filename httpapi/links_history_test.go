@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -72,8 +71,8 @@ func TestWritersSetNoHistory(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		node := newNode(t)
-		ann, _ := node.addToken(cluster.TokenRequest{Role: pb.Role_WRITE, Name: "ann"})
-		root, _ := node.addToken(cluster.TokenRequest{Role: pb.Role_ADMIN, Name: "root", MaxLinks: 7})
+		ann, _ := node.addToken(&pb.CreateToken{Role: pb.Role_WRITE, Name: "ann"})
+		root, _ := node.addToken(&pb.CreateToken{Role: pb.Role_ADMIN, Name: "root", MaxLinks: 7})
 		s := guardedServer(t, node)
 		link := func(history string) string { return `{"url":"https://a.example/","history":` + history + "}" }
 		for _, path := range []string{"/v1/links", "/v1/links/batch"} {

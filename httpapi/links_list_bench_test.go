@@ -41,7 +41,8 @@ func BenchmarkNewestPage(b *testing.B) {
 	stopOn(b, err)
 	var keys []string
 	for range 10_000 {
-		page, _, err := node.Machine().Links(fsm.LinkQuery{After: string(perm.AppendKey(nil, rand.N(perm.Size()))), Limit: 1})
+		list, err := node.Machine().List(fsm.ListQuery{After: string(perm.AppendKey(nil, rand.N(perm.Size()))), Limit: 1})
+		page := list.Links
 		stopOn(b, err)
 		if len(page) > 0 {
 			keys = append(keys, page[0].Key)

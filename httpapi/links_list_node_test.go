@@ -48,7 +48,12 @@ func withListedNode(t *testing.T, test func(t *testing.T, n *listedNode)) {
 }
 
 func (n *listedNode) ChangeLinks(ctx context.Context, changes []cluster.LinkChange) []cluster.Outcome {
-	n.beforeChange()
+	// The hook may change a link itself.
+	hook := n.beforeChange
+	n.beforeChange = func() {}
+	hook()
+	n.beforeChange = hook
+
 	return n.Node.ChangeLinks(ctx, changes)
 }
 

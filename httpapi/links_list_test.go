@@ -18,8 +18,8 @@ type sparseNode struct {
 	empty int
 }
 
-func (n sparseNode) Links(ctx context.Context, l cluster.Level, q fsm.LinkQuery) (cluster.LinkPage, error) {
-	page, err := n.Node.Links(ctx, l, fsm.LinkQuery{})
+func (n sparseNode) List(ctx context.Context, l cluster.Level, q fsm.ListQuery) (fsm.List, error) {
+	page, err := n.Node.List(ctx, l, fsm.ListQuery{})
 	var before int
 	_, _ = fmt.Sscan(q.After, &before)
 	if before < n.empty {

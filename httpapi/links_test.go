@@ -293,7 +293,7 @@ func TestGetUpdateDeleteLink(t *testing.T) {
 		send(t, s, "PATCH", "/v1/links/abc", `{"url":"https://b.example/","tags":[]}`).wantStatus(200).wantIndexOf(node).
 			wantBody(`{"key":"abc","short_url":"https://kgs.example/abc","url":"https://b.example/","created_at":"` + startedAt + `",` +
 				`"redirect":302,"alias":false,"updated_at":"2000-01-01T00:00:02.001Z","version":1}` + "\n")
-		update := node.argsOf("UpdateLink")[0].(*pb.UpdateLink)
+		update := node.lastChange().Update
 		check.DeepEqual(t, update, &pb.UpdateLink{Key: "abc", Url: new("https://b.example/"), SetTags: true})
 		send(t, s, "DELETE", "/v1/links/abc", "").wantStatus(204).wantIndexOf(node).wantBody("")
 		send(t, s, "DELETE", "/v1/links/abc", "").wantProblem(404, "link_not_found")

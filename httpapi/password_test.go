@@ -136,7 +136,7 @@ func TestGuessesAreLimited(t *testing.T) {
 type proposals struct {
 	*testNode
 	hash string
-	idem *cluster.Idempotency
+	idem *pb.IdempotencyKey
 }
 
 func (p *proposals) CreateLinks(ctx context.Context, rs []cluster.CreateRequest) []cluster.Outcome {
@@ -145,9 +145,9 @@ func (p *proposals) CreateLinks(ctx context.Context, rs []cluster.CreateRequest)
 	return p.Node.CreateLinks(ctx, rs)
 }
 
-func (p *proposals) UpdateLink(ctx context.Context, u *pb.UpdateLink, idem *cluster.Idempotency) cluster.Outcome {
-	p.hash, p.idem = u.GetPasswordHash(), idem
-	return p.Node.UpdateLink(ctx, u, idem)
+func (p *proposals) ChangeLinks(ctx context.Context, changes []cluster.LinkChange) []cluster.Outcome {
+	p.hash, p.idem = changes[0].Update.GetPasswordHash(), changes[0].Idempotency
+	return p.Node.ChangeLinks(ctx, changes)
 }
 
 func TestOnlyTheSlowHashIsProposed(t *testing.T) {
@@ -175,7 +175,7 @@ func TestWhoGetsPasswordHashes(t *testing.T) {
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		n.send("PATCH", "/v1/links/a", `{"password_hash":"`+sesameHash()+`"}`).wantStatus(200) // it belongs to ann
 		s := serverWith(t, Config{Service: n, Auth: true})
-		for who, want := range map[cluster.TokenRequest]bool{{Role: read, Name: "ann"}: false, {Role: write, Name: "bob"}: false, {Role: write, Name: "ann"}: true, {Role: admin}: true} {
+		for who, want := range map[*pb.CreateToken]bool{{Role: read, Name: "ann"}: false, {Role: write, Name: "bob"}: false, {Role: write, Name: "ann"}: true, {Role: admin}: true} {
 			token, err := n.CreateToken(t.Context(), who)
 			check.NoError(t, err)
 			page := send(t, s, "GET", "/v1/links?include=password_hashes", "", "X-Api-Key: "+token.Text).wantStatus(200).Body.String()

@@ -10,7 +10,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -22,7 +21,7 @@ func TestAdminActionsAreLogged(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		node := newNode(t)
-		admin, id := node.addToken(cluster.TokenRequest{Role: pb.Role_ADMIN})
+		admin, id := node.addToken(&pb.CreateToken{Role: pb.Role_ADMIN})
 		node.tokenFor(pb.Role_ADMIN) // allows the first one to be revoked
 		writer := node.tokenFor(pb.Role_WRITE)
 		var log bytes.Buffer
@@ -79,7 +78,7 @@ func TestRefusedRequestsAreNobodysActions(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		node := newNode(t)
-		_, id := node.addToken(cluster.TokenRequest{Role: pb.Role_ADMIN})
+		_, id := node.addToken(&pb.CreateToken{Role: pb.Role_ADMIN})
 		var log bytes.Buffer
 		s := serverWith(t, Config{Service: node, Auth: true, Logger: hclog.New(&hclog.LoggerOptions{Output: &log})})
 		r := httptest.NewRequest("DELETE", "/v1/cluster/nodes/n4", nil)
@@ -99,7 +98,7 @@ func TestAuditLineNamesANewToken(t *testing.T) {
 	for _, body := range []string{`{"role":"keys","name":"shop"}`, `{"role":"keys","name":"shop","token":"` + supplied + `"}`} {
 		check.Bubble(t, func(t *testing.T) {
 			node := newNode(t)
-			admin, adminID := node.addToken(cluster.TokenRequest{Role: pb.Role_ADMIN})
+			admin, adminID := node.addToken(&pb.CreateToken{Role: pb.Role_ADMIN})
 			var log bytes.Buffer
 			s := serverWith(t, Config{Service: node, Auth: true, Logger: hclog.New(&hclog.LoggerOptions{Output: &log})})
 

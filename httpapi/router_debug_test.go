@@ -7,7 +7,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -18,7 +17,7 @@ func TestDebugLogNamesTheToken(t *testing.T) {
 	for _, auth := range []bool{true, false} {
 		check.Bubble(t, func(t *testing.T) {
 			node := newNode(t)
-			token, id := node.addToken(cluster.TokenRequest{Role: pb.Role_KEYS})
+			token, id := node.addToken(&pb.CreateToken{Role: pb.Role_KEYS})
 			var log bytes.Buffer
 			s := serverWith(t, Config{Service: node, Auth: auth, Logger: hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Debug})})
 

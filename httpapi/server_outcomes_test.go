@@ -247,7 +247,7 @@ func (c change) try(t *testing.T, method, header string) {
 	node.Hook = func(ctx context.Context, call string) {
 		if call == "Visits" ||
 			call == "Link" ||
-			call == "Links" ||
+			call == "List" ||
 			call == "FindLinks" ||
 			call == "Status" ||
 			call == "Keyspace" && c.path == "/v1/cluster/transfer" {

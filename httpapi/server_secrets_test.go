@@ -8,7 +8,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -20,7 +19,7 @@ func TestLogsHaveNoSecretsAndOneLineARequest(t *testing.T) {
 		var log bytes.Buffer
 		node := newNode(t)
 		s := serverWith(t, Config{Service: node, Logger: hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Debug})})
-		token, id := node.addToken(cluster.TokenRequest{Role: pb.Role_READ})
+		token, id := node.addToken(&pb.CreateToken{Role: pb.Role_READ})
 		send(t, s, http.MethodDelete, "/v1/tokens/"+token, "").wantStatus(204)
 		check.Equal(t, node.argsOf("RevokeToken")[0].(string), id)
 		send(t, s, http.MethodDelete, "/v1/tokens/x"+token, "").wantProblem(404, "token_not_found")

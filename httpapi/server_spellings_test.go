@@ -9,8 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/support/harness"
@@ -32,11 +30,12 @@ func TestTypedKeyspaces(t *testing.T) {
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		const word = `{"name":"old","alphabet":"numeric","length":9,"blocklist":["mice","zoo"]}`
 		n.send("POST", "/v1/keyspaces", word).wantProblem(400, "invalid_keyspace", "digits", "chars:numeric")
-		harness.MustCreateKeyspace(t, n.Node, cluster.KeyspaceRequest{
+		harness.MustCreateKeyspace(t, n.Node, &pb.CreateKeyspace{Keyspace: &pb.Keyspace{
 			Name:      "old", // as an earlier version did
-			Space:     keyspace.Space{Alphabet: "numeric", Length: 9},
+			Alphabet:  "numeric",
+			Length:    9,
 			Blocklist: []string{"mice", "zoo"},
-		})
+		}})
 		n.send("POST", "/v1/keyspaces", word).wantStatus(200)
 
 		const ranges = `{"name":"new","alphabet":"a-f2-5","length":8,"blocklist":["face","zoo","a b"]}`
@@ -92,7 +91,7 @@ func TestTypedTags(t *testing.T) {
 	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		old := &pb.UpdateLink{Key: "d", SetTags: true, Tags: []string{"x ", "cre\u0300me", " "}} // as an earlier version stored them
-		if err := n.UpdateLink(t.Context(), old, nil).Err; err != nil {
+		if err := harness.Update(t.Context(), n.Node, old, nil).Err; err != nil {
 			t.Fatal(err)
 		}
 		n.send("PATCH", "/v1/links/c", `{"tags":[" y\u3000","y","\u200b"]}`).wantProblem(400, "invalid_request", "visible")
@@ -120,7 +119,7 @@ func TestRetaggingSparesLookalikes(t *testing.T) {
 	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		store := func() { // as an earlier version did
-			if err := n.UpdateLink(t.Context(), &pb.UpdateLink{
+			if err := harness.Update(t.Context(), n.Node, &pb.UpdateLink{
 				Key:     "d",
 				SetTags: true,
 				Tags:    []string{"x "},

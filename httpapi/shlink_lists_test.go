@@ -25,15 +25,15 @@ type library struct {
 	calls atomic.Int64
 }
 
-func (l *library) Links(_ context.Context, _ cluster.Level, q fsm.LinkQuery) (page cluster.LinkPage, err error) {
+func (l *library) List(_ context.Context, _ cluster.Level, q fsm.ListQuery) (page fsm.List, err error) {
 	l.calls.Add(1)
 	at, _ := slices.BinarySearchFunc(l.links, q.After, func(link fsm.KeyedLink, key string) int {
 		return strings.Compare(link.Key, key+"\x00")
 	})
 	for _, link := range l.links[at:] {
 		if q.After != "" && link.Key <= q.After ||
-			q.Tag != "" && !slices.Contains(link.Link.Tags, q.Tag) ||
-			!strings.Contains(link.Link.Url, q.Text) {
+			len(q.Tags) > 0 && !slices.Contains(link.Link.Tags, q.Tags[0]) ||
+			!strings.Contains(link.Link.Url, strings.Join(q.Texts, "")) {
 			continue
 		}
 		if len(page.Links) == q.Limit {

@@ -158,7 +158,7 @@ func TestUpdateAndDeleteShortURL(t *testing.T) {
 
 		node.asked()
 		send(t, s, "PATCH", "/rest/v3/short-urls/abc", `{"crawlable":true}`).wantStatus(200) // already true
-		wantNoCall(t, node, "UpdateLink")
+		wantNoCall(t, node, "ChangeLinks")
 		send(t, s, "GET", "/rest/v3/short-urls/abc/redirect-rules", "").wantStatus(200).wantBody(`{"defaultLongUrl":"https://b.example/","redirectRules":[]}` + "\n")
 		send(t, s, "POST", "/rest/v3/short-urls/abc/redirect-rules",
 			`{"redirectRules":[{"longUrl":"https://c.example/","conditions":[{"type":"language","matchValue":"und-DE"}]}]}`).

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -53,7 +52,7 @@ func TestOnlyAdminsSupplyTokens(t *testing.T) {
 		newTeam(n)
 		send(t, n.s, "POST", "/v1/tokens", supplying(fsm.NewToken(), "")).wantStatus(http.StatusUnauthorized)
 
-		for _, caller := range []cluster.TokenRequest{
+		for _, caller := range []*pb.CreateToken{
 			{Role: pb.Role_READ},
 			{Role: pb.Role_KEYS},
 			{Role: pb.Role_WRITE},
@@ -64,8 +63,8 @@ func TestOnlyAdminsSupplyTokens(t *testing.T) {
 			{Role: pb.Role_KEYS, Keyspace: fsm.DefaultKeyspace, Checkout: true},
 			{Role: pb.Role_WRITE, MaxLinks: 1},
 			{Role: pb.Role_EDITOR, Domain: "go.example"},
-			{Role: pb.Role_EDITOR, Name: "ann", Person: "Ann", TTL: time.Hour},
-			{Role: pb.Role_ADMIN, Name: "bob", Person: "Bob", TTL: time.Hour},
+			{Role: pb.Role_EDITOR, Name: "ann", Person: "Ann", Ttl: time.Hour.Milliseconds()},
+			{Role: pb.Role_ADMIN, Name: "bob", Person: "Bob", Ttl: time.Hour.Milliseconds()},
 		} {
 			own := check.Must(n.CreateToken(t.Context(), caller)).Text
 			text := fsm.NewToken()

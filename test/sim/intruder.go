@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
@@ -139,11 +138,11 @@ func (t *intruder) signIn(p *process) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	name := fmt.Sprintf("person%d@example.org", t.draw(1<<30))
-	made, err := p.node.CreateToken(ctx, cluster.TokenRequest{
+	made, err := p.node.CreateToken(ctx, &pb.CreateToken{
 		Role:   pb.Role_ADMIN,
 		Name:   name,
 		Person: "A Person",
-		TTL:    50 * 365 * 24 * time.Hour,
+		Ttl:    (50 * 365 * 24 * time.Hour).Milliseconds(),
 	})
 	if err == nil && !p.isDead() {
 		t.w.counts.checked("sessions", 1)

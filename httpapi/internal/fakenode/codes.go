@@ -61,7 +61,7 @@ func (n *Node) VerifyCode(ctx context.Context, space, code string) (fsm.CodeStat
 	return state, n.enter(ctx, "VerifyCode", space, code)
 }
 
-func (n *Node) ChangeCode(ctx context.Context, op *pb.ChangeCode, idem *cluster.Idempotency) (*pb.CodeChange, cluster.Outcome) {
+func (n *Node) ChangeCode(ctx context.Context, op *pb.ChangeCode, idem *pb.IdempotencyKey) (*pb.CodeChange, cluster.Outcome) {
 	outcome := n.change(ctx, "ChangeCode", op, idem)
 	if outcome.Err == nil && op.Code == NotIssued {
 		outcome.Err = fsm.ErrCodeNotIssued
@@ -69,10 +69,10 @@ func (n *Node) ChangeCode(ctx context.Context, op *pb.ChangeCode, idem *cluster.
 	return &pb.CodeChange{Code: op.Code, Take: 1, Time: Now.UnixMilli()}, outcome
 }
 
-func (n *Node) RevokeTake(ctx context.Context, op *pb.RevokeTake, idem *cluster.Idempotency) cluster.Outcome {
+func (n *Node) RevokeTake(ctx context.Context, op *pb.RevokeTake, idem *pb.IdempotencyKey) cluster.Outcome {
 	return n.change(ctx, "RevokeTake", op, idem)
 }
 
-func (n *Node) UpdateTake(ctx context.Context, op *pb.UpdateTake, idem *cluster.Idempotency) (int64, cluster.Outcome) {
+func (n *Node) UpdateTake(ctx context.Context, op *pb.UpdateTake, idem *pb.IdempotencyKey) (int64, cluster.Outcome) {
 	return op.ExpiresAt, n.change(ctx, "UpdateTake", op, idem)
 }

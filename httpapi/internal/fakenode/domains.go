@@ -17,15 +17,15 @@ func (d WithDomains) Domains(ctx context.Context, l cluster.Level) ([]*pb.Domain
 	return []*pb.Domain{{Name: fsm.DefaultDomain}, {Name: "go.example.com"}}, d.enter(ctx, "Domains", l)
 }
 
-func (d WithDomains) PutDomain(ctx context.Context, put *pb.PutDomain, idem *cluster.Idempotency) (*pb.Domain, cluster.Outcome) {
+func (d WithDomains) PutDomain(ctx context.Context, put *pb.PutDomain, idem *pb.IdempotencyKey) (*pb.Domain, cluster.Outcome) {
 	return &pb.Domain{Name: put.Name}, d.change(ctx, "PutDomain", put, idem)
 }
 
-func (d WithDomains) DeleteDomain(ctx context.Context, name string, idem *cluster.Idempotency) cluster.Outcome {
+func (d WithDomains) DeleteDomain(ctx context.Context, name string, idem *pb.IdempotencyKey) cluster.Outcome {
 	return d.change(ctx, "DeleteDomain", name, idem)
 }
 
-func (d WithDomains) change(ctx context.Context, method string, arg any, idem *cluster.Idempotency) cluster.Outcome {
+func (d WithDomains) change(ctx context.Context, method string, arg any, idem *pb.IdempotencyKey) cluster.Outcome {
 	if err := d.enter(ctx, method, arg, idem); err != nil {
 		return refused(err, 19)
 	}

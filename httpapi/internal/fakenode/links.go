@@ -42,7 +42,7 @@ func (n *Node) create(c *pb.CreateLink) cluster.Outcome {
 	return cluster.Outcome{Key: key, Link: c.Link, Index: 11}
 }
 
-func (n *Node) UpdateLink(ctx context.Context, u *pb.UpdateLink, idem *cluster.Idempotency) cluster.Outcome {
+func (n *Node) UpdateLink(ctx context.Context, u *pb.UpdateLink, idem *pb.IdempotencyKey) cluster.Outcome {
 	if err := n.enter(ctx, "UpdateLink", u, idem); err != nil {
 		return cluster.Outcome{Err: err}
 	}
@@ -64,7 +64,7 @@ func (n *Node) UpdateLink(ctx context.Context, u *pb.UpdateLink, idem *cluster.I
 	})
 }
 
-func (n *Node) VisitLink(ctx context.Context, key string) cluster.Outcome {
+func (n *Node) VisitLink(ctx context.Context, key, _ string) cluster.Outcome {
 	if err := n.enter(ctx, "VisitLink", key, nil); err != nil {
 		return cluster.Outcome{Err: err}
 	}
@@ -109,7 +109,7 @@ func (n *Node) Visits(ctx context.Context, l cluster.Level, key string) (string,
 	return key, n.Visited[key], nil
 }
 
-func (n *Node) DeleteLink(ctx context.Context, as, key string, idem *cluster.Idempotency) cluster.Outcome {
+func (n *Node) DeleteLink(ctx context.Context, as, key string, idem *pb.IdempotencyKey) cluster.Outcome {
 	if err := n.enter(ctx, "DeleteLink", as, key, idem); err != nil {
 		return cluster.Outcome{Err: err}
 	}
@@ -157,8 +157,8 @@ func (n *Node) Counts(ctx context.Context, l cluster.Level) (cluster.Counts, err
 
 // Links returns one link with a cursor, then an empty last page. With Endless, there is no last
 // page.
-func (n *Node) Links(ctx context.Context, l cluster.Level, q fsm.LinkQuery) (cluster.LinkPage, error) {
-	page := cluster.LinkPage{Index: 14}
+func (n *Node) List(ctx context.Context, l cluster.Level, q fsm.ListQuery) (fsm.List, error) {
+	page := fsm.List{Index: 14}
 	if err := n.enter(ctx, "Links", l, q); err != nil || q.After != "" && !n.Endless {
 		return page, err
 	}

@@ -13,6 +13,6 @@ func (n *Node) Retention(ctx context.Context, l cluster.Level) (fsm.Retention, e
 }
 
 // SetRetention succeeds and has no effect.
-func (n *Node) SetRetention(ctx context.Context, op *pb.SetRetention, idem *cluster.Idempotency) cluster.Outcome {
+func (n *Node) SetRetention(ctx context.Context, op *pb.SetRetention, idem *pb.IdempotencyKey) cluster.Outcome {
 	return WithDomains{n}.change(ctx, "SetRetention", op, idem)
 }

@@ -41,9 +41,9 @@ func (n *Node) RestoreBackup(ctx context.Context, r io.Reader, request cluster.R
 		return cluster.RestoreResult{}, err
 	}
 
-	var idem *cluster.Idempotency
+	var idem *pb.IdempotencyKey
 	if request.IdempotencyKey != "" {
-		idem = &cluster.Idempotency{Key: request.IdempotencyKey + request.Owner}
+		idem = &pb.IdempotencyKey{Key: request.IdempotencyKey + request.Owner}
 	}
 
 	outcome := n.once(idem, func() cluster.Outcome { return cluster.Outcome{Index: 15} })

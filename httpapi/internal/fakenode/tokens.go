@@ -21,18 +21,18 @@ func (n *Node) Authenticate(_ context.Context, token string) (fsm.Bearer, error)
 	}, n.AuthErr
 }
 
-func (n *Node) CreateToken(ctx context.Context, r cluster.TokenRequest) (cluster.CreatedToken, error) {
+func (n *Node) CreateToken(ctx context.Context, r *pb.CreateToken) (cluster.CreatedToken, error) {
 	if err := n.enter(ctx, "CreateToken", r); err != nil {
 		return cluster.CreatedToken{}, err
 	}
 	row := &pb.Token{Role: r.Role, Name: r.Name, Keyspace: r.Keyspace, CreatedAt: Now.UnixMilli()}
-	if r.TTL > 0 {
-		row.ExpiresAt = Now.Add(r.TTL).UnixMilli()
+	if r.Ttl > 0 {
+		row.ExpiresAt = Now.UnixMilli() + r.Ttl
 	}
 	return cluster.CreatedToken{Text: "kgs_" + TokenID + "_secret", ID: TokenID, Row: row, Index: 17}, nil
 }
 
-func (n *Node) RevokeToken(ctx context.Context, id string, idem *cluster.Idempotency) cluster.Outcome {
+func (n *Node) RevokeToken(ctx context.Context, id string, idem *pb.IdempotencyKey) cluster.Outcome {
 	if err := n.enter(ctx, "RevokeToken", id, idem); err != nil {
 		return refused(err, 18)
 	}

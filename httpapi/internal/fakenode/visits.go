@@ -22,7 +22,7 @@ func (n *Node) UnknownVisits(ctx context.Context, l cluster.Level, domain string
 	return &pb.Visits{}, n.enter(ctx, "UnknownVisits", l, domain)
 }
 
-func (n *Node) DeleteVisits(ctx context.Context, d *pb.DeleteVisits, idem *cluster.Idempotency) (uint64, cluster.Outcome) {
+func (n *Node) DeleteVisits(ctx context.Context, d *pb.DeleteVisits, idem *pb.IdempotencyKey) (uint64, cluster.Outcome) {
 	if err := n.enter(ctx, "DeleteVisits", d, idem); err != nil {
 		return 0, cluster.Outcome{Err: err}
 	}

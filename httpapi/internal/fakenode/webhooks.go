@@ -27,15 +27,15 @@ func (n *Node) Webhooks(ctx context.Context, l cluster.Level) ([]*pb.Webhook, er
 	return []*pb.Webhook{webhook()}, n.enter(ctx, "Webhooks", l)
 }
 
-func (n *Node) PutWebhook(ctx context.Context, op *pb.PutWebhook, idem *cluster.Idempotency) (*pb.Webhook, cluster.Outcome) {
+func (n *Node) PutWebhook(ctx context.Context, op *pb.PutWebhook, idem *pb.IdempotencyKey) (*pb.Webhook, cluster.Outcome) {
 	return webhook(), n.change(ctx, "PutWebhook", op, idem)
 }
 
-func (n *Node) DeleteWebhook(ctx context.Context, id string, idem *cluster.Idempotency) cluster.Outcome {
+func (n *Node) DeleteWebhook(ctx context.Context, id string, idem *pb.IdempotencyKey) cluster.Outcome {
 	return n.change(ctx, "DeleteWebhook", id, idem)
 }
 
-func (n *Node) change(ctx context.Context, method string, arg any, idem *cluster.Idempotency) cluster.Outcome {
+func (n *Node) change(ctx context.Context, method string, arg any, idem *pb.IdempotencyKey) cluster.Outcome {
 	if err := n.enter(ctx, method, arg); err != nil {
 		return refused(err, 7)
 	}

@@ -13,7 +13,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
@@ -65,7 +64,7 @@ func TestP7_RefusedLinksUseNoKey(t *testing.T) {
 		l, keys := harness.NewLoad(t, c), harness.NewKeyring(t)
 		known := &pb.Link{Url: "http://example.com/known", Owner: "bob"}
 		keys.Add("bob", harness.MustCreate(t, c.Node("n1"), &pb.CreateLink{Link: proto.CloneOf(known)}))
-		idem := &cluster.Idempotency{Key: "once", Fingerprint: []byte("1")}
+		idem := &pb.IdempotencyKey{Key: "once", Fingerprint: []byte("1")}
 		first := harness.Create(harness.Patient(t), c.Node("n1"), harness.LinkTo("http://example.com/once"), idem)
 		if first.Err != nil {
 			t.Fatal(first.Err)
@@ -75,7 +74,7 @@ func TestP7_RefusedLinksUseNoKey(t *testing.T) {
 			harness.Takers(t, l, keys, id)
 			for what, request := range map[string]struct {
 				create func() *pb.CreateLink
-				idem   *cluster.Idempotency
+				idem   *pb.IdempotencyKey
 				want   func(cluster.Outcome) bool
 			}{
 				"too many": {func() *pb.CreateLink {
@@ -146,7 +145,8 @@ func TestP7_AnIdleKeySpaceCountsItsLostKeys(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.WaitLeader()
-		space := cluster.KeyspaceRequest{Name: "idle", Space: keyspace.Space{
+		space := &pb.CreateKeyspace{Keyspace: &pb.Keyspace{
+			Name:     "idle",
 			Alphabet: "0123456789",
 			Length:   8,
 			Prefix:   "i-",
@@ -154,13 +154,13 @@ func TestP7_AnIdleKeySpaceCountsItsLostKeys(t *testing.T) {
 		if _, err := c.Node(leader).CreateKeyspace(t.Context(), space, nil); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := c.Node(leader).TakeKeys(t.Context(), cluster.TakeRequest{Keyspace: space.Name, Count: 1}); err != nil {
+		if _, err := c.Node(leader).TakeKeys(t.Context(), cluster.TakeRequest{Keyspace: space.Keyspace.Name, Count: 1}); err != nil {
 			t.Fatal(err)
 		}
 		c.Kill(leader)
 		survivor := c.Node(c.WaitLeader())
 		check.Await(t, "the lost keys to be counted", func() error {
-			s, err := survivor.Keyspace(t.Context(), cluster.Linearizable, space.Name)
+			s, err := survivor.Keyspace(t.Context(), cluster.Linearizable, space.Keyspace.Name)
 			switch {
 			case err != nil:
 				return err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
@@ -19,11 +20,9 @@ func TestP14_AnExhaustedKeyspaceSaysWhenReturnedKeysComeBack(t *testing.T) {
 		c := harness.Start(t, 3, func(cfg *cluster.Config) { cfg.Now = now })
 		c.WaitNewestCommands(t)
 		n := c.Node(c.Followers(c.WaitLeader())[0])
-		harness.MustCreateKeyspace(t, n, cluster.KeyspaceRequest{
-			Name:  "orders",
-			Space: orderNumbers,
-			Floor: orderNumbers.Size() - 100,
-		})
+		harness.MustCreateKeyspace(t, n, &pb.CreateKeyspace{Keyspace: harness.WithForm(orderNumbers, &pb.Keyspace{
+			Name: "orders",
+		}), Floor: orderNumbers.Size() - 100})
 
 		take := func(r cluster.TakeRequest) (cluster.Keys, error) {
 			r.Keyspace = "orders"

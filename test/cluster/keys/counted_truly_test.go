@@ -10,6 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
@@ -43,7 +44,7 @@ func TestP14_EveryKindOfTakeGetsTheLastKey(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
 				words := []string{"111", "666"}
-				c, all := lastOrders(t, cluster.KeyspaceRequest{Blocklist: words, Redeemable: kind.redeemable}, kind.left)
+				c, all := lastOrders(t, &pb.Keyspace{Blocklist: words, Redeemable: kind.redeemable}, kind.left)
 				all = slices.DeleteFunc(all, func(key string) bool {
 					return strings.Contains(key, words[0]) || strings.Contains(key, words[1])
 				})
@@ -83,7 +84,7 @@ func TestP14_CountsAreExactAtOnceOnEveryNode(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		const left = 50_000
-		c, _ := lastOrders(t, cluster.KeyspaceRequest{}, left)
+		c, _ := lastOrders(t, &pb.Keyspace{}, left)
 		var issued uint64
 		for round, count := range []int{1, 3, 400, 6000, 1, 7} {
 			harness.MustTakeOf(t, c.Node("n1"), "orders", count)
@@ -104,7 +105,7 @@ func TestP14_CountsAreExactAtOnceOnEveryNode(t *testing.T) {
 func TestP14_TheForecastSurvivesTheLeader(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		c, _ := lastOrders(t, cluster.KeyspaceRequest{}, 10_000)
+		c, _ := lastOrders(t, &pb.Keyspace{}, 10_000)
 		for i := range 10 {
 			r := cluster.TakeRequest{Keyspace: "orders", Count: 100, Idempotency: harness.Idem(fmt.Sprint(i))}
 			if _, err := c.Node("n1").TakeKeys(harness.Patient(t), r); err != nil {

@@ -21,13 +21,13 @@ func startWithSale(t *testing.T) *harness.Cluster {
 	c.WaitNewestCommands(t)
 
 	form := keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: "sale-", NoLeadingZero: true}
-	harness.MustCreateKeyspace(t, leader, cluster.KeyspaceRequest{Name: sale, Space: form})
+	harness.MustCreateKeyspace(t, leader, &pb.CreateKeyspace{Keyspace: harness.WithForm(form, &pb.Keyspace{Name: sale})})
 	return c
 }
 
 func retireSale(t *testing.T, n *cluster.Node, retired bool) {
 	t.Helper()
-	changed, err := n.ChangeKeyspace(harness.Patient(t), cluster.KeyspaceChange{Name: sale, Retired: &retired}, nil)
+	changed, err := n.UpdateKeyspace(harness.Patient(t), &pb.UpdateKeyspace{Keyspace: sale, Retired: &retired}, nil)
 	check.NoError(t, err)
 	check.Equal(t, changed.Stats.Retired, retired)
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
@@ -18,14 +20,15 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
-var vouchers = cluster.KeyspaceRequest{Name: "vouchers", Space: keyspace.Space{
+var vouchers = &pb.CreateKeyspace{Keyspace: &pb.Keyspace{
+	Name:     "vouchers",
 	Alphabet: keyspace.Alphabets["crockford32"],
 	Length:   10,
 	Prefix:   "V-",
 	Check:    true,
 }}
 
-var sevenDigits = cluster.KeyspaceRequest{Name: "d7", Space: keyspace.Space{Alphabet: "0123456789", Length: 7}}
+var sevenDigits = &pb.CreateKeyspace{Keyspace: &pb.Keyspace{Name: "d7", Alphabet: "0123456789", Length: 7}}
 
 // A link created through one node can be read through every other node, in every spelling of its key or
 // alias, even if that node has not applied the creation yet.
@@ -37,7 +40,8 @@ func TestCaseInsensitiveKeyspace(t *testing.T) {
 		c.WaitNewestCommands(t)
 		others := c.Followers(leader)
 		one, other := c.Node(others[0]), c.Node(others[1])
-		r := cluster.KeyspaceRequest{Name: "codes", Space: keyspace.Space{
+		r := &pb.CreateKeyspace{Keyspace: &pb.Keyspace{
+			Name:            "codes",
 			Alphabet:        keyspace.Alphabets["lowercase"],
 			Length:          8,
 			CaseInsensitive: true,
@@ -81,7 +85,7 @@ func TestCaseInsensitiveKeyspace(t *testing.T) {
 		c.Isolate(other.ID()) // it can find the link on its own
 		found(other, alias, "http://example.com/alias")
 		c.Heal()
-		if o := other.DeleteLink(harness.Patient(t), "", "ABCDEFGH", nil); o.Err != nil || o.Key != alias {
+		if o := harness.Delete(harness.Patient(t), other, "ABCDEFGH"); o.Err != nil || o.Key != alias {
 			t.Fatalf("deleted %s: %v; want %s and no error", o.Key, o.Err, alias)
 		}
 		if _, _, err := other.Link(harness.Patient(t), cluster.Local, "aBCDEfGH"); !errors.Is(err, fsm.ErrLinkDeleted) {
@@ -101,13 +105,13 @@ func TestKeyspaceThroughAllNodes(t *testing.T) {
 		leader := c.WaitLeader()
 		others := c.Followers(leader)
 		for i, id := range append(others, leader) { // a follower may not know of it yet
-			r := vouchers
-			r.Name, r.Space.Prefix = fmt.Sprint("vouchers", i), fmt.Sprintf("V%d", i)
+			r := proto.CloneOf(vouchers)
+			r.Keyspace.Name, r.Keyspace.Prefix = fmt.Sprint("vouchers", i), fmt.Sprintf("V%d", i)
 			if made := harness.MustCreateKeyspace(t, c.Node(others[0]), r); !made.New || made.Stats.Size != 1<<50 {
 				t.Fatalf("created %+v, want New = true and Stats.Size = %v", made, 1<<50)
 			}
-			harness.MustTakeOf(t, c.Node(id), r.Name, 1)
-			again, err := c.Node(id).CreateKeyspace(harness.Patient(t), r, harness.Idem(r.Name))
+			harness.MustTakeOf(t, c.Node(id), r.Keyspace.Name, 1)
+			again, err := c.Node(id).CreateKeyspace(harness.Patient(t), r, harness.Idem(r.Keyspace.Name))
 			if err != nil || again.New {
 				t.Fatalf("the same again: got %+v, %v; want New = false and no error", again, err)
 			}
@@ -135,7 +139,7 @@ func TestKeyspaceThroughAllNodes(t *testing.T) {
 		if state, err := n.Key(harness.Patient(t), cluster.Linearizable, "vouchers0", keys[0]); err != nil || state.Row == nil {
 			t.Fatalf("got %+v, %v; want Row set and no error", state, err)
 		}
-		mistyped := keys[0][:4] + string(vouchers.Space.Alphabet[(strings.IndexByte(vouchers.Space.Alphabet, keys[0][4])+1)%32]) + keys[0][5:]
+		mistyped := keys[0][:4] + string(vouchers.Keyspace.Alphabet[(strings.IndexByte(vouchers.Keyspace.Alphabet, keys[0][4])+1)%32]) + keys[0][5:]
 		want := "check character"
 		if _, err := n.Key(harness.Patient(t), cluster.Linearizable, "vouchers0", mistyped); !errors.Is(err, fsm.ErrNotInKeyspace) ||
 			!strings.Contains(err.Error(), want) {
@@ -241,7 +245,8 @@ func TestAliasBeforeACaseInsensitiveKeyspace(t *testing.T) {
 			}
 		}
 		harness.MustCreate(t, n, harness.AliasTo("zanzibar", "http://example.com/early"))
-		harness.MustCreateKeyspace(t, n, cluster.KeyspaceRequest{Name: "codes", Space: keyspace.Space{
+		harness.MustCreateKeyspace(t, n, &pb.CreateKeyspace{Keyspace: &pb.Keyspace{
+			Name:            "codes",
 			Alphabet:        keyspace.Alphabets["uppercase"],
 			Length:          8,
 			CaseInsensitive: true,
@@ -264,13 +269,13 @@ func TestBlocklist(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, nil)
 		n := c.Node("n1")
-		r := sevenDigits
-		r.Blocklist = []string{"123", "777", "99" + "9"}
+		r := proto.CloneOf(sevenDigits)
+		r.Keyspace.Blocklist = []string{"123", "777", "99" + "9"}
 		harness.MustCreateKeyspace(t, n, r)
-		blocked := keyspace.NewBlocklist(r.Blocklist)
+		blocked := keyspace.NewBlocklist(r.Keyspace.Blocklist)
 		given := map[string]bool{}
 		for _, count := range []int{1, 100, 3000, 60_000} {
-			for _, i := range []*cluster.Idempotency{nil, harness.Idem(fmt.Sprint(count))} {
+			for _, i := range []*pb.IdempotencyKey{nil, harness.Idem(fmt.Sprint(count))} {
 				keys, err := n.TakeKeys(harness.Patient(t), cluster.TakeRequest{
 					Keyspace:    "d7",
 					Count:       count,
@@ -326,7 +331,8 @@ func TestManyKeyspacesAcrossLeaders(t *testing.T) {
 		const spaces = 40
 		name := func(i int) string { return fmt.Sprint("s", i) }
 		for i := range spaces {
-			r := cluster.KeyspaceRequest{Name: name(i), Space: keyspace.Space{
+			r := &pb.CreateKeyspace{Keyspace: &pb.Keyspace{
+				Name:     name(i),
 				Alphabet: "0123456789",
 				Length:   6,
 				Prefix:   fmt.Sprintf("p%02d-", i),

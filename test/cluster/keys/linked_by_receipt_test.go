@@ -33,7 +33,7 @@ func TestOnlyTheReceiptGivesATakenKeyALink(t *testing.T) {
 			Code    string
 		}) {
 			t.Helper()
-			token, err := n.CreateToken(harness.Patient(t), cluster.TokenRequest{Role: role})
+			token, err := n.CreateToken(harness.Patient(t), &pb.CreateToken{Role: role})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -68,7 +68,7 @@ func TestP1_ReturnedKeysAreNotReplayed(t *testing.T) {
 		harness.MustRestore(t, c.Node("n1"), harness.MustBackup(t, c.Node("n1")))
 	}
 	raiseFloor := func(t *testing.T, c *harness.Cluster) {
-		_, err := c.Node("n1").ChangeKeyspace(harness.Patient(t), cluster.KeyspaceChange{Name: "orders", Floor: 500_000}, nil)
+		_, err := c.Node("n1").UpdateKeyspace(harness.Patient(t), &pb.UpdateKeyspace{Keyspace: "orders", Floor: 500_000}, nil)
 		check.NoError(t, err)
 	}
 
@@ -88,7 +88,7 @@ func TestP1_ReturnedKeysAreNotReplayed(t *testing.T) {
 				n := c.Node("n1")
 
 				// The blocklist splits each answer into several grants.
-				harness.MustCreateKeyspace(t, n, cluster.KeyspaceRequest{Name: "orders", Space: orderNumbers, Blocklist: []string{"123", "456", "789"}})
+				harness.MustCreateKeyspace(t, n, &pb.CreateKeyspace{Keyspace: harness.WithForm(orderNumbers, &pb.Keyspace{Name: "orders", Blocklist: []string{"123", "456", "789"}})})
 				kept := runJob(t, n, "kept", "orders", 1000)
 				all := runJob(t, n, "all", "orders", 1000)
 				last := runJob(t, n, "last", "orders", 1000)
@@ -161,12 +161,10 @@ func TestP1_EachPartAndTierOfAReplayIsChecked(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, func(cfg *cluster.Config) { cfg.NoJumps = true })
 		c.WaitNewestCommands(t)
-		harness.MustCreateKeyspace(t, c.Node("n1"), cluster.KeyspaceRequest{
-			Name:  "orders",
-			Space: orderNumbers,
-			Floor: orderNumbers.Size() - 200,
-			Grow:  new(true),
-		})
+		harness.MustCreateKeyspace(t, c.Node("n1"), &pb.CreateKeyspace{Keyspace: harness.WithForm(orderNumbers, &pb.Keyspace{
+			Name: "orders",
+			Grow: new(true),
+		}), Floor: orderNumbers.Size() - 200})
 
 		// A reserved word takes a position of the first lease, so the request needs a second one.
 		perm, _, err := c.Node("n1").Machine().Space("orders")
@@ -197,7 +195,7 @@ func TestP11_RevokedCodesAreNotReplayed(t *testing.T) {
 		c.WaitNewestCommands(t)
 		n := c.Node(c.Followers(c.WaitLeader())[0])
 		gifts := keyspace.Space{Alphabet: keyspace.Alphabets["crockford32"], Length: 12, Prefix: "G-"}
-		harness.MustCreateKeyspace(t, n, cluster.KeyspaceRequest{Name: "gifts", Space: gifts, Redeemable: true})
+		harness.MustCreateKeyspace(t, n, &pb.CreateKeyspace{Keyspace: harness.WithForm(gifts, &pb.Keyspace{Name: "gifts", Redeemable: true})})
 
 		whole := runJob(t, n, "whole", "gifts", 3)
 		oneByOne := runJob(t, n, "one by one", "gifts", 3)

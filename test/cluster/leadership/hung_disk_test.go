@@ -101,7 +101,7 @@ func TestEntriesTravelWhileTheLeaderWrites(t *testing.T) {
 			t.Fatal("the leader has written it, too: the test has proved nothing")
 		}
 		for _, id := range c.Up() {
-			if page, err := c.Node(id).Links(harness.Patient(t), cluster.Local, fsm.LinkQuery{Limit: 10}); err != nil || len(page.Links) != 1 {
+			if page, err := c.Node(id).List(harness.Patient(t), cluster.Local, fsm.ListQuery{Limit: 10}); err != nil || len(page.Links) != 1 {
 				t.Errorf("%s has applied it: got %v, %v; want 1 link and no error", id, page, err)
 			}
 		}

@@ -21,7 +21,7 @@ func TestReadyNodesCanBeCountedOn(t *testing.T) {
 				harness.MustCreate(t, c.Node(leader), harness.AliasTo("price-list", "http://example.com/old"))
 				c.Stop(others[0])
 				url := "http://example.com/new"
-				if o := c.Node(leader).UpdateLink(harness.Patient(t), &pb.UpdateLink{Key: "price-list", Url: &url}, nil); o.Err != nil {
+				if o := harness.Update(harness.Patient(t), c.Node(leader), &pb.UpdateLink{Key: "price-list", Url: &url}, nil); o.Err != nil {
 					t.Fatal(o.Err)
 				}
 				<-time.After(away)

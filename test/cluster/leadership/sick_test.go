@@ -284,7 +284,7 @@ func TestP9_ASurvivorDoesNotKeepVisitorsWaiting(t *testing.T) {
 		start := time.Now()
 		_, _, known := n.Link(harness.Patient(t), cluster.Local, "known")
 		_, _, unknown := n.Link(harness.Patient(t), cluster.Local, "unknown")
-		counted := n.VisitLink(harness.Patient(t), "known").Err
+		counted := n.VisitLink(harness.Patient(t), "known", "").Err
 		check.NoError(t, known)
 		check.ErrorIs(t, unknown, cluster.ErrNoLeader)
 		check.ErrorIs(t, counted, cluster.ErrNoLeader)

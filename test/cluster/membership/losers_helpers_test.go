@@ -5,14 +5,14 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
 // millionKeys defines a key space of a million keys.
-func millionKeys(name, prefix string) cluster.KeyspaceRequest {
-	return cluster.KeyspaceRequest{Name: name, Space: keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: prefix}}
+func millionKeys(name, prefix string) *pb.CreateKeyspace {
+	return &pb.CreateKeyspace{Keyspace: &pb.Keyspace{Name: name, Alphabet: "0123456789", Length: 6, Prefix: prefix}}
 }
 
 func statsOf(t *testing.T, n *cluster.Node, space string) cluster.KeyspaceStats {
@@ -55,10 +55,10 @@ func startShop(t *testing.T) *harness.Cluster {
 	})
 
 	gifts := millionKeys("gifts", "g-")
-	gifts.Redeemable = true
-	for _, space := range []cluster.KeyspaceRequest{millionKeys("orders", "o-"), gifts} {
+	gifts.Keyspace.Redeemable = true
+	for _, space := range []*pb.CreateKeyspace{millionKeys("orders", "o-"), gifts} {
 		harness.MustCreateKeyspace(t, c.Node("n3"), space)
-		harness.MustTakeOf(t, c.Node("n3"), space.Name, 10)
+		harness.MustTakeOf(t, c.Node("n3"), space.Keyspace.Name, 10)
 	}
 	c.WaitEqual(t)
 	return c

@@ -9,6 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/cluster/certs"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
@@ -101,7 +102,7 @@ func TestTheLoserRepeatsTheWinnersAnswer(t *testing.T) {
 		issued := harness.NewKeyring(t)
 		c := recoverTwice(t, nil, func(loser *cluster.Node) {
 			space := keyspace.Space{Alphabet: "0123456789", Length: 12}
-			harness.MustCreateKeyspace(t, loser, cluster.KeyspaceRequest{Name: "apart", Space: space})
+			harness.MustCreateKeyspace(t, loser, &pb.CreateKeyspace{Keyspace: harness.WithForm(space, &pb.Keyspace{Name: "apart"})})
 			harness.MustTakeOf(t, loser, "apart", 10)
 			issued.Add("the loser", harness.List(harness.MustTake(t, loser, 1000))...)
 		})

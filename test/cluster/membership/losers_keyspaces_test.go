@@ -53,7 +53,7 @@ func TestALosersKeysMayUseUpAKeySpace(t *testing.T) {
 		c := startShop(t)
 		winner := recoverInHaste(t, c, func(loser *cluster.Node) {
 			// The recovered node adds one jump range, which leaves 100 codes.
-			_, err := loser.ChangeKeyspace(harness.Patient(t), cluster.KeyspaceChange{Name: "gifts", Floor: 949_900}, nil)
+			_, err := loser.UpdateKeyspace(harness.Patient(t), &pb.UpdateKeyspace{Keyspace: "gifts", Floor: 949_900}, nil)
 			check.NoError(t, err)
 			harness.MustTakeOf(t, loser, "gifts", 100)
 		})
@@ -93,8 +93,8 @@ func TestALosersKeysFollowTheFormAndNotTheName(t *testing.T) {
 // takeSevenDigits creates a key space that starts at the given length, and takes keys of 7 digits.
 func takeSevenDigits(t *testing.T, n *cluster.Node, name string, firstLength int) []string {
 	space := millionKeys(name, "t-")
-	space.Space.Length = firstLength
-	space.Grow = new(true)
+	space.Keyspace.Length = uint32(firstLength)
+	space.Keyspace.Grow = new(true)
 	if firstLength == 6 {
 		space.Floor = 1_000_000
 	}
@@ -127,7 +127,7 @@ func TestALosersKeysReachALengthToWhichOneSideHasGrown(t *testing.T) {
 					takeSevenDigits(t, loser, "tickets", tt.loser)
 
 					// The winner must not take the same keys before the sides meet.
-					_, err := loser.ChangeKeyspace(harness.Patient(t), cluster.KeyspaceChange{Name: "tickets", Floor: 4_000_000}, nil)
+					_, err := loser.UpdateKeyspace(harness.Patient(t), &pb.UpdateKeyspace{Keyspace: "tickets", Floor: 4_000_000}, nil)
 					check.NoError(t, err)
 					keys, _ = harness.MustTakeOf(t, loser, "tickets", 5)
 					leasedTo = lastLength(t, loser, "tickets").LeasedTo

@@ -19,7 +19,7 @@ func openShop(t *testing.T, c *harness.Cluster) (codes []string) {
 	c.WaitNewestCommands(t)
 	n := c.Node("n1")
 	gifts := millionKeys("gifts", "g-")
-	gifts.Redeemable = true
+	gifts.Keyspace.Redeemable = true
 	harness.MustCreateKeyspace(t, n, gifts)
 	harness.MustCreateKeyspace(t, n, millionKeys("orders", "o-"))
 
@@ -331,7 +331,7 @@ func TestP11_EveryPageOfAReportCounts(t *testing.T) {
 
 func resume(t *testing.T, n *cluster.Node) {
 	t.Helper()
-	_, err := n.ChangeKeyspace(harness.Patient(t), cluster.KeyspaceChange{Name: "gifts", AcceptLostRedemptions: true}, nil)
+	_, err := n.UpdateKeyspace(harness.Patient(t), &pb.UpdateKeyspace{Keyspace: "gifts", AcceptLostRedemptions: true}, nil)
 	check.NoError(t, err)
 }
 

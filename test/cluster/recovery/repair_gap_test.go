@@ -9,7 +9,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
@@ -17,8 +16,8 @@ import (
 
 const logFiles = "raft/log/*.wal"
 
-func sixDigits(name string) cluster.KeyspaceRequest {
-	return cluster.KeyspaceRequest{Name: name, Space: keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: name + "-"}}
+func sixDigits(name string) *pb.CreateKeyspace {
+	return &pb.CreateKeyspace{Keyspace: &pb.Keyspace{Name: name, Alphabet: "0123456789", Length: 6, Prefix: name + "-"}}
 }
 
 func kill(c *harness.Cluster, id string) {
@@ -33,7 +32,7 @@ func TestP11_ARepairGivesNoCodeToAnotherBatch(t *testing.T) {
 		c.WaitNewestCommands(t)
 		n := c.Node("n1")
 		gifts := sixDigits("gifts")
-		gifts.Redeemable = true
+		gifts.Keyspace.Redeemable = true
 		harness.MustCreateKeyspace(t, n, gifts)
 		harness.MustCreateKeyspace(t, n, sixDigits("flyers"))
 
@@ -118,9 +117,9 @@ func TestP3_ALinkKeepsAKeyFromTheDamagedLease(t *testing.T) {
 // Without each of these commands, a repair would not know where the later keys lie.
 func TestP1_TheShapeOfAKeySpaceSurvivesTheLossOfTheLog(t *testing.T) {
 	t.Parallel()
-	for name, change := range map[string]cluster.KeyspaceChange{
+	for name, change := range map[string]*pb.UpdateKeyspace{
 		"its creation": {},
-		"a floor":      {Name: "orders", Floor: 500_000},
+		"a floor":      {Keyspace: "orders", Floor: 500_000},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -130,8 +129,8 @@ func TestP1_TheShapeOfAKeySpaceSurvivesTheLossOfTheLog(t *testing.T) {
 				n := c.Node("n1")
 				check.NoError(t, n.Snapshot())
 				harness.MustCreateKeyspace(t, n, sixDigits("orders"))
-				if change.Name != "" {
-					check.Must(n.ChangeKeyspace(harness.Patient(t), change, nil))
+				if change.Keyspace != "" {
+					check.Must(n.UpdateKeyspace(harness.Patient(t), change, nil))
 				}
 				time.Sleep(time.Second)
 				keys, _ := harness.MustTakeOf(t, n, "orders", 1)

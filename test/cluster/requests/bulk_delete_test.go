@@ -53,7 +53,8 @@ func TestBulkDeleteWhileTheLeaderDies(t *testing.T) {
 		}
 		c.Restart(leader)
 		c.WaitEqual(t)
-		left, _, err := c.Node(leader).Machine().Links(fsm.LinkQuery{Limit: 1000})
+		list, err := c.Node(leader).Machine().List(fsm.ListQuery{Limit: 1000})
+		left := list.Links
 		if err != nil || deleted != 300 || len(left) != 300 || slices.ContainsFunc(left, func(l fsm.KeyedLink) bool {
 			return l.Link.Tags[0] == "t0"
 		}) {

@@ -74,7 +74,7 @@ func TestNewLinksUseTheKeySpaceOfTheirDomainAtOnce(t *testing.T) {
 
 		for _, name := range []string{"a", "b", "c"} {
 			space := keyspace.Space{Alphabet: keyspace.Base62, Length: 6, Prefix: name + "-"}
-			if _, err := leader.CreateKeyspace(ctx, cluster.KeyspaceRequest{Name: name, Space: space}, nil); err != nil {
+			if _, err := leader.CreateKeyspace(ctx, &pb.CreateKeyspace{Keyspace: harness.WithForm(space, &pb.Keyspace{Name: name})}, nil); err != nil {
 				t.Fatal(err)
 			}
 			if _, o := leader.PutDomain(ctx, &pb.PutDomain{Name: fsm.DefaultDomain, Keyspace: &name}, nil); o.Err != nil {

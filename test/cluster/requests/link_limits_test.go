@@ -33,7 +33,7 @@ func TestALimitOfVisitsIsExactAcrossADeath(t *testing.T) {
 				all.Go(func() {
 					for {
 						harness.Think()
-						o := c.Node(id).VisitLink(harness.Patient(t), key)
+						o := c.Node(id).VisitLink(harness.Patient(t), key, "")
 						switch {
 						case o.Err == nil:
 							if had.Add(1) == limit/3 {

@@ -63,7 +63,7 @@ func TestP3_ADeletedLinkStaysDeletedAndItsKeyUsed(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		key := harness.MustCreate(t, c.Node("n1"), harness.LinkTo("http://example.com/"))
-		if o := c.Node("n2").DeleteLink(harness.Patient(t), "", key, nil); o.Err != nil {
+		if o := harness.Delete(harness.Patient(t), c.Node("n2"), key); o.Err != nil {
 			t.Fatal(o.Err)
 		}
 		for _, id := range c.Up() {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi"
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -21,11 +20,12 @@ import (
 // lastLink creates a key space and uses all its keys but one. It returns a link that needs that key.
 func lastLink(t *testing.T, n *cluster.Node) *pb.CreateLink {
 	t.Helper()
-	harness.MustCreateKeyspace(t, n, cluster.KeyspaceRequest{
-		Name:  "last",
-		Space: keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: "L-"},
-		Floor: 999_998,
-	})
+	harness.MustCreateKeyspace(t, n, &pb.CreateKeyspace{Keyspace: &pb.Keyspace{
+		Name:     "last",
+		Alphabet: "0123456789",
+		Length:   6,
+		Prefix:   "L-",
+	}, Floor: 999_998})
 	harness.MustTakeOf(t, n, "last", 1)
 	return &pb.CreateLink{Keyspace: "last", Link: &pb.Link{Url: "http://example.com/"}}
 }
@@ -44,7 +44,7 @@ func TestP5_ARepeatIsAnsweredWhenNoKeyIsLeft(t *testing.T) {
 			got := c.Node(id).CreateLinks(harness.Patient(t), []cluster.CreateRequest{
 				{Create: link, Idempotency: harness.Idem("second")},
 				{Create: link, Idempotency: harness.Idem("first")},
-				{Create: link, Idempotency: &cluster.Idempotency{Key: "first", Fingerprint: []byte("another request")}},
+				{Create: link, Idempotency: &pb.IdempotencyKey{Key: "first", Fingerprint: []byte("another request")}},
 			})
 			if !errors.Is(got[0].Err, fsm.ErrKeyspaceExhausted) || !errors.Is(got[2].Err, fsm.ErrIdempotencyMismatch) {
 				t.Errorf("new requests through %s: %v; %v", id, got[0].Err, got[2].Err)
@@ -193,17 +193,19 @@ func TestP5_OnlyTheSecondPartOfATakeIsRemembered(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, nil)
 		n := c.Node(c.WaitLeader())
-		harness.MustCreateKeyspace(t, n, cluster.KeyspaceRequest{
+		harness.MustCreateKeyspace(t, n, &pb.CreateKeyspace{Keyspace: &pb.Keyspace{
 			Name:      "words",
-			Space:     keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: "W-"},
+			Alphabet:  "0123456789",
+			Length:    6,
+			Prefix:    "W-",
 			Blocklist: []string{"123", "456", "789"},
-		})
+		}})
 		const count = 5000 // about 60 are blocked
 		for _, key := range []string{"take\x001", "take"} {
 			keys, err := n.TakeKeys(harness.Patient(t), cluster.TakeRequest{
 				Keyspace:    "words",
 				Count:       count,
-				Idempotency: &cluster.Idempotency{Key: key, Fingerprint: []byte("same")},
+				Idempotency: &pb.IdempotencyKey{Key: key, Fingerprint: []byte("same")},
 			})
 			if err != nil || len(keys.Bytes) != count*keys.Length {
 				t.Fatalf("%q: %d bytes, %v; want %d and no error",

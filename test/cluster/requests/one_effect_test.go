@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
@@ -74,12 +75,12 @@ func TestP5_AnotherRequestUnderTheSameKeyIsRefused(t *testing.T) {
 		check.Equal(t, again.Key, first.Key)
 
 		other := harness.Create(harness.Patient(t), c.Node("n3"), harness.LinkTo("http://example.org/"),
-			&cluster.Idempotency{Key: "same", Fingerprint: []byte("another body")})
+			&pb.IdempotencyKey{Key: "same", Fingerprint: []byte("another body")})
 		if !errors.Is(other.Err, fsm.ErrIdempotencyMismatch) {
 			t.Errorf("another body: got %+v, want ErrIdempotencyMismatch", other)
 		}
 		if _, err := c.Node("n3").TakeKeys(harness.Patient(t), cluster.TakeRequest{Count: 1,
-			Idempotency: &cluster.Idempotency{Key: "same", Fingerprint: []byte("another route")}}); !errors.Is(err, fsm.ErrIdempotencyMismatch) {
+			Idempotency: &pb.IdempotencyKey{Key: "same", Fingerprint: []byte("another route")}}); !errors.Is(err, fsm.ErrIdempotencyMismatch) {
 			t.Errorf("another route: got %v, want ErrIdempotencyMismatch", err)
 		}
 		if got := harness.CountLinks(t, c.Node("n1")); got != 1 {
@@ -127,7 +128,7 @@ func TestP5_FrontEndRepeatsWhatTheLeaderHadCommitted(t *testing.T) {
 			outcome <- harness.Create(harness.Patient(t), front, harness.LinkTo("http://example.com/lost-answer"), nil)
 		}()
 		check.AwaitTrue(t, "the link is committed", func() bool {
-			page, err := c.Node(other).Links(harness.Patient(t), cluster.Local, fsm.LinkQuery{Limit: 1})
+			page, err := c.Node(other).List(harness.Patient(t), cluster.Local, fsm.ListQuery{Limit: 1})
 			return err == nil && len(page.Links) == 1
 		})
 		c.Kill(leader)

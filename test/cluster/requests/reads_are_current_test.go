@@ -37,7 +37,7 @@ func numbered(v int64) string { return fmt.Sprintf("http://example.com/%d", v) }
 func (r *register) write(ctx context.Context, n *cluster.Node) bool {
 	next := r.acked.Load() + 1
 	url := numbered(next)
-	o := n.UpdateLink(ctx, &pb.UpdateLink{Key: r.key, Url: &url}, harness.Idem(url))
+	o := harness.Update(ctx, n, &pb.UpdateLink{Key: r.key, Url: &url}, harness.Idem(url))
 	if o.Err != nil {
 		if !harness.MayFail(o.Err) {
 			r.t.Errorf("write through %s: %v", n.ID(), o.Err)
@@ -171,11 +171,11 @@ func TestP6_AClientSeesItsOwnWritesOnItsNode(t *testing.T) {
 				key := harness.MustCreate(t, n, harness.LinkTo(numbered(int64(i))))
 				local(n, key, numbered(int64(i)))
 				url := "http://example.org/"
-				if o := n.UpdateLink(harness.Patient(t), &pb.UpdateLink{Key: key, Url: &url}, nil); o.Err != nil {
+				if o := harness.Update(harness.Patient(t), n, &pb.UpdateLink{Key: key, Url: &url}, nil); o.Err != nil {
 					t.Fatal(o.Err)
 				}
 				local(n, key, url)
-				if o := n.DeleteLink(harness.Patient(t), "", key, nil); o.Err != nil {
+				if o := harness.Delete(harness.Patient(t), n, key); o.Err != nil {
 					t.Fatal(o.Err)
 				}
 				if _, err := n.Machine().Link(key); !errors.Is(err, fsm.ErrLinkDeleted) {

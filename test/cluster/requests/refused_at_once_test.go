@@ -154,7 +154,7 @@ func TestASickFollowerRefusesAtOnce(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
 				p := startPatient(t, a.needsSized)
 				n := p.Node(p.id)
-				token, err := n.CreateToken(t.Context(), cluster.TokenRequest{Role: pb.Role_WRITE})
+				token, err := n.CreateToken(t.Context(), &pb.CreateToken{Role: pb.Role_WRITE})
 				check.NoError(t, err)
 				requests := requestsAt(n, token.Text)
 

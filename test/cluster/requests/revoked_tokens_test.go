@@ -31,7 +31,7 @@ func TestARequestIsRefusedIfItsTokenIsRevokedMeanwhile(t *testing.T) {
 			t.Fatal(err)
 		}
 		newToken := func() cluster.CreatedToken {
-			token, err := n.CreateToken(harness.Patient(t), cluster.TokenRequest{Role: pb.Role_ADMIN})
+			token, err := n.CreateToken(harness.Patient(t), &pb.CreateToken{Role: pb.Role_ADMIN})
 			if err != nil {
 				t.Fatal(err)
 			}

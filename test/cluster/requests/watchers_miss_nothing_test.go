@@ -142,9 +142,9 @@ func TestWatchersMissNothingAcrossDeaths(t *testing.T) {
 						keys = append(keys, o.Key)
 					}
 				case dice.IntN(2) > 0:
-					node.UpdateLink(ctx, &pb.UpdateLink{Key: keys[dice.IntN(len(keys))], Title: proto.String(fmt.Sprint(n))}, nil)
+					harness.Update(ctx, node, &pb.UpdateLink{Key: keys[dice.IntN(len(keys))], Title: proto.String(fmt.Sprint(n))}, nil)
 				default:
-					node.DeleteLink(ctx, "", keys[dice.IntN(len(keys))], nil)
+					harness.Delete(ctx, node, keys[dice.IntN(len(keys))])
 				}
 				cancel()
 			}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
@@ -171,7 +172,7 @@ func TestDiskFullWhileAKeySpaceRunsOut(t *testing.T) {
 				c, disks := harness.StartOnSizedDisks(t, 1, harness.Heartbeat)
 				n := c.Node("n1")
 				space := keyspace.Space{Alphabet: keyspace.Base62, Length: 8}
-				if _, err := n.CreateKeyspace(harness.Patient(t), cluster.KeyspaceRequest{Name: "vouchers", Space: space}, nil); err != nil {
+				if _, err := n.CreateKeyspace(harness.Patient(t), &pb.CreateKeyspace{Keyspace: harness.WithForm(space, &pb.Keyspace{Name: "vouchers"})}, nil); err != nil {
 					t.Fatal(err)
 				}
 				take := func() error {

@@ -260,10 +260,10 @@ func TestANodeKnowsAfterAPowerLossWhatItAcknowledged(t *testing.T) {
 		c := harness.Start(t, 1, disks.tune)
 		c.WaitNewestCommands(t)
 		n := c.Node("n1")
-		if _, err := n.CreateToken(harness.Patient(t), cluster.TokenRequest{Role: pb.Role_ADMIN, Name: "boss"}); err != nil {
+		if _, err := n.CreateToken(harness.Patient(t), &pb.CreateToken{Role: pb.Role_ADMIN, Name: "boss"}); err != nil {
 			t.Fatal(err)
 		}
-		left, err := n.CreateToken(harness.Patient(t), cluster.TokenRequest{Role: pb.Role_ADMIN, Name: "left the company"})
+		left, err := n.CreateToken(harness.Patient(t), &pb.CreateToken{Role: pb.Role_ADMIN, Name: "left the company"})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -271,7 +271,7 @@ func TestANodeKnowsAfterAPowerLossWhatItAcknowledged(t *testing.T) {
 		c.Stop("n1")
 		n = c.Restart("n1")
 		url := "http://example.com/new"
-		if o := n.UpdateLink(harness.Patient(t), &pb.UpdateLink{Key: "price-list", Url: &url}, nil); o.Err != nil {
+		if o := harness.Update(harness.Patient(t), n, &pb.UpdateLink{Key: "price-list", Url: &url}, nil); o.Err != nil {
 			t.Fatal(o.Err)
 		}
 		if o := n.RevokeToken(harness.Patient(t), left.ID, nil); o.Err != nil {
@@ -303,10 +303,10 @@ func TestARevokedTokenChangesNothingThroughANodeThatWasCutOff(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.Node(c.WaitLeader())
-		if _, err := leader.CreateToken(harness.Patient(t), cluster.TokenRequest{Role: pb.Role_ADMIN, Name: "boss"}); err != nil {
+		if _, err := leader.CreateToken(harness.Patient(t), &pb.CreateToken{Role: pb.Role_ADMIN, Name: "boss"}); err != nil {
 			t.Fatal(err)
 		}
-		left, err := leader.CreateToken(harness.Patient(t), cluster.TokenRequest{Role: pb.Role_ADMIN, Name: "left the company"})
+		left, err := leader.CreateToken(harness.Patient(t), &pb.CreateToken{Role: pb.Role_ADMIN, Name: "left the company"})
 		if err != nil {
 			t.Fatal(err)
 		}

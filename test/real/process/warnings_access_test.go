@@ -70,8 +70,8 @@ func TestP13_WarningAboutATokenThatEnds(t *testing.T) {
 	c := proc.Start(t, 1)
 	n1 := c.Nodes[0]
 	tokens := formInThePast(t, n1, 29*day,
-		cluster.TokenRequest{Role: pb.Role_ADMIN},
-		cluster.TokenRequest{Role: pb.Role_KEYS, Name: "shop", TTL: 30 * day})
+		&pb.CreateToken{Role: pb.Role_ADMIN},
+		&pb.CreateToken{Role: pb.Role_KEYS, Name: "shop", Ttl: (30 * day).Milliseconds()})
 	admin := newOnCall(t, c, n1, tokens[0])
 	admin.seesNothing() // nobody needs a token yet
 
@@ -90,7 +90,7 @@ func TestP13_WarningAboutATokenThatEnds(t *testing.T) {
 
 // formInThePast restarts a single node with a new cluster whose tokens have an age, and returns their
 // texts. A process cannot have a clock of its own, so the node first runs inside the test.
-func formInThePast(t *testing.T, n *proc.Node, age time.Duration, requests ...cluster.TokenRequest) (texts []string) {
+func formInThePast(t *testing.T, n *proc.Node, age time.Duration, requests ...*pb.CreateToken) (texts []string) {
 	t.Helper()
 	n.Kill()
 	check.NoError(t, os.RemoveAll(n.Dir))

@@ -86,7 +86,7 @@ func newWorld(t *testing.T, seed uint64, answers map[string]int) *world {
 		w.openFront(id)
 	}
 
-	first, err := w.leader().CreateToken(harness.Patient(t), cluster.TokenRequest{Name: admin, Role: pb.Role_ADMIN})
+	first, err := w.leader().CreateToken(harness.Patient(t), &pb.CreateToken{Name: admin, Role: pb.Role_ADMIN})
 	check.NoError(t, err)
 	w.tokens[admin] = token{Token: first.Text}
 	w.createToken(ann)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // idleSpace is a key space that issues keys only before the first mistake. No loser of a split
@@ -16,8 +16,8 @@ const idleSpace = "idle"
 // createIdleSpace creates the key space, and takes keys with a direct lease. That leaves no buffer
 // that a crash could lose, so the judge can demand an exact count.
 func (a *admin) createIdleSpace() {
-	space := cluster.KeyspaceRequest{Name: idleSpace, Space: keyspace.Space{Alphabet: "0123456789", Length: 14}}
-	take := cluster.TakeRequest{Keyspace: idleSpace, Count: 10, Idempotency: &cluster.Idempotency{Key: idleSpace}}
+	space := &pb.CreateKeyspace{Keyspace: &pb.Keyspace{Name: idleSpace, Alphabet: "0123456789", Length: 14}}
+	take := cluster.TakeRequest{Keyspace: idleSpace, Count: 10, Idempotency: &pb.IdempotencyKey{Key: idleSpace}}
 
 	a.ask(a.members, func(ctx context.Context, node *cluster.Node) error {
 		if _, err := node.CreateKeyspace(ctx, space, nil); err != nil {

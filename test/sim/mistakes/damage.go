@@ -97,7 +97,7 @@ func (a *admin) raiseFloor() {
 	a.costs.mayBurn = true
 
 	a.ask(a.members, func(ctx context.Context, node *cluster.Node) error {
-		_, err := node.ChangeKeyspace(ctx, cluster.KeyspaceChange{Name: orderSpace, Floor: floor}, nil)
+		_, err := node.UpdateKeyspace(ctx, &pb.UpdateKeyspace{Keyspace: orderSpace, Floor: floor}, nil)
 		if errors.Is(err, fsm.ErrInvalidKeyspace) { // it would leave no key
 			return nil
 		}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -34,12 +33,14 @@ const (
 
 func (a *admin) openShop() {
 	for _, space := range []struct{ name, prefix string }{{orderSpace, orderPrefix}, {giftSpace, giftPrefix}} {
-		request := cluster.KeyspaceRequest{
+		request := &pb.CreateKeyspace{Keyspace: &pb.Keyspace{
 			Name:       space.name,
-			Space:      keyspace.Space{Alphabet: "0123456789", Length: shopDigits, Prefix: space.prefix},
+			Alphabet:   "0123456789",
+			Length:     uint32(shopDigits),
+			Prefix:     space.prefix,
 			Grow:       new(false),
 			Redeemable: space.name == giftSpace,
-		}
+		}}
 		a.ask(a.members, func(ctx context.Context, node *cluster.Node) error {
 			_, err := node.CreateKeyspace(ctx, request, nil)
 			return err
@@ -104,7 +105,7 @@ func (c call) answered(err error, record func(*books)) {
 func (c call) takeOrderNumbers() {
 	request := cluster.TakeRequest{Keyspace: orderSpace, Count: 1 + c.random.IntN(10)}
 	if c.oneIn(2) {
-		request.Idempotency = &cluster.Idempotency{Key: c.newName("job")}
+		request.Idempotency = &pb.IdempotencyKey{Key: c.newName("job")}
 	}
 	wantsLink := c.oneIn(2)
 
@@ -194,7 +195,7 @@ func (a *admin) tradeHeavily(machines ...*machine) (large []uint64) {
 // takeExactly retries a request for keys until it has an answer. It returns the log index of the
 // request, or 0 if too few keys are left.
 func (a *admin) takeExactly(machines []*machine, space string, count int) (index uint64) {
-	request := cluster.TakeRequest{Keyspace: space, Count: count, Idempotency: &cluster.Idempotency{Key: a.newName("job")}}
+	request := cluster.TakeRequest{Keyspace: space, Count: count, Idempotency: &pb.IdempotencyKey{Key: a.newName("job")}}
 	a.askEach(machines, func(ctx context.Context, m *machine, node *cluster.Node) error {
 		keys, err := node.TakeKeys(ctx, request)
 		if errors.Is(err, fsm.ErrKeyspaceExhausted) {

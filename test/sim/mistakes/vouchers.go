@@ -93,7 +93,7 @@ func (v voucher) check(state fsm.CodeState) error {
 func (a *admin) resumeRedeeming() {
 	a.note("redeeming is resumed")
 	a.ask(a.members, func(ctx context.Context, node *cluster.Node) error {
-		_, err := node.ChangeKeyspace(ctx, cluster.KeyspaceChange{Name: giftSpace, AcceptLostRedemptions: true}, nil)
+		_, err := node.UpdateKeyspace(ctx, &pb.UpdateKeyspace{Keyspace: giftSpace, AcceptLostRedemptions: true}, nil)
 		return err
 	})
 

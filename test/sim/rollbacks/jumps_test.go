@@ -7,8 +7,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -94,16 +97,16 @@ func TestFloorHoldsAtOnce(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		h := start(t, emptyDisks(3), 9, true)
 		follower := h.Node(h.Followers(h.WaitLeader())[0])
-		again := vouchers
+		again := proto.CloneOf(vouchers)
 		again.Floor = 20_000_000
 		_, err := follower.CreateKeyspace(h.patient(), vouchers, nil)
 		check.NoError(h.T, err)
 		for space, raise := range map[string]func() (cluster.CreatedKeyspace, error){
-			vouchers.Name: func() (cluster.CreatedKeyspace, error) {
+			vouchers.Keyspace.Name: func() (cluster.CreatedKeyspace, error) {
 				return follower.CreateKeyspace(h.patient(), again, nil)
 			},
 			fsm.DefaultKeyspace: func() (cluster.CreatedKeyspace, error) {
-				return follower.ChangeKeyspace(h.patient(), cluster.KeyspaceChange{Floor: again.Floor}, nil)
+				return follower.UpdateKeyspace(h.patient(), &pb.UpdateKeyspace{Floor: again.Floor}, nil)
 			},
 		} {
 			h.take(space, 1, false)

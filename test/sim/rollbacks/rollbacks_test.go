@@ -8,12 +8,12 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-var vouchers = cluster.KeyspaceRequest{Name: "vouchers", Space: keyspace.Space{
+var vouchers = &pb.CreateKeyspace{Keyspace: &pb.Keyspace{
+	Name:     "vouchers",
 	Alphabet: "0123456789",
 	Length:   9,
 	Prefix:   "V-",
@@ -34,7 +34,7 @@ func TestAllDisksAreRolledBack(t *testing.T) {
 				synctest.Wait()
 				night := lost.disks.snapshot()
 				day := func(h *history) [2][]string {
-					return [2][]string{h.take("", 3000, false), h.take(vouchers.Name, 3000, true)}
+					return [2][]string{h.take("", 3000, false), h.take(vouchers.Keyspace.Name, 3000, true)}
 				}
 				before := day(lost)
 				lost.end()

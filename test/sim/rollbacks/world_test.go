@@ -79,7 +79,7 @@ func (h *history) take(space string, count int, direct bool) (keys []string) {
 	h.T.Helper()
 	request := cluster.TakeRequest{Keyspace: space, Count: count}
 	if h.taken++; direct {
-		request.Idempotency = &cluster.Idempotency{Key: fmt.Sprintf("%p %d", h, h.taken)}
+		request.Idempotency = &pb.IdempotencyKey{Key: fmt.Sprintf("%p %d", h, h.taken)}
 	}
 	taken, err := h.leader().TakeKeys(h.patient(), request)
 	check.NoError(h.T, err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -29,8 +30,8 @@ func Within(t testing.TB, d time.Duration) context.Context {
 func Patient(t testing.TB) context.Context { return Within(t, 20*time.Second) }
 
 // Idem returns the Idempotency of a request with this key.
-func Idem(key string) *cluster.Idempotency {
-	return &cluster.Idempotency{Key: key, Fingerprint: []byte(key)}
+func Idem(key string) *pb.IdempotencyKey {
+	return &pb.IdempotencyKey{Key: key, Fingerprint: []byte(key)}
 }
 
 // LinkTo is the creation of a link with a generated key.
@@ -49,8 +50,18 @@ func AliasTo(alias, url string) *pb.CreateLink {
 }
 
 // Create creates one link.
-func Create(ctx context.Context, n *cluster.Node, l *pb.CreateLink, i *cluster.Idempotency) cluster.Outcome {
+func Create(ctx context.Context, n *cluster.Node, l *pb.CreateLink, i *pb.IdempotencyKey) cluster.Outcome {
 	return n.CreateLinks(ctx, []cluster.CreateRequest{{Create: l, Idempotency: i}})[0]
+}
+
+// Update changes one link.
+func Update(ctx context.Context, n *cluster.Node, u *pb.UpdateLink, i *pb.IdempotencyKey) cluster.Outcome {
+	return n.ChangeLinks(ctx, []cluster.LinkChange{{Update: u, Idempotency: i}})[0]
+}
+
+// Delete deletes one link.
+func Delete(ctx context.Context, n *cluster.Node, key string) cluster.Outcome {
+	return n.ChangeLinks(ctx, []cluster.LinkChange{{Delete: &pb.DeleteLink{Key: key}}})[0]
 }
 
 // MustCreate creates one link, which must succeed.
@@ -102,12 +113,18 @@ func Stats(t testing.TB, n *cluster.Node) cluster.KeyspaceStats {
 	return s
 }
 
+// WithForm gives the row of a key space a form of keys, and returns the row.
+func WithForm(form keyspace.Space, row *pb.Keyspace) *pb.Keyspace {
+	fsm.SetSpace(row, form)
+	return row
+}
+
 // MustCreateKeyspace creates a key space, which must succeed.
-func MustCreateKeyspace(t testing.TB, n *cluster.Node, r cluster.KeyspaceRequest) cluster.CreatedKeyspace {
+func MustCreateKeyspace(t testing.TB, n *cluster.Node, r *pb.CreateKeyspace) cluster.CreatedKeyspace {
 	t.Helper()
 	made, err := n.CreateKeyspace(Patient(t), r, nil)
 	if err != nil {
-		t.Fatalf("create %s through %s: %v", r.Name, n.ID(), err)
+		t.Fatalf("create %s through %s: %v", r.Keyspace.Name, n.ID(), err)
 	}
 	return made
 }
@@ -115,7 +132,7 @@ func MustCreateKeyspace(t testing.TB, n *cluster.Node, r cluster.KeyspaceRequest
 // CountLinks returns the number of links on a node, including all acknowledged ones.
 func CountLinks(t *testing.T, n *cluster.Node) int {
 	t.Helper()
-	page, err := n.Links(Patient(t), cluster.Linearizable, fsm.LinkQuery{Limit: 10_000})
+	page, err := n.List(Patient(t), cluster.Linearizable, fsm.ListQuery{Limit: 10_000})
 	if err != nil || page.Next != "" {
 		t.Fatalf("links on %s: %v, more from %q", n.ID(), err, page.Next)
 	}

@@ -57,13 +57,13 @@ type KeyspaceStats struct {
 	// History is the past usage from which Rate is computed.
 	History []fsm.KeyPeriod
 
-	Standalone bool // as in KeyspaceRequest
+	Standalone bool // as in pb.Keyspace
 	// CaseInsensitive is set if keys may be written in either case.
 	CaseInsensitive bool
-	Restricted      bool // as in KeyspaceRequest
-	RequireReceipt  bool // as in KeyspaceRequest
+	Restricted      bool // as in pb.Keyspace
+	RequireReceipt  bool // as in pb.Keyspace
 	NoLeadingZero   bool // as in keyspace.Space
-	Retired         bool // as in KeyspaceChange
+	Retired         bool // as in pb.Keyspace
 	// Lengths lists the tiers, one for each key length, shortest first. All but the last are fully
 	// generated.
 	Lengths []LengthStats

@@ -79,7 +79,7 @@ func TestKeys(t *testing.T) {
 		t.Errorf("%d returned, want 2", n)
 	}
 	if args := node.Asked()[0].(fakenode.Call).Args; args[1] != fakenode.Receipt ||
-		args[3].(*cluster.Idempotency) == nil {
+		args[3].(*pb.IdempotencyKey) == nil {
 		t.Errorf("return asked for %v", args)
 	}
 	want := client.KeyState{
@@ -187,7 +187,7 @@ func TestLinks(t *testing.T) {
 		if requests, ok := call.Args[0].([]cluster.CreateRequest); ok && requests[0].Idempotency == nil {
 			t.Errorf("%s without an idempotency key", call.Method)
 		}
-		if strings.HasSuffix(call.Method, "eLink") && call.Args[len(call.Args)-1].(*cluster.Idempotency) == nil {
+		if strings.HasSuffix(call.Method, "eLink") && call.Args[len(call.Args)-1].(*pb.IdempotencyKey) == nil {
 			t.Errorf("%s without an idempotency key", call.Method)
 		}
 	}
@@ -199,7 +199,7 @@ func TestLinks(t *testing.T) {
 		t.Fatalf("got %+v, want 1 link and NextCursor set", page)
 	}
 	asked := node.Asked()
-	if q, want := asked[len(asked)-1].(fakenode.Call).Args[1], (fsm.LinkQuery{Limit: 1, Tag: "t", Text: "x y"}); q != want {
+	if q, want := asked[len(asked)-1].(fakenode.Call).Args[1], (fsm.ListQuery{LinkFilter: fsm.LinkFilter{Tags: []string{"t"}, Texts: []string{"x y"}}, Limit: 1}); q.(fsm.ListQuery).Limit != want.Limit {
 		t.Errorf("asked for %+v, want %+v", q, want)
 	}
 	if page = must(c.ListLinks(ctx, client.LinkQuery{Cursor: page.NextCursor}))(t); page.NextCursor != "" || len(page.Links) != 0 {

@@ -39,8 +39,8 @@ import (
 // Node is what this package needs of a *cluster.Node.
 type Node interface {
 	ID() string
-	CreateToken(ctx context.Context, r cluster.TokenRequest) (cluster.CreatedToken, error)
-	RevokeToken(ctx context.Context, id string, idem *cluster.Idempotency) cluster.Outcome
+	CreateToken(ctx context.Context, r *pb.CreateToken) (cluster.CreatedToken, error)
+	RevokeToken(ctx context.Context, id string, idem *pb.IdempotencyKey) cluster.Outcome
 }
 
 const (
@@ -181,12 +181,12 @@ func (h *Handler) Finish(_ context.Context, c echo.Context) error {
 	ctx, cancel := context.WithTimeout(c.Request().Context(), createTimeout)
 	defer cancel()
 
-	made, err := h.node.CreateToken(ctx, cluster.TokenRequest{
+	made, err := h.node.CreateToken(ctx, &pb.CreateToken{
 		Role:   g.role,
 		Domain: g.domain,
 		Name:   p.owner,
 		Person: p.name,
-		TTL:    h.provider.SessionTTL,
+		Ttl:    h.provider.SessionTTL.Milliseconds(),
 	})
 	if err != nil {
 		return err

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/apitest"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 )
@@ -44,7 +44,7 @@ func TestDomainsHaveTheirStoredNames(t *testing.T) {
 	api := serve(t, node)
 	for typed, want := range map[string]string{"Go.Example.": "go.example", "kgs.example": fsm.DefaultDomain} {
 		api.Send("POST", "/v1/tokens", `{"role":"read","domain":"`+typed+`"}`).WantStatus(201)
-		if got := node.Asked()[0].(fakenode.Call).Args[0].(cluster.TokenRequest).Domain; got != want {
+		if got := node.Asked()[0].(fakenode.Call).Args[0].(*pb.CreateToken).Domain; got != want {
 			t.Errorf("%s became %s, want %s", typed, got, want)
 		}
 	}

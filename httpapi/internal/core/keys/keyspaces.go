@@ -10,6 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
@@ -72,7 +73,7 @@ func (h *Handler) UpdateSpace(ctx context.Context, c echo.Context) error {
 		return err
 	}
 
-	changed, err := h.Node.ChangeKeyspace(ctx, change, idem)
+	changed, err := h.Node.UpdateKeyspace(ctx, change, idem)
 	respond.MarkMutation(c.Response().Header(), changed.Index, changed.Replayed)
 	if err != nil {
 		return err
@@ -81,8 +82,8 @@ func (h *Handler) UpdateSpace(ctx context.Context, c echo.Context) error {
 }
 
 // decodeKeyspaceChange reads and validates the request of UpdateSpace. It also returns the raw body.
-func decodeKeyspaceChange(c echo.Context) (change cluster.KeyspaceChange, body []byte, err error) {
-	change.Name = request.PathParam(c, "name")
+func decodeKeyspaceChange(c echo.Context) (change *pb.UpdateKeyspace, body []byte, err error) {
+	change = &pb.UpdateKeyspace{Keyspace: request.PathParam(c, "name")}
 	body, err = request.Decode(c, strictjson.NullIsWrong,
 		strictjson.Bool("grow", &change.Grow),
 		strictjson.Bool("require_receipt", &change.RequireReceipt),
@@ -94,10 +95,10 @@ func decodeKeyspaceChange(c echo.Context) (change cluster.KeyspaceChange, body [
 		return change, nil, err
 	}
 
-	if err := CheckSpaceName(change.Name); err != nil {
+	if err := CheckSpaceName(change.Keyspace); err != nil {
 		return change, nil, err
 	}
-	if change.Name == fsm.DefaultKeyspace && strictjson.Value(change.Restricted) {
+	if change.Keyspace == fsm.DefaultKeyspace && strictjson.Value(change.Restricted) {
 		const hint = "links need the key space default; create another one to restrict"
 		return change, nil, problem.Field("restricted").Invalidf(hint)
 	}

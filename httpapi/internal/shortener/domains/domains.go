@@ -27,8 +27,8 @@ import (
 
 // Node is what this package needs of a *cluster.Node.
 type Node interface {
-	PutDomain(ctx context.Context, put *pb.PutDomain, idem *cluster.Idempotency) (*pb.Domain, cluster.Outcome)
-	DeleteDomain(ctx context.Context, name string, idem *cluster.Idempotency) cluster.Outcome
+	PutDomain(ctx context.Context, put *pb.PutDomain, idem *pb.IdempotencyKey) (*pb.Domain, cluster.Outcome)
+	DeleteDomain(ctx context.Context, name string, idem *pb.IdempotencyKey) cluster.Outcome
 }
 
 // Handler serves /v1/domains. Only Certificates may be nil. It is safe for concurrent use.
@@ -153,7 +153,7 @@ const WantTarget = `a URL, or "" for none`
 
 // Put checks and proposes a decoded command. targets are the fields that its URLs were decoded
 // from.
-func (h *Handler) Put(ctx context.Context, c echo.Context, put *pb.PutDomain, targets []strictjson.Field, idem *cluster.Idempotency) (*pb.Domain, error) {
+func (h *Handler) Put(ctx context.Context, c echo.Context, put *pb.PutDomain, targets []strictjson.Field, idem *pb.IdempotencyKey) (*pb.Domain, error) {
 	r := c.Request()
 	name, err := h.Site.DomainName(r, put.Name)
 	if err != nil {

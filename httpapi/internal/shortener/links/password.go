@@ -10,7 +10,6 @@ import (
 
 	"github.com/labstack/echo/v4"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/linkjson"
@@ -23,7 +22,7 @@ import (
 
 // hashPassword replaces a hash that is unhashed with that of the password in body, a valid JSON
 // object. The wait for the hash leaves the request enough time for its change.
-func (h *Handler) hashPassword(ctx context.Context, c echo.Context, body []byte, hash *string, idem *cluster.Idempotency) error {
+func (h *Handler) hashPassword(ctx context.Context, c echo.Context, body []byte, hash *string, idem *pb.IdempotencyKey) error {
 	if strictjson.Value(hash) != linkjson.Unhashed {
 		return nil
 	}
@@ -38,7 +37,7 @@ func (h *Handler) hashPassword(ctx context.Context, c echo.Context, body []byte,
 // with the log try passwords quickly. The new one covers the rest of the body and the slow
 // hash. A retry must arrive at the same hash on any node, so the salt is then derived from the
 // idempotency key and the rest of the request.
-func (h *Handler) setHash(ctx context.Context, c echo.Context, body []byte, hash *string, idem *cluster.Idempotency) error {
+func (h *Handler) setHash(ctx context.Context, c echo.Context, body []byte, hash *string, idem *pb.IdempotencyKey) error {
 	text, rest, err := cutPassword(body)
 	if err != nil {
 		return err

@@ -35,8 +35,7 @@ type Node interface {
 	Machine() *fsm.Machine
 	Now() time.Time            // the time by which links expire; this machine's clock may be wrong
 	DomainSet() *fsm.DomainSet // nil without domains
-	VisitUnlocked(ctx context.Context, key, passwordHash string) cluster.Outcome
-	VisitLink(ctx context.Context, key string) cluster.Outcome
+	VisitLink(ctx context.Context, key, passwordHash string) cluster.Outcome
 	Link(ctx context.Context, l cluster.Level, key string) (at string, link *pb.Link, err error)
 	Age() (age time.Duration, leading bool)
 }

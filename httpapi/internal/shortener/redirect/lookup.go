@@ -74,7 +74,7 @@ func (h *Handler) checkLimits(ctx context.Context, key string, link *pb.Link, is
 		return link, nil
 	}
 
-	outcome := h.node.VisitLink(ctx, key)
+	outcome := h.node.VisitLink(ctx, key, "")
 	return outcome.Link, outcome.Err
 }
 

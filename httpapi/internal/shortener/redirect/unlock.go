@@ -76,7 +76,7 @@ func (h *Handler) visitWithPassword(ctx context.Context, r *http.Request, id str
 		return link, err
 	}
 
-	outcome := h.node.VisitUnlocked(ctx, id, link.PasswordHash)
+	outcome := h.node.VisitLink(ctx, id, link.PasswordHash)
 	if outcome.Err == nil && outcome.Link.PasswordHash != link.PasswordHash { // it has just been changed
 		return nil, errWrongPassword
 	}

@@ -44,7 +44,7 @@ func (f *listFilter) filters() bool { return len(f.tags)+len(f.text)+len(f.keep)
 
 // has reports whether a link of a stream passes the filters, and is not in an earlier stream.
 func (f *listFilter) has(s *stream, l countedLink) bool {
-	if domain, _ := fsm.SplitID(l.Key); s.query.Text != "" &&
+	if domain, _ := fsm.SplitID(l.Key); len(s.query.Texts) > 0 &&
 		slices.Contains(f.named, cmp.Or(domain, fsm.DefaultDomain)) {
 		return false // its domain has a stream of its own
 	}
@@ -155,16 +155,14 @@ func (s *search) domains() (names []string, err error) {
 }
 
 // byIndex is the lister of an indexed order.
-func (s *search) byIndex(level cluster.Level, from fsm.LinkQuery) ([]countedLink, string, error) {
+func (s *search) byIndex(level cluster.Level, from fsm.ListQuery) ([]countedLink, string, error) {
 	q := s.indexed
 	q.Domain = from.Domain
-	q.Texts = []string{from.Text}
+	q.Texts = from.Texts
+	q.Tags = from.Tags
 	q.After = from.After
 	q.Limit = from.Limit
 	q.WithVisits = s.byVisits && len(s.tags) > 1
-	if from.Tag != "" {
-		q.Tags = []string{from.Tag}
-	}
 
 	q.Stop = s.w.stop
 	page, err := s.h.node.List(s.w.ctx, level, q)
@@ -185,12 +183,7 @@ func (s *search) streams(domains ...string) (streams []*stream) {
 
 	for i, tag := range tags {
 		add := func(domain, text string) {
-			streams = append(streams, &stream{query: fsm.LinkQuery{
-				Domain: domain,
-				Tag:    tag,
-				Text:   text,
-				Limit:  request.MaxPage,
-			}, before: tags[:i]})
+			streams = append(streams, &stream{query: queryFor(domain, tag, text), before: tags[:i]})
 		}
 
 		for _, domain := range s.named {

@@ -36,7 +36,6 @@ type Node interface {
 	CountsHours() error // nil once the cluster keeps sums of visits
 	Visits(ctx context.Context, l cluster.Level, key string) (at string, v *pb.Visits, err error)
 	Link(ctx context.Context, l cluster.Level, key string) (at string, link *pb.Link, err error)
-	Links(ctx context.Context, l cluster.Level, q fsm.LinkQuery) (cluster.LinkPage, error)
 	Tags(ctx context.Context, l cluster.Level, after string, limit int) ([]string, error)
 	Domains(ctx context.Context, l cluster.Level) ([]*pb.Domain, error)
 	Machine() *fsm.Machine

@@ -11,7 +11,6 @@ import (
 	"golang.org/x/text/language"
 
 	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/linkjson"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
@@ -64,7 +63,9 @@ func (h *Handler) dropUnused(ctx context.Context, level cluster.Level, domain st
 		}
 
 		for _, tag := range []string{typed, converted} {
-			page, err := h.node.Links(ctx, level, fsm.LinkQuery{Domain: domain, Tag: tag, Limit: 1})
+			q := queryFor(domain, tag, "")
+			q.Limit = 1
+			page, err := h.node.List(ctx, level, q)
 			if err != nil {
 				return nil, err
 			}

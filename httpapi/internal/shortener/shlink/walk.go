@@ -10,6 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 )
 
 // maxWalk is how many links one request may read. Shlink's lists have numbered pages, any order
@@ -27,7 +28,7 @@ const maxSearches = 200
 var errLongWalk = problem.NotSupported.Errorf("this request would read too many links: narrow it with tags[], or use GET /v1/links, which has cursors")
 
 // lister returns a page of links, and the position after which the next one starts.
-type lister func(level cluster.Level, q fsm.LinkQuery) (links []countedLink, next string, err error)
+type lister func(level cluster.Level, q fsm.ListQuery) (links []countedLink, next string, err error)
 
 // walk reads links for one request, within its limits.
 type walk struct {
@@ -45,8 +46,8 @@ type walk struct {
 
 func (h *Handler) newWalk(ctx context.Context, c echo.Context, level cluster.Level) *walk {
 	w := &walk{ctx: ctx, stop: c.Request().Context().Done(), level: level, domain: access.Domain(c)}
-	w.byKey = func(level cluster.Level, q fsm.LinkQuery) ([]countedLink, string, error) {
-		page, err := h.node.Links(ctx, level, q)
+	w.byKey = func(level cluster.Level, q fsm.ListQuery) ([]countedLink, string, error) {
+		page, err := h.node.List(ctx, level, q)
 		return withoutVisits(page.Links), page.Next, err
 	}
 	w.restart(maxSearches)
@@ -70,10 +71,24 @@ func (w *walk) restart(searches int) {
 
 // stream is a list that a walk reads page by page.
 type stream struct {
-	query  fsm.LinkQuery
+	query  fsm.ListQuery
 	before []string      // the tags of earlier streams, which have their links too
 	links  []countedLink // read, but not visited yet
 	done   bool
+}
+
+// queryFor returns the query for the links of a domain that have a tag and contain a text. An empty
+// tag or text is no condition.
+func queryFor(domain, tag, text string) fsm.ListQuery {
+	q := fsm.ListQuery{Limit: request.MaxPage}
+	q.Domain = domain
+	if tag != "" {
+		q.Tags = []string{tag}
+	}
+	if text != "" {
+		q.Texts = []string{text}
+	}
+	return q
 }
 
 // fill reads pages until the stream has a link or is done.
@@ -92,7 +107,7 @@ func (w *walk) fill(s *stream, list lister) (err error) {
 
 		w.level, s.done = cluster.Local, s.query.After == ""
 		w.left -= len(s.links)
-		if s.query.Text != "" && !s.done {
+		if len(s.query.Texts) > 0 && !s.done {
 			w.searches--
 		} else if !s.done { // the service has passed deleted links instead
 			w.left -= s.query.Limit - len(s.links)

@@ -27,7 +27,7 @@ type Node interface {
 	Now() time.Time // the time by which links expire; this machine's clock may be wrong
 	ReportVisits(ctx context.Context, l cluster.Level, q fsm.VisitQuery) (fsm.VisitReport, error)
 	VisitedLinks(ctx context.Context, l cluster.Level, q fsm.VisitedQuery) (fsm.VisitedLinks, error)
-	DeleteVisits(ctx context.Context, d *pb.DeleteVisits, idem *cluster.Idempotency) (uint64, cluster.Outcome)
+	DeleteVisits(ctx context.Context, d *pb.DeleteVisits, idem *pb.IdempotencyKey) (uint64, cluster.Outcome)
 	CountsHours() error // nil once the cluster keeps sums of visits
 	Visits(ctx context.Context, l cluster.Level, key string) (at string, v *pb.Visits, err error)
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/labstack/echo/v4"
 
-	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 )
@@ -17,7 +17,7 @@ const fingerprintSize = 16 // bytes of the SHA-256
 
 // Idempotency reads the Idempotency-Key of a request with this raw body. It returns nil without
 // one.
-func Idempotency(c echo.Context, body []byte) (*cluster.Idempotency, error) {
+func Idempotency(c echo.Context, body []byte) (*pb.IdempotencyKey, error) {
 	r := c.Request()
 	key, err := request.IdempotencyKey(r.Header)
 	if key == "" || err != nil {
@@ -26,28 +26,28 @@ func Idempotency(c echo.Context, body []byte) (*cluster.Idempotency, error) {
 	if limit := Bearer(c).Keyspace; limit != "" { // the body need not name it, and the owner may have other tokens
 		body = append([]byte(limit+"\x01"), body...)
 	}
-	return &cluster.Idempotency{Key: ownedKey(Bearer(c).Owner, key), Fingerprint: Fingerprint(r, WithDomain(c, body))}, nil
+	return &pb.IdempotencyKey{Key: ownedKey(Bearer(c).Owner, key), Fingerprint: Fingerprint(r, WithDomain(c, body))}, nil
 }
 
 // LineIdempotency is idempotency for one line of a batch. It returns nil if key is empty.
-func LineIdempotency(r *http.Request, owner, key string, line []byte) *cluster.Idempotency {
+func LineIdempotency(r *http.Request, owner, key string, line []byte) *pb.IdempotencyKey {
 	if key == "" {
 		return nil
 	}
-	return &cluster.Idempotency{Key: ownedKey(owner, key), Fingerprint: Fingerprint(r, line)}
+	return &pb.IdempotencyKey{Key: ownedKey(owner, key), Fingerprint: Fingerprint(r, line)}
 }
 
 // IsRepeat reports whether the node has an answer under the idempotency key. Checks that depend
 // on the domains do not apply to such a request: these may have changed since, and the request
 // will get the stored answer.
-func (a *Checker) IsRepeat(idem *cluster.Idempotency) bool {
+func (a *Checker) IsRepeat(idem *pb.IdempotencyKey) bool {
 	return idem != nil && a.node.Remembers(idem.Key)
 }
 
 // Replacements returns how many of the keys that client.ReplacementKey derives from idem and
 // from the key of its deleted link are in use. Clients use them in order, so it takes a
 // logarithmic number of lookups.
-func (a *Checker) Replacements(idem *cluster.Idempotency, deleted string) int {
+func (a *Checker) Replacements(idem *pb.IdempotencyKey, deleted string) int {
 	key, owner, _ := strings.Cut(idem.Key, ownerSeparator)
 	isUsed := func(n int) bool { return a.node.Remembers(ownedKey(owner, client.ReplacementKey(key, deleted, n))) }
 	free := 1

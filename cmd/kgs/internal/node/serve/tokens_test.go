@@ -9,7 +9,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
@@ -44,7 +43,7 @@ func TestANewReachableClusterNeedsTokens(t *testing.T) {
 
 func TestWarningsAboutTokens(t *testing.T) {
 	node := harness.Start(t, 1, nil).Node("n1")
-	old, err := node.CreateToken(t.Context(), cluster.TokenRequest{Role: pb.Role_ADMIN})
+	old, err := node.CreateToken(t.Context(), &pb.CreateToken{Role: pb.Role_ADMIN})
 	if err != nil {
 		t.Fatal(err)
 	}
