@@ -82,11 +82,11 @@ func TestCodesListRefusesWrongFlags(t *testing.T) {
 	}
 }
 
-func TestCodesListAtANodeOfAnOlderRelease(t *testing.T) {
+func TestCodesListReportsARefusedPage(t *testing.T) {
 	const page = `{"codes":[{"code":"203107","take":"1","state":"valid","uses_left":1}],"next_cursor":"more"}`
-	unknownRoute := clitest.Answer(http.StatusNotFound, `{"status":404,"code":"not_found","title":"Not found"}`)
+	refuse := clitest.Answer(http.StatusForbidden, `{"status":403,"code":"forbidden","title":"Forbidden"}`)
 
-	// Only a list of the batch 1 gets a page, as if a load balancer then chose another node.
+	// Only a list of the batch 1 gets a page, as if the token then lost its role.
 	t.Setenv("KGS_ADDR", clitest.API(t, map[string]http.HandlerFunc{
 		"GET /v1/keyspaces/gifts": clitest.Answer(http.StatusOK, `{"name":"gifts","alphabet":"0123456789","length":6}`),
 		"GET /v1/keyspaces/gifts/codes": func(w http.ResponseWriter, r *http.Request) {
@@ -94,16 +94,16 @@ func TestCodesListAtANodeOfAnOlderRelease(t *testing.T) {
 				clitest.Answer(http.StatusOK, page)(w, r)
 				return
 			}
-			unknownRoute(w, r)
+			refuse(w, r)
 		},
 	}))
 
 	refused := kgs.Run(t, "", strings.Fields("codes list --keyspace gifts --json")...)
 	check.Equal(t, refused.Code, cli.ExitServer)
-	check.True(t, strings.HasPrefix(refused.Stdout, `{"status":409,"code":"upgrade_pending"`), refused.Stdout)
+	check.True(t, strings.HasPrefix(refused.Stdout, `{"status":403,"code":"forbidden"`), refused.Stdout)
 
 	cut := kgs.Run(t, "", strings.Fields("codes list --keyspace gifts --take 1 --to text")...)
 	check.Equal(t, cut.Code, cli.ExitServer)
 	check.Equal(t, cut.Stdout, "203107\n")
-	check.Contains(t, cut.Stderr, "incomplete after 1 code", "upgrade_pending")
+	check.Contains(t, cut.Stderr, "incomplete after 1 code", "forbidden")
 }

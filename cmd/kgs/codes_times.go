@@ -92,22 +92,13 @@ func parseTimeChange(cmd *cobra.Command, name, word string) (at time.Time, remov
 
 // noteTimes prints when the voucher codes of a new batch start and expire, so that the user notices a
 // mistake. For example, a user may mean a date as local time, or a ttl of 6m as six months.
-func noteTimes(s *remote.Session, codes client.Keys, terms client.CodeTerms) {
+func noteTimes(s *remote.Session, codes client.Keys) {
 	if !codes.NotBefore.IsZero() {
 		fmt.Fprintf(s.Stderr, "note: the codes of batch %s are valid from %s\n", codes.Take, describeTime(codes.NotBefore, time.Now()))
 	}
 
-	// A cluster that is not fully upgraded does not report the expiry.
-	at := codes.ExpiresAt
-	if at.IsZero() {
-		at = terms.ExpiresAt
-	}
-	if at.IsZero() && terms.TTL > 0 {
-		at = time.Now().Add(terms.TTL)
-	}
-
-	if !at.IsZero() {
-		fmt.Fprintf(s.Stderr, "note: the codes of batch %s expire at %s\n", codes.Take, describeTime(at, time.Now()))
+	if !codes.ExpiresAt.IsZero() {
+		fmt.Fprintf(s.Stderr, "note: the codes of batch %s expire at %s\n", codes.Take, describeTime(codes.ExpiresAt, time.Now()))
 	}
 }
 

@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -71,25 +70,6 @@ func TestStartOfABatch(t *testing.T) {
 	wantRun(t, ok, update+" --not-before 2997-01-15 --expires-at 2999-01-15", "not before 2997-01-1", "expires 2999-01-1")
 	wantRun(t, ok, update+" --not-before now", "codes 1 expires 2999-01-1")
 	wantRun(t, ok, redeem)
-}
-
-func TestStartAtAnOlderNode(t *testing.T) {
-	refuse := clitest.Answer(400, `{"status":400,"code":"invalid_request","detail":"unknown field \"not_before\""}`)
-	t.Setenv("KGS_ADDR", clitest.API(t, map[string]http.HandlerFunc{
-		"POST /v1/keys":                     refuse,
-		"PATCH /v1/keyspaces/gifts/takes/7": refuse,
-	}))
-	for _, command := range []string{"codes issue", "codes update --take 7"} {
-		wantRun(t, cli.ExitServer, command+" --keyspace gifts --not-before 2999-01-01", "upgrade all nodes")
-	}
-}
-
-func TestExpiryThatAnOlderNodeDoesNotReport(t *testing.T) {
-	t.Setenv("KGS_ADDR", clitest.API(t, map[string]http.HandlerFunc{
-		"POST /v1/keys": clitest.Answer(201, `{"keyspace":"gifts","keys":["A"],"receipt":"r","take":"7"}`),
-	}))
-	wantRun(t, cli.ExitOK, "keys take --keyspace gifts --ttl 6h", "batch 7 expire at", "in 6 hours")
-	wantRun(t, cli.ExitOK, "keys take --keyspace gifts --expires-at 2999-01-15T12:00:00Z", "expire at 2999-01-1")
 }
 
 func TestDescribeTime(t *testing.T) {

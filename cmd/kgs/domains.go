@@ -198,13 +198,12 @@ func registerInDomain(f *remote.Flags, group *cobra.Command) *cobra.Command {
 }
 
 // spanDomains makes the session cover all domains, unless --domain is given. It reports whether links can
-// have another domain than the default one. It first asks the cluster whether there are other domains,
-// because nodes of older releases refuse a request for all domains.
+// have another domain than the default one.
 func spanDomains(ctx context.Context, s *remote.Session) (others bool, err error) {
 	if s.Cmd.Flags().Changed("domain") {
 		return true, nil
 	}
-	domains, err := s.KnownDomains(ctx)
+	domains, err := s.Domains(ctx)
 	if others = slices.ContainsFunc(domains, func(d client.Domain) bool {
 		return d.Name != client.DefaultDomain
 	}); others {

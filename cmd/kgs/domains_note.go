@@ -36,7 +36,7 @@ func (o omission) note(ctx context.Context, s *remote.Session) {
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
 
-	domains, _ := s.KnownDomains(ctx)
+	domains, _ := s.Domains(ctx)
 	if !slices.ContainsFunc(domains, func(d client.Domain) bool { return d.Name == client.DefaultDomain }) {
 		return // the token has only one domain
 	}

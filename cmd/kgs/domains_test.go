@@ -1,7 +1,6 @@
 package main
 
 import (
-	"net/http"
 	"strings"
 	"testing"
 
@@ -116,16 +115,4 @@ func TestEverydayAliases(t *testing.T) {
 	wantRun(t, cli.ExitServer, "domains update default --keyspace nope", "keyspace_not_found")
 	wantRun(t, cli.ExitLocal, "domains update default --keyspace=", "is empty")
 	wantRun(t, cli.ExitOK, "domains update default --keyspace default", "https://a.example/ - - - - - -")
-}
-
-func TestDomainSettingsAtAnOldNode(t *testing.T) {
-	for field, line := range map[string]string{
-		"try_lower_case": "domains update default --try-lower-case",
-		"keyspace":       "domains add go.example --keyspace readable",
-	} {
-		refusal := `{"status":400,"code":"invalid_request","detail":"unknown field \"` + field + `\""}`
-		url := clitest.API(t, map[string]http.HandlerFunc{"/": clitest.Answer(400, refusal)})
-		got := kgs.Run(t, "", append(strings.Fields(line), "--addr", url)...).Want(t, cli.ExitServer)
-		clitest.CheckOneLine(t, got.Stderr, "upgrade_pending", "upgrade all nodes first")
-	}
 }

@@ -60,8 +60,11 @@ func TestErrorWithoutMajority(t *testing.T) {
 func TestANodeThatKnowsOfAnotherSideDoesNotAdviseStartingNodes(t *testing.T) {
 	const noLeader = `{"status":503,"code":"no_leader","title":"The cluster has no leader"}`
 	lost := clitest.API(t, map[string]http.HandlerFunc{
-		"/":           clitest.Answer(503, noLeader),
-		"GET /readyz": clitest.Answer(503, "[-]leader no leader is known, and another side of this cluster runs on n3 at h3:2\nnot ready\n"),
+		"/": clitest.Answer(503, noLeader),
+		"GET /readyz": func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("X-Kgs-Other-Side", "true")
+			clitest.Answer(503, "[-]leader no leader is known\nnot ready\n")(w, r)
+		},
 	})
 
 	for _, line := range []string{"links get a", "health"} {

@@ -76,9 +76,8 @@ func TestNoRecoveryIsAdvisedWhileANodeIsReady(t *testing.T) {
 // Without a leader, commands say what to do, and status does not refer to itself.
 func TestAdviceWithoutLeader(t *testing.T) {
 	for report, want := range map[string]string{
-		"[-]cluster not formed\n[-]leader no leader is known":                               remote.AdviceNotJoined,
-		"[-]leader no leader is known, and another side of this cluster runs on n3 at h3:2": remote.AdviceOtherSide,
-		"[+]cluster ok\n[-]leader no leader is known":                                       remote.AdviceNoMajority,
+		"[-]cluster not formed\n[-]leader no leader is known": remote.AdviceNotJoined,
+		"[+]cluster ok\n[-]leader no leader is known":         remote.AdviceNoMajority,
 	} {
 		url := clitest.API(t, map[string]http.HandlerFunc{
 			"GET /v1/cluster": clitest.Answer(409, `{"status":409,"code":"no_leader","title":"T"}`), // a 503 would be retried

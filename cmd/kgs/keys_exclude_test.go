@@ -199,14 +199,6 @@ func TestExcludeRetriesAfterALostAnswer(t *testing.T) {
 	}
 }
 
-func TestExcludeAtAnOldNode(t *testing.T) {
-	url := serveExclusions(t, func(w http.ResponseWriter, r *http.Request, _ string) bool {
-		clitest.Answer(405, `{"status":405,"code":"method_not_allowed","title":"Method not allowed"}`)(w, r)
-		return true
-	})
-	wantRun(t, cli.ExitServer, "keys exclude "+clitest.WriteFile(t, "000001")+" --addr "+url, "upgrade all nodes")
-}
-
 // Such a node would revoke the issued codes in the file.
 func TestExcludeKeepsCodesFromANodeWithoutRevokeIssued(t *testing.T) {
 	url := clitest.API(t, map[string]http.HandlerFunc{
@@ -220,5 +212,5 @@ func TestExcludeKeepsCodesFromANodeWithoutRevokeIssued(t *testing.T) {
 			clitest.Answer(400, `{"status":400,"code":"invalid_request","detail":"unknown field \"revoke_issued\""}`)(w, r)
 		},
 	})
-	wantRun(t, cli.ExitServer, "keys exclude "+clitest.WriteFile(t, "000001")+" --addr "+url, "upgrade all nodes")
+	wantRun(t, cli.ExitServer, "keys exclude "+clitest.WriteFile(t, "000001")+" --addr "+url, "revoke_issued")
 }

@@ -183,8 +183,7 @@ func warnIfLow(s *remote.Session, k client.Keyspace) {
 	fmt.Fprintf(s.Stderr, "warning: %s: %s; %s\n", k.Name, state, advice)
 }
 
-// comeback says how many returned keys come back, and when. It returns "" if none wait, or if the node's
-// release is too old to send the times.
+// comeback says how many returned keys come back, and when. It returns "" if none wait.
 func comeback(k client.Keyspace) string {
 	if k.LastBackAt.IsZero() {
 		return ""

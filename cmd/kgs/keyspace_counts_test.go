@@ -66,15 +66,12 @@ func TestKeyspaceBoundsAndWarnings(t *testing.T) {
 			"400 0 empty", "waiting 600 returned keys come back between 2999-01-01T10:00:00Z and 2999-01-02T09:00:00Z",
 			"no key is left; 600 returned keys come back between 2999-01-01T10:00:00Z and",
 		},
-		{"returned keys at an old node", `"issued":400,"returned":600`, "400 0 empty", "returned 600", "no key is left; create"},
+		{"returned keys", `"issued":400,"returned":600`, "400 0 empty", "returned 600", "no key is left; create"},
 		{"first day", `"issued":2,"left":998,"rate":60`, "60.0 too early to say", "exhausted unknown", ""},
 		{"one alias", `"left":999,"aliases":1`, "0 999", "999 left + 1 alias = 1000", ""},
 		{"two aliases", `"left":998,"aliases":2`, "0 998", "998 left + 2 aliases = 1000", ""},
 		{"blocked words", `"left":1000,"blocked_words":1`, "0 <=1000", "left at most 1000: kgs finds", ""},
 		{"old data", `"issued":9,"issued_uncertain":5,"left":991`, "<=9 991", "issued at most 9: an older release counted 5", ""},
-		{"old node", `"used":100,"buffered":60,"lost":7,"returned":3`, "<=30 960", "30 issued + 960 left", ""},
-		{"empty at an old node", `"used":1000`, "<=1000 0 empty", "exhausted now", "no key is left"},
-		{"old node behind its leader", `"used":10,"buffered":60,"lost":7`, "default 0 1000", "issued 0 left 1000", ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			url := serveKeyspace(t, `{"name":"default","size":1000,`+tt.fields+`}`)

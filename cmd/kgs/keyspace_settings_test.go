@@ -106,19 +106,6 @@ func TestKeyspaceListWarnsOfRetiredCodesThatDoNotWork(t *testing.T) {
 	wantRun(t, cli.ExitOK, "keyspace list --addr "+url, "no code of gifts", "kgs help keyspace update")
 }
 
-func TestKeyspaceListAtAnOlderNode(t *testing.T) {
-	url := clitest.API(t, map[string]http.HandlerFunc{
-		"GET /v1/keyspaces": func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Query().Has("all") {
-				clitest.Answer(400, `{"status":400,"code":"invalid_request","title":"Invalid","detail":"unknown parameter \"all\""}`)(w, r)
-				return
-			}
-			clitest.Answer(200, `{"keyspaces":[{"name":"tickets"}]}`)(w, r)
-		},
-	})
-	wantRun(t, cli.ExitOK, "keyspace list --all --addr "+url, "tickets")
-}
-
 func fetchText(t *testing.T, url string) string {
 	response, err := http.Get(url)
 	check.NoError(t, err)
@@ -144,12 +131,4 @@ func TestKeyspaceWithALongForm(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "old.txt")
 	check.NoError(t, os.WriteFile(file, []byte(old+"\n"), 0o600))
 	wantRun(t, cli.ExitOK, "keys exclude "+file+" --keyspace cards", "new 0 known 1", "those count as known")
-}
-
-func TestALongFormAtAnOlderNode(t *testing.T) {
-	url := clitest.API(t, map[string]http.HandlerFunc{
-		"POST /v1/keyspaces": clitest.Answer(400, `{"status":400,"code":"invalid_keyspace","title":"Invalid",
-			"detail":"16 characters of an alphabet of 32 give 2^63 keys or more: lower the length to 12 or less"}`),
-	})
-	wantRun(t, cli.ExitServer, "keyspace create cards --alphabet crockford32 --length 16 --addr "+url, "upgrade_pending")
 }

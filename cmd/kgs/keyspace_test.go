@@ -69,11 +69,6 @@ func TestKeyspaceCreateStandalone(t *testing.T) {
 	t.Setenv("KGS_ADDR", oneNode(t))
 	wantRun(t, cli.ExitServer, create, "keyspaces_meet", "standalone")
 	wantRun(t, cli.ExitOK, create+" --standalone", "standalone its keys get no links")
-
-	t.Setenv("KGS_ADDR", clitest.API(t, map[string]http.HandlerFunc{
-		"/": clitest.Answer(400, `{"status":400,"code":"invalid_request","title":"Invalid","detail":"unknown field \"standalone\""}`),
-	}))
-	wantRun(t, cli.ExitServer, create+" --standalone", "cannot create standalone key spaces: upgrade all nodes")
 }
 
 func TestRestrictedWithoutTokens(t *testing.T) {

@@ -249,7 +249,7 @@ func linkRows(t *display.Table, link client.Link) {
 	t.RowIf(!link.DeletesAt.IsZero(), "will be deleted", display.Time(link.DeletesAt))
 	t.RowIf(link.Paused, "paused", "yes")
 	t.RowIf(link.MaxVisits != 0, "visits", fmt.Sprintf("%d of %d", link.Visits, link.MaxVisits))
-	t.RowIf(link.MaxVisits != 0, "visits left", max(link.MaxVisits-link.Visits, 0)) // older releases do not send VisitsLeft
+	t.RowIf(link.MaxVisits != 0, "visits left", max(link.MaxVisits-link.Visits, 0))
 	t.RowIf(link.ForwardQuery, "query", "forwarded")
 	for i, rule := range link.Rules {
 		t.Row(fmt.Sprint("rule ", i+1), formatRule(rule))

@@ -106,20 +106,18 @@ func TestExportTotalVisits(t *testing.T) {
 		"GET /v1/domains": clitest.Answer(200, `{"domains":[{"name":"default"},{"name":"go.example"}]}`),
 		"GET /v1/links": func(w http.ResponseWriter, r *http.Request) {
 			switch q := r.URL.Query(); {
-			case !q.Has("cursor") && q.Get("include") == "visits":
+			case !q.Has("cursor") && strings.Contains(q.Get("include"), "visits"):
 				fmt.Fprintf(w, `{"links":[`+link+","+link+`],"next_cursor":"b"}`, "a", `,"total_visits":7`, "b", `,"total_visits":0`)
-			case q.Has("include"): // the next page comes from a node of the first release
-				clitest.Answer(400, `{"status":400,"code":"invalid_request","detail":"unknown parameter"}`)(w, r)
 			default:
-				fmt.Fprintf(w, `{"links":[`+link+`]}`, "c", "")
+				fmt.Fprintf(w, `{"links":[`+link+`]}`, "c", `,"total_visits":3`)
 			}
 		},
 	})
 	got := kgs.Run(t, "", "links", "export", "--to", "csv", "--addr", addr).Want(t, cli.ExitOK)
-	if want := `(?s)^key,.*,password_hash,domain,total_visits,created_by,updated_by,paused\na,[^\n]*,7,,,\nb,[^\n]*,0,,,\nc,[^\n]*,,,,\n$`; !regexp.MustCompile(want).MatchString(got.Stdout) {
+	if want := `(?s)^key,.*,password_hash,domain,total_visits,created_by,updated_by,paused\na,[^\n]*,7,,,\nb,[^\n]*,0,,,\nc,[^\n]*,3,,,\n$`; !regexp.MustCompile(want).MatchString(got.Stdout) {
 		t.Errorf("got %+v, want Stdout to match %s", got, want)
 	}
-	clitest.CheckContains(t, got.Stderr, "exported 3 links", "total_visits is missing for 1 link")
+	clitest.CheckContains(t, got.Stderr, "exported 3 links")
 	clitest.CheckContains(t, kgs.Run(t, "", "links", "export", "--addr", addr).Want(t, cli.ExitOK).Stdout, `"total_visits":7}`, `"total_visits":0}`)
 }
 

@@ -135,9 +135,8 @@ func addFilterFlags(f *remote.Flags, cmd *cobra.Command, into *client.LinkFilter
 }
 
 // noOrderCodes are the error codes with which a list of the newest links can fail although a list by key
-// still works. CodeInvalidRequest has two causes: a node of an older release does not know the order, or the
-// cursor comes from a list by key.
-var noOrderCodes = []string{client.CodeUpgradePending, client.CodeIndexBuilding, client.CodeDiskFull, client.CodeWrongClock, client.CodeInvalidRequest}
+// still works. CodeInvalidRequest means that the cursor comes from a list by key.
+var noOrderCodes = []string{client.CodeIndexBuilding, client.CodeDiskFull, client.CodeWrongClock, client.CodeInvalidRequest}
 
 // collectForOutput is collectPages with the default order of the output format.
 func collectForOutput(ctx context.Context, s *remote.Session, query client.LinkQuery) (client.LinkPage, error) {

@@ -110,10 +110,12 @@ func TestListShowsStates(t *testing.T) {
 	}
 }
 
-// Only the table asks for the newest first, and it also works during an upgrade.
+var noDomains = clitest.Answer(200, `{"domains":[]}`)
+
+// Only the table asks for the newest first, and it also works if the cluster cannot sort.
 func TestDefaultOrderOfLists(t *testing.T) {
-	for _, code := range []string{"upgrade_pending", "invalid_request"} {
-		t.Setenv("KGS_ADDR", clitest.API(t, map[string]http.HandlerFunc{"GET /v1/links": func(w http.ResponseWriter, r *http.Request) {
+	for _, code := range []string{"disk_full", "invalid_request"} {
+		t.Setenv("KGS_ADDR", clitest.API(t, map[string]http.HandlerFunc{"GET /v1/domains": noDomains, "GET /v1/links": func(w http.ResponseWriter, r *http.Request) {
 			if r.FormValue("order") == "newest" {
 				clitest.Answer(400, `{"code":"`+code+`"}`)(w, r)
 			} else {
@@ -139,7 +141,7 @@ func TestPages(t *testing.T) {
 		"c2": "c >",
 	}
 	var asked []string
-	url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/links": func(w http.ResponseWriter, r *http.Request) {
+	url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/domains": noDomains, "GET /v1/links": func(w http.ResponseWriter, r *http.Request) {
 		query := r.URL.Query()
 		asked = append(asked, query.Get("limit")+"/"+query.Get("tag"))
 		keys, next, _ := strings.Cut(pages[query.Get("cursor")], ">")

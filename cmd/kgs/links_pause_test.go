@@ -22,7 +22,6 @@ func TestLookingAfterLinks(t *testing.T) {
 	}
 	url := clitest.API(t, map[string]http.HandlerFunc{
 		"PATCH /v1/links/a":            answer(`{"key":"a","expires_at":"2030-01-01T00:00:00Z"}`),
-		"PATCH /v1/links/old":          clitest.Answer(400, `{"status":400,"code":"invalid_request","detail":"unknown field \"paused\""}`),
 		"POST /v1/links/bulk/update":   answer(`{"count":2}`),
 		"POST /v1/links/bulk/retarget": answer(`{"count":1,"already_moved":3,"examples":[{"link":"a","from":"x","to":"y"}]}`),
 		"GET /v1/cluster/retention":    answer(`{"keep_expired":"90d"}`),
@@ -41,5 +40,4 @@ func TestLookingAfterLinks(t *testing.T) {
 			t.Errorf("%s sent %s: %+v", c[0], sent, got)
 		}
 	}
-	clitest.CheckContains(t, kgs.Run(t, "", "links", "pause", "old", "--addr", url).Want(t, cli.ExitServer).Stderr, "upgrade all nodes")
 }

@@ -165,20 +165,9 @@ func TestRestoreRefusesOtherFilesBeforeAnyWrite(t *testing.T) {
 	c.links("", "export", cli.ExitOK, "exported 0 links")
 }
 
-func TestRestoreNeedsAnAdminAndAnUpgradedCluster(t *testing.T) {
-	node := func(role string, commands int) string {
-		answer := func(body string) http.HandlerFunc {
-			return func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, body) }
-		}
-		return clitest.API(t, map[string]http.HandlerFunc{
-			"GET /v1/tokens/self": answer(fmt.Sprintf(`{"role":%q}`, role)),
-			"GET /v1/cluster":     answer(fmt.Sprintf(`{"commands":%d}`, commands)),
-		})
-	}
-
-	linksAt(t, node("editor", 16))("", "restore - --all", cli.ExitServer, "Only an admin")
-	linksAt(t, node("admin", 15))("", "restore - --all", cli.ExitServer, "upgrade_pending")
-	linksAt(t, node("admin", 15))("https://a.example/", "import - --overwrite", cli.ExitServer, "upgrade_pending")
+func TestRestoreNeedsAnAdmin(t *testing.T) {
+	node := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/tokens/self": clitest.Answer(200, `{"role":"editor"}`)})
+	linksAt(t, node)("", "restore - --all", cli.ExitServer, "Only an admin")
 }
 
 func TestCorrectedImportOverwritesTheWrongOne(t *testing.T) {

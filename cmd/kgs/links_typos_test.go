@@ -1,16 +1,9 @@
 package main
 
 import (
-	"bytes"
-	"io"
-	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"strings"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -65,25 +58,6 @@ func TestARestoreRefusesShortURLsAsTargets(t *testing.T) {
 			links(table, "restore - --all"+flags, cli.ExitServer, "would redirect to itself")
 		}
 	}
-}
-
-func TestARestoreOverwritesAtANodeThatKnowsNoRestoreInAnUpdate(t *testing.T) {
-	node := httputil.NewSingleHostReverseProxy(check.Must(url.Parse(oneNode(t))))
-	older := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body)
-		if r.Method == http.MethodPatch && bytes.Contains(body, []byte(`"restore"`)) {
-			clitest.Answer(400, `{"status":400,"code":"invalid_request","detail":"unknown field \"restore\""}`)(w, r)
-			return
-		}
-
-		r.Body = io.NopCloser(bytes.NewReader(body))
-		node.ServeHTTP(w, r)
-	}))
-	defer older.Close()
-
-	links := linksAt(t, older.URL)
-	links("key,url\nold,https://a.example/wrong\n", "import -", cli.ExitOK, "")
-	links("key,url\nold,https://a.example/right\n", "restore - --all --overwrite", cli.ExitOK, "changes by field: url 1\n")
 }
 
 // A search for the corrected URL would miss the link, because the stored one is shorter.

@@ -278,10 +278,6 @@ func TestClientCommandsRunAsPrinted(t *testing.T) {
 	paste(run("", "keyspace create --alphabet crockford32 --length 12 --redeemable -- -gift").Want(t, cli.ExitOK).Stderr, "run '", "'")
 	check.Contains(t, run("", "keyspace stats --json -- -gift").Want(t, cli.ExitOK).Stdout, `"restricted":true`)
 
-	// The way back after an import.
-	paste(run("slug,url\nsale,https://a.example/\n", "links import -").Want(t, cli.ExitOK).Stderr, "\n  ", "\n")
-	check.Equal(t, run("", "links export").Want(t, cli.ExitOK).Stdout, "")
-
 	// A warning in the status.
 	check.Equal(t, run("", "keyspace create --alphabet 0123456789 --length 6 --standalone --floor 990000 tiny").Code, cli.ExitOK)
 	paste(run("", "cluster status").Want(t, cli.ExitOK).Stdout, "\n    ", "\n")

@@ -21,6 +21,7 @@ func TestTerminal(t *testing.T) {
 	long := "https://example.org/" + strings.Repeat("long/", 40)
 	url := clitest.API(t, map[string]http.HandlerFunc{
 		"GET /v1/links":     clitest.Answer(200, `{"links":[{"key":"golang","url":"`+long+`","title":"`+strings.Repeat("日本", 50)+`","created_at":"2026-01-02T03:04:05Z"}],"next_cursor":null}`),
+		"GET /v1/domains":   noDomains,
 		"GET /v1/links/no":  clitest.Answer(404, `{"status":404,"code":"link_not_found","title":"No such link","detail":"no"}`),
 		"GET /v1/cluster":   clitest.Answer(200, clitest.Status),
 		"GET /v1/keyspaces": clitest.Answer(200, `{"keyspaces":[]}`),

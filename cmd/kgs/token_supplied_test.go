@@ -109,15 +109,13 @@ func TestMistakesWithTokenFiles(t *testing.T) {
 	run(cli.ExitLocal, "needs --auth on", clitest.ServeArgs(t, dir, "--admin-token-file", good)...)
 }
 
-func TestASuppliedTokenIsRetriedButNeedsANewNode(t *testing.T) {
+func TestASuppliedTokenIsRetried(t *testing.T) {
 	var attempts atomic.Int32
 	url := clitest.API(t, map[string]http.HandlerFunc{
 		"GET /livez": clitest.Answer(http.StatusOK, "ok"),
 		"POST /v1/tokens": func(w http.ResponseWriter, r *http.Request) {
 			switch attempts.Add(1) {
 			case 1:
-				clitest.Answer(http.StatusBadRequest, `{"code":"invalid_request","detail":"unknown field \"token\""}`)(w, r)
-			case 2:
 				panic(http.ErrAbortHandler) // the response is lost
 			default:
 				clitest.Answer(http.StatusOK, `{"id":"Id345678","role":"read"}`)(w, r)
@@ -126,6 +124,5 @@ func TestASuppliedTokenIsRetriedButNeedsANewNode(t *testing.T) {
 	})
 
 	args := []string{"token", "create", "--role", "read", "--from-file", "-", "--addr", url}
-	kgs.Run(t, fsm.NewToken(), args...).Want(t, cli.ExitServer, "upgrade all nodes first")
 	kgs.Run(t, fsm.NewToken(), args...).Want(t, cli.ExitOK, "Id345678")
 }

@@ -32,10 +32,7 @@ type visitsShow struct {
 	unknown bool
 
 	selected client.VisitQuery
-	// plain is the selected query with the defaults of the API: times in UTC, and bots included. Scripts rely
-	// on these defaults, and older releases support nothing else.
-	plain   client.VisitQuery
-	allTime bool // countries without a range
+	allTime  bool // countries without a range
 }
 
 func newVisitsShow(f *remote.Flags) *cobra.Command {
@@ -82,29 +79,16 @@ func (v *visitsShow) check(cmd *cobra.Command, keys []string, format cli.Format)
 	}
 
 	v.allTime = v.by == byCountry && !slices.ContainsFunc([]string{"last", "since", "before"}, given)
-	if v.plain, err = v.query(cmd, format, true); err != nil {
-		return err
-	}
-
 	v.selected, err = v.query(cmd, format, v.csv || format == cli.FormatJSON || !v.byTime())
 	return err
 }
 
 func (v *visitsShow) run(ctx context.Context, s *remote.Session, keys []string) error {
 	report, err := v.read(ctx, s.Client, keys)
-	if client.HasCode(err, client.CodeInvalidRequest) && v.selected != v.plain {
-		v.selected = v.plain
-		if older, failed := v.read(ctx, s.Client, keys); failed == nil && older.Zone == "" {
-			report, err = older, nil
-		}
-	}
-
 	if err != nil {
 		return err
 	}
-	if report.Zone == "" && !v.byTime() && !v.allTime {
-		return fmt.Errorf("this node does not count by %s for a range: upgrade it", v.by)
-	}
+
 	if len(keys) == 0 {
 		defer v.elsewhere().note(ctx, s)
 	}
@@ -142,8 +126,6 @@ func (v *visitsShow) note(s *remote.Session, report client.VisitReport) {
 		if d.Undescribed > 0 {
 			fmt.Fprintf(s.Stderr, "not included: %s from before the upgrade; 'kgs links stats' has all time\n", display.Plural(d.Undescribed, "visit"))
 		}
-	case isTable && report.Zone == "":
-		fmt.Fprintln(s.Stderr, "in UTC and with bots: upgrade the node for other reports")
 	default:
 		if isTable {
 			noteRange(s.Stderr, report.Since, report.Before, report.Zone, report.WithoutBots)

@@ -19,18 +19,9 @@ func TestVisitsCommands(t *testing.T) {
 		}
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set("X-Kgs-Node", "n1")
-		switch {
-		case r.URL.Query().Get("tag") == "old" && r.URL.Query().Has("tz"):
-			w.Header().Set("Content-Type", "application/problem+json")
-			w.WriteHeader(http.StatusBadRequest)
-			fmt.Fprint(w, `{"code":"invalid_request"}`)
-		case r.URL.Query().Get("tag") == "old":
-			fmt.Fprint(w, `{"interval":"day","visits":2}`)
-		default:
-			fmt.Fprint(w, `{"deleted":2,"interval":"day","visits":2,"tz":"Asia/Tokyo","periods":[{"start":"2027-01-31T00:00:00+09:00","visits":2}],
-				"all_time":{"countries":[{"name":"DE","visits":1}]},"details":{"inexact":["referrer"],"countries":[{"name":"JP","visits":1}],"referrers":[{"name":"direct","visits":1}]},
-				"links":[{"key":"k","domain":"a.example","title":"=1","visits":2,"approximate":1}],"unranked":7}`)
-		}
+		fmt.Fprint(w, `{"deleted":2,"interval":"day","visits":2,"tz":"Asia/Tokyo","periods":[{"start":"2027-01-31T00:00:00+09:00","visits":2}],
+			"all_time":{"countries":[{"name":"DE","visits":1}]},"details":{"inexact":["referrer"],"countries":[{"name":"JP","visits":1}],"referrers":[{"name":"direct","visits":1}]},
+			"links":[{"key":"k","domain":"a.example","title":"=1","visits":2,"approximate":1}],"unranked":7}`)
 	}))
 	defer node.Close()
 	t.Setenv("TZ", "Asia/Tokyo")
@@ -39,7 +30,6 @@ func TestVisitsCommands(t *testing.T) {
 		{"show a.example/k --by hour --bots", "GET /v1/links/k/visits?bots=include&domain=a.example&interval=hour&tz=Asia%2FTokyo", "2027-01-31 00:00 +09:00 2"},
 		{"show --unknown --csv --since 2027-01-31", "GET /v1/visits/unknown?interval=day&since=2027-01-31T00%3A00%3A00Z", "day,visits 2027-01-31,2"},
 		{"show --json --since 2027-01-31 --tz local --bots=false", "GET /v1/visits?bots=exclude&interval=day&since=2027-01-30T15%3A00%3A00Z&tz=Asia%2FTokyo", "Tokyo"},
-		{"show --tag old", "GET /v1/visits?bots=exclude&interval=day&tag=old&tz=Asia%2FTokyoGET /v1/visits?interval=day&tag=old", "total 2 in UTC and with bots"},
 		{"show --by country --csv", "GET /v1/visits", "country,visits DE,1"},
 		{"show --by country --last 3", "GET /v1/visits?last=3", "JP 1"},
 		{"show --by referrer --csv", "GET /v1/visits", "referrer,direct,1,"},

@@ -19,11 +19,10 @@ type ClusterStatus struct {
 	// NoGeoIP is set if the node does not know the countries of visitors, so that rules with
 	// countries never apply.
 	NoGeoIP bool `json:"no_geoip,omitempty"`
-	// Warnings lists what needs a person, as far as the token may see it. It is nil if the node
-	// runs a release without warnings.
+	// Warnings lists what needs a person, as far as the token may see it.
 	Warnings []Warning `json:"warnings,omitzero"`
-	// WarningsIncomplete is set if Warnings may lack some, because a node does not answer or runs
-	// such a release.
+	// WarningsIncomplete is set if Warnings may lack some, because a node does not answer or has
+	// just started.
 	WarningsIncomplete bool `json:"warnings_incomplete"`
 	// WarningsLimited is set if the token sees only some warnings, because it is limited to a domain
 	// or a key space.
@@ -94,11 +93,7 @@ type Node struct {
 
 // ClusterStatus returns the state of the cluster.
 func (c *Client) ClusterStatus(ctx context.Context) (ClusterStatus, error) {
-	status, err := read[ClusterStatus](ctx, c, "/v1/cluster", nil, nil)
-	if err == nil && status.Warnings == nil {
-		status.WarningsIncomplete = true
-	}
-	return status, err
+	return read[ClusterStatus](ctx, c, "/v1/cluster", nil, nil)
 }
 
 // NewNode describes a node that joins the cluster.

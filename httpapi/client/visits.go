@@ -45,8 +45,7 @@ type VisitReport struct {
 	Periods  []PeriodVisits `json:"periods"` // oldest first, without gaps
 	AllTime  VisitTotals    `json:"all_time"`
 
-	// Since and Before are the range that Visits belongs to. Older releases leave out these fields
-	// and the following ones.
+	// Since and Before are the range that Visits belongs to.
 	Since       time.Time `json:"since,omitzero"`
 	Before      time.Time `json:"before,omitzero"`
 	Zone        string    `json:"tz,omitzero"`

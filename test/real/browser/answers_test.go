@@ -29,7 +29,7 @@ func TestLostAnswers(t *testing.T) {
 	p.lists("#link-count", "1 link")
 }
 
-// The page handles the answers that only large or half-upgraded clusters give.
+// The page handles the answers that only large clusters give.
 func TestRareAnswers(t *testing.T) {
 	t.Parallel()
 	node := single(t)
@@ -39,30 +39,10 @@ func TestRareAnswers(t *testing.T) {
 	p := open(t, 1280, node.URL+"/ui/#links")
 	p.lists(firstKey, "/second")
 
-	p.intercept(`if (/order=newest|if_version/.test(url + options.body)) return refuse(409, { code: "upgrade_pending" })`)
 	p.act("first", "Edit")
-	command(t, node, "", "links", "update", "first", "--title", "Theirs")
 	p.enter("dialog [name=title]", "Mine")
-	p.shows("dialog .fault", "Title is now “Theirs”")
 	p.confirm()
-	p.shows("#links-notice", "sorted by key until all nodes are upgraded")
-	p.lists("#link-list .name", "Mine|go.dev")
-
-	// Nothing offers a pause until the last node knows it.
-	p.intercept(`if (url.includes("cluster/watch")) {
-		const status = JSON.stringify({ ...await (await node("../v1/cluster")).json(), commands: 10, warnings: [{ name: "KgsMixedVersions", message: "the nodes run two releases" }] });
-		return new Response(new ReadableStream({ start(body) {
-			body.enqueue(new TextEncoder().encode("event: cluster\ndata: " + status + "\n\n"));
-			options.signal.onabort = () => body.close();
-		} }));
-	}`)
-	p.reread()
-	p.shows("#health", "1 warning")
-	p.click(`[aria-label="Actions for first"]`)
-	p.lists("#menu button", "Visits and QR code|Copy short link|Duplicate|Edit|Redirect rules|Delete")
-	p.choose("#menu", "Delete")
-	p.lists("dialog button", "Cancel|Delete")
-	p.choose("dialog", "Cancel")
+	p.lists("#link-list .name", "go.dev|Mine")
 
 	p.intercept(`if (/order=newest/.test(url)) return refuse(503, { code: "index_building", progress: 37 })`)
 	p.reread()

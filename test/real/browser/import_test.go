@@ -135,7 +135,7 @@ func TestImportDialog(t *testing.T) {
 	node := single(t)
 	p := open(t, 360, node.URL+"/ui/#links")
 
-	// A corrected file keeps its name. The first node behind the load balancer is too old for the route.
+	// A corrected file keeps its name.
 	p.click("#files")
 	p.choose("#menu", "Import")
 	path := tempFile(t, "https://go.dev/caf\xe9\n")
@@ -145,7 +145,6 @@ func TestImportDialog(t *testing.T) {
 	if err := os.WriteFile(path, []byte(file), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p.intercept(`if (url.includes("imports") && !window.met) return (window.met = refuse(404, { code: "not_found" }))`)
 	p.upload(path)
 	p.shows(".import-status", "4 rows, of which 3 will be rejected")
 	p.fill("[data-column=Remark]", "title")
@@ -177,12 +176,12 @@ func importInBatches(p *page) {
 	p.run(`window.sizes = []`)
 	p.intercept(`if (!url.includes("batch")) return;
 		const lines = options.body.trimEnd().split("\n");
-		const answer = (line, i) => (sizes.length === 1 && i < 2 ? [{ status: 503, code: "busy" }, { status: 400, code: "invalid_request", detail: "unknown field" }][i] : {});
+		const answer = (line, i) => (sizes.length === 1 && i < 2 ? [{ status: 503, code: "busy" }, { status: 400, code: "invalid_request", detail: "not this one" }][i] : {});
 		sizes.push(lines.length);
 		if (lines.length > 400) return new Response("<html>", { status: 413 });
 		return new Response(lines.map(answer).map((line) => JSON.stringify(line)).join("\n"))`)
 	file := "url,password\n" + strings.Repeat("https://go.dev/,sesame\n", 17) + strings.Repeat("https://go.dev/,\n", 500)
-	p.importFile(file, "Line 3. This works once all nodes are upgraded.")
+	p.importFile(file, "not this one")
 	if sizes := fmt.Sprint(evaluate[[]int](p, "sizes")); sizes != "[16 500 250 250 2]" {
 		p.t.Errorf("the batches have %s lines", sizes)
 	}

@@ -199,11 +199,6 @@ func TestFiguresOfAKeyspace(t *testing.T) {
 			text:    "400 keys had been used before",
 		},
 		{
-			fields:  `issued: undefined, left: undefined, used: 10000, buffered: 9000, lost: 300`, // from an older node
-			figures: "at most 700|999,000|no recent use",
-			text:    "leader that crashed 300",
-		},
-		{
 			fields:  `length: 18, size: 1e18, left: 1e18`,
 			figures: "0|1.0 quintillion|no recent use",
 			text:    "about 1.0 quintillion",
@@ -324,15 +319,6 @@ func TestFormsOfKeys(t *testing.T) {
 	p.shows("#keyspace", "far more strings")
 	p.accessible("long-form")
 
-	// Nothing offers a setting until the last node knows it.
-	p.click("#to-keys")
-	p.inventCluster(12)
-	describe("more", "6")
-	p.until(`!$("[name=standalone], [name=no_leading_zero]")`)
-	p.click("dialog .primary")
-	p.shows("dialog .fault", "Choose another length or prefix.")
-	p.fill("dialog [name=length]", "19")
-	p.shows("dialog .preview", "allows 6 to 18 characters")
 	p.quiet("status of 409")
 }
 

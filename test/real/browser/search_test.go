@@ -11,7 +11,6 @@ const asIfLarge = `if (!url.includes("search=") || url.includes("key=")) return;
 	if (scanning) {
 		window.scans = (window.scans ?? 0) + 1;
 		await window.held;
-		if (window.isOld && url.includes("cursor=")) return refuse(400, { code: "invalid_request" });
 	}
 	const answer = await (await node(url.replace(/limit=\d+/, scanning ? "limit=7" : "limit=1"), options)).json();
 	return Response.json({ ...answer, progress: { read: 50_000, candidates: 9_000_000, scan_after: 90_000 } })`
@@ -56,10 +55,4 @@ func TestLongSearch(t *testing.T) {
 	p.click("#next")
 	p.shows("#page-range", "51–75")
 	p.lists(keys, second)
-
-	// So does a search whose scan reaches an older node.
-	p.run("window.isOld = true")
-	p.click("#previous")
-	p.shows("#page-range", "1–50")
-	p.lists(keys, first)
 }

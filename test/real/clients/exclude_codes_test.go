@@ -48,13 +48,3 @@ func refuseRevokeIssued(w http.ResponseWriter, r *http.Request, forward func() r
 	w.WriteHeader(http.StatusBadRequest)
 	fmt.Fprint(w, `{"status":400,"code":"invalid_request","title":"Invalid request","detail":"unknown field \"revoke_issued\""}`)
 }
-
-func (s subject) excludeAtAnOlderNode(t *testing.T, addrs []string) {
-	codes := client.NewKeyspace{Name: "older-codes-" + s.name, Alphabet: "digits", Length: 16, Standalone: true, Redeemable: true}
-	_, err := s.admin.CreateKeyspace(t.Context(), codes)
-	check.NoError(t, err)
-	s.want(t, order{Op: "exclude", Keyspace: codes.Name, Keys: []string{"1234567890123456"}, Addrs: addrs}, failed, "upgrade_pending")
-
-	exclude := order{Op: "exclude", Keyspace: s.standalone(t, "older-keys"), Keys: []string{"123456"}, Addrs: addrs}
-	check.Equal(t, s.want(t, exclude, ok, "").Exclusion.New, 1)
-}

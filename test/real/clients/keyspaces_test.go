@@ -79,19 +79,14 @@ func (s subject) keyspaces(cases *group, front *proxy) {
 		s.excludeIssuedCodes(t)
 	})
 
-	cases.run("an older node excludes keys, but no codes", func(t *testing.T) {
-		s.excludeAtAnOlderNode(t, front.script(refuseRevokeIssued).addrs)
-	})
-
-	cases.run("an older node cannot preview an exclusion", func(t *testing.T) {
+	cases.run("an exclusion says that it revokes nothing", func(t *testing.T) {
 		exclude := order{
 			Op:       "exclude",
-			Keyspace: "old",
+			Keyspace: s.standalone(t, "unrevoked"),
 			Keys:     []string{"123456"},
-			DryRun:   true,
 			Addrs:    front.script(refuseRevokeIssued).addrs,
 		}
-		s.want(t, exclude, failed, "upgrade_pending")
+		s.want(t, exclude, failed, "invalid_request")
 	})
 
 	cases.run("a failed exclusion reports its earlier requests", func(t *testing.T) {
@@ -110,31 +105,6 @@ func (s subject) keyspaces(cases *group, front *proxy) {
 		}
 		if got := s.want(t, exclude, failed, "unauthorized").Exclusion; got.New != 1 || got.Known != client.MaxExclude-1 {
 			t.Errorf("got %+v, want the first %d keys", got, client.MaxExclude)
-		}
-	})
-
-	cases.run("an older node cannot exclude keys", func(t *testing.T) {
-		older := func(w http.ResponseWriter, _ *http.Request, _ func() response) {
-			w.Header().Set("Content-Type", "application/problem+json")
-			w.WriteHeader(http.StatusMethodNotAllowed)
-			fmt.Fprint(w, `{"status":405,"code":"method_not_allowed","title":"Method not allowed"}`)
-		}
-		exclude := order{
-			Op:       "exclude",
-			Keyspace: "old",
-			Keys:     []string{"123456"},
-			Addrs:    front.script(older).addrs,
-		}
-		s.want(t, exclude, failed, "upgrade_pending")
-	})
-
-	cases.run("the counters of an older node are derived", func(t *testing.T) {
-		older := func(w http.ResponseWriter, _ *http.Request, _ func() response) {
-			fmt.Fprint(w, `{"name":"old","alphabet":"01","length":10,"size":1024,"used":100,"buffered":10,"lost":20,"returned":5}`)
-		}
-		k := s.want(t, order{Op: "keyspace", Keyspace: "old", Addrs: front.script(older).addrs}, ok, "").Keyspaces[0]
-		if k.Issued != 65 || k.IssuedUncertain != 65 || k.Left != 934 {
-			t.Errorf("got %+v, want 65 issued keys, all uncertain, and 934 left", k)
 		}
 	})
 

@@ -46,45 +46,36 @@ func TestBatchSendsALongReceiptOnce(t *testing.T) {
 		},
 		{Key: "k5", Receipt: b}, {Key: "k6", Receipt: "short"}, {Key: "k7", Receipt: "short"},
 	}
-	for old, want := range map[bool]string{false: "a b 1 a 2 s s ", true: "a b 1 a 2 s s a b a a b s s "} {
-		var sent string
-		repeats := map[string]bool{}
-		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			w.Header().Set("X-Kgs-Node", "n1")
-			body, _ := io.ReadAll(r.Body)
-			for data := range bytes.Lines(body) {
-				var line struct {
-					Key, Receipt string
-					From         int `json:"receipt_line"`
-				}
-				json.Unmarshal(data, &line)
-				sent += cmp.Or(line.Receipt, fmt.Sprint(line.From))[:1] + " "
-				switch id := r.Header.Get("Idempotency-Key") + line.Key; {
-				case old && line.From > 0:
-					fmt.Fprintln(w, `{"status":400,"code":"invalid_request","detail":"unknown field \"receipt_line\""}`)
-				case repeats[id]:
-					fmt.Fprintf(w, `{"key":%q,"replay":"unchanged"}`+"\n", line.Key)
-				default:
-					repeats[id] = true
-					fmt.Fprintf(w, `{"key":%q}`+"\n", line.Key)
-				}
+
+	const want = "a b 1 a 2 s s "
+	var sent string
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("X-Kgs-Node", "n1")
+		body, _ := io.ReadAll(r.Body)
+		for data := range bytes.Lines(body) {
+			var line struct {
+				Key, Receipt string
+				From         int `json:"receipt_line"`
 			}
-		}))
-		defer node.Close()
-		c, err := client.New(client.Config{Addrs: []string{node.URL}})
-		if err != nil {
-			t.Fatal(err)
+			json.Unmarshal(data, &line)
+			sent += cmp.Or(line.Receipt, fmt.Sprint(line.From))[:1] + " "
+			fmt.Fprintf(w, `{"key":%q}`+"\n", line.Key)
 		}
-		defer c.Close()
-		results, err := c.CreateLinks(t.Context(), links)
-		if err != nil || sent != want || len(repeats) != len(links) {
-			t.Fatalf("old node: %t: sent %q, want %q; %d links, %v", old, sent, want, len(repeats), err)
-		}
-		for i, r := range results {
-			if r.Err != nil || r.Link.Key != links[i].Key || r.Replay != "" {
-				t.Errorf("old node: %t: result %d: got %+v; want no Err, Link.Key = %q and no Replay",
-					old, i, r, links[i].Key)
-			}
+	}))
+	defer node.Close()
+	c, err := client.New(client.Config{Addrs: []string{node.URL}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	results, err := c.CreateLinks(t.Context(), links)
+	if err != nil || sent != want {
+		t.Fatalf("sent %q, want %q; %v", sent, want, err)
+	}
+	for i, r := range results {
+		if r.Err != nil || r.Link.Key != links[i].Key || r.Replay != "" {
+			t.Errorf("result %d: got %+v; want no Err, Link.Key = %q and no Replay",
+				i, r, links[i].Key)
 		}
 	}
 }

@@ -1,7 +1,7 @@
 package clienttest
 
 import (
-	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -9,30 +9,13 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/keyspace"
-	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
-
-// newPair returns a client for the real server with a fake node.
-func newPair(t *testing.T, node *fakenode.Node) *client.Client {
-	t.Helper()
-	node.Name = "n1"
-	server, err := httpapi.New(httpapi.Config{Service: node, BaseURL: "https://kgs.example"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	listening := httptest.NewServer(server)
-	t.Cleanup(listening.Close)
-	return newClient(t, listening.URL+"/")
-}
 
 func newClient(t *testing.T, addrs ...string) *client.Client {
 	t.Helper()
@@ -56,86 +39,61 @@ func must[T any](v T, err error) func(*testing.T) T {
 }
 
 func TestKeys(t *testing.T) {
-	row := &pb.Used{Purpose: pb.Purpose_LEASE, Lease: 5, Node: "n2", Term: 3, Index: 4, Time: fakenode.Now.UnixMilli()}
-	node := &fakenode.Node{State: fsm.KeyState{Row: row, Link: true}}
-	c, ctx := newPair(t, node), t.Context()
-	keys := must(c.Take(ctx, "", 1))(t)
-	if !slices.Equal(keys.Keys, []string{"k00000"}) || keys.Keyspace != "default" || keys.Meta.Node != "n1" {
-		t.Errorf(`got %+v; want Keys = %q, Keyspace = "default" and Meta.Node = "n1"`,
-			keys, []string{"k00000"})
+	c, ctx := clientOf(t, startNode(t)), t.Context()
+	one := must(c.Take(ctx, "", 1))(t)
+	if len(one.Keys) != 1 || one.Keyspace != "default" || one.Meta.Node != "n1" {
+		t.Errorf("got %+v, want one key of default from n1", one)
 	}
-	keys = must(c.Take(ctx, "big", 2, client.WithIdempotencyKey("K")))(t)
-	if len(keys.Keys) != 2 || keys.Keyspace != "big" || keys.Meta.Index != 7 {
-		t.Errorf(`got %+v; want 2 keys, Keyspace = "big" and Meta.Index = 7`, keys)
+
+	must(c.CreateKeyspace(ctx, client.NewKeyspace{Name: "big", Alphabet: "base62", Length: 8}))(t)
+	keys := must(c.Take(ctx, "big", 2, client.WithIdempotencyKey("K")))(t)
+	if len(keys.Keys) != 2 || keys.Keyspace != "big" || keys.Meta.Index == 0 {
+		t.Fatalf("got %+v, want two keys of big, and a log index", keys)
 	}
-	asked := node.Asked()
-	if take := asked[0].(fakenode.Call).Args[0].(cluster.TakeRequest); take.Idempotency != nil && !take.Buffered {
-		t.Errorf("a plain take goes through the log: %+v", take)
+	if again := must(c.Take(ctx, "big", 2, client.WithIdempotencyKey("K")))(t); !slices.Equal(again.Keys, keys.Keys) {
+		t.Errorf("the same idempotency key gives %q, want %q", again.Keys, keys.Keys)
 	}
-	if idem := asked[1].(fakenode.Call).Args[0].(cluster.TakeRequest).Idempotency; idem == nil || idem.Key != "K" {
-		t.Errorf(`the given key is not sent: got %v, want Key = "K"`, idem)
+
+	state := must(c.Inspect(ctx, "big", keys.Keys[0], client.WithLocalRead()))(t)
+	if state.Key != keys.Keys[0] || state.State != "used" || state.Purpose != "lease" || state.Link ||
+		state.Lease == nil || state.Lease.Node != "n1" || state.Lease.Time.IsZero() {
+		t.Errorf("got %+v, want a used key without a link, from a lease of n1", state)
 	}
-	if n := must(c.Return(ctx, keys.Receipt, keys.Keys))(t); n != 2 {
-		t.Errorf("%d returned, want 2", n)
-	}
-	if args := node.Asked()[0].(fakenode.Call).Args; args[1] != fakenode.Receipt ||
-		args[3].(*pb.IdempotencyKey) == nil {
-		t.Errorf("return asked for %v", args)
-	}
-	want := client.KeyState{
-		Key:      "aB3xZ9",
-		Keyspace: "default",
-		State:    "used",
-		Purpose:  "lease",
-		Link:     true,
-		Lease:    &client.Lease{ID: "5", Node: "n2", Term: 3, Index: 4, Time: fakenode.Now},
-	}
-	if got := must(c.Inspect(ctx, "", "aB3xZ9", client.WithLocalRead()))(t); !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, want %+v", got, want)
-	}
-	if args := node.Asked()[0].(fakenode.Call).Args; args[0] != cluster.Local {
-		t.Errorf("level %v, want %v", args[0], cluster.Local)
-	}
-	_, err := c.Inspect(ctx, "", "a/b")
-	if !client.HasCode(err, "not_in_keyspace") {
+	if _, err := c.Inspect(ctx, "", "a/b"); !client.HasCode(err, "not_in_keyspace") {
 		t.Errorf("got %v, want the code not_in_keyspace", err)
 	}
+	check.Equal(t, must(c.Return(ctx, keys.Receipt, keys.Keys))(t), 2)
 }
 
 // One Return accepts all keys of one Take.
 func TestReturnOfMany(t *testing.T) {
-	node := &fakenode.Node{Idempotent: true}
-	c, ctx := newPair(t, node), t.Context()
-	keys := make([]string, 100_000)
-	for i := range keys {
-		keys[i] = fmt.Sprintf("a_long_key%06d", i)
-	}
+	c, ctx := clientOf(t, startNode(t)), t.Context()
+	must(c.CreateKeyspace(ctx, client.NewKeyspace{Name: "long", Alphabet: "0123456789", Length: 16}))(t)
+	keys := must(c.Take(ctx, "long", 100_000))(t)
+
 	for range 2 { // the second time, the node repeats its earlier results
-		if n := must(c.Return(ctx, "AQ", keys, client.WithIdempotencyKey("K")))(t); n != len(keys) {
-			t.Errorf("%d returned, want %d", n, len(keys))
-		}
+		check.Equal(t, must(c.Return(ctx, keys.Receipt, keys.Keys, client.WithIdempotencyKey("K")))(t), len(keys.Keys))
 	}
-	scattered := strings.Repeat("AQ", 600_000) // like the receipt of many leases
-	if n := must(c.Return(ctx, scattered, keys[:100]))(t); n != 100 {
-		t.Errorf("%d returned, want 100", n)
-	}
-	seen, asked := map[string]bool{}, node.Asked()
-	if len(asked) > 10 {
-		t.Errorf("%d requests, want at most 10", len(asked))
-	}
-	for _, call := range asked {
-		for _, key := range call.(fakenode.Call).Args[2].([]string) {
-			seen[key] = true
-		}
-	}
-	if len(seen) != len(keys) {
-		t.Errorf("%d keys were named, want %d", len(seen), len(keys))
-	}
+	check.Equal(t, must(c.Inspect(ctx, "long", keys.Keys[len(keys.Keys)-1]))(t).Purpose, "returned")
+}
+
+// The receipt of many leases is long, and each part of a return repeats it.
+func TestLongReceiptNeedsFewRequests(t *testing.T) {
+	var requests atomic.Int32
+	inMemory(t, client.Config{}, func(t *testing.T, _ *network, c *client.Client) {
+		keys := slices.Repeat([]string{"aB3xZ9"}, 100)
+		check.Equal(t, must(c.Return(t.Context(), strings.Repeat("AQ", 600_000), keys))(t), 100)
+	}, func(w http.ResponseWriter, r *http.Request) {
+		requests.Add(1)
+		var request struct{ Keys []string }
+		json.NewDecoder(r.Body).Decode(&request)
+		fmt.Fprintf(w, `{"returned":%d}`, len(request.Keys))
+	})
+	check.Equal(t, requests.Load(), 1)
 }
 
 func TestLinks(t *testing.T) {
-	node := &fakenode.Node{}
-	c, ctx := newPair(t, node), t.Context()
+	c, ctx := clientOf(t, startNode(t)), t.Context()
 	target := "https://müller.example/?a=<1>&b=%zz#ü"
 	link := must(c.CreateLink(ctx, client.NewLink{
 		URL:      target,
@@ -148,14 +106,15 @@ func TestLinks(t *testing.T) {
 		Key:       "mine",
 		ShortURL:  "https://kgs.example/mine",
 		URL:       target,
-		CreatedAt: fakenode.Now,
+		CreatedAt: link.CreatedAt,
+		Version:   link.Version,
 		Redirect:  301,
 		Alias:     true,
 		Title:     "T",
 		Tags:      []string{"a"},
-		Meta:      client.Meta{Node: "n1", Index: 11},
+		Meta:      client.Meta{Node: "n1", Index: link.Meta.Index},
 	}
-	if !reflect.DeepEqual(link, want) {
+	if !reflect.DeepEqual(link, want) || link.CreatedAt.IsZero() || link.Meta.Index == 0 {
 		t.Errorf("got %+v, want %+v", link, want)
 	}
 	_, err := c.CreateLink(ctx, client.NewLink{URL: target, Alias: "mine"})
@@ -182,36 +141,63 @@ func TestLinks(t *testing.T) {
 	if err := c.DeleteLink(ctx, "mine"); err != nil {
 		t.Error(err)
 	}
-	for _, call := range node.Asked() { // every mutation had its own key
-		call := call.(fakenode.Call)
-		if requests, ok := call.Args[0].([]cluster.CreateRequest); ok && requests[0].Idempotency == nil {
-			t.Errorf("%s without an idempotency key", call.Method)
-		}
-		if strings.HasSuffix(call.Method, "eLink") && call.Args[len(call.Args)-1].(*pb.IdempotencyKey) == nil {
-			t.Errorf("%s without an idempotency key", call.Method)
-		}
-	}
 	if _, err := c.Resolve(ctx, "mine"); !client.HasCode(err, "link_not_found") {
 		t.Errorf("Resolve = %v, want the code link_not_found", err)
 	}
-	page := must(c.ListLinks(ctx, client.LinkQuery{Limit: 1, Tag: "t", Text: "x y"}))(t)
-	if len(page.Links) != 1 || page.NextCursor == "" {
-		t.Fatalf("got %+v, want 1 link and NextCursor set", page)
+}
+
+func TestListLinks(t *testing.T) {
+	c, ctx := clientOf(t, startNode(t)), t.Context()
+	for _, link := range []client.NewLink{
+		{Alias: "first", Tags: []string{"t"}, Title: "x y"},
+		{Alias: "other-title", Tags: []string{"t"}},
+		{Alias: "other-tag", Title: "x y"},
+		{Alias: "second", Tags: []string{"t"}, Title: "x y"},
+	} {
+		link.URL = "https://a.test/"
+		must(c.CreateLink(ctx, link))(t)
 	}
-	asked := node.Asked()
-	if q, want := asked[len(asked)-1].(fakenode.Call).Args[1], (fsm.ListQuery{LinkFilter: fsm.LinkFilter{Tags: []string{"t"}, Texts: []string{"x y"}}, Limit: 1}); q.(fsm.ListQuery).Limit != want.Limit {
-		t.Errorf("asked for %+v, want %+v", q, want)
+
+	query := client.LinkQuery{Limit: 1, Tag: "t", Text: "x y"}
+	for _, want := range []string{"first", "second"} {
+		page := must(c.ListLinks(ctx, query))(t)
+		if len(page.Links) != 1 || page.Links[0].Key != want {
+			t.Fatalf("got %+v, want only %s", page, want)
+		}
+		query.Cursor = page.NextCursor
 	}
-	if page = must(c.ListLinks(ctx, client.LinkQuery{Cursor: page.NextCursor}))(t); page.NextCursor != "" || len(page.Links) != 0 {
-		t.Errorf("last page %+v, want no NextCursor and no links", page)
-	}
+}
+
+// A write whose answer is lost has one effect, because its retry has the same idempotency key.
+func TestWritesSurviveALostAnswer(t *testing.T) {
+	server := serverOf(t, startNode(t))
+	var requests atomic.Int32
+	forgetful := httptest.NewServer(alive(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodGet && requests.Add(1)%2 == 1 {
+			server.ServeHTTP(httptest.NewRecorder(), r)
+			hangUp(w, r)
+			return
+		}
+		server.ServeHTTP(w, r)
+	}))
+	defer forgetful.Close()
+	c, ctx := newClient(t, forgetful.URL), t.Context()
+
+	link := must(c.CreateLink(ctx, client.NewLink{URL: "https://a.example/", Alias: "mine"}))(t)
+	must(c.UpdateLink(ctx, "mine", client.LinkChange{Title: new("T"), IfVersion: link.Version}))(t)
+	check.NoError(t, c.DeleteLink(ctx, "mine"))
+
+	keys := must(c.Take(ctx, "", 2))(t)
+	check.Equal(t, must(c.Return(ctx, keys.Receipt, keys.Keys))(t), 2)
 }
 
 // Resolve does not count as a visit, and only trusts responses of a node.
 func TestResolve(t *testing.T) {
-	expired := &pb.Link{Url: "https://a.example/", ExpiresAt: 1}
-	node := &fakenode.Node{Stored: map[string]*pb.Link{"once": {Url: "https://a.example/100%-off", MaxVisits: 1}, "expired": expired}}
-	c, ctx := newPair(t, node), t.Context()
+	c, ctx := clientOf(t, startNode(t)), t.Context()
+	must(c.CreateLink(ctx, client.NewLink{Alias: "once", URL: "https://a.example/100%-off", MaxVisits: 1}))(t)
+	must(c.CreateLink(ctx, client.NewLink{Alias: "expired", URL: "https://a.example/", TTL: time.Millisecond}))(t)
+	time.Sleep(2 * time.Millisecond)
+
 	for range 2 {
 		if to, want := must(c.Resolve(ctx, "once"))(t), "https://a.example/100%-off"; to != want {
 			t.Errorf("resolves to %q, want %q", to, want)
@@ -237,7 +223,7 @@ func TestResolve(t *testing.T) {
 }
 
 func TestBatch(t *testing.T) {
-	c, ctx := newPair(t, &fakenode.Node{}), t.Context()
+	c, ctx := clientOf(t, startNode(t)), t.Context()
 	results := must(c.CreateLinks(ctx, []client.NewLink{
 		{URL: "https://a.example/?<&>", Alias: "one", Title: "T"}, {URL: "ftp://x"}, {URL: "https://b.example/"},
 	}))(t)
@@ -260,102 +246,87 @@ func TestBatch(t *testing.T) {
 }
 
 func TestKeyspaces(t *testing.T) {
-	node := &fakenode.Node{
-		Spaces: []cluster.KeyspaceStats{{Name: "default", Length: 6, Size: 64, Exhausted: time.Minute}},
-		Rows:   []cluster.KeyRow{{Length: 6, KeyRow: fsm.KeyRow{Run: keyspace.Run{From: 1, To: 3}}}, {Length: 6, KeyRow: fsm.KeyRow{Run: keyspace.Run{From: 5, To: 6}}}},
+	c, ctx := clientOf(t, startNode(t)), t.Context()
+	must(c.CreateKeyspace(ctx, client.NewKeyspace{Name: "orders", Alphabet: "0123456789", Length: 6, Standalone: true}))(t)
+	if spaces := must(c.Keyspaces(ctx))(t); len(spaces) != 2 || spaces[1].Name != "orders" {
+		t.Errorf("got %+v, want default and orders", spaces)
 	}
-	c, ctx := newPair(t, node), t.Context()
-	if spaces := must(c.Keyspaces(ctx))(t); len(spaces) != 1 || *spaces[0].ExhaustedInSeconds != 60 {
-		t.Errorf("got %+v, want 1 space and *spaces[0].ExhaustedInSeconds = 60", spaces)
+	check.Equal(t, must(c.Keyspace(ctx, "orders"))(t).Size, 1_000_000)
+
+	page := must(c.KeyRows(ctx, "orders", client.UnusedKeys, 1, ""))(t)
+	if len(page.Rows) != 1 || page.Rows[0].Length != 6 || page.Rows[0].To != 1_000_000 {
+		t.Errorf("got %+v, want one row that ends with the key space", page)
 	}
-	if space := must(c.Keyspace(ctx, "default"))(t); space.Size != 64 {
-		t.Errorf("got %+v, want Size = 64", space)
-	}
-	page := must(c.KeyRows(ctx, "default", client.UnusedKeys, 1, ""))(t)
-	want := client.KeyRow{Length: 6, From: 1, To: 3, Count: 2}
-	if len(page.Rows) != 1 || page.Rows[0] != want {
-		t.Errorf("got %+v, want 1 row and Rows[0] = %+v", page, want)
-	}
-	page = must(c.KeyRows(ctx, "default", client.UsedKeys, 1, page.NextCursor))(t)
-	if len(page.Rows) != 1 || page.Rows[0].From != 5 || page.NextCursor != "" {
-		t.Errorf("got %+v; want 1 row, Rows[0].From = 5 and no NextCursor", page)
-	}
-	grow := true
-	if space := must(c.UpdateKeyspace(ctx, "default", client.KeyspaceChanges{Grow: &grow}))(t); !space.Grows {
+	if space := must(c.UpdateKeyspace(ctx, "orders", client.KeyspaceChanges{Grow: new(true)}))(t); !space.Grows {
 		t.Errorf("got %+v, want Grows = true", space)
 	}
 }
 
 func TestTokens(t *testing.T) {
-	node := &fakenode.Node{}
-	c, ctx := newPair(t, node), t.Context()
+	c, ctx := clientOf(t, startNode(t)), t.Context()
 	made := must(c.CreateToken(ctx, client.NewToken{Role: "write", Name: "ci", TTL: 90 * time.Minute}))(t)
-	want := client.Token{
-		ID:        fakenode.TokenID,
-		Text:      made.Text,
-		Role:      "write",
-		Name:      "ci",
-		CreatedAt: fakenode.Now,
-		ExpiresAt: fakenode.Now.Add(90 * time.Minute),
+	if made.Text == "" || made.Role != "write" || made.Name != "ci" || made.ExpiresAt.Sub(made.CreatedAt) != 90*time.Minute {
+		t.Errorf("got %+v, want the text of ci, which may write for 90 minutes", made)
 	}
-	if made != want || made.Text == "" {
-		t.Errorf("%+v, want %+v", made, want)
+	if tokens := must(c.Tokens(ctx))(t); len(tokens) != 1 || tokens[0].ID != made.ID || tokens[0].Text != "" {
+		t.Errorf("got %+v, want the token %s without its text", tokens, made.ID)
 	}
-	if tokens := must(c.Tokens(ctx))(t); len(tokens) != 1 ||
-		tokens[0].Text != "" ||
-		tokens[0].Role != "keys" ||
-		!tokens[0].ExpiresAt.IsZero() {
-		t.Errorf("got %+v, want one token with the role keys, without text or expiry", tokens)
-	}
-	if err := c.RevokeToken(ctx, made.ID); err != nil {
-		t.Error(err)
-	}
-	node.Err = fsm.ErrLastAdmin
-	if err := c.RevokeToken(ctx, made.ID); !client.HasCode(err, "last_admin") {
-		t.Errorf("RevokeToken = %v, want the code last_admin", err)
-	}
-	node.Err = fsm.ErrOutcomeUnknown // must not be retried, because the error would differ
-	node.Asked()
-	if _, err := c.CreateToken(ctx, client.NewToken{Role: "read"}); !errors.Is(err, client.ErrOutcomeUnknown) ||
-		len(node.Asked()) != 1 {
-		t.Errorf("got %v, want len(node.Asked()) = 1 and ErrOutcomeUnknown", err)
-	}
+
+	check.NoError(t, c.RevokeToken(ctx, made.ID))
+	check.Equal(t, len(must(c.Tokens(ctx))(t)), 0)
+}
+
+// A second try would create a second token.
+func TestCreateTokenIsNotRetried(t *testing.T) {
+	onStage(t, func(t *testing.T, on *stage) {
+		node := on.script(problem(504, "outcome_unknown"))
+		_, err := on.client(node.URL).CreateToken(t.Context(), client.NewToken{Role: "read"})
+		check.ErrorIs(t, err, client.ErrOutcomeUnknown)
+		check.Equal(t, node.requests(), 1)
+	})
 }
 
 func TestCluster(t *testing.T) {
-	node := &fakenode.Node{
-		Stat: cluster.Status{
-			ClusterID: "c",
-			Leader:    "n2",
-			Term:      4,
-			Nodes:     []cluster.NodeStatus{{ID: "n1", Role: cluster.RoleFollower}},
-		},
-		Checks: []cluster.Check{{Name: "leader", Detail: "none"}},
-	}
-	c, ctx := newPair(t, node), t.Context()
-	if status := must(c.ClusterStatus(ctx))(t); status.Leader != "n2" || status.Nodes[0].Role != "follower" {
-		t.Errorf(`got %+v, want Leader = "n2" and Nodes[0].Role = "follower"`, status)
-	}
-	if err := c.Join(ctx, client.NewNode{ID: "n4", Cluster: "h:1", NonVoter: true}); err != nil {
-		t.Error(err)
-	}
-	if err := c.Remove(ctx, "n4", true); err != nil {
-		t.Error(err)
-	}
-	if leader := must(c.Transfer(ctx, ""))(t); leader != "n2" {
-		t.Errorf(`leader %q, want "n2"`, leader)
-	}
-	if changed := must(c.SetClock(ctx))(t); changed != 7 { // in two requests
-		t.Errorf("%d rows changed, want 7", changed)
-	}
-	ready, report, err := c.Ready(ctx)
-	if want := "[-]leader none"; ready || err != nil || !strings.Contains(report, want) {
-		t.Errorf("got %v, %q, %v; want false, %q in report and no error", ready, report, err, want)
-	}
-	node.Hook = func(ctx context.Context, _ string) {
-		if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > 5*time.Second {
-			t.Error("the deadline of a try is not sent")
+	check.Bubble(t, func(t *testing.T) {
+		group, ctx := startCluster(t, 3, time.Second), t.Context()
+		group.WaitHealthy(t)
+		first := group.WaitLeader()
+		server := func(t *testing.T) http.Handler { return serverOf(t, group.Node(first)) }
+		c, _ := serve(t, false, nodes{{server}}).client(t, client.Config{})
+
+		if status := must(c.ClusterStatus(ctx))(t); status.Leader != first || len(status.Nodes) != 3 {
+			t.Errorf("got %+v, want three nodes with the leader %s", status, first)
 		}
-	}
-	must(c.ClusterStatus(ctx))(t)
+		check.Equal(t, must(c.SetClock(ctx))(t), 0)
+
+		others := group.Followers(first)
+		check.Equal(t, must(c.Transfer(ctx, others[0]))(t), others[0])
+		check.NoError(t, c.Remove(ctx, others[1], true))
+		check.Equal(t, len(must(c.ClusterStatus(ctx))(t).Nodes), 2)
+
+		group.Stop(others[0])
+		time.Sleep(time.Minute)
+		if ready, report, err := c.Ready(ctx); ready || err != nil || !strings.Contains(report, "[-]leader") {
+			t.Errorf("got %v, %q, %v; want a report without a leader", ready, report, err)
+		}
+	})
+}
+
+// The node sets the clock for a limited number of rows in each request.
+func TestSetClockAddsUpItsRequests(t *testing.T) {
+	onStage(t, func(t *testing.T, on *stage) {
+		node := on.script(body(200, `{"changed":5,"next_cursor":"c"}`), body(200, `{"changed":2,"next_cursor":null}`))
+		check.Equal(t, must(on.client(node.URL).SetClock(t.Context()))(t), 7)
+	})
+}
+
+func TestDeadlineOfATryIsSent(t *testing.T) {
+	inMemory(t, client.Config{Timeout: 20 * time.Second}, func(t *testing.T, _ *network, c *client.Client) {
+		must(c.GetLink(t.Context(), "mine"))(t)
+	}, func(w http.ResponseWriter, r *http.Request) {
+		if timeout, err := time.ParseDuration(r.Header.Get("X-Kgs-Timeout")); err != nil || timeout > 5*time.Second {
+			t.Errorf("the node may take %v (%v), want at most 5s", timeout, err)
+		}
+		linked(w, r)
+	})
 }

@@ -3,7 +3,6 @@ package clienttest
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"iter"
 	"slices"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 )
 
 // methods calls each method of a Client that sends requests.
@@ -67,13 +65,9 @@ var methods = map[string]func(context.Context, *client.Client) error{
 		return second(c.CreateToken(ctx, client.NewToken{Role: "read"}))
 	},
 	"RegisterToken": func(ctx context.Context, c *client.Client) error {
-		_, err := c.RegisterToken(ctx, fsm.NewToken(), client.NewToken{Role: "read"})
-		if !client.HasCode(err, client.CodeUpgradePending) {
-			return fmt.Errorf("want the refusal of a node without supplied tokens: %w", err)
-		}
-		return nil
+		return second(c.RegisterToken(ctx, fsm.NewToken(), client.NewToken{Role: "read"}))
 	},
-	"RevokeToken":  func(ctx context.Context, c *client.Client) error { return c.RevokeToken(ctx, fakenode.TokenID) },
+	"RevokeToken":  func(ctx context.Context, c *client.Client) error { return c.RevokeToken(ctx, "missing0") },
 	"Backup":       func(ctx context.Context, c *client.Client) error { return c.Backup(ctx, io.Discard) },
 	"BackupHeader": func(ctx context.Context, c *client.Client) error { return second(c.BackupHeader(ctx)) },
 	"Restore": func(ctx context.Context, c *client.Client) error {
@@ -88,7 +82,7 @@ var methods = map[string]func(context.Context, *client.Client) error{
 		return second(c.WaitRestore(ctx, "canceled"))
 	},
 	"CancelRestore": func(ctx context.Context, c *client.Client) error {
-		return c.CancelRestore(ctx, fakenode.RestoreID)
+		return c.CancelRestore(ctx, "missing")
 	},
 	"ClusterStatus": func(ctx context.Context, c *client.Client) error {
 		return second(c.ClusterStatus(ctx))
@@ -125,13 +119,13 @@ var methods = map[string]func(context.Context, *client.Client) error{
 		return second(c.InDomain(client.DefaultDomain).Resolve(ctx, "mine"))
 	},
 	"AddDomain": func(ctx context.Context, c *client.Client) error {
-		return withoutDomains(second(c.AddDomain(ctx, "go.example", client.DomainTargets{})))
+		return second(c.AddDomain(ctx, "go.example", client.DomainTargets{}))
 	},
 	"UpdateDomain": func(ctx context.Context, c *client.Client) error {
-		return withoutDomains(second(c.UpdateDomain(ctx, "go.example", client.DomainTargets{RootURL: new("")})))
+		return second(c.UpdateDomain(ctx, "go.example", client.DomainTargets{RootURL: new("")}))
 	},
 	"DeleteDomain": func(ctx context.Context, c *client.Client) error {
-		return withoutDomains(c.DeleteDomain(ctx, "go.example"))
+		return c.DeleteDomain(ctx, "go.example")
 	},
 	"CreateWebhook": func(ctx context.Context, c *client.Client) error {
 		return second(c.CreateWebhook(ctx, client.NewWebhook{URL: "https://a.example/", VisitsInterval: time.Hour}))
@@ -140,22 +134,22 @@ var methods = map[string]func(context.Context, *client.Client) error{
 		return second(c.Webhooks(ctx))
 	},
 	"Webhook": func(ctx context.Context, c *client.Client) error {
-		return second(c.Webhook(ctx, fakenode.WebhookID))
+		return second(c.Webhook(ctx, "missing"))
 	},
 	"UpdateWebhook": func(ctx context.Context, c *client.Client) error {
-		return second(c.UpdateWebhook(ctx, fakenode.WebhookID, client.WebhookChanges{VisitsInterval: time.Hour}))
+		return second(c.UpdateWebhook(ctx, "missing", client.WebhookChanges{VisitsInterval: time.Hour}))
 	},
 	"RotateWebhookSecret": func(ctx context.Context, c *client.Client) error {
-		return second(c.RotateWebhookSecret(ctx, fakenode.WebhookID, "", 0))
+		return second(c.RotateWebhookSecret(ctx, "missing", "", 0))
 	},
 	"DiscardWebhookBacklog": func(ctx context.Context, c *client.Client) error {
-		return second(c.DiscardWebhookBacklog(ctx, fakenode.WebhookID))
+		return second(c.DiscardWebhookBacklog(ctx, "missing"))
 	},
 	"DeleteWebhook": func(ctx context.Context, c *client.Client) error {
-		return c.DeleteWebhook(ctx, fakenode.WebhookID)
+		return c.DeleteWebhook(ctx, "missing")
 	},
 	"TestWebhook": func(ctx context.Context, c *client.Client) error {
-		return second(c.TestWebhook(ctx, fakenode.WebhookID))
+		return second(c.TestWebhook(ctx, "missing"))
 	},
 	"KeyRows": func(ctx context.Context, c *client.Client) error {
 		return second(c.KeyRows(ctx, "default", client.UsedKeys, 1, ""))
@@ -204,10 +198,7 @@ var methods = map[string]func(context.Context, *client.Client) error{
 		return firstError(c.TagPages(ctx, client.TagQuery{}))
 	},
 	"DeleteLinkIfVersion": func(ctx context.Context, c *client.Client) error {
-		if err := c.DeleteLinkIfVersion(ctx, "old", 1); !client.HasCode(err, client.CodeUpgradePending) {
-			return fmt.Errorf("want the refusal of a node without versions: %w", err)
-		}
-		return nil
+		return c.DeleteLinkIfVersion(ctx, "mine", 1)
 	},
 	"Verify": func(ctx context.Context, c *client.Client) error {
 		return second(c.Verify(ctx, "v", "code"))
@@ -246,10 +237,7 @@ var methods = map[string]func(context.Context, *client.Client) error{
 		return firstError(c.Redemptions(ctx, "v", ""))
 	},
 	"RetryCertificate": func(ctx context.Context, c *client.Client) error {
-		if _, err := c.RetryCertificate(ctx, "default"); !client.HasCode(err, client.CodeNotSupported) {
-			return fmt.Errorf("want the refusal of a node without certificates: %w", err)
-		}
-		return nil
+		return second(c.RetryCertificate(ctx, "default"))
 	},
 	"SetRetention": func(ctx context.Context, c *client.Client) error {
 		return second(c.SetRetention(ctx, client.Retention{KeepExpired: "90d"}, false))
@@ -268,13 +256,6 @@ var methods = map[string]func(context.Context, *client.Client) error{
 }
 
 func second[T any](_ T, err error) error { return err }
-
-func withoutDomains(err error) error {
-	if !client.HasCode(err, client.CodeUpgradePending) {
-		return fmt.Errorf("want the refusal of a node without domains: %w", err)
-	}
-	return nil
-}
 
 // firstError returns the error that comes with the first element.
 func firstError[T any](all iter.Seq2[T, error]) error {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -179,7 +178,7 @@ func TestBackupDoesNotBegin(t *testing.T) {
 		if err := c.Backup(ctx, io.Discard); err != nil {
 			t.Error(err)
 		}
-	}, alive(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }), slowly(fakenode.Backup("rows")))
+	}, alive(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }), slowly(backupOf("rows")))
 }
 
 // alive answers /livez and passes other requests to h.

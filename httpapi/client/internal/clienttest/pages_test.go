@@ -6,13 +6,12 @@ import (
 	"iter"
 	"net/http"
 	"net/http/httptest"
+	"reflect"
 	"slices"
 	"sync/atomic"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -54,16 +53,20 @@ func TestLinksIterator(t *testing.T) {
 }
 
 func TestKeyRowPages(t *testing.T) {
-	node := &fakenode.Node{Rows: make([]cluster.KeyRow, 3)}
-	for i := range node.Rows {
-		node.Rows[i].From, node.Rows[i].To = uint64(i), uint64(i+1)
+	c, ctx := clientOf(t, startNode(t)), t.Context()
+	for _, name := range []string{"a", "b", "c"} { // each request gets a row
+		must(c.Take(ctx, "", 1, client.WithIdempotencyKey(name)))(t)
 	}
-	var sizes []int
-	for page, err := range newPair(t, node).KeyRowPages(t.Context(), "default", client.UnusedKeys, 2) {
-		sizes = append(sizes, len(must(page, err)(t).Rows))
+	want := must(c.KeyRows(ctx, "default", client.UsedKeys, 100, ""))(t).Rows
+
+	var got []client.KeyRow
+	pages := 0
+	for page, err := range c.KeyRowPages(ctx, "default", client.UsedKeys, 2) {
+		got = append(got, must(page, err)(t).Rows...)
+		pages++
 	}
-	if !slices.Equal(sizes, []int{2, 1}) {
-		t.Errorf("got %v, want %v", sizes, []int{2, 1})
+	if pages < 2 || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v in %d pages, want %+v in several", got, pages, want)
 	}
 }
 
@@ -71,7 +74,12 @@ func TestKeyRowPages(t *testing.T) {
 func TestReadAheadEnds(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	endless := newPair(t, &fakenode.Node{Endless: true}).LinkPages(ctx, client.LinkQuery{}, client.WithReadAhead())
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		io.WriteString(w, `{"links":[{"key":"a"}],"next_cursor":"c`+r.FormValue("cursor")+`"}`)
+	}))
+	defer server.Close()
+
+	endless := newClient(t, server.URL).LinkPages(ctx, client.LinkQuery{}, client.WithReadAhead())
 	if err := firstError(endless); err != nil {
 		t.Fatal(err)
 	}

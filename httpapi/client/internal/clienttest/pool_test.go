@@ -1,7 +1,6 @@
 package clienttest
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,18 +16,11 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/httpapi"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 )
 
 func poolOf(t testing.TB, node httpapi.Service, config client.PoolConfig) *client.Pool {
 	t.Helper()
-	s, err := httpapi.New(httpapi.Config{Service: node})
-	if err != nil {
-		t.Fatal(err)
-	}
-	front := httptest.NewServer(s)
-	t.Cleanup(front.Close)
-	c, err := client.New(client.Config{Addrs: []string{front.URL}})
+	c, err := client.New(client.Config{Addrs: []string{listen(t, node)}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,24 +32,21 @@ func poolOf(t testing.TB, node httpapi.Service, config client.PoolConfig) *clien
 	return pool
 }
 
-// takenKeys summarizes the calls of Take and Return.
-func takenKeys(node *fakenode.Node) (count, requests, largest, returned int) {
-	for _, asked := range node.Asked() {
-		switch call := asked.(fakenode.Call); call.Method {
-		case "TakeKeys":
-			n := call.Args[0].(cluster.TakeRequest).Count
-			count = count + n
-			requests = requests + 1
-			largest = max(largest, n)
-		case "ReturnKeys":
-			returned += len(call.Args[2].([]string))
-		}
-	}
-	return count, requests, largest, returned
+// countingNode counts the requests for keys.
+type countingNode struct {
+	*cluster.Node
+	keys, requests, largest atomic.Int64
+}
+
+func (n *countingNode) TakeKeys(ctx context.Context, r cluster.TakeRequest) (cluster.Keys, error) {
+	n.keys.Add(int64(r.Count))
+	n.requests.Add(1)
+	n.largest.Store(max(n.largest.Load(), int64(r.Count))) // a pool sends one request at a time
+	return n.Node.TakeKeys(ctx, r)
 }
 
 func TestPool(t *testing.T) {
-	node := &fakenode.Node{}
+	node := &countingNode{Node: startNode(t)}
 	pool := poolOf(t, node, client.PoolConfig{Min: 10, Max: 500})
 	const clients, each = 8, 2_000
 	var mu sync.Mutex
@@ -85,9 +74,9 @@ func TestPool(t *testing.T) {
 	if err != nil {
 		t.Error(err)
 	}
-	count, requests, largest, gone := takenKeys(node)
-	if count != len(seen)+returned || gone != returned {
-		t.Errorf("%d keys fetched, %d taken, %d returned, %d of them arrived", count, len(seen), returned, gone)
+	count, requests, largest := int(node.keys.Load()), node.requests.Load(), node.largest.Load()
+	if count != len(seen)+returned {
+		t.Errorf("%d keys fetched, %d taken, %d returned", count, len(seen), returned)
 	}
 	if largest != 500 || requests > clients*each/100 {
 		t.Errorf("%d requests of up to %d keys for %d: it has not found its size; want requests <= %v and largest = 500",
@@ -101,11 +90,10 @@ func TestPool(t *testing.T) {
 	}
 }
 
-func TestPoolWithoutACluster(t *testing.T) {
-	node := &fakenode.Node{Err: cluster.ErrRefused}
-	pool := poolOf(t, node, client.PoolConfig{Min: 4, Max: 4})
-	if _, err := pool.Take(t.Context()); !client.HasCode(err, "refused") {
-		t.Errorf("Take = %v, want the code refused", err)
+func TestPoolWithoutAKeyspace(t *testing.T) {
+	pool := poolOf(t, startNode(t), client.PoolConfig{Keyspace: "missing", Min: 4, Max: 4})
+	if _, err := pool.Take(t.Context()); !client.HasCode(err, "keyspace_not_found") {
+		t.Errorf("Take = %v, want the code keyspace_not_found", err)
 	}
 	gone, leave := context.WithCancel(t.Context())
 	leave()
@@ -204,20 +192,8 @@ func TestPoolClosedWhileItFetches(t *testing.T) {
 	}
 }
 
-// endless returns any number of equal keys.
-type endless struct{ fakenode.Node }
-
-func (*endless) TakeKeys(_ context.Context, r cluster.TakeRequest) (cluster.Keys, error) {
-	return cluster.Keys{
-		Keyspace: "default",
-		Length:   6,
-		Bytes:    bytes.Repeat([]byte("aB3xZ9"), r.Count),
-		Receipt:  []byte("r"),
-	}, nil
-}
-
 func BenchmarkPool(b *testing.B) {
-	pool := poolOf(b, &endless{}, client.PoolConfig{Min: 10_000, Max: 100_000})
+	pool := poolOf(b, startNode(b), client.PoolConfig{Min: 10_000, Max: 100_000})
 	b.ReportAllocs()
 	for b.Loop() {
 		if _, err := pool.Take(b.Context()); err != nil {

@@ -2,23 +2,31 @@ package clienttest
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"errors"
 	"io"
 	"net/http"
 	"os"
-	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
+// backupOf wraps any text in the header and the checksums of a backup. A client checks no more.
+func backupOf(rows string) string {
+	const head = "kgsbackp\x00\x00\x00\x01\x00\x00\x00\x00"
+	headSum := sha256.Sum256([]byte(head))
+	file := head + string(headSum[:]) + rows
+	sum := sha256.Sum256([]byte(file))
+	return file + string(sum[:])
+}
+
 // longBackup takes slowly at least 100 seconds.
-var longBackup = fakenode.Backup(strings.Repeat(",", 100))
+var longBackup = backupOf(strings.Repeat(",", 100))
 
 // A proxy may end a backup that broke off like a complete response. That can happen after any byte, also right
 // after the checksum of the header.
@@ -55,26 +63,23 @@ func TestBackupThatEndsEarly(t *testing.T) {
 }
 
 func TestBackupAndRestore(t *testing.T) {
-	file := fakenode.Backup(strings.Repeat("backup", 100_000))
-	node := &fakenode.Node{File: []byte(file)}
-	c, ctx := newPair(t, node), t.Context()
-	var got bytes.Buffer
-	if err := c.Backup(ctx, &got); err != nil || got.String() != file {
-		t.Fatalf("got %d bytes, %v; want the whole backup of %d bytes", got.Len(), err, len(file))
+	old, ctx := clientOf(t, startNode(t)), t.Context()
+	must(old.CreateKeyspace(ctx, client.NewKeyspace{Name: "more", Alphabet: "base62", Length: 8}))(t)
+	link := must(old.CreateLink(ctx, client.NewLink{URL: "https://a.example/"}))(t)
+	var file bytes.Buffer
+	check.NoError(t, old.Backup(ctx, &file))
+
+	c := clientOf(t, startNode(t))
+	const floor, higherFloor = 5_000_000_000, 7_000_000_000
+	done := must(c.Restore(ctx, bytes.NewReader(file.Bytes()), int64(file.Len()), floor, client.WithFloor("more", higherFloor)))(t)
+	if !done.Adopted || done.Backup.ClusterID != must(old.ClusterStatus(ctx))(t).ClusterID || done.Meta.Index != done.Index {
+		t.Errorf("got %+v, want the backup of the old cluster adopted", done)
 	}
-	node.Asked()
-	done := must(c.Restore(ctx, strings.NewReader(file), int64(len(file)), 77, client.WithFloor("vouchers", 5)))(t)
-	if !done.Adopted || done.Index != 15 || done.LinksLost != 1 || done.Backup.ClusterID != "c-old" ||
-		!done.Backup.Time.Equal(fakenode.Now) || len(done.Warnings) != 2 || done.Meta.Index != 15 ||
-		!reflect.DeepEqual(done.Keyspaces[1], client.RestoredKeyspace{Name: "full", Burned: 9, HighWaterMark: 9}) {
-		t.Errorf("got %+v, want c-old adopted at index 15, with 1 lost link, 2 warnings and 9 burned keys",
-			done)
+	if spaces := done.Keyspaces; len(spaces) != 2 || spaces[0].HighWaterMark < floor ||
+		spaces[0].HighWaterMark >= higherFloor || spaces[1].HighWaterMark < higherFloor {
+		t.Errorf("got %+v, want each key space at its floor", spaces)
 	}
-	args := node.Asked()[0].(fakenode.Call).Args
-	request := args[1].(cluster.RestoreRequest)
-	if args[0] != file || request.Floors.String() != "77 vouchers=5" || request.IdempotencyKey == "" {
-		t.Errorf("%d bytes sent, %+v", len(args[0].(string)), request)
-	}
+	check.Equal(t, must(c.Resolve(ctx, link.Key))(t), link.URL)
 }
 
 // A restore is retried at the next node with the same idempotency key, whatever happened at the first one. A
@@ -137,7 +142,7 @@ func TestBackupFromTheNextNode(t *testing.T) {
 				got.String(), err, longBackup)
 		}
 		half := on.script(func(w http.ResponseWriter, r *http.Request) {
-			io.WriteString(w, fakenode.Backup(strings.Repeat("x", 200_000))[:100_000])
+			io.WriteString(w, backupOf(strings.Repeat("x", 200_000))[:100_000])
 			hangUp(w, r)
 		})
 		if err := on.client(half.URL, b.URL).Backup(t.Context(), &got); err == nil || b.requests() != 1 {

@@ -7,17 +7,15 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"reflect"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/memnet"
 )
@@ -117,15 +115,30 @@ func TestSlowAnswersKeepConnections(t *testing.T) {
 // node there.
 type nodes [][]func(*testing.T) http.Handler
 
-func healthy(t *testing.T) http.Handler { return serverOf(t, &fakenode.Node{}) }
+// healthy serves a node with what methods needs.
+func healthy(t *testing.T) http.Handler {
+	server := serverOf(t, startCluster(t, 1, time.Second).Node("n1"))
+	for _, request := range [][2]string{
+		{"/v1/links", `{"alias":"mine","url":"https://a.example/"}`},
+		{"/v1/links", `{"alias":"old","url":"https://a.example/"}`},
+		{"/v1/keyspaces", `{"name":"v","alphabet":"crockford32","length":12,"redeemable":true}`},
+	} {
+		r, w := httptest.NewRequest("POST", request[0], strings.NewReader(request[1])), httptest.NewRecorder()
+		r.Header.Set("Content-Type", "application/json")
+		if server.ServeHTTP(w, r); w.Code != http.StatusCreated {
+			t.Fatalf("%s: %s", request, w.Body)
+		}
+	}
+	return server
+}
 
 // leaderless waits for a leader until the deadline.
 func leaderless(t *testing.T) http.Handler {
-	return serverOf(t, &fakenode.Node{Err: cluster.ErrNoLeader, Hook: func(ctx context.Context, method string) {
-		if method != "RestoreBackup" { // has no deadline
-			<-ctx.Done()
-		}
-	}})
+	c := startCluster(t, 3, time.Second)
+	c.Stop("n2")
+	c.Stop("n3")
+	time.Sleep(time.Minute)
+	return serverOf(t, c.Node("n1"))
 }
 
 func silent(*testing.T) http.Handler {
@@ -142,15 +155,6 @@ func limited(*testing.T) http.Handler {
 			w.WriteHeader(http.StatusTooManyRequests)
 		}
 	})
-}
-
-// serverOf returns the real server for a node with some links.
-func serverOf(t *testing.T, node *fakenode.Node) http.Handler {
-	t.Helper()
-	node.Name = "n1"
-	node.Stored = map[string]*pb.Link{"mine": {Url: "https://a.example/"}, "old": {Url: "https://a.example/"}}
-	node.Spaces = []cluster.KeyspaceStats{{Name: "default", Length: 6, Size: 64}}
-	return must(httpapi.New(httpapi.Config{Service: node}))(t)
 }
 
 // network is an in-memory network for virtual time.

@@ -108,15 +108,13 @@ func TestRefusalsOfProxies(t *testing.T) {
 	}, forbids, noLeader)
 }
 
-// lines is the response to a batch. A number stands for a problem with this status, a word for a link. 400 is
-// an older node's refusal of a shared receipt.
+// lines is the response to a batch. A number stands for a problem with this status, a word for a link.
 func lines(results ...any) http.HandlerFunc {
-	codes := map[int]string{400: "invalid_request", 401: "unauthorized", 409: "alias_taken", 422: "idempotency_mismatch", 500: "internal", 503: "no_leader", 504: "outcome_unknown"}
+	codes := map[int]string{401: "unauthorized", 409: "alias_taken", 422: "idempotency_mismatch", 500: "internal", 503: "no_leader", 504: "outcome_unknown"}
 	var text strings.Builder
 	for i, r := range results {
 		if status, ok := r.(int); ok {
-			detail := map[int]string{400: `unknown field "receipt_line"`}[status]
-			fmt.Fprintf(&text, `{"status":%d,"code":%q,"detail":%q,"line":%d}`+"\n", status, codes[status], detail, i+1)
+			fmt.Fprintf(&text, `{"status":%d,"code":%q,"line":%d}`+"\n", status, codes[status], i+1)
 		} else {
 			fmt.Fprintf(&text, `{"key":%q}`+"\n", r)
 		}
@@ -150,15 +148,12 @@ func TestBatchIsRepeatedUntilItIsSettled(t *testing.T) {
 		"silent, then a node refuses":  {answers{unanswered, lines("a", 401)}, "a unknown, unknown"},
 		"unknown, then a node refuses": {answers{lines(401, 504), lines(401, 503), lines(401, 401)}, "unauthorized unknown, unknown"},
 		"a node refuses twice":         {answers{lines(401, 504), lines(401, "b")}, "unauthorized b"},
-		"lost at an older node":        {answers{hangUp, lines("a", 400), lines("a", "b")}, "a b"},
 
-		"older node, then newer":      {answers{lines(503, 400), lines("a", "b"), lines("a", 422)}, "a b"},
-		"lost at a newer node":        {answers{hangUp, lines("a", 400), lines("a", 422)}, "a unknown, unknown"},
 		"repeat of whole receipts":    {answers{lines("a", 422), lines("a", "b")}, "a b"},
 		"key of another batch":        {answers{lines(422, 422)}, "idempotency_mismatch idempotency_mismatch"},
-		"whole receipts are lost":     {answers{lines("a", 400), hangUp}, "a unknown, unknown"},
-		"whole receipts are too long": {answers{lines("a", 400), problem(413, "c")}, "a invalid_request, c: T: D"},
-		"created with whole receipts": {append(slices.Repeat(answers{lines(503, 400)}, 16), lines("a", "b")), "a b"},
+		"whole receipts are lost":     {answers{lines("a", 422), hangUp}, "a unknown, unknown"},
+		"whole receipts are too long": {answers{lines("a", 422), problem(413, "c")}, "a idempotency_mismatch, c: T: D"},
+		"created with whole receipts": {append(slices.Repeat(answers{lines(503, 422)}, 16), lines("a", "b")), "a b"},
 	} {
 		keys, next := make(chan string, 100), inTurn(tt.answers...)
 		node := func(w http.ResponseWriter, r *http.Request) {

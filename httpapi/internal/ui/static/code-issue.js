@@ -57,7 +57,7 @@ async function issue(wanted) {
   const taken = await call("POST", "v1/keys", wanted).finally(() => placeholder.remove());
   announce(`${plural(taken.keys.length, "code")} issued`);
   refresh();
-  return { label: wanted.label, expires_at: wanted.expires_at, ...taken }; // older nodes do not report the expiry
+  return { label: wanted.label, ...taken };
 }
 
 function show(taken) {

@@ -6,7 +6,7 @@ import { certificateBadge, certificateNote, retryAction, watchCertificates } fro
 import { hostOf, learnDomains } from "./domain-names.js";
 import { bare, plural } from "./format.js";
 import { fault } from "./forms.js";
-import { canSetDomainKeys, readLevel } from "./health.js";
+import { readLevel } from "./health.js";
 import { webAddress } from "./link-fields.js";
 import { toast } from "./notify.js";
 import { openMenu } from "./popup.js";
@@ -75,7 +75,8 @@ const lowerCaseField = (on) => h("label", { className: "check" },
 
 const settingFields = (domain) => [
   ...targetFields(domain),
-  ...(canSetDomainKeys() ? [keyspaceField(domain.keyspace), lowerCaseField(domain.try_lower_case)] : []),
+  keyspaceField(domain.keyspace),
+  lowerCaseField(domain.try_lower_case),
 ];
 
 // editedValue returns the value of a control for the API, or undefined if it is unchanged.

@@ -13,16 +13,12 @@ const noMajority = () => Boolean(known.cluster) && spare(known.cluster.nodes) < 
 // readLevel returns the query parameters for a read. Without a majority, the node can still show its own state.
 export const readLevel = () => (noMajority() ? { consistency: "local" } : {});
 
-// knowsCommands is false until the last node has this version of the command set.
+// knowsCommands is false until the last node has this version of the command set. Every cluster that serves knows set 19.
 export const knowsCommands = (version) => !(known.cluster?.commands < version);
 
-export const canPause = () => knowsCommands(11);
-
-// canSetDomainKeys is about the key space of a domain, and its aliases in lower case.
-export const canSetDomainKeys = () => knowsCommands(13);
-
 export function updateHealth(news) {
-  const [before, couldPause] = [noMajority(), canPause()];
+  const before = noMajority();
+  const commands = known.cluster?.commands;
   Object.assign(known, news);
   const [state, text] = assess(known);
   $("health").title = known.error?.message ?? "";
@@ -39,7 +35,8 @@ export function updateHealth(news) {
   if (lost) drawLostConnection(known);
   if (isMajorityLost()) drawLostMajority(known);
   if (back) note("connected to the cluster again");
-  if (back || before !== noMajority() || couldPause !== canPause()) refresh();
+  const hasSwitched = commands && known.cluster?.commands > commands;
+  if (back || before !== noMajority() || hasSwitched) refresh();
 }
 
 // assess sums up the cluster's status. It is "bad" only if requests fail now. In the text, nodes come before warnings.

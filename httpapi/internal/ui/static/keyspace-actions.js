@@ -2,7 +2,6 @@
 import { call } from "./api.js";
 import { ask } from "./dialog.js";
 import { $, h } from "./dom.js";
-import { knowsCommands } from "./health.js";
 import { offersKeys, takeKeys } from "./keys.js";
 import { example, isLong } from "./keyspace-parts.js";
 import { remember } from "./keyspaces.js";
@@ -21,7 +20,7 @@ export function actionsOf(k) {
     hasVouchers && { text: "Vouchers", symbol: "ticket", run: () => location.assign(hashOf("vouchers", { keyspace: k.name })) },
     mayChange && !isSetToGrow && !isLong(k) && { text: "Let it grow", symbol: "grow", run: () => grow(k) },
     mayChange && isSetToGrow && { text: "Stop growth", symbol: "pause", run: () => stopGrowth(k) },
-    mayChange && knowsCommands(14) && k.name !== "default" && { text: "Retire", symbol: "archive", run: () => retire(k) },
+    mayChange && k.name !== "default" && { text: "Retire", symbol: "archive", run: () => retire(k) },
     may("admin") && k.retired && { text: "Bring back", symbol: "rotate", run: () => bringBack(k) },
   ].filter(Boolean);
 }

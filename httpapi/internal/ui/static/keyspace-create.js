@@ -4,7 +4,6 @@ import { ask } from "./dialog.js";
 import { h, render } from "./dom.js";
 import { about } from "./format.js";
 import { checkbox, field } from "./forms.js";
-import { knowsCommands } from "./health.js";
 import { example, isLong } from "./keyspace-parts.js";
 import { allKeyspaces, remember } from "./keyspaces.js";
 import { toast } from "./notify.js";
@@ -69,12 +68,12 @@ const fields = (redeemable, others, form = freeForm(redeemable, others)) => h("d
   field("Characters", { name: "characters", placeholder: "A-Z2-7", ...verbatim }),
   h("div", { className: "options" },
     checkbox("Add a check character", { name: "check", checked: redeemable }, "Detects typing mistakes."),
-    knowsCommands(14) && checkbox("No leading zero", { name: "no_leading_zero" }, "For keys that are stored as numbers."),
+    checkbox("No leading zero", { name: "no_leading_zero" }, "For keys that are stored as numbers."),
     !redeemable && checkbox("Ignore case", { name: "case_insensitive" }, "For keys that people type."),
     redeemable && checkbox("Restricted", { name: "restricted", checked: true }, usesTokens()
       ? "To admins, and tokens for this key space."
       : "This has no effect until the cluster requires tokens."),
-    knowsCommands(13) && checkbox("Standalone", { name: "standalone" }, "May overlap others, but gets no links. Unique only within this key space.")),
+    checkbox("Standalone", { name: "standalone" }, "May overlap others, but gets no links. Unique only within this key space.")),
   h("div", { className: "preview", role: "status" }));
 
 function freeName(usual, others) {
@@ -106,7 +105,7 @@ const keyLengths = (k) => (k.lengths ?? [k]).map(({ length }) => (k.prefix ?? ""
 
 const control = (body, name) => body.querySelector(`[name="${name}"]`);
 
-// option leaves out an option that is off, because older nodes refuse a field that they do not know.
+// option leaves out an option that is off or hidden.
 const option = (body, name) => (control(body, name)?.checked && control(body, name).offsetParent ? true : undefined);
 
 function request(body, redeemable) {
@@ -167,8 +166,7 @@ function preview(form) {
 function lengthsOf(alphabet) {
   const radix = alphabet.length;
   return Array.from({ length: 64 }, (_, i) => i + 1)
-    .filter((length) => radix ** length >= 1e6 && radix ** Math.ceil(length / 2) <= 2 ** 56)
-    .filter((length) => knowsCommands(15) || !isLong({ alphabet, length }));
+    .filter((length) => radix ** length >= 1e6 && radix ** Math.ceil(length / 2) <= 2 ** 56);
 }
 
 // storage says which type holds every number with so many digits.

@@ -2,7 +2,6 @@
 import { ask } from "./dialog.js";
 import { h } from "./dom.js";
 import { plural } from "./format.js";
-import { canPause } from "./health.js";
 import { pauseHint, restoreHint } from "./link-edit.js";
 import { Fields } from "./link-fields.js";
 import { labels } from "./problem.js";
@@ -83,8 +82,8 @@ export function deleteLinks({ filter, amount }, done) {
 
   ask({
     title: `Delete ${amount}?`,
-    body: [h("p", {}, "Deleted links stop working, and no new link gets their keys."), restoreHint(), canPause() && pauseHint()],
-    instead: canPause() && { text: "Pause instead", run: () => pauseLinks({ filter, amount }, done) },
+    body: [h("p", {}, "Deleted links stop working, and no new link gets their keys."), restoreHint(), pauseHint()],
+    instead: { text: "Pause instead", run: () => pauseLinks({ filter, amount }, done) },
     action: "Delete",
     danger: true,
     prepare: filter.keys ? null : countFirst,

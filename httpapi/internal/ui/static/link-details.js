@@ -4,7 +4,7 @@ import { $, button, fact, h, icon, put, render } from "./dom.js";
 import { fromID, idOf, linkPath, withParams } from "./domain-names.js";
 import { bare, count, when } from "./format.js";
 import { fault } from "./forms.js";
-import { canPause, readLevel } from "./health.js";
+import { readLevel } from "./health.js";
 import { deleteLink, editLink, togglePause } from "./link-edit.js";
 import { redirects } from "./link-fields.js";
 import { changeOwner } from "./link-owner.js";
@@ -67,7 +67,7 @@ const actions = (link) => [
   button({ className: "primary", onclick: () => copyLink(link) }, icon("copy"), "Copy"),
   mayChange(link) && [
     button({ onclick: () => editLink(link, refresh) }, icon("edit"), "Edit"),
-    canPause() && button({ onclick: () => togglePause(link, refresh) }, icon(link.paused ? "play" : "pause"), link.paused ? "Resume" : "Pause"),
+    button({ onclick: () => togglePause(link, refresh) }, icon(link.paused ? "play" : "pause"), link.paused ? "Resume" : "Pause"),
     button({ className: "danger", onclick: () => deleteLink(link, deleted, refresh) }, icon("trash"), "Delete"),
   ],
 ];

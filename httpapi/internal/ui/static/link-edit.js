@@ -4,7 +4,6 @@ import { ask } from "./dialog.js";
 import { h } from "./dom.js";
 import { idOf, linkPath } from "./domain-names.js";
 import { bare, when } from "./format.js";
-import { canPause } from "./health.js";
 import { Fields, same } from "./link-fields.js";
 import { obstacle } from "./link-parts.js";
 import { toast } from "./notify.js";
@@ -48,15 +47,12 @@ export function editLink(link, done) {
 
 // save returns the changed link, or null if someone else changed it first.
 async function save(link, changes) {
-  const path = linkPath(link);
   try {
-    return await call("PATCH", path, { ...changes, if_version: link.version ?? 0 });
+    return await call("PATCH", linkPath(link), { ...changes, if_version: link.version ?? 0 });
   } catch (error) {
     if (error.code === "link_changed") return null;
-    if (error.code !== "upgrade_pending") throw error;
+    throw error;
   }
-  // A half-upgraded cluster has no versions. This check misses only an edit between the two requests.
-  return (await get(path)).updated_at === link.updated_at ? call("PATCH", path, changes) : null;
 }
 
 function conflict(before, now) {
@@ -92,7 +88,7 @@ export const pauseHint = () => h("p", {}, "A pause stops a link too, but keeps i
 // deleteLink calls done after the deletion, and focuses the element that it returns. It calls paused if the user
 // pauses the link instead.
 export function deleteLink(link, done, paused) {
-  const pausable = canPause() && !link.paused && obstacle(link) !== "Expired";
+  const pausable = !link.paused && obstacle(link) !== "Expired";
   ask({
     title: `Delete ${idOf(link)}?`,
     body: [h("p", {}, `${bare(link.short_url)} will stop working, and no new link gets ${idOf(link)}.`), restoreHint(), pausable && pauseHint()],

@@ -8,7 +8,7 @@ import { nameOf } from "./link-parts.js";
 const likeKey = /^[\w-]([\w.-]{0,62}[\w-])?$/;
 const mostShown = 5; // each domain can have one
 
-// findExact returns nothing after an error: older nodes refuse the request, and the search reports other errors itself.
+// findExact returns nothing after an error, because the search reports errors itself.
 export async function findExact(filter, signal) {
   if (!likeKey.test(filter.search ?? "")) return [];
   const path = listPath(filter, { key: filter.search, limit: mostShown });

@@ -2,7 +2,6 @@
 import { button, h, icon } from "./dom.js";
 import { idOf } from "./domain-names.js";
 import { age, bare, count } from "./format.js";
-import { canPause } from "./health.js";
 import { deleteLink, editLink, togglePause } from "./link-edit.js";
 import { hashWithTag } from "./link-filter.js";
 import { duplicateLink } from "./link-form.js";
@@ -46,6 +45,6 @@ const actions = (link, on) => [
   may("write") && { text: "Duplicate", symbol: "plus", run: () => duplicateLink(link) },
   mayChange(link) && { text: "Edit", symbol: "edit", run: () => editLink(link, on.edited) },
   mayChange(link) && { text: "Redirect rules", symbol: "rules", run: () => editRules(link, on.edited) },
-  mayChange(link) && canPause() && { text: link.paused ? "Resume" : "Pause", symbol: link.paused ? "play" : "pause", run: () => togglePause(link, on.edited) },
+  mayChange(link) && { text: link.paused ? "Resume" : "Pause", symbol: link.paused ? "play" : "pause", run: () => togglePause(link, on.edited) },
   mayChange(link) && { text: "Delete", symbol: "trash", danger: true, run: () => deleteLink(link, () => on.deleted(link), on.edited) },
 ];

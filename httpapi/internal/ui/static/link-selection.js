@@ -2,7 +2,6 @@
 import { $, put } from "./dom.js";
 import { idOf } from "./domain-names.js";
 import { count, plural } from "./format.js";
-import { canPause } from "./health.js";
 import { changeExpiry, changeTags, deleteLinks, pauseLinks, resumeLinks } from "./link-bulk.js";
 import { changeOwners } from "./link-owner.js";
 import { retarget } from "./link-retarget.js";
@@ -71,7 +70,6 @@ export class Selection {
     const wholePage = here > 0 && here === this.#onPage.length;
     Object.assign($("select-page"), { checked: wholePage, indeterminate: here > 0 && !wholePage });
     $("bulk").hidden = !this.#everything && !this.#keys.size;
-    $("bulk-pause").hidden = $("bulk-resume").hidden = !canPause();
     put($("selected"), this.#everything ? `All selected: ${this.#matching.amount}` : `${count(this.#keys.size)} selected`);
     $("select-matching").hidden = this.#everything || !matching;
     put($("select-matching"), `Select all (${matching?.amount})`);

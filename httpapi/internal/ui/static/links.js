@@ -157,7 +157,6 @@ const progressText = ({ read, candidates }) => `${count(Math.min(read, candidate
 
 function notice() {
   if (!page.obstacle) return "";
-  if (page.obstacle.code === "upgrade_pending") return "Links are sorted by key until all nodes are upgraded.";
   return `The cluster is sorting the links for the first time: ${page.obstacle.progress ?? 0} %. Meanwhile they are sorted by key.`;
 }
 

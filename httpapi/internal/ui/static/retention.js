@@ -18,7 +18,7 @@ function show({ keep_expired: kept }) {
   for (const el of document.querySelectorAll("[data-retention]")) put(el, sentence());
 }
 
-// learnRetention keeps the last answer if the node gives none. Older nodes have only the default.
+// learnRetention keeps the last answer if the node gives none.
 export function learnRetention() {
   const before = saves;
   if (may("read") && !limitedTo("keyspace")) get(`${path}?consistency=local`, { background: true }).then((answer) => before === saves && show(answer), () => {});

@@ -11,7 +11,7 @@ let pageURL;
 
 // offerProvider shows the button if people can sign in.
 export async function offerProvider() {
-  const offer = await get("v1/sign-in", { background: true }).catch(() => ({})); // older nodes lack the route
+  const offer = await get("v1/sign-in", { background: true }).catch(() => ({})); // a token works without it
   const isNew = offer.enabled && !pageURL;
   pageURL = offer.page_url;
   $("provider").hidden = !offer.enabled;

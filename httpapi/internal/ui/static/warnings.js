@@ -5,7 +5,7 @@ import { copy } from "./save.js";
 
 const mostShown = 5;
 
-let known = {}; // a node of an earlier release sends no list
+let known = {};
 let showsAll = false;
 
 export const warningsOf = (keyspace) => known.warnings?.filter((w) => w.keyspace === keyspace.name) ?? [];
@@ -30,7 +30,7 @@ function draw() {
     warnings.length > mostShown && h("p", { className: "item", "data-key": "more" },
       button({ className: "plain small", onclick: toggle }, showsAll ? "Show fewer" : `Show all ${warnings.length}`)),
     isLimited && h("p", { className: "item dim", "data-key": "limited" }, "You see only some warnings, because your access is limited to a domain or a key space."),
-    isIncomplete && h("p", { className: "item warn", "data-key": "incomplete" }, "The list of warnings is incomplete: a node does not answer, is behind, or runs an older release."));
+    isIncomplete && h("p", { className: "item warn", "data-key": "incomplete" }, "The list of warnings is incomplete: a node does not answer, or is behind."));
 }
 
 function toggle() {

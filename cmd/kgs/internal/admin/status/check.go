@@ -100,8 +100,8 @@ type rollout struct {
 type readiness struct {
 	addr    string
 	node    string   // "" if no node has answered
-	cluster string   // "" if the node has none yet, or runs an earlier release
-	voters  []string // nodes of earlier releases name none
+	cluster string   // "" if the node has none yet
+	voters  []string // empty if the node has no cluster
 	err     error    // nil if the node is ready
 
 	closedPorts []string // of other members, as ID=PORT

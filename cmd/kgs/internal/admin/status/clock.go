@@ -67,11 +67,6 @@ func aheadOf(d time.Duration, other string) string {
 // clockTable writes the clocks of the cluster and its nodes.
 func clockTable(t *display.Table, status client.ClusterStatus) {
 	c := status.Clock
-	if c.Nodes.IsZero() {
-		t.Line("the answering node runs an older version, which does not report clocks")
-		return
-	}
-
 	cluster := display.Cell{Text: "right", Style: display.Good}
 	if ahead := c.Cluster.Sub(c.Nodes); ahead > maxClockOffset {
 		cluster = display.Cell{Text: aheadOf(ahead, "the nodes'"), Style: display.Bad}

@@ -60,17 +60,6 @@ n4: gone
 `, answer+"\n")
 }
 
-func TestStatusNamesTheOtherSideOnce(t *testing.T) {
-	const node = `{"id":"%s","role":"follower","healthy":true,"other_side":"n1 at h1:2"}`
-	answer := fmt.Sprintf(`{"cluster_id":"c1","nodes":[`+node+","+node+"]}", "n4", "n5")
-	url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster": clitest.Answer(200, answer)})
-
-	got := kgs.Run(t, "", "cluster", "status", "--addr", url).Want(t, cli.ExitOK).Stdout
-	if strings.Count(got, "another side of this cluster runs on n1 at h1:2") != 1 {
-		t.Errorf("want one remark about n1, got:\n%s", got)
-	}
-}
-
 func TestStatusDoesNotAdviseStartingNodesInASplitBrain(t *testing.T) {
 	const nodes = `{"cluster_id":"c1","nodes":[{"id":"n1","applied_index":9,"other_side":%q},{"id":"n2"},{"id":"n3"}],"warnings":[]}`
 	for otherSide, wantStart := range map[string]bool{"": true, "n3 at h3:2": false} {
@@ -83,7 +72,7 @@ func TestStatusDoesNotAdviseStartingNodesInASplitBrain(t *testing.T) {
 	}
 }
 
-// A wrong clock of a node or of the cluster causes a remark, and can be shown and set.
+// A wrong clock of a node or of the cluster can be shown and set.
 func TestClockCommand(t *testing.T) {
 	answer := func(cluster string, ahead int) string {
 		return fmt.Sprintf(`{"cluster_id":"c1","leader":"n1","term":3,"nodes":[`+
@@ -102,12 +91,6 @@ func TestClockCommand(t *testing.T) {
 		},
 	})
 	args := []string{"cluster", "--addr", url}
-	remarks := kgs.Run(t, "", append(args, "status")...).Want(t, cli.ExitOK).Stdout
-	for _, want := range []string{"\nn2: its clock is 1m30s behind", "\nthe cluster's clock, by which links expire, is 8760h0m0s ahead of the nodes'"} {
-		if !strings.Contains(remarks, want) {
-			t.Errorf("no %q in %s", want, remarks)
-		}
-	}
 	inZone := func(text string) string {
 		at, err := time.Parse(time.DateTime, text)
 		if err != nil {

@@ -102,9 +102,6 @@ func clusterRemarks(status client.ClusterStatus, nodes []client.Node) []string {
 	for _, n := range nodes {
 		remarks = append(remarks, nodeRemarks(status, n, newestCommands)...)
 	}
-	if status.Warnings == nil {
-		remarks = append(remarks, remarksForOlderNode(status, nodes)...)
-	}
 
 	// If a majority runs, the other remarks say what it lacks.
 	_, _, spare := splitVoters(nodes)
@@ -150,39 +147,6 @@ func nodeRemarks(status client.ClusterStatus, n client.Node, newestCommands uint
 			n.ID, n.Commands, newestCommands, status.Commands)
 	}
 	return remarks
-}
-
-// remarksForOlderNode returns what the warnings would say about a split brain and about clocks, if
-// the answering node had warnings.
-func remarksForOlderNode(status client.ClusterStatus, nodes []client.Node) []string {
-	remarks := otherSides(nodes)
-	for _, n := range nodes {
-		ahead := time.Duration(n.ClockAheadMS) * time.Millisecond
-		if n.Problem == "" && ahead.Abs() > maxClockOffset {
-			remarks = append(remarks, fmt.Sprintf("%s: its clock is %s; correct the one that is wrong",
-				n.ID, aheadOf(ahead, "that of the answering node")))
-		}
-	}
-
-	if ahead := status.Clock.Cluster.Sub(status.Clock.Nodes); ahead > maxClockOffset {
-		remarks = append(remarks, fmt.Sprintf(
-			"the cluster's clock, by which links expire, is %s; see 'kgs help cluster clock'",
-			aheadOf(ahead, "the nodes'")))
-	}
-	return remarks
-}
-
-// otherSides returns a remark for each node of another side that the members have met.
-func otherSides(nodes []client.Node) (remarks []string) {
-	const remark = "another side of this cluster runs on %s since a recovery: stop one side, and see 'kgs help cluster rejoin'"
-	for _, n := range nodes {
-		if n.OtherSide != "" {
-			remarks = append(remarks, fmt.Sprintf(remark, n.OtherSide))
-		}
-	}
-
-	slices.Sort(remarks)
-	return slices.Compact(remarks)
 }
 
 func byID(nodes []client.Node) []client.Node {

@@ -23,8 +23,7 @@ func TestWarningsAndCheck(t *testing.T) {
 		{"warnings", healthy + `,"warnings":[` + low + "," + low + `]}`, " left\n    kgs grow\n", "needs attention: KgsKeysLow\n"},
 		{"an unhealthy node", unhealthy + `,"warnings":[]}`, "n1: stuck\n", "n1 is unhealthy"},
 		{"a closed port", unhealthy + `,"warnings":[` + closed + `]}`, "closed\n    kgs status\n", "KgsPeerCallsFail at n1:9080\n"},
-		{"an older member", healthy + `,"warnings":[],"warnings_incomplete":true}`, "or has just started\n", "incomplete"},
-		{"an older node answers", healthy + `}`, "an older version, which has none\n", "incomplete"},
+		{"a new member", healthy + `,"warnings":[],"warnings_incomplete":true}`, "a node has just started\n", "incomplete"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster": clitest.Answer(200, tt.answer)})

@@ -75,8 +75,8 @@ func (im *importer) checkAll(ctx context.Context, rows []linkfile.Row, answers [
 }
 
 // keyToFetch returns the key of the link that the importer must fetch to interpret an answer, or "" if the
-// answer is clear. For example, a node of an older release replays an answer without saying whether the link
-// was changed or deleted since.
+// answer is clear. For example, a node may replay an answer, and not know whether the link was
+// changed or deleted since.
 func (im *importer) keyToFetch(want client.NewLink, a client.BatchResult) string {
 	switch {
 	case a.Own != nil && !im.hasOtherOwner(*a.Own, want):

@@ -129,14 +129,7 @@ func (im *importer) overwriteLink(ctx context.Context, link client.Link, want cl
 	}
 
 	err := im.retry(ctx, func(ctx context.Context) (err error) {
-		change := changeTo(want, fields)
-		link, err = im.api.UpdateLink(ctx, name, change)
-
-		// Nodes up to 0.11.0 do not know Restore, which only rare values need.
-		if change.Restore && client.HasCode(err, client.CodeUpgradePending) {
-			change.Restore = false
-			link, err = im.api.UpdateLink(ctx, name, change)
-		}
+		link, err = im.api.UpdateLink(ctx, name, changeTo(want, fields))
 		return err
 	})
 

@@ -10,7 +10,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/linkfile"
 	"github.com/kgs-cluster/kgs/internal/tempfile"
@@ -67,12 +66,9 @@ func askCluster(ctx context.Context, s *remote.Session, o *options) error {
 		o.Now = status.Clock.Cluster
 	}
 
-	o.KeepHistory = status.Commands >= cmdset.LinkHistories
-	if o.KeepHistory {
-		self, err := s.Self(ctx)
-		o.KeepHistory = self.Role == "admin" || self.Role == "editor" || err != nil && isRetryable(err)
-		o.KeepAuthors = o.KeepHistory && self.Role != "editor" && status.Commands >= cmdset.Editors
-	}
+	self, err := s.Self(ctx)
+	o.KeepHistory = self.Role == "admin" || self.Role == "editor" || err != nil && isRetryable(err)
+	o.KeepAuthors = o.KeepHistory && self.Role != "editor"
 	return nil
 }
 

@@ -12,8 +12,7 @@ import (
 var likeKey = regexp.MustCompile(`^[\w.-]+$`)
 
 // Exact returns the links whose key is exactly the text that q searches for. Each domain can have one such
-// link. Exact needs one quick request. It returns nothing if q asks for a later page, or if the node runs an
-// older release.
+// link. Exact needs one quick request. It returns nothing if q asks for a later page.
 func Exact(ctx context.Context, lister Lister, q client.LinkQuery) ([]client.Link, error) {
 	q.Key = cmp.Or(strings.TrimSpace(q.Search), q.Text)
 	if !likeKey.MatchString(q.Key) || q.Cursor != "" {

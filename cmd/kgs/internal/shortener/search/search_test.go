@@ -22,9 +22,9 @@ const (
 
 // node has links whose names are their places in the order newest, from 1 on.
 type node struct {
-	matches func(place int) bool
-	isOld   bool  // it reports no progress
-	failure error // of each request of a scan but the first
+	matches  func(place int) bool
+	isSilent bool  // it reports no progress
+	failure  error // of each request of a scan but the first
 
 	lookups, scanned, sent int
 }
@@ -42,9 +42,6 @@ func placeOf(cursor string) int {
 
 func (n *node) ListLinks(_ context.Context, q client.LinkQuery, _ ...client.Option) (page client.LinkPage, err error) {
 	byKey := q.Order == client.OrderKey
-	if n.isOld && (q.Key != "" || q.After != "") {
-		return page, &client.Error{Code: client.CodeInvalidRequest}
-	}
 	if byKey && q.Cursor != "" && n.failure != nil {
 		return page, n.failure
 	}
@@ -70,7 +67,7 @@ func (n *node) ListLinks(_ context.Context, q client.LinkQuery, _ ...client.Opti
 	if at < links {
 		page.NextCursor = cursorOf(at)
 	}
-	if !n.isOld {
+	if !n.isSilent {
 		page.Progress = client.ListProgress{Read: at - start, Candidates: links, ScanAfter: scanAfter}
 	}
 	return page, nil
@@ -93,15 +90,13 @@ func TestAScanFindsWhatReadingInOrderFinds(t *testing.T) {
 	for name, matches := range map[string]func(int) bool{"none": none, "rare": rare, "common": common, "old": old} {
 		for _, limit := range []int{1, 10, 47, 2500} {
 			t.Run(fmt.Sprint(name, limit), func(t *testing.T) {
-				inOrder := &node{matches: matches, isOld: true}
+				inOrder := &node{matches: matches, isSilent: true}
 				scanning := &node{matches: matches}
-				upgrading := &node{matches: matches, failure: &client.Error{Code: client.CodeInvalidRequest}}
 
 				cursor := ""
 				for range 2 {
 					want := inOrder.collect(t, limit, cursor)
 					check.DeepEqual(t, scanning.collect(t, limit, cursor), want)
-					check.DeepEqual(t, upgrading.collect(t, limit, cursor), want)
 					cursor = want.NextCursor
 				}
 			})
@@ -141,10 +136,4 @@ func TestProgressNeverGoesBack(t *testing.T) {
 	check.NoError(t, err)
 	check.DeepEqual(t, read, slices.Sorted(slices.Values(read)))
 	check.Equal(t, read[len(read)-1], links-perPage)
-}
-
-func TestAnOlderNodeHasNoExactKeys(t *testing.T) {
-	found, err := Exact(t.Context(), &node{isOld: true}, client.LinkQuery{Search: "abc", Limit: 10})
-	check.NoError(t, err)
-	check.Equal(t, len(found), 0)
 }

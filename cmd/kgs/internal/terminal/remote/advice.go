@@ -130,7 +130,7 @@ func connectionAdvice(err error) string {
 }
 
 // mayBeClusterPort reports whether the other side has behaved like a cluster port that cannot say
-// so: because the request uses TLS, or because the node is of an older release.
+// so, for example because the request uses TLS.
 func mayBeClusterPort(err error) bool {
 	return errors.Is(err, syscall.ECONNRESET) ||
 		errors.Is(err, io.EOF) ||
@@ -176,7 +176,7 @@ func nextStep(err error) string {
 	switch {
 	case strings.Contains(report, "[-]cluster ") && !catchesUp:
 		return AdviceNotJoined
-	case errors.As(err, new(otherSideError)), strings.Contains(report, "and another side"): // 0.8.0 sends only the words
+	case errors.As(err, new(otherSideError)):
 		return AdviceOtherSide // starting the missing nodes could stop that side
 	case strings.Contains(report, "[-]leader ") && isAnyReady(err):
 		return AdviceCutOff

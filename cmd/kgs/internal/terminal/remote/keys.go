@@ -2,9 +2,7 @@ package remote
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -80,7 +78,7 @@ func (f *Flags) acceptShortURLs(do Action) Action {
 // site asks for the addresses of the cluster. It asks for those of the other nodes only if an
 // argument needs them, because a node that is down delays that answer.
 func (f *Flags) site(ctx context.Context, s *Session, args []string) (linkSite, error) {
-	domains, err := s.KnownDomains(ctx)
+	domains, err := s.Domains(ctx)
 	site := linkSite{Domains: domains, Nodes: slices.Clone(f.Addrs)}
 	isUnknown := func(arg string) bool {
 		link, err := site.Parse(arg)
@@ -121,22 +119,13 @@ func (f *Flags) keyOf(s *Session, site linkSite, arg string) (string, error) {
 
 // DomainName returns the name under which the cluster stores what a user calls a domain.
 func (s *Session) DomainName(ctx context.Context, text string) (string, error) {
-	domains, err := s.KnownDomains(ctx)
+	domains, err := s.Domains(ctx)
 	return linkSite{Domains: domains}.Domain(text), err
 }
 
 // DomainAt returns a function that names the domain which the cluster serves at a host. For a host
 // that the cluster does not know, the function returns "".
 func (s *Session) DomainAt(ctx context.Context) (func(host string) string, error) {
-	domains, err := s.KnownDomains(ctx)
-	return linkSite{Domains: domains}.domainAt, err
-}
-
-// KnownDomains returns the domains that the token may use. Nodes from before domains have none.
-func (s *Session) KnownDomains(ctx context.Context) ([]client.Domain, error) {
 	domains, err := s.Domains(ctx)
-	if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Status == http.StatusNotFound {
-		return nil, nil
-	}
-	return domains, err
+	return linkSite{Domains: domains}.domainAt, err
 }

@@ -101,7 +101,7 @@ func (s linkSite) base() (*url.URL, bool) {
 			return u, true
 		}
 	}
-	return &url.URL{}, len(s.Domains) == 0 // older releases list no domains
+	return &url.URL{}, false
 }
 
 func (s linkSite) addedDomain(u *url.URL) string {

@@ -27,7 +27,6 @@ func TestParse(t *testing.T) {
 		{withBase, "neither", "https://s.example/%zz"},
 		{withoutBase, "{default jobs true}", "https://proxy.example/jobs"},
 		{withoutBase, "{default jobs false}", "http://localhost:8080/jobs"},
-		{linkSite{Nodes: withBase.Nodes}, "{default jobs false}", "http://localhost:8080/jobs"},
 		{limited, "{xn--bcher-kva.example jobs false}", "bücher.example/jobs"},
 		{limited, "not the domain of this token", "http://localhost:8080/jobs https://s.example/jobs"},
 	} {
