@@ -30,12 +30,16 @@ func TestACandidateForgetsADeadLeader(t *testing.T) {
 		n1 := c.TransferTo(t, "n1")
 		time.Sleep(10 * time.Second)
 
-		// n3 falls behind the start of the log, and receives a snapshot.
+		// An append to a stopped node waits with its entries, and delivers them after the restart.
+		// Let that append form first, so that it cannot contain the later links.
 		c.Stop("n3")
+		harness.MustCreateMany(t, n1, 1)
+		time.Sleep(time.Minute)
+
+		// n3 falls behind the start of the log, and receives a snapshot.
 		for range 5 {
 			harness.MustCreateMany(t, n1, 1)
 		}
-		time.Sleep(time.Minute)
 		check.NoError(t, n1.Snapshot())
 		c.Restart("n3")
 		check.AwaitTrue(t, "n3 syncs the snapshot", slow.isSyncing.Load)
