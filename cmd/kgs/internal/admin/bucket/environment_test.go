@@ -1,0 +1,3 @@
+package bucket
+
+import _ "github.com/kgs-cluster/kgs/test/support/check" // unsets the variables of the user
