@@ -1,0 +1,19 @@
+package programs
+
+// upgradeSteps are the changes that docs/CHANGELOG.md asks of a program of the last release. The test
+// applies them to the frozen programs, which never change. An example:
+//
+//	{
+//		changelog: "Set `Config.Example`",
+//		programs:  []string{"cluster", "httpapi"},
+//		old:       "cluster.Config{",
+//		new:       "cluster.Config{Example: true,",
+//	},
+var upgradeSteps = []upgradeStep{}
+
+// upgradeStep is one edit that users must make to their programs.
+type upgradeStep struct {
+	changelog string   // words with which the changelog asks for the edit
+	programs  []string // folders in testdata
+	old, new  string
+}
