@@ -40,11 +40,11 @@ func TestOnlyANodeCanReportSuccess(t *testing.T) {
 			})
 		}
 		network := serve(t, false, nodes{{service}, {hidden}})
-		for name, method := range methods {
+		for name := range methods {
 			c, _ := network.client(t, client.Config{})
-			err := method(t.Context(), c)
+			err := try(t.Context(), name, c)
 			if (name == "CreateToken" || name == "Transfer") && err != nil { // they are not retried
-				err = method(t.Context(), c)
+				err = try(t.Context(), name, c)
 			}
 			if err != nil {
 				t.Errorf("%s: %v", name, err)

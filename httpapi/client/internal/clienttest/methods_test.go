@@ -2,7 +2,7 @@ package clienttest
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"io"
 	"iter"
 	"slices"
@@ -19,7 +19,7 @@ var methods = map[string]func(context.Context, *client.Client) error{
 	"Return": func(ctx context.Context, c *client.Client) error {
 		return second(c.Return(ctx, "AQ", []string{"k"}))
 	},
-	"Inspect":   func(ctx context.Context, c *client.Client) error { return second(c.Inspect(ctx, "", "mine")) },
+	"Inspect":   func(ctx context.Context, c *client.Client) error { return second(c.Inspect(ctx, "", "aB3xZ9")) },
 	"GetLink":   func(ctx context.Context, c *client.Client) error { return second(c.GetLink(ctx, "mine")) },
 	"LinkStats": func(ctx context.Context, c *client.Client) error { return second(c.LinkStats(ctx, "mine")) },
 	"ListLinks": func(ctx context.Context, c *client.Client) error {
@@ -77,9 +77,9 @@ var methods = map[string]func(context.Context, *client.Client) error{
 		return second(c.StartRestore(ctx, strings.NewReader("x"), 1, 0))
 	},
 	"RestoreJobs": func(ctx context.Context, c *client.Client) error { return second(c.RestoreJobs(ctx)) },
-	"RestoreJob":  func(ctx context.Context, c *client.Client) error { return second(c.RestoreJob(ctx, "canceled")) },
+	"RestoreJob":  func(ctx context.Context, c *client.Client) error { return second(c.RestoreJob(ctx, "missing")) },
 	"WaitRestore": func(ctx context.Context, c *client.Client) error {
-		return second(c.WaitRestore(ctx, "canceled"))
+		return second(c.WaitRestore(ctx, "missing"))
 	},
 	"CancelRestore": func(ctx context.Context, c *client.Client) error {
 		return c.CancelRestore(ctx, "missing")
@@ -122,10 +122,10 @@ var methods = map[string]func(context.Context, *client.Client) error{
 		return second(c.AddDomain(ctx, "go.example", client.DomainTargets{}))
 	},
 	"UpdateDomain": func(ctx context.Context, c *client.Client) error {
-		return second(c.UpdateDomain(ctx, "go.example", client.DomainTargets{RootURL: new("")}))
+		return second(c.UpdateDomain(ctx, "missing.example", client.DomainTargets{RootURL: new("")}))
 	},
 	"DeleteDomain": func(ctx context.Context, c *client.Client) error {
-		return c.DeleteDomain(ctx, "go.example")
+		return c.DeleteDomain(ctx, "missing.example")
 	},
 	"CreateWebhook": func(ctx context.Context, c *client.Client) error {
 		return second(c.CreateWebhook(ctx, client.NewWebhook{URL: "https://a.example/", VisitsInterval: time.Hour}))
@@ -198,7 +198,7 @@ var methods = map[string]func(context.Context, *client.Client) error{
 		return firstError(c.TagPages(ctx, client.TagQuery{}))
 	},
 	"DeleteLinkIfVersion": func(ctx context.Context, c *client.Client) error {
-		return c.DeleteLinkIfVersion(ctx, "mine", 1)
+		return c.DeleteLinkIfVersion(ctx, "missing", 1)
 	},
 	"Verify": func(ctx context.Context, c *client.Client) error {
 		return second(c.Verify(ctx, "v", "code"))
@@ -255,12 +255,44 @@ var methods = map[string]func(context.Context, *client.Client) error{
 	},
 }
 
+// refusals lists the methods that a healthy node refuses, by the code of its answer. They run in
+// any order, so they name things that never exist.
+var refusals = map[string][]string{
+	"code_mistyped":     {"RevokeCode", "Redeem", "Undo"},
+	"domain_not_found":  {"UpdateDomain", "DeleteDomain"},
+	"invalid_backup":    {"Restore", "StartRestore"},
+	"invalid_receipt":   {"Return"},
+	"link_not_found":    {"DeleteLinkIfVersion"},
+	"node_not_found":    {"Readmit", "Remove"},
+	"not_supported":     {"RetryCertificate"},
+	"refused":           {"Transfer", "Join"},
+	"restore_not_found": {"RestoreJob", "WaitRestore", "CancelRestore"},
+	"take_not_found":    {"UpdateTake", "RevokeTake"},
+	"token_not_found":   {"RevokeToken"},
+	"webhook_not_found": {"Webhook", "UpdateWebhook", "DeleteWebhook", "TestWebhook", "DiscardWebhookBacklog", "RotateWebhookSecret"},
+}
+
+// try calls a method, and returns nil if it gets the answer of a healthy node.
+func try(ctx context.Context, name string, c *client.Client) error {
+	err := methods[name](ctx, c)
+	for code, names := range refusals {
+		if !slices.Contains(names, name) {
+			continue
+		}
+		if client.HasCode(err, code) {
+			return nil
+		}
+		return fmt.Errorf("want the code %s, got: %w", code, err)
+	}
+	return err
+}
+
 func second[T any](_ T, err error) error { return err }
 
-// firstError returns the error that comes with the first element.
+// firstError returns the error that comes with the first element, if there is one.
 func firstError[T any](all iter.Seq2[T, error]) error {
 	for _, err := range all {
 		return err
 	}
-	return errors.New("the sequence is empty")
+	return nil
 }

@@ -53,7 +53,7 @@ func listen(t testing.TB, node httpapi.Service) string {
 	return listening.URL + "/"
 }
 
-func clientOf(t *testing.T, node httpapi.Service) *client.Client {
+func connect(t *testing.T, node httpapi.Service) *client.Client {
 	t.Helper()
 	return newClient(t, listen(t, node))
 }

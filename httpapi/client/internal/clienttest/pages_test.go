@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"reflect"
-	"slices"
 	"sync/atomic"
 	"testing"
 
@@ -53,7 +52,7 @@ func TestLinksIterator(t *testing.T) {
 }
 
 func TestKeyRowPages(t *testing.T) {
-	c, ctx := clientOf(t, startNode(t)), t.Context()
+	c, ctx := connect(t, startNode(t)), t.Context()
 	for _, name := range []string{"a", "b", "c"} { // each request gets a row
 		must(c.Take(ctx, "", 1, client.WithIdempotencyKey(name)))(t)
 	}

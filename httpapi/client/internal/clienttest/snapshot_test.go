@@ -63,13 +63,13 @@ func TestBackupThatEndsEarly(t *testing.T) {
 }
 
 func TestBackupAndRestore(t *testing.T) {
-	old, ctx := clientOf(t, startNode(t)), t.Context()
+	old, ctx := connect(t, startNode(t)), t.Context()
 	must(old.CreateKeyspace(ctx, client.NewKeyspace{Name: "more", Alphabet: "base62", Length: 8}))(t)
 	link := must(old.CreateLink(ctx, client.NewLink{URL: "https://a.example/"}))(t)
 	var file bytes.Buffer
 	check.NoError(t, old.Backup(ctx, &file))
 
-	c := clientOf(t, startNode(t))
+	c := connect(t, startNode(t))
 	const floor, higherFloor = 5_000_000_000, 7_000_000_000
 	done := must(c.Restore(ctx, bytes.NewReader(file.Bytes()), int64(file.Len()), floor, client.WithFloor("more", higherFloor)))(t)
 	if !done.Adopted || done.Backup.ClusterID != must(old.ClusterStatus(ctx))(t).ClusterID || done.Meta.Index != done.Index {

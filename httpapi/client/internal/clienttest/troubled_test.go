@@ -45,14 +45,14 @@ func TestHealthyNodeAnswersInTime(t *testing.T) {
 				t.Run(fmt.Sprintf("%s, %v, HTTP/2 %v", trouble, timeout, http2), func(t *testing.T) {
 					check.Bubble(t, func(t *testing.T) {
 						network := serve(t, http2, nodes)
-						for name, method := range methods {
+						for name := range methods {
 							c, lose := network.client(t, client.Config{Timeout: timeout})
 							if trouble == "dead connection" {
 								must(c.ClusterStatus(t.Context()))(t)
 								lose()
 							}
 							ctx, cancel := context.WithTimeout(t.Context(), timeout)
-							if err := method(ctx, c); err != nil {
+							if err := try(ctx, name, c); err != nil {
 								t.Errorf("%s: %v", name, err)
 							}
 							cancel()

@@ -73,10 +73,10 @@ func TestProxyWithoutANodeIsLeft(t *testing.T) {
 				})
 			}
 			network := serve(t, false, nodes{{proxy}, {healthy}})
-			for name, method := range methods {
+			for name := range methods {
 				c, _ := network.client(t, client.Config{})
 				once := status >= 500 && slices.Contains([]string{"Transfer", "CreateToken", "TestWebhook"}, name)
-				if err := method(t.Context(), c); err != nil && !(once && errors.Is(err, client.ErrOutcomeUnknown)) {
+				if err := try(t.Context(), name, c); err != nil && !(once && errors.Is(err, client.ErrOutcomeUnknown)) {
 					t.Errorf("%s after status %d: %v", name, status, err)
 				}
 				before := asked.Load()
